@@ -8,6 +8,7 @@
 
 #include "base/memory.h"
 #include "base/plain_floats.h"
+#include "spiraltorch/shared_values.h"
 
 /* ---- tapes ------------------------------------------------------------------------------------------------------------ */
 
