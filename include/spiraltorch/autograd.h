@@ -248,6 +248,8 @@ ST_API st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bi
                                      double momentum, double epsilon);
 /* In training each element is 0 with this probability, and the others are made larger to make up for it. */
 ST_API st_value *st_value_dropout(st_value *x, double probability);
+/* The same with a number of the caller's in place of the tape's count of draws: the same number and seed drop the same elements. */
+ST_API st_value *st_value_dropout_with(st_value *x, double probability, uint64_t draw);
 
 /* ---- losses: means over all rows or elements ---------------------------------------------------------------------------- */
 

@@ -40,6 +40,14 @@ ST_API st_value *st_value_every(st_value *x, int32_t axis, int64_t step);
 ST_API st_value *st_value_share(st_value *x);
 
 /*
+ * From now on a value shares the elements of `source`, and keeps its history, its gradient and its optimisers. Values that shared its old
+ * elements keep these, and a way back that reads them is refused. Both lie on one tape whose option `held` is set, and have one dtype and
+ * shape, or ST_E_ARGUMENT. ST_E_STATE: value is a shared gradient, or st_value_replace has replaced one of the two. ST_E_MEMORY, or the
+ * tape's first mistake. Nothing changes after a failure.
+ */
+ST_API st_status st_value_set_elements(st_value *value, st_value *source);
+
+/*
  * The caller's memory as a value, without a copy: `elements` is that of coordinate 0, others follow by the strides of *view, which are not
  * negative. dtype is the tape's, or ST_I64. The caller may write there at any time, and need not say so. Once the tape needs the memory no
  * longer, after a mistake at once, release(user) is called, by the thread that has the tape; NULL: by nobody.

@@ -170,8 +170,7 @@ static void bound(const st_tape *tape, const st_value *value) {
 
 /* Whether a value's elements, which a view shares with its lender, were changed after a moment. */
 static int changed_since(const st_value *value, uint64_t moment) {
-    if (value->lender != NULL) value = value->lender;
-    return value->changed > moment;
+    return value->changed > moment || (value->lender != NULL && value->lender->changed > moment);
 }
 
 /* Whether elements that the way back reads are no longer those that the operation saw or made. */

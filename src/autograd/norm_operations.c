@@ -314,6 +314,7 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
     result->sizes[0] = !tape->options.training;
     channels c = channels_of(x, means);
     find_statistics(tape, &c, running_mean, running_variance, momentum, epsilon, means);
+    for (int i = 1; i < 3 && tape->options.training; i++) st_write_back(all[i]);
     c.weight = weight != NULL ? weight->tensor.elements : NULL;
     c.bias = bias != NULL ? bias->tensor.elements : NULL;
     c.y = result->tensor.elements;
@@ -367,8 +368,8 @@ static void back_dropout(st_value *value) {
 
 static const st_operation dropout_operation = {"dropout", back_dropout, NULL};
 
-st_value *st_value_dropout(st_value *x, double probability) {
-    ST_PLAIN_FLOATS;
+/* draw: NULL is the tape's next. */
+static st_value *drop_out(st_value *x, double probability, const uint64_t *draw) {
     st_tape *tape;
     st_value *result;
     if (!st_inputs_ready("dropout", 1, 1, &x, 0, &tape, &result)) return result;
@@ -379,7 +380,7 @@ st_value *st_value_dropout(st_value *x, double probability) {
     result->reads = ST_READS_INDICES;
     if (st_is_mistake(result)) return result;
     drop d = {.tape = tape,
-              .draw = ++tape->draws,
+              .draw = draw != NULL ? *draw : ++tape->draws,
               .below = (uint64_t)(probability * 0x1p32),
               .factor = probability < 1 ? 1 / (1 - probability) : 0,
               .from = x->tensor.elements,
@@ -389,4 +390,14 @@ st_value *st_value_dropout(st_value *x, double probability) {
     result->numbers[0] = d.factor;
     st_share(tape, st_count_of(x), 3, drop_some, &d);
     return st_finish(result);
+}
+
+st_value *st_value_dropout(st_value *x, double probability) {
+    ST_PLAIN_FLOATS;
+    return drop_out(x, probability, NULL);
+}
+
+st_value *st_value_dropout_with(st_value *x, double probability, uint64_t draw) {
+    ST_PLAIN_FLOATS;
+    return drop_out(x, probability, &draw);
 }

@@ -310,7 +310,9 @@ static st_status step_all(st_optimiser *optimiser, int forget) {
     for (size_t i = 0; i < optimiser->count && status == ST_OK; i++) {
         st_value *value = optimiser->memories[i].value;
         if (value->gradient_state == ST_NO_GRADIENT) continue;
+        if (!st_make_dense(value)) return st_tape_status(value->tape);
         status = step_parameter(optimiser, &optimiser->memories[i]);
+        st_write_back(value);
         st_value_changed(value);
         if (forget) st_gradient_forget(value);
     }

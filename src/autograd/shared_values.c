@@ -69,6 +69,25 @@ int st_make_dense(st_value *value) {
     return 1;
 }
 
+static void put_strided(size_t size, int32_t axes, const int64_t *shape, const int64_t *strides, const char **from, char *to) {
+    for (int64_t i = 0; i < shape[0]; i++, to += (size_t)strides[0] * size) {
+        if (axes > 1) {
+            put_strided(size, axes - 1, shape + 1, strides + 1, from, to);
+        } else {
+            memcpy(to, *from, size);
+            *from += size;
+        }
+    }
+}
+
+void st_write_back(st_value *value) {
+    const char *from = value->owned;
+    if (value->gaps == NULL) return;
+    put_strided((size_t)st_dtype_size(value->tensor.dtype), value->tensor.axes, value->tensor.shape, value->gaps->strides, &from,
+                value->gaps->elements);
+    st_value_changed(value);
+}
+
 /* ---- views ------------------------------------------------------------------------------------------------------------ */
 
 void st_tape_set_views(st_tape *tape, int32_t views) {
@@ -124,6 +143,62 @@ st_status st_value_view(const st_value *value, st_dtype *dtype, void **elements,
     if (view == NULL) return ST_OK;
     st_view_init(view, value->tensor.axes, value->tensor.shape);
     st_strides_of(value, view->strides);
+    return ST_OK;
+}
+
+/* ---- other elements --------------------------------------------------------------------------------------------------- */
+
+static st_status check_source(const st_value *value, const st_value *source) {
+    if (value == NULL || source == NULL || value->tape == NULL || value->tape != source->tape || !value->tape->options.held ||
+        st_is_mistake(value) || st_is_mistake(source))
+        return st_fail(ST_E_ARGUMENT, "value and source are not on one tape with the option `held`");
+    if (value->tensor.dtype != source->tensor.dtype || value->tensor.axes != source->tensor.axes ||
+        memcmp(value->tensor.shape, source->tensor.shape, (size_t)value->tensor.axes * sizeof *value->tensor.shape) != 0)
+        return st_fail(ST_E_ARGUMENT, "source has another dtype or shape than value");
+    if (st_is_replaced(value) || st_is_replaced(source)) return st_fail(ST_E_STATE, "value, or source, " ST_REPLACED);
+    for (const st_value *each = value->tape->first; each != NULL; each = each->after)
+        if (each->shared_gradient == value) return st_fail(ST_E_STATE, "value is a gradient, whose elements stay; write to them");
+    return st_tape_status(value->tape);
+}
+
+/* Makes a new value the owner of a lender's elements, and the lender of its views; the caller holds it. NULL: there was no memory. */
+static st_value *hand_over(st_value *lender) {
+    st_value *heir = st_new_value(lender->tape, "set_elements");
+    if (heir == NULL) return NULL;
+    heir->tensor = lender->tensor;
+    heir->owned = lender->owned;
+    heir->changed = lender->changed;
+    heir->is_lent = lender->is_lent;
+    for (st_value *each = lender->tape->first; each != NULL; each = each->after) {
+        if (each->lender != lender) continue;
+        each->lender = heir;
+        heir->holders++;
+        lender->holders--;
+    }
+    lender->owned = NULL;
+    return heir;
+}
+
+st_status st_value_set_elements(st_value *value, st_value *source) {
+    const st_status status = check_source(value, source);
+    if (status != ST_OK) return status;
+    /* The value and a new view of source trade places; the view's end lets go of what the value had. */
+    st_value *view = st_value_share(source);
+    if (st_is_mistake(view)) return st_tape_status(value->tape);
+    if (!st_make_dense(view) || (value->lender == NULL && (value->lender = hand_over(value)) == NULL)) {
+        st_value_release(view);
+        return st_tape_status(value->tape);
+    }
+    const st_value before = *value;
+    value->tensor = view->tensor;
+    value->owned = view->owned;
+    value->lender = view->lender;
+    value->gaps = view->gaps;
+    value->changed = ++value->tape->changes;
+    view->owned = before.owned;
+    view->lender = before.lender;
+    view->gaps = before.gaps;
+    st_value_release(view);
     return ST_OK;
 }
 

@@ -64,7 +64,7 @@ struct st_value {
     int8_t is_lent;                  /* others write to the elements without a word */
     uint64_t number;                 /* later values have larger ones, also among joined tapes */
     uint64_t made, changed;          /* when, by the tape's count of changes; 0: never changed */
-    uint64_t replaced, replaces;     /* views.c: when an operation changed the elements under another name; 0: never */
+    uint64_t replaced, replaces;     /* when an operation changed the elements under another name; 0: never */
     void *owned;                     /* the elements, or their dense copy, where they are the tape's */
     st_value *lender;                /* whose elements they are otherwise, which lends none itself; NULL: the caller's */
     st_gaps *gaps;                   /* NULL: elements are one behind the other */
@@ -141,7 +141,7 @@ static inline int st_is_mistake(const st_value *value) { return value == &value-
 st_value *st_new_value(st_tape *tape, const char *name);
 void st_shape_tensor(st_tensor *tensor, const st_resources *resources, st_dtype dtype, int32_t axes, const int64_t *shape, void *elements);
 
-/* ---- for values that share elements, in views.c ------------------------------------------------------------------------- */
+/* ---- for values that share elements, in shared_values.c ----------------------------------------------------------------- */
 
 /* A value of elements of x, which is on a tape: from number `first` on, so far apart along each axis. */
 st_value *st_record_view(const st_operation *operation, st_value *x, int32_t axes, const int64_t *shape, const int64_t *strides,
@@ -155,6 +155,8 @@ int st_strides_fit(const st_value *x, int32_t axes, const int64_t *shape, int64_
 
 /* Has value->tensor.elements hold what they are now. 0: there was no memory, which is on the tape. */
 int st_make_dense(st_value *value);
+/* After a write to value->tensor.elements: where these are a dense copy, puts them where the value's own lie. */
+void st_write_back(st_value *value);
 /* Whether a value's elements are still what its user takes them for: an operation may have changed them under another name. */
 static inline int st_is_replaced(const st_value *value) { return (value->lender != NULL ? value->lender : value)->replaced != 0; }
 #define ST_REPLACED                                                                                                                        \

@@ -250,7 +250,7 @@ def test_a_network_learns_and_is_saved(tmp_path):
     labels = (pictures[:, 0, 2].sum(1) > pictures[:, 0, 4].sum(1)).astype("int64")
     model = Network()
     optimiser = optim.Adam(model.parameters(), lr=1e-2)
-    for _ in range(25):
+    for _ in range(50):
         for x, y in DataLoader(TensorDataset(torch.tensor(pictures), torch.tensor(labels)), batch_size=32, shuffle=True):
             loss = F.cross_entropy(model(x), y)
             optimiser.zero_grad()

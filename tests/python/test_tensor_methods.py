@@ -98,7 +98,7 @@ def test_rand_stays_below_one(monkeypatch):
         def random(self, size):
             return numpy.full(size, 1 - 2.0**-53)
 
-    monkeypatch.setattr(drawing, "_numbers", Ones())
+    monkeypatch.setattr(drawing._default, "_numbers", Ones())
     assert torch.rand(1).item() < 1 and torch.rand(1, dtype=torch.double).item() == 1 - 2.0**-53
 
 

@@ -314,10 +314,28 @@ static void test_without_training(void **state) {
     st_tensor_destroy(x);
 }
 
+static void test_dropout_by_the_callers_draw(void **state) {
+    (void)state;
+    st_tape *tape;
+    float ones[64];
+    const st_tensor *found[4];
+    for (int i = 0; i < 64; i++) ones[i] = 1;
+    st_tensor *x = shaped(ST_F32, 1, (int64_t[]){64}, ones);
+    assert_int_equal(st_tape_create(NULL, NULL, &tape), ST_OK);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(st_value_read(st_value_dropout_with(st_tape_input(tape, x), 0.5, i == 1 ? 2 : 1), &found[i]), ST_OK);
+    assert_int_equal(st_value_read(st_value_dropout(st_tape_input(tape, x), 0.5), &found[3]), ST_OK); /* the tape's first */
+    assert_memory_not_equal(st_tensor_data(found[0]), st_tensor_data(found[1]), sizeof ones);
+    for (int i = 2; i < 4; i++) assert_memory_equal(st_tensor_data(found[0]), st_tensor_data(found[i]), sizeof ones);
+    st_tape_destroy(tape);
+    st_tensor_destroy(x);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_first_mistake_stays),
         cmocka_unit_test(test_indices_are_looked_at),
+        cmocka_unit_test(test_dropout_by_the_callers_draw),
         cmocka_unit_test(test_what_is_not_finite_is_named),
         cmocka_unit_test(test_learning_is_the_same_on_any_number_of_threads),
         cmocka_unit_test(test_no_memory),

@@ -113,6 +113,7 @@ static st_value *batch_norm(st_tape *t, st_value **x) {
     return (void)t, st_value_batch_norm(x[0], x[1], x[2], st_value_scale(x[1], 0), st_value_scale(x[1], 0), 0.1, 1e-5);
 }
 static st_value *dropout(st_tape *t, st_value **x) { return (void)t, st_value_dropout(x[0], 0.3); }
+static st_value *dropout_with(st_tape *t, st_value **x) { return (void)t, st_value_dropout_with(x[0], 0.3, UINT64_MAX); }
 static st_value *cross_entropy(st_tape *t, st_value **x) {
     return st_value_cross_entropy(x[0], whole_numbers(t, 1, (int64_t[]){5}, (int64_t[]){3, 0, -1, 6, 2}, &labels));
 }
@@ -283,6 +284,7 @@ static const operation operations[] = {
     {"rms_norm", rms_norm, {{2, 11, 21}, {1, 21}}, 2, 0},
     {"batch_norm", batch_norm, {{4, 4, 3, 2, 2}, {1, 3}, {1, 3}}, 3, 0},
     {"dropout", dropout, {{2, 9, 9}}, 1, 0},
+    {"dropout_with", dropout_with, {{2, 9, 9}}, 1, 0},
     {"cross_entropy", cross_entropy, {{2, 5, 7}}, 1, 0},
     {"binary_cross_entropy", binary_cross_entropy, {{2, 5, 7}}, 1, 0},
     {"binary_cross_entropy of probabilities", likelihood, {{2, 5, 7}}, 1, 1},

@@ -234,6 +234,39 @@ static void test_a_way_over_two_tapes(void **state) {
     st_tape_destroy(exact);
 }
 
+static void test_a_variable_gets_other_elements(void **state) {
+    (void)state;
+    st_tape *tape = open_tape(1);
+    st_value *gradient;
+    st_tape_set_views(tape, 1);
+    st_value *x = count_up(tape, 2, (int64_t[]){2, 2}), *old = st_value_share(x), *row = st_value_slice(old, 0, 0, 1);
+    st_value *twice = st_value_scale(old, 2), *turned = st_value_permute(twice, 2, (int32_t[]){1, 0});
+    st_value *squares = st_value_multiply(x, x), *stale = st_value_sum(squares, ST_ALL_AXES);
+    assert_int_equal(st_value_set_elements(x, row), ST_E_ARGUMENT);
+    assert_int_equal(st_value_set_elements(x, NULL), ST_E_ARGUMENT);
+    assert_int_equal(st_value_set_elements(x, x), ST_OK);
+    assert_int_equal(st_value_set_elements(x, turned), ST_OK);
+    assert_memory_equal(read_floats(x), ((float[]){0, 4, 2, 6}), 4 * sizeof(float));
+    assert_memory_equal(read_floats(old), ((float[]){0, 1, 2, 3}), 4 * sizeof(float));
+    assert_int_not_equal(st_value_backward(stale), ST_OK);
+    st_tape_clear(tape);
+
+    /* A step goes through the gaps, to where the source has its elements. */
+    st_optimiser_options options;
+    st_optimiser *optimiser;
+    st_optimiser_options_init(&options, ST_OPTIMISER_PLAIN);
+    options.rate = 1;
+    assert_int_equal(st_optimiser_create_for(1, &x, &options, &optimiser), ST_OK);
+    st_value *products = st_value_multiply(x, old), *loss = st_value_sum(products, ST_ALL_AXES);
+    assert_int_equal(st_value_backward(loss), ST_OK);
+    assert_int_equal(st_value_share_gradient(x, &gradient), ST_OK);
+    assert_int_equal(st_value_set_elements(gradient, old), ST_E_STATE);
+    assert_int_equal(st_optimiser_step(optimiser), ST_OK);
+    assert_memory_equal(read_floats(twice), ((float[]){0, 0, 3, 3}), 4 * sizeof(float));
+    st_optimiser_destroy(optimiser);
+    end(tape, 10, (st_value *[]){x, old, row, twice, turned, squares, stale, products, loss, gradient});
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_views_are_what_copies_are),
@@ -242,6 +275,7 @@ int main(void) {
         cmocka_unit_test(test_a_gradient_is_written_to),
         cmocka_unit_test(test_changes_in_place_that_are_recorded),
         cmocka_unit_test(test_a_way_over_two_tapes),
+        cmocka_unit_test(test_a_variable_gets_other_elements),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

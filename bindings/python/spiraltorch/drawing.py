@@ -2,12 +2,12 @@
 """Tensors of random numbers, by PyTorch's names; which numbers is NumPy's business."""
 from __future__ import annotations
 
+import itertools
 import typing
 
 from .elements import dtype_of, float32, int64, numpy
 from .tensors import Tensor, _sizes, _wrap
 
-_numbers = numpy.random.default_rng()
 
 
 class Generator:
@@ -18,6 +18,8 @@ class Generator:
 
     def manual_seed(self, seed: int) -> "Generator":
         self._seed, self._numbers = int(seed), numpy.random.default_rng(int(seed) % 2**64)
+        # Dropout counts on from a place of its own, so that other numbers are the same with it and without it.
+        self._draws = itertools.count(int(numpy.random.SeedSequence(self._seed % 2**64).generate_state(1, "uint64")[0]) >> 2)
         return self
 
     def seed(self) -> int:
@@ -28,28 +30,37 @@ class Generator:
         return self._seed
 
 
-def _numbers_of(generator: typing.Optional[Generator]) -> typing.Any:
-    return _numbers if generator is None else generator._numbers
+_default = Generator()
+_default.seed()
 
 
-def manual_seed(seed: int) -> None:
-    """What is drawn from now on follows from the seed: first weights, batches."""
-    global _numbers
-    _numbers = numpy.random.default_rng(int(seed) % 2**64)
+def _numbers_of(generator: typing.Optional[Generator] = None) -> typing.Any:
+    return (generator or _default)._numbers
 
 
-def rand(*size: typing.Any, generator: typing.Optional[Generator] = None, dtype: typing.Any = None, requires_grad: bool = False,
-         device: typing.Any = None) -> Tensor:
+def next_draw() -> int:
+    """A number that says which elements a dropout drops."""
+    return next(_default._draws)
+
+
+def manual_seed(seed: int) -> Generator:
+    """What is drawn from now on follows from the seed: first weights, batches, dropout. Returns the default generator."""
+    return _default.manual_seed(seed)
+
+
+def rand(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[Generator] = None, dtype: typing.Any = None,
+         requires_grad: bool = False, device: typing.Any = None) -> Tensor:
     """From 0 to 1, which is never drawn."""
     kind = dtype_of(dtype) or float32
     below = 1 - numpy.finfo(kind.name).epsneg  # rounded to float32, a number near 1 would be 1
-    return _wrap(numpy.minimum(_numbers_of(generator).random(_sizes(size)), below), kind, requires_grad)
+    return _wrap(numpy.minimum(_numbers_of(generator).random(_sizes(shape or (size,))), below), kind, requires_grad)
 
 
-def randn(*size: typing.Any, generator: typing.Optional[Generator] = None, dtype: typing.Any = None, requires_grad: bool = False,
-          device: typing.Any = None) -> Tensor:
+def randn(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[Generator] = None, dtype: typing.Any = None,
+          requires_grad: bool = False, device: typing.Any = None) -> Tensor:
     """Of the normal distribution with mean 0 and deviation 1."""
-    return _wrap(numpy.asarray(_numbers_of(generator).standard_normal(_sizes(size))), dtype_of(dtype) or float32, requires_grad)
+    drawn = _numbers_of(generator).standard_normal(_sizes(shape or (size,)))
+    return _wrap(numpy.asarray(drawn), dtype_of(dtype) or float32, requires_grad)
 
 
 def rand_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None) -> Tensor:

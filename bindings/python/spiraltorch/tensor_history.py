@@ -41,7 +41,7 @@ class History(TensorMethods):
 
     @property
     def data(self: "Tensor") -> "Tensor":
-        """The same elements without a history."""
+        """The same elements without a history. Assigned to, this tensor shares those of another, of its dtype and shape, from then on."""
         shared = typing.cast("Tensor", self._share())
         shared._is_bool = self._is_bool
         return shared
@@ -50,7 +50,8 @@ class History(TensorMethods):
     def data(self: "Tensor", source: "Tensor") -> None:
         if source.shape != self.shape or source.dtype is not self.dtype:
             raise ValueError(f"data: is {source.dtype} of shape {source.shape}; the tensor stays {self.dtype} of {self.shape}")
-        self.data.copy_(source)
+        if not self._set_elements(source):  # the elements of a gradient stay where its parameter has them
+            self.data.copy_(source.data)
 
     def detach(self: "Tensor") -> "Tensor":
         """A copy without a history; after as_torch() it shares its elements."""

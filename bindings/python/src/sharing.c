@@ -27,8 +27,8 @@ PyObject *st_py_set_views(PyObject *module, PyObject *unused) {
 /* A Value of the same memory, borrowed; NULL with an exception. */
 static PyObject *keeper_of(st_py_value *value) {
     if (Py_TYPE((PyObject *)value) == value->state->value) return (PyObject *)value;
+    if (value->keeper == NULL) st_py_turn_wait(value->state); /* meanwhile another thread may make one */
     if (value->keeper == NULL) {
-        st_py_turn_wait(value->state);
         st_value_hold(value->value);
         value->keeper = st_py_wrap_as(value->state->value, value->state, value->tape, value->value);
     }
@@ -36,13 +36,13 @@ static PyObject *keeper_of(st_py_value *value) {
 }
 
 int st_py_lend(st_py_value *value, Py_buffer *view) {
-    PyObject *keeper = (PyObject *)value;
     if (value->state->has_views) {
         st_py_turn_wait(value->state);
         const st_status status = st_value_lend(value->value);
         if (status != ST_OK) return st_py_raise(value->state, status), -1;
-        if ((keeper = keeper_of(value)) == NULL) return -1;
     }
+    PyObject *keeper = keeper_of(value);
+    if (keeper == NULL) return -1;
     Py_INCREF(keeper);
     view->obj = keeper;
     return 0;
@@ -50,9 +50,7 @@ int st_py_lend(st_py_value *value, Py_buffer *view) {
 
 PyObject *st_py_value_memory(PyObject *self, PyObject *unused) {
     (void)unused;
-    st_py_value *value = st_py_own(self);
-    const int is_plain = !value->state->has_views && value->dtype != ST_I64;
-    PyObject *from = is_plain ? self : keeper_of(value); /* a keeper does not know that it is of bool */
+    PyObject *from = keeper_of(st_py_own(self)); /* a keeper does not know that it is of bool */
     return from == NULL ? NULL : PyMemoryView_FromObject(from);
 }
 
@@ -109,6 +107,29 @@ PyObject *st_py_value_replace_by(PyObject *self, PyObject *other) {
     value->head = heads[0];
     by->head = heads[1];
     Py_RETURN_NONE;
+}
+
+PyObject *st_py_value_set_elements(PyObject *self, PyObject *other) {
+    st_py_value *value = st_py_own(self), *source = check_other(value, other);
+    if (source == NULL) return NULL;
+    st_py_turn_wait(value->state);
+    /* Buffers keep the old elements: their keeper gets a view of them, which stays behind. */
+    st_value *old = st_value_share(value->value);
+    st_status status = st_py_settle(value->tape, old);
+    if (status != ST_OK) return st_py_raise(value->state, status);
+    status = st_value_set_elements(value->value, source->value);
+    PyObject *keeper = status == ST_OK ? value->keeper : NULL;
+    if (keeper != NULL) {
+        st_py_own(keeper)->value = old;
+        value->keeper = NULL;
+    }
+    st_value_release(keeper != NULL ? value->value : old);
+    st_py_describe(value);
+    Py_XDECREF(keeper);
+    if (status != ST_E_MEMORY) return PyBool_FromLong(status == ST_OK);
+    st_py_raise(value->state, status);
+    st_tape_clear(value->tape); /* held values stay */
+    return NULL;
 }
 
 PyObject *st_py_value_rejoin(PyObject *self, PyObject *other) {

@@ -8,10 +8,10 @@
 typedef struct st_py_value {
     PyObject head;
     st_value *value;
-    PyObject *keeper; /* sharing.c: of the memory that buffers have, once as_torch() was called; NULL: none has any */
+    PyObject *keeper; /* sharing.c: of the memory that buffers have; NULL: none has any */
     st_tape *tape;
     st_py_state *state;
-    /* What the value says of itself for as long as it lives: asking it means touching its tape. */
+    /* What the value says of itself until it gets other elements: asking it means touching its tape. */
     void *elements;
     int64_t count;
     st_dtype dtype;
@@ -28,6 +28,9 @@ st_tape *st_py_tape_for(st_py_state *state, st_dtype dtype);
 /* What became of an operation, within its turn. After a mistake, whatever happens next begins without it. */
 st_status st_py_settle(st_tape *tape, const st_value *value);
 
+/* Fills in what the value says of itself. */
+void st_py_describe(st_py_value *value);
+
 /* Takes over a value of a tape that its caller holds, as a spiraltorch.Tensor, or where that is not known yet as a Value. */
 PyObject *st_py_wrap(st_py_state *state, st_status status, st_tape *tape, st_value *value);
 PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_tape *tape, st_value *value);
@@ -35,9 +38,10 @@ PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_tape *tape, s
 /* Elements one behind the other, to read until the value changes. The caller has the turn. NULL with an exception. */
 const st_tensor *st_py_dense(const st_py_value *value);
 
-/* Whether operations give views, and buffers that are lent are kept in mind: sharing.c. 0, or -1 with an exception. */
+/* Gives a buffer to the keeper of the value's memory: sharing.c. 0, or -1 with an exception. */
 int st_py_lend(st_py_value *value, Py_buffer *view);
 PyObject *st_py_value_share(PyObject *self, PyObject *unused);
+PyObject *st_py_value_set_elements(PyObject *self, PyObject *other);
 PyObject *st_py_value_cast(PyObject *self, PyObject *kind);
 PyObject *st_py_value_share_gradient(PyObject *self, PyObject *unused);
 PyObject *st_py_value_replace_by(PyObject *self, PyObject *other);

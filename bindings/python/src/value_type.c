@@ -12,8 +12,19 @@ st_status st_py_settle(st_tape *tape, const st_value *value) {
     return status;
 }
 
-PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_tape *tape, st_value *value) {
+void st_py_describe(st_py_value *value) {
     st_view view;
+    st_value_view(value->value, &value->dtype, &value->elements, &view);
+    value->axes = view.dimensions;
+    value->count = 1;
+    for (int32_t axis = 0; axis < value->axes; axis++) {
+        value->count *= view.extents[axis];
+        value->sizes[axis] = (Py_ssize_t)view.extents[axis];
+        value->steps[axis] = (Py_ssize_t)(view.strides[axis] * st_dtype_size(value->dtype));
+    }
+}
+
+PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_tape *tape, st_value *value) {
     st_py_value *made = (st_py_value *)PyType_GenericAlloc(type, 0);
     if (made == NULL) {
         st_py_turn_wait(state);
@@ -25,14 +36,7 @@ PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_tape *tape, s
     made->state = state;
     made->forks = state->forks;
     state->live_values++;
-    st_value_view(value, &made->dtype, &made->elements, &view);
-    made->axes = view.dimensions;
-    made->count = 1;
-    for (int32_t axis = 0; axis < made->axes; axis++) {
-        made->count *= view.extents[axis];
-        made->sizes[axis] = (Py_ssize_t)view.extents[axis];
-        made->steps[axis] = (Py_ssize_t)(view.strides[axis] * st_dtype_size(made->dtype));
-    }
+    st_py_describe(made);
     return (PyObject *)made;
 }
 
@@ -254,6 +258,7 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_changed", value_changed, METH_NOARGS, "To be called after elements were written to."},
         {"_set_gradient", value_set_gradient, METH_O, "Gives it another gradient, which is copied."},
         {"_share", st_py_value_share, METH_NOARGS, "The same elements without a history."},
+        {"_set_elements", st_py_value_set_elements, METH_O, "Shares another's elements from now on; False where it cannot."},
         {"_cast", st_py_value_cast, METH_O, "The same numbers in float32 or float64, whichever it does not have."},
         {"_share_gradient", st_py_value_share_gradient, METH_NOARGS, "The gradient, shared; None where there is none."},
         {"_replace_by", st_py_value_replace_by, METH_O,

@@ -179,7 +179,7 @@ static st_value *run(const call *c, int64_t operation, st_value **second) {
         case 30: return st_value_layer_norm(x[0], x[1], x[2], c->d[0]);
         case 31: return st_value_rms_norm(x[0], x[1], c->d[0]);
         case 32: return st_value_batch_norm(x[0], x[1], x[2], x[3], x[4], c->d[0], c->d[1]);
-        case 33: return st_value_dropout(x[0], c->d[0]);
+        case 33: return st_value_dropout_with(x[0], c->d[0], (uint64_t)c->i[0]);
         case 34: return st_value_cross_entropy(x[0], x[1]);
         case 35: return st_value_binary_cross_entropy(x[0], x[1]);
         case 37: return st_value_gather(x[0], x[1]);

@@ -6,6 +6,7 @@ import math
 import typing
 
 from .. import tensors as _tensors
+from ..drawing import next_draw
 from ..making import ones
 from ..tensors import Tensor, _run
 from .module import Module
@@ -44,15 +45,19 @@ def log_softmax(x: Tensor, dim: int) -> Tensor:
     return x.log_softmax(dim)
 
 
+def _dropped(x: Tensor, p: float) -> Tensor:
+    return _run(_tensors._DROPOUT, x, integers=(next_draw(),), numbers=(p,), training=True)
+
+
 def dropout(x: Tensor, p: float = 0.5, training: bool = True, inplace: bool = False) -> Tensor:
-    return _placed(x, _run(_tensors._DROPOUT, x, numbers=(p,), training=True), inplace) if training and p > 0 else x
+    return _placed(x, _dropped(x, p), inplace) if training and p > 0 else x
 
 
 def dropout2d(x: Tensor, p: float = 0.5, training: bool = True, inplace: bool = False) -> Tensor:
     """Drops whole channels, axis 1 of x."""
     if not training or p == 0:
         return x
-    kept = _run(_tensors._DROPOUT, ones(x.shape[:2] + (1,) * (x.ndim - 2), dtype=x.dtype), numbers=(p,), training=True)
+    kept = _dropped(ones(x.shape[:2] + (1,) * (x.ndim - 2), dtype=x.dtype), p)
     return _placed(x, x * kept, inplace)
 
 

@@ -12,6 +12,8 @@ from ..tensors import Tensor
 __all__ = ["calculate_gain", "constant_", "kaiming_normal_", "kaiming_uniform_", "normal_", "ones_", "orthogonal_", "uniform_",
            "xavier_normal_", "xavier_uniform_", "zeros_"]
 
+_Generator = typing.Optional[_drawing.Generator]
+
 
 def _filled(tensor: Tensor, numbers: typing.Any) -> Tensor:
     tensor._write(Ellipsis, numbers)
@@ -30,12 +32,12 @@ def ones_(tensor: Tensor) -> Tensor:
     return _filled(tensor, 1)
 
 
-def uniform_(tensor: Tensor, a: float = 0.0, b: float = 1.0) -> Tensor:
-    return _filled(tensor, _drawing._numbers.uniform(a, b, tensor.shape))
+def uniform_(tensor: Tensor, a: float = 0.0, b: float = 1.0, generator: _Generator = None) -> Tensor:
+    return _filled(tensor, _drawing._numbers_of(generator).uniform(a, b, tensor.shape))
 
 
-def normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0) -> Tensor:
-    return _filled(tensor, _drawing._numbers.normal(mean, std, tensor.shape))
+def normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, generator: _Generator = None) -> Tensor:
+    return _filled(tensor, _drawing._numbers_of(generator).normal(mean, std, tensor.shape))
 
 
 def _calculate_fan_in_and_fan_out(tensor: Tensor) -> typing.Tuple[int, int]:
@@ -46,14 +48,14 @@ def _calculate_fan_in_and_fan_out(tensor: Tensor) -> typing.Tuple[int, int]:
     return tensor.shape[1] * field, tensor.shape[0] * field
 
 
-def xavier_uniform_(tensor: Tensor, gain: float = 1.0) -> Tensor:
+def xavier_uniform_(tensor: Tensor, gain: float = 1.0, generator: _Generator = None) -> Tensor:
     """Glorot and Bengio, 2010."""
     spread = gain * math.sqrt(6 / sum(_calculate_fan_in_and_fan_out(tensor)))
-    return uniform_(tensor, -spread, spread)
+    return uniform_(tensor, -spread, spread, generator)
 
 
-def xavier_normal_(tensor: Tensor, gain: float = 1.0) -> Tensor:
-    return normal_(tensor, 0, gain * math.sqrt(2 / sum(_calculate_fan_in_and_fan_out(tensor))))
+def xavier_normal_(tensor: Tensor, gain: float = 1.0, generator: _Generator = None) -> Tensor:
+    return normal_(tensor, 0, gain * math.sqrt(2 / sum(_calculate_fan_in_and_fan_out(tensor))), generator)
 
 
 def _kaiming(tensor: Tensor, a: float, mode: str, nonlinearity: str) -> float:
@@ -63,21 +65,23 @@ def _kaiming(tensor: Tensor, a: float, mode: str, nonlinearity: str) -> float:
     return calculate_gain(nonlinearity, a) / math.sqrt(_calculate_fan_in_and_fan_out(tensor)[mode == "fan_out"])
 
 
-def kaiming_uniform_(tensor: Tensor, a: float = 0, mode: str = "fan_in", nonlinearity: str = "leaky_relu") -> Tensor:
+def kaiming_uniform_(tensor: Tensor, a: float = 0, mode: str = "fan_in", nonlinearity: str = "leaky_relu",
+                     generator: _Generator = None) -> Tensor:
     spread = math.sqrt(3) * _kaiming(tensor, a, mode, nonlinearity)
-    return uniform_(tensor, -spread, spread)
+    return uniform_(tensor, -spread, spread, generator)
 
 
-def kaiming_normal_(tensor: Tensor, a: float = 0, mode: str = "fan_in", nonlinearity: str = "leaky_relu") -> Tensor:
-    return normal_(tensor, 0, _kaiming(tensor, a, mode, nonlinearity))
+def kaiming_normal_(tensor: Tensor, a: float = 0, mode: str = "fan_in", nonlinearity: str = "leaky_relu",
+                    generator: _Generator = None) -> Tensor:
+    return normal_(tensor, 0, _kaiming(tensor, a, mode, nonlinearity), generator)
 
 
-def orthogonal_(tensor: Tensor, gain: float = 1) -> Tensor:
+def orthogonal_(tensor: Tensor, gain: float = 1, generator: _Generator = None) -> Tensor:
     """Rows, each with all axes but the first, or where these are more numbers than rows columns, at right angles (Saxe, 2013)."""
     if tensor.ndim < 2:
         raise ValueError(f"tensor: has {tensor.ndim} axes; weights have at least 2, outputs x inputs")
     rows, cols = tensor.shape[0], math.prod(tensor.shape[1:])
-    turned, upper = numpy.linalg.qr(_drawing._numbers.standard_normal((max(rows, cols), min(rows, cols))))
+    turned, upper = numpy.linalg.qr(_drawing._numbers_of(generator).standard_normal((max(rows, cols), min(rows, cols))))
     turned = turned * numpy.sign(numpy.diag(upper))  # so that each rotation is as likely
     return _filled(tensor, gain * (turned if rows >= cols else turned.T).reshape(tensor.shape))
 

@@ -33,4 +33,4 @@ def _marked(tensor: Tensor) -> typing.Any:
 
 def uniform(shape: typing.Sequence[int], spread: float, dtype: typing.Any = None) -> typing.Any:
     """A parameter of numbers from -spread to spread."""
-    return _marked(_wrap(_drawing._numbers.uniform(-spread, spread, shape), dtype_of(dtype) or float32, True))
+    return _marked(_wrap(_drawing._numbers_of().uniform(-spread, spread, shape), dtype_of(dtype) or float32, True))
