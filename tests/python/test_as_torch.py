@@ -51,9 +51,8 @@ def test_a_program_runs_as_it_is(tmp_path):
         assert ran.returncode == 1 and message in ran.stderr and "Traceback" not in ran.stderr
 
 
-@pytest.mark.parametrize("program", ["as_torch/views.py"])
-def test_tensors_are_pytorchs(program):
-    ran = run("-m", "spiraltorch", str(pathlib.Path(__file__).parent / program))
+def test_tensors_are_pytorchs():
+    ran = run("-m", "spiraltorch", *(str(pathlib.Path(__file__).parent / "as_torch" / name) for name in ("views.py", "calls.py")))
     assert ran.returncode == 0, ran.stdout + ran.stderr
 
 

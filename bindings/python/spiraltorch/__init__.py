@@ -95,6 +95,7 @@ if TYPE_CHECKING:
     )
     from .running import compile as compile, device as device
     from .tensor_files import load as load, save as save
+    from .tensor_numbers import Size as Size
     from .tensors import Tensor as Tensor, matmul as matmul, where as where
     from .typed_tensors import DoubleTensor as DoubleTensor, FloatTensor as FloatTensor, LongTensor as LongTensor
 
@@ -139,6 +140,7 @@ _LEARNING = {name: module for module, names in {
     ".recording": "enable_grad inference_mode is_grad_enabled no_grad set_grad_enabled",
     ".running": "compile device",
     ".tensor_files": "load save",
+    ".tensor_numbers": "Size",
     ".tensors": "Tensor matmul where",
     ".typed_tensors": "DoubleTensor FloatTensor LongTensor",
 }.items() for name in names.split()}

@@ -25,7 +25,7 @@ class autocast(contextlib.ContextDecorator):
 class GradScaler:
     """As PyTorch's where ``enabled`` is False: the loss stays as it is, and ``step`` is the optimiser's."""
 
-    def __init__(self, device: typing.Any = "cpu", *, enabled: bool = True, **options: typing.Any) -> None:
+    def __init__(self, device: typing.Any = "cpu", *scales: typing.Any, enabled: bool = True, **options: typing.Any) -> None:
         pass
 
     def is_enabled(self) -> bool:

@@ -30,7 +30,10 @@ class dtype:
         return f"{'torch' if meaning.torch_meaning else 'spiraltorch'}.{self.name}"
 
 
-float32, float64, int64, bool_ = dtype("float32"), dtype("float64"), dtype("int64"), dtype("bool")
+float32: dtype = dtype("float32")
+float64: dtype = dtype("float64")
+int64: dtype = dtype("int64")
+bool_: dtype = dtype("bool")
 float16, bfloat16 = dtype("float16"), dtype("bfloat16")  # for programs that name them: no tensor has them
 DTYPES = {each.name: each for each in (float32, float64, int64, bool_)}
 OF_ARRAYS = {numpy.dtype(name): each for name, each in DTYPES.items()}  # NumPy takes long to name its own

@@ -12,7 +12,7 @@ eq, ne, lt, le, gt, ge = Tensor.eq, Tensor.ne, Tensor.lt, Tensor.le, Tensor.gt, 
 mm, bmm, equal, allclose = Tensor.mm, Tensor.bmm, Tensor.equal, Tensor.allclose
 flatten, reshape, squeeze, unsqueeze = Tensor.flatten, Tensor.reshape, Tensor.squeeze, Tensor.unsqueeze
 transpose, permute, t, numel = Tensor.transpose, Tensor.permute, Tensor.t, Tensor.numel
-narrow, split, chunk, flip, diag, gather = Tensor.narrow, Tensor.split, Tensor.chunk, Tensor.flip, Tensor.diag, Tensor.gather
+narrow, chunk, flip, diag, gather = Tensor.narrow, Tensor.chunk, Tensor.flip, Tensor.diag, Tensor.gather
 all, any, sum, mean, var, std, norm = Tensor.all, Tensor.any, Tensor.sum, Tensor.mean, Tensor.var, Tensor.std, Tensor.norm
 log1p, log_softmax = Tensor.log1p, Tensor.log_softmax
 
@@ -25,6 +25,10 @@ def max(x: Tensor, *given: typing.Any, **words: typing.Any) -> typing.Any:
 def min(x: Tensor, *given: typing.Any, **words: typing.Any) -> typing.Any:
     """The same for the smallest."""
     return minimum(x, given[0]) if given and isinstance(given[0], Tensor) else x.min(*given, **words)
+
+
+def split(x: Tensor, split_size_or_sections: typing.Any, dim: int = 0) -> typing.Tuple[Tensor, ...]:
+    return x.split(split_size_or_sections, dim)
 
 
 def is_tensor(x: object) -> bool:

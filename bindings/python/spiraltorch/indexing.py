@@ -130,7 +130,8 @@ def write_unseen(x: "Tensor", index: typing.Any, value: typing.Any) -> None:
     """Writes where x lies, whatever is recorded."""
     if is_followed(value):
         raise TypeError("what is written to elements would lose its gradient; give x.detach(), or use stack, cat or where")
-    _put(x._elements(), *_split(x, index), value.numpy() if isinstance(value, tensors.Tensor) else real_array(value))
+    numbers = value.numpy() if isinstance(value, tensors.Tensor) else real_array(value)
+    _put(x._elements(), *_split(x, index), numbers != 0 if x._is_bool else numbers)
     x._changed()
 
 

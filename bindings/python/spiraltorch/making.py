@@ -5,10 +5,11 @@ from __future__ import annotations
 import typing
 
 from . import _engine, meaning
-from .elements import bool_, dtype_of, float32, int64, numpy, real_array
-from .tensors import _CONCATENATE, Number, Tensor, _run, _sizes, _wrap
+from .elements import bool_, dtype_of, float32, float64, int64, numpy, real_array
+from .tensors import _CONCATENATE, Number, Tensor, _as_kind, _run, _sizes, _wrap
 
 _SHARED = {numpy.dtype(name) for name in ("float32", "float64", "int64")}
+_MOST_INPUTS = 1024  # of an operation, as in bindings/python/src/values.c
 
 
 def tensor(data: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None) -> Tensor:
@@ -32,21 +33,23 @@ def _filled(number: Number, shape: typing.Tuple[typing.Any, ...], dtype: typing.
     return _wrap(numpy.full(_sizes(shape), number), dtype_of(dtype) or float32, requires_grad)
 
 
-def zeros(*shape: typing.Any, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None) -> Tensor:
-    return _filled(0, shape, dtype, requires_grad)
+def zeros(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, requires_grad: bool = False,
+          device: typing.Any = None) -> Tensor:
+    return _filled(0, shape or (size,), dtype, requires_grad)
 
 
 empty = zeros  # PyTorch leaves the elements unset
 
 
-def ones(*shape: typing.Any, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None) -> Tensor:
-    return _filled(1, shape, dtype, requires_grad)
+def ones(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, requires_grad: bool = False,
+         device: typing.Any = None) -> Tensor:
+    return _filled(1, shape or (size,), dtype, requires_grad)
 
 
 def full(size: typing.Any, fill_value: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False,
          device: typing.Any = None) -> Tensor:
     """Of the dtype that the number has in Python, where none is given."""
-    number = fill_value.item() if isinstance(fill_value, Tensor) else fill_value
+    number = fill_value.item() if isinstance(fill_value, (Tensor, numpy.generic)) else fill_value
     kind = bool_ if isinstance(number, bool) else int64 if isinstance(number, int) else float32
     return _filled(number, (size,), dtype or kind, requires_grad)
 
@@ -80,11 +83,22 @@ def arange(start: Number, end: typing.Optional[Number] = None, step: Number = 1,
 
 
 def cat(tensors: typing.Sequence[Tensor], dim: int = 0) -> Tensor:
-    return _run(_CONCATENATE, *tensors, integers=(dim,))
+    """Tensors one behind the other along an axis, in the widest of their dtypes. One of shape (0,) goes with any."""
+    parts = [each for each in tensors if getattr(each, "_shape", None) != (0,)] or list(tensors)
+    kinds = {each.dtype for each in tensors if isinstance(each, Tensor)}
+    if len(kinds) > 1:
+        widest = next(kind for kind in (float64, float32, int64) if kind in kinds)
+        parts = [_as_kind(each, widest) for each in parts]
+    if len(parts) > _MOST_INPUTS:
+        parts = [cat(parts[first:first + _MOST_INPUTS], dim) for first in range(0, len(parts), _MOST_INPUTS)]
+        return cat(parts, dim)
+    result = _run(_CONCATENATE, *parts, integers=(dim,))
+    result._is_bool = kinds == {bool_}
+    return result
 
 
 def stack(tensors: typing.Sequence[Tensor], dim: int = 0) -> Tensor:
-    shapes = {each.shape for each in tensors}
+    shapes = {each._shape for each in tensors}
     if len(shapes) == 1 and dim == 0 and () not in shapes:  # one behind the other, without a view of each
         return cat(tensors).reshape(len(tensors), *shapes.pop())
     return cat([each.unsqueeze(dim) for each in tensors], dim)

@@ -21,12 +21,15 @@ _Method = typing.TypeVar("_Method", bound=typing.Callable[..., typing.Any])
 
 
 def reduction(method: _Method) -> _Method:
-    """A method that numpy.sum and its like can call: they say axis and keepdims, and give dtype and out, which must be None."""
+    """A method that numpy.sum and its like can call: they say axis and keepdims, and give dtype and out, which must be None. Other
+    callers may give sum and mean a dtype, which elements get first."""
     @functools.wraps(method)
     def call(self: typing.Any, *given: typing.Any, **words: typing.Any) -> typing.Any:
         if not words:
             return method(self, *given)
         is_numpys = "out" in words
+        if not is_numpys and method.__name__ in ("sum", "mean"):
+            self = self.to(dtype=words.pop("dtype", None))
         for word in ("dtype", "out"):
             if words.pop(word, None) is not None:
                 raise TypeError(f"{word}: a tensor's {method.__name__} has none; give x.detach().numpy()")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import typing
 
-from .tensors import _MAXIMUM, _MINIMUM, Number, Tensor, _binary, _power
+from .tensors import _MAXIMUM, _MINIMUM, Tensor, _binary, _Operand, _power
 
 
 def maximum(a: Tensor, b: Tensor) -> Tensor:
@@ -20,7 +20,7 @@ def pow(x: typing.Any, exponent: typing.Any) -> Tensor:
     return _power(x, exponent)
 
 
-def clamp(x: Tensor, min: typing.Optional[Number] = None, max: typing.Optional[Number] = None) -> Tensor:
+def clamp(x: Tensor, min: typing.Optional[_Operand] = None, max: typing.Optional[_Operand] = None) -> Tensor:
     return x.clamp(min, max)
 
 

@@ -23,6 +23,10 @@ def is_followed(*operands: object) -> bool:
 class _Block:
     """A block within which operations are recorded, or not; or a function that it decorates, which may be a generator."""
 
+    def __new__(cls, *given: typing.Any, **words: typing.Any) -> typing.Any:
+        """A function as the argument is decorated: ``@no_grad`` is ``@no_grad()``."""
+        return typing.cast(typing.Any, cls)()(given[0]) if given and callable(given[0]) else super().__new__(cls)
+
     def __init__(self, mode: bool) -> None:
         self.mode = mode
 

@@ -25,7 +25,7 @@ def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any 
     else:
         found = _engine.topk(array, k, dim, descending, **words)
     indices = _wrap(found.indices)
-    return _engine.TopK((x if dim is not None else x.reshape(-1)).gather(-1 if dim is None else dim, indices), indices)
+    return _engine.TopK((x if dim is not None else x.reshape(-1))._gather(-1 if dim is None else dim, indices), indices)
 
 
 def _rows(x: Tensor, dim: typing.Optional[int]) -> Tensor:

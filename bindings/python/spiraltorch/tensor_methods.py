@@ -96,7 +96,7 @@ class TensorMethods(Numbers):
     def div_(self: "Tensor", other: _Operand) -> "Tensor":
         return self._become(self / other)
 
-    def clamp_(self: "Tensor", min: typing.Optional[_Number] = None, max: typing.Optional[_Number] = None) -> "Tensor":
+    def clamp_(self: "Tensor", min: typing.Optional[_Operand] = None, max: typing.Optional[_Operand] = None) -> "Tensor":
         return self._become(self.clamp(min, max))
 
     def fill_(self: "Tensor", value: _Operand) -> "Tensor":
@@ -152,15 +152,15 @@ class TensorMethods(Numbers):
 
         return full(size, fill_value, dtype=dtype or self.dtype, device=device, requires_grad=requires_grad)
 
-    def new_zeros(self: "Tensor", *size: typing.Any, **options: typing.Any) -> "Tensor":
+    def new_zeros(self: "Tensor", *sizes: typing.Any, size: typing.Any = (), **options: typing.Any) -> "Tensor":
         from .tensors import _sizes
 
-        return self.new_full(_sizes(size), 0, **options)
+        return self.new_full(_sizes(sizes or (size,)), 0, **options)
 
-    def new_ones(self: "Tensor", *size: typing.Any, **options: typing.Any) -> "Tensor":
+    def new_ones(self: "Tensor", *sizes: typing.Any, size: typing.Any = (), **options: typing.Any) -> "Tensor":
         from .tensors import _sizes
 
-        return self.new_full(_sizes(size), 1, **options)
+        return self.new_full(_sizes(sizes or (size,)), 1, **options)
 
     new_empty = new_zeros
 
@@ -233,11 +233,11 @@ class TensorMethods(Numbers):
             raise ValueError(f"repeat: {times} for a tensor that has {self.ndim} axes; give a number for each, from 0 on")
         return _taken(self, lambda elements: numpy.tile(elements, times))
 
-    def flip(self: "Tensor", *dims: typing.Any) -> "Tensor":
+    def flip(self: "Tensor", *given: typing.Any, dims: typing.Any = ()) -> "Tensor":
         """With the elements of these axes in reverse order."""
         from .tensors import _sizes
 
-        axes = tuple(self._axis(dim) for dim in _sizes(dims)) if self.ndim else ()
+        axes = tuple(self._axis(dim) for dim in _sizes(given or (dims,))) if self.ndim else ()
         return _taken(self, lambda elements: numpy.flip(elements, axes))
 
     def diag(self: "Tensor", diagonal: int = 0) -> "Tensor":
@@ -250,19 +250,19 @@ class TensorMethods(Numbers):
         if count == 0:
             return self.new_zeros(size, size)
         rows = self[numpy.clip(numpy.arange(size) + min(diagonal, 0), 0, count - 1)]
-        return where(_wrap(numpy.eye(size, k=diagonal), bool_), rows.unsqueeze(1), 0)
+        return where(_wrap(numpy.eye(size, k=diagonal), bool_), rows.unsqueeze(1), False)
 
     def tril(self: "Tensor", diagonal: int = 0) -> "Tensor":
         """A matrix, or several, with 0 above a diagonal."""
         from .tensors import _wrap, where
 
-        return where(_wrap(numpy.tri(*self.shape[-2:], diagonal), bool_), self, 0)
+        return where(_wrap(numpy.tri(*self.shape[-2:], diagonal), bool_), self, False)
 
     def triu(self: "Tensor", diagonal: int = 0) -> "Tensor":
         """The same with 0 below it."""
         from .tensors import _wrap, where
 
-        return where(_wrap(numpy.tri(*self.shape[-2:], diagonal - 1), bool_), 0, self)
+        return where(_wrap(numpy.tri(*self.shape[-2:], diagonal - 1), bool_), False, self)
 
     # ---- over axes ----
 
@@ -301,9 +301,11 @@ class TensorMethods(Numbers):
         if p in ("fro", 2, None):
             return _root((self * self).sum(dim, keepdim))
         if p in (numpy.inf, -numpy.inf):
-            flat = self.abs() if dim is not None else self.abs().reshape(-1)
-            found = (flat.max if p > 0 else flat.min)(0 if dim is None else dim, keepdim and dim is not None).values
-            return found.reshape((1,) * self.ndim) if keepdim and dim is None else found
+            from .tensors import _MAX, _reduce
+
+            sign = 1 if p > 0 else -1
+            found = _reduce(_MAX, self.abs() * sign, dim, keepdim) if dim is not None else (self.abs() * sign).max()
+            return (found.reshape((1,) * self.ndim) if keepdim and dim is None else found) * sign
         if not isinstance(p, (int, float)):
             raise ValueError(f'p: {p!r}; it is a number, inf or "fro"')
         if p == 0:

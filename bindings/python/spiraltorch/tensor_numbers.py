@@ -2,10 +2,20 @@
 """What a tensor is for Python, NumPy and other libraries: its shape, its dtype, and its numbers."""
 from __future__ import annotations
 
+import math
 import typing
 
-from . import _engine, running
+from . import _engine, meaning, running
 from .elements import DTYPES, bool_, dtype as dtype, int64, numpy
+
+
+class Size(typing.Tuple[int, ...]):
+    """A tensor's shape after as_torch(). Its type tells FloatTensor(x.size()) from FloatTensor((2, 3)), which has these two numbers."""
+
+    __slots__ = ()
+
+    def numel(self) -> int:
+        return math.prod(self)
 
 
 class Numbers(_engine.Value):
@@ -15,7 +25,7 @@ class Numbers(_engine.Value):
 
     @property
     def shape(self) -> typing.Tuple[int, ...]:
-        return self._shape
+        return Size(self._shape) if meaning.torch_meaning else self._shape
 
     @property
     def dtype(self) -> "dtype":
@@ -30,7 +40,7 @@ class Numbers(_engine.Value):
         return running.CPU
 
     def size(self, dim: typing.Optional[int] = None) -> typing.Any:
-        return self._shape if dim is None else self._shape[dim]
+        return self.shape if dim is None else self._shape[dim]
 
     def dim(self) -> int:
         return len(self._shape)
@@ -43,7 +53,7 @@ class Numbers(_engine.Value):
         return int(dim % axes)
 
     def numel(self) -> int:
-        return int(numpy.prod(self._shape, dtype=numpy.int64))
+        return math.prod(self._shape)
 
     def __bool__(self) -> bool:
         return bool(self.item())
@@ -60,7 +70,7 @@ class Numbers(_engine.Value):
         return int(self.item())
 
     def __format__(self, how: str) -> str:
-        return format(self.item(), how) if how and not self._shape else format(str(self), how)
+        return format(self.item(), how) if (how or meaning.torch_meaning) and not self._shape else format(str(self), how)
 
     def __repr__(self) -> str:
         text = numpy.array2string(self.numpy(), separator=", ", precision=4, prefix="tensor(")

@@ -15,7 +15,7 @@ import operator
 import typing
 
 from . import _engine, meaning, numpy_calls
-from .elements import DTYPES, OF_ARRAYS, bool_ as bool_, dtype as dtype, dtype_of, float32, float64, int64, numpy, real_array
+from .elements import DTYPES, OF_ARRAYS, bool_ as bool_, dtype as dtype, dtype_of, float16, float32, float64, int64, numpy, real_array
 from .recording import is_followed, is_grad_enabled
 from .tensor_history import History
 
@@ -57,6 +57,7 @@ class Tensor(History):
     """Numbers of any shape, with what they were made from where a gradient is wanted. Make one with ``tensor``, ``zeros`` and the like."""
 
     _is_parameter = False
+    _successor: typing.Optional["Tensor"] = None  # what a module has in its place, since that got another dtype
 
     def __len__(self) -> int:
         if not self._shape:
@@ -103,6 +104,10 @@ class Tensor(History):
     def double(self) -> "Tensor":
         return self.to(float64)
 
+    def half(self) -> "Tensor":
+        """TypeError: no tensor has float16."""
+        return self.to(float16)
+
     def long(self) -> "Tensor":
         return self.to(int64)
 
@@ -134,7 +139,9 @@ class Tensor(History):
     def __pow__(self, power: _Operand) -> "Tensor":
         return _power(self, power)
 
-    pow = __pow__
+    def pow(self, power: typing.Any = None, *, exponent: typing.Any = None) -> "Tensor":
+        """exponent: PyTorch's name for power."""
+        return _power(self, exponent if power is None else power)
 
     def __rpow__(self, base: _Operand) -> "Tensor":
         return _power(base, self)
@@ -156,6 +163,25 @@ class Tensor(History):
 
     def __itruediv__(self, other: _Operand) -> "Tensor":
         return _in_place(self, self / other)
+
+    def _or_in_place(self, result: "Tensor") -> "Tensor":
+        """The other operators with = give a new tensor, unless as_torch() was called."""
+        return _in_place(self, result) if meaning.torch_meaning else result
+
+    def __ipow__(self, other: _Operand) -> "Tensor":
+        return self._or_in_place(self**other)
+
+    def __ifloordiv__(self, other: _Operand) -> "Tensor":
+        return self._or_in_place(self // other)
+
+    def __imod__(self, other: _Operand) -> "Tensor":
+        return self._or_in_place(self % other)
+
+    def __iand__(self, other: typing.Any) -> "Tensor":
+        return self._or_in_place(self & other)
+
+    def __ior__(self, other: typing.Any) -> "Tensor":
+        return self._or_in_place(self | other)
 
     def __array_ufunc__(self, function: typing.Any, method: str, *operands: typing.Any, **words: typing.Any) -> typing.Any:
         return numpy_calls.answer(function, method, operands, words)
@@ -219,9 +245,12 @@ class Tensor(History):
 
     __abs__ = abs
 
-    def clamp(self, min: typing.Optional[Number] = None, max: typing.Optional[Number] = None) -> "Tensor":
+    def clamp(self, min: typing.Optional[_Operand] = None, max: typing.Optional[_Operand] = None) -> "Tensor":
         if min is None and max is None:
             raise ValueError("clamp: give min, max or both")
+        if isinstance(min, Tensor) or isinstance(max, Tensor):  # at a bound the gradient is the element's, and NaN stays
+            raised = self if min is None else where((self >= min) | (self != self), self, min)
+            return raised if max is None else where((raised <= max) | (raised != raised), raised, max)
         if self._kind == "int64" and not isinstance(min, float) and not isinstance(max, float):
             return _wrap(numpy.clip(self.numpy(), min, max))
         return _run(_CLAMP, _as_float(self), numbers=(-math.inf if min is None else min, math.inf if max is None else max))
@@ -281,9 +310,21 @@ class Tensor(History):
         return turn(found) if dim is None else _engine.TopK(turn(found.values), found.indices)
 
     def gather(self, dim: int, index: "Tensor") -> "Tensor":
-        """Elements by their places along an axis; index has the shape of this tensor but for that axis."""
+        """Elements by their places along an axis; along others index is no longer than this tensor. A place of -1 gives 0, and is an
+        IndexError after as_torch()."""
+        if meaning.torch_meaning and (index.numpy() < 0).any():
+            raise IndexError(f"index: has {index.numpy().min()}; places are from 0 on")
+        axis, part = self._axis(dim), self
+        for other, (own, size) in enumerate(zip(self.shape, index.shape, strict=False)):
+            part = part.narrow(other, 0, size) if other != axis and size < own else part
+        found = part._gather(dim, index)
+        found._is_bool = self._is_bool
+        return found
+
+    def _gather(self, dim: int, index: "Tensor") -> "Tensor":
+        """As the tape has it, for selections: their places may be -1."""
         if not self.ndim:
-            return self.reshape(1).gather(0, index.reshape(1)).reshape(())
+            return self.reshape(1)._gather(0, index.reshape(1)).reshape(())
         if dim in (-1, self.ndim - 1):
             return _run(_GATHER, self, index)
         return _run(_GATHER, self.transpose(dim, -1), index.transpose(dim, -1)).transpose(dim, -1)
@@ -294,8 +335,8 @@ class Tensor(History):
 
     # ---- shapes ----
 
-    def reshape(self, *shape: typing.Any) -> "Tensor":
-        result = _run(_RESHAPE, self, integers=_sizes(shape))
+    def reshape(self, *sizes: typing.Any, shape: typing.Any = ()) -> "Tensor":
+        result = _run(_RESHAPE, self, integers=_sizes(sizes or (shape,)))
         result._is_bool = self._is_bool
         return result
 
@@ -314,8 +355,8 @@ class Tensor(History):
         drop = {self._axis(dim)} if dim is not None else set(range(self.ndim))
         return self.reshape(*[size for axis, size in enumerate(self.shape) if axis not in drop or size != 1])
 
-    def permute(self, *dims: typing.Any) -> "Tensor":
-        result = _run(_PERMUTE, self, integers=_sizes(dims))
+    def permute(self, *order: typing.Any, dims: typing.Any = ()) -> "Tensor":
+        result = _run(_PERMUTE, self, integers=_sizes(order or (dims,)))
         result._is_bool = self._is_bool
         return result
 
@@ -496,6 +537,8 @@ def _largest(x: Tensor) -> Tensor:
 
 def matmul(a: Tensor, b: Tensor) -> Tensor:
     """The matrix product over the last two axes; a vector counts as one row, or column."""
+    if a._kind == b._kind == "int64":
+        return _by_numpy(numpy.matmul, a, b)
     if a.ndim == 1 or b.ndim == 1:
         left, right = a.reshape(1, -1) if a.ndim == 1 else a, b.reshape(-1, 1) if b.ndim == 1 else b
         result = matmul(left, right)

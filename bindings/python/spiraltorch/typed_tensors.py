@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import typing
 
-from .elements import dtype, float32, float64, int64
+from .elements import dtype, float32, float64, int64, numpy
 from .making import tensor, zeros
+from .tensor_numbers import Size
 from .tensors import Tensor
 
 
@@ -20,7 +21,7 @@ class FloatTensor(metaclass=_OfDtype):
     of: dtype = float32
 
     def __new__(cls, *data: typing.Any) -> typing.Any:
-        if not data or isinstance(data[0], int):
+        if not data or isinstance(data[0], (int, numpy.integer, Size)):
             return zeros(*data or (0,), dtype=cls.of)
         return tensor(data[0], dtype=cls.of)
 

@@ -95,6 +95,46 @@ def test_data_is_written_to_while_gradients_are_recorded():
     assert weight.sum() == 40
 
 
+def test_assigned_data_leaves_the_old_elements_alone():
+    weight, average = grid(requires_grad=True), torch.ones(3, 4)
+    optimiser = torch.optim.SGD([weight], 1)
+    before, row, array = weight.data, weight.data[1], weight.detach().numpy()
+    weight.data = average
+    average += 1
+    assert weight.sum() == 24 and before.tolist() == array.tolist() == grid().tolist() and row.tolist() == [4, 5, 6, 7]
+    weight.data = before
+    weight.sum().backward()
+    weight.grad.data = weight.grad * 2
+    optimiser.step()
+    assert weight.tolist() == array.tolist() == (grid() - 2).tolist() and average.sum() == 24
+
+
+@pytest.mark.parametrize("take", [lambda x: x.T, lambda x: x[:, 1], lambda x: x[::2, 1:]])
+def test_a_parameter_with_gaps_learns(take):
+    whole, expected = grid(), grid()
+    weight = torch.nn.Parameter(take(whole))
+    optimiser = torch.optim.SGD([weight], 0.25)
+    for _ in range(2):
+        optimiser.zero_grad()
+        (weight * weight).sum().backward()
+        optimiser.step()
+    take(expected).mul_(0.25)
+    assert whole.tolist() == expected.tolist()
+
+
+def test_statistics_with_gaps_move():
+    norm, both = torch.nn.BatchNorm1d(4, momentum=1), torch.zeros(4, 2)
+    norm.running_mean, norm.running_var = both[:, 0], both[:, 1]
+    norm(grid())
+    assert both.tolist() == [[4, 16], [5, 16], [6, 16], [7, 16]]
+
+
+def test_a_state_is_written_to():
+    layer = torch.nn.Linear(2, 1)
+    layer.state_dict()["weight"].fill_(3)
+    assert layer.weight.tolist() == [[3, 3]] and layer.weight.requires_grad
+
+
 def test_a_view_that_changed_gives_no_wrong_gradient():
     weight = torch.ones(3, requires_grad=True)
     buffer = torch.ones(2, 3)

@@ -44,8 +44,8 @@ x[:] = y; x.add_(y); x[:1].zero_(); x.transpose({dim}, {dim2}).mul_(2); x.fill_(
 x.copy_(y); x.unsqueeze(0).add_(1); x.permute({order}).add_(1, alpha=2); x.narrow({dim}, 0, 1).fill_(7); x.data.add_(1)
 x.squeeze().mul_(3); x.clamp_(-1, 1); y.copy_(x); x.split(1)[0].zero_(); x.view_as(x)[0] = 5; x.chunk(2, {dim})[-1].add_(1)
 """
-# Dtypes do not mix on the way back, and what has a history is not written to through its parts. Both say so.
-LIMITS = "lose its gradient; give both tensors one dtype", "changed in place, and has the old ones"
+# A tensor with a history is not written to through its parts, and says so.
+LIMIT = "changed in place, and has the old ones"
 KINDS = {"float32": 1e-4, "float64": 1e-9, "int64": 0}
 
 
@@ -123,7 +123,7 @@ def compare(ours, theirs, tolerance, what):
 
 
 def check(seed):
-    """What is wrong with a case, as a text; "" where nothing is, None where the call is refused by PyTorch, or by a limit of ours."""
+    """What is wrong with a case, as a text; "" where nothing is, None where PyTorch refuses the call, LIMIT where we alone do."""
     case = Case(seed)
     try:
         theirs = case.run(torch)
@@ -138,7 +138,7 @@ def check(seed):
             if other is not None and torch.isfinite(theirs[0]).all() and not (own is None and not other.any()):
                 compare(own, other, tolerance * 10, f"the gradient by {name}")
     except Exception as error:
-        return None if any(limit in str(error) for limit in LIMITS) else f"seed {seed}: {case}\n{type(error).__name__}: {error}"
+        return LIMIT if LIMIT in str(error) else f"seed {seed}: {case}\n{type(error).__name__}: {error}"
     return ""
 
 
@@ -147,9 +147,9 @@ def main(count=2000, seed=0):
     meaning.torch_meaning = True  # what as_torch() does, but for taking PyTorch's name
     spiraltorch._engine.set_views()
     found = [check(each) for each in range(seed, seed + count)]
-    wrong = [each for each in found if each]
+    wrong = [each for each in found if each and each != LIMIT]
     print("\n\n".join(wrong[:20]))
-    print(f"{count} calls, {found.count(None)} refused, {len(wrong)} differ")
+    print(f"{count} calls, {found.count(None)} refused by PyTorch, {found.count(LIMIT)} refused here alone, {len(wrong)} differ")
     sys.exit(bool(wrong))
 
 

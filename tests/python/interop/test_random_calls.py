@@ -17,5 +17,5 @@ def test_random_calls_give_what_pytorch_gives():
     if "Numpy is not available" in ran.stderr:
         pytest.skip("this PyTorch knows no NumPy of this version")
     assert ran.returncode == 0, ran.stdout + ran.stderr
-    calls, refused = map(int, re.findall(r"(\d+) (?:calls|refused)", ran.stdout))
-    assert calls - refused >= 1800
+    calls, *refused = map(int, re.findall(r"(\d+) (?:calls|refused)", ran.stdout))
+    assert calls - sum(refused) >= 1800

@@ -116,6 +116,7 @@ LAYERS = [
     ("Conv2d(2, 3, 3, (4, 2), (2, 1))", (2, 9, 8)), ("ConvTranspose2d(3, 5, 4, 2, 1)", (2, 3, 4, 3)),
     ("ConvTranspose2d(3, 2, 3, 3, 0, 2, bias=False, dilation=2)", (2, 3, 4, 3)), ("MaxPool2d(3, 2, 1)", (2, 3, 7, 8)),
     ("MaxPool2d((2, 3), ceil_mode=True)", (2, 3, 7, 8)), ("MaxPool2d((2, 2))", (2, 3, 7, 8)), ("MaxPool2d(3, 2, dilation=2)", (3, 7, 8)),
+    ("ConvTranspose2d(3, 2, (3, 2), (2, 3), (1, 0), (1, 2))", (2, 3, 4, 3)), ("ConvTranspose2d(3, 2, 3, (1, 2), 2)", (3, 4, 3)),
     ("PixelShuffle(2)", (2, 8, 3, 3)), ("BatchNorm1d(5)", (6, 5)), ("BatchNorm1d(5)", (6, 5, 3)),
     ("BatchNorm2d(3, affine=False)", (4, 3, 2, 2)), ("BatchNorm2d(3, track_running_stats=False)", (4, 3, 2, 2)),
     ("BatchNorm2d(3, momentum=None)", (4, 3, 2, 2)), ("LayerNorm((3, 4))", (2, 3, 4)),
@@ -164,7 +165,8 @@ def test_layers_are_the_same(text, shape):
     x = numpy.random.default_rng(6).standard_normal(shape).astype("float32")
     modules = [eval("nn." + text, {"nn": library.nn}) for library in (ours, theirs)]
     same_weights(*modules)
-    assert repr(modules[0]) == repr(modules[1])
+    shown = re.sub(r"(affine=\w+), bias=\w+", r"\1", repr(modules[1]))  # which later releases than 1.13 add to norms
+    assert repr(modules[0]) == shown
     found = [[each.detach().numpy().copy() for each in tried(library, module, x)]
              for library, module in zip((ours, theirs), modules, strict=True)]
     states = [[(name, each.detach().numpy()) for name, each in module.state_dict().items()] for module in modules]

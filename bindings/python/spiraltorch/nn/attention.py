@@ -28,6 +28,7 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
     """softmax(q k^T / sqrt(d)) v over the last two axes; without a mask and dropout, scores are never kept.
 
     attn_mask: of bool, True where a key is seen; of floats, what is added to scores. A bool at its place is is_causal, which had it before.
+    A query that sees no key gives 0.
     is_causal: queries see keys up to their own place. Where there are fewer queries than keys they are the last ones; with PyTorch's
     meaning the first.
     """
@@ -44,13 +45,19 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
             query = query * (scale * math.sqrt(query.shape[-1]))
         flat = [each.reshape(-1, *each.shape[-2:]) for each in (query, key, value)]
         return _run(_tensors._ATTENTION, *flat, integers=(1, is_causal)).reshape(*query.shape)
-    return attend(query, key, value, _causal(queries, keys) if is_causal else attn_mask, dropout_p, scale)[0]
+    mask = _causal(queries, keys) if is_causal else attn_mask
+    blind = None if mask is None else (~mask if mask.dtype is bool_ else mask == -math.inf).all(-1, keepdim=True)
+    if blind is None or not blind.any():
+        return attend(query, key, value, mask, dropout_p, scale)[0]
+    return where(blind, 0.0, attend(query, key, value, mask.masked_fill(blind, True), dropout_p, scale)[0])
 
 
 def attend(query: Tensor, key: Tensor, value: Tensor, mask: typing.Optional[Tensor], dropout_p: float = 0.0,
            scale: typing.Optional[float] = None) -> typing.Tuple[Tensor, Tensor]:
     """The same by way of all scores; and what share each key has."""
-    scores = _run(_tensors._MATMUL, query, key, integers=(0, 1)) * (1 / math.sqrt(query.shape[-1]) if scale is None else scale)
+    is_alike = query.shape[:-2] == key.shape[:-2]
+    scores = _run(_tensors._MATMUL, query, key, integers=(0, 1)) if is_alike else matmul(query, key.transpose(-1, -2))
+    scores = scores * (1 / math.sqrt(query.shape[-1]) if scale is None else scale)
     if mask is not None:
         scores = where(mask, scores, -math.inf) if mask.dtype is bool_ else scores + mask
     shares = dropout(scores.softmax(-1), dropout_p)

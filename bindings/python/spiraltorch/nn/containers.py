@@ -15,9 +15,9 @@ __all__ = ["ModuleDict", "ModuleList", "Sequential"]
 class ModuleList(Module):
     """Modules by number."""
 
-    def __init__(self, modules: typing.Iterable[Module] = ()) -> None:
+    def __init__(self, modules: typing.Optional[typing.Iterable[Module]] = None) -> None:
         super().__init__()
-        self.extend(modules)
+        self.extend(() if modules is None else modules)
 
     def append(self, module: Module) -> "ModuleList":
         setattr(self, str(len(self)), module)
@@ -27,6 +27,8 @@ class ModuleList(Module):
         for each in modules:
             self.append(each)
         return self
+
+    __iadd__ = extend
 
     def insert(self, index: int, module: Module) -> None:
         """Those from this place on move up by one."""

@@ -18,7 +18,7 @@ _Sizes = typing.Union[int, typing.Sequence[int]]
 
 
 def _pair(name: str, given: _Sizes) -> typing.Tuple[int, int]:
-    sizes = (given, given) if isinstance(given, int) else tuple(int(each) for each in given)
+    sizes = (int(given),) * 2 if isinstance(given, (int, numpy.integer)) else tuple(int(each) for each in given)
     if len(sizes) != 2:
         raise ValueError(f"{name}: {given!r}; it is one number, or two: for lines and for columns")
     return sizes
@@ -81,16 +81,21 @@ def conv2d(x: Tensor, weight: Tensor, bias: typing.Optional[Tensor] = None, stri
 def conv_transpose2d(x: Tensor, weight: Tensor, bias: typing.Optional[Tensor] = None, stride: _Sizes = 1, padding: _Sizes = 0,
                      output_padding: _Sizes = 0, groups: int = 1, dilation: _Sizes = 1) -> Tensor:
     """The way back of a convolution, by which images grow. weight: channels x outputs x rows x columns."""
-    sizes = []
-    for name, given in (("stride", stride), ("padding", padding), ("output_padding", output_padding)):
-        pair = _pair(name, given)
-        if pair[0] != pair[1]:
-            raise ValueError(f"{name}: {pair}; of a transposed convolution both must be the same")
-        sizes.append(pair[0])
     if groups != 1:
         raise ValueError(f"groups: {groups}; of a transposed convolution there is one")
+    if x.ndim == 3:
+        return conv_transpose2d(x.unsqueeze(0), weight, bias, stride, padding, output_padding, groups, dilation).squeeze(0)
+    steps, around, more = _pair("stride", stride), _pair("padding", padding), _pair("output_padding", output_padding)
     apart = _pair("dilation", dilation)
-    return _run(_CONV_TRANSPOSE2D, x, weight if apart == (1, 1) else _spread(weight, apart), bias, integers=tuple(sizes))
+    weight = weight if apart == (1, 1) else _spread(weight, apart)
+    if all(pair[0] == pair[1] for pair in (steps, around, more)):
+        return _run(_CONV_TRANSPOSE2D, x, weight, bias, integers=(steps[0], around[0], more[0]))
+    if min(steps) < 1 or min(*around, *more) < 0:
+        raise ValueError(f"stride {steps}, padding {around}, output_padding {more}: the first is at least 1, and the others 0")
+    # The kernel has one stride for both axes. Zeros between the image's numbers stand for the two, and padding is cut off afterwards.
+    spread = _padded(_padded(_spread(x, steps), 2, 0, more[0]), 3, 0, more[1])
+    whole = _run(_CONV_TRANSPOSE2D, spread, weight, bias, integers=(1, 0, 0))
+    return whole.narrow(2, around[0], whole.shape[2] - 2 * around[0]).narrow(3, around[1], whole.shape[3] - 2 * around[1])
 
 
 _CONV_TRANSPOSE2D = 91  # by the numbers of bindings/python/src/values.c

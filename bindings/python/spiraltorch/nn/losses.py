@@ -142,6 +142,8 @@ def binary_cross_entropy(x: Tensor, target: Tensor, weight: _Weight = None, size
     if weight is None and reduction != "none" and x.numel() > 0:
         found = _run(_PROBABILITIES, x, target)
         return found if reduction == "mean" else found * x.numel()
+    if not ((x.numpy() >= 0) & (x.numpy() <= 1)).all():
+        raise ValueError("x: has NaN or numbers outside of 0 to 1; give probabilities, or take binary_cross_entropy_with_logits")
     # 1 in place of 0, whose logarithm has no gradient.
     logs = [where(part > 0, where(part > 0, part, 1.0).log().clamp(min=-100), -100.0) for part in (x, 1 - x)]
     each = (target - 1) * logs[1] - target * logs[0]
@@ -156,7 +158,9 @@ def binary_cross_entropy_with_logits(x: Tensor, target: Tensor, weight: _Weight 
         return _run(_tensors._BINARY_CROSS_ENTROPY, x, target)
     if x.shape != target.shape:
         raise ValueError(f"target: has shape {tuple(target.shape)}; that of x is {tuple(x.shape)}")
-    log_share = ((-x.abs()).exp() + 1).log() + (-x).relu()  # -log sigmoid(x)
+    # -log sigmoid(x). Both parts take 0 for a number below it: abs and relu would leave it no slope there.
+    is_above = x > 0
+    log_share = (where(is_above, -x, x).exp() + 1).log() - where(is_above, 0.0, x)
     each = (1 - target) * x + (log_share if pos_weight is None else log_share * ((pos_weight - 1) * target + 1))
     return _reduced(each if weight is None else each * weight, reduction)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import typing
 
+from .. import meaning
 from ..elements import dtype_of, numpy
 from ..making import zeros_like
 from ..tensors import Tensor, _wrap
@@ -121,7 +122,8 @@ class Module:
     # ---- what is saved ----
 
     def state_dict(self, *, prefix: str = "") -> typing.Dict[str, Tensor]:
-        return dict(self._named(prefix, _is_saved))
+        """Parameters and buffers by name; after as_torch() their elements, shared, without a history."""
+        return {name: each.data if meaning.torch_meaning else each for name, each in self._named(prefix, _is_saved)}
 
     def load_state_dict(self, state: typing.Mapping[str, Tensor], strict: bool = True) -> MissingAndUnexpected:
         """Copies tensors by name. ValueError, before anything is changed, where one has another shape and, unless strict is False, where
@@ -142,8 +144,9 @@ class Module:
     # ---- what all of it is told ----
 
     def train(self: _Own, mode: bool = True) -> _Own:
-        for each in self.modules():
-            each.training = mode
+        self.training = mode
+        for each in self.children():
+            each.train(mode)
         return self
 
     def eval(self: _Own) -> _Own:
@@ -167,7 +170,7 @@ class Module:
         return self
 
     def to(self: _Own, *given: typing.Any, device: typing.Any = None, dtype: typing.Any = None, non_blocking: bool = False) -> _Own:
-        """Tensors of floats get another dtype, and are new ones then: make optimisers after it. device: the CPU alone."""
+        """Tensors of floats get another dtype, and are new ones then, which optimisers go on with. device: the CPU alone."""
         for each in (*given, device):
             if isinstance(each, Tensor):
                 dtype = each.dtype
@@ -193,7 +196,7 @@ class Module:
                 if id(each) not in made:
                     new = _wrap(each.detach().numpy(), kind, each.requires_grad)
                     new._is_parameter = each._is_parameter
-                    made[id(each)] = each, new
+                    made[id(each)], each._successor = (each, new), new
                 setattr(module, name, made[id(each)][1])
 
     def cpu(self: _Own) -> _Own:

@@ -104,6 +104,8 @@ class _BatchNorm(Module):
 
     def forward(self, x: Tensor) -> Tensor:
         mean, variance, momentum = self.running_mean, self.running_var, self.momentum
+        if meaning.torch_meaning and self.training and x.ndim > 1 and x.numel() == x.shape[1]:
+            raise ValueError(f"x: has shape {x.shape}, one number for each channel, and so no variance; give a larger batch, or eval()")
         if mean is None or variance is None:  # the batch's own always; what it would move is made for it
             mean, variance = (zeros(x.shape[1], dtype=x.dtype) for _ in range(2))
             return _run(_tensors._BATCH_NORM, x, self.weight, self.bias, mean, variance, numbers=(0, self.eps), training=True)

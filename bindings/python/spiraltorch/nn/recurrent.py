@@ -59,6 +59,10 @@ class _Recurrent(Module):
         given = () if hx is None else hx if self.kind == _LSTM else (hx,)
         if hx is not None and not has_batch:
             given = [each.unsqueeze(1) for each in given]
+        wanted = (len(self._runs()), steps.shape[1], size)
+        for each in given:
+            if each.shape != wanted:
+                raise ValueError(f"hx: has shape {each.shape}; it is layers, in each direction, x batch x hidden_size, {wanted}")
         ends: typing.List[Tensor] = []
         found: typing.List[Tensor] = []
         for number, (layer, ending) in enumerate(self._runs()):

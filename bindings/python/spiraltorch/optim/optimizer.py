@@ -24,6 +24,12 @@ def refuse(group: Group) -> None:
             raise ValueError(f"{name}: {group[name]!r}; there is none here, give 0 or False")
 
 
+def _latest(param: Tensor) -> Tensor:
+    while getattr(param, "_successor", None) is not None:
+        param = typing.cast(Tensor, param._successor)
+    return param
+
+
 class Optimizer:
     """param_groups are dicts, each of some parameters and their options, which may be changed at any time. Parameters without a gradient
     stay as they are."""
@@ -34,6 +40,7 @@ class Optimizer:
         self.defaults = options
         self.param_groups: typing.List[Group] = []
         self._moving: typing.List[typing.Optional[_engine.Optimiser]] = []  # one for each group; None: it has no parameters
+        self._opened: typing.List[typing.Tuple[Tensor, ...]] = []  # the parameters that each of these has
         given: typing.List[typing.Any] = [params] if isinstance(params, Tensor) else list(params)
         if not given:
             raise ValueError("params: there are none; give some, such as model.parameters()")
@@ -48,11 +55,33 @@ class Optimizer:
         if any(id(each) in known for each in group["params"]):
             raise ValueError("params: one is in a group already")
         self._moving.append(self._open(group))
+        self._opened.append(tuple(group["params"]))
         self.param_groups.append(group)
 
     def _open(self, group: Group) -> typing.Optional[_engine.Optimiser]:
         options = self._options(group)
         return _engine.Optimiser(tuple(group["params"]), options) if group["params"] else None
+
+    def _follow(self) -> None:
+        """Goes on with the parameters that groups have now, where a list was changed, or a module got another dtype."""
+        for number, (group, opened) in enumerate(zip(self.param_groups, self._opened, strict=True)):
+            params = group["params"]
+            if len(params) == len(opened) and all(now is then and now._successor is None for now, then in zip(params, opened, strict=True)):
+                continue
+            memories = {id(_latest(each)): self._memory(number, place) for place, each in enumerate(opened)}
+            group["params"] = [_latest(each) for each in params]
+            moving = self._open(group)
+            for place, each in enumerate(group["params"]):
+                self._restore(typing.cast(_engine.Optimiser, moving), place, memories.get(id(each), {}), each)
+            self._moving[number], self._opened[number] = moving, tuple(group["params"])
+
+    def _memory(self, number: int, place: int) -> typing.Dict[str, Tensor]:
+        """Copies of what is remembered of a parameter of a group, by PyTorch's names."""
+        steps, *tensors = typing.cast(_engine.Optimiser, self._moving[number]).get_state(place)
+        if tensors[0] is None:
+            return {}
+        counted = {"step": _wrap(numpy.float32(steps))} if len(self._words) > 1 else {}
+        return {**counted, **dict(zip(self._words, typing.cast(typing.List[Tensor], tensors), strict=False))}
 
     def _options(self, group: Group) -> Options:
         """Kind, rate, momentum, memory, epsilon, weight_decay and nesterov."""
@@ -64,6 +93,7 @@ class Optimizer:
         if closure is not None:
             with enable_grad():
                 loss = closure()
+        self._follow()
         options = [self._options(group) for group in self.param_groups]
         for moving, each in zip(self._moving, options, strict=True):
             if moving is not None:
@@ -72,20 +102,20 @@ class Optimizer:
 
     def zero_grad(self, set_to_none: bool = True) -> None:
         """set_to_none: False leaves gradients of 0 where there are some, by which a step still moves what has momentum or decays."""
+        self._follow()
         for group in self.param_groups:
             for each in group["params"]:
                 each.grad = None if set_to_none or each.grad is None else zeros_like(each)
 
     def state_dict(self) -> typing.Dict[str, typing.Any]:
         """Copies of what it remembers and of its options, in PyTorch's layout: parameters are numbers."""
+        self._follow()
         state, groups = {}, []
         first = 0
-        for group, moving in zip(self.param_groups, self._moving, strict=True):
+        for number, group in enumerate(self.param_groups):
             for place in range(len(group["params"])):
-                steps, *tensors = typing.cast(_engine.Optimiser, moving).get_state(place)
-                if tensors[0] is not None:
-                    counted = {"step": _wrap(numpy.float32(steps))} if len(self._words) > 1 else {}
-                    state[first + place] = {**counted, **dict(zip(self._words, tensors, strict=False))}
+                if memory := self._memory(number, place):
+                    state[first + place] = memory
             groups.append({**group, "params": list(range(first, first + len(group["params"])))})
             first += len(group["params"])
         return {"state": state, "param_groups": groups}
@@ -97,6 +127,7 @@ class Optimizer:
             memories = [[dict(state.get(number, {})) for number in group["params"]] for group in saved]
         except (KeyError, TypeError, ValueError):
             raise ValueError("state_dict: is none of an optimiser, which has a state and param_groups") from None
+        self._follow()
         counts, own = [len(each) for each in memories], [len(group["params"]) for group in self.param_groups]
         if counts != own:
             raise ValueError(f"state_dict: has groups with {counts} parameters; here they have {own}")

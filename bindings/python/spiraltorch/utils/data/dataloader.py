@@ -49,8 +49,9 @@ class DataLoader:
         if shuffle and (sampler is not None or batch_sampler is not None):
             raise ValueError("shuffle: the sampler says in which order items come; give one of them")
         self.dataset, self.batch_size, self.drop_last, self.num_workers = dataset, batch_size, drop_last, num_workers
-        self.sampler = sampler or (RandomSampler(dataset, generator=generator) if shuffle else SequentialSampler(dataset))
-        self.batch_sampler, self.collate_fn = batch_sampler, collate_fn
+        if sampler is None:
+            sampler = RandomSampler(dataset, generator=generator) if shuffle else SequentialSampler(dataset)
+        self.sampler, self.batch_sampler, self.collate_fn = sampler, batch_sampler, collate_fn
 
     def __len__(self) -> int:
         if self.batch_sampler is not None:
@@ -70,7 +71,7 @@ class DataLoader:
 
     def __iter__(self) -> typing.Iterator[typing.Any]:
         for batch in self._batches():
-            if isinstance(self.dataset, TensorDataset) and self.collate_fn is None:
+            if type(self.dataset).__getitem__ is TensorDataset.__getitem__ and self.collate_fn is None:  # others take one number
                 yield list(self.dataset[numpy.asarray(batch)])
             else:
                 yield (self.collate_fn or default_collate)([self.dataset[number] for number in batch])

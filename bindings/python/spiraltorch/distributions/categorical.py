@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Distributions that a program draws from, and learns by, with PyTorch's names."""
+"""The distribution of a choice among classes."""
 from __future__ import annotations
 
 import typing
 
-from .drawing import multinomial
-from .elements import int64, numpy
-from .tensors import Tensor
+from ..drawing import multinomial
+from ..elements import int64, numpy
+from ..tensors import Tensor
 
 __all__ = ["Categorical"]
 
@@ -21,8 +21,8 @@ class Categorical:
             raise ValueError("Categorical: give either probs or logits")
         if given.ndim < 1:
             raise ValueError("Categorical: the last axis of probs or logits is that of the classes; there is none")
-        if probs is not None and not (probs.detach().numpy() >= 0).all():
-            raise ValueError("probs: has NaN or numbers below 0")
+        if probs is not None and not ((probs.numpy() >= 0).all() and probs.numpy().any(-1).all()):
+            raise ValueError("probs: has NaN or numbers below 0, or a row of zeros")
         if logits is not None and numpy.isnan(logits.detach().numpy()).any():
             raise ValueError("logits: has NaN")
         if probs is not None:
