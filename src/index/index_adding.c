@@ -4,10 +4,10 @@
 
 #include "base/checked.h"
 #include "base/fail.h"
+#include "base/hash64.h"
 #include "base/memory.h"
 #include "base/plain_floats.h"
 #include "base/sized.h"
-#include "index/hash64.h"
 #include "index/index_state.h"
 #include "nearest/measured_rows.h"
 #include "nearest/nearest_request.h"

@@ -6,7 +6,7 @@
 
 #include "base/checked.h"
 #include "base/fail.h"
-#include "index/hash64.h"
+#include "base/hash64.h"
 #include "nearest/nearest_request.h"
 
 _Static_assert(sizeof(st_index_header) == ST_INDEX_ALIGNMENT && sizeof(st_part_head) == ST_INDEX_ALIGNMENT &&

@@ -2,8 +2,8 @@
 /* index_rows.c - rows by number, id and name. */
 #include <string.h>
 
+#include "base/hash64.h"
 #include "base/memory.h"
-#include "index/hash64.h"
 #include "index/index_state.h"
 
 /* ---- by number ------------------------------------------------------------------------------------------------------------------ */

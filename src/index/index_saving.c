@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "base/fail.h"
+#include "base/hash64.h"
 #include "base/memory.h"
-#include "index/hash64.h"
 #include "index/index_format.h"
 #include "io/lock_file.h"
 #include "io/system_error.h"

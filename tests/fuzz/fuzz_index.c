@@ -11,8 +11,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/hash64.h"
 #include "failing_host.h"
-#include "index/hash64.h"
 #include "index/index_format.h"
 #include "require.h"
 

@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
+#include "base/hash64.h"
 #include "failing_host.h"
-#include "index/hash64.h"
 #include "io/lock_file.h"
 #include "random_elements.h"
 #include "sanitized.h"

@@ -4,8 +4,8 @@
  * files, which the program xxhsum then finds as well. It takes 10 bytes a nanosecond. Against texts that are made to collide it does
  * nothing.
  */
-#ifndef ST_INDEX_HASH64_H
-#define ST_INDEX_HASH64_H
+#ifndef ST_BASE_HASH64_H
+#define ST_BASE_HASH64_H
 
 #include <stddef.h>
 #include <stdint.h>

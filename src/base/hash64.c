@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* hash64.c - see hash64.h. Names are those of the specification. */
-#include "index/hash64.h"
+#include "base/hash64.h"
 
 #include <string.h>
 
