@@ -2,6 +2,7 @@
 /*
  * passes.h - any window of a row that is too long to hold but can be read several times, such as the median of a file: a
  * few counting passes close in on the window, and one more gathers it. The row may lie in parts on several machines.
+ * sketch.h needs one pass alone, and is not exact.
  */
 #ifndef SPIRALTORCH_PASSES_H
 #define SPIRALTORCH_PASSES_H

@@ -46,6 +46,7 @@
 #include "sample.h"
 #include "selection.h"
 #include "shared_values.h"
+#include "sketch.h"
 #include "spiralk.h"
 #include "status.h"
 #include "stream.h"

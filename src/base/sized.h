@@ -50,6 +50,7 @@
 #define ST_LAST_st_rank_buffers workspace_size
 #define ST_LAST_st_ranking_lists rows
 #define ST_LAST_st_rules_cost rules
+#define ST_LAST_st_sketch_info nans
 #define ST_LAST_st_solving residual
 #define ST_LAST_st_spiralk_counts penalties
 #define ST_LAST_st_spiralk_error excerpt

@@ -52,6 +52,7 @@ from ._engine import (
 from .embedding import Embedding, embed, load_embedding
 from .indexes import Index, Neighbours
 from .planning import Device, Plan, devices, explain, plan
+from .sketches import QuantileSketch
 from .statistics import median
 from .tuning import Tuning, tune
 
@@ -186,6 +187,7 @@ __all__ = [
     "Index",
     "Neighbours",
     "Plan",
+    "QuantileSketch",
     "Sample",
     "TopK",
     "Tuning",

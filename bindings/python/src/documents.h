@@ -139,7 +139,7 @@
     "    array itself, such as a memmap, or a function that opens the chunks anew for each time. A generator cannot.\n"          \
     "q, method, nan: as in quantile.\n\n"                                                                                        \
     "Returns what quantile gives for all elements in one array, of the first chunk's library. Raises what topk raises;\n"        \
-    "Error where a later pass meets other elements.\n\n"                                                                         \
+    "Error where a later pass meets other elements. QuantileSketch needs one pass alone, and is not exact.\n\n"                  \
     ">>> import numpy, spiraltorch\n"                                                                                            \
     ">>> def read():\n"                                                                                                          \
     "...     return (numpy.arange(start, start + 1000.0) for start in range(0, 5000, 1000))\n"                                   \

@@ -15,6 +15,7 @@
 #include "planning.h"
 #include "ranking.h"
 #include "sampling.h"
+#include "sketches.h"
 #include "statistics.h"
 #include "transforms.h"
 #include "tuning.h"
@@ -78,7 +79,8 @@ static int execute(PyObject *module) {
         add(module, "Value", (PyObject *)state->value) < 0 || add(module, "Optimiser", (PyObject *)state->optimiser) < 0)
         return -1;
     if (PyModule_AddFunctions(module, st_py_zspace_functions) < 0 || PyModule_AddFunctions(module, st_py_points_functions) < 0 ||
-        PyModule_AddFunctions(module, st_py_fractal_functions) < 0 || PyModule_AddFunctions(module, st_py_index_functions) < 0)
+        PyModule_AddFunctions(module, st_py_fractal_functions) < 0 || PyModule_AddFunctions(module, st_py_index_functions) < 0 ||
+        PyModule_AddFunctions(module, st_py_sketch_functions) < 0)
         return -1;
     return PyModule_AddStringConstant(module, "__version__", st_version());
 }

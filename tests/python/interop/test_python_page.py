@@ -52,7 +52,7 @@ def test_the_page_prints_what_it_says(tmp_path, monkeypatch):
         st.set_num_threads(threads)
 
 
-@pytest.mark.parametrize("name", ["embedding", "nearest", "planning", "sampling"])
+@pytest.mark.parametrize("name", ["embedding", "nearest", "planning", "sampling", "sketch"])
 def test_the_pages_of_single_topics(name):
     text = (ROOT / f"docs/{name}.md").read_text(encoding="utf-8")
     assert len(list(examples(text))) >= 1

@@ -1,0 +1,42 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""QuantileSketch beside numpy.quantile on one thread: nanoseconds of processor time for each element, size in bytes, and worst error.
+
+Needs spiraltorch on PYTHONPATH.
+"""
+import argparse
+from functools import partial
+from typing import Any
+
+import numpy as np
+from sampling import least
+
+import spiraltorch as st
+
+Q = [0.0001, 0.01, 0.25, 0.75, 0.99, 0.9999]
+
+
+def sketch_of(x: Any) -> st.QuantileSketch:
+    sketch = st.QuantileSketch()
+    sketch.add(x)
+    return sketch
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--elements", type=int, default=10_000_000)
+    count = parser.parse_args().elements
+    random = np.random.default_rng(0)
+    times = random.lognormal(3, 1, count)
+    data = {"lognormal, float64": times, "lognormal, float32": times.astype("f4"), "lognormal, float16": times.astype("f2"),
+            "lognormal, int32": times.astype("i4"), "normal, float64": random.normal(size=count)}
+    print(f"{'elements':20}{'add':>7}{'NumPy':>7}{'bytes':>8}{'error':>9}")
+    for name, x in data.items():
+        sketch, exact = sketch_of(x), np.quantile(x.astype("f8"), Q)
+        error = np.max(np.abs(sketch.quantile(Q) - exact) / np.maximum(np.abs(exact), 1e-300))
+        ours, theirs = least(partial(sketch_of, x), 7), least(partial(np.quantile, x, Q), 2)
+        print(f"{name:20}{ours * 1e6 / count:7.1f}{theirs * 1e6 / count:7.1f}{len(sketch.bytes()):8}{error:9.5f}", flush=True)
+
+
+if __name__ == "__main__":
+    main()
