@@ -29,6 +29,12 @@ def test_no_library_is_imported():
     assert done.stdout.strip() == "['spiraltorch']", done.stderr
 
 
+def test_the_import_loads_few_modules():
+    code = "import sys, spiraltorch; print(*sorted(name.partition('.')[2] for name in sys.modules if name.startswith('spiraltorch.')))"
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60)
+    assert done.stdout.split() == ["_engine", "compiling", "embedding", "kdsl", "planning", "statistics", "tuning"], done.stderr
+
+
 # ---- buffers ------------------------------------------------------------------------------------------------------------
 
 

@@ -50,7 +50,6 @@ from ._engine import (
     within,
 )
 from .embedding import Embedding, embed, load_embedding
-from .indexes import Index, Neighbours
 from .planning import Device, Plan, devices, explain, plan
 from .sketches import QuantileSketch
 from .statistics import median
@@ -79,6 +78,7 @@ if TYPE_CHECKING:
         narrow as narrow, ne as ne, neg as neg, norm as norm, numel as numel, permute as permute, reshape as reshape, split as split,
         squeeze as squeeze, std as std, sub as sub, sum as sum, t as t, transpose as transpose, unsqueeze as unsqueeze, var as var,
     )
+    from .indexes import Index, Neighbours
     from .making import (
         arange as arange, cat as cat, empty as empty, empty_like as empty_like, eye as eye, from_numpy as from_numpy, full as full,
         full_like as full_like, ones as ones, ones_like as ones_like, stack as stack, tensor as tensor, zeros as zeros,
@@ -154,6 +154,8 @@ def __getattr__(name: str) -> object:
     """What needs other packages is loaded when it is asked for: torch and dask these packages, and tensors that learn NumPy."""
     import importlib
 
+    if name in ("Index", "Neighbours"):  # they need nothing, but most programs do without them
+        return globals().setdefault(name, getattr(importlib.import_module(".indexes", __name__), name))
     needed = _MODULES.get(name, "numpy")
     try:
         if name in _MODULES:
@@ -174,7 +176,8 @@ def __dir__() -> "list[str]":
     from importlib.util import find_spec
 
     there = {each for each in set(_MODULES.values()) if each in _sys.modules or find_spec(each) is not None}
-    return sorted({*globals(), *(name for name, needed in _MODULES.items() if needed in there), *(_LEARNING if "numpy" in there else ())})
+    return sorted({*globals(), *__all__, *(name for name, needed in _MODULES.items() if needed in there),
+                   *(_LEARNING if "numpy" in there else ())})
 
 
 __all__ = [
