@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing
 
-from . import meaning, tensors
+from . import meaning, tensors, views
 from .elements import int64, numpy, real_array
 from .recording import is_followed, is_grad_enabled
 
@@ -80,27 +80,24 @@ def _cut_out(x: "Tensor", parts: _Index) -> "Tensor":
             if step < 1:
                 raise ValueError(f"a step of {step}; PyTorch's are at least 1: give x.flip(...)")
             if first > 0 or last < size:
-                result = tensors._run(tensors._SLICE, result, integers=(axis, first, max(first, last)))
+                result = views.view(tensors._SLICE, result, (axis, first, max(first, last)))
             if step > 1:
-                result = tensors._run(_EVERY, result, integers=(axis, step))
+                result = views.view(_EVERY, result, (axis, step))
             axis += 1
         elif -size <= part < size:
-            result = tensors._run(tensors._SLICE, result, integers=(axis, part % size, part % size + 1, 1))
+            result = views.view(tensors._SLICE, result, (axis, part % size, part % size + 1, 1))
         else:
             raise IndexError(f"index {part} is out of bounds for axis {axis} with size {size}")
     if new:
-        result = _with_new_axes(result, parts)
-    elif result is x:
-        result = tensors._run(tensors._RESHAPE, x, integers=sizes)
-    result._is_bool = x._is_bool
-    return result
+        return _with_new_axes(result, parts)
+    return views.view(tensors._RESHAPE, x, sizes) if result is x else result
 
 
 def _with_new_axes(x: "Tensor", parts: _Index) -> "Tensor":
     """With an axis of size 1 for each None; numbers have taken theirs away already."""
     sizes = iter(x.shape)
     shape = [1 if part is None else next(sizes) for part in parts if part is None or isinstance(part, slice)]
-    return tensors._run(tensors._RESHAPE, x, integers=(*shape, *sizes))
+    return views.view(tensors._RESHAPE, x, (*shape, *sizes))
 
 
 def read(x: "Tensor", index: typing.Any) -> "Tensor":
@@ -117,6 +114,8 @@ def read(x: "Tensor", index: typing.Any) -> "Tensor":
 
 def write(x: "Tensor", index: typing.Any, value: typing.Any) -> None:
     """Writes where x lies, or with a gradient, which as_torch() allows, lets x become a tensor with these elements."""
+    if meaning.torch_meaning and x._kind == "int64" and isinstance(value, tensors.Tensor):
+        value = value.data  # whole numbers have no gradient, and PyTorch lets it end here
     recorded = is_grad_enabled() and (x.requires_grad or (isinstance(value, tensors.Tensor) and value.requires_grad))
     if recorded and x.requires_grad and (x.is_leaf or not meaning.torch_meaning):
         raise RuntimeError("writing to elements of a tensor that requires a gradient; do it under no_grad()")
@@ -151,5 +150,4 @@ def _write_recorded(x: "Tensor", cut: _Index, places: typing.Optional[_Index], v
     _put(sources, cut, places, numpy.arange(given.numel()).reshape(given.shape))
     if given.numel() == 0 or (sources < 0).all():
         return
-    spread = tensors._run(tensors._ROWS, given.reshape(-1, 1), tensors._wrap(numpy.maximum(sources, 0))).reshape(*x.shape)
-    x._replace_by(tensors.where(tensors._wrap(sources >= 0), spread, x))
+    views.take_over(x, views.scattered(x, sources, given))

@@ -14,7 +14,7 @@ import math
 import operator
 import typing
 
-from . import _engine, meaning, numpy_calls
+from . import _engine, meaning, numpy_calls, views
 from .elements import DTYPES, OF_ARRAYS, bool_ as bool_, dtype as dtype, dtype_of, float16, float32, float64, int64, numpy, real_array
 from .recording import is_followed, is_grad_enabled
 from .tensor_history import History
@@ -57,6 +57,7 @@ class Tensor(History):
     """Numbers of any shape, with what they were made from where a gradient is wanted. Make one with ``tensor``, ``zeros`` and the like."""
 
     _is_parameter = False
+    _steps: typing.Tuple["views.Step", ...] = ()  # that led to this view
     _successor: typing.Optional["Tensor"] = None  # what a module has in its place, since that got another dtype
 
     def __len__(self) -> int:
@@ -336,9 +337,7 @@ class Tensor(History):
     # ---- shapes ----
 
     def reshape(self, *sizes: typing.Any, shape: typing.Any = ()) -> "Tensor":
-        result = _run(_RESHAPE, self, integers=_sizes(sizes or (shape,)))
-        result._is_bool = self._is_bool
-        return result
+        return views.view(_RESHAPE, self, _sizes(sizes or (shape,)))
 
     view = reshape
 
@@ -356,9 +355,7 @@ class Tensor(History):
         return self.reshape(*[size for axis, size in enumerate(self.shape) if axis not in drop or size != 1])
 
     def permute(self, *order: typing.Any, dims: typing.Any = ()) -> "Tensor":
-        result = _run(_PERMUTE, self, integers=_sizes(order or (dims,)))
-        result._is_bool = self._is_bool
-        return result
+        return views.view(_PERMUTE, self, _sizes(order or (dims,)))
 
     def transpose(self, dim0: int, dim1: int) -> "Tensor":
         order, first, second = list(range(self.ndim)), self._axis(dim0), self._axis(dim1)
@@ -492,7 +489,7 @@ def _in_place(x: Tensor, result: Tensor) -> Tensor:
     if x._kind == "int64" and result.dtype is not x.dtype:
         raise TypeError(f"{x.dtype} cannot become {result.dtype} in place; write x = x + y, or convert x first")
     if result.requires_grad:
-        x._replace_by(result)
+        views.take_over(x, _as_kind(result, x.dtype))
         return x
     return x.copy_(result)
 

@@ -173,6 +173,28 @@ def test_recorded_changes_in_place():
         weight += 1
 
 
+def test_recorded_changes_through_views():
+    weight = grid(requires_grad=True)
+    whole = weight * 1
+    turned = whole.T
+    column = turned[1]
+    column.mul_(2).add_(weight[:, 0])
+    assert whole[:, 1].tolist() == turned[1].tolist() == column.tolist() == [2, 14, 26]
+    turned[2] *= 3
+    turned[3, 1:].zero_()
+    turned[0].mul_(torch.tensor([5.0], dtype=torch.float64))
+    assert whole.dtype == torch.float32 and whole.tolist() == [[0, 2, 6, 3], [20, 14, 18, 0], [40, 26, 30, 0]]
+    copy = turned.reshape(-1)
+    copy[:2].fill_(-1)
+    assert copy[:3].tolist() == [-1, -1, 40] and whole[0, 0] == 0
+    whole.sum().backward()
+    assert weight.grad.tolist() == [[6, 2, 3, 1], [6, 2, 3, 0], [6, 2, 3, 0]]
+    parameter = torch.nn.Parameter(grid())
+    with pytest.raises(RuntimeError):
+        parameter[0].mul_(2)
+    assert torch.zeros(4, dtype=torch.int64).copy_(weight[1]).tolist() == [4, 5, 6, 7]
+
+
 def test_ties_share_the_gradient():
     x = torch.tensor([[3.0, 1.0], [3.0, 3.0]], requires_grad=True)
     (x.max() * 6).backward()

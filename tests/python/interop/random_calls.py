@@ -3,6 +3,7 @@
 
 usage: python3 tests/python/interop/random_calls.py [COUNT [SEED]]
 """
+import functools
 import random
 import sys
 
@@ -44,7 +45,7 @@ x[:] = y; x.add_(y); x[:1].zero_(); x.transpose({dim}, {dim2}).mul_(2); x.fill_(
 x.copy_(y); x.unsqueeze(0).add_(1); x.permute({order}).add_(1, alpha=2); x.narrow({dim}, 0, 1).fill_(7); x.data.add_(1)
 x.squeeze().mul_(3); x.clamp_(-1, 1); y.copy_(x); x.split(1)[0].zero_(); x.view_as(x)[0] = 5; x.chunk(2, {dim})[-1].add_(1)
 """
-# A tensor with a history is not written to through its parts, and says so.
+# After a write with a gradient other views of the same elements are refused.
 LIMIT = "changed in place, and has the old ones"
 KINDS = {"float32": 1e-4, "float64": 1e-9, "int64": 0}
 
@@ -122,6 +123,14 @@ def compare(ours, theirs, tolerance, what):
         numpy.testing.assert_allclose(own, other, tolerance, tolerance, err_msg=what)
 
 
+@functools.cache
+def passes_at_bounds():
+    """Whether clamp has a slope of 1 at its bounds, as here and in PyTorch 1.13. In 2.16 it is 0."""
+    x = torch.ones(1, requires_grad=True)
+    x.clamp(-1, 1).backward()
+    return x.grad.item() == 1
+
+
 def check(seed):
     """What is wrong with a case, as a text; "" where nothing is, None where PyTorch refuses the call, LIMIT where we alone do."""
     case = Case(seed)
@@ -130,6 +139,10 @@ def check(seed):
     except (RuntimeError, IndexError, TypeError, ValueError, AttributeError):
         return None
     tolerance = max(KINDS[each.dtype.name] for each in case.arrays) or 1e-4
+    if getattr(theirs[0], "dtype", None) is torch.float32:  # which a single float64 does not widen
+        tolerance = KINDS["float32"]
+    if "clamp" in case.text and not passes_at_bounds() and (abs(case.arrays[0]) == 1).any():
+        theirs = theirs[0], [None] * 2
     try:
         ours = case.run(spiraltorch)
         compare(ours[0], theirs[0], tolerance, "the result")

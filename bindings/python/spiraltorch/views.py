@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Views that remember what they were taken from, so that a write with a gradient reaches that tensor, too.
+
+A recorded write changes no memory: the tensor becomes another value. After ``row = y[0]; row.mul_(2)``
+
+    y    becomes a tensor with the doubled row, and with all other elements of its own;
+    row  is taken from that y anew, by the steps that it was taken by.
+
+Other views of y have the old elements, and the tape refuses them.
+"""
+from __future__ import annotations
+
+import typing
+import weakref
+
+from . import _engine, meaning, tensors
+from .elements import numpy
+
+if typing.TYPE_CHECKING:
+    from .tensors import Tensor
+
+_MOST_STEPS = 32  # a loop such as x = x[1:] would gather them without end
+
+# How a view was taken: from which tensor, which it does not keep alive, by which operation, and with which numbers.
+Step = typing.Tuple["weakref.ref[Tensor]", int, typing.Tuple[int, ...]]
+
+
+def view(operation: int, x: "Tensor", integers: typing.Tuple[int, ...]) -> "Tensor":
+    """The result of an operation that names elements anew."""
+    result = typing.cast("Tensor", _engine.operate(operation, (x,), integers, (), False))
+    result._is_bool = x._is_bool
+    if meaning.torch_meaning and _engine.is_recording():
+        result._steps = (*x._steps[-_MOST_STEPS:], (weakref.ref(x), operation, integers))
+    return result
+
+
+def scattered(x: "Tensor", sources: typing.Any, given: "Tensor") -> "Tensor":
+    """x with some elements of given. sources: an array of x's shape with their numbers in given, and -1 where x's own stay."""
+    spread = tensors._run(tensors._ROWS, given.reshape(-1, 1), tensors._wrap(numpy.maximum(sources, 0))).reshape(*x.shape)
+    return tensors.where(tensors._wrap(sources >= 0), spread, x)
+
+
+def _shares(source: typing.Optional["Tensor"], x: "Tensor") -> bool:
+    try:
+        return source is not None and bool(numpy.may_share_memory(source._elements(), x._elements()))
+    except _engine.Error:  # it has old elements
+        return False
+
+
+def take_over(x: "Tensor", result: "Tensor") -> None:
+    """Lets x become a result of its shape and dtype, and with it the tensors that it is a view of."""
+    line = [source if _shares(source, x) else None for source in (step[0]() for step in x._steps)]
+    if any(each is not None and each.requires_grad and each.is_leaf for each in line):
+        raise RuntimeError("changing a view of a tensor that requires a gradient in place; do it under no_grad()")
+    # The new whole has no gaps. The steps give views of it again where the old one had none either.
+    first = next((i for i, each in enumerate(line) if each is not None and each._is_dense), None)
+    if first is None:
+        x._replace_by(result)
+        return
+    whole, steps = typing.cast("Tensor", line[first]), x._steps[first:]
+    places = tensors._wrap(numpy.arange(whole.numel()).reshape(whole.shape))
+    for _, operation, integers in steps:
+        places = tensors._run(operation, places, integers=integers)
+    sources = numpy.full(whole.numel(), -1)
+    sources[places.numpy().reshape(-1)] = numpy.arange(x.numel())
+    anew = [scattered(whole, sources.reshape(whole.shape), result)]
+    for _, operation, integers in steps:
+        anew.append(tensors._run(operation, anew[-1], integers=integers))
+    for old, new in zip([*line[first:], x], anew, strict=True):
+        if old is not None:
+            old._replace_by(new)
