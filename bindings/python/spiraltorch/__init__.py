@@ -51,7 +51,6 @@ from ._engine import (
 )
 from .embedding import Embedding, embed, load_embedding
 from .planning import Device, Plan, devices, explain, plan
-from .sketches import QuantileSketch
 from .statistics import median
 from .tuning import Tuning, tune
 
@@ -95,6 +94,7 @@ if TYPE_CHECKING:
         set_grad_enabled as set_grad_enabled,
     )
     from .running import compile as compile, device as device
+    from .sketches import QuantileSketch
     from .tensor_files import load as load, save as save
     from .tensor_numbers import Size as Size
     from .tensors import Tensor as Tensor, matmul as matmul, where as where
@@ -127,6 +127,9 @@ if hasattr(_os, "register_at_fork"):
 _compiling.await_compiler()
 
 
+# Names that need no other package, but that most programs do without, and where they are.
+_SELDOM = {"Index": ".indexes", "Neighbours": ".indexes", "QuantileSketch": ".sketches"}
+
 # By PyTorch's names, and where they are.
 _LEARNING = {name: module for module, names in {
     ".amp": "autocast",
@@ -154,8 +157,8 @@ def __getattr__(name: str) -> object:
     """What needs other packages is loaded when it is asked for: torch and dask these packages, and tensors that learn NumPy."""
     import importlib
 
-    if name in ("Index", "Neighbours"):  # they need nothing, but most programs do without them
-        return globals().setdefault(name, getattr(importlib.import_module(".indexes", __name__), name))
+    if name in _SELDOM:
+        return globals().setdefault(name, getattr(importlib.import_module(_SELDOM[name], __name__), name))
     needed = _MODULES.get(name, "numpy")
     try:
         if name in _MODULES:
