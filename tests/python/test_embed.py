@@ -200,6 +200,23 @@ def test_pictures(places):
     matplotlib.pyplot.close("all")
 
 
+@pytest.mark.skipif(not importlib.util.find_spec("matplotlib"), reason="matplotlib is not installed")
+def test_names_in_pictures_have_room():
+    from matplotlib.backends.backend_agg import FigureCanvasAgg
+    from matplotlib.figure import Figure
+    from matplotlib.text import Text
+
+    pairs = [(f"a rather long name, $^{child}$", f"a rather long name, $^{child // 3}$") for child in range(1, 30)]
+    canvas = FigureCanvasAgg(Figure())
+    ax = st.embed(pairs, dim=2, epochs=50).plot(canvas.figure.add_subplot(), labels=30)
+    for inches, least in ((3, 4), (9, 30)):
+        canvas.figure.set_size_inches(inches, inches)
+        canvas.draw()
+        boxes = [Text.get_window_extent(text, canvas.get_renderer()) for text in ax.texts if text.get_visible()]
+        assert len(boxes) >= least and all(box.count_overlaps(boxes) == 1 for box in boxes)
+        assert all(ax.bbox.contains(*box.min) and ax.bbox.contains(*box.max) for box in boxes)
+
+
 def test_an_exception_of_a_signal_ends_the_training():
     import signal
 

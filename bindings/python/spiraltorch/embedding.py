@@ -211,7 +211,8 @@ class Embedding:
     def plot(self, ax: Any = None, labels: int = 12) -> Any:
         """Draws the hierarchy on the Poincare disk with matplotlib, and returns the axes.
 
-        ax: where to draw; None makes a new figure. labels: how many names are written, those with the most below them first.
+        ax: where to draw; None makes a new figure. labels: how many names are written, those with the most below them first. None
+        covers another or leaves the axes; one that finds no room is left out.
         With more than two dimensions the picture is of a map of its own, of the same pairs in two. ValueError: one dimension, or
         places from a file that have more than two.
         """

@@ -40,6 +40,8 @@ def draw(places: Embedding, links: array.array[int] | None, ax: typing.Any, labe
     import numpy
     from matplotlib.collections import LineCollection
 
+    from .picture_names import Names
+
     at = _flat_points(places, links)
     pairs = numpy.array(links if links is not None else [], dtype="int64").reshape(-1, 2)
     below = numpy.bincount(pairs[:, 1], minlength=len(places))
@@ -53,8 +55,8 @@ def draw(places: Embedding, links: array.array[int] | None, ax: typing.Any, labe
     ax.add_patch(matplotlib.pyplot.Circle((0, 0), 1, facecolor="white", edgecolor="0.3"))
     ax.add_collection(LineCollection(_geodesics(at[pairs[:, 0]], at[pairs[:, 1]]), colors="0.6", linewidths=0.5))
     ax.scatter(at.real, at.imag, s=4 + 4 * numpy.sqrt(below), zorder=2)
-    for node in numpy.argsort(-below, kind="stable")[:max(labels, 0)]:
-        ax.annotate(str(places.names[node]), (at[node].real, at[node].imag), xytext=(3, 3), textcoords="offset points", zorder=3)
+    named = numpy.argsort(-below, kind="stable")[:max(labels, 0)]
+    Names(ax, [str(places.names[node]) for node in named], [(at[node].real, at[node].imag) for node in named])
     ax.set_xlim(-1.02, 1.02)
     ax.set_ylim(-1.02, 1.02)
     return ax
