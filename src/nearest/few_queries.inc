@@ -16,8 +16,7 @@ INLINE vector load_first(const float *from, size_t count) {
 /* Sums of a row, as many as there are registers for: one must wait for the one before. */
 enum { CHAINS = 4 };
 
-/* Floats of a cache line, and from a row to what is fetched meanwhile: most likely one of the next rows. */
-enum { CACHE_LINE = 16, AHEAD_OF_ROWS = 1024 };
+enum { CACHE_LINE = 16 }; /* floats */
 
 INLINE void add_term(const int is_apart, vector q, vector x, float scale, vector *sum, vector *square) {
     if (is_apart) {
@@ -36,11 +35,11 @@ INLINE vector load(const float *from) {
     return loaded;
 }
 
-INLINE void add_row(const int is_apart, const st_few *few, const float *row, vector *sum, vector *square) {
+INLINE void add_row(const int is_apart, const st_few *few, const float *row, const float *ahead, vector *sum, vector *square) {
     vector sums[CHAINS] = {{0}}, squares[CHAINS] = {{0}};
     const float *query = few->query;
     size_t left = few->depth;
-    for (size_t i = 0; i < few->depth; i += CACHE_LINE) __builtin_prefetch(row + i + AHEAD_OF_ROWS);
+    for (size_t i = 0; i < few->depth; i += CACHE_LINE) __builtin_prefetch(ahead + i);
     for (; left >= CHAINS * LANES; left -= CHAINS * LANES, query += CHAINS * LANES, row += CHAINS * LANES)
 #pragma GCC unroll 4
         for (int i = 0; i < CHAINS; i++)
@@ -61,9 +60,12 @@ INLINE vector fold(vector *parts) {
     return parts[0];
 }
 
-INLINE uint32_t compare_lanes(const int is_apart, const st_few *few, const float *const *rows, float *values, float *squares) {
+INLINE uint32_t compare_lanes(const int is_apart, const st_few *few, const float *const *rows, int first, float *values, float *squares) {
     vector sums[LANES], others[LANES];
-    for (int i = 0; i < LANES; i++) add_row(is_apart, few, rows[i], &sums[i], &others[i]);
+    for (int i = 0; i < LANES; i++) {
+        const float *row = rows[first + i];
+        add_row(is_apart, few, row, few->ahead != NULL ? few->ahead[first + i] : row + ST_AHEAD_OF_ROWS, &sums[i], &others[i]);
+    }
     vector value = fold(sums) * (is_apart ? 0.5F : -1.0F), square = value, tested = value;
     if (!is_apart) {
         square = fold(others);
@@ -82,8 +84,8 @@ INLINE uint32_t compare_lanes(const int is_apart, const st_few *few, const float
 static uint32_t compare(const st_few *few, const float *const *rows, float *values, float *squares) {
     uint32_t found = 0;
     for (int i = 0; i < COLS; i += LANES)
-        found |= (few->is_apart ? compare_lanes(1, few, rows + i, values + i, squares + i)
-                                : compare_lanes(0, few, rows + i, values + i, squares + i))
+        found |= (few->is_apart ? compare_lanes(1, few, rows, i, values + i, squares + i)
+                                : compare_lanes(0, few, rows, i, values + i, squares + i))
                  << i;
     return found;
 }

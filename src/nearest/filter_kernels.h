@@ -42,6 +42,9 @@ typedef struct st_filter {
     void *user;
 } st_filter;
 
+/* Floats from a row to what is fetched while it is compared. */
+enum { ST_AHEAD_OF_ROWS = 1024 };
+
 /*
  * One query, and what is done with it. Values are half the squared distance (is_apart), minus the product, or (is_cosine) that divided by
  * the row's length; x is scale times a row's number.
@@ -50,6 +53,7 @@ typedef struct st_few {
     int is_apart, is_cosine;
     size_t depth;
     const float *query;
+    const float *const *ahead; /* for each row, another one to fetch meanwhile; NULL: what lies ST_AHEAD_OF_ROWS behind it */
     float scale;
     float limit;         /* a row is found where its value is below it, */
     float slack, square; /* or is so less slack * (the row's square + this one), */

@@ -305,6 +305,21 @@ static void take_found(st_searcher *searcher, size_t query, const st_few *few, u
     settle_limit(searcher, query);
 }
 
+/*
+ * A filter leaves gaps between rows, and to fetch what lies in them takes as long as to search it. Writes for each row of a tile one that
+ * the filter has later, and returns the list; NULL where gaps are few, or where rows are compared as copies.
+ */
+static const float *const *rows_ahead(const st_searcher *searcher, size_t first, size_t rows, const float **ahead) {
+    const st_nearest_search *search = searcher->part->search;
+    const uint32_t *numbers = searcher->numbers;
+    if (numbers[rows - 1] - numbers[0] < rows + rows / 8 || search->request.dtype != ST_F32 || search->request.col_stride != 1) return NULL;
+    const size_t later = first + (ST_AHEAD_OF_ROWS + search->cols - 1) / search->cols;
+    const float *all = (const float *)(const void *)searcher->part->rows;
+    for (size_t col = 0; col < search->filter->cols; col++)
+        ahead[col] = all + (int64_t)numbers[later + col < rows ? later + col : rows - 1] * search->request.row_stride;
+    return ahead;
+}
+
 void st_search_few(st_searcher *searcher, size_t rows) {
     const st_part *part = searcher->part;
     const st_filter_kernel *kernel = part->search->filter;
@@ -321,10 +336,11 @@ void st_search_few(st_searcher *searcher, size_t rows) {
         settle_limit(searcher, query);
         for (size_t first = 0; first < rows; first += kernel->cols) {
             const size_t here = rows - first < kernel->cols ? rows - first : kernel->cols;
-            const float *pointers[ST_FILTER_COLS];
+            const float *pointers[ST_FILTER_COLS], *ahead[ST_FILTER_COLS];
             float values[ST_FILTER_COLS], squares[ST_FILTER_COLS];
             st_rows_at(searcher, searcher->numbers + first, here, origin, pointers);
             for (size_t col = here; col < kernel->cols; col++) pointers[col] = pointers[0];
+            few.ahead = rows_ahead(searcher, first, rows, ahead);
             few.limit = is_dot ? limit_above(searcher->bounds[query]) : list->limit;
             const uint32_t found = kernel->compare(&few, pointers, values, squares) & (UINT32_MAX >> (32 - here));
             if (found != 0) take_found(searcher, query, &few, found, searcher->numbers + first, values, squares);
