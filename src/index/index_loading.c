@@ -143,11 +143,25 @@ static st_status add_small(const loading *of, int32_t first, int32_t end, st_ind
     return ST_OK;
 }
 
+/* Where ids ascend none comes twice, and each is found without a look at the others. */
+static st_status mark_ascending(const loading *of, st_index_state *state) {
+    st_index_place place = {0, 0};
+    for (int32_t part = 0; part < of->count; part++)
+        for (int64_t i = 0; i < of->parts[part].view.head.removed; i++) {
+            if (!st_index_find_id(state, of->parts[part].view.removed[i], &place)) continue;
+            const st_status status = st_index_block_need_marks(of->host, state->spans[place.span].block);
+            if (status != ST_OK) return status;
+            st_index_mark(state, place);
+        }
+    return ST_OK;
+}
+
 /* Marks what later parts remove. An id may come again after it was removed. */
 static st_status mark_removed(const loading *of, st_index_state *state) {
     const int64_t removed = of->count == 0 ? 0 : of->parts[of->count - 1].removed;
     st_key_table *table;
     if (removed == 0) return ST_OK;
+    if (state->ascends) return mark_ascending(of, state);
     st_status status = st_key_table_create(of->host, removed, &table);
     if (status != ST_OK) return status;
     for (int64_t part = 0, number = 0; part < of->count; part++)

@@ -1,0 +1,63 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""How long a saved index takes to open, and its first search and its second: milliseconds of processor time on one thread.
+
+Prints medians of some rounds, for a file that lies in the page cache. Needs spiraltorch on PYTHONPATH, and room for the file.
+"""
+import argparse
+import statistics
+import tempfile
+import time
+from pathlib import Path
+
+import numpy as np
+
+import spiraltorch as st
+
+COLS, BLOCK = 384, 50_000
+
+
+def write(path: Path, blocks: int, metric: str) -> None:
+    vectors = np.random.default_rng(0).standard_normal((BLOCK, COLS), dtype=np.float32)
+    index = st.Index(metric=metric)
+    for block in range(blocks):
+        index.add(np.roll(vectors, block, axis=1))
+    index.save(path)
+
+
+def open_and_search(path: Path) -> list[float]:
+    query = np.random.default_rng(1).standard_normal(COLS, dtype=np.float32)
+    times = [time.process_time()]
+    index = st.Index.load(path)
+    times.append(time.process_time())
+    for _ in range(2):
+        index.search(query)
+        times.append(time.process_time())
+    return list(np.diff(times) * 1e3)
+
+
+def report(name: str, path: Path, rounds: int) -> None:
+    opening, first, second = map(statistics.median, zip(*(open_and_search(path) for _ in range(rounds)), strict=True))
+    print(f"{name:24}{path.stat().st_size / 1e9:6.2f}{opening:8.2f}{first:8.0f}{second:8.0f}{first / second:8.2f}", flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--blocks", type=int, default=13, help=f"of {BLOCK} vectors with {COLS} columns")
+    parser.add_argument("--metric", default="cosine")
+    parser.add_argument("--rounds", type=int, default=7)
+    options = parser.parse_args()
+    st.set_num_threads(1)
+    print(f"{'file':24}{'GB':>6}{'open':>8}{'first':>8}{'second':>8}{'ratio':>8}")
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder) / "vectors.index"
+        write(path, options.blocks, options.metric)
+        report("saved once", path, options.rounds)
+        index = st.Index.load(path)
+        index.remove(np.arange(0, len(index), 100))
+        index.save()
+        report("a hundredth removed", path, options.rounds)
+
+
+if __name__ == "__main__":
+    main()
