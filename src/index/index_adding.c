@@ -58,13 +58,15 @@ static st_status settle_shape(addition *of) {
         return ST_OK;
     }
     if (vectors->dtype != shape->dtype)
-        return st_fail(ST_E_ARGUMENT, "vectors.dtype is %s, and the index has %s", st_dtype_name(vectors->dtype),
+        return st_fail(ST_E_ARGUMENT, "vectors: their dtype is %s, and that of the index %s; convert them", st_dtype_name(vectors->dtype),
                        st_dtype_name(shape->dtype));
     if (vectors->cols != shape->cols)
-        return st_fail(ST_E_ARGUMENT, "vectors.cols is %lld, and the index has vectors of %lld numbers", (long long)vectors->cols,
+        return st_fail(ST_E_ARGUMENT, "vectors: cols is %lld, and the index has vectors of %lld numbers", (long long)vectors->cols,
                        (long long)shape->cols);
-    if (shape->has_names && vectors->names == NULL) return st_fail(ST_E_ARGUMENT, "vectors.names is NULL, and the index has texts as ids");
-    if (!shape->has_names && vectors->names != NULL) return st_fail(ST_E_ARGUMENT, "vectors.names: the index has numbers as ids");
+    if (shape->has_names && vectors->names == NULL)
+        return st_fail(ST_E_ARGUMENT, "vectors: the index has texts as ids; give one as the name of each");
+    if (!shape->has_names && vectors->names != NULL)
+        return st_fail(ST_E_ARGUMENT, "vectors: have texts as names, and the index has numbers as ids");
     return ST_OK;
 }
 

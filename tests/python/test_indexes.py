@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """An index finds what nearest finds among the vectors that are there, by ids of either kind."""
+import copy
 import doctest
 import threading
 
@@ -57,6 +58,12 @@ def test_texts():
     assert index.remove(["a", "b", "a"]) == 2 and "a" not in index
 
 
+def test_texts_are_found_by_tensors():
+    torch = pytest.importorskip("torch")
+    found = st.Index(torch.tensor(VECTORS[:2]), ["a", "b"]).search(torch.tensor(VECTORS[[1, 0]]), 3)
+    assert found.ids.tolist() == [["b", "a", None], ["a", "b", None]] and isinstance(found.values, torch.Tensor)
+
+
 @pytest.mark.parametrize(("call", "error", "words"), [
     (lambda index: index.add(VECTORS[0], 3), ValueError, "3 is in the index; remove it first, or replace it"),
     (lambda index: index.add(VECTORS[:2], [30, 30]), ValueError, "are both 30"),
@@ -74,6 +81,10 @@ def test_texts():
     (lambda index: index.remove("a"), TypeError, "the ids of this index are numbers"),
     (lambda index: st.Index(VECTORS[:2], ["a", "b\0"]), ValueError, "NUL"),
     (lambda index: st.Index(metric="l3"), ValueError, "metric"),
+    (lambda index: st.Index(VECTORS[0], "a").add(VECTORS[1]), ValueError, "texts as ids; give one"),
+    (lambda index: index.add(VECTORS.astype("f8")), ValueError, "dtype is f64, and that of the index f32"),
+    (list, TypeError, "no list of its ids"),
+    (copy.copy, TypeError, "save it"),
     (lambda index: st.Index(ids=[1]), ValueError, "no vectors"),
 ])
 def test_refusals(call, error, words):

@@ -10,7 +10,7 @@ from . import _engine
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
     import os
-    from typing import Any, Literal, NamedTuple
+    from typing import Any, Literal, NamedTuple, NoReturn
 
     class Neighbours(NamedTuple):
         values: Any
@@ -152,6 +152,12 @@ class Index:
         if found is None:
             raise KeyError(id)
         return _as_array(found)
+
+    def __iter__(self) -> NoReturn:  # else Python would ask for index[0], index[1] and so on
+        raise TypeError("an Index has no list of its ids; go through your own table of them")
+
+    def __reduce__(self) -> NoReturn:  # else copy.copy would give the same index under another name
+        raise TypeError("an Index is not pickled or copied; save it, and load it where it is needed")
 
     def __repr__(self) -> str:
         metric, dtype, _, count, cols = _engine.index_info(self._index)

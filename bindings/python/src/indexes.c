@@ -9,6 +9,7 @@
 #include "handles.h"
 #include "neighbours.h"
 #include "outcomes.h"
+#include "picking.h"
 
 static const char type[] = "spiraltorch._engine.index";
 
@@ -250,21 +251,22 @@ static PyObject *numbers(PyObject *module, PyObject *arguments) {
     return result;
 }
 
-/* The names of numbers, None where there is none. */
+/* The names of the numbers that a search gave, as an array of any library; None where there is none. */
 static PyObject *names(PyObject *module, PyObject *arguments) {
-    PyObject *handle, *ids, *result = NULL;
-    id_list list;
-    (void)module;
-    if (!PyArg_ParseTuple(arguments, "OO", &handle, &ids)) return NULL;
+    PyObject *handle, *given;
+    st_py_picked ids;
+    int32_t dims;
+    int64_t shape[ST_PY_MOST_DIMS];
+    if (!PyArg_ParseTuple(arguments, "OO", &handle, &given)) return NULL;
     st_index *index = st_py_handle_object(handle, type);
     if (index == NULL) return NULL;
-    if (read_ids(ids, &list) == 0) result = PyList_New(list.count);
-    for (int64_t i = 0; result != NULL && list.ids != NULL && i < list.count; i++) {
-        const char *name = st_index_name(index, list.ids[i]);
+    PyObject *result = st_py_pick_shaped(st_py_state_of(module), given, "ids", &ids, &dims, shape) < 0 ? NULL : PyList_New(ids.count);
+    for (int64_t i = 0; result != NULL && i < ids.count; i++) {
+        const char *name = st_index_name(index, ids.numbers[i]);
         PyObject *text = name == NULL ? Py_NewRef(Py_None) : PyUnicode_FromString(name);
         if (text == NULL || PyList_SetItem(result, i, text) < 0) Py_CLEAR(result);
     }
-    drop_ids(&list);
+    st_py_picked_free(&ids);
     return result;
 }
 
