@@ -255,8 +255,14 @@ def test_wrong_options_are_named(options, error, words):
 
 
 def test_logits_are_floats():
-    with pytest.raises(ValueError, match="logits: have dtype int64; give floats"):
-        st.sample(np.arange(5))
+    for call in (st.sample, st.candidates, lambda logits: st.logprobs(logits, 0)):
+        with pytest.raises(ValueError, match="logits: have dtype int64; give floats"):
+            call(np.arange(5))
+
+
+def test_each_row_may_have_an_array_to_leave_out():
+    logits = np.tile([3.0, 2.0, 1.0], (3, 1))
+    assert st.sample(logits, temperature=0, leave_out=[np.array([0, 1]), np.array([]), np.array([0], "u1")]).tokens.tolist() == [2, 0, 1]
 
 
 def test_minus_one_keeps_all():

@@ -71,8 +71,7 @@ PyObject *st_py_logprobs(PyObject *module, PyObject *arguments, PyObject *words)
     asked made = {.dims = 0};
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO:logprobs", names, &logits, &tokens)) return NULL;
     if (st_py_array_import(state, logits, "logits", 0, &made.logits) < 0) return NULL;
-    if (made.logits.dims == 0) PyErr_SetString(PyExc_ValueError, "logits: has no axis; the last one is the vocabulary");
-    if (made.logits.dims > 0 && st_py_pick_shaped(state, tokens, "tokens", &made.tokens, &made.dims, made.shape) == 0 &&
+    if (st_py_check_logits(&made.logits) == 0 && st_py_pick_shaped(state, tokens, "tokens", &made.tokens, &made.dims, made.shape) == 0 &&
         check_shape(&made) == 0) {
         const st_status status = st_py_rows_open(&made.logits, made.logits.dims - 1, &made.rows);
         result = status == ST_OK ? answer(state, &made) : st_py_raise(state, status);

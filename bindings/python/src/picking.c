@@ -159,7 +159,8 @@ static int take_array(const st_py_array *array, int has_mask, const st_py_pickab
     int64_t lists = 1;
     for (int32_t i = 0; i + 1 < array->dims; i++) lists *= array->shape[i];
     const int is_nested_twice = from->batch < 0 && array->dims > 1;
-    if (array->dims == 0 || is_nested_twice || st_py_is_float(array->dtype) || array->dtype == ST_U64) {
+    const int has_no_integers = width > 0 && (st_py_is_float(array->dtype) || array->dtype == ST_U64); /* numpy.array([]) has floats */
+    if (array->dims == 0 || is_nested_twice || has_no_integers) {
         PyErr_Format(PyExc_TypeError, "%s: expected integers or booleans along an axis, or a list of them for each %s", from->name,
                      from->each);
         return -1;

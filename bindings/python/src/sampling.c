@@ -26,17 +26,19 @@ static void close_sampling(sampling *made) {
     st_py_array_release(&made->logits);
 }
 
-static int prepare(st_py_state *state, sampling *made, const st_py_sampling_words *given) {
-    static const int64_t zeros[ST_PY_MOST_DIMS];
-    if (made->logits.dims == 0) {
+int st_py_check_logits(const st_py_array *logits) {
+    if (logits->dims == 0) {
         PyErr_SetString(PyExc_ValueError, "logits: has no axis; the last one is the vocabulary");
         return -1;
     }
-    if (!st_py_is_float(made->logits.dtype)) {
-        PyErr_Format(PyExc_ValueError, "logits: have dtype %s; give floats, as logits.astype('float32') has",
-                     st_py_dtype_name(made->logits.dtype));
-        return -1;
-    }
+    if (st_py_is_float(logits->dtype)) return 0;
+    PyErr_Format(PyExc_ValueError, "logits: have dtype %s; give floats, as logits.astype('float32') has", st_py_dtype_name(logits->dtype));
+    return -1;
+}
+
+static int prepare(st_py_state *state, sampling *made, const st_py_sampling_words *given) {
+    static const int64_t zeros[ST_PY_MOST_DIMS];
+    if (st_py_check_logits(&made->logits) < 0) return -1;
     const st_status status = st_py_rows_open(&made->logits, made->logits.dims - 1, &made->rows);
     if (status != ST_OK) {
         st_py_raise(state, status);

@@ -3,7 +3,10 @@
 #ifndef ST_PY_SAMPLING_H
 #define ST_PY_SAMPLING_H
 
-#include "binding.h"
+#include "arrays.h"
+
+/* ValueError where logits have no axis, or are no floats. */
+int st_py_check_logits(const st_py_array *logits);
 
 PyObject *st_py_sample(PyObject *module, PyObject *arguments, PyObject *words);
 PyObject *st_py_candidates(PyObject *module, PyObject *arguments, PyObject *words);
