@@ -9,6 +9,7 @@ import statistics
 import tempfile
 import time
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
@@ -17,7 +18,7 @@ import spiraltorch as st
 COLS, BLOCK = 384, 50_000
 
 
-def write(path: Path, blocks: int, metric: str) -> None:
+def write(path: Path, blocks: int, metric: Any) -> None:
     vectors = np.random.default_rng(0).standard_normal((BLOCK, COLS), dtype=np.float32)
     index = st.Index(metric=metric)
     for block in range(blocks):

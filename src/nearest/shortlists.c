@@ -342,7 +342,7 @@ void st_search_few(st_searcher *searcher, size_t rows) {
             for (size_t col = here; col < kernel->cols; col++) pointers[col] = pointers[0];
             few.ahead = rows_ahead(searcher, first, rows, ahead);
             few.limit = is_dot ? limit_above(searcher->bounds[query]) : list->limit;
-            const uint32_t found = kernel->compare(&few, pointers, values, squares) & (UINT32_MAX >> (32 - here));
+            const uint32_t found = kernel->compare(&few, pointers, values, squares) & (uint32_t)((UINT64_C(1) << here) - 1);
             if (found != 0) take_found(searcher, query, &few, found, searcher->numbers + first, values, squares);
         }
     }
