@@ -17,6 +17,10 @@ typedef struct st_convolution {
 /* The result y of x; bias may be NULL. 0: there was no memory, and the mistake is on the tape. */
 int st_convolve(st_tape *tape, const st_convolution *c, const void *bias, char *y);
 
+/* The same bits by registers that hold outputs, for the shapes where that is faster. */
+int st_is_better_by_outputs(const st_convolution *c);
+int st_convolve_by_outputs(st_tape *tape, const st_convolution *c, const void *bias, char *y);
+
 /* dx from dy. With `add` it is added to what is there. */
 void st_convolve_back(st_tape *tape, const st_convolution *c, char *dx, int add);
 

@@ -13,15 +13,18 @@
  * are as far apart lie together, and the same holds. Going back to the image is a convolution of the gradient by the turned weight.
  * Gradients by the weights are sums over places: there a register holds several outputs of one place, and images are in GROUPS groups,
  * whose sums are added up in order, so that threads do not change them.
+ *
+ * Where there are many outputs, convolution_by_outputs.c finds the same result sooner.
  */
 #include <string.h>
 
 #include "autograd/convolution.h"
+#include "autograd/padded_planes.h"
 #include "base/plain_floats.h"
 #include "tensor/pieces.h"
 #include "tensor/product_kernels.h"
 
-enum { GROUPS = 8, BAND_BYTES = 1 << 17, CACHE_LINE = 64 };
+enum { GROUPS = 8, BAND_BYTES = 1 << 17, CACHE_LINE = 64, MANY_PLACES = 128 };
 
 static size_t least(size_t a, size_t b) { return a < b ? a : b; }
 static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / most; }
@@ -46,49 +49,6 @@ static st_convolution convolution_of(const st_value *x, const st_value *weight, 
                             .size = tape->size,
                             .x = x->tensor.elements,
                             .weight = weight->tensor.elements};
-}
-
-/* ---- copies with zeros around them ------------------------------------------------------------------------------------ */
-
-/*
- * Lines of `pitch` numbers from planes of height x width. Line 0 is the plane's line `top`, its first number column `left`; both may lie
- * outside, where all is 0. The next ones follow in runs of `line_run` and `run`, whose beginnings are `stride` apart.
- */
-typedef struct copied {
-    size_t planes, height, width, lines, pitch, stride, line_run, run;
-    int64_t top, left;
-} copied;
-
-static void copy_line(const copied *by, size_t size, const char *from, char *to) {
-    if (by->run == by->stride) {
-        const size_t first = by->left < 0 ? least((size_t)-by->left, by->pitch) : 0;
-        const int64_t end = (int64_t)by->width - by->left;
-        if (end > (int64_t)first)
-            memcpy(to + first * size, from + (by->left + (int64_t)first) * (int64_t)size, (least((size_t)end, by->pitch) - first) * size);
-        return;
-    }
-    int64_t begin = by->left;
-    for (size_t col = 0; col < by->pitch; col += by->run, begin += (int64_t)by->stride)
-        for (size_t i = 0; i < by->run && col + i < by->pitch; i++) {
-            const uint64_t at = (uint64_t)(begin + (int64_t)i); /* before the line: it wraps around */
-            if (at >= by->width) continue;
-            if (size == sizeof(float))
-                memcpy(to + (col + i) * size, from + at * size, sizeof(float));
-            else
-                memcpy(to + (col + i) * size, from + at * size, sizeof(double));
-        }
-}
-
-static void copy_planes(const copied *by, size_t size, const char *from, char *to) {
-    memset(to, 0, by->planes * by->lines * by->pitch * size);
-    for (size_t plane = 0; plane < by->planes; plane++, from += by->height * by->width * size) {
-        int64_t begin = by->top;
-        for (size_t line = 0; line < by->lines; begin += (int64_t)by->stride)
-            for (size_t i = 0; i < by->line_run && line < by->lines; i++, line++, to += by->pitch * size) {
-                const uint64_t row = (uint64_t)(begin + (int64_t)i);
-                if (row < by->height) copy_line(by, size, from + row * by->width * size, to);
-            }
-    }
 }
 
 /* ---- sums over a weight's numbers ------------------------------------------------------------------------------------- */
@@ -121,7 +81,10 @@ static void pack_filter(const st_convolution *c, const filter *by, size_t step, 
         const size_t first = block_begin(c, by->results, block), end = block_begin(c, by->results, block + 1);
         for (size_t term = 0; term < by->terms; term++)
             for (size_t result = first; result < end; result++, to += c->size)
-                memcpy(to, c->weight + (result * step + at[term]) * c->size, c->size);
+                if (c->size == sizeof(float)) /* a size that the compiler knows is no call */
+                    memcpy(to, c->weight + (result * step + at[term]) * sizeof(float), sizeof(float));
+                else
+                    memcpy(to, c->weight + (result * step + at[term]) * sizeof(double), sizeof(double));
     }
 }
 
@@ -191,7 +154,7 @@ static size_t band_of(size_t all, size_t line_bytes) { return parts_of(all, part
 typedef struct forward {
     st_convolution c;
     filter by;
-    copied copy; /* of the band's first phase: a line's numbers that are as far apart as the stride */
+    st_padded_planes copy; /* of the band's first phase: a line's numbers that are as far apart as the stride */
     size_t row_phases, col_phases, band, bands;
     const char *start;
     char *y, *workspaces;
@@ -204,12 +167,12 @@ static void convolve_band(void *argument, int64_t item, int32_t worker) {
     const size_t image = (size_t)item / f->bands, first = (size_t)item % f->bands * f->band;
     const char *x = c->x + image * c->channels * c->height * c->width * c->size;
     char *seen = f->workspaces + (size_t)worker * f->workspace, *to = seen;
-    copied copy = f->copy;
+    st_padded_planes copy = f->copy;
     for (size_t i = 0; i < f->row_phases; i++)
         for (size_t j = 0; j < f->col_phases; j++, to += copy.planes * copy.lines * copy.pitch * c->size) {
             copy.top = (int64_t)(first * c->stride + i) - (int64_t)c->padding;
             copy.left = (int64_t)j - (int64_t)c->padding;
-            copy_planes(&copy, c->size, x, to);
+            st_copy_planes(&copy, c->size, x, to);
         }
     memset(to, 0, 2 * c->kernels->lanes * c->size);
     const placed result = {.height = c->out_height,
@@ -237,7 +200,32 @@ static void open_filter(forward *f, char *memory) {
     pack_filter(c, &f->by, f->by.terms, at);
 }
 
+/* Weights of 1 x 1 see an image as it lies, channels x places: no copy, but a matrix product. */
+static int multiply_images(st_tape *tape, const st_convolution *c, const char *bias, char *y) {
+    const size_t places = c->height * c->width;
+    for (size_t plane = 0; bias != NULL && plane < c->images * c->outputs; plane++) {
+        const void *number = bias + plane % c->outputs * c->size;
+        tape->kernels->fill(places, c->size == sizeof(float) ? (double)*(const float *)number : *(const double *)number,
+                            y + plane * places * c->size, 0);
+    }
+    const st_product product = {.dtype = tape->options.dtype,
+                                .add = bias != NULL,
+                                .batches = c->images,
+                                .rows = c->outputs,
+                                .cols = places,
+                                .terms = c->channels,
+                                .a = {c->weight, c->channels, 1, 0},
+                                .b = {c->x, places, 1, c->channels * places},
+                                .out = y,
+                                .out_row = places,
+                                .out_batch = c->outputs * places};
+    return st_multiply(tape, "conv2d", &product);
+}
+
 int st_convolve(st_tape *tape, const st_convolution *c, const void *bias, char *y) {
+    if (c->rows * c->cols * c->stride == 1 && c->padding == 0 && c->height * c->width >= MANY_PLACES)
+        return multiply_images(tape, c, bias, y);
+    if (st_is_better_by_outputs(c)) return st_convolve_by_outputs(tape, c, bias, y);
     forward whole = {.c = *c, .y = y}, *const f = &whole;
     f->by = (filter){.results = c->outputs, .terms = c->channels * c->rows * c->cols};
     f->row_phases = least(c->stride, c->rows);
@@ -245,14 +233,14 @@ int st_convolve(st_tape *tape, const st_convolution *c, const void *bias, char *
     const size_t phases = f->row_phases * f->col_phases, pitch = c->out_width + (c->cols - 1) / c->stride;
     f->band = band_of(c->out_height, phases * c->channels * pitch * c->size);
     f->bands = parts_of(c->out_height, f->band);
-    f->copy = (copied){.planes = c->channels,
-                       .height = c->height,
-                       .width = c->width,
-                       .lines = f->band + (c->rows - 1) / c->stride,
-                       .pitch = pitch,
-                       .stride = c->stride,
-                       .line_run = 1,
-                       .run = 1};
+    f->copy = (st_padded_planes){.planes = c->channels,
+                                 .height = c->height,
+                                 .width = c->width,
+                                 .lines = f->band + (c->rows - 1) / c->stride,
+                                 .pitch = pitch,
+                                 .stride = c->stride,
+                                 .line_run = 1,
+                                 .run = 1};
     f->copy_bytes = lines_of_cache((phases * c->channels * f->copy.lines * pitch + 2 * c->kernels->lanes) * c->size);
     f->workspace = f->copy_bytes + sums_bytes(c, f->band, pitch);
     const size_t filter_size = filter_bytes(c, c->outputs, f->by.terms), start_size = lines_of_cache(c->outputs * c->size);
@@ -279,7 +267,7 @@ int st_convolve(st_tape *tape, const st_convolution *c, const void *bias, char *
 typedef struct to_images {
     st_convolution c;
     filter *by; /* one for each phase */
-    copied copy;
+    st_padded_planes copy;
     size_t row_phases, col_phases, first_line, first_col, lines, cols, band, bands;
     const char *start; /* zeros */
     char *dx, *workspaces;
@@ -292,9 +280,9 @@ static void go_back_to_band(void *argument, int64_t item, int32_t worker) {
     const st_convolution *c = &f->c;
     const size_t image = (size_t)item / f->bands, first = (size_t)item % f->bands * f->band;
     char *seen = f->workspaces + (size_t)worker * f->workspace;
-    copied copy = f->copy;
+    st_padded_planes copy = f->copy;
     copy.top += (int64_t)first;
-    copy_planes(&copy, c->size, c->dy + image * c->outputs * c->out_height * c->out_width * c->size, seen);
+    st_copy_planes(&copy, c->size, c->dy + image * c->outputs * c->out_height * c->out_width * c->size, seen);
     memset(seen + copy.planes * copy.lines * copy.pitch * c->size, 0, 2 * c->kernels->lanes * c->size);
     for (size_t i = 0; i < f->row_phases; i++)
         for (size_t j = 0; j < f->col_phases; j++) {
@@ -340,16 +328,16 @@ void st_convolve_back(st_tape *tape, const st_convolution *c, char *dx, int add)
     const size_t phases = f->row_phases * f->col_phases, pitch = f->cols + last_col;
     f->band = band_of(f->lines, c->outputs * pitch * c->size);
     f->bands = parts_of(f->lines, f->band);
-    f->copy = (copied){.planes = c->outputs,
-                       .height = c->out_height,
-                       .width = c->out_width,
-                       .lines = f->band + last_row,
-                       .pitch = pitch,
-                       .stride = 1,
-                       .line_run = 1,
-                       .run = 1,
-                       .top = (int64_t)f->first_line - (int64_t)last_row,
-                       .left = (int64_t)f->first_col - (int64_t)last_col};
+    f->copy = (st_padded_planes){.planes = c->outputs,
+                                 .height = c->out_height,
+                                 .width = c->out_width,
+                                 .lines = f->band + last_row,
+                                 .pitch = pitch,
+                                 .stride = 1,
+                                 .line_run = 1,
+                                 .run = 1,
+                                 .top = (int64_t)f->first_line - (int64_t)last_row,
+                                 .left = (int64_t)f->first_col - (int64_t)last_col};
     f->copy_bytes = lines_of_cache((c->outputs * f->copy.lines * pitch + 2 * c->kernels->lanes) * c->size);
     f->workspace = f->copy_bytes + sums_bytes(c, f->band, pitch);
     const size_t start_size = lines_of_cache(c->channels * c->size), list_size = lines_of_cache(phases * sizeof(filter));
@@ -376,7 +364,7 @@ void st_convolve_back(st_tape *tape, const st_convolution *c, char *dx, int add)
 typedef struct to_weights {
     st_convolution c;
     const st_product_kernels *turning;
-    copied copy;
+    st_padded_planes copy;
     size_t band, bands, groups, lanes; /* lanes: outputs, filled up to whole registers */
     char *sums, *workspaces;           /* sums: weights x lanes for each group; the weight's numbers in the order row, column, channel */
     size_t copy_bytes, workspace;
@@ -386,10 +374,7 @@ typedef struct to_weights {
 /* to[col][row] = from[row][col]; rows are filled up with zeros. */
 static void turn(const to_weights *f, size_t rows, size_t cols, const char *from, size_t stride, char *to, size_t to_stride) {
     if (rows < to_stride) memset(to, 0, cols * to_stride * f->c.size);
-    if (f->c.size == sizeof(float))
-        f->turning->turn_f32(rows, cols, (const void *)from, stride, (void *)to, to_stride);
-    else
-        f->turning->turn_f64(rows, cols, (const void *)from, stride, (void *)to, to_stride);
+    st_turn(f->turning, f->c.size, rows, cols, from, stride, to, to_stride);
 }
 
 static void correlate_band(const to_weights *f, size_t lines, const char *x, const char *dy, char *sums) {
@@ -416,9 +401,9 @@ static void go_back_through_group(void *argument, int64_t group, int32_t worker)
     for (size_t item = st_part_begin((size_t)group, f->groups, items); item < st_part_begin((size_t)group + 1, f->groups, items); item++) {
         const size_t image = item / f->bands, first = item % f->bands * f->band, lines = least(f->band, c->out_height - first);
         const char *dy = c->dy + (image * c->outputs * places + first * c->out_width) * c->size;
-        copied by = f->copy;
+        st_padded_planes by = f->copy;
         by.top += (int64_t)(first * c->stride);
-        copy_planes(&by, c->size, c->x + image * c->channels * c->height * c->width * c->size, copy);
+        st_copy_planes(&by, c->size, c->x + image * c->channels * c->height * c->width * c->size, copy);
         if (c->channels > 1) turn(f, c->channels, by.lines * by.pitch, copy, by.lines * by.pitch, turned, c->channels);
         turn(f, c->outputs, lines * c->out_width, dy, places, dy_turned, f->lanes);
         correlate_band(f, lines, c->channels > 1 ? turned : copy, dy_turned, sums);
@@ -459,16 +444,16 @@ void st_convolve_for_weights(st_tape *tape, const st_convolution *c, char *dw, i
     f->band = band_of(c->out_height, (2 * c->channels * line_run * pitch + f->lanes * c->out_width) * c->size);
     f->bands = parts_of(c->out_height, f->band);
     f->groups = least(c->images * f->bands, GROUPS);
-    f->copy = (copied){.planes = c->channels,
-                       .height = c->height,
-                       .width = c->width,
-                       .lines = (f->band - 1) * line_run + c->rows,
-                       .pitch = pitch,
-                       .stride = c->stride,
-                       .line_run = line_run,
-                       .run = run,
-                       .top = -(int64_t)c->padding,
-                       .left = -(int64_t)c->padding};
+    f->copy = (st_padded_planes){.planes = c->channels,
+                                 .height = c->height,
+                                 .width = c->width,
+                                 .lines = (f->band - 1) * line_run + c->rows,
+                                 .pitch = pitch,
+                                 .stride = c->stride,
+                                 .line_run = line_run,
+                                 .run = run,
+                                 .top = -(int64_t)c->padding,
+                                 .left = -(int64_t)c->padding};
     f->copy_bytes = lines_of_cache(c->channels * f->copy.lines * pitch * c->size);
     f->workspace = 2 * f->copy_bytes + lines_of_cache(f->band * c->out_width * f->lanes * c->size);
     const size_t sums = lines_of_cache(f->groups * c->rows * c->cols * c->channels * f->lanes * c->size);

@@ -20,6 +20,12 @@ typedef struct st_image_kernels {
     void (*convolve)(size_t rows, size_t terms, const size_t *offsets, const void *weights, const void *from, const void *start, void *to,
                      size_t to_stride);
     /*
+     * sums[row][i] += the sum over terms t of weights[t][i] * from[offsets[t] + row * step], for 1 to `rows` rows and i < 2 lanes, which
+     * is how long rows of sums and weights are. step is 1 or 2. Terms are added in order.
+     */
+    void (*convolve_outputs)(size_t rows, size_t step, size_t terms, const size_t *offsets, const void *weights, const void *from,
+                             void *sums);
+    /*
      * sums[row][lane] += the sum over height x width places of x[place's start + row] * dy[place][lane], for lanes of `vectors` registers,
      * 1 or 2. Places are x_step apart in x, and lines of them x_line; in dy all follow each other, dy_step apart.
      */

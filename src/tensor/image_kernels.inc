@@ -47,6 +47,40 @@ static void F(convolve)(size_t rows, size_t terms, const size_t *offsets, const 
     }
 }
 
+INLINE void F(convolve_places)(const int rows, const int step, size_t terms, const size_t *offsets, const F(loose_vector) * weights,
+                               const REAL *from, F(loose_vector) * to) {
+    F(vector) sums[ROWS][2];
+#pragma GCC unroll 16
+    for (int row = 0; row < rows; row++) sums[row][0] = to[2 * row], sums[row][1] = to[2 * row + 1];
+    for (size_t term = 0; term < terms; term++, weights += 2) {
+        const REAL *const seen = from + offsets[term];
+        const F(vector) first = weights[0], second = weights[1];
+#pragma GCC unroll 16
+        for (int row = 0; row < rows; row++) {
+            const F(vector) number = seen[row * step] - (F(vector)){0};
+            sums[row][0] = MULTIPLY_ADD(first, number, sums[row][0]);
+            sums[row][1] = MULTIPLY_ADD(second, number, sums[row][1]);
+        }
+    }
+#pragma GCC unroll 16
+    for (int row = 0; row < rows; row++) to[2 * row] = sums[row][0], to[2 * row + 1] = sums[row][1];
+}
+
+static void F(convolve_outputs)(size_t rows, size_t step, size_t terms, const size_t *offsets, const void *weights, const void *from,
+                                void *sums) {
+    switch (rows) {
+#define CASE(count)                                                                                                                        \
+    case count:                                                                                                                            \
+        if (step == 1)                                                                                                                     \
+            F(convolve_places)(count, 1, terms, offsets, weights, from, sums);                                                             \
+        else                                                                                                                               \
+            F(convolve_places)(count, 2, terms, offsets, weights, from, sums);                                                             \
+        break;
+        EACH_ROWS(CASE)
+#undef CASE
+    }
+}
+
 INLINE void F(correlate_rows)(const int rows, const int vectors, size_t height, size_t width, const REAL *x, size_t x_line, size_t x_step,
                               const REAL *dy, size_t dy_step, REAL *to, size_t to_stride) {
     F(vector) sums[ROWS][2];
@@ -162,8 +196,13 @@ static void F(unpool)(size_t rows, size_t cols, const void *from, const uint8_t 
     }
 }
 
-const st_image_kernels KERNELS = {
-    .rows = ROWS, .lanes = LANES, .convolve = F(convolve), .correlate = F(correlate), .pool = F(pool), .unpool = F(unpool)};
+const st_image_kernels KERNELS = {.rows = ROWS,
+                                  .lanes = LANES,
+                                  .convolve = F(convolve),
+                                  .convolve_outputs = F(convolve_outputs),
+                                  .correlate = F(correlate),
+                                  .pool = F(pool),
+                                  .unpool = F(unpool)};
 
 #undef REAL
 #undef WHOLE

@@ -20,6 +20,15 @@ typedef struct st_product_kernels {
 
 const st_product_kernels *st_product_kernels_for(st_isa isa);
 
+/* The same for numbers of `size` bytes. */
+static inline void st_turn(const st_product_kernels *kernels, size_t size, size_t rows, size_t cols, const void *from, size_t stride,
+                           void *to, size_t to_stride) {
+    if (size == sizeof(float))
+        kernels->turn_f32(rows, cols, from, stride, to, to_stride);
+    else
+        kernels->turn_f64(rows, cols, from, stride, to, to_stride);
+}
+
 extern const st_product_kernels st_product_kernels_portable, st_product_kernels_avx2, st_product_kernels_avx512;
 
 #endif

@@ -13,7 +13,7 @@
 #include "tensor/pieces.h"
 #include "tensor/product_kernels.h"
 
-enum { CACHE_LINE = 64, BLOCK_COLS = 512, SHARED_BLOCK_COLS = 256 };
+enum { CACHE_LINE = 64, BLOCK_COLS = 512, SHARED_BLOCK_COLS = 256, ROWS_AT_ONCE = 8 };
 /* Products of fewer terms than this in all take less time than waking a thread. */
 enum { ALONE = 1 << 17 };
 
@@ -33,13 +33,6 @@ static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / 
 
 /* ---- packing ---------------------------------------------------------------------------------------------------------- */
 
-static void turn(const work *w, size_t rows, size_t cols, const char *from, size_t stride, char *to, size_t to_stride) {
-    if (w->size == sizeof(float))
-        w->kernels->turn_f32(rows, cols, (const void *)from, stride, (void *)to, to_stride);
-    else
-        w->kernels->turn_f64(rows, cols, (const void *)from, stride, (void *)to, to_stride);
-}
-
 /* `depth` rows of b for a tile's columns, zeros behind them. */
 static void pack_right(const work *w, size_t depth, size_t cols, const char *from, char *to) {
     const size_t width = w->tile_cols * w->size;
@@ -55,7 +48,25 @@ static void pack_right(const work *w, size_t depth, size_t cols, const char *fro
         return;
     }
     if (cols < w->tile_cols) memset(to, 0, depth * width);
-    turn(w, cols, depth, from, w->p.b.col, to, w->tile_cols);
+    st_turn(w->kernels, w->size, cols, depth, from, w->p.b.col, to, w->tile_cols);
+}
+
+/*
+ * A block of b, as panels of a tile's columns. Rows that lie together are read some at a time through all panels: down one panel, each
+ * would be in another page, and the memory would not know what comes next.
+ */
+static void pack_block(const work *w, size_t depth, size_t cols, const char *from, char *to) {
+    const size_t step = w->p.b.col == 1 ? ROWS_AT_ONCE : depth;
+    for (size_t term = 0; term < depth; term += step)
+        for (size_t col = 0; col < cols; col += w->tile_cols)
+            pack_right(w, least(step, depth - term), least(cols - col, w->tile_cols),
+                       from + (term * w->p.b.row + col * w->p.b.col) * w->size, to + (col * depth + term * w->tile_cols) * w->size);
+}
+
+/* Asks the memory for rows of a, whose columns lie together, that will be packed next. */
+static void fetch_left(const work *w, size_t first, size_t end, size_t depth, const char *from) {
+    for (size_t row = first; row < end; row++)
+        for (size_t at = 0; at < depth * w->size; at += CACHE_LINE) __builtin_prefetch(from + row * w->p.a.row * w->size + at, 0, 2);
 }
 
 static void pack_left(const work *w, size_t rows, size_t depth, const char *from, char *to) {
@@ -63,7 +74,7 @@ static void pack_left(const work *w, size_t rows, size_t depth, const char *from
         for (size_t row = 0; row < rows; row++)
             memcpy(to + row * ST_MATMUL_PITCH * w->size, from + row * w->p.a.row * w->size, depth * w->size);
     else
-        turn(w, depth, rows, from, w->p.a.col, to, ST_MATMUL_PITCH);
+        st_turn(w->kernels, w->size, depth, rows, from, w->p.a.col, to, ST_MATMUL_PITCH);
 }
 
 /* ---- tiles ------------------------------------------------------------------------------------------------------------ */
@@ -112,19 +123,20 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
     const size_t first_row = block % w->row_blocks * w->block_rows, rows = least(p->rows - first_row, w->block_rows);
     const size_t first_col = block / w->row_blocks * w->block_cols, cols = least(p->cols - first_col, w->block_cols);
     const size_t depths = parts_of(p->terms, ST_MATMUL_DEPTH), tiles = parts_of(rows, w->tile_rows);
+    const size_t ahead = parts_of(w->tile_rows, parts_of(cols, w->tile_cols)); /* rows of a that are fetched with each tile */
     const char *a = (const char *)p->a.numbers + batch * p->a.batch * w->size;
     const char *b = (const char *)p->b.numbers + (batch * p->b.batch + first_col * p->b.col) * w->size;
     char *left = w->workspaces + (size_t)worker * w->workspace, *right = left + w->tile_rows * ST_MATMUL_PITCH * w->size;
     char *out = (char *)p->out + batch * p->out_batch * w->size;
     for (size_t part = 0; part < depths; part++) {
         const size_t first = st_part_begin(part, depths, p->terms), depth = st_part_begin(part + 1, depths, p->terms) - first;
-        for (size_t col = 0; col < cols; col += w->tile_cols)
-            pack_right(w, depth, least(cols - col, w->tile_cols), b + (first * p->b.row + col * p->b.col) * w->size,
-                       right + col * depth * w->size);
+        pack_block(w, depth, cols, b + first * p->b.row * w->size, right);
         for (size_t i = 0; i < tiles; i++) {
             const size_t top = first_row + st_part_begin(i, tiles, rows), height = first_row + st_part_begin(i + 1, tiles, rows) - top;
             pack_left(w, height, depth, a + (top * p->a.row + first * p->a.col) * w->size, left);
-            for (size_t col = 0; col < cols; col += w->tile_cols) {
+            const size_t next_end = p->a.col == 1 ? least(top + 2 * height, first_row + rows) : 0;
+            for (size_t col = 0, next = top + height; col < cols; col += w->tile_cols, next += ahead) {
+                fetch_left(w, next, least(next + ahead, next_end), depth, a + first * w->size);
                 const size_t at = w->turned ? (first_col + col) * p->out_row + top : top * p->out_row + first_col + col;
                 multiply_tile(w, height, cols - col, depth, left, right + col * depth * w->size, out + at * w->size, p->add || part > 0);
             }
@@ -167,6 +179,8 @@ static work plan(const st_resources *resources, int32_t threads, const st_produc
         const size_t parts = parts_of(wanted, parts_of(w.p.cols, w.block_cols)), even = parts_of(w.p.rows, parts);
         w.block_rows = even > 4 * w.tile_rows ? even : least(w.p.rows, 4 * w.tile_rows);
     }
+    /* One tile of rows uses a panel once, and does so while it is in the first cache. */
+    if (w.p.rows <= w.tile_rows && w.p.b.col != 1) w.block_cols = w.tile_cols;
     w.row_blocks = parts_of(w.p.rows, w.block_rows);
     w.col_blocks = parts_of(w.p.cols, w.block_cols);
     const size_t panels = parts_of(least(w.p.cols, w.block_cols), w.tile_cols);

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * convolution_by_outputs.c - convolutions whose registers hold neighbouring outputs of one place.
+ *
+ * Lines of 7 or 14 places fill registers badly, but 64 outputs fill them whole. A tile is some places of a line by two registers of
+ * outputs; each term multiplies the weights of these outputs by one number of the image for each place. A stride is then only a longer step
+ * to the next number.
+ *
+ * An item of work is a piece of the result, a band of an image or several whole ones, for some blocks of outputs:
+ *
+ *   copy the piece's images, with zeros around them
+ *   for each block of outputs
+ *       for each DEPTH terms: turn their weights, outputs x terms, to terms x outputs, and add them to all tiles of the piece
+ *       turn the sums, places x outputs, into the result
+ *
+ * The turned weights stay in the first-level cache, and a piece has enough places to pay for turning them. Each sum begins with the bias
+ * and takes its terms in the weight's order, as in convolution_operation.c: neither that choice nor threads change a bit.
+ */
+#include <string.h>
+
+#include "autograd/convolution.h"
+#include "autograd/padded_planes.h"
+#include "tensor/pieces.h"
+#include "tensor/product_kernels.h"
+
+enum { DEPTH = 144, PLACES = 800, MOST_COPY_BYTES = 1 << 21, CACHE_LINE = 64 };
+
+typedef struct work {
+    const st_convolution *c;
+    const st_product_kernels *turning;
+    st_padded_planes copy;         /* of one image of a piece */
+    size_t terms, *offsets, block; /* block: outputs of a tile */
+    size_t images, band;           /* of a piece: whole images, or one and so many lines of the result */
+    size_t bands, pieces, groups;  /* groups: items of a piece */
+    const char *bias;
+    char *y, *workspaces;
+    size_t copy_bytes, weight_bytes, workspace;
+} work;
+
+/* What an item works on. */
+typedef struct piece {
+    size_t image, images, line, lines;
+    char *copy, *weights, *sums;
+} piece;
+
+static size_t least(size_t a, size_t b) { return a < b ? a : b; }
+static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / most; }
+static size_t whole_lines(size_t bytes) { return parts_of(bytes, CACHE_LINE) * CACHE_LINE; }
+
+static void add_terms(const work *w, const piece *p, size_t first, size_t depth) {
+    const st_convolution *c = w->c;
+    const size_t tiles = parts_of(c->out_width, c->kernels->rows), plane = w->copy.lines * w->copy.pitch;
+    const size_t narrow = c->out_width / tiles, wider = c->out_width % tiles; /* so many tiles have one place more */
+    char *sums = p->sums;
+    for (size_t image = 0; image < p->images; image++)
+        for (size_t line = 0; line < p->lines; line++) {
+            const char *from = p->copy + (image * c->channels * plane + line * c->stride * w->copy.pitch) * c->size;
+            for (size_t tile = 0; tile < tiles; tile++) {
+                const size_t places = narrow + (tile < wider);
+                c->kernels->convolve_outputs(places, c->stride, depth, w->offsets + first, p->weights, from, sums);
+                from += places * c->stride * c->size;
+                sums += places * w->block * c->size;
+            }
+        }
+}
+
+static void convolve_block(const work *w, const piece *p, size_t first_output) {
+    const st_convolution *c = w->c;
+    const size_t outputs = least(w->block, c->outputs - first_output), places = p->lines * c->out_width, row = w->block * c->size;
+    const size_t all = p->images * places * row, depths = parts_of(w->terms, DEPTH);
+    memset(p->sums, 0, w->bias != NULL ? row : all);
+    if (w->bias != NULL) {
+        memcpy(p->sums, w->bias + first_output * c->size, outputs * c->size);
+        for (size_t done = row; done < all; done *= 2) memcpy(p->sums + done, p->sums, least(done, all - done));
+    }
+    if (outputs < w->block) memset(p->weights, 0, w->weight_bytes);
+    for (size_t part = 0; part < depths; part++) {
+        const size_t first = part * DEPTH, depth = least(DEPTH, w->terms - first);
+        st_turn(w->turning, c->size, outputs, depth, c->weight + (first_output * w->terms + first) * c->size, w->terms, p->weights,
+                w->block);
+        add_terms(w, p, first, depth);
+    }
+    const size_t plane = c->out_height * c->out_width;
+    for (size_t image = 0; image < p->images; image++)
+        st_turn(w->turning, c->size, places, outputs, p->sums + image * places * row, w->block,
+                w->y + (((p->image + image) * c->outputs + first_output) * plane + p->line * c->out_width) * c->size, plane);
+}
+
+static void convolve_item(void *argument, int64_t item, int32_t worker) {
+    const work *w = argument;
+    const st_convolution *c = w->c;
+    const size_t number = (size_t)item / w->groups, group = (size_t)item % w->groups, blocks = parts_of(c->outputs, w->block);
+    piece p = {.image = number / w->bands * w->images, .line = number % w->bands * w->band};
+    p.images = least(w->images, c->images - p.image);
+    p.lines = least(w->band, c->out_height - p.line);
+    p.copy = w->workspaces + (size_t)worker * w->workspace;
+    p.weights = p.copy + w->copy_bytes;
+    p.sums = p.weights + w->weight_bytes;
+    st_padded_planes copy = w->copy;
+    copy.planes *= p.images;
+    copy.top += (int64_t)(p.line * c->stride);
+    st_copy_planes(&copy, c->size, c->x + p.image * c->channels * c->height * c->width * c->size, p.copy);
+    for (size_t block = st_part_begin(group, w->groups, blocks); block < st_part_begin(group + 1, w->groups, blocks); block++)
+        convolve_block(w, &p, block * w->block);
+}
+
+/* Pieces of about PLACES places, alike in size. Blocks of outputs are shared out only where there are too few pieces for the threads. */
+static void cut_pieces(work *w, size_t threads) {
+    const st_convolution *c = w->c;
+    const size_t pitch = (c->out_width - 1) * c->stride + c->cols, line_bytes = c->channels * c->stride * pitch * c->size;
+    const size_t lines = least(parts_of(PLACES, c->out_width), parts_of(MOST_COPY_BYTES, line_bytes));
+    w->band = parts_of(c->out_height, parts_of(c->out_height, lines));
+    w->bands = parts_of(c->out_height, w->band);
+    w->images = lines > c->out_height ? parts_of(c->images, parts_of(c->images, lines / c->out_height)) : 1;
+    w->pieces = parts_of(c->images, w->images) * w->bands;
+    w->groups = threads == 1 ? 1 : least(parts_of(2 * threads, w->pieces), parts_of(c->outputs, w->block));
+    w->copy = (st_padded_planes){.planes = c->channels,
+                                 .height = c->height,
+                                 .width = c->width,
+                                 .lines = (w->band - 1) * c->stride + c->rows,
+                                 .pitch = pitch,
+                                 .stride = 1,
+                                 .line_run = 1,
+                                 .run = 1,
+                                 .top = -(int64_t)c->padding,
+                                 .left = -(int64_t)c->padding};
+}
+
+/* At least three quarters of the lanes have an output, and there are enough terms to pay for turning the sums. */
+int st_is_better_by_outputs(const st_convolution *c) {
+    const size_t block = 2 * c->kernels->lanes;
+    return c->stride <= 2 && 4 * c->outputs >= 3 * parts_of(c->outputs, block) * block && c->channels * c->rows * c->cols >= 32;
+}
+
+int st_convolve_by_outputs(st_tape *tape, const st_convolution *c, const void *bias, char *y) {
+    work w = {.c = c,
+              .turning = st_product_kernels_for(tape->resources->isa),
+              .terms = c->channels * c->rows * c->cols,
+              .block = 2 * c->kernels->lanes,
+              .bias = bias,
+              .y = y};
+    const size_t threads = (size_t)tape->resources->threads, offsets_bytes = whole_lines(w.terms * sizeof(size_t));
+    cut_pieces(&w, threads);
+    w.copy_bytes = whole_lines(w.images * c->channels * w.copy.lines * w.copy.pitch * c->size);
+    w.weight_bytes = whole_lines(DEPTH * w.block * c->size);
+    w.workspace = w.copy_bytes + w.weight_bytes + whole_lines(w.images * w.band * c->out_width * w.block * c->size);
+    char *memory = st_take(tape, "conv2d", offsets_bytes + threads * w.workspace);
+    if (memory == NULL) return 0;
+    w.offsets = (size_t *)(void *)memory;
+    w.workspaces = memory + offsets_bytes;
+    for (size_t channel = 0, term = 0; channel < c->channels; channel++)
+        for (size_t row = 0; row < c->rows; row++)
+            for (size_t col = 0; col < c->cols; col++) w.offsets[term++] = (channel * w.copy.lines + row) * w.copy.pitch + col;
+    st_resources_run(tape->resources, (int64_t)(w.pieces * w.groups), convolve_item, &w);
+    st_give(tape, memory);
+    return 1;
+}
