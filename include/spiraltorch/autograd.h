@@ -170,6 +170,8 @@ ST_API st_value *st_value_sigmoid(st_value *x);
 ST_API st_value *st_value_relu(st_value *x);
 ST_API st_value *st_value_gelu(st_value *x); /* x Phi(x), Phi being the normal distribution's */
 ST_API st_value *st_value_silu(st_value *x); /* x sigmoid(x) */
+/* x (1 + tanh(sqrt(2 / pi) (x + 0.044715 x^3))) / 2, which is near gelu (Hendrycks and Gimpel 2016), and which GPT-2 was trained with. */
+ST_API st_value *st_value_gelu_tanh(st_value *x);
 ST_API st_value *st_value_sin(st_value *x);
 ST_API st_value *st_value_cos(st_value *x);
 ST_API st_value *st_value_abs(st_value *x); /* the gradient at 0 is 0 */
@@ -217,6 +219,8 @@ ST_API st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, 
 ST_API st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding, int64_t more);
 /* The largest of each size x size square, `stride` apart, of the last two axes. */
 ST_API st_value *st_value_max_pool2d(st_value *x, int64_t size, int64_t stride);
+/* The same where squares may reach `padding` numbers beyond each edge, up to half of their size. Nothing is there. */
+ST_API st_value *st_value_max_pool2d_padded(st_value *x, int64_t size, int64_t stride, int64_t padding);
 /*
  * softmax(q k^T / sqrt(d)) v for each head; scores are never kept. q, k and v are batch x positions x (heads d); k and v may have
  * another number of positions than q. causal: position i sees positions up to i + (positions of k - positions of q).

@@ -44,11 +44,13 @@ static void back_unary(st_value *value) {
 }
 
 static const st_operation unary_operations[] = {
-    [ST_SCALED] = {"scale", back_unary, NULL}, [ST_EXP] = {"exp", back_unary, NULL},       [ST_LOG] = {"log", back_unary, NULL},
-    [ST_SQRT] = {"sqrt", back_unary, NULL},    [ST_TANH] = {"tanh", back_unary, NULL},     [ST_SIGMOID] = {"sigmoid", back_unary, NULL},
-    [ST_RELU] = {"relu", back_unary, NULL},    [ST_GELU] = {"gelu", back_unary, NULL},     [ST_SILU] = {"silu", back_unary, NULL},
-    [ST_ABSOLUTE] = {"abs", back_unary, NULL}, [ST_CLAMPED] = {"clamp", back_unary, NULL}, [ST_SINE] = {"sin", back_unary, NULL},
-    [ST_COSINE] = {"cos", back_unary, NULL},
+    [ST_SCALED] = {"scale", back_unary, NULL},  [ST_EXP] = {"exp", back_unary, NULL},
+    [ST_LOG] = {"log", back_unary, NULL},       [ST_SQRT] = {"sqrt", back_unary, NULL},
+    [ST_TANH] = {"tanh", back_unary, NULL},     [ST_SIGMOID] = {"sigmoid", back_unary, NULL},
+    [ST_RELU] = {"relu", back_unary, NULL},     [ST_GELU] = {"gelu", back_unary, NULL},
+    [ST_SILU] = {"silu", back_unary, NULL},     [ST_ABSOLUTE] = {"abs", back_unary, NULL},
+    [ST_CLAMPED] = {"clamp", back_unary, NULL}, [ST_SINE] = {"sin", back_unary, NULL},
+    [ST_COSINE] = {"cos", back_unary, NULL},    [ST_GELU_TANH] = {"gelu_tanh", back_unary, NULL},
 };
 
 static st_value *unary(st_unary kind, st_value *x, double first, double second) {
@@ -76,6 +78,7 @@ st_value *st_value_tanh(st_value *x) { return unary(ST_TANH, x, 0, 0); }
 st_value *st_value_sigmoid(st_value *x) { return unary(ST_SIGMOID, x, 0, 0); }
 st_value *st_value_relu(st_value *x) { return unary(ST_RELU, x, 0, 0); }
 st_value *st_value_gelu(st_value *x) { return unary(ST_GELU, x, 0, 0); }
+st_value *st_value_gelu_tanh(st_value *x) { return unary(ST_GELU_TANH, x, 0, 0); }
 st_value *st_value_silu(st_value *x) { return unary(ST_SILU, x, 0, 0); }
 st_value *st_value_abs(st_value *x) { return unary(ST_ABSOLUTE, x, 0, 0); }
 st_value *st_value_sin(st_value *x) { return unary(ST_SINE, x, 0, 0); }
@@ -178,40 +181,31 @@ st_value *st_value_pow(st_value *x, st_value *power) { return binary(ST_POWER, x
 
 /* ---- one of two ------------------------------------------------------------------------------------------------------- */
 
-enum { CONDITION = 2 }; /* whose elements choose_row looks at, after those of a and b */
-
 typedef struct choice {
-    size_t size; /* bytes of a number */
-    uint8_t *chosen;
-    int whole; /* the condition has whole numbers */
+    const st_tape *tape;
+    st_broadcast by[3]; /* of the condition, a and b, each with the result */
+    const st_tensor *from[3];
+    uint8_t *chosen; /* 1 where a is */
+    char *to;
 } choice;
 
-/* Goes along a row of the result: the condition writes down what it chooses, and a (side 0) and b are copied where they are chosen. */
-static void choose_row(const choice *by, int side, size_t count, size_t at, const char *from, size_t step, char *to) {
-    uint8_t *chosen = by->chosen + at;
-    if (side == CONDITION)
-        for (size_t i = 0; i < count; i++, from += step * (by->whole ? sizeof(int64_t) : by->size))
-            chosen[i] = by->whole                   ? *(const int64_t *)(const void *)from != 0
-                        : by->size == sizeof(float) ? *(const float *)(const void *)from != 0
-                                                    : *(const double *)(const void *)from != 0;
-    else if (by->size == sizeof(float))
-        for (size_t i = 0; i < count; i++) {
-            if (chosen[i] != side) ((float *)(void *)to)[i] = ((const float *)(const void *)from)[i * step];
-        }
-    else
-        for (size_t i = 0; i < count; i++)
-            if (chosen[i] != side) ((double *)(void *)to)[i] = ((const double *)(const void *)from)[i * step];
-}
+enum { CHOSEN_AT_ONCE = 2048 }; /* they are still in the cache when a and b are read */
 
-static void choose(const choice *by, int side, const st_value *from, const st_value *result) {
-    st_broadcast broadcast;
-    st_broadcast_of(from, result, &broadcast);
-    const size_t size = side == CONDITION && by->whole ? sizeof(int64_t) : by->size;
-    for (size_t at = 0; at < st_count_of(result); at += broadcast.cols) {
-        size_t starts[2];
-        st_broadcast_row(&broadcast, at / broadcast.cols, starts);
-        choose_row(by, side, broadcast.cols, at, (const char *)from->tensor.elements + starts[0] * size, broadcast.col_steps[0],
-                   (char *)result->tensor.elements + at * by->size);
+static void choose_some(void *argument, size_t first, size_t end) {
+    const choice *c = argument;
+    for (size_t count; first < end; first += count) {
+        const char *from[3];
+        count = end - first < CHOSEN_AT_ONCE ? end - first : CHOSEN_AT_ONCE;
+        for (int i = 0; i < 3; i++) {
+            size_t starts[2];
+            count = st_broadcast_run(&c->by[i], first, first + count, starts);
+            from[i] = (const char *)c->from[i]->elements + starts[0] * (size_t)st_dtype_size(c->from[i]->dtype);
+        }
+        const size_t asked = c->by[0].col_steps[0] ? count : 1;
+        c->tape->kernels->truths(asked, from[0], c->from[0]->dtype == ST_I64, c->chosen + first);
+        memset(c->chosen + first + asked, c->chosen[first], count - asked);
+        c->tape->kernels->choose(count, c->chosen + first, from[1], c->by[1].col_steps[0], from[2], c->by[2].col_steps[0],
+                                 c->to + first * c->tape->size);
     }
 }
 
@@ -258,12 +252,12 @@ st_value *st_value_where(st_value *condition, st_value *a, st_value *b) {
     result = st_record(tape, &where_operation, 3, inputs, 0, all.axes, all.shape);
     result->reads = ST_READS_INDICES;
     if (st_is_mistake(result)) return result;
-    const choice by = {.size = tape->size,
-                       .chosen = result->kept = st_take(tape, "where", st_count_of(result)),
-                       .whole = condition->tensor.dtype == ST_I64};
-    if (by.chosen == NULL) return result;
-    choose(&by, CONDITION, condition, result);
-    choose(&by, 0, a, result);
-    choose(&by, 1, b, result);
+    choice c = {.tape = tape, .chosen = result->kept = st_take(tape, "where", st_count_of(result)), .to = result->tensor.elements};
+    if (c.chosen == NULL) return result;
+    for (int i = 0; i < 3; i++) {
+        st_broadcast_of(inputs[i], result, &c.by[i]);
+        c.from[i] = &inputs[i]->tensor;
+    }
+    st_share(tape, st_count_of(result), 1, choose_some, &c);
     return st_finish(result);
 }

@@ -9,7 +9,7 @@
 typedef struct pooling {
     const st_tape *tape;
     const st_image_kernels *kernels;
-    size_t height, width, out_height, out_width, window, stride;
+    size_t height, width, out_height, out_width, window, stride, padding;
     const char *x, *dy;
     char *y, *dx;
     void *places; /* of the largest: int32_t, in their plane; of fours uint8_t, in their square */
@@ -18,7 +18,7 @@ typedef struct pooling {
 
 /* Squares of 2 x 2 that cover all have kernels of their own. */
 static int is_of_fours(const pooling *p) {
-    return p->window == 2 && p->stride == 2 && p->height == 2 * p->out_height && p->width == 2 * p->out_width;
+    return p->window == 2 && p->stride == 2 && p->padding == 0 && p->height == 2 * p->out_height && p->width == 2 * p->out_width;
 }
 
 static void pool_fours(void *argument, size_t first, size_t end) {
@@ -34,12 +34,27 @@ static void unpool_fours(void *argument, size_t first, size_t end) {
                        p->dx + 4 * at * size, p->add);
 }
 
+/* How many numbers of an axis window number `place` has, and *first which they begin with. */
+static size_t inside(const pooling *p, size_t place, size_t length, size_t *first) {
+    const size_t begin = place * p->stride, end = begin + p->window - p->padding;
+    *first = begin > p->padding ? begin - p->padding : 0;
+    return (end < length ? end : length) - *first;
+}
+
+/* Windows at an edge go one by one, and those between them together. */
 static void pool_planes(void *argument, size_t first, size_t end) {
     const pooling *p = argument;
+    const size_t size = p->tape->size;
     for (size_t row = first * p->out_height; row < end * p->out_height; row++) {
-        const size_t plane = row / p->out_height, line = row % p->out_height * p->stride * p->width;
-        p->tape->kernels->pool(p->out_width, p->window, p->stride, p->width, p->x + (plane * p->height * p->width + line) * p->tape->size,
-                               (int32_t)line, p->y + row * p->out_width * p->tape->size, (int32_t *)p->places + row * p->out_width);
+        const char *plane = p->x + row / p->out_height * p->height * p->width * size;
+        size_t top, left;
+        const size_t lines = inside(p, row % p->out_height, p->height, &top);
+        for (size_t col = 0, count; col < p->out_width; col += count) {
+            const size_t cols = inside(p, col, p->width, &left), from = top * p->width + left, to = row * p->out_width + col;
+            count = cols < p->window ? 1 : (p->width - left - cols) / p->stride + 1;
+            p->tape->kernels->pool(count, lines, cols, p->stride, p->width, plane + from * size, (int32_t)from, p->y + to * size,
+                                   (int32_t *)p->places + to);
+        }
     }
 }
 
@@ -58,7 +73,7 @@ static void pool_planes(void *argument, size_t first, size_t end) {
 DEFINE_POOLING(f32, float)
 DEFINE_POOLING(f64, double)
 
-static pooling pooling_of(const st_value *x, const st_value *y, int64_t window, int64_t stride) {
+static pooling pooling_of(const st_value *x, const st_value *y) {
     const int32_t axes = x->tensor.axes;
     return (pooling){.tape = y->tape,
                      .kernels = st_image_kernels_for(y->tape->resources->isa, y->tape->options.dtype),
@@ -66,13 +81,14 @@ static pooling pooling_of(const st_value *x, const st_value *y, int64_t window, 
                      .width = (size_t)x->tensor.shape[axes - 1],
                      .out_height = (size_t)y->tensor.shape[axes - 2],
                      .out_width = (size_t)y->tensor.shape[axes - 1],
-                     .window = (size_t)window,
-                     .stride = (size_t)stride,
+                     .window = (size_t)y->sizes[0],
+                     .stride = (size_t)y->sizes[1],
+                     .padding = (size_t)y->sizes[2],
                      .places = y->kept};
 }
 
 static void back_max_pool2d(st_value *value) {
-    pooling p = pooling_of(value->inputs[0], value, value->sizes[0], value->sizes[1]);
+    pooling p = pooling_of(value->inputs[0], value);
     p.dx = st_gradient_of(value, 0, &p.add);
     if (p.dx == NULL) return;
     p.dy = value->gradient.elements;
@@ -88,31 +104,39 @@ static void back_max_pool2d(st_value *value) {
 
 static const st_operation max_pool2d_operation = {"max_pool2d", back_max_pool2d, NULL};
 
-st_value *st_value_max_pool2d(st_value *x, int64_t window, int64_t stride) {
+st_value *st_value_max_pool2d_padded(st_value *x, int64_t window, int64_t stride, int64_t padding) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
     if (!st_inputs_ready("max_pool2d", 1, 1, &x, 0, &tape, &result)) return result;
     const int32_t axes = x->tensor.axes;
     char text[ST_SHAPE_TEXT];
-    if (axes < 2 || window < 1 || stride < 1 || x->tensor.shape[axes - 2] < window || x->tensor.shape[axes - 1] < window ||
+    if (padding < 0 || (padding > 0 && padding > window / 2))
+        return st_mistake(tape, "max_pool2d", ST_E_ARGUMENT, "padding %lld; it is from 0 to half of the square's %lld", (long long)padding,
+                          (long long)window);
+    const int64_t least = window - 2 * padding > 1 ? window - 2 * padding : 1; /* numbers of an axis */
+    if (axes < 2 || window < 1 || stride < 1 || x->tensor.shape[axes - 2] < least || x->tensor.shape[axes - 1] < least ||
         x->tensor.shape[axes - 2] > INT32_MAX / (x->tensor.shape[axes - 1] + 1))
         return st_mistake(tape, "max_pool2d", ST_E_ARGUMENT, "a square of %lld, %lld apart, in %s: it must fit into the last two axes",
                           (long long)window, (long long)stride, st_shape_text(axes, x->tensor.shape, text));
     int64_t shape[ST_TENSOR_AXES];
     memcpy(shape, x->tensor.shape, sizeof shape);
-    for (int32_t axis = axes - 2; axis < axes; axis++) shape[axis] = (shape[axis] - window) / stride + 1;
+    for (int32_t axis = axes - 2; axis < axes; axis++) shape[axis] = (shape[axis] - (window - 2 * padding)) / stride + 1;
     result = st_record(tape, &max_pool2d_operation, 1, &x, 0, axes, shape);
     result->reads = ST_READS_INDICES;
     if (st_is_mistake(result) || st_count_of(result) == 0) return result;
     result->sizes[0] = window;
     result->sizes[1] = stride;
-    pooling p = pooling_of(x, result, window, stride);
+    result->sizes[2] = padding;
+    pooling p = pooling_of(x, result);
     p.places = result->kept = st_take(tape, "max_pool2d", st_count_of(result) * (is_of_fours(&p) ? sizeof(uint8_t) : sizeof(int32_t)));
     if (result->kept == NULL) return &tape->mistaken;
     p.x = x->tensor.elements;
     p.y = result->tensor.elements;
     const size_t places = p.out_height * p.out_width;
-    st_share(tape, st_count_of(result) / places, (double)(places * p.window * p.window), is_of_fours(&p) ? pool_fours : pool_planes, &p);
+    st_share(tape, st_count_of(result) / places, (double)places * (double)window * (double)window,
+             is_of_fours(&p) ? pool_fours : pool_planes, &p);
     return st_finish(result);
 }
+
+st_value *st_value_max_pool2d(st_value *x, int64_t window, int64_t stride) { return st_value_max_pool2d_padded(x, window, stride, 0); }

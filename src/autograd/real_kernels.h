@@ -27,9 +27,11 @@ typedef enum st_unary {
     ST_CLAMPED,
     ST_SINE,
     ST_COSINE,
+    ST_GELU_TANH,
     ST_UNARIES
 } st_unary;
 typedef enum st_binary { ST_PLUS, ST_MINUS, ST_TIMES, ST_OVER, ST_LARGER, ST_SMALLER, ST_POWER, ST_BINARIES } st_binary;
+typedef enum st_comparison { ST_IS_LESS, ST_IS_LESS_OR_EQUAL, ST_IS_EQUAL } st_comparison;
 
 /* What a step of Adam needs beside numbers: rates with the means' start at 0 made up for. */
 typedef struct st_adam {
@@ -55,6 +57,13 @@ typedef struct st_real_kernels {
     /* The gradient by a (side 0) or b (side 1). With to_step 0 it is the sum, which is always added. */
     void (*binary_back[ST_BINARIES])(int side, size_t count, const void *a, size_t a_step, const void *b, size_t b_step, const void *dy,
                                      void *to, size_t to_step, int add);
+
+    /* 1 or 0, as a comparison holds. With is_whole, a and b are int64_t. */
+    void (*compare)(st_comparison how, int is_whole, size_t count, const void *a, size_t a_step, const void *b, size_t b_step, int64_t *to);
+    /* 1 where x is not 0, else 0. With is_whole, x is int64_t. */
+    void (*truths)(size_t count, const void *x, int is_whole, uint8_t *to);
+    /* a where `chosen` is 1, b where it is 0. */
+    void (*choose)(size_t count, const uint8_t *chosen, const void *a, size_t a_step, const void *b, size_t b_step, void *to);
 
     void (*fill)(size_t count, double number, void *to, int add);
     void (*add_scaled)(size_t count, double factor, const void *from, void *to, int add); /* to (+)= factor * from */
@@ -84,8 +93,9 @@ typedef struct st_real_kernels {
     void (*norm_back)(size_t rows, size_t cols, int centred, const void *x, const void *weight, const void *means, const void *scales,
                       const void *dy, void *dx, int add, double *by_weight, double *by_bias);
 
-    /* The largest of `count` squares, `stride` apart, and their places in the plane, where x's line begins at number `from`. */
-    void (*pool)(size_t count, size_t window, size_t stride, size_t width, const void *x, int32_t from, void *y, int32_t *places);
+    /* The largest of `count` windows of lines x cols, `stride` apart, and their places in the plane, where x is number `from`. */
+    void (*pool)(size_t count, size_t lines, size_t cols, size_t stride, size_t width, const void *x, int32_t from, void *y,
+                 int32_t *places);
 
     /*
      * Of a tile of attention's scores, rows x cols with rows `stride` apart: multiplied by scale, those of a row from seen + row + 1 on

@@ -50,6 +50,12 @@ static inline REAL F(gelu_of)(REAL x) {
     REAL density;
     return x * F(normal)(x, &density);
 }
+/* (1 + tanh(u)) / 2 is sigmoid(2 u); 1.5957... is 2 sqrt(2 / pi). */
+static inline REAL F(gelu_tanh_share)(REAL x) { return F(sigmoid)((REAL)1.5957691216057308 * x * (1 + (REAL)0.044715 * x * x)); }
+static inline REAL F(gelu_tanh_slope)(REAL x) {
+    const REAL share = F(gelu_tanh_share)(x);
+    return share + share * (1 - share) * (REAL)1.5957691216057308 * x * (1 + (REAL)(3 * 0.044715) * x * x);
+}
 static inline REAL F(silu_slope)(REAL x) {
     const REAL share = F(sigmoid)(x);
     return share * (1 + x * (1 - share));
@@ -68,6 +74,7 @@ DEFINE_UNARY(logistic, F(sigmoid)(x), dy *(y *(1 - y)))
 /* An element that was cut off gets 0 from an infinite gradient, too, where a slope of 0 would make it NaN. */
 DEFINE_UNARY(rectified, x > 0 ? x : x != x ? x : 0, y > 0 ? dy : (REAL)0)
 DEFINE_UNARY(gelu, F(gelu_of)(x), dy *F(gelu_slope)(x))
+DEFINE_UNARY(gelu_tanh, x *F(gelu_tanh_share)(x), dy *F(gelu_tanh_slope)(x))
 DEFINE_UNARY(silu, x *F(sigmoid)(x), dy *F(silu_slope)(x))
 DEFINE_UNARY(absolute, F(fabs)(x), dy *(x > 0 ? (REAL)1 : x < 0 ? (REAL)-1 : (REAL)0))
 DEFINE_UNARY(clamped, F(clamp)(x, first, second), ((x >= first) & (x <= second)) ? dy : (REAL)0)
@@ -121,6 +128,7 @@ DEFINE_BINARY(times, x *y, y, x)
 DEFINE_BINARY(over, x / y, 1 / y, -x / (y * y))
 DEFINE_BINARY(larger, x > y || x != x ? x : y, x<y ? 0 : x == y ? 0.5 : 1, x> y ? 0 : x == y ? 0.5 : 1)
 
+#include "autograd/real_choices.inc"
 #include "autograd/real_powers.inc"
 
 /* ---- sums ------------------------------------------------------------------------------------------------------------- */
@@ -396,14 +404,14 @@ static void F(attend_back)(size_t rows, size_t cols, size_t stride, double given
  * One line of pooling: a step of the window at a time along the whole line, so that places are looked at side by side. x != x: NaN is
  * largest.
  */
-INLINE void F(pool_line)(size_t count, const size_t window, const size_t stride, size_t width, const REAL *restrict x, int32_t from,
-                         REAL *restrict y, int32_t *restrict places) {
+INLINE void F(pool_line)(size_t count, size_t lines, const size_t cols, const size_t stride, size_t width, const REAL *restrict x,
+                         int32_t from, REAL *restrict y, int32_t *restrict places) {
     for (size_t col = 0; col < count; col++) {
         y[col] = x[col * stride];
         places[col] = from + (int32_t)(col * stride);
     }
-    for (size_t i = 0; i < window; i++)
-        for (size_t j = i == 0; j < window; j++)
+    for (size_t i = 0; i < lines; i++)
+        for (size_t j = i == 0; j < cols; j++)
             for (size_t col = 0; col < count; col++) {
                 const REAL here = x[i * width + col * stride + j];
                 const int better = (here > y[col]) | ((here != here) & (y[col] == y[col]));
@@ -412,11 +420,12 @@ INLINE void F(pool_line)(size_t count, const size_t window, const size_t stride,
             }
 }
 
-static void F(pool)(size_t count, size_t window, size_t stride, size_t width, const void *x, int32_t from, void *y, int32_t *places) {
-    if (window == 2 && stride == 2)
-        F(pool_line)(count, 2, 2, width, x, from, y, places);
+static void F(pool)(size_t count, size_t lines, size_t cols, size_t stride, size_t width, const void *x, int32_t from, void *y,
+                    int32_t *places) {
+    if (stride == 2)
+        F(pool_line)(count, lines, cols, 2, width, x, from, y, places);
     else
-        F(pool_line)(count, window, stride, width, x, from, y, places);
+        F(pool_line)(count, lines, cols, stride, width, x, from, y, places);
 }
 
 /* ---- optimisers ------------------------------------------------------------------------------------------------------- */
@@ -465,11 +474,15 @@ static void F(adadelta)(size_t count, double given_rate, double given_memory, do
 
 const st_real_kernels KERNELS = {
     .unary = {F(scaled), F(exponential), F(logarithm), F(root), F(hyperbolic), F(logistic), F(rectified), F(gelu), F(silu), F(absolute),
-              F(clamped), F(wave), F(wave_ahead)},
+              F(clamped), F(wave), F(wave_ahead), F(gelu_tanh)},
     .unary_back = {F(scaled_back), F(exponential_back), F(logarithm_back), F(root_back), F(hyperbolic_back), F(logistic_back),
-                   F(rectified_back), F(gelu_back), F(silu_back), F(absolute_back), F(clamped_back), F(wave_back), F(wave_ahead_back)},
+                   F(rectified_back), F(gelu_back), F(silu_back), F(absolute_back), F(clamped_back), F(wave_back), F(wave_ahead_back),
+                   F(gelu_tanh_back)},
     .binary = {F(plus), F(minus), F(times), F(over), F(larger), F(smaller), F(power)},
     .binary_back = {F(plus_back), F(minus_back), F(times_back), F(over_back), F(larger_back), F(smaller_back), F(power_back)},
+    .compare = F(compare),
+    .truths = F(truths),
+    .choose = F(choose),
     .fill = F(fill),
     .add_scaled = F(add_scaled),
     .shrink = F(shrink),

@@ -59,6 +59,7 @@ static st_value *root(st_tape *t, st_value **x) { return (void)t, st_value_sqrt(
 static st_value *hyperbolic(st_tape *t, st_value **x) { return (void)t, st_value_tanh(x[0]); }
 static st_value *logistic(st_tape *t, st_value **x) { return (void)t, st_value_sigmoid(x[0]); }
 static st_value *rectified(st_tape *t, st_value **x) { return (void)t, st_value_relu(x[0]); }
+static st_value *gelu_tanh(st_tape *t, st_value **x) { return (void)t, st_value_gelu_tanh(x[0]); }
 static st_value *gelu(st_tape *t, st_value **x) { return (void)t, st_value_gelu(x[0]); }
 static st_value *silu(st_tape *t, st_value **x) { return (void)t, st_value_silu(x[0]); }
 static st_value *sine(st_tape *t, st_value **x) { return (void)t, st_value_sin(x[0]); }
@@ -101,6 +102,7 @@ static st_value *recurrent_relu(st_tape *t, st_value **x) {
 static st_value *lstm(st_tape *t, st_value **x) { return (void)t, st_value_recurrent(x[0], x[1], x[2], x[3], ST_RECURRENT_LSTM, 0); }
 static st_value *lstm_turned(st_tape *t, st_value **x) { return (void)t, st_value_recurrent(x[0], x[1], NULL, x[2], ST_RECURRENT_LSTM, 1); }
 static st_value *gru(st_tape *t, st_value **x) { return (void)t, st_value_recurrent(x[0], x[1], x[2], x[3], ST_RECURRENT_GRU, 0); }
+static st_value *padded_pool(st_tape *t, st_value **x) { return (void)t, st_value_max_pool2d_padded(x[0], 3, 2, 1); }
 static st_value *max_pool2d(st_tape *t, st_value **x) { return (void)t, st_value_max_pool2d(x[0], 3, 2); }
 static st_value *attention(st_tape *t, st_value **x) { return (void)t, st_value_attention(x[0], x[1], x[2], 2, 0); }
 static st_value *causal_attention(st_tape *t, st_value **x) { return (void)t, st_value_attention(x[0], x[1], x[2], 3, 1); }
@@ -239,6 +241,7 @@ static const operation operations[] = {
     {"sigmoid", logistic, {{1, 70}}, 1, 0},
     {"relu", rectified, {{1, 70}}, 1, 0},
     {"gelu", gelu, {{1, 70}}, 1, 0},
+    {"gelu_tanh", gelu_tanh, {{1, 70}}, 1, 0},
     {"silu", silu, {{1, 70}}, 1, 0},
     {"sin", sine, {{1, 700}}, 1, 0},
     {"cos", cosine, {{1, 700}}, 1, 0},
@@ -274,6 +277,7 @@ static const operation operations[] = {
     {"recurrent, LSTM", lstm, {{3, 4, 2, 12}, {2, 12, 3}, {1, 12}, {2, 2, 6}}, 4, 0},
     {"recurrent, LSTM turned", lstm_turned, {{3, 4, 2, 12}, {2, 12, 3}, {2, 2, 6}}, 3, 0},
     {"recurrent, GRU", gru, {{3, 4, 2, 9}, {2, 9, 3}, {1, 9}, {2, 2, 3}}, 4, 0},
+    {"max_pool2d_padded", padded_pool, {{4, 2, 2, 7, 6}}, 1, 0},
     {"max_pool2d", max_pool2d, {{4, 2, 2, 7, 6}}, 1, 0},
     {"attention", attention, {{3, 2, 3, 8}, {3, 2, 5, 8}, {3, 2, 5, 8}}, 3, 0},
     {"attention, causal", causal_attention, {{3, 1, 3, 6}, {3, 1, 5, 6}, {3, 1, 5, 6}}, 3, 0},

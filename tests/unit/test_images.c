@@ -45,6 +45,17 @@ typedef struct sizes {
     int64_t x[4], weight[4], y[4], stride, padding;
 } sizes;
 
+/*
+ * What is seldom drawn. By outputs: bands of a wide image, several pieces of whole images, terms in several parts with a last block of
+ * outputs that is not whole, and a stride. Then a weight of 1 x 1, as a product.
+ */
+static const sizes rare[] = {{{1, 4, 29, 31}, {32, 4, 3, 3}, {1, 32, 29, 31}, 1, 1},
+                             {{5, 4, 13, 15}, {25, 4, 3, 3}, {5, 25, 13, 15}, 1, 1},
+                             {{2, 35, 7, 7}, {57, 35, 3, 3}, {2, 57, 7, 7}, 1, 1},
+                             {{1, 3, 60, 57}, {26, 3, 4, 3}, {1, 26, 30, 29}, 2, 1},
+                             {{2, 5, 12, 11}, {17, 5, 1, 1}, {2, 17, 12, 11}, 1, 0}};
+enum { RARE = sizeof rare / sizeof *rare };
+
 static sizes sizes_of(st_random *random) {
     sizes s = {.stride = st_random_between(random, 1, 1 + st_random_between(random, 0, 3)), .padding = st_random_between(random, 0, 3)};
     const int wide = st_random_chance(random, 1, 10); /* in several bands */
@@ -104,8 +115,8 @@ static void test_convolutions(void **state) {
     st_random random;
     (void)state;
     st_random_seed(&random, 17);
-    for (int round = 0; round < ROUNDS; round++) {
-        const sizes s = sizes_of(&random);
+    for (int round = 0; round < ROUNDS + RARE; round++) {
+        const sizes s = round < ROUNDS ? sizes_of(&random) : rare[round - ROUNDS];
         const st_dtype dtype = st_random_chance(&random, 1, 3) ? ST_F64 : ST_F32;
         st_tensor *in[] = {drawn(&random, dtype, 4, s.x, 0), drawn(&random, dtype, 4, s.weight, 0), drawn(&random, dtype, 1, s.y + 1, 0)};
         st_tensor *dy = drawn(&random, dtype, 4, s.y, 0);
@@ -146,11 +157,13 @@ static void test_convolutions(void **state) {
 /* ---- pooling ---------------------------------------------------------------------------------------------------------- */
 
 /* The place of the largest in a square, the first of equals; NaN is largest. */
-static int64_t largest_place(const st_tensor *x, int64_t from, int64_t width, int64_t window) {
-    int64_t best = from;
+static int64_t largest_place(const st_tensor *x, int64_t plane, int64_t top, int64_t left, int64_t window) {
+    const int64_t height = st_tensor_size(x, 1), width = st_tensor_size(x, 2);
+    int64_t best = -1;
     for (int64_t i = 0; i < window * window; i++) {
-        const int64_t place = from + i / window * width + i % window;
-        if (at(x, place) > at(x, best) || (isnan(at(x, place)) && !isnan(at(x, best)))) best = place;
+        const int64_t row = top + i / window, col = left + i % window, place = (plane * height + row) * width + col;
+        if (row < 0 || row >= height || col < 0 || col >= width) continue;
+        if (best < 0 || at(x, place) > at(x, best) || (isnan(at(x, place)) && !isnan(at(x, best)))) best = place;
     }
     return best;
 }
@@ -158,9 +171,10 @@ static int64_t largest_place(const st_tensor *x, int64_t from, int64_t width, in
 static void check_pooling(st_context *context, st_random *random, int64_t window, int64_t stride, int twice) {
     const st_dtype dtype = st_random_chance(random, 1, 3) ? ST_F64 : ST_F32;
     const int64_t fours = window == 2 && stride == 2 && st_random_chance(random, 3, 4);
-    const int64_t in[] = {st_random_between(random, 1, 9), window + st_random_between(random, 0, 20) * (1 + fours),
-                          window + st_random_between(random, 0, 20) * (1 + fours)};
-    const int64_t out[] = {in[0], (in[1] - window) / stride + 1, (in[2] - window) / stride + 1};
+    const int64_t padding = fours ? 0 : st_random_between(random, 0, window / 2), least = window > 2 * padding ? window - 2 * padding : 1;
+    const int64_t in[] = {st_random_between(random, 1, 9), least + st_random_between(random, 0, 20) * (1 + fours),
+                          least + st_random_between(random, 0, 20) * (1 + fours)};
+    const int64_t out[] = {in[0], (in[1] + 2 * padding - window) / stride + 1, (in[2] + 2 * padding - window) / stride + 1};
     st_tensor *x = drawn(random, dtype, 3, in, 50), *dy = drawn(random, dtype, 3, out, 0);
     double *by_x = calloc((size_t)st_tensor_count(x), sizeof(double));
     const st_tensor *found;
@@ -170,15 +184,17 @@ static void check_pooling(st_context *context, st_random *random, int64_t window
     options.dtype = dtype;
     options.any = 1;
     assert_int_equal(st_tape_create(context, &options, &tape), ST_OK);
-    st_value *value = st_tape_variable(tape, x), *y = st_value_max_pool2d(value, window, stride);
+    st_value *value = st_tape_variable(tape, x), *y = st_value_max_pool2d_padded(value, window, stride, padding);
     assert_int_equal(st_value_read(y, &found), ST_OK);
     for (int64_t i = 0; i < st_tensor_count(found); i++) {
         const int64_t plane = i / (out[1] * out[2]), row = i / out[2] % out[1], col = i % out[2];
-        const int64_t best = largest_place(x, plane * in[1] * in[2] + row * stride * in[2] + col * stride, in[2], window);
+        const int64_t best = largest_place(x, plane, row * stride - padding, col * stride - padding, window);
         assert_true(at(found, i) == at(x, best) || (isnan(at(found, i)) && isnan(at(x, best))));
         by_x[best] += at(dy, i) * (1 + twice);
     }
-    if (twice) y = st_value_add(y, st_value_max_pool2d(value, window, stride));
+    if (twice)
+        y = st_value_add(y,
+                         padding ? st_value_max_pool2d_padded(value, window, stride, padding) : st_value_max_pool2d(value, window, stride));
     assert_int_equal(st_value_backward_from(y, dy), ST_OK);
     assert_int_equal(st_value_gradient(value, &found), ST_OK);
     for (int64_t i = 0; i < st_tensor_count(x); i++) assert_true(fabs(at(found, i) - by_x[i]) <= 1e-5);
@@ -193,7 +209,7 @@ static void test_pooling(void **state) {
     (void)state;
     st_random_seed(&random, 18);
     for (int round = 0; round < 2 * ROUNDS; round++) {
-        const int64_t window = st_random_chance(&random, 1, 2) ? 2 : st_random_between(&random, 1, 4);
+        const int64_t window = st_random_chance(&random, 1, 2) ? 2 : st_random_between(&random, 1, 5);
         check_pooling(contexts[round % WAYS], &random, window, st_random_chance(&random, 2, 3) ? window : st_random_between(&random, 1, 5),
                       round / WAYS % 2);
     }

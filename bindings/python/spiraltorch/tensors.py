@@ -47,6 +47,13 @@ def _wrap(array: typing.Any, kind: typing.Optional[dtype] = None, requires_grad:
     return made
 
 
+def _empty(shape: typing.Tuple[int, ...], kind: dtype) -> "Tensor":
+    """A tensor whose elements are not set."""
+    made = typing.cast(Tensor, _engine.value("int64" if kind is bool_ else kind.name, shape, None, False))
+    made._is_bool = kind is bool_
+    return made
+
+
 def _rebuild(array: typing.Any, requires_grad: bool, is_parameter: bool) -> "Tensor":
     made = _wrap(array, None, requires_grad)
     made._is_parameter = is_parameter
@@ -299,6 +306,10 @@ class Tensor(History):
         """The largest element; along an axis a pair of values and indices."""
         if self._kind == "int64":
             values = _wrap(numpy.asarray(numpy.max(self.numpy(), axis=dim if self.ndim else None, keepdims=keepdim)))
+        elif dim is not None and self.ndim and self._axis(dim) == self.ndim - 1:  # one pass finds both
+            places = self.argmax(-1, keepdim=True)
+            values = self.gather(-1, places)
+            return _engine.TopK(values, places) if keepdim else _engine.TopK(values.squeeze(-1), places.squeeze(-1))
         else:
             values = _largest(self.reshape(-1)) if dim is None else _reduce(_MAX, self, dim, keepdim)
         return values if dim is None else _engine.TopK(values, self.argmax(dim, keepdim))

@@ -159,7 +159,7 @@ static st_value *run(const call *c, int64_t operation, st_value **second) {
         case 10: return st_value_tanh(x[0]);
         case 11: return st_value_sigmoid(x[0]);
         case 12: return st_value_relu(x[0]);
-        case 13: return st_value_gelu(x[0]);
+        case 13: return c->i[0] ? st_value_gelu_tanh(x[0]) : st_value_gelu(x[0]);
         case 14: return st_value_silu(x[0]);
         case 15: return st_value_reshape(x[0], c->integers, c->i);
         case 16: return st_value_permute(x[0], c->integers, order);
@@ -172,7 +172,7 @@ static st_value *run(const call *c, int64_t operation, st_value **second) {
         case 23: return st_value_matmul_turned(x[0], order[0], x[1], order[1]);
         case 24: return st_value_linear(x[0], x[1], x[2]);
         case 25: return st_value_conv2d(x[0], x[1], x[2], c->i[0], c->i[1]);
-        case 26: return st_value_max_pool2d(x[0], c->i[0], c->i[1]);
+        case 26: return st_value_max_pool2d_padded(x[0], c->i[0], c->i[1], c->i[2]);
         case 27: return st_value_attention(x[0], x[1], x[2], order[0], order[1]);
         case 28: return st_value_softmax(x[0]);
         case 29: return st_value_log_softmax(x[0]);

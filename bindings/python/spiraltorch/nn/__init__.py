@@ -6,7 +6,7 @@ from . import functional as functional, init as init, utils as utils
 from .activations import Dropout, Dropout2d, GELU, Identity, LeakyReLU, LogSoftmax, ReLU, SiLU, Sigmoid, Softmax, Tanh
 from .attention import MultiheadAttention
 from .containers import ModuleDict, ModuleList, Sequential
-from .images import Conv2d, ConvTranspose2d, Flatten, MaxPool2d, PixelShuffle
+from .images import AdaptiveAvgPool2d, Conv2d, ConvTranspose2d, Flatten, MaxPool2d, PixelShuffle
 from .linear_layers import Embedding, Experts, Linear
 from .losses import BCELoss, BCEWithLogitsLoss, CrossEntropyLoss, L1Loss, MSELoss, NLLLoss, SmoothL1Loss
 from .module import Module
@@ -16,6 +16,7 @@ from .parameter import Parameter
 from .recurrent import GRU, LSTM, LSTMCell, RNN
 
 __all__ = [
+    "AdaptiveAvgPool2d",
     "BCELoss", "BCEWithLogitsLoss", "BatchNorm1d", "BatchNorm2d", "Conv2d", "ConvTranspose2d", "CrossEntropyLoss", "DataParallel",
     "Dropout", "Dropout2d", "Embedding", "Experts", "Flatten", "GELU", "GRU", "Identity", "L1Loss", "LSTM", "LSTMCell", "LayerNorm",
     "LeakyReLU", "Linear", "LogSoftmax", "MSELoss", "MaxPool2d", "Module", "ModuleDict", "ModuleList", "MultiheadAttention", "NLLLoss",

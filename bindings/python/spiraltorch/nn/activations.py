@@ -2,7 +2,6 @@
 """Functions of each element as layers, and dropout."""
 from __future__ import annotations
 
-import math
 import typing
 
 from .. import tensors as _tensors
@@ -30,11 +29,9 @@ def leaky_relu(x: Tensor, negative_slope: float = 0.01, inplace: bool = False) -
 
 def gelu(x: Tensor, approximate: str = "none") -> Tensor:
     """approximate: "tanh" is a formula that some models were trained with."""
-    if approximate == "none":
-        return _run(_tensors._GELU, x)
-    if approximate != "tanh":
+    if approximate not in ("none", "tanh"):
         raise ValueError(f'approximate: {approximate!r}; it is "none" or "tanh"')
-    return x * ((x + x * x * x * 0.044715) * math.sqrt(2 / math.pi)).tanh() * 0.5 + x * 0.5
+    return _run(_tensors._GELU, x, integers=(approximate == "tanh",))
 
 
 def silu(x: Tensor, inplace: bool = False) -> Tensor:

@@ -12,7 +12,7 @@ from ..tensors import Tensor, _run, _wrap
 from .module import Module
 from .parameter import uniform
 
-__all__ = ["Conv2d", "ConvTranspose2d", "Flatten", "MaxPool2d", "PixelShuffle"]
+__all__ = ["AdaptiveAvgPool2d", "Conv2d", "ConvTranspose2d", "Flatten", "MaxPool2d", "PixelShuffle"]
 
 _Sizes = typing.Union[int, typing.Sequence[int]]
 
@@ -111,10 +111,10 @@ def max_pool2d(x: Tensor, kernel_size: _Sizes, stride: typing.Optional[_Sizes] =
     size = _pair("kernel_size", kernel_size)
     steps = size if stride is None else _pair("stride", stride)
     around, apart = _pair("padding", padding), _pair("dilation", dilation)
-    if size[0] == size[1] and steps[0] == steps[1] and around == (0, 0) and apart == (1, 1) and not ceil_mode:
-        return _run(_tensors._MAX_POOL2D, x, integers=(size[0], steps[0]))
     if any(2 * each > whole for each, whole in zip(around, size, strict=True)):
         raise ValueError(f"padding: {around}; it is at most half of the window, {size}")
+    if size[0] == size[1] and steps[0] == steps[1] and around[0] == around[1] and apart == (1, 1) and not ceil_mode:
+        return _run(_tensors._MAX_POOL2D, x, integers=(size[0], steps[0], around[0]))
     return _largest_by_places(x, [_places(*each, ceil_mode) for each in zip(x.shape[-2:], size, steps, around, apart, strict=True)])
 
 
@@ -139,6 +139,22 @@ def _largest_by_places(x: Tensor, places: typing.Sequence[typing.Any]) -> Tensor
     table = cat([planes, _constant((1, planes.shape[1]), x, -math.inf)], 0)
     found = _run(_tensors._MAX, _run(_tensors._ROWS, table, _wrap(at)), integers=(1,))
     return found.transpose(0, 1).reshape(*x.shape[:-2], len(places[0]), len(places[1]))
+
+
+def adaptive_avg_pool2d(x: Tensor, output_size: typing.Any) -> Tensor:
+    """Means of as many windows as output_size says, over the last two axes; None keeps an axis. Of n numbers, window i of m has those from
+    floor(i n / m) to before ceil((i + 1) n / m)."""
+    wanted = (output_size, output_size) if isinstance(output_size, int) else tuple(output_size)
+    if x.ndim < 3 or len(wanted) != 2 or 0 in x.shape[-2:] or any(each is not None and each < 1 for each in wanted):
+        raise ValueError(f"output_size: {output_size!r}, for x of shape {x.shape}; it is one or two numbers from 1 on, and x has images")
+    if wanted == (1, 1):
+        return typing.cast(Tensor, x.flatten(-2).mean(-1).reshape(*x.shape[:-2], 1, 1))
+    for axis, count in zip((-2, -1), wanted, strict=True):
+        if count is not None:
+            length = x.shape[axis]
+            bounds = [(i * length // count, -(-(i + 1) * length // count)) for i in range(count)]
+            x = cat([x.narrow(axis, first, end - first).mean(axis, keepdim=True) for first, end in bounds], axis)
+    return x
 
 
 def pixel_shuffle(x: Tensor, upscale_factor: int) -> Tensor:
@@ -237,6 +253,18 @@ class MaxPool2d(Module):
     def extra_repr(self) -> str:
         return (f"kernel_size={self.kernel_size}, stride={self.stride or self.kernel_size}, padding={self.padding}, "
                 f"dilation={self.dilation}, ceil_mode={self.ceil_mode}")
+
+
+class AdaptiveAvgPool2d(Module):
+    def __init__(self, output_size: typing.Any) -> None:
+        super().__init__()
+        self.output_size = output_size
+
+    def forward(self, x: Tensor) -> Tensor:
+        return adaptive_avg_pool2d(x, self.output_size)
+
+    def extra_repr(self) -> str:
+        return f"output_size={self.output_size}"
 
 
 class PixelShuffle(Module):
