@@ -125,10 +125,14 @@ class Module:
         """Parameters and buffers by name; after as_torch() their elements, shared, without a history."""
         return {name: each.data if meaning.torch_meaning else each for name, each in self._named(prefix, _is_saved)}
 
-    def load_state_dict(self, state: typing.Mapping[str, Tensor], strict: bool = True) -> MissingAndUnexpected:
+    def load_state_dict(self, state: typing.Mapping[str, Tensor], strict: bool = True, assign: bool = False) -> MissingAndUnexpected:
         """Copies tensors by name. ValueError, before anything is changed, where one has another shape and, unless strict is False, where
-        one is missing or too many. As in PyTorch, num_batches_tracked may be missing, which models in C do not count."""
-        own = {name: each for name, each in self.state_dict().items() if name in state or not name.endswith("num_batches_tracked")}
+        one is missing or too many. As in PyTorch, num_batches_tracked may be missing, which models in C do not count.
+
+        assign: the module takes the tensors' own memory, in place of copies. Its parameters are new ones then: make optimisers after it.
+        """
+        saved = self._named("", _is_saved) if assign else self.state_dict().items()
+        own = {name: each for name, each in saved if name in state or not name.endswith("num_batches_tracked")}
         passed = MissingAndUnexpected([name for name in own if name not in state], [name for name in state if name not in own])
         for name in [*own, *state]:
             if name not in state or name not in own:
@@ -136,10 +140,20 @@ class Module:
                     raise ValueError(f"{name}: is not in the {'state' if name not in state else 'module'}")
             elif tuple(own[name].shape) != tuple(state[name].shape):
                 raise ValueError(f"{name}: has shape {tuple(state[name].shape)}; the module's is {tuple(own[name].shape)}")
-        for name, each in own.items():
-            if name in state:
-                each._write(Ellipsis, numpy.asarray(state[name]))
+        given = [(each, state[name]) for name, each in own.items() if name in state]
+        if assign:
+            self._exchange({id(each): _in_place_of(each, new) for each, new in given})
+        else:
+            for each, new in given:
+                each._write(Ellipsis, numpy.asarray(new))
         return passed
+
+    def _exchange(self, new: typing.Mapping[int, Tensor]) -> None:
+        """Tensors for those with these ids, under every name that they have. The caller holds the old ones, or their ids are others'."""
+        for module in self.modules():
+            for name, each in list(vars(module).items()):
+                if id(each) in new and (_is_parameter(module, name, each) or _is_buffer(module, name, each)):
+                    setattr(module, name, new[id(each)])
 
     # ---- what all of it is told ----
 
@@ -187,17 +201,10 @@ class Module:
         return self
 
     def _convert(self, kind: typing.Any) -> None:
-        made: typing.Dict[int, typing.Tuple[Tensor, Tensor]] = {}  # with the old one, whose id is another's otherwise
-        for module in self.modules():
-            for name, each in list(vars(module).items()):
-                if not isinstance(each, Tensor) or not (_is_parameter(module, name, each) or _is_buffer(module, name, each)) or \
-                        not each.dtype.is_floating_point or each.dtype is kind:
-                    continue
-                if id(each) not in made:
-                    new = _wrap(each.detach().numpy(), kind, each.requires_grad)
-                    new._is_parameter = each._is_parameter
-                    made[id(each)], each._successor = (each, new), new
-                setattr(module, name, made[id(each)][1])
+        others = [each for each in (*self.parameters(), *self.buffers()) if each.dtype.is_floating_point and each.dtype is not kind]
+        for each in others:
+            each._successor = _in_place_of(each, _wrap(each.numpy(), kind))
+        self._exchange({id(each): typing.cast(Tensor, each._successor) for each in others})
 
     def cpu(self: _Own) -> _Own:
         return self
@@ -210,6 +217,14 @@ class Module:
 
     def double(self: _Own) -> _Own:
         return self.to(dtype="float64")
+
+
+def _in_place_of(old: Tensor, given: typing.Any) -> Tensor:
+    """The given elements, as a parameter where the old ones were one."""
+    is_alike = isinstance(given, Tensor) and given.dtype.is_floating_point == old.dtype.is_floating_point
+    new: Tensor = given.data.contiguous() if is_alike else _wrap(given, old.dtype)
+    new._is_parameter = old._is_parameter
+    return new.requires_grad_(old.requires_grad)
 
 
 def _is_parameter(module: Module, name: str, tensor: Tensor) -> bool:

@@ -1,0 +1,199 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Reads a pickle of numbers, texts and containers, and neither imports nor calls anything that it names.
+
+A pickle is a program for a machine with a stack (the module pickletools describes it). This is such a machine without the steps that
+make objects: a name is looked up in the caller's table, and all others are refused. Python's own Unpickler can be restricted, too, but
+still sets attributes on whatever its table has, and takes as much memory as one number in the file asks for.
+"""
+from __future__ import annotations
+
+import collections
+import pickletools
+import typing
+
+_VALUES = frozenset("INT BININT BININT1 BININT2 LONG LONG1 LONG4 FLOAT BINFLOAT STRING BINSTRING SHORT_BINSTRING UNICODE BINUNICODE "
+                    "BINUNICODE8 SHORT_BINUNICODE BINBYTES BINBYTES8 SHORT_BINBYTES".split())
+_NEW: typing.Dict[str, typing.Callable[[], typing.Any]] = {
+    "NONE": lambda: None, "NEWTRUE": lambda: True, "NEWFALSE": bool, "EMPTY_LIST": list, "EMPTY_TUPLE": tuple, "EMPTY_DICT": dict,
+    "EMPTY_SET": set}
+_SIZED = (str, bytes, list, tuple, dict, set, frozenset)
+_MOST_OF_A_KEY = 64  # parts: hashing tuples that hold each other twice takes for ever, and deep ones overflow the stack
+_MOST_GIVEN_A_BYTE = 16  # items that makers get: a list may be given again and again, by two bytes each time
+
+
+class Part:
+    """What only a maker's argument may be, and no piece of the result."""
+
+    name = ""
+
+    def set_state(self, state: typing.Any) -> None:
+        raise ValueError(f"changes {self.name}")
+
+
+class Maker(Part):
+    """Stands for a name that pickles call; `make` is ours, and gets the pickle's arguments."""
+
+    def __init__(self, name: str, make: typing.Callable[..., typing.Any]) -> None:
+        self.name, self.make = name, make
+
+
+def _key(given: typing.Any) -> typing.Any:
+    parts = [given]
+    for part in parts:
+        if isinstance(part, (tuple, frozenset)) and len(parts) + len(part) <= _MOST_OF_A_KEY:
+            parts.extend(part)
+        elif isinstance(part, (tuple, frozenset, Part)) or (isinstance(part, int) and part.bit_length() > 64):
+            raise ValueError("has a key that is no number, text or short tuple of such")
+    return given
+
+
+def _bytes(text: str = "", encoding: str = "latin1") -> bytes:
+    """Protocol 2 has no bytes, and writes them as text."""
+    if encoding != "latin1":
+        raise ValueError("has bytes in another encoding than latin1")
+    return str.encode(text, "latin1")
+
+
+_STANDARD: typing.Dict[str, typing.Callable[..., typing.Any]] = {
+    "collections.OrderedDict": lambda pairs=(): collections.OrderedDict((_key(key), each) for key, each in pairs),
+    "collections.Counter": lambda counts: collections.Counter({_key(key): each for key, each in dict.items(counts)}),
+    "builtins.set": lambda items=(): {_key(each) for each in items},
+    "builtins.frozenset": lambda items=(): frozenset(_key(each) for each in items),
+    "builtins.complex": lambda real, imaginary: complex(float(real), float(imaginary)),
+    "builtins.bytes": _bytes,
+    "_codecs.encode": _bytes}
+
+
+class _Bounded:
+    """A file that is never asked for more than it has: it would make room for all that is asked."""
+
+    def __init__(self, file: typing.IO[bytes], end: int) -> None:
+        self._file, self._end = file, end
+        self.readline, self.tell = file.readline, file.tell
+
+    def read(self, count: int) -> bytes:
+        return self._file.read(count if count < 256 else max(min(count, self._end - self.tell()), 0))
+
+
+class _Machine:
+    def __init__(self, names: typing.Mapping[str, typing.Any], outside: typing.Callable[[typing.Any], typing.Any]) -> None:
+        self.names = {**{name: Maker(name, make) for name, make in _STANDARD.items()}, **names}
+        self.outside = outside
+        self.stack: typing.List[typing.Any] = []
+        self.below: typing.List[typing.List[typing.Any]] = []  # the stacks that marks have covered
+        self.memo: typing.Dict[int, typing.Any] = {}
+        self.given = 0
+
+    def marked(self) -> typing.List[typing.Any]:
+        items, self.stack = self.stack, self.below.pop()
+        return items
+
+    def last(self, count: int) -> typing.List[typing.Any]:
+        return [self.stack.pop() for _ in range(count)][::-1]
+
+    def find(self, module: str, name: str) -> typing.Any:
+        whole = ".".join(["builtins" if module == "__builtin__" else module, name])
+        if whole not in self.names:
+            raise ValueError(f"names {whole!r:.100}, and only tensors, numbers, texts and containers of them are read: nothing in a file "
+                             "is run. Where it was made, save such alone, as model.state_dict() in place of a model")
+        return self.names[whole]
+
+    def call(self, maker: typing.Any, arguments: typing.Any) -> typing.Any:
+        if not isinstance(maker, Maker) or type(arguments) is not tuple:
+            raise ValueError("calls what makes nothing")
+        self.given += len(arguments) + sum(len(each) for each in arguments if isinstance(each, _SIZED))
+        return maker.make(*arguments)
+
+    def put(self, items: typing.List[typing.Any], kind: type) -> None:
+        """Into the container on the stack."""
+        to = self.stack[-1]
+        if not isinstance(to, kind):
+            raise ValueError(f"fills a {type(to).__name__} as a {kind.__name__}")
+        if isinstance(to, dict):
+            for key, each in zip(items[::2], items[1::2], strict=True):
+                to[_key(key)] = each
+        elif isinstance(to, set):
+            to.update(_key(each) for each in items)
+        else:
+            typing.cast(typing.List[typing.Any], to).extend(items)
+
+    def set_state(self, state: typing.Any) -> None:
+        """Attributes of a dict are left out: a state_dict has the versions of its modules there."""
+        to = self.stack[-1]
+        if isinstance(to, Part):
+            to.set_state(state)
+        elif not isinstance(to, dict):
+            raise ValueError(f"changes a {type(to).__name__}")
+
+    def step(self, step: str, argument: typing.Any) -> None:
+        match step:
+            case "MARK":
+                self.below.append(self.stack)
+                self.stack = []
+            case "BINPUT" | "LONG_BINPUT" | "PUT" | "MEMOIZE":
+                self.memo[len(self.memo) if argument is None else _key(argument)] = self.stack[-1]
+            case "APPEND" | "APPENDS":
+                self.put(self.last(1) if step == "APPEND" else self.marked(), list)
+            case "SETITEM" | "SETITEMS":
+                self.put(self.last(2) if step == "SETITEM" else self.marked(), dict)
+            case "ADDITEMS":
+                self.put(self.marked(), set)
+            case "BUILD":
+                self.set_state(self.stack.pop())
+            case "PROTO" | "FRAME" | "STOP":
+                pass
+            case _:
+                made = self.value(step, argument)  # which may uncover another stack
+                self.stack.append(made)
+
+    def value(self, step: str, argument: typing.Any) -> typing.Any:
+        """Of the steps that put one on the stack."""
+        if step in _VALUES:
+            return argument
+        if step in _NEW:
+            return _NEW[step]()
+        match step:
+            case "BINGET" | "LONG_BINGET" | "GET":
+                return self.memo[argument]
+            case "TUPLE" | "TUPLE1" | "TUPLE2" | "TUPLE3":
+                return tuple(self.marked() if step == "TUPLE" else self.last(int(step[-1])))
+            case "FROZENSET":
+                return frozenset(_key(each) for each in self.marked())
+            case "GLOBAL" | "STACK_GLOBAL":
+                return self.find(*(argument.split(" ", 1) if step == "GLOBAL" else self.last(2)))
+            case "REDUCE":
+                return self.call(*self.last(2))
+            case "BINPERSID":
+                return self.outside(self.stack.pop())
+        raise ValueError(f"has the step {step}" + (f" {argument!r:.100}" if step == "INST" else "") + ", which plain data does not need")
+
+
+def _refuse_parts(result: typing.Any) -> None:
+    seen, waiting = set(), [result]
+    while waiting:
+        each = waiting.pop()
+        if isinstance(each, Part):
+            raise ValueError(f"has {each.name} by itself, where tensors, numbers, texts and containers of them are read")
+        if isinstance(each, (list, tuple, dict)) and id(each) not in seen:
+            seen.add(id(each))
+            waiting.extend(each.values() if isinstance(each, dict) else each)
+
+
+def read(file: typing.IO[bytes], end: int, names: typing.Mapping[str, typing.Any],
+         outside: typing.Callable[[typing.Any], typing.Any]) -> typing.Any:
+    """What the next pickle of a file holds. ValueError says what is wrong with it.
+
+    end: the position behind the file's last byte. names: what "module.name" stands for, a Maker or any value. outside: gives the object for
+    a persistent id, which lies elsewhere.
+    """
+    machine, first = _Machine(names, outside), file.tell()
+    try:
+        for code, argument, place in pickletools.genops(typing.cast(typing.BinaryIO, _Bounded(file, end))):
+            machine.step(code.name, argument)
+            if machine.given > _MOST_GIVEN_A_BYTE * (typing.cast(int, place) - first + 1):
+                raise ValueError("makes far more than it holds")
+        result = machine.stack.pop()
+    except (LookupError, TypeError, OverflowError, DeprecationWarning):  # the last of escapes in texts, where warnings are errors
+        raise ValueError(f"its pickle is damaged, before byte {file.tell() - first}") from None
+    _refuse_parts(result)
+    return result

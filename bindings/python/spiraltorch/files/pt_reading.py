@@ -1,0 +1,223 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""What torch.save writes (torch/serialization.py of PyTorch): a pickle in which tensors are views of storages, and the storages' numbers.
+
+Since PyTorch 1.6 it is a zip archive of NAME/data.pkl and a file NAME/data/KEY for each storage. Before, five pickles followed each other:
+a magic number, a version, the system, the data, and the keys of the storages. Then came each storage, with its length in 8 bytes.
+
+Tensors are made without elements while the pickle is read. Afterwards each storage is read once, and fills all tensors that look at it.
+"""
+from __future__ import annotations
+
+import contextlib
+import functools
+import io
+import math
+import typing
+import zipfile
+import zlib
+
+from .. import running
+from ..elements import DTYPES, bfloat16, float16, numpy
+from ..tensors import Tensor
+from . import plain_pickle, stored_numbers
+from .plain_pickle import Maker, Part
+
+STORAGES = {"F32": "FloatStorage", "F64": "DoubleStorage", "F16": "HalfStorage", "BF16": "BFloat16Storage", "BOOL": "BoolStorage",
+            "I64": "LongStorage", "I32": "IntStorage", "I16": "ShortStorage", "I8": "CharStorage", "U8": "ByteStorage"}
+_LATER_DTYPES = {"uint16": "U16", "uint32": "U32", "uint64": "U64"}  # in storages of bytes
+_MAGIC = 0x1950A86A20F9469CFC6C
+# Tensors may repeat their numbers, and archives may be packed: a file gives up to so many elements for a byte, and so many more.
+_MOST_A_BYTE, _MOST_BESIDES = 64, 1 << 24
+
+
+class _Kind(Part):
+    def __init__(self, name: str, kind: str) -> None:
+        self.name, self.kind = name, kind
+
+
+class _View(typing.NamedTuple):
+    """Offset and strides count elements."""
+
+    kind: str
+    offset: int
+    shape: typing.Tuple[int, ...]
+    strides: typing.Tuple[int, ...]
+    is_negated: bool
+
+
+class _Storage(Part):
+    name = "a storage"
+
+    def __init__(self, kind: str, count: int) -> None:
+        self.kind, self.size = kind, count * stored_numbers.size_of(kind)
+        self.tensors: typing.Dict[_View, Tensor] = {}
+
+    def is_all_of(self, view: _View) -> bool:
+        step = stored_numbers.size_of(view.kind)
+        for size, stride in zip(view.shape[::-1], view.strides[::-1], strict=True):
+            if size != 1 and stride * stored_numbers.size_of(view.kind) != step:
+                return False
+            step *= size
+        return step == self.size and not view.is_negated
+
+    def read(self, file: typing.Any, order: str) -> None:
+        if len(self.tensors) == 1 and self.is_all_of(view := next(iter(self.tensors))):
+            stored_numbers.read_into(file, view.kind, self.tensors[view], order)
+            return
+        content = stored_numbers.read_array(file, "U8", self.size)
+        for view, tensor in self.tensors.items():
+            elements, size = tensor._elements(), stored_numbers.size_of(view.kind)
+            if elements.size > 0:
+                strides = [stride * size * (count > 1) for count, stride in zip(view.shape, view.strides, strict=True)]
+                numbers = numpy.ndarray(view.shape, order + stored_numbers.KINDS[view.kind][0], content, view.offset * size, strides)
+                stored_numbers.convert(numbers, view.kind, elements)
+            if view.is_negated:
+                numpy.negative(elements, out=elements)
+
+
+class _NumPyType(Part):
+    """Of one of NumPy's numbers, as a best accuracy in a checkpoint often is. It becomes one of Python's."""
+
+    name = "numpy.dtype"
+
+    def __init__(self, code: typing.Any, *ignored: typing.Any) -> None:
+        if code not in ("b1", "f2", "f4", "f8", "i1", "i2", "i4", "i8", "u1", "u2", "u4", "u8"):
+            raise ValueError("has something of NumPy that is no real number")
+        self.code, self.order = code, "<"
+
+    def set_state(self, state: typing.Any) -> None:
+        self.order = ">" if type(state) is tuple and state[1] == ">" else "<"
+
+    def number(self, content: typing.Any) -> typing.Any:
+        if type(self) is not _NumPyType or type(content) is not bytes:
+            raise ValueError("has a number of NumPy that is damaged")
+        return numpy.frombuffer(content, self.order + self.code).item()
+
+
+def _parameter(tensor: typing.Any, requires_grad: typing.Any, *hooks_and_attributes: typing.Any) -> Tensor:
+    if not isinstance(tensor, Tensor):
+        raise ValueError("has a parameter that is no tensor")
+    tensor._is_parameter = True
+    return tensor.requires_grad_(requires_grad is True and tensor.dtype.is_floating_point)
+
+
+def _device(name: typing.Any, index: typing.Any = None) -> running.device:
+    if type(name) is not str or not (index is None or type(index) is int):
+        raise ValueError("has a device without a name")
+    try:
+        return running.device(name, index)
+    except RuntimeError as mistake:
+        raise ValueError(str(mistake)) from None
+
+
+class _Checkpoint:
+    def __init__(self, size: int) -> None:
+        self.storages: typing.Dict[str, _Storage] = {}
+        self.most = self.left = _MOST_A_BYTE * size + _MOST_BESIDES
+
+    def take(self, count: int) -> None:
+        self.left -= count
+        if self.left < 0:
+            raise ValueError(f"would give more than {_MOST_A_BYTE} elements for each of its bytes; where it was made, save x.contiguous()")
+
+    def storage(self, given: typing.Any) -> _Storage:
+        if type(given) is not tuple or len(given) not in (5, 6) or given[0] != "storage" or given[5:] not in ((), (None,)):
+            raise ValueError("has a whole module, or something else that is no storage; where it was made, save model.state_dict()")
+        _, kind, key, _, count = given[:5]
+        if not isinstance(kind, _Kind) or type(key) is not str or type(count) is not int or not 0 <= count <= self.most:
+            raise ValueError("has a storage that is damaged")
+        return self.storages.setdefault(key, _Storage(kind.kind, count))
+
+    def tensor(self, storage: typing.Any, offset: typing.Any, shape: typing.Any, strides: typing.Any, requires_grad: typing.Any = False,
+               hooks: typing.Any = None, marks: typing.Any = None, kind: typing.Optional[str] = None) -> Tensor:
+        if not isinstance(storage, _Storage):
+            raise ValueError("has a tensor without a storage")
+        view = _View(kind or storage.kind, stored_numbers.counts("offset", [offset])[0], stored_numbers.counts("shape", shape),
+                     stored_numbers.counts("stride", strides), isinstance(marks, dict) and marks.get("neg") is True)
+        last = view.offset + sum((size - 1) * stride for size, stride in zip(view.shape, view.strides, strict=True))
+        if math.prod(view.shape) > 0 and (last + 1) * stored_numbers.size_of(view.kind) > storage.size:
+            raise ValueError(f"has a tensor of shape {view.shape} that reaches beyond its storage")
+        if view in storage.tensors:  # as weights that are tied
+            made = storage.tensors[view].data
+        else:
+            self.take(math.prod(view.shape))
+            made = storage.tensors[view] = stored_numbers.room_for(view.kind, view.shape)
+        return made.requires_grad_(requires_grad is True and made.dtype.is_floating_point)
+
+    def tensor_of_bytes(self, *given: typing.Any) -> Tensor:
+        """Its 7th argument is the dtype."""
+        if not isinstance(given[6], _Kind):
+            raise ValueError("has a tensor without a dtype")
+        return self.tensor(given[0], given[1], given[2], given[3], kind=given[6].kind)
+
+    def read_pickle(self, file: typing.IO[bytes], end: int) -> typing.Any:
+        makers: typing.Dict[str, typing.Callable[..., typing.Any]] = {
+            "torch._utils._rebuild_tensor": functools.partial(self.tensor, kind=None),
+            "torch._utils._rebuild_tensor_v2": functools.partial(self.tensor, kind=None),
+            "torch._utils._rebuild_tensor_v3": self.tensor_of_bytes,
+            "torch._utils._rebuild_parameter": _parameter, "torch._utils._rebuild_parameter_with_state": _parameter,
+            "torch.Size": lambda sizes: stored_numbers.counts("size", sizes), "torch.device": _device, "numpy.dtype": _NumPyType,
+            "numpy.core.multiarray.scalar": _NumPyType.number, "numpy._core.multiarray.scalar": _NumPyType.number}
+        kinds = {**{name: kind for kind, name in STORAGES.items()}, **_LATER_DTYPES, "storage.UntypedStorage": "U8"}
+        names = {**{name: Maker(name, make) for name, make in makers.items()},
+                 **{f"torch.{name}": _Kind(f"torch.{name}", kind) for name, kind in kinds.items()},
+                 **{f"torch.{each.name}": each for each in (*DTYPES.values(), float16, bfloat16)}}
+        return plain_pickle.read(file, end, names, self.storage)
+
+
+def pickle_of(archive: zipfile.ZipFile) -> typing.Optional[str]:
+    """The name of the pickle in an archive; None where PyTorch has not written it."""
+    return next((name for name in archive.namelist() if name.partition("/")[2] == "data.pkl"), None)
+
+
+@contextlib.contextmanager
+def _member(archive: zipfile.ZipFile, name: str, checkpoint: _Checkpoint) -> typing.Iterator[typing.Tuple[typing.IO[bytes], int]]:
+    """A file of the archive, and its size. Its checksum is compared once all of it is read."""
+    try:
+        entry = archive.getinfo(name)
+    except KeyError:
+        raise ValueError(f"lacks {name!r:.100}") from None
+    if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED) or entry.flag_bits & 1:
+        raise ValueError(f"{name!r:.100} is encrypted, or packed in another way than by deflate")
+    if entry.CRC == 0:  # PyTorch can be told to write none
+        del entry.CRC
+    checkpoint.take(entry.file_size)
+    try:
+        with archive.open(entry) as file:
+            yield file, entry.file_size
+    except (zlib.error, EOFError) as mistake:
+        raise ValueError(f"{name!r:.100} is damaged: {mistake}") from None
+
+
+def read_archive(archive: zipfile.ZipFile, size: int) -> typing.Any:
+    """size: of the archive's file. ValueError or BadZipFile say what is wrong with it."""
+    checkpoint, name = _Checkpoint(size), typing.cast(str, pickle_of(archive))
+    folder, order = name.removesuffix("data.pkl"), "<"
+    with _member(archive, name, checkpoint) as (file, length):
+        result = checkpoint.read_pickle(io.BytesIO(file.read()), length)
+    if folder + "byteorder" in archive.namelist():
+        with _member(archive, folder + "byteorder", checkpoint) as (file, _):
+            order = ">" if file.read() == b"big" else "<"
+    for key, storage in checkpoint.storages.items():
+        with _member(archive, f"{folder}data/{key}", checkpoint) as (file, length):
+            if length != storage.size:
+                raise ValueError(f"storage {key!r:.40} has {length} bytes, where the pickle says {storage.size}")
+            storage.read(file, order)
+    return result
+
+
+def read_pickles(file: typing.BinaryIO, size: int) -> typing.Any:
+    """The next `size` bytes of a file, in the format of before PyTorch 1.6. ValueError says what is wrong with them."""
+    checkpoint, end = _Checkpoint(size), file.tell() + size
+    magic = checkpoint.read_pickle(file, end)
+    if type(magic) is not int or magic != _MAGIC:
+        raise ValueError("it is a pickle, but torch.save has not written it")
+    _, _, result, keys = (checkpoint.read_pickle(file, end) for _ in range(4))
+    if type(keys) is not list or not all(type(key) is str for key in keys) or sorted(keys) != sorted(checkpoint.storages):
+        raise ValueError("its list of storages is not that of its tensors")
+    for key in keys:
+        storage, count = checkpoint.storages[key], int.from_bytes(file.read(8), "little")
+        if count * stored_numbers.size_of(storage.kind) != storage.size or storage.size > end - file.tell():
+            raise ValueError(f"storage {key!r:.40} is cut off, or has another length than the pickle says")
+        storage.read(file, "<")
+    return result

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Numbers as files have them, and the tensors that they become: float16 and bfloat16 are widened to float32, integers to int64."""
+from __future__ import annotations
+
+import typing
+
+from ..elements import bool_, dtype, float32, float64, int64, numpy
+from ..tensors import Tensor, _empty
+
+# By the names of .safetensors files: how NumPy reads them, and what they become. Of BF16 there are the upper halves of float32.
+KINDS: typing.Dict[str, typing.Tuple[str, dtype]] = {
+    "F32": ("f4", float32), "F64": ("f8", float64), "F16": ("f2", float32), "BF16": ("u2", float32), "BOOL": ("u1", bool_),
+    "I64": ("i8", int64), "I32": ("i4", int64), "I16": ("i2", int64), "I8": ("i1", int64),
+    "U64": ("u8", int64), "U32": ("u4", int64), "U16": ("u2", int64), "U8": ("u1", int64)}
+WRITTEN = {float32: "F32", float64: "F64", int64: "I64", bool_: "BOOL"}
+_PIECE = 1 << 20  # bytes: readers of archives copy what they are asked for
+_MOST_AXES = 8
+
+
+def size_of(kind: str) -> int:
+    """Bytes of a number."""
+    return int(KINDS[kind][0][1])
+
+
+def counts(name: str, given: typing.Any) -> typing.Tuple[int, ...]:
+    """A shape or strides that a file gives. ValueError unless they are some whole numbers from 0 on."""
+    if not isinstance(given, (list, tuple)) or not all(type(each) is int and 0 <= each < 2**63 for each in given[:_MOST_AXES]):
+        raise ValueError(f"its {name} is no list of whole numbers from 0 on")
+    if len(given) > _MOST_AXES:
+        raise ValueError(f"has {len(given)} axes; tensors have up to {_MOST_AXES}")
+    return tuple(given)
+
+
+def room_for(kind: str, shape: typing.Tuple[int, ...]) -> Tensor:
+    """A tensor whose elements are not set. It takes no memory until they are."""
+    return _empty(shape, KINDS[kind][1])
+
+
+def _read_exactly(file: typing.Any, array: typing.Any) -> None:
+    left = memoryview(array.reshape(-1).view("u1"))
+    while len(left):
+        count = file.readinto(left[:_PIECE])
+        if not count:
+            raise ValueError("the file ends within its numbers")
+        left = left[count:]
+
+
+def read_array(file: typing.Any, kind: str, count: int, order: str = "<") -> typing.Any:
+    """The next `count` numbers of a file as it has them. order: of their bytes, "<" or ">"."""
+    numbers = numpy.empty(count, order + KINDS[kind][0])
+    _read_exactly(file, numbers)
+    return numbers
+
+
+def convert(numbers: typing.Any, kind: str, to: typing.Any) -> None:
+    """Writes numbers of a file to the elements of a tensor, an array of the same shape."""
+    if kind == "U64" and numbers.size > 0 and int(numbers.max()) >= 2**63:
+        raise ValueError(f"has {numbers.max()}, which int64 cannot hold")
+    if kind == "BF16":
+        numpy.left_shift(numbers, 16, out=to.view("u4"), dtype="u4")
+    else:
+        to[...] = numbers != 0 if kind == "BOOL" else numbers
+
+
+def read_into(file: typing.Any, kind: str, tensor: Tensor, order: str = "<") -> None:
+    """Fills a tensor with the next numbers of a file; those that it has as they are go there without a copy."""
+    elements = tensor._elements().reshape(-1)
+    if elements.dtype == numpy.dtype(order + KINDS[kind][0]):
+        _read_exactly(file, elements)
+        return
+    for first in range(0, len(elements), _PIECE):
+        part = elements[first:first + _PIECE]
+        convert(read_array(file, kind, len(part), order), kind, part)
+
+
+def bytes_of(tensor: Tensor) -> memoryview:
+    """The elements one behind the other, as files have them; where they lie so, without a copy."""
+    return memoryview(numpy.ascontiguousarray(tensor.numpy()).reshape(-1).view("u1"))

@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Files go both ways between save and load and PyTorch's; and layers that pretrained models need have its values and gradients."""
+import argparse
+import zipfile
+
+import numpy
+import pytest
+
+import spiraltorch as st
+
+torch = pytest.importorskip("torch")
+
+
+def trained(library):
+    model = library.nn.Sequential(library.nn.Linear(3, 4), library.nn.BatchNorm1d(4), library.nn.Linear(4, 1))
+    optimiser = library.optim.AdamW(model.parameters(), lr=0.1)
+
+    def step():
+        optimiser.zero_grad()
+        model(library.arange(15).float().reshape(5, 3).sin()).exp().sum().backward()
+        optimiser.step()
+
+    step()
+    return model, optimiser, step
+
+
+@pytest.mark.parametrize("writer, reader", [(torch, st), (st, torch)], ids=["from PyTorch", "to PyTorch"])
+def test_a_training_goes_on_in_the_other_library(writer, reader, tmp_path):
+    torch.manual_seed(1)
+    st.manual_seed(1)
+    (model, optimiser, step), (other, its_optimiser, its_step) = trained(writer), trained(reader)
+    writer.save({"model": model.state_dict(), "optimizer": optimiser.state_dict(), "step": 3}, tmp_path / "last.pt")
+    found = reader.load(tmp_path / "last.pt")
+    other.load_state_dict(found["model"])
+    its_optimiser.load_state_dict(found["optimizer"])
+    step()
+    its_step()
+    assert found["step"] == 3 and int(other[1].num_batches_tracked) == 2
+    numpy.testing.assert_allclose(other[2].weight.tolist(), model[2].weight.tolist(), rtol=1e-4)
+
+
+def test_pytorchs_safe_loading_takes_ours(tmp_path):
+    """Release 1.13 is stricter than later ones, which also take floats, sets and bytes."""
+    saved = {"w": st.nn.Parameter(st.arange(6).float().reshape(2, 3)), "lists": [(1, None), "κ", True, 2**40], "mask": st.arange(3) > 0,
+             "empty": st.zeros(2, 0, 3), "one": st.tensor(7)}
+    if not torch.__version__.startswith("1."):
+        saved |= {"rate": 0.5, "set": {1}, "raw": b"\xff", "dtype": st.float32}
+    st.save(saved, tmp_path / "x.pt")
+    found = torch.load(tmp_path / "x.pt", weights_only=True)
+    assert isinstance(found["w"], torch.nn.Parameter) and found["mask"].dtype is torch.bool and found["empty"].shape == (2, 0, 3)
+    assert found.pop("dtype", torch.float32) is torch.float32
+    assert all(each.tolist() == saved[name].tolist() if torch.is_tensor(each) else each == saved[name] for name, each in found.items())
+    with zipfile.ZipFile(tmp_path / "x.pt") as archive:
+        assert all((each.header_offset + 30 + len(each.filename) + len(each.extra)) % 64 == 0 for each in archive.infolist())
+
+
+@pytest.mark.parametrize("options", [{}, {"_use_new_zipfile_serialization": False}, {"pickle_protocol": 4}], ids=str)
+def test_what_pytorch_writes(options, tmp_path):
+    base = torch.arange(24.0).reshape(2, 3, 4) - 7
+    kinds = [torch.float64, torch.float16, torch.bfloat16, torch.bool, torch.int64, torch.int32, torch.int16, torch.int8, torch.uint8]
+    tensors = [base, base.permute(2, 0, 1), base[1, ::2, 1:], base[0, :1].expand(5, 4), base[:0], base[1, 2, 3],
+               torch.nn.Parameter(base + 1), *(base.abs().to(kind).transpose(0, 1) for kind in kinds), *(base.to(kind) for kind in kinds[:-1])]
+    beside = {"size": base.shape, "best": numpy.float32(0.25), "epoch": numpy.int64(3), "dtype": torch.int64, "device": torch.device("cuda:1")}
+    torch.save([tensors, beside], tmp_path / "x.pth", **options)
+    found, rest = st.load(tmp_path / "x.pth", map_location=lambda storage, place: storage)
+    for ours, theirs in zip(found, tensors, strict=True):
+        assert ours.shape == theirs.shape and ours.tolist() == theirs.tolist() and ours.requires_grad == theirs.requires_grad
+        assert ours.dtype.is_floating_point == theirs.is_floating_point() and (ours.dtype is st.bool) == (theirs.dtype is torch.bool)
+    assert rest == {"size": (2, 3, 4), "best": 0.25, "epoch": 3, "dtype": st.int64, "device": "cuda:1"}
+    whole = (tmp_path / "x.pth").read_bytes()
+    for length in range(0, len(whole), 97):
+        (tmp_path / "x.pth").write_bytes(whole[:length])
+        with pytest.raises(ValueError, match="x.pth: "):
+            st.load(tmp_path / "x.pth")
+
+
+def test_other_classes_are_refused_by_name(tmp_path):
+    for saved, name in [(torch.nn.Linear(2, 2), "torch.nn.modules.linear.Linear"), ({"args": argparse.Namespace()}, "argparse.Namespace"),
+                        (torch.eye(2).to_sparse(), "_rebuild_sparse_tensor")]:
+        torch.save(saved, tmp_path / "x.pt")
+        with pytest.raises(ValueError, match=f"x.pt: .*{name}"):
+            st.load(tmp_path / "x.pt")
+
+
+@pytest.mark.parametrize("layer", [lambda nn: nn.GELU("tanh"), lambda nn: nn.MaxPool2d(3, 2, 1), lambda nn: nn.MaxPool2d(4, 1, 2),
+                                   lambda nn: nn.AdaptiveAvgPool2d(1), lambda nn: nn.AdaptiveAvgPool2d((3, None)),
+                                   lambda nn: nn.AdaptiveAvgPool2d(9)])
+def test_layers_of_pretrained_models(layer):
+    numbers = numpy.random.default_rng(1).normal(size=(2, 3, 7, 10)).astype("float32") * 3
+    found = []
+    for library in (st, torch):
+        x = library.tensor(numbers.tolist(), requires_grad=True)
+        y = layer(library.nn)(x)
+        y.sin().sum().backward()
+        found.append((y.tolist(), x.grad.tolist()))
+    for ours, theirs in zip(*found, strict=True):
+        numpy.testing.assert_allclose(ours, theirs, rtol=1e-5, atol=1e-5)
