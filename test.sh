@@ -345,6 +345,12 @@ else
         echo "-- without optional packages"
         python_tests release "PYTHONPATH=$here/build/release/python:$here/tests/support PYTEST_ADDOPTS=-phidden_packages" \
             tests/python/test_libraries.py tests/python/test_recorded_calls.py tests/python/interop/test_scipy_backend.py
+        # Two models, 138 MB, are downloaded by their names, and kept in the build.
+        if hub=$(tools/get_python_peers.sh "$here/build/python-hub" tests/python/pretrained/requirements.txt); then
+            python_tests release "PYTHONPATH=$here/build/release/python:$hub HF_HOME=$here/build/huggingface" tests/python/pretrained/test_*.py
+        else
+            skip "pretrained models" "huggingface_hub and tokenizers cannot be had from PyPI"
+        fi
     fi
 fi
 

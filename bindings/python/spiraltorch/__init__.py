@@ -58,8 +58,8 @@ TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
     from . import (
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
-        distributions as distributions, fft as fft, lorentz as lorentz, nn as nn, optim as optim, poincare as poincare, torch as torch,
-        transformers as transformers, utils as utils, zspace as zspace,
+        distributions as distributions, fft as fft, lorentz as lorentz, models as models, nn as nn, optim as optim, poincare as poincare,
+        torch as torch, transformers as transformers, utils as utils, zspace as zspace,
     )
     from .amp import autocast as autocast
     from .drawing import (
@@ -150,7 +150,7 @@ _LEARNING = {name: module for module, names in {
 }.items() for name in names.split()}
 _ELSEWHERE = {"bool": "bool_", "double": "float64", "float": "float32", "long": "int64"}  # under names that Python's own do not have
 _MODULES = {"dask": "dask", "torch": "torch", "transformers": "torch", **dict.fromkeys(
-    "accelerator amp backends cuda distributed distributions fft lorentz nn optim poincare utils zspace".split(), "numpy")}
+    "accelerator amp backends cuda distributed distributions fft lorentz models nn optim poincare utils zspace".split(), "numpy")}
 
 
 def __getattr__(name: str) -> object:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import math
 import typing
 
-from .. import drawing as _drawing, tensors as _tensors
+from .. import tensors as _tensors
 from ..making import ones_like
 from ..pointwise import maximum
 from ..tensors import Tensor, _run, _wrap, where
 from .module import Module
-from .parameter import Parameter, uniform
+from .parameter import normal, uniform
 
 __all__ = ["Embedding", "Experts", "Linear"]
 
@@ -75,7 +75,7 @@ class Embedding(Module):
         if max_norm is not None or scale_grad_by_freq:
             raise ValueError(f"{'scale_grad_by_freq' if max_norm is None else 'max_norm'}: is not supported here")
         self.num_embeddings, self.embedding_dim = num_embeddings, embedding_dim
-        self.weight = Parameter(_drawing.randn(num_embeddings, embedding_dim, dtype=dtype))
+        self.weight = normal((num_embeddings, embedding_dim), dtype)
         if padding_idx is not None:
             if not -num_embeddings <= padding_idx < num_embeddings:
                 raise ValueError(f"padding_idx: {padding_idx}; there are {num_embeddings} rows")

@@ -2,13 +2,17 @@
 """Tensors that modules count among their parameters."""
 from __future__ import annotations
 
+import contextlib
+import contextvars
 import typing
 
 from .. import drawing as _drawing, meaning
 from ..elements import dtype_of, float32
-from ..tensors import Tensor, _wrap
+from ..tensors import Tensor, _empty, _wrap
 
 __all__ = ["Parameter"]
+
+_are_unset = contextvars.ContextVar("parameters are not drawn", default=False)
 
 
 class _IsParameter(type):
@@ -31,6 +35,25 @@ def _marked(tensor: Tensor) -> typing.Any:
     return tensor
 
 
+@contextlib.contextmanager
+def unset_parameters() -> typing.Iterator[None]:
+    """Layers that this thread makes draw no numbers, and take no memory, for whoever assigns all of their parameters afterwards."""
+    before = _are_unset.set(True)
+    try:
+        yield
+    finally:
+        _are_unset.reset(before)
+
+
+def _drawn(shape: typing.Sequence[int], dtype: typing.Any, draw: typing.Callable[[], Tensor]) -> typing.Any:
+    return _marked((_empty(tuple(shape), dtype_of(dtype) or float32) if _are_unset.get() else draw()).requires_grad_())
+
+
+def normal(shape: typing.Sequence[int], dtype: typing.Any = None) -> typing.Any:
+    """A parameter of numbers with mean 0 and variance 1."""
+    return _drawn(shape, dtype, lambda: _drawing.randn(*shape, dtype=dtype))
+
+
 def uniform(shape: typing.Sequence[int], spread: float, dtype: typing.Any = None) -> typing.Any:
     """A parameter of numbers from -spread to spread."""
-    return _marked(_wrap(_drawing._numbers_of().uniform(-spread, spread, shape), dtype_of(dtype) or float32, True))
+    return _drawn(shape, dtype, lambda: _wrap(_drawing._numbers_of().uniform(-spread, spread, shape), dtype_of(dtype) or float32))

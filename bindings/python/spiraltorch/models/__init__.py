@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Pretrained models by their name on huggingface.co, or from a folder: GPT-2, BERT with MiniLM, and timm's ResNets.
+
+    model = spiraltorch.models.load("sentence-transformers/all-MiniLM-L6-v2")
+    vectors = model.embed(["A cat sleeps.", "Prices rose."])
+
+Names need the package huggingface_hub, texts tokenizers, and pictures Pillow. docs/models.md has more.
+"""
+from __future__ import annotations
+
+import os
+import typing
+import warnings
+
+from ..nn.parameter import unset_parameters
+from .bert import Bert
+from .family import Config, Family
+from .gpt2 import GPT2
+from .resnet import DEPTHS, ResNet
+from .source import Source
+
+__all__ = ["GPT2", "Bert", "ResNet", "load"]
+
+
+def _family_of(config: typing.Mapping[str, typing.Any]) -> typing.Type[Family]:
+    kind = config.get("model_type")
+    if kind in ("gpt2", "bert"):
+        return GPT2 if kind == "gpt2" else Bert
+    if "architecture" in config and config["architecture"] in list(DEPTHS):
+        return ResNet
+    raise ValueError(f"is a model of the family {config.get('architecture', kind)!r:.60}; there are gpt2, bert, and timm's "
+                     f"{', '.join(DEPTHS)}")
+
+
+def load(name: typing.Union[str, "os.PathLike[str]"], *, revision: typing.Optional[str] = None) -> typing.Any:
+    """A GPT2, Bert or ResNet with its weights, in eval(). Nothing that a model brings along is run.
+
+    name: such as "distilbert/distilgpt2", which huggingface_hub downloads once and keeps; or a folder that has config.json, and
+        model.safetensors or pytorch_model.bin.
+    revision: a branch, tag or commit of a name.
+
+    OSError: a file cannot be had. ValueError: it is of another family, or its weights are not those that its config.json describes.
+    """
+    source = Source(name, revision)
+    config = source.json("config.json")
+    try:
+        family = _family_of(config)
+        with unset_parameters():
+            model = family(Config(config))
+    except (ValueError, MemoryError) as mistake:
+        raise ValueError(f"{source}: config.json: {mistake}") from None
+    weights = source.weights()
+    try:
+        passed = model.load_state_dict(model.own_weights(weights), strict=False, assign=True)
+        if passed.missing_keys:
+            raise ValueError(f"{passed.missing_keys[0]}: is not among them")
+    except ValueError as mistake:
+        raise ValueError(f"{source}: its weights are not those that config.json describes: {mistake}") from None
+    if passed.unexpected_keys:
+        warnings.warn(f"{source}: {type(model).__name__} has no place for {', '.join(passed.unexpected_keys[:4])}"
+                      f"{' and others' * (len(passed.unexpected_keys) > 4)}, which are left out", stacklevel=2)
+    model.take_companions(source)
+    return model.eval()

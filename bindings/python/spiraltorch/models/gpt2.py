@@ -1,0 +1,132 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""GPT-2 (Radford and others, "Language Models are Unsupervised Multitask Learners", 2019), with transformers' names of its weights."""
+from __future__ import annotations
+
+import math
+import operator
+import typing
+
+from .. import nn
+from .._engine import sample
+from ..making import arange, cat, zeros
+from ..nn.linear_layers import linear
+from ..nn.parameter import uniform
+from ..recording import no_grad
+from ..tensors import Tensor
+from .family import Config
+from .text_models import TextModel, activation_of, attend_by_heads, heads_of, tokens_of
+
+Cache = typing.Dict[int, typing.Tuple[Tensor, Tensor]]  # by the number of a block: keys and values, texts x tokens x numbers
+
+
+class _Projection(nn.Module):
+    """A linear layer whose weight is inputs x outputs."""
+
+    def __init__(self, inputs: int, outputs: int) -> None:
+        super().__init__()
+        self.weight, self.bias = uniform((inputs, outputs), 1 / math.sqrt(inputs)), nn.Parameter(zeros(outputs))
+
+    def forward(self, x: Tensor) -> Tensor:
+        return typing.cast(Tensor, x @ self.weight + self.bias)
+
+    def extra_repr(self) -> str:
+        return f"{self.weight.shape[0]}, {self.weight.shape[1]}"
+
+
+class _Block(nn.Module):
+    def __init__(self, config: Config, number: int, width: int, epsilon: float) -> None:
+        super().__init__()
+        inner = config.count("n_inner", 4 * width, 1 << 18)
+        self.number, self.heads, self.attention_dropout = number, heads_of(config, "n_head", width), config.share("attn_pdrop", 0.1)
+        self.ln_1 = nn.LayerNorm(width, epsilon)
+        self.attn = nn.ModuleDict({"c_attn": _Projection(width, 3 * width), "c_proj": _Projection(width, width)})
+        self.ln_2 = nn.LayerNorm(width, epsilon)
+        self.mlp = nn.ModuleDict({"c_fc": _Projection(width, inner), "act": activation_of(config, "activation_function", "gelu_new"),
+                                  "c_proj": _Projection(inner, width)})
+        self.dropout = nn.Dropout(config.share("resid_pdrop", 0.1))
+
+    def forward(self, x: Tensor, cache: typing.Optional[Cache]) -> Tensor:
+        query, key, value = self.attn["c_attn"](self.ln_1(x)).chunk(3, 2)
+        if cache is not None:
+            if self.number in cache:
+                key, value = (cat([kept, new], 1) for kept, new in zip(cache[self.number], (key, value), strict=True))
+            cache[self.number] = key, value
+        found = attend_by_heads(query, key, value, self.heads, is_causal=True, dropout=self.attention_dropout * self.training)
+        x = x + self.dropout(self.attn["c_proj"](found))
+        return x + self.dropout(self.mlp["c_proj"](self.mlp["act"](self.mlp["c_fc"](self.ln_2(x)))))
+
+
+class _Transformer(nn.Module):
+    def __init__(self, config: Config) -> None:
+        super().__init__()
+        width, epsilon = config.count("n_embd", 768), config.share("layer_norm_epsilon", 1e-5)
+        self.wte = nn.Embedding(config.count("vocab_size", 50257, 1 << 24), width)
+        self.wpe = nn.Embedding(config.count("n_positions", 1024, 1 << 24), width)
+        self.drop = nn.Dropout(config.share("embd_pdrop", 0.1))
+        self.h = nn.ModuleList([_Block(config, number, width, epsilon) for number in range(config.count("n_layer", 12, 256))])
+        self.ln_f = nn.LayerNorm(width, epsilon)
+
+    def forward(self, input_ids: typing.Any, cache: typing.Optional[Cache] = None) -> Tensor:
+        known = cache[0][0].shape[1] if cache else 0
+        tokens = tokens_of("input_ids", input_ids, self.wte.num_embeddings, self.wpe.num_embeddings - known)
+        x = self.drop(self.wte(tokens) + self.wpe(arange(known, known + tokens.shape[1])))
+        for block in self.h:
+            x = block(x, cache)
+        return typing.cast(Tensor, self.ln_f(x))
+
+
+class GPT2(TextModel):
+    """A model that goes on with a text. config: the entries of its config.json."""
+
+    def __init__(self, config: typing.Mapping[str, typing.Any]) -> None:
+        super().__init__(config)
+        for name, known in (("scale_attn_weights", True), ("scale_attn_by_inverse_layer_idx", False), ("add_cross_attention", False),
+                            ("tie_word_embeddings", True)):
+            self.config.choice(name, known)
+        self.transformer = _Transformer(self.config)
+
+    def own_weights(self, weights: typing.Dict[str, Tensor]) -> typing.Dict[str, Tensor]:
+        """Files have causal masks, too, and the table of tokens once more as the last layer."""
+        return {"transformer." + name.removeprefix("transformer."): each for name, each in weights.items()
+                if not name.endswith((".attn.bias", ".attn.masked_bias")) and name != "lm_head.weight"}
+
+    def forward(self, input_ids: typing.Any, cache: typing.Optional[Cache] = None) -> Tensor:
+        """The logits of the token that follows each: texts x tokens x vocabulary, from input_ids, texts x tokens.
+
+        cache: a dict, empty at first, that keeps keys and values from call to call. Each call then gets the new tokens alone.
+        """
+        return linear(self.transformer(input_ids, cache), self.transformer.wte.weight)
+
+    def generate(self, text: typing.Any, tokens: int = 40, *, use_cache: bool = True, **options: typing.Any) -> typing.Any:
+        """The text, and behind it up to so many tokens; fewer where the model ends the text. A list of tokens gives such a list.
+
+        options: those of spiraltorch.sample, such as temperature, top_p, repetition_penalty and seed; temperature=0 takes the likeliest.
+        use_cache: False goes through the whole text for each token, and finds the same ones.
+
+        ValueError: the text and the tokens are more than the model has places for.
+        """
+        for name in ("prompt", "generated", "step"):
+            if name in options:
+                raise TypeError(f"{name}: follows from the text; leave it out")
+        if not isinstance(text, str) and any(isinstance(each, str) for each in text):
+            raise TypeError("text: is a list of texts; give one at a time")
+        prompt = self.tokenizer.encode(text).ids if isinstance(text, str) else [operator.index(each) for each in text]
+        first = prompt or [self.config.count("bos_token_id", 50256, 1 << 24, 0)]
+        places = self.transformer.wpe.num_embeddings
+        if operator.index(tokens) < 0 or len(first) + tokens > places:
+            raise ValueError(f"tokens: {tokens}; the text has {len(first)}, and the model has places for {places} in all")
+        generated = self._draw(first, tokens, {} if use_cache else None, options)
+        return text + self.tokenizer.decode(generated, skip_special_tokens=False) if isinstance(text, str) else prompt + generated
+
+    def _draw(self, prompt: typing.List[int], count: int, cache: typing.Optional[Cache],
+              options: typing.Mapping[str, typing.Any]) -> typing.List[int]:
+        generated: typing.List[int] = []
+        with no_grad():
+            while len(generated) < count:
+                last = self.transformer([generated[-1:] if cache else prompt + generated], cache)[0, -1]
+                logits = linear(last, self.transformer.wte.weight).numpy()
+                token = int(sample(logits, prompt=prompt, generated=generated, step=len(generated), **options).tokens)
+                if token == self.config.get("eos_token_id", 50256):
+                    break
+                generated.append(token)
+        return generated

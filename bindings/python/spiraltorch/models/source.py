@@ -1,0 +1,88 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Where a model's files are: in a folder, or under its name on huggingface.co."""
+from __future__ import annotations
+
+import importlib
+import json
+import os
+import pathlib
+import re
+import typing
+import warnings
+
+from .. import tensor_files
+from ..tensors import Tensor
+
+_WEIGHTS = ("model.safetensors", "pytorch_model.bin")
+
+
+def package(name: str, installed_as: str, purpose: str) -> typing.Any:
+    """An optional package; where it lacks, the error says how to get it."""
+    try:
+        return importlib.import_module(name)
+    except ModuleNotFoundError as error:
+        if error.name != name.partition(".")[0]:
+            raise
+        raise ModuleNotFoundError(f"{purpose} needs the package {installed_as}: pip install {installed_as}", name=error.name) from None
+
+
+class Source:
+    def __init__(self, name: typing.Union[str, "os.PathLike[str]"], revision: typing.Optional[str] = None) -> None:
+        self.name, self.revision = os.fspath(name), revision
+        folder = pathlib.Path(self.name).expanduser()
+        self.folder = folder if self.name and folder.is_dir() else None
+        if self.folder is None and folder.is_file():
+            raise NotADirectoryError(f"{self.name}: is a file; give the folder that has config.json and the weights")
+        if self.folder is None and not (isinstance(name, str) and re.fullmatch(r"(\w[\w.-]*/)?\w[\w.-]*", name)):
+            raise FileNotFoundError(f'{self.name!r} is no folder, and no name such as "distilbert/distilgpt2"')
+
+    def __str__(self) -> str:
+        return self.name
+
+    def _download(self, file: str) -> typing.Optional[pathlib.Path]:
+        hub = package("huggingface_hub", "huggingface_hub", f"{self.name} is no folder, and loading a model by its name")
+        try:
+            return pathlib.Path(hub.hf_hub_download(self.name, file, revision=self.revision))
+        except (hub.utils.EntryNotFoundError, hub.utils.HfHubHTTPError) as error:
+            # Mirrors say with less detail that a file is not there, and the package takes that for a network that fails.
+            answer = getattr(error, "response", getattr(error.__cause__, "response", None))
+            status = getattr(answer, "status_code", None)
+            if status in (401, 403, 404) or hub.try_to_load_from_cache(self.name, file, revision=self.revision) is not None:
+                return None
+            raise ConnectionError(f"{self.name}: {file} was not downloaded before, and huggingface.co "
+                                  f"{'cannot be reached' if status is None else f'answers {status}'}") from error
+
+    def path(self, file: str, is_needed: bool = True) -> typing.Optional[pathlib.Path]:
+        """None where the model has no such file. Where nobody can be asked: ConnectionError, or a warning if it is not needed."""
+        if self.folder is not None:
+            return self.folder / file if (self.folder / file).is_file() else None
+        try:
+            return self._download(file)
+        except ConnectionError as error:
+            if is_needed:
+                raise
+            warnings.warn(f"{error}; the model goes without it", stacklevel=1)
+            return None
+
+    def json(self, file: str, is_needed: bool = True) -> typing.Dict[str, typing.Any]:
+        path = self.path(file, is_needed)
+        if path is None and is_needed:
+            raise FileNotFoundError(f"{self.name}: has no {file}" if self.folder is not None else
+                                    f"{self.name}: is no folder, and huggingface.co gives no {file} under that name; look at its spelling, "
+                                    "its revision, and whether it needs a login")
+        try:
+            found = {} if path is None else json.loads(path.read_bytes())
+        except (ValueError, RecursionError) as mistake:
+            raise ValueError(f"{self.name}: {file} is no JSON: {mistake}") from None
+        if not isinstance(found, dict):
+            raise ValueError(f"{self.name}: {file} has no object of JSON")
+        return found
+
+    def weights(self) -> typing.Dict[str, Tensor]:
+        path = next(filter(None, map(self.path, _WEIGHTS)), None)
+        if path is None:
+            raise FileNotFoundError(f"{self.name}: has neither {' nor '.join(_WEIGHTS)}; weights in several files are not read")
+        found = tensor_files.load(path)
+        if not isinstance(found, dict) or not all(isinstance(name, str) and isinstance(each, Tensor) for name, each in found.items()):
+            raise ValueError(f"{path}: has something else than tensors by name")
+        return found

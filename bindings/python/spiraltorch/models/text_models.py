@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""What GPT-2 and BERT share: tokens, activations by transformers' names, and attention with several heads."""
+from __future__ import annotations
+
+import pathlib
+import typing
+
+from .. import tensors as _tensors
+from ..elements import int64, numpy
+from ..nn.activations import GELU, ReLU
+from ..nn.attention import attend
+from ..nn.module import Module
+from ..tensors import Tensor, _run, _wrap
+from .family import Config, Family
+from .source import Source, package
+
+_ACTIVATIONS = {"gelu": "none", "gelu_new": "tanh", "gelu_pytorch_tanh": "tanh", "gelu_fast": "tanh", "relu": None}
+
+
+def _read_tokenizer(path: pathlib.Path) -> typing.Any:
+    tokenizers = package("tokenizers", "tokenizers", "a text")
+    try:
+        found = tokenizers.Tokenizer.from_file(str(path))
+        if hasattr(found, "compile"):  # from version 1.0 on
+            found.padding = found.truncation = None
+            return found.compile()
+    except Exception as mistake:  # before, the package has no class of its own for it
+        raise ValueError(f"{path}: is no tokenizer that can be read: {mistake}") from None
+    found.no_padding()
+    found.no_truncation()
+    return found
+
+
+class TextModel(Family):
+    _tokenizer: typing.Any = None
+    _tokenizer_file: typing.Optional[pathlib.Path] = None
+
+    def take_companions(self, source: Source) -> None:
+        self._tokenizer_file = source.path("tokenizer.json", is_needed=False)
+
+    def __getstate__(self) -> typing.Dict[str, typing.Any]:
+        """Copies and pickles read the file again: not every tokenizer can be copied."""
+        return {**vars(self), "_tokenizer": None} if self._tokenizer_file is not None else vars(self)
+
+    @property
+    def tokenizer(self) -> typing.Any:
+        """That of the model's tokenizer.json, with encode and decode; it neither fills texts up nor cuts them. Another may be assigned."""
+        if self._tokenizer is None:
+            if self._tokenizer_file is None:
+                raise FileNotFoundError("the model has no tokenizer.json; give lists of tokens, or assign to model.tokenizer")
+            self._tokenizer = _read_tokenizer(self._tokenizer_file)
+        return self._tokenizer
+
+    @tokenizer.setter
+    def tokenizer(self, tokenizer: typing.Any) -> None:
+        self._tokenizer, self._tokenizer_file = tokenizer, None
+
+
+def tokens_of(name: str, given: typing.Any, vocabulary: int, most: int) -> Tensor:
+    """A batch of texts, from a tensor, an array or lists. most: tokens of one."""
+    if isinstance(given, str):
+        raise TypeError(f"{name}: is a text; give [model.tokenizer.encode(text).ids]")
+    tokens = given if isinstance(given, Tensor) else _wrap(given)
+    if tokens.ndim != 2 or tokens.numel() == 0 or tokens.dtype is not int64:
+        raise ValueError(f"{name}: is {tokens.dtype} of shape {tokens.shape}; it has whole numbers, texts x tokens, and at least one")
+    if tokens.shape[1] > most:
+        raise ValueError(f"{name}: has {tokens.shape[1]} tokens a text; the model has places for {most}")
+    numbers = tokens.numpy()
+    if numbers.min() < 0 or numbers.max() >= vocabulary:
+        raise ValueError(f"{name}: has the token {numbers.min() if numbers.min() < 0 else numbers.max()}; there are 0 to {vocabulary - 1}")
+    return tokens
+
+
+def activation_of(config: Config, name: str, usual: str) -> Module:
+    formula = _ACTIVATIONS[config.choice(name, *dict.fromkeys([usual, *_ACTIVATIONS]))]
+    return ReLU() if formula is None else GELU(formula)
+
+
+def heads_of(config: Config, name: str, width: int) -> int:
+    heads = config.count(name, 12)
+    if width % heads:
+        raise ValueError(f"{name} is {heads}; heads share out {width} numbers evenly")
+    return heads
+
+
+def attend_by_heads(query: Tensor, key: Tensor, value: Tensor, heads: int, *, is_causal: bool = False,
+                    seen: typing.Optional[Tensor] = None, dropout: float = 0.0) -> Tensor:
+    """All three are texts x tokens x numbers. is_causal: queries are the last tokens. seen: of bool, texts x keys."""
+    if seen is None and dropout == 0:
+        return _run(_tensors._ATTENTION, query, key, value, integers=(heads, is_causal))
+    texts, queries, width = query.shape
+    keys = key.shape[1]
+    mask = None if seen is None else seen.reshape(texts, 1, 1, keys)
+    if is_causal:
+        earlier = _wrap(numpy.tri(queries, keys, keys - queries, dtype=bool))
+        mask = earlier if mask is None else mask & earlier
+    q, k, v = (each.reshape(texts, -1, heads, width // heads).permute(0, 2, 1, 3) for each in (query, key, value))
+    return attend(q, k, v, mask, dropout)[0].permute(0, 2, 1, 3).reshape(texts, queries, width)

@@ -1,0 +1,34 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Finds the lines of a file that mean most nearly what a question means, by MiniLM and spiraltorch.nearest.
+
+The model, 90 MB, is downloaded once. Needs: pip install numpy huggingface_hub tokenizers, and spiraltorch.
+"""
+import argparse
+import pathlib
+
+import spiraltorch as st
+
+SOME_LINES = ["The kitten sleeps in the sun.", "Interest rates rose again in March.", "Boil the noodles for eight minutes.",
+              "The train to Oslo leaves at noon.", "A storm is coming from the west.", "He repaired the bicycle's chain."]
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("questions", nargs="*", default=["How do I cook pasta?", "Will it rain?"])
+    parser.add_argument("--file", type=pathlib.Path, help="text in UTF-8, a sentence a line; without it, six of this program's")
+    parser.add_argument("--model", default="sentence-transformers/all-MiniLM-L6-v2", help="a name on huggingface.co, or a folder")
+    parser.add_argument("-k", type=int, default=3, help="lines for each question")
+    given = parser.parse_args()
+    lines = SOME_LINES if given.file is None else given.file.read_text(encoding="utf-8-sig", errors="replace").splitlines()
+    lines = [line for line in lines if line.strip()]
+    model = st.models.load(given.model)
+    likeness, rows = st.nearest(model.embed(given.questions), model.embed(lines), min(given.k, len(lines)), metric="dot")
+    for question, its_likeness, its_rows in zip(given.questions, likeness, rows, strict=True):
+        print(question)
+        for each, row in zip(its_likeness, its_rows, strict=True):
+            print(f"  {each:5.2f}  {lines[row]}")
+
+
+if __name__ == "__main__":
+    main()
