@@ -24,6 +24,7 @@ ROOT = Path(__file__).resolve().parents[1]
 EXEMPT = ROOT / "tools/lint_exempt.txt"
 BUILD = ROOT / "build/release"
 OF_GCC = re.compile(r' -(mmem(set|cpy)-strategy=[^ "]+|fno-unsafe-math-optimizations)')
+PACKAGE = "bindings/python/spiraltorch/"
 PEERS = os.environ.get("ST_TEST_PYTHON_PEERS") or str(ROOT / "build/python-peers")
 
 
@@ -76,6 +77,7 @@ def checks(names: Sequence[str]) -> list[tuple[list[str], str]]:
         found.append((command if command and shutil.which(command[0]) else ["", tool], name))
 
     known = compiled()
+    typed: dict[str, list[str]] = {}  # by folder: each start of mypy takes seconds
     for name in names:
         suffix = Path(name).suffix
         if suffix in {".c", ".h", ".inc"}:
@@ -85,10 +87,12 @@ def checks(names: Sequence[str]) -> list[tuple[list[str], str]]:
         if suffix == ".py":
             add("ruff", [*peer("ruff"), "check", "--quiet", "--no-cache"] if peer("ruff") else [], name)
         if suffix == ".py" and not name.startswith("tests/"):
-            add("mypy", [*peer("mypy"), "--strict", "--ignore-missing-imports", "--follow-imports=silent", "--allow-any-generics",
-                          "--allow-untyped-calls"] if peer("mypy") else [], name)
+            typed.setdefault(PACKAGE if name.startswith(PACKAGE) else os.path.dirname(name), []).append(name)
         if is_shell(name):
             add("shellcheck", ["shellcheck", "-x"], name)
+    for *others, last in typed.values():
+        add("mypy", [*peer("mypy"), "--strict", "--ignore-missing-imports", "--follow-imports=silent", "--allow-any-generics",
+                     "--allow-untyped-calls", *others] if peer("mypy") else [], last)
     return found
 
 
