@@ -23,8 +23,8 @@ def checkpoint():
     optimiser = st.optim.Adam(model.parameters())
     model(st.randn(5, 3)).abs().sum().backward()
     optimiser.step()
-    return {"model": collections.OrderedDict(model.state_dict()), "optimizer": optimiser.state_dict(), "step": 3, "rate": -0.5, "none": None,
-            "seed": -2**70, "name": "κ\n\ud800", "raw": b"\0\xff", "lists": [(), (1, [True]), {2, "b"}], (1, "key"): 1j,
+    return {"model": collections.OrderedDict(model.state_dict()), "optimizer": optimiser.state_dict(), "step": 3, "rate": -0.5,
+            "none": None, "seed": -2**70, "name": "κ\n\ud800", "raw": b"\0\xff", "lists": [(), (1, [True]), {2, "b"}], (1, "key"): 1j,
             "dtype": st.float64, "device": st.device("cpu"), "mask": st.arange(6).reshape(2, 3) > 2, "empty": st.zeros(0, 3),
             "double": st.tensor(2.5, dtype=st.float64)}
 
@@ -99,7 +99,8 @@ def test_a_header_whose_length_looks_like_a_pickle(tmp_path):
 
 
 def test_what_cannot_be_saved_is_named(tmp_path):
-    for saved, words in [(nn.Linear(1, 1), r"obj is a Linear.*state_dict\(\)"), ({"a": [1, numpy.ones(2)]}, r"obj\['a'\]\[1\] is a ndarray")]:
+    for saved, words in [(nn.Linear(1, 1), r"obj is a Linear.*state_dict\(\)"),
+                         ({"a": [1, numpy.ones(2)]}, r"obj\['a'\]\[1\] is a ndarray")]:
         with pytest.raises(TypeError, match=words):
             st.save(saved, tmp_path / "x.pt")
     with pytest.raises(TypeError, match="a .pt file takes more"):

@@ -112,8 +112,9 @@ def test_weights_under_the_names_of_early_files(tmp_path):
 
 @pytest.mark.parametrize("change, words", [
     ({"model_type": "llama"}, "family 'llama'; there are gpt2, bert"), ({"model_type": None, "architecture": "vit_tiny"}, "'vit_tiny'"),
-    ({"n_layer": 3}, r"h\.2\.ln_1\.weight: is not among them"), ({"n_layer": 10**9}, "n_layer is 1000000000"), ({"n_head": 3}, "n_head is 3"),
-    ({"vocab_size": 51}, r"wte.weight: has shape \(50, 16\)"), ({"activation_function": "swish"}, "'swish'"),
+    ({"n_layer": 3}, r"h\.2\.ln_1\.weight: is not among them"), ({"n_layer": 10**9}, "n_layer is 1000000000"),
+    ({"n_head": 3}, "n_head is 3"), ({"vocab_size": 51}, r"wte.weight: has shape \(50, 16\)"),
+    ({"activation_function": "swish"}, "'swish'"),
     ({"scale_attn_by_inverse_layer_idx": True}, "scale_attn_by_inverse_layer_idx is True")])
 def test_what_does_not_fit_is_named(change, words, tmp_path):
     with pytest.raises(ValueError, match=f"{tmp_path}: .*{words}"):
@@ -125,4 +126,5 @@ def test_what_is_missing_is_named(tmp_path):
         with pytest.raises(FileNotFoundError, match=words):
             st.models.load(name)
     program = "import sys, spiraltorch; sys.modules['huggingface_hub'] = None; spiraltorch.models.load('distilbert/distilgpt2')"
-    assert "pip install huggingface_hub" in subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120).stderr
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120)
+    assert "pip install huggingface_hub" in done.stderr

@@ -57,7 +57,7 @@ def save(tensors: typing.Any = _NOT_GIVEN, path: typing.Any = _NOT_GIVEN, *, for
     if format not in _FORMATS:
         raise ValueError(f"format: {format!r}; it is one of {', '.join(map(repr, _FORMATS))}")
     if format != "pt" and not are_tensors:
-        raise TypeError(f"save: expected a dict of tensors by name for an .{format} file, such as model.state_dict(); a .pt file takes more")
+        raise TypeError(f"save: expected a dict of tensors by name for an .{format} file, such as a state_dict; a .pt file takes more")
     if are_tensors and not isinstance(tensors, dict):
         tensors = dict(tensors)
     content = {"safetensors": safetensors.content, "pt": pt_writing.content, "npz": _npz_content}[format](tensors)

@@ -59,8 +59,10 @@ def test_what_pytorch_writes(options, tmp_path):
     base = torch.arange(24.0).reshape(2, 3, 4) - 7
     kinds = [torch.float64, torch.float16, torch.bfloat16, torch.bool, torch.int64, torch.int32, torch.int16, torch.int8, torch.uint8]
     tensors = [base, base.permute(2, 0, 1), base[1, ::2, 1:], base[0, :1].expand(5, 4), base[:0], base[1, 2, 3],
-               torch.nn.Parameter(base + 1), *(base.abs().to(kind).transpose(0, 1) for kind in kinds), *(base.to(kind) for kind in kinds[:-1])]
-    beside = {"size": base.shape, "best": numpy.float32(0.25), "epoch": numpy.int64(3), "dtype": torch.int64, "device": torch.device("cuda:1")}
+               torch.nn.Parameter(base + 1), *(base.abs().to(kind).transpose(0, 1) for kind in kinds),
+               *(base.to(kind) for kind in kinds[:-1])]
+    beside = {"size": base.shape, "best": numpy.float32(0.25), "epoch": numpy.int64(3), "dtype": torch.int64,
+              "device": torch.device("cuda:1")}
     torch.save([tensors, beside], tmp_path / "x.pth", **options)
     found, rest = st.load(tmp_path / "x.pth", map_location=lambda storage, place: storage)
     for ours, theirs in zip(found, tensors, strict=True):

@@ -124,8 +124,9 @@ def content(saved: typing.Any) -> bytes:
     """The whole file. TypeError names what cannot be in one."""
     pickler, file = _Pickler(), io.BytesIO()
     program = pickle.PROTO + b"\x02" + pickler.any(saved, "obj") + pickle.STOP
-    members = {"data.pkl": program, "byteorder": b"little", **{f"data/{key}": each for key, each in enumerate(pickler.storages)},
-               "version": b"3\n"}
+    members: typing.Dict[str, typing.Union[bytes, memoryview]] = {
+        "data.pkl": program, "byteorder": b"little", **{f"data/{key}": each for key, each in enumerate(pickler.storages)},
+        "version": b"3\n"}
     with zipfile.ZipFile(file, "w") as archive:
         for name, each in members.items():
             entry, is_large = zipfile.ZipInfo("archive/" + name), len(each) > 1 << 30

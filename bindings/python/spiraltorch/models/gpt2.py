@@ -53,7 +53,8 @@ class _Block(nn.Module):
             cache[self.number] = key, value
         found = attend_by_heads(query, key, value, self.heads, is_causal=True, dropout=self.attention_dropout * self.training)
         x = x + self.dropout(self.attn["c_proj"](found))
-        return x + self.dropout(self.mlp["c_proj"](self.mlp["act"](self.mlp["c_fc"](self.ln_2(x)))))
+        wide = self.mlp["act"](self.mlp["c_fc"](self.ln_2(x)))
+        return typing.cast(Tensor, x + self.dropout(self.mlp["c_proj"](wide)))
 
 
 class _Transformer(nn.Module):

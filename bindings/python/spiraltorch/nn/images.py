@@ -148,7 +148,7 @@ def adaptive_avg_pool2d(x: Tensor, output_size: typing.Any) -> Tensor:
     if x.ndim < 3 or len(wanted) != 2 or 0 in x.shape[-2:] or any(each is not None and each < 1 for each in wanted):
         raise ValueError(f"output_size: {output_size!r}, for x of shape {x.shape}; it is one or two numbers from 1 on, and x has images")
     if wanted == (1, 1):
-        return typing.cast(Tensor, x.flatten(-2).mean(-1).reshape(*x.shape[:-2], 1, 1))
+        return x.flatten(-2).mean(-1).reshape(*x.shape[:-2], 1, 1)
     for axis, count in zip((-2, -1), wanted, strict=True):
         if count is not None:
             length = x.shape[axis]
