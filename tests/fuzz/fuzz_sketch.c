@@ -18,7 +18,7 @@ static void ask(const st_sketch *sketch, int32_t method) {
     static const double q[POINTS] = {0, 0.001, 0.5, 0.999, 1};
     double values[POINTS];
     st_sketch_info info = {.struct_size = sizeof info};
-    st_sketch *read;
+    st_sketch *read = NULL;
     int64_t size;
     require(st_sketch_get_info(sketch, &info) == ST_OK && info.nans >= 0 && info.count >= info.nans);
     require(st_sketch_quantiles(sketch, method, ST_QUANTILE_NAN_OMITTED, q, POINTS, values) == (info.count > 0 ? ST_OK : ST_E_ARGUMENT));
