@@ -13,7 +13,7 @@
 #include "tensor/pieces.h"
 #include "tensor/product_kernels.h"
 
-enum { CACHE_LINE = 64, BLOCK_COLS = 512, SHARED_BLOCK_COLS = 256, ROWS_AT_ONCE = 8 };
+enum { CACHE_LINE = 64, BLOCK_COLS = 512, SHARED_BLOCK_COLS = 256, ROWS_AT_ONCE = 8, TURNED_AT_ONCE = 16 };
 /* Products of fewer terms than this in all take less time than waking a thread. */
 enum { ALONE = 1 << 17 };
 
@@ -116,6 +116,30 @@ static void multiply_tile(const work *w, size_t rows, size_t cols, size_t depth,
         place_f64(w, rows, least(cols, w->tile_cols), sums.f64, (void *)out, add);
 }
 
+/*
+ * One row of floats uses each number of b once, as a language model does for each token, so that the memory is its limit. b is not packed:
+ * it is read where it lies, or turned in pieces that stay in the first cache, while the next panel is asked for. The bits are a tile's.
+ */
+static void multiply_row(const work *w, size_t cols, const float *a, const float *b, float *room, float *out) {
+    const st_product *p = &w->p;
+    const size_t depths = parts_of(p->terms, ST_MATMUL_DEPTH);
+    float sums[BLOCK_COLS];
+    for (size_t part = 0; part < depths; part++) {
+        const size_t first = st_part_begin(part, depths, p->terms), end = st_part_begin(part + 1, depths, p->terms);
+        memset(sums, 0, cols * sizeof *sums);
+        if (p->b.col == 1) w->floats->row(end - first, cols, a + first, b + first * p->b.row, p->b.row, sums);
+        for (size_t term = first; p->b.col != 1 && term < end; term += TURNED_AT_ONCE) {
+            const size_t count = least(TURNED_AT_ONCE, end - term);
+            for (size_t col = cols; col < 2 * cols; col++)
+                for (size_t i = 0; i < count; i += CACHE_LINE / sizeof *b)
+                    __builtin_prefetch((const void *)((uintptr_t)b + (col * p->b.col + term + i) * sizeof *b), 0, 2);
+            w->kernels->turn_f32(cols, count, b + term, p->b.col, room, cols);
+            w->floats->row(count, cols, a + term, room, cols, sums);
+        }
+        for (size_t col = 0; col < cols; col++) out[col] = p->add || part > 0 ? out[col] + sums[col] : sums[col];
+    }
+}
+
 static void multiply_block(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_product *p = &w->p;
@@ -128,6 +152,10 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
     const char *b = (const char *)p->b.numbers + (batch * p->b.batch + first_col * p->b.col) * w->size;
     char *left = w->workspaces + (size_t)worker * w->workspace, *right = left + w->tile_rows * ST_MATMUL_PITCH * w->size;
     char *out = (char *)p->out + batch * p->out_batch * w->size;
+    if (p->rows == 1 && p->dtype == ST_F32 && !w->turned && p->a.col == 1 && cols % w->tile_cols == 0) {
+        multiply_row(w, cols, (const void *)a, (const void *)b, (void *)right, (float *)(void *)out + first_col);
+        return;
+    }
     for (size_t part = 0; part < depths; part++) {
         const size_t first = st_part_begin(part, depths, p->terms), depth = st_part_begin(part + 1, depths, p->terms) - first;
         pack_block(w, depth, cols, b + first * p->b.row * w->size, right);

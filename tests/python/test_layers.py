@@ -311,3 +311,12 @@ def test_samplers():
     endless = DataLoader(Words(), batch_size=50, sampler=RandomSampler(Words(), replacement=True, num_samples=10**10))
     assert set(next(iter(endless))["pair"][0].tolist()) == set(range(7)) and len(endless) == 2 * 10**8
     assert len(list(RandomSampler(range(5), num_samples=12))) == 12
+
+
+@pytest.mark.parametrize("terms, cols", [(5, 64), (397, 96), (800, 1090)])
+def test_one_row_has_the_bits_that_it_has_among_others(terms, cols):
+    """It goes another way, which reads the right factor where it lies, in either direction."""
+    x, weight, bias = torch.randn(3, terms), torch.randn(terms, cols), torch.randn(cols)
+    turned = weight.T.contiguous()
+    for product in (lambda rows: rows @ weight, lambda rows: F.linear(rows, turned), lambda rows: F.linear(rows, turned, bias)):
+        assert product(x[1:2]).tolist() == product(x).tolist()[1:2]
