@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """save and load: which format a call gets, checkpoints in PyTorch's, and files that are damaged or mean harm."""
 import collections
+import copy
 import io
 import os
 import pickle
@@ -211,6 +212,26 @@ def test_loading_takes_the_memory_of_the_file(format, tmp_path):
                "before = peak(); loaded = st.load(sys.argv[1]); print(peak() - before)")
     grown = int(subprocess.run([sys.executable, "-c", program, tmp_path / "large"], capture_output=True, check=True, timeout=120).stdout)
     assert 0.9 * 60e6 < grown < 1.1 * 60e6
+
+
+def test_a_training_that_goes_on_draws_the_same_numbers(tmp_path):
+    def step(model, optimiser):
+        optimiser.zero_grad()
+        model(st.randn(4, 3) * st.randint(1, 9, (1,))).sin().sum().backward()
+        optimiser.step()
+        return model[0].weight.tolist()
+
+    model = nn.Sequential(nn.Linear(3, 5), nn.Dropout(0.5))
+    both = model, st.optim.Adam(model.parameters())
+    step(*both)
+    st.save({"random": st.get_rng_state(), "device": model[0].weight.device}, tmp_path / "x.pt")
+    copied, fresh, wanted, found = copy.deepcopy(both), copy.deepcopy(both), step(*both), st.load(tmp_path / "x.pt")
+    st.set_rng_state(found["random"])
+    assert step(*copied) == wanted and repr(found["device"]) == "device(type='cpu')"
+    assert copied[1].state[copied[0][0].weight]["step"].item() == 2
+    fresh[1].state = collections.defaultdict(dict)
+    step(*fresh)
+    assert fresh[1].state[fresh[0][0].weight]["step"].item() == 1
 
 
 def test_a_state_is_taken_without_a_copy():

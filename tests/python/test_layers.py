@@ -320,3 +320,14 @@ def test_one_row_has_the_bits_that_it_has_among_others(terms, cols):
     turned = weight.T.contiguous()
     for product in (lambda rows: rows @ weight, lambda rows: F.linear(rows, turned), lambda rows: F.linear(rows, turned, bias)):
         assert product(x[1:2]).tolist() == product(x).tolist()[1:2]
+
+
+def test_a_forgotten_sigmoid_is_refused():
+    for x, target, name in [([1.5, -0.5], [1.0, 0.0], "x"), ([0.5, 0.5], [2.0, 0.0], "target")]:
+        with pytest.raises(ValueError, match=f"{name}: has NaN or numbers outside of 0 to 1"):
+            nn.BCELoss()(torch.tensor(x), torch.tensor(target))
+
+
+def test_the_median_of_a_tensor():
+    x = torch.tensor([[3.0, 1.0, 2.0, 4.0], [5.0, 5.0, 7.0, 0.0]])
+    assert x.median().item() == 3 and [each.tolist() for each in x.median(1)] == [[2, 5], [2, 0]]

@@ -10,6 +10,7 @@ import pytest
 
 import spiraltorch as st
 from spiraltorch.models import GPT2, Bert, ResNet
+from spiraltorch.nn.parameter import unset_parameters
 
 SMALL_GPT2 = {"model_type": "gpt2", "n_embd": 16, "n_head": 2, "n_layer": 2, "n_positions": 40, "vocab_size": 50, "bos_token_id": 0,
               "eos_token_id": 50}
@@ -108,6 +109,25 @@ def test_weights_under_the_names_of_early_files(tmp_path):
         model = copy.deepcopy(st.models.load(str(tmp_path)))
     first = made([[3, 1, 5]]).numpy()[0, 0]
     numpy.testing.assert_allclose(model.embed([[3, 1, 4, 1, 5]])[0], first / numpy.linalg.norm(first), atol=1e-6)
+    (tmp_path / "modules.json").write_text('[{"type": "sentence_transformers.models.Pooling"}, {"type": "models.Dense"}]')
+    with pytest.warns(UserWarning), pytest.raises(ValueError, match="'Dense' as a further step"):
+        st.models.load(tmp_path).embed([[1]])
+
+
+def test_the_token_that_fills_texts_up_learns_nothing():
+    model = small(Bert, SMALL_BERT)
+    model([[3, 0]]).sin().sum().backward()
+    assert [bool(row.any()) for row in model.embeddings.word_embeddings.weight.grad.numpy()[:4]] == [False, False, False, True]
+
+
+def test_pictures_of_16_bits():
+    image = pytest.importorskip("PIL.Image")
+    with unset_parameters():
+        model = ResNet({"architecture": "resnet18", "pretrained_cfg": {"input_size": [3, 8, 8]}})
+    grey = numpy.arange(120, dtype="uint8").reshape(10, 12) * 2
+    assert model.prepare(image.fromarray(grey.astype("uint16") * 257)).tolist() == model.prepare([grey]).tolist()
+    with pytest.raises(ValueError, match=r"shape \(3, 10, 12\)"):
+        model.prepare(numpy.stack([grey] * 3))
 
 
 @pytest.mark.parametrize("change, words", [

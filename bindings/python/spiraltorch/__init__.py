@@ -63,6 +63,7 @@ if TYPE_CHECKING:
     )
     from .amp import autocast as autocast
     from .drawing import (
+        get_rng_state as get_rng_state, set_rng_state as set_rng_state,
         Generator as Generator, manual_seed as manual_seed, multinomial as multinomial, rand as rand, rand_like as rand_like,
         randint as randint, randn as randn, randn_like as randn_like, randperm as randperm,
     )
@@ -133,7 +134,7 @@ _SELDOM = {"Index": ".indexes", "Neighbours": ".indexes", "QuantileSketch": ".sk
 # By PyTorch's names, and where they are.
 _LEARNING = {name: module for module, names in {
     ".amp": "autocast",
-    ".drawing": "Generator manual_seed multinomial rand rand_like randint randn randn_like randperm",
+    ".drawing": "Generator get_rng_state set_rng_state manual_seed multinomial rand rand_like randint randn randn_like randperm",
     ".elements": "bfloat16 bool double dtype float float16 float32 float64 int64 long",
     ".exchange": "from_dlpack",
     ".functions": "add all allclose any bmm chunk diag div eq equal flatten flip gather ge gt is_tensor le log1p log_softmax lt max mean "

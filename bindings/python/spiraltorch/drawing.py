@@ -8,6 +8,7 @@ import typing
 from .elements import dtype_of, float32, int64, numpy
 from .tensors import Tensor, _sizes, _wrap
 
+_STATE_WORDS = (2, 2, 4, 4, 1, 1)  # of 32 bits: the seed, dropout's count, and the four numbers of NumPy's PCG64
 
 
 class Generator:
@@ -29,6 +30,26 @@ class Generator:
     def initial_seed(self) -> int:
         return self._seed
 
+    def get_state(self) -> Tensor:
+        """Where it stands, for a checkpoint: 14 whole numbers of 32 bits each. They are not those of PyTorch's generator."""
+        draw, state = next(self._draws), self._numbers.bit_generator.state
+        self._draws = itertools.count(draw)
+        parts = (self._seed % 2**64, draw, state["state"]["state"], state["state"]["inc"], state["has_uint32"], state["uinteger"])
+        return _wrap(numpy.array([part >> 32 * word & 0xFFFFFFFF for part, words in zip(parts, _STATE_WORDS, strict=True)
+                                  for word in range(words)], "int64"))
+
+    def set_state(self, new_state: Tensor) -> "Generator":
+        """Goes on from what get_state gave."""
+        given = numpy.asarray(new_state)
+        if given.shape != (sum(_STATE_WORDS),) or given.dtype != "int64":
+            raise ValueError("new_state: is nothing that get_state or get_rng_state gave here; PyTorch's own generator is another")
+        numbers = iter(given.tolist())
+        self._seed, draw, state, step, has_half, half = (sum(next(numbers) << 32 * word for word in range(words)) for words in _STATE_WORDS)
+        self._numbers.bit_generator.state = {"bit_generator": "PCG64", "state": {"state": state, "inc": step}, "has_uint32": has_half,
+                                             "uinteger": half}
+        self._draws = itertools.count(draw)
+        return self
+
 
 _default = Generator()
 _default.seed()
@@ -46,6 +67,15 @@ def next_draw() -> int:
 def manual_seed(seed: int) -> Generator:
     """What is drawn from now on follows from the seed: first weights, batches, dropout. Returns the default generator."""
     return _default.manual_seed(seed)
+
+
+def get_rng_state() -> Tensor:
+    """That of the default generator: see Generator.get_state."""
+    return _default.get_state()
+
+
+def set_rng_state(new_state: Tensor) -> None:
+    _default.set_state(new_state)
 
 
 def rand(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[Generator] = None, dtype: typing.Any = None,

@@ -17,7 +17,7 @@ class device(str):
 
     @property
     def type(self) -> str:
-        return self.partition(":")[0]
+        return str(self).partition(":")[0]  # of a name without ":" it would be this object
 
     @property
     def index(self) -> typing.Optional[int]:  # type: ignore[override] # of str it is a method, which nobody asks a device for

@@ -121,7 +121,7 @@ def _read(file: typing.BinaryIO, name: str) -> typing.Any:
     try:
         return read(file, size)
     except ValueError as mistake:
-        raise ValueError(f"{name}: is no {what} that can be read: {mistake}") from None
+        raise ValueError(f"{name}: is no {what} that can be read here: {mistake}") from None
 
 
 def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, *, f: typing.Any = _NOT_GIVEN,

@@ -345,6 +345,16 @@ class Tensor(History):
         """As spiraltorch.topk."""
         return _engine.topk(self, k, dim, largest, sorted)
 
+    def median(self, dim: typing.Optional[int] = None, keepdim: bool = False) -> typing.Any:
+        """The lower of the two in the middle; along an axis a pair of values and the first indices that have them."""
+        from .statistics import median
+
+        if dim is None:
+            return median(self)
+        values = median(self, dim, keepdim=True)
+        places = ((self == values) | (self != self)).long().argmax(dim, keepdim)  # with a NaN the median is NaN
+        return _engine.TopK(values if keepdim else values.squeeze(dim), places)
+
     # ---- shapes ----
 
     def reshape(self, *sizes: typing.Any, shape: typing.Any = ()) -> "Tensor":

@@ -76,6 +76,14 @@ def test_what_pytorch_writes(options, tmp_path):
             st.load(tmp_path / "x.pth")
 
 
+def test_versions_and_tensors_with_attributes(tmp_path):
+    marked = torch.ones(2)
+    marked.persistent = True
+    torch.save([torch.__version__, marked], tmp_path / "x.pt")
+    version, found = st.load(tmp_path / "x.pt")
+    assert version == str(torch.__version__) and found.tolist() == [1, 1]
+
+
 def test_other_classes_are_refused_by_name(tmp_path):
     for saved, name in [(torch.nn.Linear(2, 2), "torch.nn.modules.linear.Linear"), ({"args": argparse.Namespace()}, "argparse.Namespace"),
                         (torch.eye(2).to_sparse(), "_rebuild_sparse_tensor")]:

@@ -161,7 +161,7 @@ class _Machine:
                 return frozenset(_key(each) for each in self.marked())
             case "GLOBAL" | "STACK_GLOBAL":
                 return self.find(*(argument.split(" ", 1) if step == "GLOBAL" else self.last(2)))
-            case "REDUCE":
+            case "REDUCE" | "NEWOBJ":
                 return self.call(*self.last(2))
             case "BINPERSID":
                 return self.outside(self.stack.pop())

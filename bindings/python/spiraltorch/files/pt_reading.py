@@ -101,6 +101,12 @@ def _parameter(tensor: typing.Any, requires_grad: typing.Any, *hooks_and_attribu
     return tensor.requires_grad_(requires_grad is True and tensor.dtype.is_floating_point)
 
 
+def _text(version: typing.Any) -> str:
+    if type(version) is not str:
+        raise ValueError("has a version that is no text")
+    return version
+
+
 def _device(name: typing.Any, index: typing.Any = None) -> running.device:
     if type(name) is not str or not (index is None or type(index) is int):
         raise ValueError("has a device without a name")
@@ -124,7 +130,7 @@ class _Checkpoint:
         if type(given) is not tuple or len(given) not in (5, 6) or given[0] != "storage" or given[5:] not in ((), (None,)):
             raise ValueError("has a whole module, or something else that is no storage; where it was made, save model.state_dict()")
         _, kind, key, _, count = given[:5]
-        if not isinstance(kind, _Kind) or type(key) is not str or type(count) is not int or not 0 <= count <= self.most:
+        if not isinstance(kind, _Kind) or not kind.kind or type(key) is not str or type(count) is not int or not 0 <= count <= self.most:
             raise ValueError("has a storage that is damaged")
         return self.storages.setdefault(key, _Storage(kind.kind, count))
 
@@ -150,17 +156,25 @@ class _Checkpoint:
             raise ValueError("has a tensor without a dtype")
         return self.tensor(given[0], given[1], given[2], given[3], kind=given[6].kind)
 
+    def tensor_with_attributes(self, maker: typing.Any, kind: typing.Any, arguments: typing.Any, attributes: typing.Any) -> typing.Any:
+        """As a buffer of a module has them. They are left out."""
+        if not isinstance(maker, Maker) or not maker.name.startswith("torch._utils._rebuild_tensor") or len(arguments) > 8:
+            raise ValueError("has a tensor that is damaged")
+        return maker.make(*arguments)
+
     def read_pickle(self, file: typing.IO[bytes], end: int) -> typing.Any:
         makers: typing.Dict[str, typing.Callable[..., typing.Any]] = {
             "torch._utils._rebuild_tensor": functools.partial(self.tensor, kind=None),
             "torch._utils._rebuild_tensor_v2": functools.partial(self.tensor, kind=None),
             "torch._utils._rebuild_tensor_v3": self.tensor_of_bytes,
             "torch._utils._rebuild_parameter": _parameter, "torch._utils._rebuild_parameter_with_state": _parameter,
+            "torch._tensor._rebuild_from_type_v2": self.tensor_with_attributes, "torch.torch_version.TorchVersion": _text,
             "torch.Size": lambda sizes: stored_numbers.counts("size", sizes), "torch.device": _device, "numpy.dtype": _NumPyType,
             "numpy.core.multiarray.scalar": _NumPyType.number, "numpy._core.multiarray.scalar": _NumPyType.number}
         kinds = {**{name: kind for kind, name in STORAGES.items()}, **_LATER_DTYPES, "storage.UntypedStorage": "U8"}
         names = {**{name: Maker(name, make) for name, make in makers.items()},
                  **{f"torch.{name}": _Kind(f"torch.{name}", kind) for name, kind in kinds.items()},
+                 "torch.Tensor": _Kind("torch.Tensor", ""),
                  **{f"torch.{each.name}": each for each in (*DTYPES.values(), float16, bfloat16)}}
         return plain_pickle.read(file, end, names, self.storage)
 

@@ -50,7 +50,7 @@ class _Layer(nn.Module):
 class _Embeddings(nn.Module):
     def __init__(self, config: Config, width: int) -> None:
         super().__init__()
-        self.word_embeddings = nn.Embedding(config.count("vocab_size", 30522, 1 << 24), width)
+        self.word_embeddings = nn.Embedding(config.count("vocab_size", 30522, 1 << 24), width, config.count("pad_token_id", 0, 1 << 24, 0))
         self.position_embeddings = nn.Embedding(config.count("max_position_embeddings", 512, 1 << 24), width)
         self.token_type_embeddings = nn.Embedding(config.count("type_vocab_size", 2), width)
         self.LayerNorm = nn.LayerNorm(width, config.share("layer_norm_eps", 1e-12))
@@ -75,8 +75,8 @@ def _attend_by_runs(lengths: typing.Sequence[int], query: Tensor, key: Tensor, v
 class Bert(TextModel):
     """A model that gives a vector for each token of a text. config: the entries of its config.json.
 
-    max_tokens: of a sentence that embed looks at. pooling: "mean" of its tokens, or "cls", the first. Both are as the model's files for
-    sentence-transformers say.
+    max_tokens: of a sentence that embed looks at. pooling: "mean" of its tokens, or "cls", the first. lowers: whether texts get small
+    letters first. All are as the model's files for sentence-transformers say.
     """
 
     def __init__(self, config: typing.Mapping[str, typing.Any]) -> None:
@@ -88,6 +88,8 @@ class Bert(TextModel):
         layers = [_Layer(self.config, width) for _ in range(self.config.count("num_hidden_layers", 12, 256))]
         self.encoder = nn.ModuleDict({"layer": nn.ModuleList(layers)})
         self.max_tokens, self.pooling = self.embeddings.position_embeddings.num_embeddings, "mean"
+        self.lowers = False
+        self.other_steps: typing.List[str] = []  # of sentence-transformers, which embed lacks
 
     def own_weights(self, weights: typing.Dict[str, Tensor]) -> typing.Dict[str, Tensor]:
         """Files have the layers that it was first trained with, too; the oldest call those of norms gamma and beta."""
@@ -97,7 +99,12 @@ class Bert(TextModel):
 
     def take_companions(self, source: Source) -> None:
         super().take_companions(source)
-        most = source.json("sentence_bert_config.json", is_needed=False).get("max_seq_length")
+        options = source.json("sentence_bert_config.json", is_needed=False)
+        most, self.lowers = options.get("max_seq_length"), options.get("do_lower_case") is True
+        if options:
+            steps = source.json("modules.json", is_needed=False, kind=list)
+            kinds = [str(each.get("type")).rpartition(".")[2] for each in steps if isinstance(each, dict)]
+            self.other_steps = [each for each in kinds if each not in ("Transformer", "Pooling", "Normalize")]
         if type(most) is int and most > 2:
             self.max_tokens = min(most, self.max_tokens)
         pooling = source.json("1_Pooling/config.json", is_needed=False)
@@ -136,6 +143,8 @@ class Bert(TextModel):
             return self.embed([sentences])[0]
         if self.pooling not in ("mean", "cls"):
             raise ValueError(f'pooling: the model has {self.pooling!r}; there are "mean" and "cls"')
+        if self.other_steps:
+            raise ValueError(f"embed: the model's modules.json has {self.other_steps[0]!r:.40} as a further step, which is not here")
         tokens = [self._tokens_of_sentence(number, each) for number, each in enumerate(sentences)]
         table = self.embeddings.word_embeddings.weight
         vectors = numpy.empty((len(tokens), table.shape[1]), table.dtype.name)
@@ -148,7 +157,7 @@ class Bert(TextModel):
 
     def _tokens_of_sentence(self, number: int, sentence: typing.Any) -> typing.Any:
         if isinstance(sentence, str):
-            sentence = self.tokenizer.encode(sentence).ids
+            sentence = self.tokenizer.encode(sentence.lower() if self.lowers else sentence).ids
         tokens = numpy.asarray(sentence)
         if tokens.ndim != 1 or len(tokens) == 0 or tokens.dtype.kind not in "iu":
             raise TypeError(f"sentences: number {number} is {sentence!r:.40}; each is a text, or a list of tokens")

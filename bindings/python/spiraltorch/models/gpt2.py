@@ -8,6 +8,7 @@ import typing
 
 from .. import nn
 from .._engine import sample
+from ..elements import numpy
 from ..making import arange, cat, zeros
 from ..nn.linear_layers import linear
 from ..nn.parameter import uniform
@@ -68,6 +69,8 @@ class _Transformer(nn.Module):
         self.ln_f = nn.LayerNorm(width, epsilon)
 
     def forward(self, input_ids: typing.Any, cache: typing.Optional[Cache] = None) -> Tensor:
+        if cache is not None and not isinstance(cache, dict):
+            raise TypeError("cache: is a dict. There is no attention_mask: fill texts up at their ends, which no real token sees")
         known = cache[0][0].shape[1] if cache else 0
         tokens = tokens_of("input_ids", input_ids, self.wte.num_embeddings, self.wpe.num_embeddings - known)
         x = self.drop(self.wte(tokens) + self.wpe(arange(known, known + tokens.shape[1])))
@@ -109,8 +112,11 @@ class GPT2(TextModel):
         for name in ("prompt", "generated", "step"):
             if name in options:
                 raise TypeError(f"{name}: follows from the text; leave it out")
-        if not isinstance(text, str) and any(isinstance(each, str) for each in text):
-            raise TypeError("text: is a list of texts; give one at a time")
+        for name in ("max_new_tokens", "max_length", "do_sample"):
+            if name in options:
+                raise TypeError(f"{name}: is transformers' word; here tokens= says how many are new, and temperature=0 draws none")
+        if not isinstance(text, str) and any(isinstance(each, str) or numpy.ndim(each) > 0 for each in text):
+            raise TypeError("text: has several texts; give one at a time, as a str or a list of tokens")
         prompt = self.tokenizer.encode(text).ids if isinstance(text, str) else [operator.index(each) for each in text]
         first = prompt or [self.config.count("bos_token_id", 50256, 1 << 24, 0)]
         places = self.transformer.wpe.num_embeddings

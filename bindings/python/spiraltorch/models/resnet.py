@@ -88,10 +88,14 @@ class ResNet(Family):
                 with image.open(each) as opened:
                     each = turning.exif_transpose(opened)
             elif isinstance(each, numpy.ndarray) and each.dtype == numpy.uint8:
+                if each.ndim != 2 and (each.ndim != 3 or each.shape[2] not in (3, 4)):
+                    raise ValueError(f"pictures: has an array of shape {each.shape}; one is height x width (x 3), and several are a list")
                 each = image.fromarray(each)
             elif not isinstance(each, image.Image):
                 raise TypeError(f"pictures: has a {getattr(each, 'dtype', '')} {type(each).__name__}; give paths, images of Pillow, or "
                                 "arrays of uint8")
+            if each.mode.startswith("I;16"):  # Pillow would make all above 255 white
+                each = image.fromarray((numpy.asarray(each) >> 8).astype("uint8"))
             width, height = (shorter * side // min(each.size) for side in each.size)
             left, top = round((width - size) / 2), round((height - size) / 2)
             found.append(numpy.asarray(each.convert("RGB").resize((width, height), way).crop((left, top, left + size, top + size))))

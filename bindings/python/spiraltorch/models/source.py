@@ -64,18 +64,18 @@ class Source:
             warnings.warn(f"{error}; the model goes without it", stacklevel=1)
             return None
 
-    def json(self, file: str, is_needed: bool = True) -> typing.Dict[str, typing.Any]:
+    def json(self, file: str, is_needed: bool = True, kind: type = dict) -> typing.Any:
         path = self.path(file, is_needed)
         if path is None and is_needed:
             raise FileNotFoundError(f"{self.name}: has no {file}" if self.folder is not None else
                                     f"{self.name}: is no folder, and huggingface.co gives no {file} under that name; look at its spelling, "
                                     "its revision, and whether it needs a login")
         try:
-            found = {} if path is None else json.loads(path.read_bytes())
+            found = kind() if path is None else json.loads(path.read_bytes())
         except (ValueError, RecursionError) as mistake:
             raise ValueError(f"{self.name}: {file} is no JSON: {mistake}") from None
-        if not isinstance(found, dict):
-            raise ValueError(f"{self.name}: {file} has no object of JSON")
+        if not isinstance(found, kind):
+            raise ValueError(f"{self.name}: {file} has no {kind.__name__}")
         return found
 
     def weights(self) -> typing.Dict[str, Tensor]:

@@ -139,11 +139,13 @@ def binary_cross_entropy(x: Tensor, target: Tensor, weight: _Weight = None, size
     _check(reduction, size_average, reduce)
     if x.shape != target.shape:
         raise ValueError(f"target: has shape {tuple(target.shape)}; that of x is {tuple(x.shape)}")
+    for name, each in (("x", x.numpy()), ("target", target.numpy())):
+        if each.size > 0 and not (each.min() >= 0 and each.max() <= 1):
+            raise ValueError(f"{name}: has NaN or numbers outside of 0 to 1; give probabilities" +
+                             ", or take binary_cross_entropy_with_logits" * (name == "x"))
     if weight is None and reduction != "none" and x.numel() > 0:
         found = _run(_PROBABILITIES, x, target)
         return found if reduction == "mean" else found * x.numel()
-    if not ((x.numpy() >= 0) & (x.numpy() <= 1)).all():
-        raise ValueError("x: has NaN or numbers outside of 0 to 1; give probabilities, or take binary_cross_entropy_with_logits")
     # 1 in place of 0, whose logarithm has no gradient.
     logs = [where(part > 0, where(part > 0, part, 1.0).log().clamp(min=-100), -100.0) for part in (x, 1 - x)]
     each = (target - 1) * logs[1] - target * logs[0]

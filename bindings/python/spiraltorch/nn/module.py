@@ -2,6 +2,7 @@
 """What networks are made of: modules, with their parameters, and modules within them."""
 from __future__ import annotations
 
+import os
 import typing
 
 from .. import meaning
@@ -131,6 +132,8 @@ class Module:
 
         assign: the module takes the tensors' own memory, in place of copies. Its parameters are new ones then: make optimisers after it.
         """
+        if isinstance(state, (str, os.PathLike)):
+            raise TypeError(f"state: is a path; give load({os.fspath(state)!r})")
         saved = self._named("", _is_saved) if assign else self.state_dict().items()
         own = {name: each for name, each in saved if name in state or not name.endswith("num_batches_tracked")}
         passed = MissingAndUnexpected([name for name in own if name not in state], [name for name in state if name not in own])

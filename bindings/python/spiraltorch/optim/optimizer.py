@@ -2,6 +2,7 @@
 """What all optimisers have: groups of parameters, steps, and a state that can be saved."""
 from __future__ import annotations
 
+import types
 import typing
 
 from .. import _engine
@@ -46,6 +47,33 @@ class Optimizer:
             raise ValueError("params: there are none; give some, such as model.parameters()")
         for each in given if isinstance(given[0], dict) else [{"params": given}]:
             self.add_param_group(each)
+
+    @property
+    def state(self) -> typing.Mapping[Tensor, typing.Dict[str, Tensor]]:
+        """Copies of what is remembered, by parameter; they cannot be changed. Assigning others, or {}, makes it remember these."""
+        if "state" in vars(self):
+            return typing.cast(typing.Dict[Tensor, typing.Any], vars(self)["state"])
+        self._follow()
+        return types.MappingProxyType({each: self._memory(number, place) for number, opened in enumerate(self._opened)
+                                       for place, each in enumerate(opened)})
+
+    @state.setter
+    def state(self, state: typing.Mapping[Tensor, typing.Dict[str, Tensor]]) -> None:
+        if not type(self).__module__.startswith("spiraltorch."):  # a program's own class has an attribute of this name
+            vars(self)["state"] = state
+            return
+        saved, by_id = self.state_dict(), {id(each): known for each, known in state.items()}
+        params = (each for group in self.param_groups for each in group["params"])
+        self.load_state_dict({**saved, "state": {number: by_id.get(id(each), {}) for number, each in enumerate(params)}})
+
+    def __getstate__(self) -> typing.Dict[str, typing.Any]:
+        """For copy and pickle: what the library remembers goes along as tensors."""
+        saved = self.state_dict()  # first, as it may change the groups
+        return {**vars(self), "_moving": saved}
+
+    def __setstate__(self, state: typing.Dict[str, typing.Any]) -> None:
+        vars(self).update(state)
+        self.load_state_dict(state["_moving"])
 
     def add_param_group(self, param_group: Group) -> None:
         """Parameters with options of their own; those that it does not have are the optimiser's."""
