@@ -35,8 +35,12 @@ typedef struct st_index_options {
 
 /*
  * Makes an index. options: NULL for the defaults. context: NULL for libc's memory and the calling thread alone; it must outlive the index.
- * *index is the caller's, for st_index_close. ST_E_ARGUMENT, ST_E_MEMORY; ST_E_IO, ST_E_FORMAT: of the file. A file of which the end is
- * missing, as a crash may leave it, has what was saved before.
+ * *index is the caller's, for st_index_close. ST_E_ARGUMENT, ST_E_MEMORY; ST_E_IO, ST_E_FORMAT: of the file. A file whose last save was
+ * not finished, as a crash leaves it, has what was saved before; one that is cut in its first part, or has a wrong record, is refused.
+ *
+ * Parts of 1 MiB and more stay in the file, which is mapped and kept open. Replace it by a rename, never by writing over it, as cp does.
+ * Once it is cut or written over, _search, _add, _remove, _save and _snapshot give ST_E_STATE. Calls that are under way, and _get, _find
+ * and _name, do not notice: they may answer wrongly, or end the process by SIGBUS.
  */
 ST_API st_status st_index_open(st_context *context, const st_index_options *options, st_index **index);
 

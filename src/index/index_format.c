@@ -73,9 +73,21 @@ void st_part_record_seal(st_part_record *record) {
     record->check = check_of(record);
 }
 
-static int is_record(const char *bytes, st_part_record *record) {
-    memcpy(record, bytes, sizeof *record);
-    return memcmp(record->magic, record_magic, sizeof record_magic) == 0 && record->check == check_of(record);
+int st_part_is_record(const char *bytes) {
+    st_part_record record;
+    memcpy(&record, bytes, sizeof record);
+    return memcmp(record.magic, record_magic, sizeof record_magic) == 0 && record.check == check_of(&record);
+}
+
+static int is_blank(const char *bytes, int64_t count) {
+    static const char zeros[ST_INDEX_ALIGNMENT];
+    return memcmp(bytes, zeros, (size_t)count) == 0;
+}
+
+/* What the bytes are that a file ends with, where they are too few for a head. */
+static st_part_finding judge_stub(const char *bytes, int64_t count) {
+    const size_t compared = count < (int64_t)sizeof head_magic ? (size_t)count : sizeof head_magic;
+    return is_blank(bytes, count) || memcmp(bytes, head_magic, compared) == 0 ? ST_PART_UNFINISHED : ST_PART_DAMAGED;
 }
 
 /* The next `count` things of `size` bytes: *at moves behind them, to a multiple of the alignment. NULL: they are not within `end`. */
@@ -89,13 +101,16 @@ static const void *take(const char *file, int64_t end, int64_t count, int64_t si
     return begin;
 }
 
-int st_part_find(const st_row_shape *shape, const char *file, int64_t size, int64_t at, uint64_t before, st_part_view *part) {
+st_part_finding st_part_find(const st_row_shape *shape, const char *file, int64_t size, int64_t at, uint64_t before, st_part_view *part) {
     const int64_t begin = at;
     *part = (st_part_view){.begin = file + begin};
-    if (shape->dtype == 0 || size - at < (int64_t)(sizeof part->head + sizeof part->record)) return 0;
+    if (shape->dtype == 0) return at == size ? ST_PART_UNFINISHED : ST_PART_DAMAGED; /* nothing is appended to such a file */
+    if (size - at < (int64_t)sizeof part->head) return judge_stub(file + at, size - at);
+    if (is_blank(file + at, sizeof part->head)) return ST_PART_HEADLESS;
     memcpy(&part->head, file + at, sizeof part->head);
     const st_part_head *head = &part->head;
-    if (memcmp(head->magic, head_magic, sizeof head_magic) != 0 || head->check != check_of(head) || head->before != before) return 0;
+    if (memcmp(head->magic, head_magic, sizeof head_magic) != 0 || head->check != check_of(head) || head->before != before)
+        return ST_PART_DAMAGED;
     at += (int64_t)sizeof *head;
     const int64_t end = size - (int64_t)sizeof part->record, named = shape->has_names ? head->rows : 0;
     const int64_t measured = shape->metric == ST_NEAREST_COSINE ? head->rows : 0;
@@ -105,18 +120,16 @@ int st_part_find(const st_row_shape *shape, const char *file, int64_t size, int6
         (part->places = take(file, end, named, sizeof(uint64_t), &at)) == NULL ||
         (part->text = take(file, end, head->text_bytes, 1, &at)) == NULL ||
         (part->removed = take(file, end, head->removed, sizeof(int64_t), &at)) == NULL)
-        return 0;
+        return st_part_is_record(file + end) ? ST_PART_DAMAGED : ST_PART_UNFINISHED; /* a record there: bytes before it were lost */
+    if (at == end && is_blank(file + at, sizeof part->record)) return ST_PART_UNFINISHED;
     if (shape->metric != ST_NEAREST_COSINE) part->squares = NULL;
     if (!shape->has_names) part->places = NULL;
     /* The last name is ended, so that none goes on behind the text. */
-    if (named > 0 && (head->text_bytes == 0 || part->text[head->text_bytes - 1] != '\0')) return 0;
-    return head->next_id >= 0 && is_record(file + at, &part->record) && part->record.head == head->check &&
-           part->record.size == at + (int64_t)sizeof part->record - begin;
-}
-
-int st_part_record_is_last(const char *file, int64_t size) {
-    st_part_record record;
-    return size >= (int64_t)sizeof record && is_record(file + size - sizeof record, &record);
+    if (named > 0 && (head->text_bytes == 0 || part->text[head->text_bytes - 1] != '\0')) return ST_PART_DAMAGED;
+    memcpy(&part->record, file + at, sizeof part->record);
+    const int is_whole = head->next_id >= 0 && st_part_is_record(file + at) && part->record.head == head->check &&
+                         part->record.size == at + (int64_t)sizeof part->record - begin;
+    return is_whole ? ST_PART_WHOLE : ST_PART_DAMAGED;
 }
 
 static int has_sound_names(const st_part_view *part) {

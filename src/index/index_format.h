@@ -9,8 +9,8 @@
  *     ids       of each vector, int64             removed   ids whose vectors in parts before are no more, int64
  *     places    where ids are texts: the byte of `text` where each name begins; names stand there one behind the other, ended by NUL
  *
- * The record is written once all else is on the disk. So a part without its record, or with half of it, is one that was not finished, and
- * does not count. Head and record name what was before them, which tells a part that was not finished from a file that is damaged.
+ * The first part comes with the file, by a rename. Of later ones the record is written once all else is on the disk. So a crash leaves the
+ * beginning of one part at most, with zeros for what did not reach the disk, and that does not count. Anything else is damage.
  */
 #ifndef ST_INDEX_INDEX_FORMAT_H
 #define ST_INDEX_INDEX_FORMAT_H
@@ -69,11 +69,18 @@ st_row_shape st_row_shape_of(const st_index_header *header);
 void st_part_head_seal(st_part_head *head); /* fills magic and check */
 void st_part_record_seal(st_part_record *record);
 
-/* Looks at the part that begins at byte `at` of a file of `size` bytes. 1, or 0 where no whole one does. */
-int st_part_find(const st_row_shape *shape, const char *file, int64_t size, int64_t at, uint64_t before, st_part_view *part);
+typedef enum st_part_finding {
+    ST_PART_WHOLE,
+    ST_PART_UNFINISHED, /* the file ends here, or before the record does, or with zeros in its place */
+    ST_PART_HEADLESS,   /* zeros in place of the head: unfinished, unless a record follows */
+    ST_PART_DAMAGED
+} st_part_finding;
 
-/* Whether the bytes that a file ends with are the record of a part. */
-int st_part_record_is_last(const char *file, int64_t size);
+/* Looks at the part that begins at byte `at` of a file of `size` bytes. *part is of use where it is whole. */
+st_part_finding st_part_find(const st_row_shape *shape, const char *file, int64_t size, int64_t at, uint64_t before, st_part_view *part);
+
+/* Whether these 64 bytes are the record of a part. */
+int st_part_is_record(const char *bytes);
 
 /* Whether a part's checksum is right, and all in it makes sense. */
 int st_part_is_sound(const st_part_view *part);

@@ -3,8 +3,9 @@
  * index_loading.c - an index out of its file. Large parts stay where they are, mapped, so that opening takes as long for any size; small
  * ones are copied side by side, so that searches need not go from one to the next.
  */
-#define _GNU_SOURCE /* realpath under -std=c17 */
+#define _GNU_SOURCE /* realpath and F_DUPFD_CLOEXEC under -std=c17 */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +27,7 @@ typedef struct placed_part {
 typedef struct loading {
     const st_host *host;
     const char *name;
+    const st_source *source;
     st_index_mapping *mapping;
     int is_checked;
     int64_t large; /* bytes of a part that is mapped */
@@ -42,6 +44,7 @@ typedef struct loading {
 void st_index_mapping_release(const st_host *host, st_index_mapping *mapping) {
     if (mapping == NULL || atomic_fetch_sub(&mapping->holders, 1) != 1) return;
     if (mapping->size > 0) (void)munmap(mapping->bytes, mapping->size);
+    st_source_close(&mapping->source);
     st_release(host, mapping, sizeof *mapping);
 }
 
@@ -58,9 +61,61 @@ static st_status map_file(const st_host *host, const st_source *source, st_index
     return ST_OK;
 }
 
+/* Has the mapping watch its file up to the end of a part. */
+static st_status watch_part(const st_source *source, const st_part_view *part, st_index_mapping *mapping) {
+    mapping->end = part->begin - mapping->bytes + part->record.size;
+    mapping->check = part->record.check;
+    if (mapping->source.owned) return ST_OK;
+    const int file = fcntl(source->file, F_DUPFD_CLOEXEC, 0);
+    if (file < 0) return st_fail_system(errno, "%s: cannot be kept open", source->name);
+    mapping->source = *source;
+    mapping->source.file = file;
+    mapping->source.owned = 1;
+    mapping->source.base = 0; /* as the mapping */
+    return ST_OK;
+}
+
+/* The record is read by a call: where the file is shorter now, a look at the mapping would be a bus error. */
+st_status st_index_check_mapping(const st_index_state *state) {
+    const st_index_mapping *mapping = NULL; /* a state has one at most */
+    uint64_t check = 0;
+    size_t got;
+    for (int32_t i = 0; i < state->span_count && mapping == NULL; i++) mapping = state->spans[i].block->mapping;
+    if (mapping == NULL) return ST_OK;
+    const st_status status = st_source_read(&mapping->source, mapping->end - (int64_t)sizeof check, &check, sizeof check, -1, &got);
+    if (status != ST_OK || (got == sizeof check && check == mapping->check)) return status;
+    return st_fail(ST_E_STATE, "%s: was cut or written over since it was loaded; load it anew, and replace such a file by a rename",
+                   mapping->source.name);
+}
+
 /* ---- parts ------------------------------------------------------------------------------------------------------------------------ */
 
 static int is_large(const loading *of, const st_part_view *part) { return part->record.size >= of->large; }
+
+/*
+ * Whether a file has no more from byte `at` on than a crash leaves, by what was found there. It is read by calls, as the next writer cuts
+ * that off at any time.
+ */
+static int is_left_by_crash(const st_source *source, int64_t at, st_part_finding found) {
+    char bytes[64 * ST_INDEX_ALIGNMENT];
+    size_t got = sizeof bytes;
+    if (found != ST_PART_HEADLESS) return found == ST_PART_UNFINISHED;
+    for (; at < source->size && got == sizeof bytes; at += (int64_t)got) {
+        if (st_source_read(source, at, bytes, sizeof bytes, -1, &got) != ST_OK) return 0;
+        for (size_t i = 0; i + ST_INDEX_ALIGNMENT <= got; i += ST_INDEX_ALIGNMENT)
+            if (st_part_is_record(bytes + i)) return 0;
+    }
+    return 1;
+}
+
+/* What was found behind the last whole part. */
+static st_status check_end(const loading *of, st_part_finding found) {
+    if (of->count == 0 && (of->shape.dtype != 0 || found != ST_PART_UNFINISHED))
+        return st_fail(ST_E_FORMAT, "%s: is cut or damaged in its first part; take another copy of it", of->name);
+    if (is_left_by_crash(of->source, of->end, found)) return ST_OK;
+    return st_fail(ST_E_FORMAT, "%s: is damaged behind byte %lld; take another copy, or cut it there to have what was saved before",
+                   of->name, (long long)of->end);
+}
 
 static st_status find_parts(loading *of) {
     const char *file = of->mapping->bytes;
@@ -72,7 +127,8 @@ static st_status find_parts(loading *of) {
         of->parts = parts;
         if (status != ST_OK) return status;
         placed_part *part = &of->parts[of->count];
-        if (!st_part_find(&of->shape, file, size, of->end, of->check, &part->view)) break;
+        const st_part_finding found = st_part_find(&of->shape, file, size, of->end, of->check, &part->view);
+        if (found != ST_PART_WHOLE) return check_end(of, found);
         if ((of->is_checked || !is_large(of, &part->view)) && !st_part_is_sound(&part->view))
             return st_fail(ST_E_FORMAT, "%s: is damaged between bytes %lld and %lld", of->name, (long long)of->end,
                            (long long)(of->end + part->view.record.size));
@@ -81,10 +137,6 @@ static st_status find_parts(loading *of) {
         of->check = part->view.record.check;
         of->end += part->view.record.size;
     }
-    /* What was not finished has no record. */
-    if (of->end < size && st_part_record_is_last(file, size))
-        return st_fail(ST_E_FORMAT, "%s: is damaged at byte %lld, and goes on behind it", of->name, (long long)of->end);
-    return ST_OK;
 }
 
 /* A part as a block, which can't be written to. */
@@ -105,6 +157,8 @@ static st_index_block describe(const loading *of, const st_part_view *part) {
 /* ---- the state -------------------------------------------------------------------------------------------------------------------- */
 
 static st_status add_large(const loading *of, placed_part *part, st_index_state *state) {
+    const st_status status = watch_part(of->source, &part->view, of->mapping);
+    if (status != ST_OK) return status;
     st_index_block *block = st_allocate(of->host, sizeof *block);
     if (block == NULL) return st_fail(ST_E_MEMORY, "%s: no memory to open it", of->name);
     *block = describe(of, &part->view);
@@ -212,9 +266,9 @@ st_status st_index_keep_path(const st_host *host, const char *path, st_index_fil
     return ST_OK;
 }
 
-static st_status load_source(loading *of, const st_source *source, st_index_state **state, st_index_file *file) {
+static st_status load_source(loading *of, st_index_state **state, st_index_file *file) {
     st_index_header header;
-    st_status status = map_file(of->host, source, &of->mapping);
+    st_status status = map_file(of->host, of->source, &of->mapping);
     if (status == ST_OK) status = st_index_header_read(of->name, of->mapping->bytes, (int64_t)of->mapping->size, &header);
     if (status != ST_OK) return status;
     of->shape = st_row_shape_of(&header);
@@ -240,8 +294,9 @@ st_status st_index_load(const st_host *host, const char *path, int is_checked, i
     st_status status = st_source_open_file(path, &source);
     if (status != ST_OK) return status;
     of.name = source.name;
+    of.source = &source;
     status = st_index_keep_path(host, path, file);
-    if (status == ST_OK) status = load_source(&of, &source, state, file);
+    if (status == ST_OK) status = load_source(&of, state, file);
     st_source_close(&source);
     st_index_mapping_release(host, of.mapping);
     st_release(host, of.parts, of.parts_bytes);
@@ -250,12 +305,12 @@ st_status st_index_load(const st_host *host, const char *path, int is_checked, i
 }
 
 int st_index_goes_on(const st_host *host, const st_row_shape *shape, int opened, int64_t size, const st_index_file *file) {
-    const st_source source = {.file = opened, .size = size};
+    const st_source source = {.file = opened, .seekable = 1, .size = size};
     st_index_mapping *mapping;
     st_part_view part;
     /* Where that can't be seen, the answer is the careful one. */
-    const int goes_on =
-        map_file(host, &source, &mapping) != ST_OK || st_part_find(shape, mapping->bytes, size, file->end, file->check, &part);
+    const int goes_on = map_file(host, &source, &mapping) != ST_OK ||
+                        !is_left_by_crash(&source, file->end, st_part_find(shape, mapping->bytes, size, file->end, file->check, &part));
     st_index_mapping_release(host, mapping);
     return goes_on;
 }

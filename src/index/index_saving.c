@@ -242,7 +242,9 @@ static st_status append_part(st_index *index, int opened, const part_plan *plan,
     st_whole_file whole = {.file = opened};
     st_index_file *file = &index->file;
     memcpy(whole.name, name, sizeof whole.name);
-    if (ftruncate(opened, (off_t)file->end) != 0) return st_fail_system(errno, "%s: cannot be written to", name);
+    /* An unfinished part is off the disk first: else a crash could leave its bytes in the new one, which looks like damage. */
+    if (lseek(opened, 0, SEEK_END) != file->end && (ftruncate(opened, (off_t)file->end) != 0 || fsync(opened) != 0))
+        return st_fail_system(errno, "%s: cannot be written to", name);
     const int64_t end = file->end;
     const st_status status = write_part(&index->resources->host, &whole, plan, end, 1, file);
     if (status != ST_OK) {

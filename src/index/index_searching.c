@@ -153,6 +153,7 @@ st_status st_index_search(st_context *context, st_index *index, const st_nearest
     st_nearest_request own = *request;
     own.metric = state->shape.metric;
     st_status status = check_request(state, &own, ids, values);
+    if (status == ST_OK) status = st_index_check_mapping(state);
     if (status == ST_OK)
         status = search_state(context == NULL ? index->context : context, &index->resources->host, state, own, queries, ids, values);
     st_index_state_release(&index->resources->host, state);

@@ -20,6 +20,7 @@
 
 #include "base/resources.h"
 #include "index/key_table.h"
+#include "io/source.h"
 #include "spiraltorch/index.h"
 
 /* What a row consists of. */
@@ -39,6 +40,9 @@ typedef struct st_index_mapping {
     atomic_int holders;
     char *bytes;
     size_t size;
+    st_source source; /* the file, open once a block lies in it */
+    int64_t end;      /* of the last part that a block lies in */
+    uint64_t check;   /* of that part's record, which depends on all bytes before it */
 } st_index_mapping;
 
 typedef struct st_index_block {
@@ -132,7 +136,7 @@ st_index_state *st_index_state_make(const st_host *host, int32_t spans);
 /* Makes a copy of a state, which holds the same blocks, with room for one span more. ST_E_MEMORY. */
 st_status st_index_state_copy(const st_host *host, const st_index_state *state, st_index_state **copy);
 
-/* Begins a change: waits for its turn. ST_E_STATE: this index takes none. */
+/* Begins a change: waits for its turn. ST_E_STATE: this index takes none; and as st_index_check_mapping. */
 st_status st_index_begin_change(st_index *index);
 void st_index_end_change(st_index *index);
 
@@ -188,6 +192,9 @@ void st_index_pack(st_index *index);
 
 void st_index_mapping_release(const st_host *host, st_index_mapping *mapping); /* NULL is allowed */
 
+/* Before rows of a state are read. ST_E_STATE: the file in which they lie was cut or written over since. ST_E_IO. */
+st_status st_index_check_mapping(const st_index_state *state);
+
 /* Bytes from which on a part of a file stays there, mapped: a search goes through as many in a tenth of a millisecond. */
 enum { ST_LARGE_PART = 1 << 20 };
 
@@ -201,7 +208,7 @@ st_status st_index_load(const st_host *host, const char *path, int is_checked, i
 st_status st_index_keep_path(const st_host *host, const char *path, st_index_file *file);
 void st_index_file_forget(const st_host *host, st_index_file *file);
 
-/* Whether an open file of so many bytes has a whole part behind the last one that is known. */
+/* Whether an open file of so many bytes has more behind the last known part than a crash leaves. */
 int st_index_goes_on(const st_host *host, const st_row_shape *shape, int opened, int64_t size, const st_index_file *file);
 
 #endif

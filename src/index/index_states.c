@@ -96,7 +96,9 @@ st_status st_index_begin_change(st_index *index) {
         return st_fail(ST_E_STATE, "another thread was changing this index when the process was forked: here it can only be searched");
     }
     index->is_changing = 1;
-    return ST_OK;
+    const st_status status = st_index_check_mapping(index->state);
+    if (status != ST_OK) st_index_end_change(index);
+    return status;
 }
 
 void st_index_end_change(st_index *index) {
@@ -160,7 +162,11 @@ st_status st_index_snapshot(st_index *index, st_index **snapshot) {
     st_index *made = *snapshot = make_index(index->context, st_index_hold_state(index));
     if (made == NULL) return ST_E_MEMORY;
     made->is_snapshot = 1;
-    return ST_OK;
+    const st_status status = st_index_check_mapping(made->state);
+    if (status == ST_OK) return ST_OK;
+    st_index_close(made);
+    *snapshot = NULL;
+    return status;
 }
 
 void st_index_close(st_index *index) {

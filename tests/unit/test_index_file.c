@@ -218,7 +218,7 @@ static void test_damaged_files(void **state) {
     st_index_close(index);
     char *bytes = st_get_file(path, &size);
     const st_index_options options = {.struct_size = sizeof options, .path = other_path};
-    for (size_t at = 0; at < size * 2 / 3; at++) {
+    for (size_t at = 0; at < size; at++) {
         bytes[at] ^= 4;
         st_put_file(other_path, bytes, size);
         bytes[at] ^= 4;
@@ -230,6 +230,57 @@ static void test_damaged_files(void **state) {
     assert_int_equal(st_index_open(NULL, &options, &index), ST_E_FORMAT);
     unlink(other_path);
     assert_int_equal(st_index_open(NULL, &options, &index), ST_E_IO);
+}
+
+/* The vectors in a file of these bytes, of which those from `from` to before `to` are zeros; -1: it is refused. */
+static int64_t count_in(const char *bytes, size_t size, size_t from, size_t to) {
+    const st_index_options options = {.struct_size = sizeof options, .path = other_path};
+    char changed[2048];
+    st_index *index;
+    assert_true(size <= sizeof changed);
+    memcpy(changed, bytes, size);
+    memset(changed + from, 0, to - from);
+    st_put_file(other_path, changed, size);
+    const st_status status = st_index_open(NULL, &options, &index);
+    assert_true(status == ST_OK || status == ST_E_FORMAT);
+    const int64_t count = status == ST_OK ? info_of(index).count : -1;
+    st_index_close(index);
+    return count;
+}
+
+static void test_crashes_and_damage(void **state) {
+    (void)state;
+    st_index *index = make(ST_NEAREST_L2);
+    size_t ends[3];
+    char *bytes = NULL;
+    for (int i = 0; i < 3; i++) {
+        add(index, 1, 4, -1, 0);
+        save(index, i == 0 ? path : NULL);
+        free(bytes);
+        bytes = st_get_file(path, &ends[i]);
+    }
+    st_index_close(index);
+    /* No crash leaves less than the first part. */
+    for (size_t size = 0; size < ends[0]; size += 8) assert_int_equal(count_in(bytes, size, 0, 0), -1);
+    assert_int_equal(count_in(bytes, ends[0], ends[0] - 64, ends[0]), -1);
+    /* Zeros for the last record, for its whole part, and for the head of a part without a record. */
+    assert_int_equal(count_in(bytes, ends[2], ends[2] - 64, ends[2]), 8);
+    assert_int_equal(count_in(bytes, ends[2], ends[1], ends[2]), 8);
+    assert_int_equal(count_in(bytes, ends[2] - 64, ends[1], ends[1] + 64), 8);
+    /* Zeros for half of a record, for a record that more follows, and for a head that a record follows. */
+    assert_int_equal(count_in(bytes, ends[2], ends[2] - 32, ends[2]), -1);
+    assert_int_equal(count_in(bytes, ends[2] - 1, ends[1] - 64, ends[1]), -1);
+    assert_int_equal(count_in(bytes, ends[2], ends[1], ends[1] + 64), -1);
+    assert_int_equal(count_in(bytes, ends[2] - 1, ends[0], ends[0] + 64), -1);
+    /* A save does not write over the damaged part of another program. */
+    st_put_file(path, bytes, ends[1]);
+    index = load(path);
+    bytes[ends[2] - 1] ^= 1;
+    st_put_file(path, bytes, ends[2]);
+    add(index, 2, 1, -1, 0);
+    assert_int_equal(st_index_save(index, NULL), ST_E_STATE);
+    st_index_close(index);
+    free(bytes);
 }
 
 static void test_one_writer_at_a_time(void **state) {
@@ -297,9 +348,10 @@ static void test_no_memory(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_hash),      cmocka_unit_test(test_saves),         cmocka_unit_test(test_new_file),
-        cmocka_unit_test(test_cut_files), cmocka_unit_test(test_damaged_files), cmocka_unit_test(test_one_writer_at_a_time),
-        cmocka_unit_test(test_no_memory),
+        cmocka_unit_test(test_hash),          cmocka_unit_test(test_saves),
+        cmocka_unit_test(test_new_file),      cmocka_unit_test(test_cut_files),
+        cmocka_unit_test(test_damaged_files), cmocka_unit_test(test_one_writer_at_a_time),
+        cmocka_unit_test(test_no_memory),     cmocka_unit_test(test_crashes_and_damage),
     };
     return cmocka_run_group_tests(tests, make_folder, remove_folder);
 }
