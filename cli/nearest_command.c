@@ -16,6 +16,8 @@ static const char name[] = "nearest";
 
 static const char *const metrics[] = {"l2", "dot", "cosine", NULL}; /* as ST_NEAREST_* */
 
+static const char index_magic[8] = "\x89STI\r\n\x1a\n";
+
 typedef struct wish {
     const char *queries, *database, *prefix, *dtype;
     int64_t k, cols, threads;
@@ -28,19 +30,35 @@ static int64_t cols_of(const st_input *input) { return input->info.shape[input->
 static int open_matrix(const wish *want, const char *path, st_input *input) {
     const st_input_options options = {.command = name,
                                       .path = path,
-                                      .format = want->cols > 0 ? ST_INPUT_FORMAT_RAW : ST_INPUT_FORMAT_NPY,
+                                      .format = want->cols > 0 ? ST_INPUT_FORMAT_AUTO : ST_INPUT_FORMAT_NPY,
                                       .dtype = want->dtype != NULL ? st_dtype_from_name(want->dtype) : 0,
                                       .cols = want->cols,
+                                      .describes_raw = want->cols > 0,
                                       .quiet = want->quiet};
     const int status = st_input_open(input, &options);
     if (status != ST_CLI_OK) return status;
     if (input->info.dims > 2)
         return st_cli_fail(name, "%s has %d axes; expected 2, with a row for each vector", input->name, input->info.dims);
     if (cols_of(input) == 0) return st_cli_fail(name, "%s has vectors without numbers", input->name);
+    if (want->cols > 0 && cols_of(input) != want->cols)
+        return st_cli_usage(name, "--cols: %lld, but %s is a .npy file with vectors of %lld numbers", (long long)want->cols, input->name,
+                            (long long)cols_of(input));
     if (input->dtype != ST_I64 && input->dtype != ST_U64) return ST_CLI_OK;
     return st_cli_fail(name,
                        "%s has dtype %s; expected floats, or integers of up to 32 bits: in NumPy, numpy.save(path, x.astype('int32'))",
                        input->name, st_dtype_name(input->dtype));
+}
+
+/* The next block. The first of raw binary must not be a header, which would pass for vectors. */
+static int next_block(st_input *input, int is_first, st_input_block *block) {
+    const int status = st_input_next(input, block);
+    const int64_t bytes = block->count * st_dtype_size(input->dtype);
+    if (status != ST_CLI_OK || !is_first || input->options.cols == 0 || bytes < (int64_t)sizeof index_magic) return status;
+    if (memcmp(block->elements, index_magic, sizeof index_magic) == 0)
+        return st_cli_fail(name, "%s is an index, and no raw binary; name its file as DATABASE", input->name);
+    if (st_npy_begins(block->elements, bytes)) /* a pipe showed too little of it at first */
+        return st_cli_fail(name, "%s is a .npy file, and no raw binary; name its file, or leave --cols out", input->name);
+    return ST_CLI_OK;
 }
 
 static int read_queries(st_input *input, char **queries, int64_t *rows) {
@@ -48,7 +66,7 @@ static int read_queries(st_input *input, char **queries, int64_t *rows) {
     int64_t taken = 0, room = 0;
     for (;;) {
         st_input_block block;
-        const int status = st_input_next(input, &block);
+        const int status = next_block(input, taken == 0, &block);
         if (status != ST_CLI_OK) return status;
         if (block.count == 0) break;
         if (*queries == NULL || taken + block.count > room) {
@@ -105,7 +123,7 @@ static int search_all(const wish *want, st_input *database, st_nearest_search *s
     if (split.elements == NULL) return st_cli_fail(name, "out of memory");
     while (status == ST_CLI_OK) {
         st_input_block block;
-        status = st_input_next(database, &block);
+        status = next_block(database, done + split.count == 0, &block);
         if (status != ST_CLI_OK || block.count == 0) break;
         const st_status found = search_block(search, &block, cols, size, &split, &done);
         if (found != ST_OK) status = st_input_fail(name, found);
@@ -178,13 +196,12 @@ static int search_database(const wish *want, const char *queries, st_dtype dtype
 
 /* Whether a file begins as those of st_index_save do. */
 static int is_index(const char *path) {
-    static const char magic[8] = "\x89STI\r\n\x1a\n";
-    char begin[sizeof magic] = "";
+    char begin[sizeof index_magic] = "";
     struct stat about;
     if (stat(path, &about) != 0 || !S_ISREG(about.st_mode)) return 0; /* what comes from a pipe comes once */
     FILE *file = fopen(path, "rb");
     if (file == NULL) return 0;
-    const int is_one = fread(begin, 1, sizeof begin, file) == sizeof begin && memcmp(begin, magic, sizeof magic) == 0;
+    const int is_one = fread(begin, 1, sizeof begin, file) == sizeof begin && memcmp(begin, index_magic, sizeof begin) == 0;
     fclose(file);
     return is_one;
 }
@@ -293,7 +310,7 @@ int st_cli_nearest(int argc, char **argv) {
          NULL, NULL},
         {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "the elements of raw binary, such as f32 or u8; bf16 also for .npy", &want.dtype, 0, 0, NULL,
          NULL},
-        {"cols", 0, ST_OPTION_NUMBER, "N", "both files are raw binary, with N numbers a vector", &want.cols, 1, INT64_MAX, NULL, NULL},
+        {"cols", 0, ST_OPTION_NUMBER, "N", "what is no .npy is raw binary, with N numbers a vector", &want.cols, 1, INT64_MAX, NULL, NULL},
         {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON object", &want.json, 0, 0, NULL, NULL},
         {"threads", 0, ST_OPTION_NUMBER, "N", "most threads to use; default: ST_NUM_THREADS, or all CPUs", &want.threads, 1, 4096, NULL,
          NULL},

@@ -268,6 +268,10 @@ static int open_found(st_input *input, int seen) {
         return status == ST_CLI_OK ? open_text(input) : status;
     }
     int is_raw = format == ST_INPUT_FORMAT_RAW;
+    if (!is_raw && options->describes_raw) {
+        input->options.cols = 0;
+        input->options.dtype = options->dtype == ST_BF16 ? ST_BF16 : 0; /* which .npy has no name for */
+    }
     int status = check_array(input, is_raw);
     if (status == ST_CLI_OK) {
         status = open_array(input, is_raw);

@@ -25,6 +25,7 @@ typedef struct st_input_options {
     const char *text_given;    /* an option that speaks of text alone, without its dashes; NULL: none is given */
     int32_t again; /* text from a pipe is copied into a file first, so that it can be read more than once */
     int32_t takes_complex; /* arrays of complex numbers are read, too: see info.is_complex */
+    int32_t describes_raw; /* dtype and cols are for raw binary alone: .npy is read as it says of itself */
     int32_t quiet;
 } st_input_options;
 

@@ -66,6 +66,19 @@ def test_raw_binary_and_similarity(vectors):
     assert best["values"] == (queries @ database.T).max(axis=1, keepdims=True).tolist()
 
 
+def test_headers_are_no_raw_binary(tmp_path):
+    raw, array, command = tmp_path / "q.f32", tmp_path / "d.npy", ["nearest", "-k", 1, "--dtype", "f32", "--cols"]
+    np.array([4, 5], "f4").tofile(raw)
+    np.save(array, np.arange(8.0).reshape(4, 2))
+    assert answer(*command, 2, raw, array)["indices"] == [[2]]
+    assert answer(*command, 2, raw, "-", input=array.read_bytes())["indices"] == [[2]]
+    assert answer(*command, 2, array, raw)["values"] == [[32], [8], [0], [8]]
+    assert answer(*command, 2, raw, INDEX)["indices"] == [["both\tof them"]]
+    assert "with vectors of 2 numbers" in error(*command, 1, raw, array, status=2)
+    assert "standard input is an index" in error(*command, 2, raw, "-", input=INDEX.read_bytes(), status=1)
+    assert "is an index" in error(*command, 2, INDEX, raw, status=1)
+
+
 def test_refusals(vectors):
     folder, queries, database = vectors
     paths = [folder / "queries.npy", folder / "database.npy"]
