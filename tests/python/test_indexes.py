@@ -48,6 +48,22 @@ def test_numbers():
     assert index.remove(7) == 1 and index.remove(7) == 0
 
 
+def test_unsigned_ids_and_sets():
+    ids = np.array([3, 2**63 - 2, 2**53 + 1], "uint64")
+    index = st.Index(VECTORS[:3], ids)
+    assert index.search(VECTORS[0], 2, search=ids, leave_out=ids[:1]).ids.tolist() == ids[1:].tolist()
+    assert index.search(VECTORS[0], 2, search={3, 4}).ids.tolist() == [3, -1]
+    assert index.remove(ids[1:]) == 2 and index.remove({3}) == 1
+
+
+@pytest.mark.parametrize("ids", [[5, 6, 7], ["a", "b", "c"]])
+def test_an_answer_with_missing_places_is_a_filter(ids):
+    index = st.Index(VECTORS[:3], ids)
+    seen = index.search(VECTORS[0], 3, search=ids[:1]).ids
+    assert index.search(VECTORS[0], 2, leave_out=seen).ids.tolist() == ids[1:]
+    assert index.remove(seen[1:]) == 0 and index.remove(seen) == 1
+
+
 def test_texts():
     index = st.Index(VECTORS[:3], ids=["a", "\u00e4", ""])
     assert index.add(VECTORS[3:5], np.array(["b", "c"])) == ["b", "c"]
@@ -72,6 +88,13 @@ def test_texts_are_found_by_tensors():
     (lambda index: index.add(VECTORS[0], [True]), TypeError, "True is no id"),
     (lambda index: index.add(VECTORS[0], [1.5]), TypeError, "1.5 is no id"),
     (lambda index: index.add(VECTORS[0], [2**80]), ValueError, "above"),
+    (lambda index: index.add(VECTORS[0], np.array([2**63], "uint64")), ValueError, "above"),
+    (lambda index: index.add(VECTORS[:2], {30, 31}), TypeError, "a set has no order"),
+    (lambda index: index.add(VECTORS[:2], b"ab"), TypeError, "bytes are no ids"),
+    (lambda index: index.remove(bytearray([1, 2])), TypeError, "bytes are no ids"),
+    (lambda index: index.remove(np.ma.array([1, 2], mask=[0, 1])), TypeError, "masked array"),
+    (lambda index: index.search(VECTORS[:2], leave_out=[[1], [2]]), TypeError, "one flat list"),
+    (lambda index: st.Index(VECTORS[:3], ["a", "b", None]), TypeError, "None is no text, but 'a' is"),
     (lambda index: index.add(VECTORS[0], -5), ValueError, "ids are from 0"),
     (lambda index: index.add(VECTORS[:, :2]), ValueError, "vectors of 3 numbers"),
     (lambda index: index.add([[1, 2, 3]]), TypeError, "vectors"),
@@ -114,6 +137,23 @@ def test_threads_search_while_it_changes():
     for thread in threads:
         thread.join()
     assert mistakes == [] and len(index) == 20
+
+
+@pytest.mark.parametrize(("rows", "kind"), [(1, str), (300, int), (400, int)])
+def test_a_mapped_file_that_is_written_over(tmp_path, rows, kind):
+    path, other, ones = tmp_path / "live.index", tmp_path / "new.index", np.ones((400, 1024), "float32")
+    ids = [kind(i) for i in range(300)]
+    st.Index(ones[:300], ids).save(path)
+    kept = st.Index.load(path)
+    st.Index(ones[:300] * 2, ids).save(path)
+    index = st.Index.load(path)
+    st.Index(ones[:rows] * 5).save(other)
+    path.write_bytes(other.read_bytes())
+    for call in (lambda: index.search(ones[0]), lambda: index[ids[9]], lambda: index.remove(ids), lambda: index.add(ones[0], kind(999)),
+                 lambda: index.save(other)):
+        with pytest.raises(st.Error, match="live.index: was cut or written over"):
+            call()
+    assert kept.search(ones[0], 1).values.tolist() == [0]  # its file was replaced by a rename
 
 
 def test_files(tmp_path):

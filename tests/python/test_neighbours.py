@@ -165,3 +165,26 @@ def test_all_within_a_radius(metric):
 def test_refusals(arguments, error, words):
     with pytest.raises(error, match=words):
         st.nearest(*arguments)
+
+
+def test_filters_of_uint64():
+    rows, some = np.arange(8.0).reshape(4, 2), np.array([3, 1, 2], "uint64")
+    assert st.nearest(rows[0], rows, 2, search=some, leave_out=some[1:2]).indices.tolist() == [2, 3]
+    assert st.nearest(rows[:3], rows, 1, search=some[:, None]).indices.tolist() == [[3], [1], [2]]
+    with pytest.raises(ValueError, match="leave_out: 18446744073709551615 is above"):
+        st.nearest(rows[0], rows, 1, leave_out=np.array([2**64 - 1], "uint64"))
+
+
+@pytest.mark.parametrize("metric", ["l2", "dot", "cosine"])
+def test_shards_merge_to_the_whole(metric):
+    rows = np.random.default_rng(1).normal(size=(6, 3))
+    rows[1] = np.nan
+    shards = [st.nearest(rows[2], shard, 4, metric) for shard in (rows[:2], rows[2:])]
+    merged = st.merge(shards, 4, largest=metric != "l2", nan="last", offsets=[0, 2])
+    assert merged.indices.tolist() == st.nearest(rows[2], rows, 4, metric).indices.tolist()
+
+
+@pytest.mark.parametrize("length", [1e-75, 1e75])
+def test_cosine_at_the_ends_of_its_range(length):
+    rows = np.array([[0.6, 0.8], [1, 0]]) * length
+    assert st.nearest(rows[0], rows, 2, "cosine").values.tolist() == pytest.approx([1, 0.6], rel=1e-15)

@@ -269,3 +269,10 @@ def test_minus_one_keeps_all():
     assert st.candidates(np.zeros(7), top_k=-1).counts == 7
     with pytest.raises(ValueError, match="top_k is -2"):
         st.sample(np.zeros(7), top_k=-2)
+
+
+def test_tokens_of_logprobs_are_integers():
+    logits = np.log([[0.25, 0.75], [0.5, 0.5]])
+    assert np.exp(st.logprobs(logits, np.array([1, 0], "uint64"))).tolist() == pytest.approx([0.75, 0.5])
+    with pytest.raises(TypeError, match="tokens: expected integers, got booleans"):
+        st.logprobs(logits, [True, False])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import array
 import operator
+import sys
 
 from . import _engine
 
@@ -27,18 +28,24 @@ else:
 def _number_of(given: Any, name: str) -> int:
     if isinstance(given, bool) or type(given).__name__ == "bool_":
         raise TypeError(f"{name}: {given!r} is no id; name the ids that are meant")
+    if isinstance(given, list):
+        raise TypeError(f"{name}: {given!r} is no id; give one flat list of ids, which a search takes for all queries")
     try:
         return operator.index(given)
     except TypeError:
         raise TypeError(f"{name}: {given!r} is no id; ids are integers from 0, or text") from None
 
 
-def _read_ids(given: Any, name: str) -> Any:
-    """A list of str, or int64 numbers in a buffer; one id counts as a list of one."""
+def _read_ids(given: Any, name: str, skips_none: bool = False) -> Any:
+    """A list of str, or int64 numbers in a buffer; one id counts as a list of one. skips_none: None in a list is a missing place."""
+    if isinstance(given, (bytes, bytearray)):
+        raise TypeError(f"{name}: bytes are no ids; decode them to text, or give a list of integers")
+    if isinstance(given, getattr(sys.modules.get("numpy.ma"), "MaskedArray", ())):
+        raise TypeError(f"{name}: is a masked array, whose mask would be passed over; give {name}.compressed()")
     if hasattr(given, "to_numpy"):  # a Series of pandas or polars
         given = given.to_numpy()
     kind = getattr(getattr(given, "dtype", None), "kind", None)
-    if kind in ("i", "u") and given.ndim == 1 and given.dtype.itemsize <= 8 and not (kind == "u" and given.size and given.max() >> 63):
+    if kind in ("i", "u") and given.ndim == 1 and not (kind == "u" and given.size and int(given.max()) >> 63):
         return given.astype("int64", order="C")
     if isinstance(given, array.array) and given.typecode == "q":
         return given
@@ -46,8 +53,13 @@ def _read_ids(given: Any, name: str) -> Any:
         given = given.tolist()
     if isinstance(given, str) or not hasattr(given, "__iter__"):
         given = [given]
-    given = list(given)
-    if given and all(isinstance(one, str) for one in given):
+    else:
+        given = [one for one in given if one is not None or not skips_none]
+    text = next((one for one in given if isinstance(one, str)), None)
+    if text is not None:
+        for one in given:
+            if not isinstance(one, str):
+                raise TypeError(f"{name}: {one!r} is no text, but {text!r} is; give ids of one kind")
         return given
     try:
         return array.array("q", [_number_of(one, name) for one in given])
@@ -95,8 +107,11 @@ class Index:
     def load(cls, path: str | os.PathLike[str], check: bool = False) -> Index:
         """The index that save wrote to a file, whatever its size in a few milliseconds: large parts are read when they are searched.
 
-        check: reads all of it now, and compares checksums. Error: it is no such file, or it is damaged. A file of which the end is missing,
-        as a crash may leave it, has what was saved before.
+        check: reads all of it now, and compares checksums. Error: it is no such file, or it is damaged. A file whose last save was not
+        finished, as a crash leaves it, has what was saved before.
+
+        Replace a loaded file by a rename (os.replace, mv). Once a large one is written over (cp), the index raises Error, and a call that
+        is under way may end the process.
         """
         index = cls.__new__(cls)
         index._index = _engine.index_load(path, check)
@@ -113,22 +128,26 @@ class Index:
         """Adds vectors, which are copied, and returns their ids.
 
         vectors: a row for each, or one vector; arrays as in nearest. The first decide on the dtype and the length of all.
-        ids: integers from 0, or text, one kind in an index. Without them it counts on from the highest that it ever had.
+        ids: integers from 0, or text, one kind in an index, in the order of the vectors: no set. Without them it counts on from the
+        highest that it ever had.
         replace: a vector whose id is there takes the other's place. Else that is a ValueError, and nothing is added.
         """
+        if isinstance(ids, (set, frozenset)):
+            raise TypeError("ids: a set has no order; give a list, in the order of the vectors")
         given = None if ids is None else _read_ids(ids, "ids")
         added = _engine.index_add(self._index, _plain(vectors), given, replace)
         return given if isinstance(given, list) else added
 
     def remove(self, ids: Any) -> int:
         """Removes the vectors of these ids, or of one, and returns how many of them were there."""
-        return _engine.index_remove(self._index, self._numbers(self._index, ids, "ids"))
+        numbers = self._numbers(_engine.index_snapshot(self._index), ids, "ids")  # a snapshot checks the file that names are read from
+        return _engine.index_remove(self._index, numbers)
 
     def search(self, queries: Any, k: int = 10, search: Any = None, leave_out: Any = None) -> Neighbours:
         """The k nearest vectors of each query, exactly.
 
         queries: as vectors in add; one query may have one axis. search: the ids to look at, None for all. leave_out: those not to look at.
-        Of both, ids that are not there mean nothing.
+        Of both, ids that are not there mean nothing, nor do the missing places of an earlier answer.
 
         Returns Neighbours(values, ids), k for each query, nearest first; of equals the one that was added first. Where there are fewer,
         the others have the value nan and the id -1, or None where ids are text. A search sees the vectors that were there when it began.
@@ -174,7 +193,8 @@ class Index:
 
     def _numbers(self, index: Any, ids: Any, name: str) -> Any:
         """Ids as the engine has them."""
-        given, (_, dtype, has_names, _, _) = _read_ids(ids, name), _engine.index_info(index)
+        _, dtype, has_names, _, _ = _engine.index_info(index)
+        given = _read_ids(ids, name, skips_none=has_names)
         if isinstance(given, list):
             if dtype is not None and not has_names:
                 raise TypeError(f"{name}: {given[0]!r} is text, and the ids of this index are numbers")

@@ -58,6 +58,10 @@ static PyObject *view_bytes(PyObject *object, int is_torch) {
 
 static int check_length(const st_py_pickable *from, int64_t length) {
     if (length == from->length) return 0;
+    if (from->length < 0) {
+        PyErr_Format(PyExc_TypeError, "%s: expected integers, got booleans", from->name);
+        return -1;
+    }
     PyErr_Format(PyExc_ValueError, "%s: %lld booleans are not one for each of %lld", from->name, (long long)length,
                  (long long)from->length);
     return -1;
@@ -125,13 +129,18 @@ static const char *pack(const st_py_array *array, char **copy) {
     return *copy;
 }
 
-static int add_numbers(st_dtype dtype, const char *from, int64_t count, st_py_picked *picked) {
+static int add_numbers(const char *name, st_dtype dtype, const char *from, int64_t count, st_py_picked *picked) {
     if (grow(picked, count) < 0) return -1;
     int64_t *const to = picked->numbers + picked->count;
-    if (dtype == ST_I64 && count > 0)
+    if ((dtype == ST_I64 || dtype == ST_U64) && count > 0)
         memcpy(to, from, (size_t)count * sizeof *to);
     else
         for (int64_t i = 0; i < count; i++) to[i] = (int64_t)st_py_load(dtype, from + i * st_dtype_size(dtype));
+    for (int64_t i = 0; i < count && dtype == ST_U64; i++) {
+        if (to[i] >= 0) continue;
+        PyErr_Format(PyExc_ValueError, "%s: %llu is above 2^63 - 1", name, (unsigned long long)to[i]);
+        return -1;
+    }
     picked->count += count;
     return 0;
 }
@@ -159,7 +168,7 @@ static int take_array(const st_py_array *array, int has_mask, const st_py_pickab
     int64_t lists = 1;
     for (int32_t i = 0; i + 1 < array->dims; i++) lists *= array->shape[i];
     const int is_nested_twice = from->batch < 0 && array->dims > 1;
-    const int has_no_integers = width > 0 && (st_py_is_float(array->dtype) || array->dtype == ST_U64); /* numpy.array([]) has floats */
+    const int has_no_integers = width > 0 && st_py_is_float(array->dtype); /* numpy.array([]) has floats */
     if (array->dims == 0 || is_nested_twice || has_no_integers) {
         PyErr_Format(PyExc_TypeError, "%s: expected integers or booleans along an axis, or a list of them for each %s", from->name,
                      from->each);
@@ -175,7 +184,8 @@ static int take_array(const st_py_array *array, int has_mask, const st_py_pickab
         return failed ? -1 : 0;
     }
     for (int64_t list = 0; list < lists && !failed; list++, data += width * size) {
-        failed = has_mask ? add_mask((const uint8_t *)data, width, picked) < 0 : add_numbers(array->dtype, data, width, picked) < 0;
+        failed =
+            has_mask ? add_mask((const uint8_t *)data, width, picked) < 0 : add_numbers(from->name, array->dtype, data, width, picked) < 0;
         if (array->dims > 1) picked->ends[list] = picked->count;
     }
     free(copy);
@@ -292,12 +302,12 @@ int st_py_pick_shaped(st_py_state *state, PyObject *given, const char *name, st_
     if (st_py_array_import(state, given, name, 0, &picked->array) < 0) return -1;
     const st_py_array *array = &picked->array;
     char *copy = NULL;
-    int failed = st_py_is_float(array->dtype) || array->dtype == ST_U64;
+    int failed = st_py_is_float(array->dtype);
     if (failed) PyErr_Format(PyExc_TypeError, "%s: expected integers, got %s", name, st_py_dtype_name(array->dtype));
     const char *data = failed ? NULL : pack(array, &copy);
     *dims = array->dims;
     memcpy(shape, array->shape, sizeof array->shape);
-    failed = data == NULL || add_numbers(array->dtype, data, st_py_array_elements(array, name), picked) < 0;
+    failed = data == NULL || add_numbers(name, array->dtype, data, st_py_array_elements(array, name), picked) < 0;
     free(copy);
     st_py_array_release(&picked->array);
     return failed ? -1 : 0;

@@ -8,7 +8,7 @@
 /* What an argument may pick from. */
 typedef struct st_py_pickable {
     const char *name, *each; /* the argument, and what the batch has: "row" or "query" */
-    int64_t batch, length;   /* how many of these, and of what is picked from */
+    int64_t batch, length;   /* how many of these, and of what is picked from; length -1: booleans are refused */
     int32_t takes_mask;      /* 1: an array of booleans is left as it is; 0: it becomes numbers */
 } st_py_pickable;
 
