@@ -12,6 +12,8 @@
  * bits on every processor and for any number of threads, though hardly any of the sums is computed: products of 32-bit floats, with a
  * bound on their error, show which rows can't be among the nearest.
  *
+ * Nothing is rescaled: the cosine of f64 vectors longer than 1e75, or shorter than 1e-75, may overflow or underflow, to 0 or NaN as a rule.
+ *
  * No call holds the queries x rows matrix: its memory grows with the answers, and is some megabytes a thread beside them.
  * Where context is NULL, libc's memory and the calling thread do the work.
  */
