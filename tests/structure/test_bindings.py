@@ -9,6 +9,7 @@ ROOT = Path(__file__).resolve().parents[2]
 NOT_BOUND = {
     r"st_(topk|midk|bottomk|plan_rank)": "short forms of st_plan_request and st_execute_rank, which are called",
     r"st_value_dropout": "counts its draws itself; those of st_value_dropout_with follow from manual_seed",
+    r"st_value_max_pool2d": "is st_value_max_pool2d_padded with a padding of 0",
     r"st_quantile": "short form of st_quantiles, which is called",
     r"st_group_(rank|quantiles)": "groups that lie one behind the other, as databases have them; pandas groups by itself",
     r"st_context_create|st_table_read_file": "the same with a parser of JSON, which are called",
