@@ -10,6 +10,7 @@
 #include "quantile/quantile_job.h"
 #include "rank/rank_setup.h"
 #include "text/rank_text.h"
+#include "text/unit_notes.h"
 
 static const char about[] = "Finds percentiles of every row, exactly: -p 50 is the median. Prints one line for each row, which has the\n"
                             "percentiles in the order of -p; before them the name of the group (--by), or the number of the row where an\n"
@@ -94,6 +95,7 @@ static int execute(st_quantile_job *job, const st_setup *setup) {
         status = rank->input.about.by_count > 0 ? st_quantile_groups(job) : st_quantile_text(job);
     if (status == ST_CLI_OK) status = st_quantile_out_finish(&job->out);
     if (status == ST_CLI_OK && rank->input.is_text) st_text_note_missing(rank);
+    if (status == ST_CLI_OK && rank->input.is_text) st_text_note_units(rank, 1);
     if (status == ST_CLI_OK && rank->input.is_text && job->nans > 0)
         st_job_note(rank,
                     job->nan == ST_QUANTILE_NAN_OMITTED ? "left out %lld NaN" : "%lld NaN make the result nan; --nan omit leaves them out",

@@ -187,6 +187,11 @@ int st_input_copy_pipe(const st_input *input) {
                   : ST_CLI_OK;
 }
 
+void st_input_take_unit(st_input *input, const st_delimited_info *info) {
+    input->cells = info->cells;
+    snprintf(input->unit, sizeof input->unit, "%s", info->unit);
+}
+
 static int open_text(st_input *input) {
     st_interrupt_wait_begin();
     st_status status = st_delimited_open(NULL, input->options.path, &input->options.text, &input->text);
@@ -203,6 +208,7 @@ static int open_text(st_input *input) {
     if (*input->about.note && !input->options.quiet) {
         st_input_note(input, NULL, input->about.note);
     }
+    st_input_take_unit(input, &input->about);
     input->dtype = ST_F64;
     input->again = input->about.can_rewind;
     return st_input_has_files(&input->options) ? st_input_files_check(input) : ST_CLI_OK;
@@ -392,6 +398,9 @@ static st_status count_text(st_input *input, const st_delimited_block *text) {
     input->missing = input->before.missing + info.missing;
     input->unread = input->before.unread + info.unread;
     input->beyond = input->before.beyond + info.beyond;
+    const st_input_units *before = &input->before.units;
+    input->units = (st_input_units){before->bare + info.bare, before->converted + info.converted, before->millis + info.millis,
+                                    before->words + info.words};
     if (input->before.unread == 0 && info.unread > 0) {
         input->first_unread = info.first_unread;
         input->unread_in = st_input_has_files(&input->options) ? input->options.paths[input->file] : NULL;

@@ -32,6 +32,11 @@ typedef struct st_input_options {
 enum { ST_INPUT_FORMAT_AUTO, ST_INPUT_FORMAT_NPY, ST_INPUT_FORMAT_RAW, ST_INPUT_FORMAT_TEXT };
 extern const char *const st_input_formats[]; /* "auto", "npy", "raw", "text", NULL */
 
+/* As st_delimited_info has them. */
+typedef struct st_input_units {
+    int64_t bare, converted, millis, words;
+} st_input_units;
+
 typedef struct st_input {
     st_input_options options;
     const char *name; /* the path, or "standard input" */
@@ -41,6 +46,9 @@ typedef struct st_input {
     int64_t unread, first_unread; /* of `missing`, as st_delimited_info has them */
     const char *unread_in;        /* several files: the one that first_unread is a line of */
     int64_t beyond;               /* integers that 64 bits do not hold */
+    st_input_units units;
+    int32_t cells; /* how text is read, and in which unit: as the first file says that has one */
+    char unit[8];
     int32_t ends_in_total;    /* whether the last number so far stands in a row that adds up the others */
     st_dtype dtype;
     st_array_info info; /* arrays only */
@@ -53,6 +61,7 @@ typedef struct st_input {
     int32_t file; /* the present one's place in options.paths */
     struct {
         int64_t missing, unread, beyond, bytes;
+        st_input_units units;
         int32_t has_total;
     } before;     /* in the files before it */
     void *kept; /* strings of `about` */
@@ -88,6 +97,9 @@ int st_input_rewind(st_input *input, const char *what);
 /* The same as st_input_fail, with columns called as the command's options call them; and a note in the same way. */
 int st_input_fail_text(const st_input *input, st_status status);
 void st_input_note(const st_input *input, const char *file, const char *note);
+
+/* Has all further files read in the unit of this one. */
+void st_input_take_unit(st_input *input, const st_delimited_info *info);
 
 /* Copies standard input, which is a pipe, into a file without a name that takes its place. */
 int st_input_copy_pipe(const st_input *input);

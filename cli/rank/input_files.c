@@ -140,8 +140,8 @@ static int open_file(const st_input *input, const char *path, int threads, st_de
     st_delimited_options options = input->options.text;
     options.threads = threads;
     options.first_record = input->records;
-    if (input->about.cells == ST_CELLS_DURATIONS) options.cells = ST_CELLS_DURATIONS;
-    if (*input->about.unit) options.unit = input->about.unit;
+    if (input->cells == ST_CELLS_DURATIONS) options.cells = ST_CELLS_DURATIONS;
+    if (*input->unit) options.unit = input->unit;
     const int status = open_by_names(input, path, &options, reader, found);
     return status == ST_CLI_OK ? check_records(input, path, found) : status;
 }
@@ -187,17 +187,28 @@ static void keep_counts(st_input *input) {
     input->before.missing = input->missing;
     input->before.unread = input->unread;
     input->before.beyond = input->beyond;
+    input->before.units = input->units;
     input->before.bytes = input->progress.done;
     input->before.has_total = input->ends_in_total;
 }
 
+/* The first file that has a unit sets it. Where that is one of time, the numbers before it are without one. */
+static void find_unit(st_input *input, const st_delimited_info *found) {
+    if (*input->unit || input->cells != ST_CELLS_NUMBERS) return;
+    st_input_take_unit(input, found);
+    const size_t length = strlen(input->unit);
+    if (input->cells == ST_CELLS_DURATIONS || (length > 0 && input->unit[length - 1] == 's'))
+        input->before.units.bare = input->records - input->missing;
+}
+
 static int open_at(st_input *input, int32_t at) {
     const char *path = input->options.paths[at];
-    st_delimited_info found = {.struct_size = sizeof found, .note = ""};
+    st_delimited_info found = {.struct_size = sizeof found, .note = "", .unit = ""};
     st_delimited_close(input->text);
     input->text = NULL;
     input->file = at;
     const int status = open_file(input, path, input->options.text.threads, &input->text, &found);
+    if (status == ST_CLI_OK) find_unit(input, &found);
     if (status == ST_CLI_OK && *found.note && !input->options.quiet && strcmp(found.note, input->about.note) != 0)
         st_input_note(input, path, found.note);
     return status;
@@ -217,6 +228,8 @@ int st_input_files_next(st_input *input, int *is_open) {
 int st_input_files_rewind(st_input *input) {
     input->records = input->missing = input->unread = input->first_unread = 0;
     input->ends_in_total = 0;
+    input->units = (st_input_units){0};
+    st_input_take_unit(input, &input->about);
     input->progress.done = 0;
     keep_counts(input);
     return open_at(input, st_input_files_first(&input->options));

@@ -7,6 +7,7 @@
 
 #include "options.h"
 #include "text/rank_text.h"
+#include "text/unit_notes.h"
 
 typedef struct bound {
     double value;
@@ -95,5 +96,6 @@ int st_compact_text(st_rank_job *job, const st_setup *setup, const char *lower_t
     if (status == ST_CLI_OK) status = st_text_out_end_row(&job->text_out, NULL);
     if (status == ST_CLI_OK) status = st_text_out_finish(&job->text_out);
     if (status == ST_CLI_OK) st_text_note_missing(job);
+    if (status == ST_CLI_OK) st_text_note_units(job, job->text_out.options.prefix != NULL);
     return status;
 }

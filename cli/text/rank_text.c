@@ -8,6 +8,7 @@
 
 #include "options.h"
 #include "text/groups.h"
+#include "text/unit_notes.h"
 
 typedef struct text_run {
     st_rank_job *job;
@@ -135,6 +136,7 @@ void st_text_note_missing(st_rank_job *job) {
 
 void st_text_notes(st_rank_job *job, int is_nan_first) {
     st_text_note_missing(job);
+    st_text_note_units(job, job->text_out.options.prefix != NULL);
     if (job->input.records == 0) st_job_note(job, "%s has no numbers", job->input.name);
     if (is_nan_first && !job->nan_given) st_job_note(job, "NaN ranks above all numbers; --nan last puts it after them");
 }

@@ -79,6 +79,11 @@ typedef struct st_delimited_info {
     int64_t beyond;       /* integers beyond 64 bits so far: those whose nearest double is the same count as equal */
     int32_t cells;        /* ST_CELLS_*: as the options say, but for durations among numbers */
     const char *unit;     /* what all numbers measure: "ms", "%", "EUR"; "": nothing that is known */
+    /* Of spans of time and sizes so far, but for those that are 0: */
+    int64_t bare;      /* numbers without a unit: they count in `unit`, or else in seconds or bytes */
+    int64_t converted; /* cells that have another unit than that, but for `millis` */
+    int64_t millis;    /* sizes with a small m, which was taken as MiB and may mean thousandths */
+    int64_t words;     /* between blanks, cells so far whose next word was not read: a zone, or another unit than the first line has */
 } st_delimited_info;
 
 /* A block of numbers, in the order of the file. Pointers stay valid until the next call of st_delimited_next, _rewind or _close. */

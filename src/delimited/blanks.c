@@ -81,7 +81,7 @@ static int may_be_ranked(const st_delimited_options *options, const st_first_lin
         found += looks != ST_LOOKS_NAME && looks != ST_LOOKS_SIGNS;
         others += looks == ST_LOOKS_NAME || looks == ST_LOOKS_SIGNS;
     }
-    return found >= others;
+    return found >= others || (found > 0 && options->missing == ST_MISSING_ANY);
 }
 
 static ranked_cells look_at_ranked(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *from, char mark) {
@@ -156,6 +156,29 @@ static value_counts count_values(const st_dialect *dialect, const st_first_lines
     return found;
 }
 
+/* Whether the mark parts most of the first lines. */
+static int is_common(const st_dialect *dialect, const st_first_lines *lines) {
+    int several = 0;
+    int64_t filled;
+    for (int i = 0; i < lines->count; i++) several += st_first_lines_count(dialect, lines, i, &filled) > 1;
+    return 2 * several > lines->count;
+}
+
+/*
+ * Where all that is no number is left out, as of a log, a few numbers between blanks are enough. The mark must give fewer and be rare, or
+ * give none and no names.
+ */
+static int are_few_enough(const st_delimited_options *options, const st_first_lines *lines, const ranked_cells *parted, st_dialect *blanks,
+                          const st_dialect *marks) {
+    if (options->missing != ST_MISSING_ANY || parted->numbers == 0) return 0;
+    const ranked_cells marked = look_at_ranked(options, lines, marks, marks->delimiter);
+    if (!is_common(marks, lines)) return parted->numbers > marked.numbers;
+    if (marked.numbers > 0 || marked.have_names || marks->delimiter == '\t') return 0;
+    st_dialect_note(blanks, "fields were taken to be parted by blanks, for \"%c\" gives no numbers; options.delimiter says otherwise",
+                    marks->delimiter);
+    return 1;
+}
+
 void st_blanks_try(const st_delimited_options *options, const st_plain_text *text, st_first_lines *lines, st_dialect *dialect) {
     const char mark = dialect->delimiter;
     st_delimited_options own = *options;
@@ -167,7 +190,12 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
     st_first_lines_read(&blanks, text, &other);
     if (!may_be_ranked(options, &other, &blanks)) return;
     const ranked_cells parted = look_at_ranked(options, &other, &blanks, mark);
-    if (!has_numbers(&parted) || parted.are_short) return;
+    if (!has_numbers(&parted) || parted.are_short) {
+        if (!are_few_enough(options, lines, &parted, &blanks, dialect)) return;
+        *lines = other;
+        *dialect = blanks;
+        return;
+    }
     const ranked_cells marked = look_at_ranked(options, lines, dialect, mark);
     const value_counts between_blanks = count_values(&blanks, &other, mark), between_marks = count_values(dialect, lines, mark);
     const int is_beside = is_beside_blanks(dialect, lines), has_more = between_blanks.cells > between_marks.cells;

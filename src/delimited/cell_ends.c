@@ -6,12 +6,14 @@
  *     1   sh -c ls           10 my file.txt     web2 2024-05-07 11:30:00
  *
  * The header's last name takes the rest. Without a header, so do the last field that all lines have, and text that follows numbers alone. A
- * ranked day takes its time along, unless that column is named, too.
+ * ranked day takes its time along, unless that column is named, too; and so does a number its unit.
  */
 #include <string.h>
 
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
+#include "delimited/measures.h"
+#include "delimited/unit_words.h"
 
 /* Whether a column is named behind this one. */
 static int has_later(const st_dialect *dialect, int64_t position) {
@@ -106,6 +108,53 @@ static int have_spans_of_words(const st_first_lines *lines, const st_dialect *di
     return longer > 0 && single > 0;
 }
 
+/* The words behind the ranked numbers of the first lines. */
+typedef struct next_words {
+    int numbers, units;
+    int joined;                 /* units that can be read with their number */
+    int measured;               /* and are the first one's measure, so that the number stays as it is */
+    int are_mixed, are_spelled; /* some unit has several letters: one alone may be any word */
+    double first;
+} next_words;
+
+static next_words look_behind(const st_first_lines *lines, const st_dialect *dialect) {
+    const int32_t cells = dialect->cells.cells;
+    next_words found = {0};
+    uint32_t first = 0, measure;
+    for (int at = dialect->has_header; at < lines->count; at++) {
+        const char *end = lines->text + lines->records[at].start + lines->records[at].length;
+        st_plain_field cell;
+        char bare[ST_MEASURED_BYTES], groups;
+        if (!st_first_lines_ranked(dialect, lines, at, &cell) || cell.is_quoted) continue;
+        if (st_number_marks(&cell, &groups) == ST_MARKS_NO_NUMBER) continue;
+        const char *stop = cell.text + cell.length;
+        const st_plain_field word = st_next_word(stop, end);
+        const double factor = st_unit_factor(cells, &word);
+        found.numbers++;
+        if (factor == 0) continue;
+        if (st_measure_take(cell.text, (size_t)(word.text + word.length - cell.text), bare, &measure) == 0) measure = 0;
+        if (found.units++ == 0) found.first = factor, first = measure;
+        found.joined += st_unit_end(cells, stop, end) > stop;
+        found.measured += measure != 0 && measure == first;
+        found.are_mixed |= factor != found.first;
+        found.are_spelled |= word.length > 1;
+    }
+    return found;
+}
+
+/* Has the ranked number take its unit along where that is beyond doubt. Else the reader counts the units that differ. */
+static void find_units(const st_first_lines *lines, st_dialect *dialect) {
+    uint8_t *takes = &dialect->takes[ST_DIALECT_COLUMNS];
+    const uint8_t before = *takes;
+    *takes = ST_TAKES_FIELD;
+    const next_words found = look_behind(lines, dialect);
+    *takes = before;
+    if (2 * found.units <= found.numbers) return;
+    dialect->next_unit = found.first;
+    if (before != ST_TAKES_FIELD || dialect->has_header || is_shown(dialect, dialect->column + 1) || found.joined < found.numbers) return;
+    if (found.are_mixed ? found.are_spelled : found.measured == found.numbers) *takes = ST_TAKES_UNIT;
+}
+
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     const int count = dialect->show_count + dialect->by_count;
     if (dialect->delimiter != ' ' || dialect->place_count > 0) return;
@@ -126,5 +175,6 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
         if (options->cells == ST_CELLS_NUMBERS && !dialect->has_header && position >= 0 && have_spans_of_words(lines, dialect))
             dialect->takes[at] = ST_TAKES_SPAN;
     }
+    if (dialect->column >= 0 && st_cells_are_numbers(options->cells) && options->cells != ST_CELLS_DATES) find_units(lines, dialect);
     dialect->fields = fields;
 }

@@ -40,6 +40,7 @@ struct st_delimited {
     const st_piece *piece; /* whose numbers are the present block; NULL: none */
     int64_t line;          /* where the next piece begins */
     int64_t records, missing, unread, first_unread, beyond;
+    st_unit_counts units;
     st_status failed;
     char message[ST_MESSAGE_BYTES];
 };
@@ -222,6 +223,10 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .beyond = reader->beyond,
         .cells = dialect->cells.cells,
         .unit = reader->unit,
+        .bare = reader->units.bare,
+        .converted = reader->units.converted,
+        .millis = reader->units.millis,
+        .words = reader->units.words,
     };
     ST_SIZED_WRITE(st_delimited_info, info, &own);
     return ST_OK;
@@ -266,6 +271,7 @@ static st_status read_block(st_delimited *reader) {
         if (reader->unread == 0 && piece->unread > 0)
             reader->first_unread = reader->line + st_piece_lines(piece, &reader->rules, piece->first_unread);
         reader->unread += piece->unread;
+        st_unit_counts_add(&reader->units, &piece->units);
         reader->line += piece->lines;
     } while (piece->column.count == 0 && piece->scan.end_count > 1);
     reader->piece = piece;
@@ -370,6 +376,7 @@ st_status st_delimited_rewind(st_delimited *reader) {
     reader->line = reader->first_line;
     reader->records = reader->first_record;
     reader->missing = reader->unread = reader->first_unread = reader->beyond = 0;
+    reader->units = (st_unit_counts){0};
     reader->failed = ST_OK;
     return ST_OK;
 }

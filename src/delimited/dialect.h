@@ -25,10 +25,10 @@ enum { ST_COLUMN_LAST = -1, ST_COLUMN_FILE = -2 };
 
 /*
  * What a column's cell takes of its record: a field; the rest, where fields are parted by blanks; the rest as it stands, with quotes; or,
- * between blanks, a time with its offset, as [10/Oct/2000:13:55:36 -0700]; a day with both, as 2024-05-06 10:00:00,123; or a span of time
- * and its smaller units.
+ * between blanks, a time with its offset, as [10/Oct/2000:13:55:36 -0700]; a day with both, as 2024-05-06 10:00:00,123; a span of time
+ * and its smaller units; or a number and its unit, as 900 ms.
  */
-enum { ST_TAKES_FIELD = 0, ST_TAKES_REST, ST_TAKES_AS_IT_STANDS, ST_TAKES_OFFSET, ST_TAKES_MOMENT, ST_TAKES_SPAN };
+enum { ST_TAKES_FIELD = 0, ST_TAKES_REST, ST_TAKES_AS_IT_STANDS, ST_TAKES_OFFSET, ST_TAKES_MOMENT, ST_TAKES_SPAN, ST_TAKES_UNIT };
 
 enum { ST_DIALECT_COLUMNS = 64, ST_DIALECT_NAME_BYTES = 64, ST_DIALECT_NOTE_BYTES = 512 };
 
@@ -42,6 +42,7 @@ typedef struct st_dialect {
     int32_t is_padded;     /* between '|': blanks around a field fill its column up, as databases and Markdown have it */
     int32_t has_row_names; /* R's tables: the header names all fields but the first */
     st_cell_rules cells;
+    double next_unit; /* where most ranked numbers have a unit for their next word: st_unit_factor of the first; else 0 */
 
     /* Between blanks: at which character of the line each column begins, where names or cells have single blanks; 0: they have none. */
     int32_t place_count;

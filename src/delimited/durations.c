@@ -169,6 +169,16 @@ size_t st_duration_end(const char *text, size_t length, size_t word) {
     return end;
 }
 
+int st_duration_is_period(const char *text, size_t length) {
+    cursor in = {.at = text, .end = text + length, .decimal = '.'};
+    if (!take(&in, 'P')) return 0;
+    do {
+        take(&in, 'T');
+        if (take_number(&in) == 0 || in.at == in.end || *in.at == '\0' || strchr("YMWDHS", *in.at++) == NULL) return 0;
+    } while (in.at < in.end);
+    return 1;
+}
+
 int st_duration_scale(const char *unit, int *scale) {
     const int found = find_unit(unit, strlen(unit));
     if (found < SECONDS) return 0;

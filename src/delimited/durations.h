@@ -23,6 +23,9 @@ int st_duration_has_words(const char *text, size_t length);
  */
 size_t st_duration_end(const char *text, size_t length, size_t word);
 
+/* Whether text is written as a period of ISO 8601, also one of years or months, whose length is not fixed: P1Y, P2M3D. */
+int st_duration_is_period(const char *text, size_t length);
+
 /* The scale of numbers that measure `unit`: 0 for s, 3 for ms. Returns 0 where that is no second or part of one. */
 int st_duration_scale(const char *unit, int *scale);
 

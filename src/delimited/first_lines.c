@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "delimited/unit_words.h"
+
 void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_first_lines *lines) {
     st_plain_text text = *from;
     lines->text = text.text;
@@ -41,12 +43,18 @@ int64_t st_first_lines_count(const st_dialect *dialect, const st_first_lines *li
 }
 
 int st_first_lines_ranked(const st_dialect *dialect, const st_first_lines *lines, int at, st_plain_field *cell) {
-    st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
+    static const st_dialect words[] = {{.delimiter = ' ', .line_end = '\n'},
+                                       {.delimiter = ' ', .line_end = '\n', .quotes = ST_QUOTES_LINE}};
+    /* The last word is one word, also where the header has fewer. */
+    const st_dialect *parting = dialect->column == ST_COLUMN_LAST ? &words[dialect->quotes != ST_QUOTES_NONE] : dialect;
+    st_plain_fields fields = st_first_lines_fields(parting, lines, at);
     int is_there = 0;
     while (!is_there && st_plain_fields_next(&fields, cell))
         is_there = dialect->column == ST_COLUMN_LAST ? !fields.has_more : fields.count > dialect->column;
     if (is_there && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST && !cell->is_quoted)
         cell->length = (size_t)(fields.record + fields.length - cell->text);
+    if (is_there && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_UNIT && !cell->is_quoted)
+        cell->length = (size_t)(st_unit_end(dialect->cells.cells, cell->text + cell->length, fields.record + fields.length) - cell->text);
     return is_there;
 }
 

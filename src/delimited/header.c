@@ -11,6 +11,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "delimited/durations.h"
 #include "delimited/first_lines.h"
 
 typedef struct column_looks {
@@ -22,6 +23,7 @@ typedef struct line_1 {
     int64_t count; /* of fields; those below are the first ST_FIRST_COLUMNS */
     int kinds[ST_FIRST_COLUMNS];
     int words[ST_FIRST_COLUMNS]; /* 1: no number that went wrong either, as 12h and 1O5 may be */
+    int spans[ST_FIRST_COLUMNS]; /* 1: a span of time */
     double numbers[ST_FIRST_COLUMNS];
 } line_1;
 
@@ -38,9 +40,10 @@ static double read_number(const st_dialect *dialect, const st_plain_field *field
     return value;
 }
 
-/* Whether a name is a word: quoted, or with a letter before its first digit. */
+/* Whether a name is a word: quoted, or with a letter before its first digit, and no period as P1Y. */
 static int is_word(const st_plain_field *field) {
     size_t at = 0;
+    if (st_duration_is_period(field->text, field->length)) return 0;
     while (at < field->length && strchr("0123456789", field->text[at]) == NULL && !is_letter(field->text[at])) at++;
     return field->is_quoted || (at < field->length && is_letter(field->text[at]));
 }
@@ -66,6 +69,9 @@ static void read_line_1(const st_dialect *dialect, const st_first_lines *lines, 
     for (int i = 0; i < ST_FIRST_COLUMNS && st_plain_fields_next(&fields, &field); i++) {
         line->kinds[i] = st_looks_like(&dialect->cells, &field);
         line->words[i] = is_name(line->kinds[i]) && is_word(&field);
+        double seconds;
+        line->spans[i] =
+            line->kinds[i] == ST_LOOKS_MEASURED && st_duration_read(field.text, field.length, dialect->cells.decimal, 0, &seconds);
         line->numbers[i] = line->kinds[i] == ST_LOOKS_NUMBER ? read_number(dialect, &field) : 0;
     }
 }
@@ -151,6 +157,12 @@ static int is_ranked_number(const line_1 *line, const column_looks *columns, int
     return !is_year(line->numbers[ranked]) || !numbers || (!is_word && columns[ranked].years > 0);
 }
 
+/* Whether what is ranked is a span of time in line 1 that stands alone there, or above others. */
+static int is_ranked_span(const line_1 *line, const column_looks *columns, int64_t ranked) {
+    if (ranked < 0 || ranked >= seen(line) || !line->spans[ranked]) return 0;
+    return line->count == 1 || columns[ranked].kinds[ST_LOOKS_MEASURED] > 0;
+}
+
 static int decide(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     line_1 line = {0};
     column_looks columns[ST_FIRST_COLUMNS];
@@ -172,9 +184,12 @@ static int decide(const st_delimited_options *options, const st_first_lines *lin
         words += line.words[i];
     }
     if (against == 0) for_header += dates;
-    if (for_header == 0 && against == 0) return names == seen(&line);
+    if (for_header == 0 && against == 0) return names == seen(&line) && !is_ranked_span(&line, columns, ranked);
     const int has_header = for_header > against && !is_number;
-    if ((for_header > 0 && against > 0) || (has_header ? words == 0 && !is_series : has_lone_year(&line, columns)))
+    /* A table may have 12h for a name, but a log has none. */
+    const int may_be_log = dialect->delimiter == ' ' && ranked >= 0 && ranked < seen(&line) && line.spans[ranked];
+    const int may_be_record = (words == 0 && !is_series) || may_be_log;
+    if ((for_header > 0 && against > 0) || (has_header ? may_be_record : has_lone_year(&line, columns)))
         st_dialect_note(dialect, "line %lld was taken as %s; options.header %s takes it as %s", (long long)lines->records[0].line,
                         has_header ? "the header" : "a record", has_header ? "no" : "yes", has_header ? "a record" : "the header");
     return has_header;

@@ -78,8 +78,7 @@ static void leave_out_text(const st_dialect *dialect, st_plain_field *field) {
  * Whether the ranked column has spans of time in several units, or in such as 5min and 00:12:30, which are no measure of the same numbers.
  * A rare one among numbers is a mistake.
  */
-static int has_durations(const st_first_lines *lines, st_dialect *dialect) {
-    char bare_number[24] = ""; /* the first that is not 0 */
+static int has_durations(const st_first_lines *lines, const st_dialect *dialect) {
     int found = 0, numbers = 0, others = 0, is_mixed = 0;
     uint32_t first = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
@@ -95,7 +94,6 @@ static int has_durations(const st_first_lines *lines, st_dialect *dialect) {
         if (st_number_marks(&cell, &groups) != ST_MARKS_NO_NUMBER) {
             const int is_zero = st_cell_read(&dialect->cells, cell.text, cell.length, &value, &rest) == ST_CELL_NUMBER && value == 0;
             numbers += !is_zero;
-            if (!is_zero && bare_number[0] == '\0') st_show_text(bare_number, sizeof bare_number, cell.text, cell.length);
             continue;
         }
         if (!st_duration_read(cell.text, cell.length, dialect->cells.decimal, 0, &value)) {
@@ -107,9 +105,7 @@ static int has_durations(const st_first_lines *lines, st_dialect *dialect) {
         if (found++ == 0) first = measure;
         is_mixed |= measure == 0 || measure != first;
     }
-    if (!is_mixed || found <= others || found < numbers) return 0;
-    if (bare_number[0] != '\0') st_dialect_note(dialect, "%s stands beside spans of time, and was taken as seconds", bare_number);
-    return 1;
+    return is_mixed && found > others && found >= numbers;
 }
 
 /* Goes through the records below the header. The ranked column's first measure is that of all. */

@@ -10,6 +10,7 @@
 #include "delimited/dates.h"
 #include "delimited/durations.h"
 #include "delimited/plain_records.h"
+#include "delimited/unit_words.h"
 
 /* Marks get room for so many bytes at a time: wide records need much, and most need little. */
 enum { SCANNED_AT_ONCE = 32 << 10 };
@@ -226,6 +227,7 @@ static int find_between_blanks(const st_dialect *dialect, int64_t position, int 
     if (takes == ST_TAKES_MOMENT) stop = end_of_time(at, stop, end);
     if (takes == ST_TAKES_OFFSET || takes == ST_TAKES_MOMENT) stop = end_of_offset(stop, end);
     if (takes == ST_TAKES_SPAN) stop = at + st_duration_end(at, (size_t)(end - at), (size_t)(stop - at));
+    if (takes == ST_TAKES_UNIT) stop = st_unit_end(dialect->cells.cells, stop, end);
     *length = (size_t)(stop - at);
     return 1;
 }

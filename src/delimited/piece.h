@@ -14,6 +14,7 @@
 #include "delimited/dialect.h"
 #include "delimited/nulls.h"
 #include "delimited/scan.h"
+#include "delimited/unit_counts.h"
 #include "io/source.h"
 #include "spiraltorch/host.h"
 #include "spiraltorch/status.h"
@@ -65,6 +66,8 @@ typedef struct st_piece {
     int64_t missing;
     int64_t unread; /* those of `missing` that rules->skips_unread left out */
     size_t first_unread;
+    st_unit_counts units;
+    int counts_units;
     st_column column;
     void *numbers;
     size_t number_room;

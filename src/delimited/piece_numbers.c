@@ -89,6 +89,7 @@ static int is_number_with_marks(const st_record_rules *rules, const char *cell, 
     char groups;
     if (rules->dialect->cells.cells == ST_CELLS_DATES) return 0;
     st_number_unquote(rules->dialect, &cell, &length);
+    if (length > 0 && cell[length - 1] == ',') return 0; /* of a sentence or a list: "retry 1, waiting" */
     const int marks = st_number_marks(&(st_plain_field){.text = cell, .length = length}, &groups);
     return marks != ST_MARKS_NO_NUMBER && marks != ST_MARKS_NONE;
 }
@@ -130,6 +131,24 @@ int st_piece_number(const st_piece *piece, const st_record_rules *rules, size_t 
     return is_null(rules, *cell, *length, kind, *value, *rest) ? ST_CELL_MISSING : kind;
 }
 
+static void count_unit(st_piece *piece, const st_dialect *dialect, const char *cell, size_t length, double value) {
+    st_number_unquote(dialect, &cell, &length);
+    st_unit_counts_add_cell(&piece->units, dialect, cell, length, value);
+}
+
+/* Reads records from `row` on as long as they are plain, and returns the first that is not. */
+static size_t read_plain(st_piece *piece, const st_record_rules *rules, size_t row, size_t rows) {
+    st_column *column = &piece->column;
+    const int64_t first = column->count;
+    row = rules->kernels->read_numbers(column, piece->text, row, rows);
+    for (int64_t i = first; piece->counts_units && i < column->count; i++) {
+        const uint32_t *marks = column->marks + column->ends[column->rows[i]] + column->position;
+        const uint32_t from = marks[0] + 1;
+        st_unit_counts_add_cell(&piece->units, rules->dialect, (const char *)piece->text + from, marks[1] - from, column->values[i]);
+    }
+    return row;
+}
+
 /* Reads the number of a record. Returns 0 where the record is wrong. */
 static int read_record(st_piece *piece, const st_record_rules *rules, size_t row) {
     const st_dialect *dialect = rules->dialect;
@@ -149,6 +168,10 @@ static int read_record(st_piece *piece, const st_record_rules *rules, size_t row
     uint32_t *rest = &column->rests[column->count];
     const int kind = st_piece_number(piece, rules, row, &cell, &cell_length, value, rest);
     if (kind == ST_CELL_NUMBER) {
+        if (piece->counts_units) {
+            count_unit(piece, dialect, cell, cell_length, *value);
+            st_unit_counts_add_word(&piece->units, dialect, cell + cell_length, record + length);
+        }
         column->has_rests |= *rest != 0;
         column->has_large |= st_is_large(*value);
         column->rows[column->count] = (uint32_t)row;
@@ -170,6 +193,8 @@ st_status st_piece_read_numbers(st_piece *piece, const st_record_rules *rules) {
     const st_dialect *dialect = rules->dialect;
     const st_scan *scan = &piece->scan;
     piece->missing = piece->unread = 0;
+    piece->units = (st_unit_counts){0};
+    piece->counts_units = st_units_are_counted(dialect);
     piece->column = (st_column){.cells = &dialect->cells, .marks = scan->marks, .ends = scan->ends};
     piece->column.fields = (uint32_t)dialect->fields;
     piece->column.position = (uint32_t)dialect->column;
@@ -180,7 +205,7 @@ st_status st_piece_read_numbers(st_piece *piece, const st_record_rules *rules) {
     const int is_plain = dialect->delimiter != ST_DELIMITER_BLANKS && st_cells_are_numbers(dialect->cells.cells) &&
                          rules->comment_length == 0 && !rules->nulls.has_numbers && piece->length <= rules->limit;
     for (size_t row = 0; row < rows; row++) {
-        if (is_plain) row = rules->kernels->read_numbers(&piece->column, piece->text, row, rows);
+        if (is_plain) row = read_plain(piece, rules, row, rows);
         if (row < rows && !read_record(piece, rules, row)) break;
     }
     return ST_OK;

@@ -53,6 +53,9 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
                                                   : "no date with its month first; --type dmy reads days that stand first";
     if (dialect->cells.cells == ST_CELLS_DATES) return "no date; write it as 2026-12-31 or 2026-12-31T23:59:59Z";
     if (marks == ST_MARKS_THOUSANDS_COMMA && dialect->cells.decimal != ',') return "no number by itself; --thousands , reads it";
+    if (st_duration_is_period(cell, length) && !st_duration_read(cell, length, '.', 0, &value))
+        return "no span of a fixed length; write years and months as days, as in P30D; --missing any leaves such out";
+    if (length > 0 && cell[length - 1] == ',') return "no number, as a comma ends it; --missing any leaves such out";
     if (marks == ST_MARKS_DECIMAL_COMMA && dialect->cells.decimal != ',') return "no number by itself; --decimal , reads it";
     if (used > 0 && measure != dialect->cells.measure && marks != ST_MARKS_NO_NUMBER)
         return dialect->cells.measure != 0 ? "no number beside the others, which measure something else; make them one unit"

@@ -71,8 +71,21 @@ def test_a_number_above_numbers_is_ranked():
 @pytest.mark.parametrize("text, words", [
     ("18446744073709551616\n18446744073709551617\n", "2 integers are beyond 64 bits"),
     ("0.3\n45%\n", "0.3 stands beside percentages"),
-    ("2\n250m\n", "2 stands beside spans of time, and was taken as seconds"),
+    ("2\n250m\n", "1 number without a unit beside spans of time was taken as seconds"),
 ])
 def test_numbers_that_compare_unlike_they_read(text, words):
     assert words in run("topk", "-k", 1, "-", input=text, check=0).err
     assert run("topk", "-k", 1, "-", input=text.splitlines()[0], check=0).err == ""
+
+
+@pytest.mark.parametrize("text, column, wanted", [
+    ("took 500\nretrying\ntook 7\ntook 9\n", -1, [500, 9, 7]),
+    ("took 500\nretrying\nwaiting\nstill waiting\nfailed\ntook 7\n", 2, [500, 7]),
+    ("got 5\nretry 1, waiting\ngot 7\n", 2, [7, 5]),
+    ("total 0\ncrw-rw-rw- 1 root root 1, 3 Dec 20 null\ndrwxr-xr-x 2 root root 40 Dec 20 shm\nlrwxrwxrwx 1 root root 13 Dec 20 fd\n", 5,
+     [40, 13]),
+    ("name,street\nann,Route 66\nbob,Main Road\n", -1, []),
+])
+def test_lines_without_a_number_are_left_out(text, column, wanted):
+    done = run("topk", "-k", 3, "-c", column, "--missing", "any", "-", input=text, check=0)
+    assert [int(line.split("\t")[3]) for line in done.out.splitlines()] == wanted and "left out" in done.err

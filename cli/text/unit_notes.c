@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* unit_notes.c - says which unit was assumed, and which one the answer has. */
+#include "text/unit_notes.h"
+
+#include <string.h>
+
+static const char *plural(int64_t count) { return count == 1 ? "" : "s"; }
+
+static void note_words(st_rank_job *job) {
+    const st_input *input = &job->input;
+    const long long count = input->units.words;
+    if (input->cells == ST_CELLS_DATES) {
+        st_job_note(job, "the zone's name behind %lld time%s was not read, and UTC was taken; write an offset in its place, as +0200",
+                    count, plural(count));
+    } else {
+        st_job_note(job,
+                    "the word behind %lld number%s is another unit than the first line has, and was not read; join numbers and units, as "
+                    "in 2s, or in 2GB with --units",
+                    count, plural(count));
+    }
+}
+
+void st_text_note_units(st_rank_job *job, int is_calculated) {
+    const st_input *input = &job->input;
+    const st_input_units *units = &input->units;
+    if (units->words > 0) note_words(job);
+    if (input->cells == ST_CELLS_UNITS) {
+        if (units->millis > 0 && units->bare > 0 && units->converted == 0)
+            st_job_note(job, "m was taken as MiB, beside numbers without a unit; if it means thousandths, as of a CPU, write 250m as 0.25");
+        return;
+    }
+    const char *unit = *input->unit && strcmp(input->unit, "s") != 0 ? input->unit : "seconds";
+    if (units->bare > 0)
+        st_job_note(job, "%lld number%s without a unit beside spans of time %s taken as %s", (long long)units->bare, plural(units->bare),
+                    units->bare == 1 ? "was" : "were", unit);
+    const int has_numbers = input->about.cells == ST_CELLS_NUMBERS && !input->options.lines;
+    if (units->converted > 0 && (is_calculated || has_numbers) && job->each != ST_EACH_COUNT)
+        st_job_note(job, "the answer is in %s, to which %lld cell%s %s converted", unit, (long long)units->converted,
+                    plural(units->converted), units->converted == 1 ? "was" : "were");
+}

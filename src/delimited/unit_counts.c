@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* unit_counts.c - counts cells by how they end. They have been read already, so a glance tells their unit. */
+#include "delimited/unit_counts.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "delimited/durations.h"
+#include "delimited/measures.h"
+#include "delimited/unit_words.h"
+
+static int is_digit(char c) { return c >= '0' && c <= '9'; }
+
+/* Whether numbers measure seconds or a part of one, by the last letter that s, ms, us and ns share, and no other measure has. */
+static int has_spans(const st_cell_rules *rules) {
+    return rules->cells == ST_CELLS_DURATIONS || (rules->cells == ST_CELLS_NUMBERS && (rules->measure & 0xff) == 's');
+}
+
+static int has_zones(const st_dialect *dialect) { return dialect->cells.cells == ST_CELLS_DATES && dialect->delimiter == ' '; }
+
+int st_units_are_counted(const st_dialect *dialect) {
+    return has_spans(&dialect->cells) || dialect->cells.cells == ST_CELLS_UNITS || dialect->next_unit != 0 || has_zones(dialect);
+}
+
+/* Whether a span is one number of this measure: 5m12s is none of s. */
+static int has_measure(const char *cell, size_t length, uint32_t wanted) {
+    char bare[ST_MEASURED_BYTES];
+    uint32_t measure = 0;
+    size_t at = 0;
+    while (at < length && (is_digit(cell[at]) || cell[at] == '.')) at++;
+    for (size_t i = at; i < length && length - at < ST_MEASURE_BYTES; i++) measure = measure << 8 | (unsigned char)cell[i];
+    if (measure == wanted) return 1; /* nearly always */
+    const size_t used = st_measure_take(cell, length, bare, &measure);
+    for (size_t i = 0; i < used; i++)
+        if (bare[i] >= 'A' && bare[i] <= 'z' && bare[i] != 'e' && bare[i] != 'E') return 0;
+    return used > 0 && measure == wanted;
+}
+
+void st_unit_counts_add_cell(st_unit_counts *counts, const st_dialect *dialect, const char *cell, size_t length, double value) {
+    const st_cell_rules *rules = &dialect->cells;
+    const int is_size = rules->cells == ST_CELLS_UNITS;
+    if ((!is_size && !has_spans(rules)) || value == 0 || !isfinite(value)) return; /* these are the same in any unit */
+    for (size_t i = 1; dialect->place_count > 0 && i < length; i++)
+        if (cell[i - 1] == ' ' && (cell[i] == '(' || cell[i] == '/')) length = i; /* a remark follows */
+    while (length > 0 && (unsigned char)cell[length - 1] <= ' ') length--;
+    if (length == 0) return;
+    const char last = cell[length - 1];
+    if ((is_digit(last) || last == rules->decimal) && memchr(cell, ':', length) == NULL)
+        counts->bare++;
+    else if (is_size && last == 'm')
+        counts->millis++;
+    else
+        counts->converted += is_size || !has_measure(cell, length, rules->cells == ST_CELLS_DURATIONS ? 's' : rules->measure);
+}
+
+void st_unit_counts_add_word(st_unit_counts *counts, const st_dialect *dialect, const char *stop, const char *end) {
+    const int is_time = has_zones(dialect);
+    if (!is_time && (dialect->next_unit == 0 || !is_digit(stop[-1]))) return;
+    const st_plain_field word = st_next_word(stop, end);
+    const double factor = is_time ? 0 : st_unit_factor(dialect->cells.cells, &word);
+    counts->words += is_time ? st_is_zone(&word) : factor != 0 && factor != dialect->next_unit;
+}
+
+void st_unit_counts_add(st_unit_counts *counts, const st_unit_counts *more) {
+    counts->bare += more->bare;
+    counts->converted += more->converted;
+    counts->millis += more->millis;
+    counts->words += more->words;
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* unit_words.c - a word is a unit where a 1 before it makes a size or a span of time. */
+#include "delimited/unit_words.h"
+
+#include <string.h>
+
+#include "delimited/durations.h"
+#include "delimited/units.h"
+
+static int is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }
+
+st_plain_field st_next_word(const char *at, const char *end) {
+    while (at < end && (*at == ' ' || *at == '\t')) at++;
+    const char *stop = at;
+    while (stop < end && *stop != ' ' && *stop != '\t') stop++;
+    if (stop > at && is_one_of(stop[-1], ",;:.)]")) stop--;
+    return (st_plain_field){.text = at, .length = (size_t)(stop - at)};
+}
+
+double st_unit_factor(int32_t cells, const st_plain_field *word) {
+    enum { LONGEST = 14 };
+    char one[1 + LONGEST + ST_CELL_SLACK] = "1";
+    double factor;
+    uint32_t rest;
+    if (word->length == 0 || word->length > LONGEST) return 0;
+    for (size_t i = 0; i < word->length; i++)
+        if ((unsigned char)word->text[i] < 'A') return 0; /* a digit or a mark */
+    memcpy(one + 1, word->text, word->length);
+    if (cells != ST_CELLS_UNITS && st_duration_read(one, 1 + word->length, '.', 0, &factor)) return -factor;
+    if (st_units_read(one, 1 + word->length, '.', &factor, &rest)) return factor;
+    return st_duration_read(one, 1 + word->length, '.', 0, &factor) ? -factor : 0;
+}
+
+const char *st_unit_end(int32_t cells, const char *stop, const char *end) {
+    const st_plain_field word = st_next_word(stop, end);
+    const double factor = word.text == stop + 1 && *stop == ' ' ? st_unit_factor(cells, &word) : 0;
+    return (cells == ST_CELLS_UNITS ? factor > 0 : factor < 0) ? word.text + word.length : stop;
+}
+
+int st_is_zone(const st_plain_field *word) {
+    static const char names[] =
+        " ACDT ACST ADT AEDT AEST AKDT AKST AST AWST BRT BST CAT CDT CEST CET CST EAT EDT EEST EET EST HDT HKT HST IDT IST JST KST"
+        " MDT MEST MESZ MET MEZ MSK MST NDT NST NZDT NZST PDT PKT PST SAST SGT SST WAT WEST WET WIB WIT WITA ";
+    char name[8] = " ";
+    if (word->length < 3 || word->length > 4 || word->text[0] < 'A' || word->text[0] > 'Z') return 0;
+    memcpy(name + 1, word->text, word->length);
+    name[1 + word->length] = ' ';
+    return strstr(names, name) != NULL;
+}
