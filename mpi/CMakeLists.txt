@@ -1,5 +1,28 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # Rank-K over the processes of an MPI program: a library of its own, so that the core needs no MPI.
+# It is built with the rest; or alone, by cmake -S mpi, against an installed SpiralTorch and whichever MPI a cluster has.
+if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+    cmake_minimum_required(VERSION 3.25)
+    project(spiraltorch_mpi LANGUAGES C DESCRIPTION "Exact, deterministic Rank-K selection")
+    include(GNUInstallDirs)
+    if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
+        set(CMAKE_BUILD_TYPE Release CACHE STRING "Build type" FORCE)
+    endif()
+    set(CMAKE_C_STANDARD 17)
+    set(CMAKE_C_VISIBILITY_PRESET hidden)
+    set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+    find_package(spiraltorch 0.2 REQUIRED)
+    find_package(MPI REQUIRED COMPONENTS C)
+    find_package(Threads REQUIRED)
+    include(../cmake/st_pkg_config.cmake)
+    add_library(st_compile INTERFACE)
+    set(PROJECT_VERSION ${spiraltorch_VERSION})
+    set(ST_INSTALL ON)
+    if(TARGET spiraltorch::shared)
+        set(usual_kind shared)
+    endif()
+endif()
+
 file(GLOB mpi_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/*.c")
 if(usual_kind STREQUAL "shared")
     add_library(spiraltorch_mpi SHARED ${mpi_sources})

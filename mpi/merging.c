@@ -96,7 +96,8 @@ static st_status select_fronts(st_mpi_call *call, const struct fronts *fronts, c
     return status;
 }
 
-static st_status reduce_rows(const st_mpi_call *call, struct fronts *fronts, char *rows) {
+/* own: this process's rows. At a root they are a copy: MPICH 4.0.2 crashes on MPI_IN_PLACE where that is not its machine's first. */
+static st_status reduce_rows(const st_mpi_call *call, struct fronts *fronts, const char *own, char *rows) {
     MPI_Datatype type;
     MPI_Op merge;
     pthread_once(&fronts_key_made, make_fronts_key);
@@ -112,7 +113,8 @@ static st_status reduce_rows(const st_mpi_call *call, struct fronts *fronts, cha
         if (call->root == -1)
             status = st_mpi_status(MPI_Allreduce(MPI_IN_PLACE, slice, count, type, merge, call->comm));
         else
-            status = st_mpi_status(MPI_Reduce(call->answers ? MPI_IN_PLACE : slice, slice, count, type, merge, call->root, call->comm));
+            status = st_mpi_status(
+                MPI_Reduce(own + (size_t)at * fronts->row_bytes, call->answers ? slice : NULL, count, type, merge, call->root, call->comm));
     }
     MPI_Op_free(&merge);
     MPI_Type_free(&type);
@@ -141,22 +143,25 @@ st_status st_mpi_merge_fronts(st_mpi_call *call, int64_t front) {
     /* Selections have refused every NaN already. */
     fronts.nan_rule = call->request.nan_rule == ST_NAN_ERROR ? ST_NAN_GREATEST : call->request.nan_rule;
     char *rows = calloc((size_t)call->output_rows, fronts.row_bytes);
+    const int is_root = call->root != -1 && call->answers;
+    char *own = is_root ? calloc((size_t)call->output_rows, fronts.row_bytes) : rows;
     int64_t *lengths = call->ragged ? calloc((size_t)call->output_rows, sizeof *lengths) : NULL;
     st_status status = st_mpi_check_outputs(call);
-    if (status == ST_OK && (rows == NULL || (call->ragged && lengths == NULL)))
+    if (status == ST_OK && (rows == NULL || own == NULL || (call->ragged && lengths == NULL)))
         status = st_mpi_fail(ST_E_MEMORY, "no memory for %lld entries of %lld rows", (long long)front, (long long)call->output_rows);
     else if (status == ST_OK)
-        status = select_fronts(call, &fronts, rows);
+        status = select_fronts(call, &fronts, own);
     for (int64_t row = 0; row < call->output_rows && lengths != NULL && status == ST_OK; row++) lengths[row] = st_mpi_row_count(call, row);
     status = st_mpi_agree(call, status);
     if (status == ST_OK && call->ragged) status = st_mpi_sum_lengths(call, lengths);
     if (status == ST_OK) {
-        status = reduce_rows(call, &fronts, rows);
+        status = reduce_rows(call, &fronts, own, rows);
         if (status == ST_OK) status = fronts.status;
         if (status == ST_OK && call->answers) status = write_answer(call, &fronts, rows, lengths);
         status = st_mpi_agree(call, status);
     }
     free(lengths);
+    if (is_root) free(own);
     free(rows);
     return status;
 }

@@ -64,8 +64,11 @@ if(ST_BUILD_TESTS)
     # Programs for mpiexec, which tests/mpi/test_mpi.py runs. The first two bring the library's files, with bounds that small rows reach.
     if(TARGET spiraltorch_mpi)
         file(GLOB mpi_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/mpi/*.c")
-        foreach(name IN ITEMS mpi_check mpi_faults mpi_median)
-            if(name STREQUAL mpi_median)
+        foreach(name IN ITEMS mpi_check mpi_faults mpi_median mpi_check_plain)
+            if(name STREQUAL mpi_check_plain) # by MPI's own calls, which wait busily: for no more processes than processors
+                add_executable(${name} mpi/mpi_check.c property/rank_case.c)
+                target_link_libraries(${name} PRIVATE spiraltorch_mpi st_compile m)
+            elseif(name STREQUAL mpi_median)
                 add_executable(${name} mpi/${name}.c mpi/patient_mpi.c property/rank_case.c)
                 target_link_libraries(${name} PRIVATE spiraltorch_mpi st_compile)
             else()
