@@ -57,7 +57,9 @@ if(NOT ST_INSTALL)
     return()
 endif()
 install(TARGETS spiraltorch_python LIBRARY DESTINATION spiraltorch COMPONENT python EXCLUDE_FROM_ALL)
-if(NOT SKBUILD) # scikit-build-core takes the files from the source tree itself
+if(SKBUILD) # pip puts a wheel's scripts beside its Python
+    install(TARGETS spiraltorch RUNTIME DESTINATION "${SKBUILD_SCRIPTS_DIR}" COMPONENT python EXCLUDE_FROM_ALL)
+else() # scikit-build-core takes the files from the source tree itself
     foreach(file IN LISTS package_files)
         get_filename_component(folder "${file}" DIRECTORY)
         install(FILES "${file}" DESTINATION "${folder}" COMPONENT python EXCLUDE_FROM_ALL)

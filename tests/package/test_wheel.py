@@ -127,7 +127,7 @@ def test_the_source_distribution_has_what_git_has(sdist, committed):
 
 def test_what_is_in_the_wheel(wheel, committed):
     assert re.fullmatch(rf"{re.escape(DISTRIBUTION)}-cp311-abi3-linux_\w+\.whl", wheel.name)
-    assert wheel.stat().st_size < 3_000_000
+    assert wheel.stat().st_size < 4_000_000
     info = f"{DISTRIBUTION}.dist-info"
     folder = "bindings/python/"
     python_files = {name[len(folder):] for name in committed if name.startswith(folder + "spiraltorch/")}
@@ -135,7 +135,7 @@ def test_what_is_in_the_wheel(wheel, committed):
     with zipfile.ZipFile(wheel) as archive:
         names = set(archive.namelist())
         assert names == python_files | {"spiraltorch/_engine.abi3.so", f"{info}/METADATA", f"{info}/WHEEL", f"{info}/RECORD",
-                                        f"{info}/licenses/LICENSE"}
+                                        f"{info}/licenses/LICENSE", f"{DISTRIBUTION}.data/scripts/spiraltorch"}
         assert archive.read(f"{info}/licenses/LICENSE") == (ROOT / "LICENSE").read_bytes()
         metadata = email.message_from_bytes(archive.read(f"{info}/METADATA"))
     assert {"spiraltorch/py.typed", "spiraltorch/__init__.py"} <= names
@@ -170,6 +170,12 @@ def installed(python, wheel, tmp_path_factory):
 
 def test_the_wheel_ranks(installed, tmp_path):
     assert rank(installed, tmp_path)
+
+
+def test_the_program_comes_along(installed, tmp_path):
+    (tmp_path / "times").write_text("3\n9\n4\n", encoding="utf-8")
+    for program in ([installed.parent / "spiraltorch"], [installed, "-m", "spiraltorch"]):
+        assert run([*program, "topk", "-k", "1", "times"], tmp_path, SPIRALTORCH_HOME=tmp_path / "state") == "0\t0\t1\t9\n"
 
 
 def test_a_namesake_is_named(installed, tmp_path):

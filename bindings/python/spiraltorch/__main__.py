@@ -1,23 +1,56 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""python -m spiraltorch FILE ARGUMENTS runs a program that was written for PyTorch, without PyTorch and as it is."""
+"""usage: python -m spiraltorch FILE.py ARGUMENTS    runs a program that was written for PyTorch, without PyTorch and as it is
+       python -m spiraltorch COMMAND ARGUMENTS    runs the program spiraltorch; --help lists its commands"""
 from __future__ import annotations
 
+import importlib.metadata
 import os
+import pathlib
 import runpy
+import signal
 import sys
 
+from . import wgpu_native
 from .meaning import as_torch
 
 
-def main() -> None:
-    if len(sys.argv) < 2 or sys.argv[1].startswith("-"):
-        sys.exit("usage: python -m spiraltorch FILE ARGUMENTS\n" + str(__doc__))
+def _run_file() -> None:
     del sys.argv[0]
     if not os.path.exists(sys.argv[0]):
         sys.exit(f"spiraltorch: there is no file {sys.argv[0]}")
     sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[0]))  # as for python FILE
     as_torch()
     runpy.run_path(sys.argv[0], run_name="__main__")
+
+
+def _program() -> pathlib.Path | None:
+    """That of the build whose python folder this is; or where pip has put it, which need not be on the PATH."""
+    package = pathlib.Path(__file__).parent
+    places = [package.parents[1] / "spiraltorch"] if (package.parents[1] / "CMakeCache.txt").is_file() else []
+    for distribution in importlib.metadata.distributions(name="spiraltorch-c"):
+        places += [pathlib.Path(str(each.locate())) for each in distribution.files or () if each.name == "spiraltorch"]
+    places.append(package.parent / "bin/spiraltorch")  # after pip install --target
+    return next((each for each in places if each.is_file()), None)
+
+
+def _run_program() -> None:
+    program, library = _program(), wgpu_native.path()
+    if program is None:
+        sys.exit("spiraltorch: this package came without the program; sh quickstart.sh in a clone builds it")
+    if library is not None:
+        os.environb[b"ST_WGPU_LIBRARY"] = library
+    for ignored in (signal.SIGPIPE, signal.SIGXFSZ):  # by Python, and a program would inherit that
+        signal.signal(ignored, signal.SIG_DFL)
+    os.execv(program, ["spiraltorch", *sys.argv[1:]])
+
+
+def main() -> None:
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    if sys.argv[1].endswith(".py"):
+        _run_file()
+    else:
+        _run_program()
 
 
 main()
