@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """st_mpi_rank on several processes of this machine, which speak over the loopback alone. ST_BUILD names the build."""
+import functools
 import importlib.util
 import os
 import re
@@ -13,14 +14,29 @@ import pytest
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ.get("ST_BUILD", str(ROOT / "build/release")))
 CONFIGS = os.environ.get("ST_TEST_MPI_CONFIGS", "200")
-# MPICH's launcher; it would look for other machines, and for a network that reaches them.
-LOCAL = ["mpiexec", "-launcher", "fork", "-iface", "lo", "-localhost", "127.0.0.1"]
-
-pytestmark = pytest.mark.skipif(shutil.which("mpiexec.hydra") is None, reason="no mpiexec of MPICH (Debian: mpich)")
 
 
-def launch(processes: int, command: list[str], **environment: str) -> str:
-    done = subprocess.run([*LOCAL, "-n", str(processes), *command], capture_output=True, text=True, timeout=300, check=False,
+def found_by_cmake(name: str) -> str:
+    cache = BUILD / "CMakeCache.txt"
+    found = re.search(rf"^{name}:FILEPATH=(/.*)$", cache.read_text(encoding="utf-8") if cache.is_file() else "", re.M)
+    return found[1] if found else ""
+
+
+LAUNCHER = found_by_cmake("MPIEXEC_EXECUTABLE")
+pytestmark = pytest.mark.skipif(not LAUNCHER, reason="CMake found no mpiexec (Debian: mpich)")
+
+
+@functools.cache
+def local(launcher: str) -> list[str]:
+    """With the options that keep it from looking for other machines, and for a network that reaches them."""
+    if "HYDRA" in subprocess.run([launcher, "--version"], capture_output=True, text=True, check=False).stdout:
+        return [launcher, "-launcher", "fork", "-iface", "lo", "-localhost", "127.0.0.1"]
+    return [launcher, "--allow-run-as-root", "--oversubscribe", "--mca", "pml", "ob1", "--mca", "btl", "self,vader", "--mca",
+            "oob_tcp_if_include", "lo"]
+
+
+def launch(processes: int, command: list[str], launcher: str = LAUNCHER, **environment: str) -> str:
+    done = subprocess.run([*local(launcher), "-n", str(processes), *command], capture_output=True, text=True, timeout=300, check=False,
                           env={**os.environ, "FI_PROVIDER": "tcp", "FI_TCP_IFACE": "lo", **environment})
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
@@ -36,6 +52,30 @@ def run(processes: int, program: str, *arguments: str) -> str:
 def test_random_requests():
     """Seeded by the time; a failure prints the seed for --seed with --configs 1."""
     assert f" {CONFIGS} configurations, 0 failures" in run(6, "tests/mpi/mpi_check", "--configs", CONFIGS)
+
+
+def test_random_requests_by_mpis_own_calls():
+    """Half of them have one process."""
+    assert " 2000 configurations, 0 failures" in run(2, "tests/mpi/mpi_check_plain", "--configs", "2000")
+
+
+@pytest.mark.parametrize("family", ["mpich", "openmpi"])
+def test_the_library_alone_against_an_installed_one(family, tmp_path):
+    compiler, launcher = shutil.which(f"mpicc.{family}"), shutil.which(f"mpiexec.{family}")
+    if compiler is None or launcher is None:
+        pytest.skip(f"no mpicc.{family} (Debian: lib{family}-dev)")
+    core, own = tmp_path / "core", tmp_path / "own"
+    for command in (["cmake", "--install", BUILD, "--prefix", core],
+                    ["cmake", "-G", "Ninja", "-S", ROOT / "mpi", "-B", tmp_path / "build", f"-DCMAKE_PREFIX_PATH={core}",
+                     f"-DMPI_C_COMPILER={compiler}", "-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_INSTALL_LIBDIR=lib"],
+                    ["cmake", "--build", tmp_path / "build"], ["cmake", "--install", tmp_path / "build", "--prefix", own]):
+        subprocess.run(command, check=True, timeout=300)
+    folders = [own / "lib", next(core.glob("lib/**/libspiraltorch.so")).parent]
+    subprocess.run([compiler, ROOT / "tests/mpi/mpi_check.c", ROOT / "tests/property/rank_case.c", f"-I{ROOT}/tests/property",
+                    f"-I{own}/include", f"-I{core}/include", *(f"-L{each}" for each in folders), "-lspiraltorch_mpi", "-lspiraltorch", "-lm",
+                    "-o", tmp_path / "check"], check=True, timeout=300)
+    configs = "50" if family == "mpich" else "2000"  # MPICH has had its 2000
+    assert " 0 failures" in launch(2, [str(tmp_path / "check"), "--configs", configs], launcher, LD_LIBRARY_PATH=":".join(map(str, folders)))
 
 
 def test_faults():
@@ -105,8 +145,11 @@ def test_mpi4py(tmp_path):
     environment = python_environment()
     if not (Path(os.environ.get("ST_TEST_PYTHON_PEERS", "")) / "mpi4py").is_dir():
         pytest.skip("ST_TEST_PYTHON_PEERS names no folder with mpi4py: tools/get_python_peers.sh makes one")
+    if "-launcher" not in local(LAUNCHER):
+        pytest.skip("CMake found another MPI than MPICH")
     (tmp_path / "libmpi.so.12").symlink_to(next(Path("/usr/lib").glob("*/libmpich.so.12")))
     program = example_of("mpi4py") + PYTHON_MAIN.format(library="numpy", rank="MPI.COMM_WORLD.rank", size="MPI.COMM_WORLD.size")
+    program += "assert quantile(whole[first:end], 0.99) == st.quantile(whole, 0.99)"
     launch(3, [sys.executable, "-c", program], LD_LIBRARY_PATH=str(tmp_path), **environment)
 
 

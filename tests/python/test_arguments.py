@@ -26,7 +26,6 @@ class Index:
     ({"device": 0}, TypeError, "device: expected a string"), ({"x": [3.0, 1.0]}, TypeError, "x: expected an array"),
     ({"x": X.astype(complex)}, TypeError, "x: elements of complex128 cannot be ranked"), ({"x": X > 3}, TypeError, "x: elements of bool"),
     ({"x": numpy.array(["a", "b"])}, TypeError, "x: elements of <U1"), ({"x": numpy.array([object()])}, TypeError, "x: "),
-    ({"x": numpy.array([0], "M8[s]")}, TypeError, r"x: .*; give their integers, x.astype\('int64'\)"),
     ({"x": numpy.float64(3)}, ValueError, "x: is a single element.*dim=None"),
     ({"x": X.astype(">f8")}, ValueError, r"x: has the byte order of another machine.*newbyteorder\('='\)"),
     ({"x": numpy.ma.masked_array(X, X > 3)}, TypeError, "x: is a masked array.*filled"), ({"x": None}, TypeError, "x: expected an array"),

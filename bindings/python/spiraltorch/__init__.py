@@ -59,7 +59,7 @@ if TYPE_CHECKING:
     from . import (
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
         distributions as distributions, fft as fft, lorentz as lorentz, models as models, nn as nn, optim as optim, poincare as poincare,
-        torch as torch, transformers as transformers, utils as utils, zspace as zspace,
+        torch as torch, transformers as transformers, utils as utils, xarray as xarray, zspace as zspace,
     )
     from .amp import autocast as autocast
     from .drawing import (
@@ -79,6 +79,7 @@ if TYPE_CHECKING:
         squeeze as squeeze, std as std, sub as sub, sum as sum, t as t, transpose as transpose, unsqueeze as unsqueeze, var as var,
     )
     from .indexes import Index, Neighbours
+    from .partial_quantile import PartialQuantile
     from .making import (
         arange as arange, cat as cat, empty as empty, empty_like as empty_like, eye as eye, from_numpy as from_numpy, full as full,
         full_like as full_like, ones as ones, ones_like as ones_like, stack as stack, tensor as tensor, zeros as zeros,
@@ -129,7 +130,7 @@ _compiling.await_compiler()
 
 
 # Names that need no other package, but that most programs do without, and where they are.
-_SELDOM = {"Index": ".indexes", "Neighbours": ".indexes", "QuantileSketch": ".sketches"}
+_SELDOM = {"Index": ".indexes", "Neighbours": ".indexes", "PartialQuantile": ".partial_quantile", "QuantileSketch": ".sketches"}
 
 # By PyTorch's names, and where they are.
 _LEARNING = {name: module for module, names in {
@@ -150,7 +151,7 @@ _LEARNING = {name: module for module, names in {
     ".typed_tensors": "DoubleTensor FloatTensor LongTensor",
 }.items() for name in names.split()}
 _ELSEWHERE = {"bool": "bool_", "double": "float64", "float": "float32", "long": "int64"}  # under names that Python's own do not have
-_MODULES = {"dask": "dask", "torch": "torch", "transformers": "torch", **dict.fromkeys(
+_MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", **dict.fromkeys(
     "accelerator amp backends cuda distributed distributions fft lorentz models nn optim poincare utils zspace".split(), "numpy")}
 
 
@@ -193,6 +194,7 @@ __all__ = [
     "Error",
     "Index",
     "Neighbours",
+    "PartialQuantile",
     "Plan",
     "QuantileSketch",
     "Sample",

@@ -193,9 +193,11 @@ def merge(
     offsets: Iterable[int] | None = None,
 ) -> TopK[Any]: ...
 def quantile(
-    x: _Exporter | _Buffer | _Viewed, q: Any, dim: int | None = None, *, method: _Method = "linear", keepdim: bool = False,
-    nan: _NanUse = "propagate", device: str | None = "auto", axis: int | None = ..., keepdims: bool = ...,
+    x: _Exporter | _Buffer | _Viewed, q: Any, dim: int | Sequence[int] | None = None, *, method: _Method = "linear", keepdim: bool = False,
+    nan: _NanUse = "propagate", device: str | None = "auto", axis: int | Sequence[int] | None = ..., keepdims: bool = ...,
+    weights: Any = None,
 ) -> Any: ...
+def as_numpy(x: Any, /) -> Any: ...
 def stream_quantile(
     chunks: Iterable[Any] | _Exporter | _Buffer | _Viewed | Callable[[], Any], q: Any, *, method: _Method = "linear",
     nan: _NanUse = "propagate",

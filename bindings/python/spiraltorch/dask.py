@@ -28,7 +28,8 @@ except ImportError as error:
     missing = (error.name or "dask").partition(".")[0]
     raise ImportError(f"spiraltorch.dask needs the package {missing}: pip install 'spiraltorch-c[dask]'", name=missing) from error
 
-from . import dask_chunks as chunks
+from . import dask_chunks as chunks, dask_groups as groups, part_quantiles as parts, regions
+from .wider_quantiles import axes_of
 
 da: Any = dask.array  # its types do not have all that it has
 
@@ -36,27 +37,20 @@ TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
     from ._engine import TopK, _Method, _NanRule, _NanUse
 
-__all__ = ["median", "quantile", "topk"]
-CELLS = np.empty(0, dtype=object)
+__all__ = ["median", "nlargest", "nsmallest", "quantile", "topk"]
 
 
 def _array(x: Any) -> Any:
     """The Dask array that x is, or has: a series or a table of dask.dataframe, an array of xarray."""
-    if hasattr(x, "dtype") and not isinstance(x.dtype, np.dtype) and getattr(x.dtype, "kind", "O") in "iuf":
-        raise TypeError(f"x: is a series of {x.dtype}, which may have gaps; give x.astype('float64'), where they are NaN")
+    if hasattr(x, "map_partitions") and hasattr(x, "dtype") and not isinstance(x.dtype, np.dtype):
+        x = groups.plain_series(x)
     found = x.to_dask_array() if hasattr(x, "to_dask_array") else x
     if not isinstance(found, da.Array):
         found = getattr(x, "data", x)
     if isinstance(found, da.Array):
-        chunks.refuse_mask(getattr(found, "_meta", None))
+        regions.refuse_mask(getattr(found, "_meta", None))
         return found
     raise TypeError(f"x: expected a Dask array or series, got {type(x)}; spiraltorch has the same functions for arrays in memory")
-
-
-def _axes(x: Any, dim: int | None, axis: Any) -> tuple[int, ...]:
-    """What is ranked together, by arguments that the engine has accepted."""
-    given = dim if axis is ... else axis
-    return tuple(range(x.ndim)) if given is None else (int(given) % x.ndim,)
 
 
 def _read_again(x: Any, bounds: Any) -> Any:
@@ -108,7 +102,7 @@ def topk(x: Any, k: int, dim: int | None = -1, largest: bool = True, sorted: boo
     """
     x = _array(x)
     probe = _engine.topk(np.zeros((1,) * x.ndim, x.dtype), 1, dim, largest, sorted, nan=nan, axis=axis)
-    axes = _axes(x, dim, axis)
+    axes = axes_of(dim if axis is ... else axis, ..., x.ndim)
     length = math.prod(x.shape[one] for one in axes)
     if not hasattr(k, "__index__"):
         raise TypeError(f"k: expected an integer, got {type(k)}")
@@ -124,11 +118,14 @@ def topk(x: Any, k: int, dim: int | None = -1, largest: bool = True, sorted: boo
                           for which, dtype in (("values", probe.values.dtype), ("places", "i8"))))
 
 
-def quantile(x: Any, q: Any, dim: int | None = None, *, method: _Method = "linear", keepdim: bool = False, nan: _NanUse = "propagate",
-             axis: Any = ..., keepdims: Any = ...) -> Any:
+def quantile(x: Any, q: Any, dim: Any = None, *, method: _Method = "linear", keepdim: bool = False, nan: _NanUse = "propagate",
+             axis: Any = ..., keepdims: Any = ..., by: Any = None) -> Any:
     """Quantiles along an axis, exact, as spiraltorch.quantile finds them.
 
-    x: as in topk. All else as in spiraltorch.quantile.
+    x: as in topk. All else as in spiraltorch.quantile, but for weights.
+    by: for a series, another one of the same table, or a list of such, that has each row's group. No row moves to its group. The answer
+        is a series of dask.dataframe by group, and by q behind that where q is a sequence, as of pandas' groupby. That passes NaN over:
+        here it is nan='omit'.
     Each chunk is read twice, and made anew for the second time unless it is in memory. The first reading finds bounds for the wanted
     elements; the second brings together what lies between them: of a chunk with n elements about 4.5 times the root of n, for each
     quantile and row.
@@ -141,32 +138,36 @@ def quantile(x: Any, q: Any, dim: int | None = None, *, method: _Method = "linea
     >>> spiraltorch.dask.quantile(x, [0.5, 0.999]).compute().tolist()
     [249500.5, 996005.997]
     """
+    if by is not None:
+        if dim is not None or axis is not ... or keepdim or keepdims is not ...:
+            raise TypeError("by: goes with a series, which has no axes to choose or keep")
+        return groups.quantile(x, q, by, method, nan)
     x = _array(x)
     probe = np.zeros((1,) * x.ndim, x.dtype)
     dtype = _engine.quantile(probe, q, dim, method=method, keepdim=keepdim, nan=nan, axis=axis, keepdims=keepdims).dtype
-    axes = _axes(x, dim, axis)
+    axes = axes_of(dim, axis, x.ndim)
     if math.prod(x.shape[one] for one in axes) == 0 and math.prod(x.shape[one] for one in range(x.ndim) if one not in axes) != 0:
         raise ValueError("x: has no elements to rank")
     wanted = np.asarray(q, dtype="f8")
     keeps = bool(keepdim if keepdims is ... else keepdims)
     every = tuple(range(x.ndim))
     batch = tuple(one for one in every if one not in axes)
-    sketch = _each(chunks.sketch_of_chunk, every, x, every, axes=axes, quantiles=wanted.size)
-    bounds = _each(chunks.bounds_of_cells, batch, sketch, every, dims=len(batch), q=wanted.reshape(-1).tolist(), method=method)
+    sketch = _each(parts.sketch_of_chunk, every, x, every, axes=axes, q=wanted.reshape(-1).tolist())
+    bounds = _each(parts.bounds_of_cells, batch, sketch, every, dims=len(batch), q=wanted.reshape(-1).tolist(), method=method)
     again = _read_again(x, bounds)
-    counts = _each(chunks.counts_of_chunk, every, again, every, bounds, batch, axes=axes)
+    counts = _each(parts.counts_of_chunk, every, again, every, bounds, batch, axes=axes)
     new = {x.ndim: wanted.size} if wanted.ndim else {}
     out = tuple(new) + tuple(one + x.ndim + 1 if one in axes else one for one in every if keeps or one in batch)
     new |= {one + x.ndim + 1: 1 for one in axes if keeps}
-    return _each(chunks.quantiles_of_cells, out, counts, every, bounds, batch, *_holes(x, axes, nan), axes=axes, result=dtype, nan=nan,
+    return _each(parts.quantiles_of_cells, out, counts, every, bounds, batch, *_holes(x, axes, nan), axes=axes, result=dtype, nan=nan,
                  keeps=keeps, is_one=wanted.ndim == 0, dtype=dtype, new_axes=new)
 
 
-def median(x: Any, dim: int | None = None, *, method: _Method = "lower", keepdim: bool = False, nan: _NanUse = "propagate",
-           axis: Any = ..., keepdims: Any = ...) -> Any:
+def median(x: Any, dim: Any = None, *, method: _Method = "lower", keepdim: bool = False, nan: _NanUse = "propagate",
+           axis: Any = ..., keepdims: Any = ..., by: Any = None) -> Any:
     """The median along an axis, exact, as spiraltorch.median finds it: of an even number the lower of the two in the middle.
 
-    x: as in topk. All else as in spiraltorch.median; how it works and what it raises, as in quantile.
+    x: as in topk. All else as in spiraltorch.median; by, how it works and what it raises, as in quantile.
 
     Returns a Dask array.
 
@@ -174,4 +175,20 @@ def median(x: Any, dim: int | None = None, *, method: _Method = "lower", keepdim
     >>> spiraltorch.dask.median(dask.array.from_array([[4, 1, 3, 2], [9, 7, 8, 6]], chunks=2), dim=1).compute().tolist()
     [2, 7]
     """
-    return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, axis=axis, keepdims=keepdims)
+    return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, axis=axis, keepdims=keepdims, by=by)
+
+
+def nlargest(frame: Any, n: int, column: Any, by: Any) -> Any:
+    """The n rows of each group that have the largest values in a column. Of equals the first comes first, and NaN comes last.
+
+    frame: a table of dask.dataframe. by: the name of the column that has each row's group, or a list of names. Rows without a group
+        are left out. Each partition gives n rows of each group, and no others leave it.
+
+    Returns such a table of one partition, with whole rows and their index, group after group. KeyError names a column that it lacks.
+    """
+    return groups.first_rows(frame, n, column, by, False)
+
+
+def nsmallest(frame: Any, n: int, column: Any, by: Any) -> Any:
+    """The same with the smallest values. Returns and raises what nlargest does; KeyError names a column that the table lacks."""
+    return groups.first_rows(frame, n, column, by, True)

@@ -6,20 +6,23 @@ from ._engine import quantile
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
+    from collections.abc import Sequence
     from typing import Any
 
     from ._engine import _Buffer, _Exporter, _Method, _NanUse, _Viewed
 
 
-def median(x: _Exporter | _Buffer | _Viewed, dim: int | None = None, *, method: _Method = "lower", keepdim: bool = False,
-           nan: _NanUse = "propagate", device: str | None = "auto", axis: Any = ..., keepdims: Any = ...) -> Any:
+def median(x: _Exporter | _Buffer | _Viewed, dim: int | Sequence[int] | None = None, *, method: _Method = "lower",
+           keepdim: bool = False, nan: _NanUse = "propagate", device: str | None = "auto", axis: Any = ..., keepdims: Any = ...,
+           weights: Any = None) -> Any:
     """The median along an axis, by selection in place of a sort.
 
-    x: as in topk. dim, or axis: the axis; None, as in NumPy and torch, takes all elements. keepdim=True, or keepdims=True,
-        leaves 1 in place of the axis.
+    x: as in topk. dim, or axis: the axis, or a tuple of axes; None, as in NumPy and torch, takes all elements. keepdim=True, or
+        keepdims=True, leaves 1 in place of the axis.
     method: of an even number of elements the lower of the two in the middle, as torch has it; "linear", as in NumPy, is
         half-way between the two; and all other methods of quantile.
     nan: a row with NaN gives NaN ("propagate"), is ranked without them ("omit"), or is an "error".
+    weights: as in quantile. The median is the least element up to which at least half of the weight lies.
 
     Returns an array of x's library: of x's dtype, or float64 where x has integers and the method can lie between two.
     Raises what topk raises. midk2d and rank_window say where the median is.
@@ -31,4 +34,4 @@ def median(x: _Exporter | _Buffer | _Viewed, dim: int | None = None, *, method: 
     >>> spiraltorch.median(x, dim=1, method="linear").tolist()
     [2.5, 7.5]
     """
-    return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims)
+    return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims, weights=weights)

@@ -57,7 +57,7 @@ int st_py_refuse_dtype(const char *name, PyObject *dtype) {
     const char *words = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
     if (words != NULL && (strncmp(words, "datetime64", 10) == 0 || strncmp(words, "timedelta64", 11) == 0))
         PyErr_Format(PyExc_TypeError,
-                     "%s: elements of %U cannot be ranked; give their integers, %s.astype('int64'), of which NaT is the least", name, text,
+                     "%s: elements of %U are for topk, median and quantile alone; give their integers, %s.astype('int64'), of which NaT is the least", name, text,
                      name);
     else if (words != NULL)
         PyErr_Format(PyExc_TypeError,

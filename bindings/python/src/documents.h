@@ -113,11 +113,14 @@
     "[1, 1000]\n"
 
 #define ST_PY_DOC_QUANTILE                                                                                                       \
-    "quantile(x, q, dim=None, *, method='linear', keepdim=False, nan='propagate', device='auto', axis=..., keepdims=...)\n"      \
+    "quantile(x, q, dim=None, *, method='linear', keepdim=False, nan='propagate', device='auto', axis=..., keepdims=..., "       \
+    "weights=None)\n"                                                                                                            \
     "--\n\n"                                                                                                                     \
     "Quantiles along an axis, by selection in place of a sort.\n\n"                                                              \
-    "x: as in topk. q: a number in 0 to 1, or a sequence or an array of them. dim, or axis: the axis; None, as in NumPy\n"       \
-    "    and torch, takes all elements. keepdim=True, or keepdims=True, leaves 1 in place of the axis.\n"                        \
+    "x: as in topk. q: a number in 0 to 1, or a sequence or an array of them. dim, or axis: the axis, or a tuple of axes;\n"     \
+    "    None, as in NumPy and torch, takes all elements. keepdim=True, or keepdims=True, leaves 1 in place of each.\n"          \
+    "weights: numbers from 0 on, shaped as x or as what is ranked. A quantile is then the least element up to which at\n"        \
+    "    least q of the weight lies: the method inverted_cdf, and no other.\n"                                                   \
     "method: NumPy's names: linear, lower, higher, midpoint, nearest, inverted_cdf, averaged_inverted_cdf,\n"                    \
     "    closest_observation, interpolated_inverted_cdf, hazen, weibull, median_unbiased, normal_unbiased.\n"                    \
     "nan: a row with NaN gives NaN ('propagate'), is ranked without them ('omit'), or is an 'error'.\n\n"                        \

@@ -170,6 +170,7 @@ static PyMethodDef functions[] = {
     {"sample", FAST(st_py_sample), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_SAMPLE},
     {"candidates", FAST(st_py_candidates), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_CANDIDATES},
     {"logprobs", FAST(st_py_logprobs), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_LOGPROBS},
+    {"as_numpy", st_py_as_numpy, METH_O, "What a call would rank, as an array of NumPy."},
     {"quantile_places", st_py_quantile_places, METH_VARARGS, "Quantiles of so many elements as (rank below, rank above, way between them)."},
     {"set_num_threads", st_py_set_num_threads, METH_O, ST_PY_DOC_SET_NUM_THREADS},
     {"get_num_threads", st_py_get_num_threads, METH_NOARGS, ST_PY_DOC_GET_NUM_THREADS},

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "arrays.h"
+#include "in_python.h"
 
 /* The head of a dtype, and of an array. */
 struct descr {
@@ -194,6 +195,7 @@ static PyObject *numbers_of(PyObject *object, PyObject *view) {
 int st_py_numpy_view(st_py_state *state, PyObject *object, const char *name, st_py_array *array) {
     PyObject *type = (PyObject *)Py_TYPE(object);
     if (!PyObject_HasAttr(type, ST_PY_INTERNED(state, __array__)) && !PyObject_HasAttr(type, ST_PY_INTERNED(state, __array_interface__))) return 0;
+    if (st_py_warn_of_lazy(object, name) < 0) return -1;
     PyObject *module = PyImport_ImportModule("numpy");
     array->view = module == NULL ? NULL : PyObject_CallMethod(module, "asarray", "O", object);
     Py_XDECREF(module);

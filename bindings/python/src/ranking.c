@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "in_python.h"
 #include "arguments.h"
 #include "explaining.h"
 #include "lengths.h"
@@ -212,6 +213,20 @@ static PyObject *answer(PyObject *module, const question *asked) {
 
 #define NAME(name) ST_PY_NAME_##name
 
+static PyObject *topk_of_times(const question *asked) {
+    const char *const names[] = {"dim", "sorted", "nan", "lengths", "device"};
+    PyObject *const given[] = {asked->dim, asked->sorted, asked->nan, asked->lengths, asked->device};
+    PyObject *arguments = PyTuple_Pack(2, asked->x, asked->k), *found = NULL;
+    PyObject *words = Py_BuildValue("{sO}", "largest", asked->kind == ST_TOPK ? Py_True : Py_False);
+    int failed = arguments == NULL || words == NULL;
+    for (size_t i = 0; !failed && i < sizeof names / sizeof *names; i++)
+        failed = given[i] != NULL && PyDict_SetItemString(words, names[i], given[i]) < 0;
+    if (!failed) found = st_py_call_in("spiraltorch.times", "topk", arguments, words);
+    Py_XDECREF(words);
+    Py_XDECREF(arguments);
+    return found;
+}
+
 PyObject *st_py_topk(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
     static const st_py_signature signature = {
         "topk", 0, 5, 2, 10,
@@ -223,7 +238,9 @@ PyObject *st_py_topk(PyObject *module, PyObject *const *arguments, Py_ssize_t co
     if (st_py_read_alias(&v[2], &axis_name, v[9], "axis") < 0 || st_py_read_flag(v[3], 1, &is_largest) < 0) return NULL;
     const question asked = {.kind = is_largest ? ST_TOPK : ST_BOTTOMK, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2],
                             .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7], .out = v[8]};
-    return answer(module, &asked);
+    PyObject *found = answer(module, &asked);
+    const int has_out = asked.out != NULL && asked.out != Py_None;
+    return found == NULL && !has_out && st_py_was_time(asked.x) ? topk_of_times(&asked) : found;
 }
 
 PyObject *st_py_explain(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {

@@ -6,6 +6,7 @@
 
 #include "arguments.h"
 #include "computing.h"
+#include "in_python.h"
 #include "narrow.h"
 #include "outcomes.h"
 #include "values.h"
@@ -130,23 +131,29 @@ int st_py_read_method(PyObject *given, int32_t *method) {
 
 int st_py_read_nan_use(PyObject *given, int32_t *nan) { return st_py_read_word(given, "nan", nan_words, nan); }
 
+static int is_list(PyObject *given) { return given != NULL && (PyTuple_Check(given) || PyList_Check(given)); }
+
 PyObject *st_py_quantile(PyObject *module, PyObject *arguments, PyObject *words) {
-    static char *names[] = {"x", "q", "dim", "method", "keepdim", "nan", "device", "axis", "keepdims", NULL};
+    static char *names[] = {"x", "q", "dim", "method", "keepdim", "nan", "device", "axis", "keepdims", "weights", NULL};
     st_py_state *state = st_py_state_of(module);
-    PyObject *given, *quantiles, *method = NULL, *nan = NULL, *device = NULL, *result = NULL;
+    PyObject *given, *quantiles, *weights = Py_None, *method = NULL, *nan = NULL, *device = NULL, *result = NULL;
     place where = {.keeps = 0};
     st_py_array x;
     st_py_job work = {.compute = st_py_compute_quantiles};
     double *q = NULL;
     int64_t lead;
-    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|O$OOOOOO:quantile", names, &given, &quantiles, &where.dim, &method, &where.keepdim, &nan,
-                                     &device, &where.axis, &where.keepdims))
+    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|O$OOOOOOO:quantile", names, &given, &quantiles, &where.dim, &method, &where.keepdim, &nan,
+                                     &device, &where.axis, &where.keepdims, &weights))
         return NULL;
-    if (st_py_is_tensor(state, given)) return st_py_call_for_tensors("_quantile", arguments, words);
+    int is_wider = weights != Py_None || is_list(where.dim) || is_list(where.axis);
+    if (!is_wider && st_py_is_tensor(state, given)) return st_py_call_for_tensors("_quantile", arguments, words);
     if (read_place(&where) < 0 || st_py_read_method(method, &work.method) < 0 || st_py_read_nan_use(nan, &work.nan) < 0 ||
         st_py_read_device(device, &work.device) < 0)
         return NULL;
-    if (st_py_read_quantiles(quantiles, &q, &lead) == 0 && st_py_array_import(state, given, "x", 0, &x) == 0) {
+    const int has_q = st_py_read_quantiles(quantiles, &q, &lead) == 0;
+    if (has_q && !is_wider && st_py_array_import(state, given, "x", 0, &x) < 0) {
+        is_wider = st_py_was_time(given);
+    } else if (has_q && !is_wider) {
         work.dtype = x.dtype;
         work.result = st_quantile_dtype(x.dtype, work.method);
         work.q = q;
@@ -155,7 +162,17 @@ PyObject *st_py_quantile(PyObject *module, PyObject *arguments, PyObject *words)
         st_py_array_release(&x);
     }
     free(q);
-    return result;
+    return has_q && is_wider ? st_py_call_in("spiraltorch.wider_quantiles", "quantile", arguments, words) : result;
+}
+
+PyObject *st_py_as_numpy(PyObject *module, PyObject *given) {
+    st_py_array x;
+    if (st_py_array_import(st_py_state_of(module), given, "x", 0, &x) < 0) return NULL;
+    PyObject *numpy = PyImport_ImportModule("numpy");
+    PyObject *found = numpy == NULL ? NULL : PyObject_CallMethod(numpy, "asarray", "O", x.object);
+    Py_XDECREF(numpy);
+    st_py_array_release(&x);
+    return found;
 }
 
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments) {

@@ -2,6 +2,7 @@
 /* value_type.c - the type Value, which spiraltorch.Tensor adds its operations to: what a tensor is, its gradient, and its memory. */
 #include <string.h>
 
+#include "in_python.h"
 #include "turns.h"
 #include "value_object.h"
 #include "values.h"
@@ -303,10 +304,5 @@ int st_py_is_tensor(const st_py_state *state, PyObject *object) {
 }
 
 PyObject *st_py_call_for_tensors(const char *function, PyObject *arguments, PyObject *words) {
-    PyObject *module = PyImport_ImportModule("spiraltorch.selections");
-    PyObject *call = module == NULL ? NULL : PyObject_GetAttrString(module, function);
-    PyObject *result = call == NULL ? NULL : PyObject_Call(call, arguments, words);
-    Py_XDECREF(call);
-    Py_XDECREF(module);
-    return result;
+    return st_py_call_in("spiraltorch.selections", function, arguments, words);
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """spiraltorch.dask within one process: random arrays in random chunks, what is refused and when, and how often a chunk is made."""
 import doctest
+import importlib.util
 import math
 import pathlib
 import re
@@ -48,8 +49,9 @@ def test_the_page():
     text = (pathlib.Path(__file__).resolve().parents[3] / "docs/distributed.md").read_text(encoding="utf-8")
     section = re.search(r"^## Python, with Dask\n(.*?)^## ", text, re.M | re.S).group(1)
     runner = doctest.DocTestRunner()
-    for block in re.findall(r"^```python\n(.*?)^```$", section, re.M | re.S):
-        runner.run(doctest.DocTestParser().get_doctest(block, {}, "docs/distributed.md", None, None))
+    blocks = re.findall(r"^```python\n(.*?)^```$", section, re.M | re.S)
+    blocks = blocks if importlib.util.find_spec("pandas") else blocks[:1]
+    runner.run(doctest.DocTestParser().get_doctest("".join(blocks), {}, "docs/distributed.md", None, None))
     assert runner.failures == 0 and runner.tries >= 5
 
 
@@ -68,7 +70,7 @@ X = np.arange(24.0).reshape(4, 6)
     (lambda x: st.dask.median(da.ma.masked_greater(x, 3)), TypeError, "^x: is a masked array.*filled"),
     (lambda x: st.dask.quantile(x, 50), ValueError, "^q: 50 is not in 0 to 1"),
     (lambda x: st.dask.quantile(x, 0.5, method="best"), ValueError, "^method: 'best'"),
-    (lambda x: st.dask.median(x, axis=(0, 1)), TypeError, "^axis: expected an integer"),
+    (lambda x: st.dask.median(x, axis=(0, 2)), ValueError, r"^axis: \(0, 2\); it names"),
     (lambda x: st.dask.median(x[:, :0], 1), ValueError, "^x: has no elements to rank$"),
 ])
 def test_refused_at_once(call, error, match):
@@ -146,9 +148,9 @@ def test_series_and_tables():
     assert same_bits(dask.compute(st.dask.topk(table.a, 9), st.dask.median(table["b"])), (st.topk(x[:, 0].copy(), 9), st.median(x[:, 1])))
     assert same_bits(st.dask.median(table, 0).compute(), st.median(x, 0))
     gaps = frames.from_pandas(pandas.Series([4, None, 1, 3], dtype="Int64"), npartitions=2)
-    with pytest.raises(TypeError, match=r"^x: is a series of Int64, .*x\.astype\('float64'\)"):
-        st.dask.median(gaps)
-    assert st.dask.median(gaps.astype("float64"), nan="omit").compute() == 3
+    assert same_bits(st.dask.median(gaps, nan="omit").compute(), 3.0)
+    with pytest.raises(ValueError, match=r"^x: its Int64 becomes float64"):
+        st.dask.median(gaps + 2**53).compute()
 
 
 def test_a_single_element():

@@ -1,0 +1,242 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Quantiles and first rows of each group of a table of dask.dataframe, whose rows stay in their partitions.
+
+Quantiles take the two readings that part_quantiles.py explains. Groups have any lengths, so that here they lie one behind the other in
+arrays with one axis, and each element has its group's number beside it.
+"""
+from __future__ import annotations
+
+import dataclasses
+import importlib
+import operator
+from typing import Any
+
+import numpy as np
+
+from . import _engine, times
+from .part_quantiles import between, places_of
+
+
+def _plain(series: Any) -> Any:
+    """A series of pandas with a dtype of NumPy."""
+    if isinstance(series.dtype, np.dtype):
+        return series
+    numbers = times.array_of(series) if times.is_time(series) else series.to_numpy("float64", na_value=np.nan)
+    if series.dtype.kind in "iu" and (abs(numbers) >= 2.0**53).any():
+        raise ValueError(f"x: its {series.dtype} becomes float64, because it may have gaps, which rounds integers from 2**53 on; give "
+                         "x.dropna().astype('int64')")
+    return type(series)(numbers, series.index, name=series.name)
+
+
+def plain_series(x: Any) -> Any:
+    """A series of Dask that has times with a zone as one without, and one of numbers that may have gaps as float64."""
+    if getattr(x.dtype, "kind", "O") not in "iufMm":
+        raise TypeError(f"x: elements of {x.dtype} cannot be ranked; give numbers, timestamps or durations")
+    return x.map_partitions(_plain, meta=_plain(x._meta))
+
+
+def _ends(counts: Any) -> tuple[Any, Any]:
+    """Where each of the groups begins and ends."""
+    ends = np.cumsum(counts)
+    return ends - counts, ends
+
+
+def _in_order(values: Any, groups: Any) -> Any:
+    """The places of the elements, group after group and ascending in each. Few groups are sorted by their digits."""
+    order = np.argsort(values)
+    return order[np.argsort(groups[order].astype(np.min_scalar_type(groups.max(initial=0))), kind="stable")]
+
+
+def _elements(part: Any) -> tuple[Any, Any, Any]:
+    """Of a partition whose last column is ranked: its groups' keys, and each row's group and value. Rows without a key are left out."""
+    pandas, keys = importlib.import_module("pandas"), part.iloc[:, :-1]
+    has_key = keys.notna().all(axis=1).to_numpy()
+    keys = keys if has_key.all() else keys[has_key]
+    groups, names = (pandas.MultiIndex.from_frame(keys) if keys.shape[1] > 1 else pandas.Index(keys.iloc[:, 0])).factorize() \
+        if len(keys) else (np.empty(0, "i8"), None)
+    return names, groups, part.iloc[:, -1].to_numpy()[has_key]
+
+
+@dataclasses.dataclass
+class _Sample:
+    """Of each group that a partition has: its key, its rows, those that are not NaN, and how many of these were taken. Of each that was:
+    its value, and how many more may lie below the next one, and surely lie up to it."""
+
+    keys: Any
+    lengths: Any
+    numbers: Any
+    taken: Any
+    values: Any
+    more: Any
+    surely: Any
+
+
+def _sample(part: Any, quantiles: int, nan: str) -> _Sample | None:
+    keys, groups, values = _elements(part)
+    if keys is None:
+        return None
+    if nan == "error":
+        _engine.topk(values, 1, nan="error")
+    lengths, is_number = np.bincount(groups), values == values
+    groups, values = groups[is_number], values[is_number]
+    numbers = np.bincount(groups, minlength=len(keys))
+    taken = np.minimum(numbers, np.ceil(np.sqrt(numbers * quantiles)).astype("i8") + 1)
+    group = np.repeat(np.arange(len(keys)), taken)
+    step = np.arange(len(group)) - _ends(taken)[0][group]
+    places = _ends(numbers)[0][group] + step * (numbers[group] - 1) // np.maximum(taken[group] - 1, 1)
+    # The last of a group is taken, and so is the first of the next: differences hold across groups.
+    return _Sample(keys, lengths, numbers, taken, values[_in_order(values, groups)[places]], np.diff(places, append=len(values)),
+                   np.diff(places, prepend=-1))
+
+
+@dataclasses.dataclass
+class _Bounds:
+    """All keys in order; and as part_quantiles.Bounds, (quantiles, groups)."""
+
+    keys: Any
+    lengths: Any
+    numbers: Any
+    below: Any
+    above: Any
+    way: Any
+    least: Any
+    most: Any
+
+
+def _bounds(samples: list[_Sample | None], q: list[float], method: str) -> _Bounds | None:
+    filled = [each for each in samples if each is not None]
+    if not filled:
+        return None
+    every = filled[0].keys.append([each.keys for each in filled[1:]])
+    keys = every.unique().sort_values()
+    group = keys.get_indexer(every)
+    lengths, numbers, taken, values, more, surely = (np.concatenate([getattr(each, name) for each in filled])
+                                                     for name in ("lengths", "numbers", "taken", "values", "more", "surely"))
+    lengths, numbers = (np.bincount(group, each).astype("i8") for each in (lengths, numbers))
+    order = _in_order(values, np.repeat(group, taken))
+    values, more, surely = np.append(values[order], np.zeros(1, values.dtype)), more[order], surely[order]  # a last one for empty groups
+    below, above, way = places_of(q, method, numbers)
+    before = _ends(numbers)[0]  # both sums have come so far where a group begins
+    first = np.searchsorted(np.cumsum(more) - more, before + below, "right") - 1
+    last = np.searchsorted(np.cumsum(surely), before + above, "right")
+    return _Bounds(keys, lengths, numbers, below, above, way, values[first], values[last])
+
+
+def _count(part: Any, bounds: _Bounds | None) -> Any:
+    """The groups that a partition has; and for each quantile how many of their elements are below the bounds, at the lower one and up to
+    the upper one, and the elements between both with their groups."""
+    keys, groups, values = _elements(part)
+    if keys is None:
+        return None
+    known = None if bounds is None else bounds.keys.get_indexer(keys)
+    if bounds is None or known is None or (known < 0).any():
+        raise _engine.Error("x: its second reading gave other groups than the first; give a table after persist()")
+    found = []
+    for least, most in zip(bounds.least[:, known], bounds.most[:, known], strict=True):
+        low, high = least[groups], most[groups]
+        counts = [np.bincount(groups[each], minlength=len(keys)) for each in (values < low, values == low, values <= high)]
+        is_inside = (values > low) & (values < high)
+        found.append((np.array(counts), known[groups[is_inside]], values[is_inside]))
+    return known, found
+
+
+def _quantile_of(bounds: _Bounds, i: int, counts: list[Any], result: Any) -> Any:
+    under, equal, upto = sums = np.zeros((3, len(bounds.keys)), "i8")
+    for known, found in counts:
+        sums[:, known] += found[i][0]
+    groups, values = (np.concatenate([found[i][which] for _, found in counts]) for which in (1, 2))
+    inside, ordered = np.bincount(groups, minlength=len(bounds.keys)), values[_in_order(values, groups)]
+    if (((bounds.below[i] < under) | (bounds.above[i] >= upto)) & (bounds.numbers > 0)).any():
+        raise _engine.Error("x: its second reading gave other elements than the first; give a table after persist()")
+    both = []
+    for ranks in (bounds.below[i], bounds.above[i]):
+        at = ranks - under - equal
+        elements, is_inside = np.where(at < 0, bounds.least[i], bounds.most[i]), (at >= 0) & (at < inside)
+        elements[is_inside] = ordered[(_ends(inside)[0] + at)[is_inside]]
+        both.append(elements)
+    return between(both[0], both[1], bounds.way[i], result)
+
+
+def _finish(bounds: _Bounds | None, counts: list[Any], q: Any, nan: str, like: Any) -> Any:
+    """like: an empty series with the dtype and the names of the answer."""
+    if bounds is None:
+        return like
+    pandas, filled = importlib.import_module("pandas"), [each for each in counts if each is not None]
+    found = np.array([_quantile_of(bounds, i, filled, like.dtype) for i in range(np.size(q))], like.dtype).reshape(-1, len(bounds.keys))
+    if found.dtype.kind not in "iu":
+        found[:, bounds.numbers < (1 if nan == "omit" else bounds.lengths)] = "NaT" if times.is_time(found) else np.nan
+    index = bounds.keys
+    if np.ndim(q):
+        levels = [index.get_level_values(level).repeat(len(q)) for level in range(index.nlevels)]
+        index = pandas.MultiIndex.from_arrays([*levels, np.tile(q, len(index))])
+    return pandas.Series(found.T.reshape(-1), index.set_names(like.index.names), name=like.name)
+
+
+def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
+    dask, frames, pandas = (importlib.import_module(name) for name in ("dask", "dask.dataframe", "pandas"))
+    keys = list(by) if isinstance(by, (list, tuple)) else [by]
+    if not keys or not all(isinstance(each, frames.Series) for each in (x, *keys)):
+        raise TypeError("by: goes with series of dask.dataframe, as in quantile(frame.ms, 0.99, by=frame.host)")
+    x = x if isinstance(x.dtype, np.dtype) else plain_series(x)
+    result = _engine.quantile(np.zeros(1, x.dtype), q, method=method, nan=nan).dtype
+    points = np.asarray(q, "f8")
+    table = keys[0].to_frame("0").assign(**{str(number): each for number, each in enumerate([*keys[1:], x], 1)})
+    parts, wanted = table.to_delayed(), points.reshape(-1).tolist()
+    bounds = dask.delayed(_bounds)([dask.delayed(_sample)(part, len(wanted), nan) for part in parts], wanted, method)
+    counts = _second_reading(parts, bounds)
+    levels = [each._meta for each in keys] + [pandas.Series(dtype="f8")] * points.ndim
+    index = pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else pandas.Index(levels[0])
+    like = pandas.Series(np.empty(0, result), index, name=x.name)
+    return frames.from_delayed([dask.delayed(_finish)(bounds, counts, points.tolist(), nan, like)], meta=like, verify_meta=False)
+
+
+class _Recipe:
+    """The tasks that make a partition, which Dask does not look into: it would keep the partition from the first reading on."""
+
+    def __init__(self, graph: dict[Any, Any], key: Any) -> None:
+        self.graph, self.key = graph, key
+
+
+def _count_anew(recipe: _Recipe, bounds: _Bounds | None) -> Any:
+    return _count(importlib.import_module("dask").get(recipe.graph, recipe.key), bounds)
+
+
+def _second_reading(parts: list[Any], bounds: Any) -> list[Any]:
+    """Partitions are made once more, so that all need not fit into memory. They are kept where they are in memory anyway, and where each is
+    made of many others, as by a shuffle."""
+    dask, graph, recipes = importlib.import_module("dask"), dict(parts[0].dask), []
+    left = 0 if any(type(each).__name__ in ("DataFrame", "Series", "Future", "DataNode") for each in graph.values()) else 3 * len(graph)
+    for part in parts:
+        if left <= 0:
+            return [dask.delayed(_count)(each, bounds) for each in parts]
+        recipes.append(_Recipe(dask.optimization.cull(graph, [part.key])[0], part.key))
+        left -= len(recipes[-1].graph)
+    return [dask.delayed(_count_anew)(each, bounds) for each in recipes]
+
+
+def _first_of_each(part: Any, n: int, column: Any, by: list[Any], ascending: bool) -> Any:
+    # By places, since the index may have a column's name, and groups without a key are dropped in another way by each release.
+    ranked = part.reset_index(drop=True).dropna(subset=by).sort_values(column, ascending=ascending, kind="stable", na_position="last")
+    first = ranked[ranked.groupby(by, sort=False, observed=True).cumcount() < n]
+    return part.iloc[first.sort_values(by, kind="stable").index]
+
+
+def _first_of_all(parts: list[Any], *arguments: Any) -> Any:
+    return _first_of_each(importlib.import_module("dask.dataframe.methods").concat(parts), *arguments)
+
+
+def first_rows(frame: Any, n: Any, column: Any, by: Any, ascending: bool) -> Any:
+    dask, frames = (importlib.import_module(name) for name in ("dask", "dask.dataframe"))
+    if not isinstance(frame, frames.DataFrame):
+        raise TypeError(f"frame: expected a table of dask.dataframe, got {type(frame)}")
+    if operator.index(n) < 0:
+        raise ValueError(f"n: {n}; it is at least 0")
+    names = by if isinstance(by, list) else [by]
+    for argument, name in [("column", column), *(("by", each) for each in names)]:
+        if hasattr(name, "dask") or name not in frame.columns:
+            raise KeyError(f"{argument}: is no name of a column; there are {list(frame.columns)}")
+    arguments = operator.index(n), column, names, ascending
+    parts = [dask.delayed(_first_of_each)(part, *arguments) for part in frame.to_delayed()]
+    while len(parts) > 1:
+        parts = [dask.delayed(_first_of_all)(parts[first:first + 16], *arguments) for first in range(0, len(parts), 16)]
+    return frames.from_delayed(parts, meta=frame._meta, verify_meta=False)

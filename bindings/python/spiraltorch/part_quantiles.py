@@ -1,0 +1,254 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Exact quantiles of data in parts, for Dask's workers and for PartialQuantile. regions.py has the terms.
+
+Quantiles take two readings. The first sorts nothing: it finds elements of each chunk at evenly spaced ranks. Of chunks with 0 2 4 6 8
+and 1 3 5 7 9, the first, middle and last are 0 4 8 and 1 5 9. How many elements of all are below 5? Of the first chunk 3 or 4, since 4
+is, and 8 is not; of the second 2: at most 6. So the element at rank 6 is 5 or more, and likewise 8 or less. The second reading counts
+what is below 5, and brings what lies between the two together: 5 elements are below, 5 is at rank 5, and 6 and 7 follow.
+"""
+from __future__ import annotations
+
+import dataclasses
+import math
+from typing import Any
+
+import numpy as np
+
+from . import _engine, times
+from ._engine import quantile, topk
+from .regions import cell, counted, grid_of, in_rows, refuse_nan, starts_of
+
+# ---- the first reading ----------------------------------------------------------------------------------------
+
+
+def places_of(q: Any, method: str, numbers: Any) -> tuple[Any, Any, Any]:
+    """The ranks that each of the quantiles q lies between in rows of so many elements, and how far on the way: (q, rows) each."""
+    distinct, which = np.unique(numbers, return_inverse=True)
+    found = np.array([_engine.quantile_places(list(q), method, max(int(n), 1)) for n in distinct]).reshape(len(distinct), len(q), 3)
+    below, above, way = found[which.reshape(-1)].transpose(2, 1, 0)
+    return below.astype("i8"), above.astype("i8"), way
+
+
+@dataclasses.dataclass
+class Sketch:
+    """Some numbers of each row in ascending order, and the rank that each has in its row: (numbers, rows)."""
+
+    values: Any
+    ranks: Any
+    numbers: Any  # of each row in all: what is not NaN
+    length: int
+    batch: tuple[int, ...]  # the shape of the rows
+
+
+def sketch_of_chunk(x: Any, axes: tuple[int, ...], q: list[float]) -> Any:
+    rows = in_rows(x, axes)
+    length = rows.shape[-1]
+    is_number = rows == rows
+    is_whole = bool(is_number.all())
+    numbers = np.full(math.prod(rows.shape[:-1]), length) if is_whole else counted(is_number).reshape(-1)
+    # The fewer there are, the more elements lie between two of them. Both together are least with 2.8 times as many, and half as many
+    # again with these, which take less time.
+    count = min(length, math.ceil(math.sqrt(length * len(q)) / 2) + 1)
+    shares = np.linspace(0, 1, count)
+    if 0 < count < length and len(q) <= 4:
+        # Where chunks are alike, a quantile of all lies within two standard errors of each one's own. Some more there bound it closely.
+        near_q = [one + errors * math.sqrt(one * (1 - one) / length) for one in q for errors in (-2, -1, 0, 1, 2)]
+        shares = np.unique(np.clip([*shares, *near_q], 0, 1))
+    values = quantile(rows, shares, -1, method="lower", nan="propagate" if is_whole else "omit") if length > 0 else np.empty(0, rows.dtype)
+    ranks = np.floor(shares[:, None] * np.maximum(numbers - 1, 0)).astype("i8")  # as the method defines it
+    return cell(Sketch(values.reshape(len(shares), numbers.size), ranks, numbers, length, rows.shape[:-1]), x.ndim)
+
+
+@dataclasses.dataclass
+class Bounds:
+    """Each quantile in each row, (quantiles, rows): the ranks below and above it, how far it is on the way, and two elements of the row
+    that both ranks lie between."""
+
+    below: Any
+    above: Any
+    way: Any
+    least: Any
+    most: Any
+    numbers: Any
+    length: int
+    batch: tuple[int, ...]
+
+
+def count_upto(ascending: Any, ranks: Any) -> Any:
+    """How many of each column are at most each of the ranks in the same column."""
+    if ranks.shape[0] > ranks.shape[1]:
+        columns = [np.searchsorted(column, wanted, "right") for column, wanted in zip(ascending.T, ranks.T, strict=True)]
+        return np.array(columns, dtype="i8").reshape(ranks.shape[::-1]).T
+    return np.array([np.count_nonzero(ascending <= wanted, axis=0) for wanted in ranks], dtype="i8").reshape(ranks.shape)
+
+
+def bounds_of_cells(cells: Any, dims: int, q: Any, method: str) -> Any:
+    sketches = list(cells.flat)
+    numbers, length = sum(sketch.numbers for sketch in sketches), sum(sketch.length for sketch in sketches)
+    below, above, way = places_of(q, method, numbers)
+    if numbers.size == 0:
+        return cell(Bounds(below, above, way, below, below, numbers, length, sketches[0].batch), dims)
+    if length == 0:
+        raise ValueError("x: has no elements to rank")
+    # With each element that is passed, so many more may lie below the next one, and so many more surely lie up to it.
+    more = np.concatenate([np.diff(sketch.ranks, axis=0, append=sketch.numbers[None]) for sketch in sketches])
+    surely = np.concatenate([np.diff(sketch.ranks, axis=0, prepend=-1) * (sketch.numbers > 0) for sketch in sketches])
+    values = np.concatenate([sketch.values for sketch in sketches])
+    values, order = topk(values, len(values), 0, largest=False)
+    more, surely = np.take_along_axis(more, order, 0), np.take_along_axis(surely, order, 0)
+    first = count_upto(np.cumsum(more, axis=0) - more, below) - 1
+    last = np.minimum(count_upto(np.cumsum(surely, axis=0), above), len(values) - 1)
+    least, most = np.take_along_axis(values, first, 0), np.take_along_axis(values, last, 0)
+    return cell(Bounds(below, above, way, least, most, numbers, length, sketches[0].batch), dims)
+
+
+# ---- the second reading ---------------------------------------------------------------------------------------
+
+
+@dataclasses.dataclass
+class Counts:
+    """Of each quantile and row, (quantiles, rows): how many elements are below the bounds, equal to the lower one, and not above the
+    upper one. Between them are `inside`, and `elements` has these, for each quantile row by row. zeros: where the bounds have 0 between
+    them."""
+
+    region: tuple[int, ...]
+    below: Any
+    equal: Any
+    upto: Any
+    inside: Any
+    elements: list[Any]
+    zeros: list[Zeros | None]
+
+
+@dataclasses.dataclass
+class Zeros:
+    """-0 equals 0, so that their places alone say which comes first. lines: how many there are in each line of each row, which is what
+    lies along the region's last axis. signs: one bit for each in their order, 1 for -0; or a bool where all are alike."""
+
+    lines: Any
+    signs: Any
+
+
+def near(rows: Any, least: Any, most: Any) -> tuple[Any, Any, Any]:
+    """The elements of each row from its least to its most, both included: (rows, columns, values), in C order."""
+    if len(rows) == 1 and least[0] == least[0] and not times.is_time(rows):
+        band = _engine.band_compact(rows[0], least[0], most[0])
+        return np.zeros(len(band.values), "i8"), band.indices, band.values
+    is_near = (rows >= least[:, None]) & (rows <= most[:, None])
+    # Along one axis NumPy finds and takes them much sooner than by pairs.
+    row = np.repeat(np.arange(len(rows)), counted(is_near))
+    places = np.flatnonzero(is_near)
+    column = places - row * rows.shape[1]
+    return row, column, rows.T.reshape(-1)[column * len(rows) + row] if rows.flags.f_contiguous else rows.reshape(-1)[places]
+
+
+def zeros_of(row: Any, column: Any, values: Any, rows: int, region: tuple[int, ...]) -> Zeros:
+    are_zero = values == 0
+    signs = np.signbit(values[are_zero])
+    alike = bool(signs[0]) if signs.size > 0 and signs.all() == signs.any() else None
+    count = rows * math.prod(region[:-1])
+    line = (row[are_zero] * math.prod(region) + column[are_zero]) // max(region[-1], 1)
+    return Zeros(np.bincount(line, minlength=count).reshape(rows, *region[:-1]), np.packbits(signs) if alike is None else alike)
+
+
+def counts_of_chunk(x: Any, cells: Any, axes: tuple[int, ...]) -> Any:
+    bounds = cells.item()
+    rows = in_rows(x, axes)
+    rows = rows.reshape(bounds.numbers.size, rows.shape[-1])
+    region = tuple(x.shape[axis] for axis in axes) or (1,)
+    counts = np.zeros((4, *bounds.below.shape), dtype="i8")
+    elements, zeros = [], []
+    for i, (least, most) in enumerate(zip(bounds.least, bounds.most, strict=True)):
+        row, column, values = near(rows, least, most)
+        near_of_row = np.bincount(row, minlength=len(rows))
+        is_least = values == np.repeat(least, near_of_row)
+        is_inside = ~is_least & (values != np.repeat(most, near_of_row))
+        under = counted(rows < least[:, None])
+        equal, at_bounds = (np.bincount(row[some], minlength=len(rows)) for some in (is_least, ~is_inside))
+        counts[:, i] = under, equal, under + near_of_row, near_of_row - at_bounds
+        elements.append(values[is_inside])
+        has_zero = rows.dtype.kind not in "iuMm" and bool(((least <= 0) & (most >= 0)).any())
+        zeros.append(zeros_of(row, column, values, len(rows), region) if has_zero else None)
+    below, equal, upto, inside = counts
+    return cell(Counts(region, below, equal, upto, inside, elements, zeros), x.ndim)
+
+
+def gathered(lengths: Any, elements: list[Any]) -> Any:
+    """The elements of each row, which come from several chunks, in ascending order, (rows, the most of a row). lengths: (chunks, rows)."""
+    totals = lengths.sum(axis=0)
+    room = np.zeros((len(totals), int(totals.max(initial=0))), elements[0].dtype)
+    starts = np.cumsum(lengths, axis=0) - lengths
+    for start, length, some in zip(starts, lengths, elements, strict=True):
+        ahead = np.arange(len(length)) * room.shape[1] + start - (np.cumsum(length) - length)  # a row's place there, less that here
+        room.reshape(-1)[np.arange(len(some)) + np.repeat(ahead, length)] = some
+    return topk(room, room.shape[1], largest=False, lengths=totals).values if room.size > 0 else room
+
+
+def is_negative_zero(grid: Any, i: int, row: int, number: int) -> bool:
+    """The sign of a row's zero by its number, from 0, in the order of places. i: the quantile."""
+    starts, whole = starts_of(grid)
+    lines = np.zeros((*whole[:-1], grid.shape[-1]), dtype="i8")  # in the order of places each line goes through the chunks beside it
+    for at, counts in np.ndenumerate(grid):
+        here = tuple(slice(starts[axis][step], starts[axis][step] + counts.region[axis]) for axis, step in enumerate(at[:-1]))
+        lines[(*here, at[-1])] = counts.zeros[i].lines[row]
+    ends = np.cumsum(lines)
+    line = int(np.searchsorted(ends, number, "right"))
+    *place, last = (int(one) for one in np.unravel_index(line, lines.shape))
+    steps = [int(np.searchsorted(starts[axis], one, "right")) - 1 for axis, one in enumerate(place)]
+    # Of chunks without elements, which begin where the next one does, the last is the one that has some.
+    zeros = grid[(*steps, last)].zeros[i]
+    if isinstance(zeros.signs, bool):
+        return zeros.signs
+    inner: tuple[int, ...] = (row, *(one - starts[axis][step] for axis, (one, step) in enumerate(zip(place, steps, strict=True))))
+    before = zeros.lines.reshape(-1)[: np.ravel_multi_index(inner, zeros.lines.shape)].sum()
+    bit = int(before + number - (ends[line] - lines.reshape(-1)[line]))
+    return bool(zeros.signs[bit // 8] >> (7 - bit % 8) & 1)
+
+
+def at_ranks(ranks: Any, bounds: Bounds, i: int, counts: list[Counts], ordered: Any, grid: Any) -> Any:
+    """The elements of quantile i at a rank in each row. ordered: those between the bounds."""
+    below, equal, upto, inside = (sum(getattr(one, name)[i] for one in counts) for name in ("below", "equal", "upto", "inside"))
+    if (((ranks < below) | (ranks >= upto)) & (bounds.numbers > 0)).any():
+        raise _engine.Error("x: its second reading gave other elements than the first; keep them between both, in Dask by x.persist()")
+    least, most = bounds.least[i], bounds.most[i]
+    at = ranks - below - equal
+    found = np.where(at < 0, least, most)
+    is_inside = (at >= 0) & (at < inside)
+    rows = np.flatnonzero(is_inside)
+    found[rows] = ordered[rows, at[rows]]
+    if counts[0].zeros[i] is None:
+        return found
+    negative = np.where(least < 0, below + equal + np.count_nonzero(ordered < 0, axis=-1), below)
+    for row in np.flatnonzero((found == 0) & (bounds.numbers > 0)):
+        found[row] = -0.0 if is_negative_zero(grid, i, int(row), int(ranks[row] - negative[row])) else 0.0
+    return found
+
+
+def between(below: Any, above: Any, way: Any, dtype: Any) -> Any:
+    """What lies between two elements, by the engine's own arithmetic: of two alone, the linear quantile is that."""
+    if times.is_time(below):
+        return times.between(below, above, way)
+    found = np.empty(way.shape, dtype)
+    for one in np.unique(way):
+        here = way == one
+        is_element = one == 0 and below.dtype == dtype
+        found[here] = below[here] if is_element else quantile(np.stack([below[here], above[here]], -1), float(one), -1)
+    return found
+
+
+def quantiles_of_cells(cells: Any, bound: Any, holes: Any, axes: tuple[int, ...], result: Any, nan: str, keeps: bool, is_one: bool) -> Any:
+    refuse_nan(holes, len(axes))
+    bounds = bound.item()
+    grid = grid_of(cells, axes)
+    counts = list(grid.flat)
+    found = np.empty(bounds.below.shape, result)
+    for i in range(len(found)):
+        ordered = gathered(np.stack([one.inside[i] for one in counts]), [one.elements[i] for one in counts])
+        below, above = (at_ranks(ranks[i], bounds, i, counts, ordered, grid) for ranks in (bounds.below, bounds.above))
+        found[i] = between(below, above, bounds.way[i], result)
+    if found.dtype.kind not in "iu":
+        found[:, bounds.numbers == 0 if nan == "omit" else bounds.numbers < bounds.length] = "NaT" if times.is_time(found) else np.nan
+    found = found.reshape(len(found), *bounds.batch)
+    if keeps:
+        found = np.expand_dims(found, tuple(axis + 1 for axis in axes))
+    return found[0] if is_one else found

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The steps of an exact quantile, for any engine that can bring Python's objects together."""
+from __future__ import annotations
+
+import importlib
+from collections.abc import Iterable
+from typing import Any
+
+from . import _engine, times
+
+
+class PartialQuantile:
+    """Exact quantiles of data that lies in parts, by two readings of each part. It needs NumPy.
+
+    q, method, nan: as in quantile. A part is an array with one axis, or a list; all have one dtype, and some may be empty.
+
+    sample(part) of all parts go to one place, which finds bounds(samples) and sends them to all. count(part, bounds) of all parts go to one
+    place again, for finish(bounds, counts). Samples and counts are lists in the order of the parts. Of a part with n elements about 4.5
+    times the root of n travel, for each quantile. This object and all that it gives can be pickled.
+
+    >>> import numpy, spiraltorch
+    >>> parts = [numpy.arange(0.0, 1000, 2), numpy.arange(1.0, 1000, 2)]
+    >>> p = spiraltorch.PartialQuantile([0.5, 0.99])
+    >>> bounds = p.bounds([p.sample(part) for part in parts])
+    >>> p.finish(bounds, [p.count(part, bounds) for part in parts]).tolist()
+    [499.5, 989.01]
+    """
+
+    def __init__(self, q: Any, method: Any = "linear", nan: Any = "propagate") -> None:
+        np = importlib.import_module("numpy")
+        _engine.quantile(np.zeros(1), q, method=method, nan=nan)  # which refuses what is wrong
+        self.q, self.method, self.nan = np.asarray(q, "f8").tolist(), method, nan
+
+    @property
+    def _steps(self) -> Any:
+        return importlib.import_module(".part_quantiles", __package__)
+
+    @property
+    def _points(self) -> list[float]:
+        return self.q if isinstance(self.q, list) else [self.q]
+
+    def _array(self, part: Any) -> Any:
+        part = importlib.import_module("numpy").asarray(part) if isinstance(part, (list, tuple)) else part
+        array = times.array_of(part) if times.is_time(part) else _engine.as_numpy(part)
+        if array.ndim != 1:
+            raise ValueError(f"part: has {array.ndim} axes; give one, such as part.ravel()")
+        return array
+
+    def _cells(self, contents: Iterable[Any]) -> Any:
+        listed = list(contents)
+        cells = importlib.import_module("numpy").empty(len(listed), object)
+        cells[:] = listed
+        return cells
+
+    def sample(self, part: Any) -> Any:
+        """The first reading. Under nan='error' a NaN is an Error here."""
+        array = self._array(part)
+        if self.nan == "error" and len(array) > 0:
+            _engine.topk(array, 1, nan="error")
+        return self._steps.sketch_of_chunk(array, (0,), self._points).item()
+
+    def bounds(self, samples: Iterable[Any]) -> Any:
+        """Between which elements each quantile lies. ValueError: all parts are empty. TypeError: they have different dtypes."""
+        filled = [each for each in samples if each.length > 0]
+        dtypes = sorted({str(each.values.dtype) for each in filled})
+        if len(dtypes) != 1:
+            raise TypeError(f"samples: are of parts with {' and '.join(dtypes)}; give all one dtype") if dtypes else \
+                ValueError("samples: their parts have no elements to rank")
+        return self._steps.bounds_of_cells(self._cells(filled), 0, self._points, self.method).item()
+
+    def count(self, part: Any, bounds: Any) -> Any:
+        """The second reading: how many elements lie below the bounds, and those between them."""
+        array = self._array(part)
+        if len(array) > 0 and array.dtype != bounds.least.dtype:
+            raise TypeError(f"part: has {array.dtype}, and had {bounds.least.dtype} at the first reading")
+        return self._steps.counts_of_chunk(array.astype(bounds.least.dtype, copy=False), self._cells([bounds]), (0,)).item()
+
+    def finish(self, bounds: Any, counts: Iterable[Any]) -> Any:
+        """What quantile gives for all parts in one array, to the bit. Error: the second reading is seen to be of other elements."""
+        cells = self._cells(counts)
+        length = sum(each.region[0] for each in cells)
+        if length != bounds.length:
+            raise _engine.Error(f"counts: are of {length} elements, and the samples were of {bounds.length}; give one for each part")
+        result = _engine.quantile(importlib.import_module("numpy").zeros(1, bounds.least.dtype), 0.5, method=self.method).dtype
+        found = self._steps.quantiles_of_cells(cells, self._cells([bounds]), None, (0,), result, self.nan, False, False)
+        return found if isinstance(self.q, list) else found[0]

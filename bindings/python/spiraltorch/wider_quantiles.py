@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""What spiraltorch.quantile leaves to Python and NumPy: several axes, weights, and times. Each comes down to rows along the last axis."""
+from __future__ import annotations
+
+import math
+import operator
+from typing import Any
+
+import numpy as np
+
+from . import _engine, times
+from .part_quantiles import places_of
+
+
+def axes_of(dim: Any, axis: Any, ndim: int) -> tuple[int, ...]:
+    """The axes that are ranked together, from 0 on and ascending, by torch's name for them or NumPy's."""
+    if dim is not None and axis is not ...:
+        raise TypeError("axis: is another name for dim; give one of them")
+    name, given = ("dim", dim) if axis is ... else ("axis", axis)
+    if given is None:
+        return tuple(range(ndim))
+    numbers = [operator.index(one) for one in (given if isinstance(given, (tuple, list)) else [given])]
+    axes = sorted({one % ndim for one in numbers if -ndim <= one < ndim})
+    if len(axes) < len(numbers) or not axes:
+        raise ValueError(f"{name}: {given}; it names one or more of the axes {-ndim} to {ndim - 1}, each once")
+    return tuple(axes)
+
+
+def _rows(x: Any, axes: tuple[int, ...]) -> Any:
+    """Of NumPy or, with their gradients, of tensors."""
+    order = [*(one for one in range(x.ndim) if one not in axes), *axes]
+    moved = x.permute(order) if hasattr(x, "permute") else x.transpose(order)
+    return moved.reshape(math.prod(moved.shape[:x.ndim - len(axes)]), math.prod(x.shape[one] for one in axes))
+
+
+def _of_times(rows: Any, q: Any, method: str, nan: Any, device: Any) -> Any:
+    """(quantiles, rows). Rows with equally many times have them at the same ranks, once NaT is behind all."""
+    numbers, length = np.count_nonzero(rows == rows, axis=1), rows.shape[1]
+    below, above, way = places_of(q, method, numbers)
+    keys, found = rows.view("i8") - 1, np.empty((2, *below.shape), "i8")
+    for count in np.unique(numbers):
+        some = np.flatnonzero(numbers == count)
+        ranks = np.concatenate([below[:, some[0]], above[:, some[0]]])
+        at = _engine.quantile(keys if len(some) == len(keys) else keys[some], (ranks + 0.5) / length, 1, method="inverted_cdf", device=device)
+        found[:, :, some] = at.reshape(2, len(q), len(some))
+    made = times.between(*(found + 1).view(rows.dtype), way)
+    made[:, numbers < (1 if nan == "omit" else length)] = "NaT"
+    return made
+
+
+def _weights_of(weights: Any, shape: tuple[int, ...], axes: tuple[int, ...]) -> Any:
+    """A row for each row, or one for all."""
+    given = np.asarray(weights)
+    if given.dtype.kind not in "fiub" or np.ma.is_masked(weights):
+        raise TypeError(f"weights: has elements of {given.dtype}, or masked ones; give numbers, and 0 for gaps")
+    along = tuple(shape[one] for one in axes)
+    if given.shape not in (shape, along):
+        raise ValueError(f"weights: has shape {given.shape}; give that of x, {shape}, or that of what is ranked, {along}")
+    if given.size > 0 and not (given.min() >= 0 and given.max() < np.inf):
+        raise ValueError("weights: has numbers below 0, infinite ones or NaN")
+    return (_rows(given, axes) if given.shape == shape else given.reshape(1, -1)).astype("f8")
+
+
+def _by_weights(rows: Any, q: Any, weights: Any, nan: Any, device: Any) -> Any:
+    """(quantiles, rows): the least element up to which at least q of the weight lies."""
+    length = rows.shape[1]
+    values, order = _engine.topk(rows, length, 1, False, device=device)  # NaN comes last
+    is_number = np.asarray(values == values)
+    sums = np.cumsum(np.take_along_axis(weights, np.asarray(order), 1) * is_number, axis=1)
+    is_nan = ~is_number[:, 0 if nan == "omit" else -1]
+    if not (is_nan | ((sums[:, -1] > 0) & (sums[:, -1] < np.inf))).all():
+        raise ValueError("weights: those of a row's numbers add up to 0, or to more than a float holds")
+    shares = sums / np.where(is_nan, 1, sums[:, -1])[:, None]
+    places = np.array([np.count_nonzero((shares < one) | (sums == 0), axis=1) for one in q], "i8").reshape(len(q), len(sums))
+    places[:, is_nan] = length - 1
+    return values[np.arange(len(sums))[None], places]
+
+
+def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: Any = False, nan: Any = "propagate", device: Any = "auto",
+             axis: Any = ..., keepdims: Any = ..., weights: Any = None) -> Any:
+    """As spiraltorch.quantile, which has read its arguments but for x, the axes and the weights."""
+    if times.is_time(x):
+        x = times.array_of(x)
+    elif not hasattr(x, "permute"):
+        x = _engine.as_numpy(x)
+    shape, points = tuple(x.shape), np.asarray(q, "f8")
+    axes, wanted = axes_of(dim, axis, len(shape)), points.reshape(-1).tolist()
+    rows = _rows(x, axes)
+    if rows.shape[1] == 0 and rows.shape[0] > 0:
+        raise ValueError("x: has no elements to rank")
+    if nan == "error" and rows.shape[1] > 0:
+        _engine.topk(rows, 1, 1, nan=nan)
+    if weights is not None:
+        if method not in (None, "inverted_cdf") and not (method == "lower" and set(wanted) <= {0.5}):
+            raise ValueError(f"method: {method!r}; with weights there is 'inverted_cdf' alone, and for a median 'lower', which is the same")
+        found = _by_weights(rows, wanted, _weights_of(weights, shape, axes), nan, device)
+    elif times.is_time(rows):
+        found = _of_times(rows, wanted, method or "linear", nan, device)
+    else:
+        found = _engine.quantile(rows, wanted, 1, method=method or "linear", nan=nan, device=device)
+    keeps = keepdim if keepdims is ... else keepdims
+    found = found.reshape((*points.shape, *(1 if one in axes else size for one, size in enumerate(shape) if keeps or one not in axes)))
+    return found[()] if isinstance(found, np.ndarray) else found

@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""quantile, median and topk of a DataArray of xarray, along named dimensions. Chunks stay lazy, and need not be whole along these.
+
+>>> import xarray, spiraltorch as st
+>>> heat = xarray.DataArray([21.0, 35.5, 28.0], {"time": [10, 11, 12]})
+>>> st.xarray.topk(heat, 2, "time").time.values.tolist()
+[11, 12]
+"""
+from __future__ import annotations
+
+import importlib
+from typing import Any
+
+import numpy as np
+
+from . import _engine
+
+xr: Any = importlib.import_module("xarray")
+
+__all__ = ["median", "quantile", "topk"]
+
+
+def _library(array: Any) -> Any:
+    """The module whose functions take its data."""
+    if not isinstance(array, xr.DataArray):
+        raise TypeError(f"array: expected a DataArray of xarray, got {type(array)}; of a Dataset give a variable, or use its map")
+    return _engine if array.chunks is None else importlib.import_module(".dask", __package__)
+
+
+def _reduced(array: Any, q: Any, dim: Any, method: str, skipna: bool | None, keep_attrs: bool | None) -> tuple[Any, Any]:
+    """The quantiles, q first, and a DataArray of the first of them, whose coordinates and attributes xarray has chosen as for any mean."""
+    library, found = _library(array), []
+
+    def of_data(data: Any, axis: Any = None) -> Any:
+        axes = axis[0] if isinstance(axis, tuple) and len(axis) == 1 else axis
+        found.append(library.quantile(data, q, axes, method=method, nan="propagate" if skipna is False else "omit"))
+        return found[0][0]
+
+    first = array.reduce(of_data, dim, keep_attrs=keep_attrs)
+    return found[0], first
+
+
+def quantile(array: Any, q: Any, dim: Any = None, *, method: str = "linear", keep_attrs: bool | None = None,
+             skipna: bool | None = None) -> Any:
+    """As DataArray.quantile, with its arguments. dim: a name, several, or None for all. NaN is passed over unless skipna is False.
+
+    Returns a DataArray of float64, or of times, with the coordinate "quantile", which is its first dimension where q is a sequence.
+    ValueError names a dimension that the array lacks; other errors are those of spiraltorch.quantile.
+    """
+    _library(array)
+    points = np.asarray(q, "f8")
+    if points.size == 0 or points.ndim > 1:
+        raise ValueError(f"q: has shape {points.shape}; give a number, or a sequence of some")
+    numbers = array if array.dtype.kind in "Mm" else array.copy(deep=False, data=array.data.astype("f8", copy=False))
+    found, first = _reduced(numbers, points.reshape(-1).tolist(), dim, method, skipna, keep_attrs)
+    first = first.drop_vars([name for name, each in first.coords.items() if each.ndim == 0])  # as xarray's quantile does, and no mean
+    if points.ndim == 0:
+        return first.assign_coords(quantile=points)
+    return xr.DataArray(found, {**first.coords, "quantile": points}, ("quantile", *first.dims), first.name, first.attrs)
+
+
+def median(array: Any, dim: Any = None, *, skipna: bool | None = None, keep_attrs: bool | None = None) -> Any:
+    """As DataArray.median: of an even number half-way between the two in the middle. Returns and raises as quantile; floats keep their
+    dtype."""
+    return _reduced(array, [0.5], dim, "linear", skipna, keep_attrs)[1]
+
+
+def _at(coordinate: Any, places: Any) -> Any:
+    return np.take_along_axis(coordinate.reshape((1,) * (places.ndim - coordinate.ndim) + coordinate.shape), places, -1)
+
+
+def topk(array: Any, k: int, dim: Any, largest: bool = True) -> Any:
+    """The k largest elements along a dimension, or the smallest: of equals the first, and NaN last.
+
+    Returns what array.isel gives for their places, with the dimension "rank" in place of dim; coordinates along dim say where each is.
+    ValueError: the array lacks dim, has "rank" already, or fewer than k elements there.
+    """
+    library = _library(array)
+    axis = array.get_axis_num(dim)
+    if not isinstance(axis, int) or "rank" in array.dims or "rank" in array.coords:
+        raise ValueError("dim: is the name of one dimension, and the array must not have one that is called rank")
+    dims = [*array.dims[:axis], "rank", *array.dims[axis + 1:]]
+    values, indices = library.topk(array.data, k, axis, largest, nan="last")
+    places = xr.Variable(dims, indices)
+    if array.chunks is None:
+        return array.isel({dim: places})
+    coordinates = {name: each.variable for name, each in array.coords.items()}
+    for name, each in coordinates.items():
+        if dim in each.dims:  # isel would compute the places
+            taken = xr.apply_ufunc(_at, each.to_base_variable(), places, input_core_dims=[[dim], ["rank"]], output_core_dims=[["rank"]],
+                                   dask="parallelized", output_dtypes=[each.dtype], dask_gufunc_kwargs={"allow_rechunk": True})
+            order = list(dict.fromkeys(new for old in each.dims for new in (dims if old == dim else [old])))
+            coordinates[name] = xr.Variable(order, taken.transpose(*order).data, each.attrs)
+    return xr.DataArray(values, coordinates, dims, array.name, array.attrs)

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* in_python.c - nothing here is reached by a call with a plain array of numbers. */
+#include "in_python.h"
+
+PyObject *st_py_call_in(const char *module, const char *function, PyObject *arguments, PyObject *words) {
+    PyObject *found = PyImport_ImportModule(module);
+    PyObject *call = found == NULL ? NULL : PyObject_GetAttrString(found, function);
+    PyObject *result = call == NULL ? NULL : PyObject_Call(call, arguments, words);
+    Py_XDECREF(call);
+    Py_XDECREF(found);
+    return result;
+}
+
+int st_py_was_time(PyObject *x) {
+    PyObject *type, *value, *traceback;
+    if (!PyErr_ExceptionMatches(PyExc_TypeError)) return 0;
+    PyErr_Fetch(&type, &value, &traceback);
+    PyObject *arguments = PyTuple_Pack(1, x);
+    PyObject *answer = arguments == NULL ? NULL : st_py_call_in("spiraltorch.times", "is_time", arguments, NULL);
+    const int is_time = answer == Py_True;
+    Py_XDECREF(answer);
+    Py_XDECREF(arguments);
+    PyErr_Restore(type, value, traceback); /* also in place of what asking raised */
+    if (is_time) PyErr_Clear();
+    return is_time;
+}
+
+int st_py_warn_of_lazy(PyObject *x, const char *name) {
+    if (!PyObject_HasAttrString((PyObject *)Py_TYPE(x), "__dask_graph__")) return 0;
+    PyObject *graph = PyObject_CallMethod(x, "__dask_graph__", NULL);
+    if (graph == NULL) return -1;
+    const int is_lazy = graph != Py_None;
+    Py_DECREF(graph);
+    if (!is_lazy) return 0;
+    return PyErr_WarnFormat(PyExc_UserWarning, 1,
+                            "%s: is Dask's, and all of it is computed and loaded here; spiraltorch.dask and spiraltorch.xarray have topk, "
+                            "median and quantile that leave it where it is",
+                            name);
+}

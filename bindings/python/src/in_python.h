@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* in_python.h - rare forms of a call, which functions in C hand on to the package's files in Python. */
+#ifndef ST_PY_IN_PYTHON_H
+#define ST_PY_IN_PYTHON_H
+
+#include "binding.h"
+
+/* Calls a function of a module. words may be NULL. */
+PyObject *st_py_call_in(const char *module, const char *function, PyObject *arguments, PyObject *words);
+
+/* After x was refused: whether that was for having timestamps or durations. Then the exception is gone. */
+int st_py_was_time(PyObject *x);
+
+/* Warns where x is an array of Dask, or holds one, since NumPy's view of it computes all of it. 0, or -1 with an exception. */
+int st_py_warn_of_lazy(PyObject *x, const char *name);
+
+#endif
