@@ -244,7 +244,7 @@ st_status st_redis_ask(st_redis_link *link, const st_redis_command *command, int
     hang_up(link);
     st_message_copy(why);
     st_show_text(place, sizeof place, link->address.host, strlen(link->address.host));
-    return st_fail(status, "Redis at %s, port %s: %s", place, link->address.port, why);
+    return st_fail(status, "Redis at %s, port %s, key \"%s\": %s", place, link->address.port, command->key, why);
 }
 
 /* ---- making and ending ------------------------------------------------------------------------------------------------ */

@@ -37,6 +37,7 @@ typedef struct st_redis_command {
     int32_t count; /* of the parts: the command's name, then what it is given */
     const char **parts;
     const size_t *lengths;
+    const char *key;                                           /* that it is about, for messages */
     int64_t within_ns;                                         /* for all of it, connecting included */
     void (*take)(void *user, const char *text, size_t length); /* hears each string of a list; NULL: no list is expected */
     void *user;
@@ -44,7 +45,7 @@ typedef struct st_redis_command {
 
 /*
  * Connects where that is needed, and asks. *integer: the answer's, or a list's length. ST_E_IO: no answer in time, or none that was
- * expected; the message has no password, and the connection is closed. Strings may have been handed out before that.
+ * expected; the message has the key and no password, and the connection is closed. Strings may have been handed out before that.
  */
 st_status st_redis_ask(st_redis_link *link, const st_redis_command *command, int64_t *integer);
 

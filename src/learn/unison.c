@@ -108,7 +108,8 @@ static st_status publish_device(st_unison *unison, int32_t position, int64_t wit
     for (int32_t i = 0; i < HEAD; i++) add_part(unison, &count, head[i]);
     for (int32_t i = 0; i < unison->news_count; i++)
         if (unison->news[i].position == position) add_tally(unison, &count, &unison->news[i]);
-    const st_redis_command command = {.count = count, .parts = unison->parts, .lengths = unison->lengths, .within_ns = within_ns};
+    const st_redis_command command = {
+        .count = count, .parts = unison->parts, .lengths = unison->lengths, .key = unison->keys[position], .within_ns = within_ns};
     const st_status status = st_redis_ask(unison->link, &command, &done);
     if (status != ST_OK) return status;
     for (int32_t i = 0; i < unison->news_count; i++)
@@ -222,7 +223,7 @@ static st_status hear(st_unison *unison) {
         const char *parts[] = {"HGETALL", key};
         const size_t lengths[] = {7, strlen(key)};
         const st_redis_command command = {
-            .count = 2, .parts = parts, .lengths = lengths, .within_ns = answer_ns, .take = take, .user = &ears};
+            .count = 2, .parts = parts, .lengths = lengths, .key = key, .within_ns = answer_ns, .take = take, .user = &ears};
         unison->position = position;
         unison->trouble = ST_OK;
         status = st_redis_ask(unison->link, &command, &items);

@@ -179,7 +179,8 @@ def test_what_machines_share(redis, home):
     text = run("rewrite", "--shared", env=home, check=0).out
     assert "0.135 ns an element in 32 runs; a wish of weight 0.025" in text and "2 publishers" in text
     say(redis, "SET", key, "something else")
-    assert "WRONGTYPE" in error("rewrite", "--shared", env=home, status=1)
+    refusal = error("rewrite", "--shared", env=home, status=1)
+    assert "WRONGTYPE" in refusal and f'key "{key}"' in refusal
 
 
 def test_nobody_to_share_with(home):

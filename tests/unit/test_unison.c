@@ -193,6 +193,7 @@ static int32_t hears(st_test_mock mock) {
     const st_status status = st_unison_meet(unison);
     (void)st_unison_heard(unison, &count, NULL);
     if (status != ST_OK) assert_non_null(strstr(st_last_message(), "Redis at 127.0.0.1"));
+    if (status != ST_OK) assert_non_null(strstr(st_last_message(), "key \"spiraltorch:1:cpu "));
     if (status != ST_OK) assert_int_equal(count, 0);
     st_unison_destroy(unison);
     st_mock_end(&mock);
