@@ -27,6 +27,7 @@ typedef struct st_rule_edit {
     const st_learned_line *add; /* in place of its bucket's */
     const st_bucket *withdraw;  /* this bucket's rule goes */
     const st_bucket *undo;      /* this bucket's rule becomes a comment, which bars it */
+    st_learned_line *withdrawn; /* gets the rule that `withdraw` took out */
 } st_rule_edit;
 
 enum {

@@ -103,10 +103,11 @@ static int undo(lines *all, const st_bucket *bucket, int64_t now) {
     return ST_EDIT_DONE;
 }
 
-static int withdraw(lines *all, const st_bucket *bucket) {
+static int withdraw(lines *all, const st_bucket *bucket, st_learned_line *withdrawn) {
     line *found = find(all, bucket);
     if (found == NULL) return ST_EDIT_NONE;
     found->gone = 1;
+    if (withdrawn != NULL) *withdrawn = found->rule;
     return ST_EDIT_DONE;
 }
 
@@ -187,7 +188,7 @@ st_status st_rule_text_edit(const st_host *host, const char *text, size_t bytes,
     if (status != ST_OK) return status;
     expire(&all, limits, now);
     if (edit->add != NULL) *outcome = add(&all, edit->add, limits, now);
-    if (edit->withdraw != NULL) *outcome = withdraw(&all, edit->withdraw);
+    if (edit->withdraw != NULL) *outcome = withdraw(&all, edit->withdraw, edit->withdrawn);
     if (edit->undo != NULL) *outcome = undo(&all, edit->undo, now);
     list_ages(&all);
     const size_t gone = shed(&all, limits), most = bytes + (all.age_count + 1) * ST_LEARNED_BYTES;

@@ -245,11 +245,12 @@ static int write_rule(teacher *self, const st_contest *contest, int *outcome) {
     st_learned_line rule = {.learned = now, .pairs = contest->won.pairs, .gain = st_evidence_gain(&contest->won)};
     rule.bucket = bucket_of(self, &contest->plan.request, contest->position);
     rule.bet = st_evidence_bet(contest->won.pairs, contest->won.wins);
+    st_learned_line withdrawn;
     st_rule_edit edit = {.add = &rule};
     st_status status = ST_OK;
     *outcome = ST_EDIT_DONE;
     if (contest->writes == ST_WRITE_WITHDRAWAL) {
-        edit = (st_rule_edit){.withdraw = &rule.bucket};
+        edit = (st_rule_edit){.withdraw = &rule.bucket, .withdrawn = &withdrawn};
     } else {
         const int32_t count = list_requests(self, contest, &rule.bucket, requests);
         status = st_rule_weigh(device, &contest->plan.caps, &sources, requests, count, &contest->runner, &contest->plan.choice, &rule);
@@ -259,7 +260,7 @@ static int write_rule(teacher *self, const st_contest *contest, int *outcome) {
     if (status != ST_OK) warn_once(self, "what was learned is not written down");
     if (status == ST_OK && *outcome == ST_EDIT_DONE) {
         char text[ST_LEARNED_BYTES], event[ST_OBSERVATION_BYTES];
-        st_learned_write(&rule, text);
+        st_learned_write(edit.add != NULL ? &rule : &withdrawn, text);
         (void)st_log_append(event, st_event_write(now, edit.add != NULL ? ST_EVENT_LEARNED : ST_EVENT_WITHDRAWN, text, event));
     }
     return status != ST_OK || *outcome != ST_EDIT_BUSY;

@@ -20,6 +20,7 @@
 #include "engine/context_state.h"
 #include "learn/contest.h"
 #include "learn/observation.h"
+#include "spiraltorch/learn.h"
 #include "temporary_file.h"
 
 static char folder[256];
@@ -234,6 +235,45 @@ static void evidence_outlives_the_program(void **state) {
     assert_int_equal(pairs, 9); /* wins of 9 */
 }
 
+typedef struct history {
+    int count;
+    int32_t events[2];
+    char rules[2][ST_LEARNED_BYTES];
+} history;
+
+static void keep_event(void *user, const st_learned_event *event) {
+    history *seen = user;
+    assert_in_range(seen->count, 0, 1);
+    seen->events[seen->count] = event->event;
+    snprintf(seen->rules[seen->count++], ST_LEARNED_BYTES, "%s", event->rule);
+}
+
+static void history_has_the_rule_that_was_withdrawn(void **state) {
+    st_context *context = *state;
+    st_learner *learner = context->learner;
+    const st_plan plan = plan_of(context, 4096);
+    machine here = {.plan = &plan, .slow_ns = 1.3e5, .fast_ns = 0.7e5};
+    history seen = {.count = 0};
+    const st_contest *contest = open_contest(learner, &here);
+    here.fast = contest->challengers[0].choice;
+    here.has_fast = 1;
+    while (here.calls < 100000 && !is_same(&contest->runner, &here.fast)) call(learner, &here);
+    wait_for_thread(learner);
+
+    /* The cooldown is over, and what won has become the slower way. */
+    here.fast_ns = 1.5e5;
+    pthread_mutex_lock(&learner->mutex);
+    learner->contests[contest - learner->contests].resume_ns = 0;
+    pthread_mutex_unlock(&learner->mutex);
+    open_contest(learner, &here);
+    for (here.calls = 0; here.calls < 100000 && !is_same(&contest->runner, &plan.choice);) call(learner, &here);
+    wait_for_thread(learner);
+    assert_int_equal(st_learned_history(NULL, keep_event, &seen), ST_OK);
+    assert_int_equal(seen.count, 2);
+    assert_true(seen.events[0] == ST_RULE_LEARNED && seen.events[1] == ST_RULE_WITHDRAWN);
+    assert_string_equal(seen.rules[1], seen.rules[0]);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_wins_is_run, set_up, tear_down),
@@ -242,6 +282,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_failed_call_ends_its_pair, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_child_learns_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(evidence_outlives_the_program, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(history_has_the_rule_that_was_withdrawn, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
