@@ -31,9 +31,11 @@ static st_status look(const st_context *context, const st_rank_request *request,
     if ((status = st_target_find(context, request, own.device, own.caps, &scene->target)) != ST_OK) return status;
     scene->device = &context->registry.items[scene->target.position];
     scene->sources = st_sources_of(context, scene->target.position);
-    status = st_device_key(scene->device, &scene->target.caps, own.identity, scene->identity);
+    status = st_device_key(scene->device, &scene->target.caps, NULL, scene->identity);
+    if (own.identity == NULL || (status == ST_OK && strcmp(own.identity, scene->identity) == 0)) return status;
+    /* Only another device's identity goes into the sources: with one, a plan does not hear what machines of this kind found. */
     scene->sources.identity = scene->identity;
-    return status;
+    return st_device_key(scene->device, &scene->target.caps, own.identity, scene->identity);
 }
 
 static st_status decide(const struct scene *scene, st_plan *plan, st_decision *decision) {

@@ -9,16 +9,19 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "device/choice_fields.h"
 #include "engine/context_state.h"
 #include "learn/contest.h"
 #include "learn/hearsay.h"
 #include "redis_server.h"
 #include "spiraltorch/fft.h"
+#include "spiraltorch/plan.h"
 #include "temporary_file.h"
 
 enum { ROWS = 8, COLS = 4096, KEPT = 10 };
@@ -313,6 +316,80 @@ static void transforms_are_shared(void **state) {
     st_redis_server_end(&server);
 }
 
+/* ---- explanations ----------------------------------------------------------------------------------------------------- */
+
+static void put_state(const char *name, const char *text) {
+    char path[512];
+    snprintf(path, sizeof path, "%s/%s", folder, name);
+    st_put_file(path, text, strlen(text));
+}
+
+/* With the state folder as it is, the plan that runs has this source and tile, and is the one that is explained. */
+static void compare_with_explanation(int32_t source, int32_t tile, int is_shared) {
+    static char text[8192];
+    char wanted[256], identity[256];
+    uint64_t length;
+    st_plan explained;
+    st_context *context = open_context();
+    until_met(context);
+    const st_plan plan = plan_of(context);
+    assert_int_equal(plan.source, source);
+    assert_int_equal(plan.choice.tile, tile);
+    st_plan_place place = {.struct_size = sizeof place, .device = "cpu"};
+    assert_int_equal(st_plan_identity(context, &plan.request, &place, identity), ST_OK);
+    for (int i = 0; i < 2; i++, place.identity = identity) {
+        assert_int_equal(st_plan_for(context, &plan.request, &place, &explained), ST_OK);
+        assert_int_equal(explained.source, source);
+        assert_memory_equal(&explained.choice, &plan.choice, sizeof plan.choice);
+        assert_int_equal(st_plan_explain_for(context, &plan.request, &place, 0, text, sizeof text, &length), ST_OK);
+        snprintf(wanted, sizeof wanted, "source %s\n", st_source_name(source));
+        assert_true(strstr(text, wanted) != NULL && strstr(text, plan.kernel) != NULL);
+        assert_int_equal(strstr(text, "other machines' runs") != NULL, is_shared);
+    }
+    place.identity = "cpu of another kind"; /* which hears nothing of this one's */
+    assert_int_equal(st_plan_explain_for(context, &plan.request, &place, 0, text, sizeof text, &length), ST_OK);
+    assert_null(strstr(text, "other machines' runs"));
+    st_context_destroy(context);
+}
+
+static void explanations_name_the_plan_that_runs(void **state) {
+    st_test_redis server;
+    char text[ST_LEARNED_BYTES];
+    (void)state;
+    need_redis(&server);
+    st_context *context = open_context();
+    const st_plan plain = plan_of(context);
+    st_learned_line rule = {.choice = plain.choice, .fields = 1 << ST_FIELD_TILE, .weight = 900, .learned = time(NULL), .pairs = 9};
+    rule.bucket = st_bucket_of(&plain.request, "", 0);
+    assert_int_equal(
+        st_plan_identity(context, &plain.request, &(st_plan_place){sizeof(st_plan_place), "cpu", NULL, NULL}, rule.bucket.device), ST_OK);
+    st_context_destroy(context);
+    set_url(server.port);
+    compare_with_explanation(ST_SOURCE_FALLBACK, plain.choice.tile, 0);
+    unsetenv("REDIS_URL");
+    const st_choice better = tell_of_a_better_one(server.port);
+    set_url(server.port);
+    compare_with_explanation(ST_SOURCE_SOFTLOGIC, better.tile, 1);
+    put_state("heur.kdsl", "soft(tile, 512, 9, 1)\n");
+    compare_with_explanation(ST_SOURCE_SOFTLOGIC, 512, 0);
+    put_state("heur.kdsl", "tile: 512\n");
+    compare_with_explanation(ST_SOURCE_DSL, 512, 0);
+    rule.choice.tile = 512;
+    st_learned_write(&rule, text);
+    put_state("heur.kdsl", text);
+    compare_with_explanation(ST_SOURCE_SOFTLOGIC, 512, 0);
+    put_state("heur.kdsl", "");
+    snprintf(
+        text, sizeof text,
+        "[{\"rows\": %d, \"cols_min\": 1, \"cols_max\": %d, \"k_max\": %d, \"sg\": %s, \"mk\": %d, \"tile\": 512, \"backend\": \"cpu\", "
+        "\"trusted\": true}]",
+        ROWS, COLS, KEPT, plain.caps.subgroup ? "true" : "false", (int)plain.choice.mk);
+    put_state("tuner.json", text);
+    if (strstr(st_features(), "jansson: no") == NULL) compare_with_explanation(ST_SOURCE_TABLE, 512, 0);
+    assert_int_equal(warning_count, 0);
+    st_redis_server_end(&server);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(broken_servers_hold_up_nothing, set_up, tear_down),
@@ -320,6 +397,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(what_others_found_is_heard, set_up, tear_down),
         cmocka_unit_test_setup_teardown(calls_are_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(transforms_are_shared, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(explanations_name_the_plan_that_runs, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
