@@ -74,7 +74,7 @@ struct st_learner {
     int64_t dropped;
     st_observation pairs[ST_PAIRS_KEPT];
     st_unison *unison;        /* the thread's; NULL: nothing is shared */
-    _Atomic int32_t meetings; /* that went well; what was heard stays until the next */
+    _Atomic int32_t meetings; /* that heard the others; what was heard stays until the next */
     st_wish_board wishes;
     st_tally tallies[ST_TALLIES]; /* runs since the last meeting */
 };

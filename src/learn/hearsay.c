@@ -103,17 +103,17 @@ static void give_news(st_learner *learner) {
 
 st_status st_hearsay_meet(st_learner *learner, const st_arms *arms) {
     give_news(learner);
-    st_status status = st_unison_meet(learner->unison);
-    if (status != ST_OK) return status;
+    const st_status met = st_unison_meet(learner->unison);
+    if (!st_unison_has_heard(learner->unison)) return met;
     wish_list *wishes = st_allocate(&learner->host, sizeof *wishes);
-    if (wishes == NULL) return ST_OK; /* the next time */
+    if (wishes == NULL) return met; /* the next time */
     wishes->count = 0;
     gather(learner, arms, wishes);
     settle(learner, wishes);
-    status = st_wish_board_put(&learner->wishes, &learner->host, wishes->items, wishes->count);
+    const st_status status = st_wish_board_put(&learner->wishes, &learner->host, wishes->items, wishes->count);
     st_release(&learner->host, wishes, sizeof *wishes);
     atomic_fetch_add(&learner->meetings, 1);
-    return status;
+    return status == ST_OK ? met : status;
 }
 
 void st_hearsay_part(st_learner *learner) {

@@ -53,6 +53,7 @@ struct st_unison {
     int32_t news_count;
     st_tally news[ST_TALLIES];
     int64_t due_ns, pause_ns;
+    int32_t has_heard; /* at the last meeting */
     int32_t heard_count, raw_count;
     int64_t publishers, publishers_seen;
     st_tally *heard, *raw; /* raw: what an answer has said so far, a field each */
@@ -252,17 +253,24 @@ const st_tally *st_unison_heard(const st_unison *unison, int32_t *count, int64_t
 int64_t st_unison_due(const st_unison *unison) { return unison->due_ns; }
 
 st_status st_unison_meet(st_unison *unison) {
-    st_status status = publish(unison, answer_ns);
-    if (status == ST_OK) status = hear(unison);
-    if (status == ST_OK) {
+    char why[ST_MESSAGE_BYTES];
+    const int64_t listening_ns = unison->sharing.ttl * second_ns / 2;
+    const st_status told = publish(unison, answer_ns);
+    st_message_copy(why);
+    /* A server that is full, or a replica, refuses news and still answers. */
+    const st_status heard = hear(unison);
+    unison->has_heard = heard == ST_OK;
+    if (told == ST_OK && heard == ST_OK) {
         unison->pause_ns = second_ns;
-        unison->due_ns = st_clock_ns() + unison->sharing.ttl * second_ns / 2;
+        unison->due_ns = st_clock_ns() + listening_ns;
         return ST_OK;
     }
-    unison->due_ns = st_clock_ns() + unison->pause_ns;
+    unison->due_ns = st_clock_ns() + (unison->has_heard && listening_ns < unison->pause_ns ? listening_ns : unison->pause_ns);
     unison->pause_ns = 2 * unison->pause_ns < longest_pause_ns ? 2 * unison->pause_ns : longest_pause_ns;
-    return status;
+    return told != ST_OK ? st_fail(told, "%s", why) : heard;
 }
+
+int st_unison_has_heard(const st_unison *unison) { return unison->has_heard; }
 
 void st_unison_part(st_unison *unison) {
     if (st_redis_is_up(unison->link)) (void)publish(unison, parting_ns);

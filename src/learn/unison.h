@@ -45,8 +45,14 @@ int st_unison_wants_news(const st_unison *unison);
 enum { ST_TALLIES = 256 };
 void st_unison_give(st_unison *unison, const st_tally tallies[ST_TALLIES]);
 
-/* Publishes what was given, and hears what there is. Any fault: ST_E_IO, and the next time comes after 1 s, doubling to 5 min. */
+/*
+ * Publishes what was given, and hears what there is, even where the news were refused: these wait for the next time. Any fault: ST_E_IO,
+ * and the next time comes after 1 s, doubling to 5 min; no later than without a fault where it has heard.
+ */
 st_status st_unison_meet(st_unison *unison);
+
+/* Whether the last meeting heard the others, whatever became of the news. */
+int st_unison_has_heard(const st_unison *unison);
 
 /* Publishes what was given, where there is a connection, in at most 30 ms. */
 void st_unison_part(st_unison *unison);

@@ -42,12 +42,28 @@ int st_free_port(void) {
 
 /* ---- the real one ----------------------------------------------------------------------------------------------------- */
 
-static int answers(int port) {
+/* A socket that is connected to a port; -1: nobody listens there. */
+static int call_up(int port) {
     const struct sockaddr_in place = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK), .sin_port = htons((uint16_t)port)};
     const int asks = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    const int does = connect(asks, (const struct sockaddr *)&place, sizeof place) == 0;
+    if (connect(asks, (const struct sockaddr *)&place, sizeof place) == 0) return asks;
     close(asks);
-    return does;
+    return -1;
+}
+
+static int answers(int port) {
+    const int asks = call_up(port);
+    if (asks >= 0) close(asks);
+    return asks >= 0;
+}
+
+void st_redis_server_order(const st_test_redis *server, const char *command) {
+    char answer[4] = "";
+    const int asks = call_up(server->port);
+    assert_true(asks >= 0 && dprintf(asks, "%s\r\n", command) > 0);
+    assert_int_equal(recv(asks, answer, 3, MSG_WAITALL), 3);
+    assert_string_equal(answer, "+OK");
+    close(asks);
 }
 
 int st_redis_server_start(st_test_redis *server) {

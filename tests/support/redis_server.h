@@ -16,6 +16,9 @@ typedef struct st_test_redis {
 int st_redis_server_start(st_test_redis *server);
 void st_redis_server_end(st_test_redis *server);
 
+/* A command in one line, such as "CONFIG SET maxmemory 1", to which the server must say OK. */
+void st_redis_server_order(const st_test_redis *server, const char *command);
+
 /*
  * Answers every connection in the same way: reads, sends `text` in pieces with `pause_ms` between them, and then, where `dies` is 1, hangs
  * up; else it goes on reading. `text` NULL: it never says anything.

@@ -316,6 +316,31 @@ static void transforms_are_shared(void **state) {
     st_redis_server_end(&server);
 }
 
+/* The program has news, which a full server refuses: its plans follow the others all the same. */
+static void a_refused_program_hears(void **state) {
+    st_test_redis server;
+    (void)state;
+    need_redis(&server);
+    const st_choice better = tell_of_a_better_one(server.port);
+    st_redis_server_order(&server, "CONFIG SET maxmemory 1");
+    set_url(server.port);
+    setenv("ST_KV_BROADCAST", "1", 1);
+    setenv("ST_KV_TTL_SEC", "2", 1);
+    st_context *context = open_context();
+    for (int i = 0; i < 1000 && warning_count == 0; i++) {
+        run(context, 16);
+        usleep(10000);
+    }
+    const int32_t meetings = atomic_load(&context->learner->meetings);
+    for (int i = 0; i < 1000 && atomic_load(&context->learner->meetings) == meetings; i++) usleep(10000);
+    assert_true(atomic_load(&context->learner->meetings) > meetings);
+    assert_int_equal(plan_of(context).choice.tile, better.tile);
+    st_context_destroy(context);
+    assert_int_equal(warning_count, 1);
+    assert_non_null(strstr(warnings[0], "OOM"));
+    st_redis_server_end(&server);
+}
+
 /* ---- explanations ----------------------------------------------------------------------------------------------------- */
 
 static void put_state(const char *name, const char *text) {
@@ -398,6 +423,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(calls_are_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(transforms_are_shared, set_up, tear_down),
         cmocka_unit_test_setup_teardown(explanations_name_the_plan_that_runs, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_refused_program_hears, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

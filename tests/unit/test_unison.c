@@ -21,6 +21,8 @@
 #include "learn/redis_link.h"
 #include "redis_server.h"
 
+enum { TTL = 400 };
+
 static st_host host;
 static st_context *context;
 
@@ -37,7 +39,7 @@ static int tear_down(void **state) {
 }
 
 static st_unison *meet_at(int port, const st_registry *registry) {
-    st_sharing sharing = {.is_on = 1, .publishes = 1, .ttl = 600};
+    st_sharing sharing = {.is_on = 1, .publishes = 1, .ttl = TTL};
     st_unison *unison;
     snprintf(sharing.address.host, sizeof sharing.address.host, "127.0.0.1");
     snprintf(sharing.address.port, sizeof sharing.address.port, "%d", port);
@@ -263,10 +265,53 @@ static void servers_that_give_up(void **state) {
     assert_true(st_clock_ns() - start < (int64_t)60 * 1000000000); /* two waits of 1 s, on a busy machine */
 }
 
+/* ---- servers that take no news ---------------------------------------------------------------------------------------- */
+
+/* Between two commands the server refuses news with a word. The teller hears all the same, and its news count once afterwards. */
+static void tell_in_vain(const st_test_redis *server, const char *begins, const char *word, const char *ends) {
+    static st_tally tallies[ST_TALLIES];
+    int32_t count;
+    st_unison *other = meet_at(server->port, &context->registry), *teller = meet_at(server->port, &context->registry);
+    tallies[0] = tally_of(1);
+    tallies[0].runs = 10;
+    st_unison_give(other, tallies);
+    assert_int_equal(st_unison_meet(other), ST_OK);
+    const int64_t before = st_unison_heard(other, &count, NULL)->runs;
+    st_redis_server_order(server, begins);
+    st_unison_give(teller, tallies);
+    for (int i = 0; i < 12; i++) { /* the pause has grown to its longest by then */
+        assert_int_equal(st_unison_meet(teller), ST_E_IO);
+        assert_non_null(strstr(st_last_message(), word));
+        const st_tally *heard = st_unison_heard(teller, &count, NULL);
+        assert_int_equal(count, 1);
+        assert_int_equal(heard->runs, before);
+    }
+    assert_true(st_unison_due(teller) - st_clock_ns() <= (int64_t)TTL / 2 * 1000000000);
+    st_redis_server_order(server, ends);
+    assert_int_equal(st_unison_meet(teller), ST_OK);
+    assert_int_equal(st_unison_heard(teller, &count, NULL)->runs, before + 10);
+    st_unison_destroy(teller);
+    st_unison_destroy(other);
+}
+
+static void refused_news_end_no_listening(void **state) {
+    st_test_redis server;
+    st_test_mock master = {.text = NULL};
+    char follows[64];
+    (void)state;
+    need_redis(&server);
+    tell_in_vain(&server, "CONFIG SET maxmemory 1", "OOM", "CONFIG SET maxmemory 0");
+    st_mock_start(&master);
+    snprintf(follows, sizeof follows, "REPLICAOF 127.0.0.1 %d", master.port);
+    tell_in_vain(&server, follows, "READONLY", "REPLICAOF NO ONE");
+    st_mock_end(&master);
+    st_redis_server_end(&server);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(totals_are_exact), cmocka_unit_test(devices_never_mix),    cmocka_unit_test(wrong_answers),
-        cmocka_unit_test(long_answers),     cmocka_unit_test(servers_that_give_up),
+        cmocka_unit_test(long_answers),     cmocka_unit_test(servers_that_give_up), cmocka_unit_test(refused_news_end_no_listening),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
