@@ -272,7 +272,4 @@ int st_bench_span(const st_bench_lists *lists, st_bench_case **cases, int64_t *c
  */
 int st_bench_read_against(const char *list, st_bench_against *against, const char ***names, char **text);
 
-/* Bytes of memory that this process may use: the machine's, or its control group's where that is less; 0: not known. */
-uint64_t st_bench_memory(void);
-
 #endif

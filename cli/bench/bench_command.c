@@ -303,7 +303,7 @@ static int run(const settings *chosen) {
     }
     if (status == 0) {
         matrix.cases = cases;
-        lab.memory = st_bench_memory();
+        lab.memory = st_process_memory();
         lab.crew = st_bench_crew_start(st_context_threads(lab.context));
         status = lab.crew ? (chosen->regret ? run_regret(&lab, &matrix, chosen) : run_matrix(&lab, &matrix, chosen))
                           : st_cli_fail("bench", "--threads: %d threads cannot be started here; use fewer",

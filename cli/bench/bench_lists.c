@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* bench_lists.c - the matrix that the lists of the command line span, and the memory it may use. */
+/* bench_lists.c - the matrix that the lists of the command line span. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "bench/bench.h"
 #include "lists.h"
@@ -122,31 +121,4 @@ int st_bench_read_against(const char *list, st_bench_against *against, const cha
     against->names = *names;
     against->count = (int32_t)count;
     return 0;
-}
-
-/* A control group's limit: one number in a file, or a word. */
-static uint64_t group_limit(const char *path) {
-    char text[32] = "";
-    int64_t bytes = 0;
-    FILE *file = fopen(path, "r");
-    if (!file) {
-        return UINT64_MAX;
-    }
-    if (fgets(text, sizeof text, file)) {
-        text[strcspn(text, "\n")] = '\0';
-    }
-    fclose(file);
-    return st_options_number(text, 1, INT64_MAX, &bytes) ? (uint64_t)bytes : UINT64_MAX;
-}
-
-uint64_t st_bench_memory(void) {
-    const char *const groups[] = {"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"};
-    const long pages = sysconf(_SC_PHYS_PAGES);
-    const long page = sysconf(_SC_PAGESIZE);
-    uint64_t bytes = pages > 0 && page > 0 ? (uint64_t)pages * (uint64_t)page : 0;
-    for (size_t i = 0; i < sizeof groups / sizeof groups[0]; i++) {
-        const uint64_t limit = group_limit(groups[i]);
-        bytes = bytes > 0 && limit < bytes ? limit : bytes;
-    }
-    return bytes;
 }

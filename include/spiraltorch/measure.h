@@ -22,6 +22,12 @@ extern "C" {
 /* ---- data --------------------------------------------------------------------------------------------------------- */
 
 /*
+ * Bytes of memory that this process may use: the machine's, or on Linux the least limit of the process's control group and those above it
+ * (versions 1 and 2), where that is less. What is in use is not taken off. 0: not known. Reads the system's files each time. Thread-safe.
+ */
+ST_API uint64_t st_process_memory(void);
+
+/*
  * Stores a number of about unit size as one element, rounded. Integers are scaled so that -16 and 16 (8 bits: -8 and 8) are the ends of
  * their range; larger numbers saturate, and NaN counts as 0. An unknown dtype stores nothing. Thread-safe.
  */

@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* train.c - st_embedding_train: checks, what memory there is, and the parts one after another. */
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/fail.h"
 #include "base/plain_floats.h"
 #include "base/sized.h"
 #include "embedding/options.h"
 #include "embedding/training.h"
+#include "spiraltorch/measure.h"
 
 void st_embedding_options_init(st_embedding_options *options) {
     if (options == NULL) return;
@@ -41,19 +40,9 @@ st_status st_embedding_ask(const st_embedding_options *options) {
     return st_fail(ST_E_STATE, "stopped, as options.stops asked for");
 }
 
-/* The machine's memory, or what its control group may have where that is less. */
 static double memory_there(void) {
-    static const char *const limits[] = {"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"};
-    const long pages = sysconf(_SC_PHYS_PAGES), page = sysconf(_SC_PAGESIZE);
-    double bytes = pages > 0 && page > 0 ? (double)pages * (double)page : (double)SIZE_MAX;
-    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {
-        FILE *file = fopen(limits[i], "re");
-        unsigned long long limit;
-        if (file == NULL) continue;
-        if (fscanf(file, "%llu", &limit) == 1) bytes = fmin(bytes, (double)limit);
-        fclose(file);
-    }
-    return bytes;
+    const uint64_t bytes = st_process_memory();
+    return bytes > 0 ? (double)bytes : (double)SIZE_MAX;
 }
 
 static st_status check_memory(const st_embedding_options *options, int64_t nodes, int64_t pairs, double there) {

@@ -34,7 +34,7 @@ NOT_BOUND = {
     r"st_plan_(for|explain_for|identity|families|rules_cost)|st_context_set_rules":
         "plans for other hardware and by rules that are tried: the program's work",
     r"st_rank_workspace": "the engine allocates what a call needs",
-    r"st_trial_\w+|st_unit_\w+": "for benchmarks of one's own, which Python has other means for",
+    r"st_trial_\w+|st_unit_\w+|st_process_memory": "for benchmarks of one's own, which Python has other means for",
     r"st_complex_tensor_(?!(cols|data|destroy)$)\w+|st_tensor_(?!(view|data|rows|cols|row_stride|destroy|size|dtype|axes|count|elements)$)\w+|st_linear_model_\w+|st_mean_squared_error":
         "matrices of the pure stack, which is for programs without NumPy",
     r"st_fractal_envelope_\w+|st_fractal_fold_coherence|st_palette_colours":

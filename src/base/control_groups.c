@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * cpu_quota.c - a process's control groups, found and followed up to the root.
+ * control_groups.c - a process's control groups, found and followed up to the root.
  *
  * /proc/self/cgroup says which group the process is in, /proc/self/mountinfo where groups are folders:
  *
@@ -15,18 +15,26 @@
  * container was given. (Linux's Documentation/admin-guide/cgroup-v2.rst, "Namespace", and scheduler/sched-bwc.rst.)
  */
 #define _GNU_SOURCE /* strtok_r under -std=c17 */
-#include "base/cpu_quota.h"
+#include "base/control_groups.h"
 
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#include "spiraltorch/measure.h"
 
 #ifdef __wasi__ /* where there are no control groups */
 
 int32_t st_cpu_quota(const char *root) {
     (void)root;
     return INT32_MAX;
+}
+
+int64_t st_group_memory(const char *root) {
+    (void)root;
+    return INT64_MAX;
 }
 
 #else
@@ -69,24 +77,36 @@ static int read_numbers(const char *root, const char *folder, const char *name, 
 }
 
 /* A group's own quota, of either version. */
-static int32_t quota_of(const char *root, const char *folder) {
+static int64_t quota_of(const char *root, const char *folder) {
     long long max[2] = {0, 0}, quota[2] = {0, 0}, period[2] = {0, 0};
     if (read_numbers(root, folder, "/cpu.max", max) < 2) {
         if (read_numbers(root, folder, "/cpu.cfs_quota_us", quota) < 1 || read_numbers(root, folder, "/cpu.cfs_period_us", period) < 1)
-            return INT32_MAX;
+            return INT64_MAX;
         max[0] = quota[0];
         max[1] = period[0];
     }
-    if (max[0] <= 0 || max[1] <= 0) return INT32_MAX;
-    const long long cpus = (max[0] - 1) / max[1] + 1;
-    return cpus < INT32_MAX ? (int32_t)cpus : INT32_MAX;
+    if (max[0] <= 0 || max[1] <= 0) return INT64_MAX;
+    return (max[0] - 1) / max[1] + 1;
 }
 
-/* The least quota from a group's folder up to the one that is mounted, which has the first `top` characters. */
-static int32_t follow_up(const char *root, char folder[PATH], size_t top) {
-    int32_t least = INT32_MAX;
+/* A group's own limit of memory, of either version. */
+static int64_t memory_of(const char *root, const char *folder) {
+    long long bytes[2] = {0, 0};
+    if (read_numbers(root, folder, "/memory.max", bytes) < 1) (void)read_numbers(root, folder, "/memory.limit_in_bytes", bytes);
+    return bytes[0] > 0 ? bytes[0] : INT64_MAX;
+}
+
+/* A controller by its name in version 1, and a group's own limit of it; INT64_MAX: it has none. */
+typedef struct resource {
+    const char *controller;
+    int64_t (*limit_of)(const char *root, const char *folder);
+} resource;
+
+/* The least limit from a group's folder up to the one that is mounted, which has the first `top` characters. */
+static int64_t follow_up(const char *root, const resource *asked, char folder[PATH], size_t top) {
+    int64_t least = INT64_MAX;
     for (;;) {
-        const int32_t here = quota_of(root, folder);
+        const int64_t here = asked->limit_of(root, folder);
         if (here < least) least = here;
         char *slash = strrchr(folder, '/');
         if (slash == NULL || (size_t)(slash - folder) < top) return least;
@@ -133,36 +153,53 @@ static void unescape(char *text) {
     *to = '\0';
 }
 
-/* The least quota that can be seen through one line of mountinfo. */
-static int32_t quota_of_mount(const char *root, char line[LINE]) {
+/* The least limit that can be seen through one line of mountinfo. */
+static int64_t limit_of_mount(const char *root, const resource *asked, char line[LINE]) {
     enum { ABOVE = 3, PLACE = 4, FIXED = 5 };
     char group[PATH], folder[PATH], *fields[FIXED], *left = line;
     char *type = strstr(line, " - "); /* and source and options, behind a varying number of fields */
-    if (type == NULL) return INT32_MAX;
+    if (type == NULL) return INT64_MAX;
     *type = '\0';
     type += 3;
     const int second = strncmp(type, "cgroup2 ", 8) == 0;
-    if (!second && (strncmp(type, "cgroup ", 7) != 0 || !has_word(strrchr(type, ' ') + 1, "cpu"))) return INT32_MAX;
+    if (!second && (strncmp(type, "cgroup ", 7) != 0 || !has_word(strrchr(type, ' ') + 1, asked->controller))) return INT64_MAX;
     for (int i = 0; i < FIXED; i++)
-        if ((fields[i] = strtok_r(i == 0 ? line : NULL, " ", &left)) == NULL) return INT32_MAX;
+        if ((fields[i] = strtok_r(i == 0 ? line : NULL, " ", &left)) == NULL) return INT64_MAX;
     unescape(fields[ABOVE]);
     unescape(fields[PLACE]);
-    if (!find_group(root, second ? "" : "cpu", group)) return INT32_MAX;
+    if (!find_group(root, second ? "" : asked->controller, group)) return INT64_MAX;
     const int length = snprintf(folder, sizeof folder, "%s%s", fields[PLACE], below(group, fields[ABOVE]));
-    return length < PATH ? follow_up(root, folder, strlen(fields[PLACE])) : INT32_MAX;
+    return length < PATH ? follow_up(root, asked, folder, strlen(fields[PLACE])) : INT64_MAX;
 }
 
-int32_t st_cpu_quota(const char *root) {
+static int64_t least_limit(const char *root, const resource *asked) {
     char line[LINE];
-    int32_t least = INT32_MAX;
+    int64_t least = INT64_MAX;
     FILE *mounts = open_under(root, "/proc/self/mountinfo", "");
-    if (mounts == NULL) return quota_of(root, "/sys/fs/cgroup");
+    if (mounts == NULL) { /* the usual places of both versions */
+        snprintf(line, PATH, "/sys/fs/cgroup/%s", asked->controller);
+        return follow_up(root, asked, line, strlen("/sys/fs/cgroup"));
+    }
     while (next_line(mounts, line)) {
-        const int32_t here = quota_of_mount(root, line);
+        const int64_t here = limit_of_mount(root, asked, line);
         if (here < least) least = here;
     }
     fclose(mounts);
     return least;
 }
 
+int32_t st_cpu_quota(const char *root) {
+    const int64_t cpus = least_limit(root, &(resource){"cpu", quota_of});
+    return cpus < INT32_MAX ? (int32_t)cpus : INT32_MAX;
+}
+
+int64_t st_group_memory(const char *root) { return least_limit(root, &(resource){"memory", memory_of}); }
+
 #endif
+
+uint64_t st_process_memory(void) {
+    const long pages = sysconf(_SC_PHYS_PAGES), page = sysconf(_SC_PAGESIZE);
+    const int64_t machine = pages > 0 && page > 0 ? (int64_t)pages * page : INT64_MAX, group = st_group_memory("");
+    const int64_t least = group < machine ? group : machine;
+    return least == INT64_MAX ? 0 : (uint64_t)least;
+}

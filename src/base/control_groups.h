@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* cpu_quota.h - how many CPUs' worth of time Linux's control groups allow this process. */
-#ifndef ST_BASE_CPU_QUOTA_H
-#define ST_BASE_CPU_QUOTA_H
+/* control_groups.h - how many CPUs' worth of time, and how much memory, Linux's control groups allow this process. */
+#ifndef ST_BASE_CONTROL_GROUPS_H
+#define ST_BASE_CONTROL_GROUPS_H
 
 #include <stdint.h>
 
@@ -11,5 +11,8 @@
  * as the system would have them.
  */
 int32_t st_cpu_quota(const char *root);
+
+/* The least limit of memory of the same groups, in bytes. INT64_MAX: there is none. */
+int64_t st_group_memory(const char *root);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* test_cpu_quota.c - quotas of control groups, in folders that look like those of Linux. */
+/* test_control_groups.c - limits of control groups, in folders that look like those of Linux. */
 #define _GNU_SOURCE /* nftw under -std=c17 */
 #include <ftw.h>
 #include <setjmp.h>
@@ -13,7 +13,8 @@
 
 #include <cmocka.h>
 
-#include "base/cpu_quota.h"
+#include "base/control_groups.h"
+#include "spiraltorch/measure.h"
 #include "temporary_file.h"
 
 enum { NONE = INT32_MAX };
@@ -142,10 +143,34 @@ static void test_what_cannot_be_read(void **state) {
     assert_int_equal(st_cpu_quota(root), NONE);
 }
 
+static void test_memory_of_the_own_group(void **state) {
+    (void)state;
+    put("/sys/fs/cgroup/memory/memory.limit_in_bytes", "7000000000\n");
+    assert_int_equal(st_group_memory(root), 7000000000); /* the usual place, where the system does not say */
+    put("/proc/self/mountinfo", V2("/"));
+    put("/proc/self/cgroup", "0::/jobs/mine\n");
+    put("/sys/fs/cgroup/jobs/mine/memory.max", "max\n");
+    put("/sys/fs/cgroup/jobs/other/memory.max", "4096\n");
+    assert_int_equal(st_group_memory(root), INT64_MAX);
+    put("/sys/fs/cgroup/jobs/memory.max", "6000000000\n");
+    assert_int_equal(st_group_memory(root), 6000000000);
+    put("/sys/fs/cgroup/jobs/mine/memory.max", "5000000000\n");
+    assert_int_equal(st_group_memory(root), 5000000000);
+    assert_int_equal(st_cpu_quota(root), NONE);
+
+    put("/proc/self/mountinfo", V1("/") "35 32 0:32 / /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory\n");
+    put("/proc/self/cgroup", "4:memory:/mine\n3:cpu,cpuacct:/other\n");
+    put("/sys/fs/cgroup/memory/other/memory.limit_in_bytes", "4096\n");
+    put("/sys/fs/cgroup/memory/mine/memory.limit_in_bytes", "3000000000\n");
+    assert_int_equal(st_group_memory(root), 3000000000);
+    assert_in_range(st_process_memory(), 1, st_group_memory(""));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(test_the_least_up_to_the_root, begin, end),
                                        cmocka_unit_test_setup_teardown(test_a_container, begin, end),
                                        cmocka_unit_test_setup_teardown(test_version_1, begin, end),
+                                       cmocka_unit_test_setup_teardown(test_memory_of_the_own_group, begin, end),
                                        cmocka_unit_test_setup_teardown(test_odd_mounts, begin, end),
                                        cmocka_unit_test_setup_teardown(test_what_cannot_be_read, begin, end)};
     return cmocka_run_group_tests(tests, NULL, NULL);
