@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "device/choice_fields.h"
+#include "plan/consensus_scene.h"
 #include "plan/fallback.h"
 #include "plan/hearing.h"
 #include "spiralk/softlogic.h"
@@ -18,35 +19,8 @@
 /* Fields that say which kernel runs, and in how many passes. */
 enum { FAMILY = 1 << ST_FIELD_MK | 1 << ST_FIELD_MKD | 1 << ST_FIELD_USE_2CE | 1 << ST_FIELD_MIDK | 1 << ST_FIELD_BOTTOMK };
 
-/* Programs that a plan hears: those of the book, and the learned line of its bucket. */
-enum { TEXTS = ST_RULE_TEXTS + 1 };
-
 /* Room for folding and solving a learned line, whose length is bounded. */
 enum { LEARNED_BYTES = 4 << 10 };
-
-/* What deciding one request takes; the workspaces of the programs and of SoftLogic follow it in the same block. */
-struct scene {
-    const st_registered *device;
-    const st_device_caps *caps;
-    const st_rank_request *request;
-    const st_sources *sources;
-    const st_rule_text *texts[TEXTS]; /* those that speak of the kind, and the learned one first */
-    st_prepared prepared[TEXTS];
-    int32_t text_count;
-    int64_t work; /* of folding them */
-    char *rest;   /* of the block, behind the programs' workspaces */
-    size_t rest_bytes;
-    st_table_result found;
-    st_shared_wish shared; /* of other machines; without a weight there is none */
-    st_choice fallback, base; /* as it is, and under the hard statements */
-    double fallback_ns, base_ns;
-    uint32_t hard_fields; /* bit 1 << field */
-    int32_t hard_text[ST_FIELDS];
-    int32_t candidate_count;
-    st_choice candidates[ST_BACKEND_CANDIDATES];
-    int32_t values[ST_FIELDS][ST_SOFT_VALUES];
-    st_soft_wish wishes[ST_FIELDS];
-};
 
 static void mark(st_proposal *proposal, const char *place, int32_t number, int32_t is_entry) {
     for (int32_t i = 0; i < proposal->mark_count && i < ST_MARKS; i++)
@@ -88,40 +62,6 @@ size_t st_consensus_bytes(const st_rule_book *book) {
 }
 
 /*
- * Folds the programs for the request, those of the highest authority first, as they share a plan's work. One that takes too long is
- * left out, and said to be.
- */
-static st_status prepare(struct scene *scene, st_decision *decision) {
-    st_spiralk_facts facts = {.struct_size = sizeof facts};
-    char key[256];
-    st_status status = st_device_key(scene->device, scene->caps, scene->sources->identity, key);
-    if (status == ST_OK) status = st_spiralk_facts_of(scene->request, scene->caps, key, &facts);
-    if (status != ST_OK) return status;
-    int32_t first = scene->text_count;
-    for (int32_t i = scene->text_count - 1; i >= 0; i--) {
-        const st_rule_text *text = scene->texts[i];
-        const size_t bytes = st_prepare_bytes(text->program);
-        if (st_prepare(text->program, &facts, scene->rest, scene->rest_bytes, &scene->work, &scene->prepared[first - 1]) == ST_OK)
-            scene->texts[--first] = text;
-        else
-            st_note(decision, "rules not heard: %s: %s", text->name, st_last_message());
-        scene->rest += bytes;
-        scene->rest_bytes -= bytes;
-    }
-    const int32_t kept = scene->text_count - first;
-    memmove(scene->texts, scene->texts + first, (size_t)kept * sizeof scene->texts[0]);
-    memmove(scene->prepared, scene->prepared + first, (size_t)kept * sizeof scene->prepared[0]);
-    scene->text_count = kept;
-    for (int32_t field = 0; field < ST_FIELDS; field++)
-        for (int32_t i = 0; i < kept; i++)
-            if (scene->prepared[i].hard[field].line != 0) {
-                scene->hard_fields |= 1u << field;
-                scene->hard_text[field] = i;
-            }
-    return ST_OK;
-}
-
-/*
  * Hard statements over a Choice of which `decided` are the fields that its source speaks of. Who wants a row split or whole on a
  * CPU, and does not say over how many workers, leaves that to normalisation.
  */
@@ -131,52 +71,6 @@ static void decide_hard_fields(const struct scene *scene, uint32_t decided, st_c
             st_choice_set(choice, field, held_value(scene->prepared[scene->hard_text[field]].hard[field].given));
     if (scene->caps->backend != ST_BACKEND_CPU || ((decided | scene->hard_fields) >> ST_FIELD_WG & 1)) return;
     if (st_two_passes(scene->request, choice) != scene->fallback.use_2ce) choice->wg = 0;
-}
-
-/*
- * Fields of which the candidates' values can be better than the fallback's and those that rules speak for: conditions read them,
- * or a rule speaks against a value. The others are not worth asking the backend for, which takes longer than all the rest.
- */
-static uint32_t fields_to_vary(const struct scene *scene) {
-    uint32_t fields = 0;
-    for (int32_t i = 0; i < scene->text_count; i++)
-        for (int32_t r = 0; r < scene->prepared[i].rule_count; r++) {
-            const st_rule *rule = &scene->prepared[i].rules[r];
-            fields |= rule->reads | (rule->field >= 0 && rule->weight < 0 ? 1u << rule->field : 0);
-        }
-    return fields & ~scene->hard_fields;
-}
-
-/* The values that the backend's candidates have of those fields; of more than there is room for the first, which is said. */
-static void gather_values(struct scene *scene, st_soft_problem *problem, st_decision *decision) {
-    const st_backend *backend = &scene->device->backend;
-    const uint32_t fields = fields_to_vary(scene);
-    if (fields == 0) return;
-    int32_t count = backend->candidates(backend->self, scene->request, scene->caps, scene->candidates, ST_BACKEND_CANDIDATES);
-    if (count > ST_BACKEND_CANDIDATES) {
-        st_note(decision, "rules choose among the values of %s's first %d candidates; it has %d", scene->device->info.backend,
-                ST_BACKEND_CANDIDATES, count);
-        count = ST_BACKEND_CANDIDATES;
-    }
-    scene->candidate_count = count;
-    for (int32_t field = 0; field < ST_FIELDS; field++) {
-        int32_t *values = scene->values[field], distinct = 0;
-        if (!(fields >> field & 1)) continue;
-        for (int32_t i = 0; i < count; i++) {
-            const int32_t value = st_choice_get(&scene->candidates[i], field);
-            int known = 0;
-            for (int32_t j = 0; j < distinct; j++) known |= values[j] == value;
-            if (known) continue;
-            if (distinct == ST_SOFT_VALUES) {
-                st_note(decision, "rules choose among the first %d values of %s that %s's candidates have", distinct,
-                        st_choice_field_at(field)->name, scene->device->info.backend);
-                break;
-            }
-            values[distinct++] = value;
-        }
-        problem->values[field] = values;
-        problem->value_counts[field] = distinct;
-    }
 }
 
 /* ---- what each source says --------------------------------------------------------------------------------------- */
@@ -305,7 +199,7 @@ static st_status open_court(struct scene *scene, struct court *court, st_decisio
         rules += scene->prepared[i].rule_count;
     }
     if (rules == 0 && court->problem.wish_count == 0) return ST_OK;
-    gather_values(scene, &court->problem, decision);
+    st_scene_gather_values(scene, &court->problem, decision);
     const st_status status = st_soft_solve(&court->problem, scene->rest, scene->rest_bytes, &court->answer);
     if (status != ST_OK) return status;
     const st_soft_answer *answer = &court->answer;
@@ -590,7 +484,7 @@ st_status st_consensus(const st_registered *device, const st_device_caps *caps, 
         st_note(decision, "entry %d of the table is %s: %s", found.hint->number,
                 sources->rules->soft ? "a hint alone" : "not heard, as soft rules are off", why);
     }
-    status = prepare(scene, decision);
+    status = st_scene_prepare(scene, decision);
     if (status == ST_OK) status = agree(scene, choice, source, decision);
     if (decision != NULL) decision->hard_fields = scene->hard_fields;
     st_rule_memory_give(sources->rules, sources->host, scene, bytes);
