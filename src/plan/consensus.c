@@ -38,10 +38,7 @@ static const char *place_of(const struct scene *scene, int32_t text) {
 }
 
 static void mark_entry(const struct scene *scene, const st_table_entry *entry, st_proposal *proposal) {
-    if (entry == NULL)
-        mark(proposal, "other machines' runs", 0, 0); /* their wish, and no table's */
-    else
-        mark(proposal, scene->sources->table->table->name, entry->number, 1);
+    mark(proposal, scene->sources->table->table->name, entry->number, 1);
 }
 
 /* A program's value as a field can hold it; normalisation brings it into the bounds, and reports that. */
@@ -172,17 +169,13 @@ static int judge(const struct scene *scene, struct court *court, const struct vo
     return done;
 }
 
-/* What other machines found, as far as it differs from F; else the table's hint. */
+/* The table's hint, a wish for each field that it gives. */
 static int32_t gather_wishes(struct scene *scene) {
     const st_table_entry *hint = scene->found.hint;
-    const st_choice *wanted = hint != NULL ? &hint->choice : &scene->shared.choice;
     int32_t count = 0;
-    for (int32_t field = 0; field < ST_FIELDS && (hint != NULL || scene->shared.weight > 0); field++) {
-        const int32_t value = st_choice_get(wanted, field);
-        if (hint != NULL ? hint->decided >> field & 1 : value != st_choice_get(&scene->base, field))
-            scene->wishes[count++] = (st_soft_wish){field, value, 0};
-    }
-    for (int32_t i = 0; i < count; i++) scene->wishes[i].weight = (hint != NULL ? ST_HINT_WEIGHT : scene->shared.weight) / count;
+    for (int32_t field = 0; field < ST_FIELDS && hint != NULL; field++)
+        if (hint->decided >> field & 1) scene->wishes[count++] = (st_soft_wish){field, st_choice_get(&hint->choice, field), 0};
+    for (int32_t i = 0; i < count; i++) scene->wishes[i].weight = ST_HINT_WEIGHT / count;
     return count;
 }
 
@@ -333,6 +326,26 @@ static void ask_rules(const struct scene *scene, struct court *court, const stru
         mark_reasons(scene, court, voice);
 }
 
+/*
+ * The Choice that won on other machines takes A's place where it scores higher. It counts whole or not at all: nobody measured a part of
+ * it, nor what hard statements or normalisation make of it. There is no C beside it, so that it has C's verdict.
+ */
+static void ask_others(const struct scene *scene, struct court *court, const struct voice *fallback, struct voice *rules) {
+    const st_choice *won = &scene->shared.choice;
+    struct voice voice = {
+        .proposal.source = ST_SOURCE_SOFTLOGIC, .raw = *won, .judged = *won, .decided = (1u << ST_FIELDS) - 1, .verdict = ST_SOFT_OF_OTHER};
+    if (scene->shared.weight <= 0 || is_same(won, &scene->base)) return;
+    if (!settle(scene, &voice, NULL) || !is_same(&voice.proposal.choice, won)) return;
+    if (court->is_open && !judge(scene, court, fallback, &voice)) return;
+    voice.gain = st_model_score(scene->base_ns, time_of(scene, won));
+    voice.proposal.rules += scene->shared.weight;
+    voice.proposal.score = voice.gain + voice.proposal.rules;
+    if (rules->proposal.mark_count > 0 && voice.proposal.score <= rules->proposal.score) return;
+    mark(&voice.proposal, "other machines' runs", 0, 0);
+    if (court->is_open) mark_rules(scene, court, voice.verdict, &voice.proposal);
+    *rules = voice;
+}
+
 /* ---- agreement --------------------------------------------------------------------------------------------------- */
 
 static void add_proposal(st_decision *decision, const st_proposal *proposal) {
@@ -392,10 +405,12 @@ static st_status hear_rules(struct scene *scene, struct voice *fallback, struct 
         if (court.answer.gave_up || court.answer.count > 0)
             st_note(decision, "soft rules not heard: all together, they take too long for a plan");
         table->proposal.rules = 0;
+        ask_others(scene, &court, fallback, rules);
         return ST_OK;
     }
     fallback->proposal.rules = court.answer.incumbent_score;
     ask_rules(scene, &court, fallback, table, rules, decision);
+    ask_others(scene, &court, fallback, rules);
     if (decision == NULL) return ST_OK;
     mark_rules(scene, &court, ST_SOFT_OF_INCUMBENT, &fallback->proposal);
     if (table->proposal.mark_count > 0) mark_rules(scene, &court, ST_SOFT_OF_OTHER, &table->proposal);

@@ -15,7 +15,7 @@
  *
  * Where the table has nothing that was measured on this very device, the entry it has from elsewhere is heard with the soft rules:
  * wishes for the fields that it gives, of ST_HINT_WEIGHT in all. What other machines with this very device found (shared_wishes.h) takes
- * its place, with as much weight at most, until there is a learned rule.
+ * its place until there is a learned rule: one whole Choice, scored like A with as much weight at most, which is A if it scores higher.
  */
 #ifndef ST_PLAN_CONSENSUS_H
 #define ST_PLAN_CONSENSUS_H

@@ -17,7 +17,7 @@ typedef struct st_shared_wish {
     int32_t position;                               /* of the device */
     int32_t kind, bytes, threads, rows, cols, kept; /* as in st_bucket */
     st_choice choice;
-    double weight; /* of all its fields together */
+    double weight; /* for the whole Choice; a part of it gets nothing */
 } st_shared_wish;
 
 enum { ST_SHARED_WISHES = 512 };

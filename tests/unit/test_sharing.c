@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "device/choice_fields.h"
 #include "engine/context_state.h"
+#include "engine/planning.h"
 #include "learn/contest.h"
 #include "learn/hearsay.h"
 #include "redis_server.h"
@@ -415,6 +416,56 @@ static void explanations_name_the_plan_that_runs(void **state) {
     st_redis_server_end(&server);
 }
 
+/* ---- whole plans ------------------------------------------------------------------------------------------------------ */
+
+/* The plan under rules, where others wish for a Choice. */
+static st_choice plan_with_wish(const char *rules, const st_choice *wished) {
+    st_wish_board board = {.list = NULL};
+    st_shared_wish wish = {.weight = 0.05};
+    st_plan made;
+    put_state("heur.kdsl", rules);
+    st_context *context = open_context();
+    const st_plan plan = plan_of(context);
+    const st_tally key = st_tally_of(&plan, 0);
+    memcpy(&wish, &key, offsetof(st_tally, choice));
+    wish.choice = *wished;
+    assert_int_equal(st_wish_board_put(&board, &context->resources.host, &wish, 1), ST_OK);
+    st_sources sources = st_sources_of(context, 0);
+    sources.wishes = &board;
+    assert_int_equal(st_decide(&context->registry.items[0], &plan.caps, &plan.request, &sources, NULL, &made, NULL), ST_OK);
+    assert_true(memcmp(&made.choice, wished, sizeof *wished) == 0 || memcmp(&made.choice, &plan.choice, sizeof *wished) == 0);
+    st_wish_board_clear(&board, &context->resources.host);
+    st_context_destroy(context);
+    return made.choice;
+}
+
+static void plans_of_others_count_whole(void **state) {
+    char rules[64];
+    st_choice candidates[ST_BACKEND_CANDIDATES];
+    int32_t count;
+    (void)state;
+    st_context *context = open_context();
+    const st_plan plain = plan_of(context);
+    assert_int_equal(st_rank_candidates(context, &plain.request, "cpu", candidates, ST_BACKEND_CANDIDATES, &count), ST_OK);
+    st_context_destroy(context);
+    for (int32_t i = 0; i < count; i++) { /* the model holds most of them for slower, and their tile for as good */
+        candidates[i].tile = plain.choice.tile / 2;
+        (void)plan_with_wish("", &candidates[i]);
+    }
+    st_choice wished = plain.choice;
+    wished.tile /= 2;
+    wished.ctile /= 2;
+    const st_choice followed = plan_with_wish("", &wished);
+    assert_memory_equal(&followed, &wished, sizeof wished);
+    assert_int_equal(plan_with_wish("soft(tile, 512, 0.01, 1)\n", &wished).tile, wished.tile);
+
+    /* A rule against one of its fields is against all of it. */
+    snprintf(rules, sizeof rules, "ctile: %d\n", (int)plain.choice.ctile);
+    assert_int_equal(plan_with_wish(rules, &wished).tile, plain.choice.tile);
+    snprintf(rules, sizeof rules, "soft(ctile, %d, 1, 1)\n", (int)plain.choice.ctile);
+    assert_int_equal(plan_with_wish(rules, &wished).tile, plain.choice.tile);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(broken_servers_hold_up_nothing, set_up, tear_down),
@@ -424,6 +475,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(transforms_are_shared, set_up, tear_down),
         cmocka_unit_test_setup_teardown(explanations_name_the_plan_that_runs, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_refused_program_hears, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(plans_of_others_count_whole, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
