@@ -207,7 +207,10 @@ static void show_time(void *user, const st_shared_time *time) {
         return;
     }
     printf("%s\n    with %s: ", where_text(&time->where, where), choice_text(&time->choice, &nothing, choice));
-    printf("%.3g ns an element in %lld run%s", time->element_ns, (long long)time->runs, time->runs == 1 ? "" : "s");
+    if (time->runs == 0)
+        printf("no time is known");
+    else
+        printf("%.3g ns an element in %lld run%s", time->element_ns, (long long)time->runs, time->runs == 1 ? "" : "s");
     if (time->weight > 0) printf("; a wish of weight %.3f", time->weight);
     printf("\n");
 }

@@ -95,9 +95,9 @@ typedef struct st_shared_time {
     uint32_t struct_size;
     st_learned_for where;
     st_choice choice;
-    int64_t runs;
+    int64_t runs;      /* 0, and no time: only pairs of its runs were told */
     double element_ns; /* geometric mean of the nanoseconds that an element of the input took */
-    double weight;     /* of the wish that planning hears for this Choice where it knows nothing better; 0: none */
+    double weight;     /* of the wish for it, which planning hears where it knows nothing better; from pairs, not times. 0: none */
 } st_shared_time;
 
 /*

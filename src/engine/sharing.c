@@ -29,16 +29,21 @@ static void show_all(const st_context *context, const st_unison *unison, void (*
     int32_t count;
     const st_tally *heard = st_unison_heard(unison, &count, NULL);
     for (int32_t i = 0, next; i < count; i = next) {
-        const st_tally *best = st_hearsay_best(heard, count, i, &next);
-        for (int32_t j = i; j < next; j++) {
-            const st_shared_time time = {.struct_size = sizeof time,
-                                         .where = where_of(context, &heard[j]),
-                                         .choice = heard[j].choice,
-                                         .runs = heard[j].runs,
-                                         .element_ns = exp(st_tally_mean(&heard[j])),
-                                         .weight = &heard[j] == best ? st_hearsay_weight(heard[j].runs) : 0};
+        st_shared_wish wish = st_hearsay_wish(heard, count, i, &next);
+        const st_shared_time untimed = {.struct_size = sizeof untimed, .where = where_of(context, &heard[i]), .choice = wish.choice};
+        st_shared_time time = untimed;
+        for (int32_t j = i; j < next && !heard[j].is_paired; j++) {
+            const int is_wished = memcmp(&heard[j].choice, &wish.choice, sizeof wish.choice) == 0;
+            time.choice = heard[j].choice;
+            time.runs = heard[j].runs;
+            time.element_ns = exp(st_tally_mean(&heard[j]));
+            time.weight = is_wished ? wish.weight : 0;
             show(user, &time);
+            if (is_wished) wish.weight = 0;
         }
+        time = untimed; /* a wish is shown even where only its pairs were told */
+        time.weight = wish.weight;
+        if (time.weight > 0) show(user, &time);
     }
 }
 

@@ -76,7 +76,7 @@ struct st_learner {
     st_unison *unison;        /* the thread's; NULL: nothing is shared */
     _Atomic int32_t meetings; /* that heard the others; what was heard stays until the next */
     st_wish_board wishes;
-    st_tally tallies[ST_TALLIES]; /* runs since the last meeting */
+    st_tally tallies[ST_TALLIES]; /* runs and pairs since the last meeting */
 };
 
 /* The learner's thread. */

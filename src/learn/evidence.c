@@ -41,6 +41,10 @@ double st_evidence_wilson(int64_t pairs, int64_t wins) {
     return (rate + z * z / (2 * n) - z * sqrt(rate * (1 - rate) / n + z * z / (4 * n * n))) / (1 + z * z / n);
 }
 
+int st_evidence_has_lost(const st_evidence *evidence) {
+    return st_evidence_bet(evidence->pairs, evidence->pairs - evidence->wins) >= surely_slower;
+}
+
 int st_evidence_judge(const st_evidence *evidence, const st_evidence_rules *rules) {
     const int64_t pairs = evidence->pairs, wins = evidence->wins;
     const double bet = st_evidence_bet(pairs, wins);
@@ -48,5 +52,5 @@ int st_evidence_judge(const st_evidence *evidence, const st_evidence_rules *rule
         st_evidence_gain(evidence) >= rules->least_gain)
         return ST_EVIDENCE_ADOPT;
     if (pairs >= PATIENCE && bet < 1) return ST_EVIDENCE_DROP;
-    return st_evidence_bet(pairs, pairs - wins) >= surely_slower ? ST_EVIDENCE_DROP : ST_EVIDENCE_OPEN;
+    return st_evidence_has_lost(evidence) ? ST_EVIDENCE_DROP : ST_EVIDENCE_OPEN;
 }

@@ -36,6 +36,9 @@ void st_evidence_add(st_evidence *evidence, double incumbent_ns, double challeng
 /* ST_EVIDENCE_*, after any pair. */
 int st_evidence_judge(const st_evidence *evidence, const st_evidence_rules *rules);
 
+/* Whether the challenger has lost, as surely as 19 to 1. */
+int st_evidence_has_lost(const st_evidence *evidence);
+
 /* The mean gain, as ln(incumbent / challenger); 0 without pairs. */
 double st_evidence_gain(const st_evidence *evidence);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* hearsay.c - from times that other machines measured to wishes, and to challengers. */
+/* hearsay.c - from pairs of runs on other machines to wishes, and to challengers. */
 #include "learn/hearsay.h"
 
 #include <string.h>
@@ -8,10 +8,74 @@
 #include "plan/consensus.h"
 #include "spiraltorch/spiralk.h"
 
-/* What fewer runs say is noise; and a wish has half its weight at so many. */
-enum { LEAST_RUNS = 8, HALF_RUNS = 32 };
+/* ---- winners ---------------------------------------------------------------------------------------------------------- */
 
-double st_hearsay_weight(int64_t runs) { return ST_HINT_WEIGHT * (double)runs / (double)(runs + HALF_RUNS); }
+/*
+ * Only pairs recommend. Totals of single runs come from other requests, machines and hours for each Choice: one that lost every pair on a
+ * quiet machine can look faster than the plan that all the busy ones run.
+ */
+
+/* A Choice has won as it is adopted by default. */
+static const st_evidence_rules winning = {.least_pairs = 5, .least_gain = 0.05};
+
+/* A wish has half its weight at HALF_PAIRS. The other two bound the time that untrusted numbers can cost. */
+enum { HALF_PAIRS = 16, MOST_PAIRS = 1 << 16, MOST_WINNERS = 16 };
+
+typedef struct winner {
+    const st_choice *choice;
+    int64_t pairs;
+    double gain;
+} winner;
+
+static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
+
+static const st_choice *side_of(const st_tally *tally, int side) { return side == 0 ? &tally->choice : &tally->rival; }
+
+static st_evidence evidence_of(const st_tally *tally, int side) {
+    const st_evidence all = st_tally_evidence(tally, side);
+    if (all.pairs <= MOST_PAIRS) return all;
+    return (st_evidence){.pairs = MOST_PAIRS, .wins = all.wins * MOST_PAIRS / all.pairs, .gains = st_evidence_gain(&all) * MOST_PAIRS};
+}
+
+static int has_lost(const st_tally *pairs, int32_t count, const st_choice *choice) {
+    for (int32_t i = 0; i < 2 * count; i++) {
+        if (!is_same(side_of(&pairs[i / 2], i % 2), choice)) continue;
+        const st_evidence evidence = evidence_of(&pairs[i / 2], i % 2);
+        if (st_evidence_has_lost(&evidence)) return 1;
+    }
+    return 0;
+}
+
+/* Puts a winner among those that stand by falling gain; the last may drop out. Returns their number. */
+static int32_t place(winner winners[MOST_WINNERS], int32_t count, winner found) {
+    if (count == MOST_WINNERS && winners[count - 1].gain >= found.gain) return count;
+    count += count < MOST_WINNERS;
+    int32_t at = count - 1;
+    for (; at > 0 && winners[at - 1].gain < found.gain; at--) winners[at] = winners[at - 1];
+    winners[at] = found;
+    return count;
+}
+
+/* The Choices that won against one and lost against none in the bucket that begins at `first`, each once, by falling gain. */
+static int32_t find_winners(const st_tally *heard, int32_t count, int32_t first, int32_t *next, winner winners[MOST_WINNERS]) {
+    int32_t found = 0, kept = 0, paired = 0;
+    for (*next = first; *next < count && st_tally_compare_buckets(&heard[first], &heard[*next]) == 0; ++*next)
+        paired += heard[*next].is_paired;
+    const st_tally *pairs = heard + *next - paired;
+    st_evidence_rules rules = winning;
+    rules.challengers = paired;
+    for (int32_t i = 0; i < 2 * paired; i++) {
+        const st_evidence evidence = evidence_of(&pairs[i / 2], i % 2);
+        if (st_evidence_judge(&evidence, &rules) != ST_EVIDENCE_ADOPT) continue;
+        found = place(winners, found, (winner){side_of(&pairs[i / 2], i % 2), evidence.pairs, st_evidence_gain(&evidence)});
+    }
+    for (int32_t i = 0; i < found; i++) {
+        int is_new = 1;
+        for (int32_t j = 0; j < kept; j++) is_new &= !is_same(winners[j].choice, winners[i].choice);
+        if (is_new && !has_lost(pairs, paired, winners[i].choice)) winners[kept++] = winners[i];
+    }
+    return kept;
+}
 
 /* ---- wishes ----------------------------------------------------------------------------------------------------------- */
 
@@ -49,29 +113,24 @@ static int has_evidence(const st_learner *learner, const st_arms *arms, const st
  */
 static int may_be_wished(const st_tally *tally) { return tally->kind != ST_FFT || tally->threads > 1; }
 
-const st_tally *st_hearsay_best(const st_tally *heard, int32_t count, int32_t first, int32_t *next) {
-    const st_tally *best = NULL;
-    int32_t compared = 0, i = first;
-    for (; i < count && st_tally_compare_buckets(&heard[first], &heard[i]) == 0; i++) {
-        if (heard[i].runs < LEAST_RUNS) continue;
-        if (compared++ == 0) best = &heard[i];
-    }
-    *next = i;
-    return compared < 2 || !may_be_wished(&heard[first]) ? NULL : best;
+st_shared_wish st_hearsay_wish(const st_tally *heard, int32_t count, int32_t first, int32_t *next) {
+    winner winners[MOST_WINNERS];
+    st_shared_wish wish;
+    memset(&wish, 0, sizeof wish);
+    if (find_winners(heard, count, first, next, winners) == 0 || !may_be_wished(&heard[first])) return wish;
+    memcpy(&wish, &heard[first], offsetof(st_tally, choice));
+    wish.choice = *winners[0].choice;
+    wish.weight = ST_HINT_WEIGHT * (double)winners[0].pairs / (double)(winners[0].pairs + HALF_PAIRS);
+    return wish;
 }
 
 static void gather(const st_learner *learner, const st_arms *arms, wish_list *wishes) {
     int32_t count;
     const st_tally *heard = st_unison_heard(learner->unison, &count, NULL);
     for (int32_t i = 0, next; i < count && wishes->count < ST_SHARED_WISHES; i = next) {
-        const st_tally *best = st_hearsay_best(heard, count, i, &next);
-        if (best == NULL) continue;
         st_shared_wish *wish = &wishes->items[wishes->count];
-        memset(wish, 0, sizeof *wish);
-        memcpy(wish, best, offsetof(st_tally, choice));
-        wish->choice = best->choice;
-        wish->weight = st_hearsay_weight(best->runs);
-        wishes->count += !has_evidence(learner, arms, wish);
+        *wish = st_hearsay_wish(heard, count, i, &next);
+        wishes->count += wish->weight > 0 && !has_evidence(learner, arms, wish);
     }
 }
 
@@ -123,13 +182,13 @@ void st_hearsay_part(st_learner *learner) {
 }
 
 int32_t st_hearsay_for(const st_learner *learner, const st_contest *contest, st_choice choices[ST_HEARSAY]) {
-    int32_t count = 0, found = 0;
+    winner winners[MOST_WINNERS];
+    int32_t count = 0, first = 0, next, found = 0;
     if (learner->unison == NULL) return 0;
     const st_tally key = st_tally_of(&contest->plan, contest->position), *heard = st_unison_heard(learner->unison, &count, NULL);
-    for (int32_t i = 0; i < count && found < ST_HEARSAY; i++) {
-        if (heard[i].runs < LEAST_RUNS || st_tally_compare_buckets(&heard[i], &key) != 0) continue;
-        if (memcmp(&heard[i].choice, &contest->runner, sizeof contest->runner) == 0) break;
-        choices[found++] = heard[i].choice;
-    }
+    while (first < count && st_tally_compare_buckets(&heard[first], &key) != 0) first++;
+    const int32_t won = first < count ? find_winners(heard, count, first, &next, winners) : 0;
+    for (; found < won && found < ST_HEARSAY && !is_same(winners[found].choice, &contest->runner); found++)
+        choices[found] = *winners[found].choice;
     return found;
 }

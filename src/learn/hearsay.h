@@ -15,17 +15,15 @@ st_status st_hearsay_meet(st_learner *learner, const st_arms *arms);
 /* Tells them what is left to tell, in bounded time: the learner closes. */
 void st_hearsay_part(st_learner *learner);
 
-/* The Choices that others found fastest for a contest's bucket, best first, up to the one that runs; returns how many. */
+/* The Choices that won the others' pairs in a contest's bucket, greatest gain first, up to the one that runs; returns how many. */
 enum { ST_HEARSAY = 4 };
 int32_t st_hearsay_for(const st_learner *learner, const st_contest *contest, st_choice choices[ST_HEARSAY]);
 
 /*
- * Of heard tallies the one to wish for in the bucket that begins at `first`: the best, where at least two Choices were compared there and a
- * wish may change plans at any time; else NULL. *next: where the next bucket begins.
+ * The wish for the bucket that begins at `first` of heard tallies: of the Choices that won their pairs against one and lost them against
+ * none, that of the greatest gain. Its weight is at most that of a table's hint; 0 where there is no such Choice, or a wish may not change
+ * plans at any time. *next: where the next bucket begins.
  */
-const st_tally *st_hearsay_best(const st_tally *heard, int32_t count, int32_t first, int32_t *next);
-
-/* The weight of a wish that rests on so many runs: at most that of a table's hint. */
-double st_hearsay_weight(int64_t runs);
+st_shared_wish st_hearsay_wish(const st_tally *heard, int32_t count, int32_t first, int32_t *next);
 
 #endif

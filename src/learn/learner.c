@@ -227,6 +227,13 @@ static void keep_pair(st_learner *learner, const st_contest *contest, double run
     pair->request.struct_size = (uint32_t)contest->position; /* until the thread, which knows the device's name, writes it */
 }
 
+/* Counts the pair for the other machines. */
+static void tell_pair(st_learner *learner, const st_contest *contest, double runner_ns, double challenger_ns) {
+    st_tally key = st_tally_of(&contest->plan, contest->position);
+    key.choice = contest->runner;
+    (void)st_tally_add_pair(learner->tallies, ST_TALLIES, &key, &learner->pair.challenger, runner_ns, challenger_ns);
+}
+
 /* What has won runs from now on; the thread writes the rule, or takes out the one that lost. */
 static void adopt(st_learner *learner, st_contest *contest) {
     const st_challenger *winner = &contest->challengers[contest->at];
@@ -271,6 +278,7 @@ static void end_of_pair(st_learner *learner, const st_turn *turn, double ns) {
     contest->runner_ns = runner_ns;
     if (contest->kind != ST_FFT) learner->lost_ns += lost_by(contest, runner_ns, challenger_ns);
     keep_pair(learner, contest, runner_ns, challenger_ns);
+    if (learner->setup.sharing.publishes) tell_pair(learner, contest, runner_ns, challenger_ns);
     drop_pair(learner);
     judge(learner, contest, runner_ns, challenger_ns);
 }

@@ -85,8 +85,8 @@ static void add_part(st_unison *unison, int32_t *count, const char *part) {
 }
 
 static void add_tally(st_unison *unison, int32_t *count, const st_tally *tally) {
-    static const char letters[] = "nsq";
-    const int64_t totals[] = {tally->runs, tally->sum, tally->squares};
+    const char *letters = tally->is_paired ? "nsw" : "nsq";
+    const int64_t totals[] = {tally->runs, tally->sum, tally->is_paired ? tally->wins : tally->squares};
     char name[ST_TALLY_BYTES];
     st_tally_write(tally, name);
     for (int32_t i = 0; i < 3; i++) {
@@ -147,6 +147,7 @@ static void hear_number(st_unison *unison, const char *text, size_t length) {
     if (last->runs != 0) last->runs = number;
     if (last->sum != 0) last->sum = number;
     if (last->squares != 0) last->squares = number;
+    if (last->wins != 0) last->wins = number;
 }
 
 /* A field's name begins an entry of `raw`, which has a 1 where its number belongs. */
@@ -158,8 +159,9 @@ static int hear_name(st_unison *unison, const char *text, size_t length) {
     tally.position = unison->position;
     tally.runs = letter == 'n';
     tally.sum = letter == 's';
-    tally.squares = letter == 'q';
-    if (tally.runs + tally.sum + tally.squares == 0) return 0;
+    tally.squares = letter == 'q' && !tally.is_paired;
+    tally.wins = letter == 'w' && tally.is_paired;
+    if (tally.runs + tally.sum + tally.squares + tally.wins == 0) return 0;
     void *items = unison->raw;
     unison->trouble = st_grow(&unison->host, &items, &unison->raw_bytes, ((size_t)unison->raw_count + 1) * sizeof tally);
     if (unison->trouble != ST_OK) return 0;
@@ -187,9 +189,13 @@ static void take(void *user, const char *text, size_t length) {
 static int compare(const void *a, const void *b) { return st_tally_compare(a, b); }
 
 static int compare_times(const void *a, const void *b) {
+    const st_tally *first = a, *second = b;
     const int buckets = st_tally_compare_buckets(a, b);
+    if (buckets != 0) return buckets;
+    if (first->is_paired != second->is_paired) return first->is_paired - second->is_paired;
+    if (first->is_paired) return st_tally_compare(a, b);
     const double one = st_tally_bound(a), other = st_tally_bound(b);
-    return buckets != 0 ? buckets : (one > other) - (one < other);
+    return (one > other) - (one < other);
 }
 
 /* Brings the fields of each tally together, and keeps those that can be true. */
@@ -204,6 +210,7 @@ static int32_t merge(st_tally *items, int32_t count) {
             all.runs |= items[j].runs;
             all.sum |= items[j].sum;
             all.squares |= items[j].squares;
+            all.wins |= items[j].wins;
         }
         if (j - i == 3 && st_tally_is_sound(&all)) items[kept++] = all;
         i = j;

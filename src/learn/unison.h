@@ -5,6 +5,7 @@
  * There is one hash a device: its key is "spiraltorch:1:", the format's number, and what device("...") of the rule language names, a blank
  * and the hash of its kernels. Its fields:
  *     1,4,2,3,16,6,1,0,...:n  :s  :q   runs, sum and sum of squares of a tally (tally.h has the name and the units)
+ *     1,4,2,...,2,4,0,...:n  :s  :w    pairs, sum of gains and wins of a paired tally, whose name has two Choices
  *     p:4f1d...                        a publisher, and the number of the last news that it added
  * News go in whole or not at all, and what came twice counts once, so that totals are exact whatever gets lost on the way. What others
  * wrote is untrusted: names and numbers that can't be those of runs are passed over. All is done by one thread, but for st_unison_stop.
@@ -42,7 +43,7 @@ int64_t st_unison_due(const st_unison *unison);
 int st_unison_wants_news(const st_unison *unison);
 
 /* Copies tallies that are to be published; those without runs are left out. */
-enum { ST_TALLIES = 256 };
+enum { ST_TALLIES = 512 };
 void st_unison_give(st_unison *unison, const st_tally tallies[ST_TALLIES]);
 
 /*
@@ -57,7 +58,7 @@ int st_unison_has_heard(const st_unison *unison);
 /* Publishes what was given, where there is a connection, in at most 30 ms. */
 void st_unison_part(st_unison *unison);
 
-/* What was heard last: by bucket, and in each by rising st_tally_bound. Valid until the next meeting. */
+/* What was heard last: by bucket, and in each the runs by rising st_tally_bound, then the pairs. Valid until the next meeting. */
 const st_tally *st_unison_heard(const st_unison *unison, int32_t *count, int64_t *publishers);
 
 #endif

@@ -161,15 +161,52 @@ def redis(tmp_path):
         server.kill()
 
 
+BUCKET = "1,4,1,3,16,6"
+
+
+def choice_name(tile):
+    return f"2,4,0,1,1,0,{tile},65536,0,0,0,0,0"
+
+
+def run_fields(tile, runs, mean):
+    name = f"{BUCKET},{choice_name(tile)}"
+    return [f"{name}:n", runs, f"{name}:s", runs * mean << 20, f"{name}:q", runs * mean * mean << 20]
+
+
+def pair_fields(tile, rival, pairs, wins, gain):
+    """Pairs between two tiles, the lower one first; wins and the mean gain are the first one's."""
+    name = f"{BUCKET},{choice_name(tile)},{choice_name(rival)}"
+    return [f"{name}:n", pairs, f"{name}:s", round(pairs * gain * 2**20), f"{name}:w", wins]
+
+
+def test_only_pairs_recommend(redis, home):
+    home["REDIS_URL"] = f"redis://127.0.0.1:{redis}"
+    key = "spiraltorch:1:" + device_key(home)
+
+    def wished(*comparisons):
+        """The tiles with a weight, where the totals of single runs speak for 4096."""
+        fields = run_fields(8192, 96, -1) + run_fields(4096, 32, -2) + [word for one in comparisons for word in pair_fields(*one)]
+        say(redis, "DEL", key)
+        say(redis, "HSET", key, *fields)
+        return [shown["choice"]["tile"] for shown in answer("rewrite", "--shared", env=home)["times"] if shown["weight"] > 0]
+
+    assert wished() == []
+    assert wished((4096, 8192, 16, 0, -0.3)) == [8192]  # it lost its trials
+    assert wished((4096, 8192, 8, 8, 0.3)) == wished((4096, 8192, 99, 99, 0.01)) == wished((4096, 8192, 100, 55, 0.3)) == []
+    assert wished((4096, 8192, 2**40, 2**39, 0)) == []
+    assert wished((4096, 8192, 2**30, 2**30, 0.3)) == [4096]
+    assert wished((1024, 4096, 16, 0, -0.9), (4096, 8192, 7, 0, -0.3)) == []  # it beat one, and lost against another
+    assert wished((1024, 8192, 16, 16, 0.2), (4096, 8192, 16, 16, 0.4)) == [4096]
+    assert wished((1024, 4096, 16, 16, 0.1), (4096, 8192, 16, 16, 0.4)) == [1024]
+    assert "no time is known; a wish of weight 0.025" in run("rewrite", "--shared", env=home, check=0).out
+
+
 def test_what_machines_share(redis, home):
     home["REDIS_URL"] = f"redis://127.0.0.1:{redis}"
     assert answer("rewrite", "--shared", env=home) == {"times": [], "publishers": 0}
-    fields = []
-    for tile, runs, mean in ((8192, 96, -1), (4096, 32, -2)):
-        name = f"1,4,1,3,16,6,2,4,0,1,1,0,{tile},65536,0,0,0,0,0"
-        fields += [f"{name}:n", runs, f"{name}:s", runs * mean << 20, f"{name}:q", runs * mean * mean << 20]
+    fields = run_fields(8192, 96, -1) + run_fields(4096, 32, -2) + pair_fields(4096, 8192, 16, 16, 0.3)
     key = "spiraltorch:1:" + device_key(home)
-    assert say(redis, "HSET", key, "p:0123", 1, "p:4567", 9, "else", "where", *fields) == ":9\r\n"
+    assert say(redis, "HSET", key, "p:0123", 1, "p:4567", 9, "else", "where", *fields) == ":12\r\n"
     shared = answer("rewrite", "--shared", env=home)
     assert shared["publishers"] == 2
     best, other = shared["times"]

@@ -179,19 +179,17 @@ static void until_met(const st_context *context) {
     assert_int_equal(atomic_load(&context->learner->meetings), 1);
 }
 
-/* Another machine's runs: the plan's own Choice, and one that differs in a field and was faster. */
+/* Another machine's pairs: the plan's own Choice, and one that differs in a field and was faster. */
 static st_choice tell_of_a_better_one(int port) {
     st_sharing sharing = {.is_on = 1, .publishes = 1, .ttl = 600};
     st_context *context = open_context();
     const st_plan plan = plan_of(context);
-    st_tally tallies[ST_TALLIES] = {st_tally_of(&plan, 0), st_tally_of(&plan, 0)};
+    const st_tally key = st_tally_of(&plan, 0);
+    st_tally tallies[ST_TALLIES] = {{.runs = 0}};
+    st_choice better = plan.choice;
     st_unison *unison;
-    tallies[1].choice.tile = plan.choice.tile / 2;
-    for (int i = 0; i < 2; i++) {
-        tallies[i].runs = 1000;
-        tallies[i].sum = (int64_t)-1000 * (i + 1) * (1 << 20);
-        tallies[i].squares = (int64_t)1000 * (i + 1) * (i + 1) << 20;
-    }
+    better.tile /= 2;
+    for (int i = 0; i < 500; i++) assert_true(st_tally_add_pair(tallies, ST_TALLIES, &key, &better, 2000, 1000));
     snprintf(sharing.address.host, sizeof sharing.address.host, "127.0.0.1");
     snprintf(sharing.address.port, sizeof sharing.address.port, "%d", port);
     assert_int_equal(st_unison_create(&context->resources.host, &context->registry, &sharing, &unison), ST_OK);
@@ -199,7 +197,7 @@ static st_choice tell_of_a_better_one(int port) {
     assert_int_equal(st_unison_meet(unison), ST_OK);
     st_unison_destroy(unison);
     st_context_destroy(context);
-    return tallies[1].choice;
+    return better;
 }
 
 static void set_url(int port) {
@@ -307,11 +305,13 @@ static void transforms_are_shared(void **state) {
     assert_int_equal(count, 1);
     assert_in_range(heard->runs, 99, 101);
     assert_true(heard->kind == ST_FFT && heard->cols == 8 && heard->kept == 0);
-    st_tally both[] = {*heard, *heard};
-    both[1].choice.radix = 2;
-    assert_null(st_hearsay_best(both, 2, 0, &next));
-    both[0].threads = both[1].threads = 2;
-    assert_ptr_equal(st_hearsay_best(both, 2, 0, &next), both);
+    st_tally pairs = *heard;
+    pairs.is_paired = 1;
+    pairs.wins = pairs.runs;
+    pairs.sum = pairs.runs << 20;
+    assert_true(st_hearsay_wish(&pairs, 1, 0, &next).weight == 0);
+    pairs.threads = 2;
+    assert_true(st_hearsay_wish(&pairs, 1, 0, &next).weight > 0);
     st_context_destroy(context);
     assert_int_equal(warning_count, 0);
     st_redis_server_end(&server);
@@ -466,6 +466,52 @@ static void plans_of_others_count_whole(void **state) {
     assert_int_equal(plan_with_wish(rules, &wished).tile, plain.choice.tile);
 }
 
+/* ---- pairs ------------------------------------------------------------------------------------------------------------ */
+
+/* Trials on made-up times, until a challenger has won; returns it. */
+static st_choice hold_trials(void) {
+    st_choice first = {.mk = 0};
+    setenv("ST_SELF_REWRITE", "1", 1);
+    st_context *context = open_context();
+    st_learner *learner = context->learner;
+    until_met(context);
+    st_plan plan = plan_of(context);
+    plan.predicted_ns = 1e5;
+    for (int i = 0, tried = 0; i < 1000000 && tried < 100; i++) {
+        st_turn turn;
+        st_learner_begin(learner, &plan, 0, &turn);
+        if (turn.has_choice && tried++ == 0) first = turn.choice;
+        const double ns = turn.has_choice ? 0.7e5 : 1e5;
+        if (turn.time_counts > 0) st_learner_end(learner, &turn, ns);
+        if (turn.role == ST_TURN_CHECK) st_learner_checked(learner, &turn, ns, 0.7e5, ST_CHECK_SAME);
+        if (i % 100 == 99) usleep(1000);
+    }
+    st_context_destroy(context);
+    unsetenv("ST_SELF_REWRITE");
+    return first;
+}
+
+static void trials_reach_the_others(void **state) {
+    st_test_redis server;
+    st_shared_wish wish;
+    (void)state;
+    need_redis(&server);
+    set_url(server.port);
+    setenv("ST_KV_BROADCAST", "1", 1);
+    const st_choice won = hold_trials();
+    put_state("heur.kdsl", "");
+    put_state("observations.ndjson", "");
+    st_context *context = open_context();
+    until_met(context);
+    const st_plan plan = plan_of(context);
+    assert_true(st_wish_board_find(&context->learner->wishes, 0, &plan.request, &wish));
+    assert_memory_equal(&wish.choice, &won, sizeof won);
+    assert_true(wish.weight > 0.0179 && wish.weight < 0.0181); /* of 9 pairs, which is what it takes */
+    st_context_destroy(context);
+    assert_int_equal(warning_count, 0);
+    st_redis_server_end(&server);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(broken_servers_hold_up_nothing, set_up, tear_down),
@@ -476,6 +522,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(explanations_name_the_plan_that_runs, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_refused_program_hears, set_up, tear_down),
         cmocka_unit_test_setup_teardown(plans_of_others_count_whole, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(trials_reach_the_others, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -158,6 +158,32 @@ static void totals_are_exact(void **state) {
     st_redis_server_end(&server);
 }
 
+static void pairs_add_up_whoever_challenged(void **state) {
+    static st_tally tallies[ST_TALLIES];
+    const st_tally both[] = {tally_of(1), tally_of(2)};
+    st_test_redis server;
+    int32_t count;
+    (void)state;
+    need_redis(&server);
+    st_unison *unison = meet_at(server.port, &context->registry);
+    for (int i = 0; i < 2; i++) { /* the second Choice takes half the time, but for one pair of each; a draw is not counted */
+        memset(tallies, 0, sizeof tallies);
+        for (int j = 0; j < 6; j++) {
+            const double ns[] = {j == 0 ? 50 : j == 1 ? 100 : 200, 100};
+            assert_true(st_tally_add_pair(tallies, ST_TALLIES, &both[i], &both[1 - i].choice, ns[i], ns[1 - i]));
+        }
+        st_unison_give(unison, tallies);
+        assert_int_equal(st_unison_meet(unison), ST_OK);
+    }
+    const st_tally *heard = st_unison_heard(unison, &count, NULL);
+    assert_true(count == 1 && heard->is_paired && heard->choice.wg == 1 && heard->rival.wg == 2);
+    const st_evidence second = st_tally_evidence(heard, 1);
+    assert_true(second.pairs == 10 && second.wins == 8);
+    assert_true(second.gains > 6 * 0.6931 && second.gains < 6 * 0.6932); /* ln 2 a pair */
+    st_unison_destroy(unison);
+    st_redis_server_end(&server);
+}
+
 static void devices_never_mix(void **state) {
     static st_registry other;
     st_tally tallies[ST_TALLIES] = {tally_of(1)};
@@ -186,6 +212,7 @@ static void devices_never_mix(void **state) {
 
 #define NAME "1,4,1,3,12,4,0,0,0,1,1,0,0,0,0,0,0,0,0"
 #define FIELD(letter, length, number) "$40\r\n" NAME ":" letter "\r\n$" length "\r\n" number "\r\n"
+#define PAIRS(wg, letter, number) "$66\r\n" NAME ",0,0,0," wg ",1,0,0,0,0,0,0,0,0:" letter "\r\n$2\r\n" number "\r\n"
 
 /* What a listener hears of an answer: -1, a fault; else how many tallies. */
 static int32_t hears(st_test_mock mock) {
@@ -216,6 +243,13 @@ static void wrong_answers(void **state) {
     assert_int_equal(hears_text("*6\r\n" FIELD("n", "1", "1") FIELD("s", "18", "999999999999999999") FIELD("q", "3", "900")), 0);
     assert_int_equal(hears_text("*4\r\n" FIELD("s", "3", "100") FIELD("q", "3", "900")), 0);
     assert_int_equal(hears_text("*3\r\n" FIELD("n", "2", "10") "$1\r\nx\r\n"), 0);
+    /* Pairs, and such as can't be. */
+    assert_int_equal(hears_text("*6\r\n" PAIRS("2", "n", "10") PAIRS("2", "s", "99") PAIRS("2", "w", "10")), 1);
+    assert_int_equal(hears_text("*6\r\n" PAIRS("2", "n", "10") PAIRS("2", "s", "99") PAIRS("2", "w", "11")), 0);
+    assert_int_equal(hears_text("*6\r\n" PAIRS("2", "n", "10") PAIRS("2", "s", "99") PAIRS("2", "w", "-1")), 0);
+    assert_int_equal(hears_text("*6\r\n" PAIRS("2", "n", "10") PAIRS("2", "s", "99") PAIRS("2", "q", "10")), 0);
+    assert_int_equal(hears_text("*6\r\n" PAIRS("1", "n", "10") PAIRS("1", "s", "99") PAIRS("1", "w", "10")), 0);
+    assert_int_equal(hears_text("*6\r\n" FIELD("n", "2", "10") FIELD("s", "3", "100") FIELD("w", "1", "9")), 0);
     /* Other types, and other protocols. */
     assert_int_equal(hears_text("+OK\r\n"), -1);
     assert_int_equal(hears_text(":7\r\n"), -1);
@@ -310,8 +344,13 @@ static void refused_news_end_no_listening(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(totals_are_exact), cmocka_unit_test(devices_never_mix),    cmocka_unit_test(wrong_answers),
-        cmocka_unit_test(long_answers),     cmocka_unit_test(servers_that_give_up), cmocka_unit_test(refused_news_end_no_listening),
+        cmocka_unit_test(totals_are_exact),
+        cmocka_unit_test(devices_never_mix),
+        cmocka_unit_test(wrong_answers),
+        cmocka_unit_test(long_answers),
+        cmocka_unit_test(servers_that_give_up),
+        cmocka_unit_test(pairs_add_up_whoever_challenged),
+        cmocka_unit_test(refused_news_end_no_listening),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
