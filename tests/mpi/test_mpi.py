@@ -72,10 +72,11 @@ def test_the_library_alone_against_an_installed_one(family, tmp_path):
         subprocess.run(command, check=True, timeout=300)
     folders = [own / "lib", next(core.glob("lib/**/libspiraltorch.so")).parent]
     subprocess.run([compiler, ROOT / "tests/mpi/mpi_check.c", ROOT / "tests/property/rank_case.c", f"-I{ROOT}/tests/property",
-                    f"-I{own}/include", f"-I{core}/include", *(f"-L{each}" for each in folders), "-lspiraltorch_mpi", "-lspiraltorch", "-lm",
-                    "-o", tmp_path / "check"], check=True, timeout=300)
+                    f"-I{own}/include", f"-I{core}/include", *(f"-L{each}" for each in folders), "-lspiraltorch_mpi", "-lspiraltorch",
+                    "-lm", "-o", tmp_path / "check"], check=True, timeout=300)
     configs = "50" if family == "mpich" else "2000"  # MPICH has had its 2000
-    assert " 0 failures" in launch(2, [str(tmp_path / "check"), "--configs", configs], launcher, LD_LIBRARY_PATH=":".join(map(str, folders)))
+    path = ":".join(map(str, folders))
+    assert " 0 failures" in launch(2, [str(tmp_path / "check"), "--configs", configs], launcher, LD_LIBRARY_PATH=path)
 
 
 def test_faults():

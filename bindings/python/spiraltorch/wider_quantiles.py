@@ -41,9 +41,11 @@ def _of_times(rows: Any, q: Any, method: str, nan: Any, device: Any) -> Any:
     for count in np.unique(numbers):
         some = np.flatnonzero(numbers == count)
         ranks = np.concatenate([below[:, some[0]], above[:, some[0]]])
-        at = _engine.quantile(keys if len(some) == len(keys) else keys[some], (ranks + 0.5) / length, 1, method="inverted_cdf", device=device)
+        those = keys if len(some) == len(keys) else keys[some]
+        at = _engine.quantile(those, (ranks + 0.5) / length, 1, method="inverted_cdf", device=device)
         found[:, :, some] = at.reshape(2, len(q), len(some))
-    made = times.between(*(found + 1).view(rows.dtype), way)
+    earlier, later = (found + 1).view(rows.dtype)
+    made = times.between(earlier, later, way)
     made[:, numbers < (1 if nan == "omit" else length)] = "NaT"
     return made
 

@@ -38,7 +38,8 @@ def requests(count, seed=1):
     return table
 
 
-@pytest.mark.parametrize("q, by, method", [(0.99, ["host"], "linear"), ([0, 0.5, 1], ["host", "port"], "linear"), (0.3, ["port"], "higher")])
+@pytest.mark.parametrize("q, by, method", [(0.99, ["host"], "linear"), ([0, 0.5, 1], ["host", "port"], "linear"),
+                                           (0.3, ["port"], "higher")])
 def test_the_quantiles_of_pandas(q, by, method):
     table = requests(3000)
     table.loc[400:900, "port"] = -1
