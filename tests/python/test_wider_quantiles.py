@@ -47,6 +47,7 @@ def test_weights_by_their_definition():
         assert same(st.quantile(x, q, 0, weights=weights, method="inverted_cdf"), np.where(np.isnan(x).any(0), np.nan, wanted).astype("f4"))
     x = random.normal(size=(6, 10))
     assert same(st.median(x, 1, weights=np.ones(10)), st.median(x, 1))
+    assert st.quantile(np.arange(8).reshape(2, 2, 2), 0.5, axis=(1, 0), weights=[[1, 9], [1, 1]]).tolist() == [4, 5]
     assert st.median(array.array("i", [5, 1, 9]), weights=[1, 1, 3]) == 9
 
 
@@ -91,6 +92,12 @@ def test_times_with_a_zone_come_back_as_utc():
     x = pandas.Series(pandas.to_datetime(["2026-01-01 12:00", None, "2026-07-01 12:00"]).tz_localize("Europe/Oslo"))
     assert st.topk(x, 1, nan="last").values[0] == np.datetime64("2026-07-01T10:00")
     assert st.median(x, nan="omit") == np.datetime64("2026-01-01T11:00")
+    with pytest.raises(ValueError, match="weights: has other labels"):
+        st.median(x, weights=pandas.Series([1, 1, 5], index=[2, 1, 0]))
+
+
+def test_times_that_are_centuries_apart():
+    assert st.quantile(np.array(["1700", "2026"], "M8[ns]"), 0.5).astype("M8[Y]") == np.datetime64("1863")
 
 
 def by_parts(parts, *arguments, **words):
@@ -122,7 +129,8 @@ def test_parts_that_do_not_belong_together():
     with pytest.raises(st.Error, match="other elements"):
         p.finish(bounds, [p.count(part + 1000, bounds) for part in parts])
     with pytest.raises(TypeError, match="float64 and int64"):
-        by_parts([[1.5], [1]], 0.5)
+        by_parts([[1.5], [2**53 + 1]], 0.5)
+    assert by_parts([[1, 2], [3.5, 4]], 0.5) == 2.75
     with pytest.raises(ValueError, match="no elements"):
         by_parts([[], []], 0.5)
     with pytest.raises(st.Error, match="NaN"):

@@ -47,6 +47,18 @@ def _in_order(values: Any, groups: Any) -> Any:
     return order[np.argsort(groups[order].astype(np.min_scalar_type(groups.max(initial=0))), kind="stable")]
 
 
+def _side_by_side(x: Any, *keys: Any) -> Any:
+    """A table of keys and, last, values. Where x was filtered and a key was not, rows are found by their labels."""
+    columns = {}
+    for number, each in enumerate([*keys, x]):
+        if not each.index.equals(x.index):
+            if not each.index.is_unique or not x.index.isin(each.index).all():
+                raise ValueError("by: has other rows than x, which their labels do not match up; filter the table, then give its columns")
+            each = each.loc[x.index]
+        columns[str(number)] = each.reset_index(drop=True)
+    return importlib.import_module("pandas").DataFrame(columns)
+
+
 def _elements(part: Any) -> tuple[Any, Any, Any]:
     """Of a partition whose last column is ranked: its groups' keys, and each row's group and value. Rows without a key are left out."""
     pandas, keys = importlib.import_module("pandas"), part.iloc[:, :-1]
@@ -157,7 +169,17 @@ def _quantile_of(bounds: _Bounds, i: int, counts: list[Any], result: Any) -> Any
     return between(both[0], both[1], bounds.way[i], result)
 
 
-def _finish(bounds: _Bounds | None, counts: list[Any], q: Any, nan: str, like: Any) -> Any:
+class _Holder:
+    """Keeps a table alive in this process, and goes to no other: a cluster drops what was persisted once nobody here has it."""
+
+    def __init__(self, table: Any = None) -> None:
+        self.table = table
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _Holder, ()
+
+
+def _finish(bounds: _Bounds | None, counts: list[Any], q: Any, nan: str, like: Any, holder: _Holder) -> Any:
     """like: an empty series with the dtype and the names of the answer."""
     if bounds is None:
         return like
@@ -180,14 +202,17 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
     x = x if isinstance(x.dtype, np.dtype) else plain_series(x)
     result = _engine.quantile(np.zeros(1, x.dtype), q, method=method, nan=nan).dtype
     points = np.asarray(q, "f8")
-    table = keys[0].to_frame("0").assign(**{str(number): each for number, each in enumerate([*keys[1:], x], 1)})
+    if any(each.divisions != x.divisions for each in keys):
+        raise ValueError("by: has other partitions than x; give columns of one table")
+    table = x.map_partitions(_side_by_side, *keys, meta=_side_by_side(*(each._meta for each in (x, *keys))), align_dataframes=False)
     parts, wanted = table.to_delayed(), points.reshape(-1).tolist()
     bounds = dask.delayed(_bounds)([dask.delayed(_sample)(part, len(wanted), nan) for part in parts], wanted, method)
     counts = _second_reading(parts, bounds)
     levels = [each._meta for each in keys] + [pandas.Series(dtype="f8")] * points.ndim
     index = pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else pandas.Index(levels[0])
     like = pandas.Series(np.empty(0, result), index, name=x.name)
-    return frames.from_delayed([dask.delayed(_finish)(bounds, counts, points.tolist(), nan, like)], meta=like, verify_meta=False)
+    found = dask.delayed(_finish)(bounds, counts, points.tolist(), nan, like, _Holder(table))
+    return frames.from_delayed([found], meta=like, verify_meta=False)
 
 
 class _Recipe:
@@ -202,16 +227,19 @@ def _count_anew(recipe: _Recipe, bounds: _Bounds | None) -> Any:
 
 
 def _second_reading(parts: list[Any], bounds: Any) -> list[Any]:
-    """Partitions are made once more, so that all need not fit into memory. They are kept where they are in memory anyway, and where each is
-    made of many others, as by a shuffle."""
-    dask, graph, recipes = importlib.import_module("dask"), dict(parts[0].dask), []
-    left = 0 if any(type(each).__name__ in ("DataFrame", "Series", "Future", "DataNode") for each in graph.values()) else 3 * len(graph)
-    for part in parts:
-        if left <= 0:
-            return [dask.delayed(_count)(each, bounds) for each in parts]
-        recipes.append(_Recipe(dask.optimization.cull(graph, [part.key])[0], part.key))
-        left -= len(recipes[-1].graph)
-    return [dask.delayed(_count_anew)(each, bounds) for each in recipes]
+    """Partitions are made once more, so that all need not fit into memory. They are kept where they are in memory anyway, and where several
+    are made of the same steps, as by a shuffle."""
+    dask, graph = importlib.import_module("dask"), dict(parts[0].dask)
+    is_kept = len(parts) == 1 or any(type(each).__name__ in ("DataFrame", "Series", "Future", "DataNode") for each in graph.values())
+    recipes: list[_Recipe] = []
+    seen: set[Any] = set()
+    while not is_kept and len(recipes) < len(parts):
+        key = parts[len(recipes)].key
+        own, needs = dask.optimization.cull(graph, [key])
+        is_kept = any(needs[each] for each in own if each in seen)
+        seen.update(own)
+        recipes.append(_Recipe(own, key))
+    return [dask.delayed(_count if is_kept else _count_anew)(each, bounds) for each in (parts if is_kept else recipes)]
 
 
 def _first_of_each(part: Any, n: int, column: Any, by: list[Any], ascending: bool) -> Any:
@@ -221,22 +249,17 @@ def _first_of_each(part: Any, n: int, column: Any, by: list[Any], ascending: boo
     return part.iloc[first.sort_values(by, kind="stable").index]
 
 
-def _first_of_all(parts: list[Any], *arguments: Any) -> Any:
-    return _first_of_each(importlib.import_module("dask.dataframe.methods").concat(parts), *arguments)
-
-
 def first_rows(frame: Any, n: Any, column: Any, by: Any, ascending: bool) -> Any:
-    dask, frames = (importlib.import_module(name) for name in ("dask", "dask.dataframe"))
-    if not isinstance(frame, frames.DataFrame):
+    if not isinstance(frame, importlib.import_module("dask.dataframe").DataFrame):
         raise TypeError(f"frame: expected a table of dask.dataframe, got {type(frame)}")
     if operator.index(n) < 0:
         raise ValueError(f"n: {n}; it is at least 0")
-    names = by if isinstance(by, list) else [by]
-    for argument, name in [("column", column), *(("by", each) for each in names)]:
+    columns, names = (each if isinstance(each, list) else [each] for each in (column, by))
+    for argument, name in [*(("column", each) for each in columns), *(("by", each) for each in names)]:
         if hasattr(name, "dask") or name not in frame.columns:
-            raise KeyError(f"{argument}: is no name of a column; there are {list(frame.columns)}")
-    arguments = operator.index(n), column, names, ascending
-    parts = [dask.delayed(_first_of_each)(part, *arguments) for part in frame.to_delayed()]
-    while len(parts) > 1:
-        parts = [dask.delayed(_first_of_all)(parts[first:first + 16], *arguments) for first in range(0, len(parts), 16)]
-    return frames.from_delayed(parts, meta=frame._meta, verify_meta=False)
+            raise KeyError(f"{argument}: {'a series' if hasattr(name, 'dask') else repr(name)} is none of the names {list(frame.columns)}")
+    while True:
+        frame = frame.map_partitions(_first_of_each, operator.index(n), columns, names, ascending, meta=frame._meta).clear_divisions()
+        if frame.npartitions == 1:
+            return frame
+        frame = frame.repartition(npartitions=-(-frame.npartitions // 16))

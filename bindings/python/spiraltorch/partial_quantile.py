@@ -2,6 +2,7 @@
 """The steps of an exact quantile, for any engine that can bring Python's objects together."""
 from __future__ import annotations
 
+import dataclasses
 import importlib
 from collections.abc import Iterable
 from typing import Any
@@ -12,7 +13,8 @@ from . import _engine, times
 class PartialQuantile:
     """Exact quantiles of data that lies in parts, by two readings of each part. It needs NumPy.
 
-    q, method, nan: as in quantile. A part is an array with one axis, or a list; all have one dtype, and some may be empty.
+    q, method, nan: as in quantile. A part is an array with one axis, or a list; some may be empty. Parts of several dtypes of numbers
+    are ranked as float64.
 
     sample(part) of all parts go to one place, which finds bounds(samples) and sends them to all. count(part, bounds) of all parts go to one
     place again, for finish(bounds, counts). Samples and counts are lists in the order of the parts. Of a part with n elements about 4.5
@@ -60,18 +62,22 @@ class PartialQuantile:
         return self._steps.sketch_of_chunk(array, (0,), self._points).item()
 
     def bounds(self, samples: Iterable[Any]) -> Any:
-        """Between which elements each quantile lies. ValueError: all parts are empty. TypeError: they have different dtypes."""
+        """Between which elements each quantile lies. ValueError: all parts are empty. TypeError: no dtype holds them all."""
         filled = [each for each in samples if each.length > 0]
-        dtypes = sorted({str(each.values.dtype) for each in filled})
-        if len(dtypes) != 1:
-            raise TypeError(f"samples: are of parts with {' and '.join(dtypes)}; give all one dtype") if dtypes else \
-                ValueError("samples: their parts have no elements to rank")
+        if not filled:
+            raise ValueError("samples: their parts have no elements to rank")
+        dtypes = {each.values.dtype for each in filled}
+        if len(dtypes) > 1:  # as of a column of integers that has gaps in some parts
+            if not all(each.values.dtype.kind == "f" or (each.values.dtype.kind in "iu" and abs(each.values * 1.0).max() < 2**53)
+                       for each in filled):
+                raise TypeError(f"samples: are of parts with {' and '.join(sorted(map(str, dtypes)))}; give all one dtype")
+            filled = [dataclasses.replace(each, values=each.values.astype("f8")) for each in filled]
         return self._steps.bounds_of_cells(self._cells(filled), 0, self._points, self.method).item()
 
     def count(self, part: Any, bounds: Any) -> Any:
         """The second reading: how many elements lie below the bounds, and those between them."""
         array = self._array(part)
-        if len(array) > 0 and array.dtype != bounds.least.dtype:
+        if len(array) > 0 and array.dtype != bounds.least.dtype and (bounds.least.dtype != "f8" or times.is_time(array)):
             raise TypeError(f"part: has {array.dtype}, and had {bounds.least.dtype} at the first reading")
         return self._steps.counts_of_chunk(array.astype(bounds.least.dtype, copy=False), self._cells([bounds]), (0,)).item()
 

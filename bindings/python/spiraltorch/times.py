@@ -18,6 +18,8 @@ def array_of(x: Any) -> Any:
     np = sys.modules["numpy"]
     if np.ma.isMaskedArray(x):
         raise TypeError("x: is a masked array, whose mask would be passed over; give x.filled() with NaT")
+    arrow = getattr(x.dtype, "pyarrow_dtype", None)
+    x = x.astype(f"datetime64[{arrow.unit}, UTC]") if arrow is not None and getattr(arrow, "tz", None) else x
     found = np.asarray(x, f"M8[{x.dtype.unit}]" if hasattr(x.dtype, "tz") else None)
     return found if found.dtype.isnative else found.astype(found.dtype.newbyteorder("="))
 
@@ -55,5 +57,6 @@ def merge(parts: Any, k: int, largest: bool = True, nan: Any = "greatest") -> An
 
 def between(below: Any, above: Any, way: Any) -> Any:
     """So far on the way from one to the other, rounded as numpy.quantile does: from the nearer of the two, and towards it."""
-    span = above - below
-    return sys.modules["numpy"].where(way < 0.5, below + span * way, above - span * (1 - way))
+    low, high = below.view("u8"), above.view("u8")  # the span of two may be more than int64 holds
+    step = ((high - low) * sys.modules["numpy"].minimum(way, 1 - way)).astype("u8")
+    return sys.modules["numpy"].where(way < 0.5, low + step, high - step).view(below.dtype)

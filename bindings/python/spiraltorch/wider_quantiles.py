@@ -50,17 +50,27 @@ def _of_times(rows: Any, q: Any, method: str, nan: Any, device: Any) -> Any:
     return made
 
 
-def _weights_of(weights: Any, shape: tuple[int, ...], axes: tuple[int, ...]) -> Any:
-    """A row for each row, or one for all."""
+def _check_labels(x: Any, weights: Any) -> None:
+    """Weights go with elements by their places. Those of pandas and xarray would mean something else where their labels differ."""
+    if hasattr(x, "iloc") and hasattr(weights, "iloc") and x.ndim == weights.ndim:
+        if not all(ours.equals(theirs) for ours, theirs in zip(x.axes, weights.axes, strict=True)):
+            raise ValueError("weights: has other labels than x, or another order of them; give weights.reindex_like(x)")
+    elif hasattr(x, "dims") and hasattr(weights, "dims") and [each for each in x.dims if each in weights.dims] != list(weights.dims):
+        raise ValueError(f"weights: has the dimensions {weights.dims}, and x {x.dims}; give them in the same order")
+
+
+def _weights_of(weights: Any, shape: tuple[int, ...], named: Any, axes: tuple[int, ...]) -> Any:
+    """A row for each row, or one for all. named: the axes as the caller wrote them, whose order those of the weights have."""
     given = np.asarray(weights)
     if given.dtype.kind not in "fiub" or np.ma.is_masked(weights):
         raise TypeError(f"weights: has elements of {given.dtype}, or masked ones; give numbers, and 0 for gaps")
-    along = tuple(shape[one] for one in axes)
+    order = [one % len(shape) for one in named] if isinstance(named, (tuple, list)) else list(axes)
+    along = tuple(shape[one] for one in order)
     if given.shape not in (shape, along):
         raise ValueError(f"weights: has shape {given.shape}; give that of x, {shape}, or that of what is ranked, {along}")
     if given.size > 0 and not (given.min() >= 0 and given.max() < np.inf):
         raise ValueError("weights: has numbers below 0, infinite ones or NaN")
-    return (_rows(given, axes) if given.shape == shape else given.reshape(1, -1)).astype("f8")
+    return (_rows(given, axes) if given.shape == shape else given.transpose(np.argsort(order)).reshape(1, -1)).astype("f8")
 
 
 def _by_weights(rows: Any, q: Any, weights: Any, nan: Any, device: Any) -> Any:
@@ -81,6 +91,7 @@ def _by_weights(rows: Any, q: Any, weights: Any, nan: Any, device: Any) -> Any:
 def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: Any = False, nan: Any = "propagate", device: Any = "auto",
              axis: Any = ..., keepdims: Any = ..., weights: Any = None) -> Any:
     """As spiraltorch.quantile, which has read its arguments but for x, the axes and the weights."""
+    _check_labels(x, weights)
     if times.is_time(x):
         x = times.array_of(x)
     elif not hasattr(x, "permute"):
@@ -95,7 +106,7 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: An
     if weights is not None:
         if method not in (None, "inverted_cdf") and not (method == "lower" and set(wanted) <= {0.5}):
             raise ValueError(f"method: {method!r}; with weights there is 'inverted_cdf' alone, and for a median 'lower', which is the same")
-        found = _by_weights(rows, wanted, _weights_of(weights, shape, axes), nan, device)
+        found = _by_weights(rows, wanted, _weights_of(weights, shape, dim if axis is ... else axis, axes), nan, device)
     elif times.is_time(rows):
         found = _of_times(rows, wanted, method or "linear", nan, device)
     else:

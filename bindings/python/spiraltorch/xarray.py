@@ -27,22 +27,31 @@ def _library(array: Any) -> Any:
     return _engine if array.chunks is None else importlib.import_module(".dask", __package__)
 
 
+def _like(array: Any, data: Any, coordinates: Any, dims: Any) -> Any:
+    made = xr.DataArray(data, coordinates, dims, attrs=array.attrs)
+    made.name = array.name  # given to the constructor, None would become the name of a Dask array
+    return made
+
+
 def _reduced(array: Any, q: Any, dim: Any, method: str, skipna: bool | None, keep_attrs: bool | None) -> tuple[Any, Any]:
     """The quantiles, q first, and a DataArray of the first of them, whose coordinates and attributes xarray has chosen as for any mean."""
     library, found = _library(array), []
 
     def of_data(data: Any, axis: Any = None) -> Any:
         axes = axis[0] if isinstance(axis, tuple) and len(axis) == 1 else axis
-        found.append(library.quantile(data, q, axes, method=method, nan="propagate" if skipna is False else "omit"))
+        skips = data.dtype.kind == "f" if skipna is None else skipna
+        numbers = data.astype("f8") if data.dtype.kind == "b" else data
+        found.append(library.quantile(numbers, q, axes, method=method, nan="omit" if skips else "propagate"))
         return found[0][0]
 
     first = array.reduce(of_data, dim, keep_attrs=keep_attrs)
+    first.name = array.name
     return found[0], first
 
 
 def quantile(array: Any, q: Any, dim: Any = None, *, method: str = "linear", keep_attrs: bool | None = None,
              skipna: bool | None = None) -> Any:
-    """As DataArray.quantile, with its arguments. dim: a name, several, or None for all. NaN is passed over unless skipna is False.
+    """As DataArray.quantile. dim: a name, several, or None for all. NaN is passed over unless skipna is False, NaT if True.
 
     Returns a DataArray of float64, or of times, with the coordinate "quantile", which is its first dimension where q is a sequence.
     ValueError names a dimension that the array lacks; other errors are those of spiraltorch.quantile.
@@ -56,7 +65,7 @@ def quantile(array: Any, q: Any, dim: Any = None, *, method: str = "linear", kee
     first = first.drop_vars([name for name, each in first.coords.items() if each.ndim == 0])  # as xarray's quantile does, and no mean
     if points.ndim == 0:
         return first.assign_coords(quantile=points)
-    return xr.DataArray(found, {**first.coords, "quantile": points}, ("quantile", *first.dims), first.name, first.attrs)
+    return _like(first, found, {**first.coords, "quantile": points}, ("quantile", *first.dims))
 
 
 def median(array: Any, dim: Any = None, *, skipna: bool | None = None, keep_attrs: bool | None = None) -> Any:
@@ -87,8 +96,9 @@ def topk(array: Any, k: int, dim: Any, largest: bool = True) -> Any:
     coordinates = {name: each.variable for name, each in array.coords.items()}
     for name, each in coordinates.items():
         if dim in each.dims:  # isel would compute the places
-            taken = xr.apply_ufunc(_at, each.to_base_variable(), places, input_core_dims=[[dim], ["rank"]], output_core_dims=[["rank"]],
-                                   dask="parallelized", output_dtypes=[each.dtype], dask_gufunc_kwargs={"allow_rechunk": True})
+            own = each if each.chunks is not None else xr.Variable(each.dims, np.asarray(each.values)).chunk(-1)
+            taken = xr.apply_ufunc(_at, own, places, input_core_dims=[[dim], ["rank"]], output_core_dims=[["rank"]],
+                                   dask="parallelized", output_dtypes=[own.dtype], dask_gufunc_kwargs={"allow_rechunk": True})
             order = list(dict.fromkeys(new for old in each.dims for new in (dims if old == dim else [old])))
             coordinates[name] = xr.Variable(order, taken.transpose(*order).data, each.attrs)
-    return xr.DataArray(values, coordinates, dims, array.name, array.attrs)
+    return _like(array, values, coordinates, dims)

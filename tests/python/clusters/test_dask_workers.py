@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """spiraltorch.dask on two worker processes, on loopback: the bits of one machine, also when a worker is killed meanwhile."""
+import gc
 import os
 import signal
 
 import numpy as np
 import pytest
+
+import spiraltorch as st
 
 pytest.importorskip("dask.array", reason="there is no Dask (Debian: python3-dask)")
 distributed = pytest.importorskip("distributed", reason="Dask has no workers (Debian: python3-distributed)")
@@ -35,6 +38,22 @@ def test_random_chunkings(client):
     for first in range(0, len(made), 50):
         some = made[first:first + 50]
         check(some, client.gather(client.compute([call() for _, call, _ in some])))
+
+
+def test_groups_of_a_table_that_was_shuffled_or_persisted(client, tmp_path):
+    frames = pytest.importorskip("dask.dataframe", reason="there is no pandas (Debian: python3-pandas)")
+    for number, rows in enumerate(["a,1\nb,10\na,2\nb,20\n", "a,3\nb,30\na,4\nb,40\n"]):
+        (tmp_path / f"{number}.csv").write_text("k,v\n" + rows)
+
+    def lazy(change):
+        frame = change(frames.read_csv(tmp_path / "*.csv"))
+        return st.dask.median(frame.v, by=frame.k), st.dask.nlargest(frame, 1, "v", by="k")
+
+    for change in (lambda frame: frame, lambda frame: frame.shuffle("k"), lambda frame: frame.persist()):
+        medians, rows = lazy(change)
+        gc.collect()
+        client.run(os.getpid)  # the scheduler has heard by then what this process let go
+        assert medians.compute().to_dict() == {"a": 2, "b": 20} and rows.compute().v.tolist() == [4, 40]
 
 
 def test_a_killed_worker_changes_nothing(client):

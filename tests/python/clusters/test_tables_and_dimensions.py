@@ -65,6 +65,15 @@ def test_groups_of_other_dtypes():
         st.dask.median(frame.ms, by="host")
 
 
+def test_values_that_were_filtered_without_their_keys():
+    table = pandas.DataFrame({"k": list("abababab"), "v": np.array([1, 10, 2, 20, 3, 30, 4, 40]) + 2**60})
+    frame, twice = (dd.from_pandas(each, npartitions=2) for each in (table, table.set_axis([0, 0, 1, 1, 2, 2, 3, 3])))
+    assert st.dask.median(frame.v[frame.v > 2**60 + 2], by=frame.k).compute().to_dict() == {"a": 2**60 + 3, "b": 2**60 + 20}
+    assert st.dask.median(twice.v, by=twice.k).compute().to_dict() == {"a": 2**60 + 2, "b": 2**60 + 20}
+    with pytest.raises(ValueError, match="by: has other rows than x"):
+        st.dask.median(twice.v[twice.v > 2**60 + 2], by=twice.k).compute()
+
+
 def test_rows_stay_where_they_are_and_are_read_twice(monkeypatch):
     from spiraltorch import dask_groups
 
@@ -145,6 +154,11 @@ def test_the_results_of_xarrays_methods(heat, chunks):
         places = st.topk(heat.values, 2, 1, largest, nan="last").indices
         assert (found.chunks is None) == (found.time.chunks is None) == (chunks is None)
         assert_identical(found.compute(), heat.isel(time=type(heat)(places, dims=("y", "rank", "x"))))
+    towns = given.assign_coords(y=pandas.Index(list("abcd"), dtype=object))
+    towns.name = None
+    assert st.xarray.topk(towns, 1, "y").name is st.xarray.quantile(towns, [0.5], "y").name is None
+    hottest = st.topk(heat.values, 1, 0, nan="last").indices
+    assert st.xarray.topk(towns, 1, "y").y.values.tolist() == np.array(list("abcd"))[hottest].tolist()
     with pytest.raises(ValueError, match="tiem"):
         st.xarray.median(given, "tiem")
 
