@@ -109,10 +109,9 @@ static st_cut cut_equals(search *of, const st_span *span, const st_token_list *e
     return (st_cut){equals->logits[0], equals->tokens[enough - 1]};
 }
 
-static st_status cut_ranked(st_row *row, search *of, const st_token_list *list) {
+/* Not inlined, nor is weigh_from: their blocks would lie on the stack below a selection, which needs most of a thread's 64 KB. */
+__attribute__((noinline)) static void cut_by_weights(st_row *row, search *of, const st_token_list *list) {
     const st_token_list *ranked = &row->room->ranked;
-    const st_status status = st_rank_logits(row->context, list->count, list->logits, ranked->logits, ranked->tokens);
-    if (status != ST_OK) return status;
     uint64_t weights[ST_LOGIT_BLOCK];
     st_weight_sum sum = of->above;
     int64_t at = 0;
@@ -126,7 +125,13 @@ static st_status cut_ranked(st_row *row, search *of, const st_token_list *list) 
     }
     if (at == list->count) at--; /* the logits have changed meanwhile */
     row->cut = (st_cut){ranked->logits[at], list->tokens[ranked->tokens[at]]};
-    return ST_OK;
+}
+
+static st_status cut_ranked(st_row *row, search *of, const st_token_list *list) {
+    const st_token_list *ranked = &row->room->ranked;
+    const st_status status = st_rank_logits(row->context, list->count, list->logits, ranked->logits, ranked->tokens);
+    if (status == ST_OK) cut_by_weights(row, of, list);
+    return status;
 }
 
 static int are_equal(const st_token_list *list) {
@@ -193,8 +198,8 @@ static st_status try_heavy(st_row *row, int *is_there) {
 }
 
 /* Exact sums of all weights, of those from `least` on, and from `below` on. */
-static void weigh_from(const st_row *row, double least, double below, st_weight_sum *all, st_weight_sum *from_least,
-                       st_weight_sum *from_below) {
+__attribute__((noinline)) static void weigh_from(const st_row *row, double least, double below, st_weight_sum *all,
+                                                 st_weight_sum *from_least, st_weight_sum *from_below) {
     const st_span *span = &row->span;
     double logits[ST_LOGIT_BLOCK];
     uint64_t weights[ST_LOGIT_BLOCK];
