@@ -100,7 +100,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     const st_context_options options = {
         .struct_size = sizeof options, .host = &failing.host, .threads = 1, .wgpu_library = "none", .cuda_library = "none"};
     st_context *context;
-    st_index *index;
+    st_index *index = NULL;
     st_index_state *state;
     st_index_file about;
     require(st_context_create(&options, &context) == ST_OK && st_index_open(context, NULL, &index) == ST_OK);
