@@ -31,8 +31,7 @@ def local(launcher: str) -> list[str]:
     """With the options that keep it from looking for other machines, and for a network that reaches them."""
     if "HYDRA" in subprocess.run([launcher, "--version"], capture_output=True, text=True, check=False).stdout:
         return [launcher, "-launcher", "fork", "-iface", "lo", "-localhost", "127.0.0.1"]
-    return [launcher, "--allow-run-as-root", "--oversubscribe", "--mca", "pml", "ob1", "--mca", "btl", "self,vader", "--mca",
-            "oob_tcp_if_include", "lo"]
+    return [launcher, "--allow-run-as-root", "--oversubscribe", "--mca", "pml", "ob1", "--mca", "btl", "self,vader"]  # shared memory
 
 
 def launch(processes: int, command: list[str], launcher: str = LAUNCHER, **environment: str) -> str:
