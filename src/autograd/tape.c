@@ -182,7 +182,7 @@ int st_inputs_strided(const char *name, int32_t required, int32_t count, st_valu
             st_mistake(*tape, name, ST_E_STATE, "input %d was made before the tape was cleared", i);
         else if (st_is_replaced(input))
             st_mistake(*tape, name, ST_E_STATE, "input %d " ST_REPLACED, i);
-        else if (input->tensor.dtype != (*tape)->options.dtype && !(indices >> i & 1))
+        else if (input->tensor.dtype != (*tape)->options.dtype && !(indices >> (i < 31 ? i : 31) & 1))
             st_mistake(*tape, name, ST_E_ARGUMENT, "input %d has elements of %s; the tape's are %s", i, st_dtype_name(input->tensor.dtype),
                        st_dtype_name((*tape)->options.dtype));
     }

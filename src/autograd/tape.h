@@ -117,8 +117,8 @@ void st_gradient_give(st_value *value);
 
 /*
  * Whether an operation can begin: all inputs are there, of one tape, with numbers of its dtype but those of which a bit is set in
- * `indices`, which are i64 or numbers. Inputs from number `required` on may be NULL. *tape is theirs. Otherwise the mistake is on the
- * tape, and *result what to return.
+ * `indices`, which are i64 or numbers; its last bit is also for all inputs from there on. Inputs from number `required` on may be NULL.
+ * *tape is theirs. Otherwise the mistake is on the tape, and *result what to return.
  */
 int st_inputs_ready(const char *name, int32_t required, int32_t count, st_value *const *inputs, uint32_t indices, st_tape **tape,
                     st_value **result);
