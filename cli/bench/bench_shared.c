@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "bench/bench_worker.h"
+#include "memory_file.h"
 
 #if defined(F_ADD_SEALS) && defined(MFD_ALLOW_SEALING)
 
@@ -23,7 +24,7 @@ int st_bench_share(st_bench_shared *shared, uint64_t bytes, int read_only) {
     if (bytes == 0 || bytes > SIZE_MAX || bytes > INT64_MAX) {
         return EINVAL;
     }
-    const int descriptor = memfd_create("spiraltorch-bench", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    const int descriptor = st_memory_file("spiraltorch-bench", MFD_CLOEXEC | MFD_ALLOW_SEALING);
     if (descriptor < 0) {
         return errno;
     }

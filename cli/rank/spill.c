@@ -11,6 +11,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "memory_file.h"
+
 enum { MEMORY = 1 << 20 };
 
 void st_spill_start(st_spill *spill, const char *folder) {
@@ -150,7 +152,7 @@ int st_spill_read(st_spill *spill, void *to, size_t bytes) {
 int st_spill_to_standard_input(st_spill *spill) {
 #ifdef __linux__
     if (spill->descriptor < 0) { /* few bytes need no folder that takes files */
-        spill->descriptor = memfd_create("spiraltorch", MFD_CLOEXEC);
+        spill->descriptor = st_memory_file("spiraltorch", MFD_CLOEXEC);
     }
 #endif
     if ((spill->used > 0 || spill->descriptor < 0) && write_out(spill) != 0) {

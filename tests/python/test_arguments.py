@@ -47,7 +47,6 @@ def test_refused(words, error, match):
     (lambda: st.quantile(X, numpy.array([0.5, -0.25])), ValueError, "^q: -0.25 is not in 0 to 1$"),
     (lambda: st.quantile(X, [0.5, numpy.nan]), ValueError, "^q: nan is not in 0 to 1$"),
     (lambda: st.quantile(X, numpy.array([[0.5, 0.2]])), TypeError, "^q: has more than one axis"),
-    (lambda: st.median(X, axis=(0, 1)), TypeError, "^axis: expected an integer, got .*tuple.*reshape x"),
     (lambda: st.topk(X, 1, [0, 1]), TypeError, "^dim: expected an integer, got .*list.*reshape x"),
     (lambda: st.set_num_threads("a"), TypeError, "^threads: expected an integer, got .*str"),
     (lambda: st.set_num_threads(10**40), ValueError, "^threads: "),

@@ -12,7 +12,8 @@ BUILD = os.environ.get("ST_BUILD", str(ROOT / "build/release"))
 
 # What glibc 2.17 has as well, in a version that a later one, up to 2.36, replaced.
 RENEWED = set("dladdr dlclose dlerror dlopen dlsym exp exp2 fcntl64 fstat64 fstatat64 gai_cancel gai_error gai_suspend getaddrinfo_a hypot log "
-              "log2 lstat64 pow pthread_create pthread_join pthread_mutex_trylock pthread_once pthread_sigmask stat64".split())
+              "log2 lstat64 pow pthread_create pthread_join pthread_mutex_trylock pthread_once pthread_sigmask stat64 "
+              "__libc_start_main fstat powf pthread_detach stat".split())
 
 
 def declared():
@@ -50,9 +51,10 @@ def test_the_library_needs_libc_and_libm_and_what_reads_json_and_redis():
     assert names == ["libspiraltorch.so.0"]
 
 
-def test_the_library_needs_no_function_that_came_after_glibc_2_17():
+@pytest.mark.parametrize("file", ["libspiraltorch.so", "spiraltorch"])
+def test_no_function_is_needed_that_came_after_glibc_2_17(file):
     """The Python package's wheels are built for that version: tools/build_wheels.sh fails where a function is missing there."""
-    done = subprocess.run(["nm", "--dynamic", "--undefined-only", str(Path(BUILD) / "libspiraltorch.so")],
+    done = subprocess.run(["nm", "--dynamic", "--undefined-only", str(Path(BUILD) / file)],
                           capture_output=True, text=True, check=True, timeout=60)
     versions = re.findall(r" U (\w+)@GLIBC_2\.(\d+)", done.stdout)
     assert len(versions) > 40
