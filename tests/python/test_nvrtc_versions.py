@@ -31,6 +31,8 @@ def packages(tmp_path_factory):
     """A copy of the package, as in site-packages; what a test puts beside it is removed."""
     if not STAND_IN.exists():
         pytest.skip(f"{STAND_IN} is not built: what stands in for a CUDA device")
+    if "libasan" in os.environ.get("LD_PRELOAD", ""):
+        pytest.skip("the address sanitizer calls dlopen for the module, whose own search path then counts for nothing")
     folder = tmp_path_factory.mktemp("packages")
     shutil.copytree(pathlib.Path(st.__file__).parent, folder / "spiraltorch")
     return folder
