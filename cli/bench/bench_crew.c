@@ -7,6 +7,8 @@
 #include <string.h>
 #if defined(__x86_64__) && defined(__APPLE__)
 #include <sys/sysctl.h>
+#elif defined(__x86_64__)
+#include <cpuid.h>
 #endif
 
 #include "bench/bench.h"
@@ -173,7 +175,7 @@ READ_WITH(read_avx2, __attribute__((target("avx2"))), 32)
 READ_WITH(read_avx512, __attribute__((target("avx512f"))), 64)
 
 #if defined(__APPLE__)
-/* By the system: __builtin_cpu_supports calls a library that not all compilers for macOS bring. */
+/* By the system: __builtin_cpu_supports calls a library that not all compilers bring. */
 static int has(const char *name) {
     int there = 0;
     size_t size = sizeof there;
@@ -182,8 +184,15 @@ static int has(const char *name) {
 static int has_avx2(void) { return has("hw.optional.avx2_0"); }
 static int has_avx512(void) { return has("hw.optional.avx512f"); }
 #else
-static int has_avx2(void) { return __builtin_cpu_supports("avx2"); }
-static int has_avx512(void) { return __builtin_cpu_supports("avx512f"); }
+/* By CPUID, for the same reason. registers: the bits of XCR0 that say that the system keeps them. */
+static int has(unsigned feature, unsigned registers) {
+    unsigned a, b, c, d, kept;
+    if (!__get_cpuid(1, &a, &b, &c, &d) || !(c & bit_OSXSAVE)) return 0;
+    __asm__ __volatile__("xgetbv" : "=a"(kept), "=d"(d) : "c"(0));
+    return (kept & registers) == registers && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & feature);
+}
+static int has_avx2(void) { return has(bit_AVX2, 0x06); }
+static int has_avx512(void) { return has(bit_AVX512F, 0xe6); }
 #endif
 #endif
 
@@ -209,11 +218,9 @@ static void read_part(void *argument, int32_t worker, int32_t workers) {
 double st_bench_read(st_bench_crew *crew, int32_t threads, const void *memory, size_t bytes, int64_t repeats) {
     read_job job = {memory, bytes, repeats, read_portable};
 #if defined(__x86_64__)
-    if (has_avx512()) {
-        job.read = read_avx512;
-    } else if (has_avx2()) {
-        job.read = read_avx2;
-    }
+    static _Thread_local int bits; /* asked once: in a virtual machine CPUID takes long, and stirs the caches */
+    if (bits == 0) bits = has_avx512() ? 512 : has_avx2() ? 256 : 128;
+    if (bits > 128) job.read = bits == 512 ? read_avx512 : read_avx2;
 #endif
     /* A second thread for less than 64 KiB costs more than it reads: the limit is the faster way. */
     const size_t useful = bytes / 65536;

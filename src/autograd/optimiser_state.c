@@ -167,7 +167,7 @@ static st_status read_options(const st_optimiser *optimiser, const st_tensor_arc
     double numbers[OPTIONS] = {0};
     const char *name = archive->source.name;
     st_status status = read_number(archive, option_names[0], &numbers[0], found);
-    if (status == ST_OK && numbers[0] != VERSION)
+    if (status == ST_OK && numbers[0] != (double)VERSION)
         return st_fail(ST_E_UNSUPPORTED, "%s: has version %g; this release reads %d", name, numbers[0], VERSION);
     for (int i = 1; i < OPTIONS && status == ST_OK; i++) status = read_number(archive, option_names[i], &numbers[i], found);
     if (status != ST_OK) return status;
