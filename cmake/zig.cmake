@@ -28,6 +28,7 @@ set(CMAKE_C_ARCHIVE_FINISH "<CMAKE_RANLIB> ranlib <TARGET>")
 # It has no strip: what is linked is stripped at once.
 set(CMAKE_STRIP "" CACHE FILEPATH "None")
 set(CMAKE_MODULE_LINKER_FLAGS_INIT -s)
+set(CMAKE_EXE_LINKER_FLAGS_INIT -s)
 set(CMAKE_INSTALL_NAME_TOOL "${ST_ZIG}" CACHE FILEPATH "Never run: no rpath is changed")
 set(CMAKE_BUILD_WITH_INSTALL_RPATH ON)
 
