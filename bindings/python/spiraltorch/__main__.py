@@ -53,4 +53,5 @@ def main() -> None:
         _run_program()
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -176,8 +176,8 @@ class Tensor(History):
         """The other operators with = give a new tensor, unless as_torch() was called."""
         return _in_place(self, result) if meaning.torch_meaning else result
 
-    def __ipow__(self, other: _Operand) -> "Tensor":
-        return self._or_in_place(self**other)
+    def __ipow__(self, power: _Operand) -> "Tensor":
+        return self._or_in_place(self**power)
 
     def __ifloordiv__(self, other: _Operand) -> "Tensor":
         return self._or_in_place(self // other)

@@ -50,10 +50,10 @@ def test_calls_have_the_types_that_they_should(mypy, tmp_path):
 
 def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     # The slot of the buffer protocol has that name from Python 3.12 on; without PyTorch's types its classes have none; and the
-    # last goes once it has been read. Dask may not be there.
+    # last goes once it has been read. Dask and xarray may not be there. matplotlib gives each class of artists a method set.
     known = tmp_path / "known"
     names = (r"spiraltorch\._engine\.(Array|Value)\.__buffer__", "spiraltorch.torch._Select", "spiraltorch.TYPE_CHECKING",
-             r"spiraltorch\.dask.*")
+             r"spiraltorch\.dask.*", "spiraltorch.xarray", "spiraltorch.picture_names.Names.set")
     known.write_text("\n".join(names), encoding="utf-8")
     status, said = mypy("mypy.stubtest", "spiraltorch", "--mypy-config-file", mypy.config, "--concise", "--allowlist", known,
                         "--ignore-unused-allowlist")
