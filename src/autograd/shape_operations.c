@@ -120,8 +120,8 @@ st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
     result = st_record(tape, &reshape_operation, 1, &x, x->tensor.dtype, axes, shape);
     result->reads = ST_READS_INDICES;
     if (!st_is_mistake(result))
-        st_copy_strided(tape, (size_t)st_dtype_size(x->tensor.dtype), x->tensor.axes, x->tensor.shape, x->gaps->strides,
-                        x->gaps->elements, result->tensor.elements);
+        st_copy_strided(tape, (size_t)st_dtype_size(x->tensor.dtype), x->tensor.axes, x->tensor.shape, x->gaps->strides, x->gaps->elements,
+                        result->tensor.elements);
     return result;
 }
 

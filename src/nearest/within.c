@@ -64,6 +64,7 @@ static st_status take_found(const st_nearest_search *search, int64_t *counts, st
     const st_host *host = &search->resources->host;
     const int64_t queries = search->request.queries;
     size_t bytes, next_bytes;
+    if (counts == NULL) return ST_OK; /* there are no queries */
     memset(counts, 0, (size_t)queries * sizeof *counts);
     for (size_t i = 0; i < search->found.count; i++) counts[search->found.rows[i].query]++;
     if (search->found.count == 0) return ST_OK;

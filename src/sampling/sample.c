@@ -126,6 +126,7 @@ static st_status check_penalties(const st_penalties *by, int64_t row, int64_t co
 /* Copies the changes of a checked request, of which there may be none. */
 static st_status read_changes(const st_sample_request *request, const st_logit_changes *given, st_logit_changes *changes) {
     *changes = (st_logit_changes){.struct_size = sizeof *changes};
+    /* NOLINTNEXTLINE(bugprone-sizeof-expression): the last field is a pointer, and its own size is meant. */
     st_status status = given == NULL ? ST_OK : ST_SIZED_READ(st_logit_changes, changes, given, "changes");
     if (status == ST_OK && changes->mask != NULL && changes->mask_stride != 0 && changes->mask_stride < request->cols)
         return st_fail(ST_E_ARGUMENT, "changes.mask_stride is %lld; it must be at least cols, or 0", (long long)changes->mask_stride);

@@ -53,7 +53,8 @@ def test_offsets_leave_missing_places_missing():
     assert found.indices.tolist() == [[0, 2, -1], [0, 1, 2]] and found.values.tolist() == [[5, -2, 0], [-3, -4, -5]]
     narrow = [(values, indices.astype("i4")) for values, indices in parts]
     assert (st.merge(narrow, 3, offsets=numpy.array([10, 12])).indices == numpy.where(found.indices < 0, -1, found.indices + 10)).all()
-    for offsets, words in ([0], "1 numbers are not one for each of 2 parts"), ([0, -1], "-1, of part 1, is negative"), ([2**63 - 1, 2**63 - 1], "above"):
+    for offsets, words in [([0], "1 numbers are not one for each of 2 parts"), ([0, -1], "-1, of part 1, is negative"),
+                           ([2**63 - 1, 2**63 - 1], "above")]:
         with pytest.raises(ValueError, match=f"offsets: .*{words}"):
             st.merge(parts, 3, offsets=offsets)
 

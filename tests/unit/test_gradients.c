@@ -343,7 +343,7 @@ static double loss_of(const operation *by, st_dtype dtype, numbers *of, int grad
     st_tape *tape;
     st_tensor *tensors[INPUTS] = {NULL}, *weight_tensor;
     const st_tensor *result, *gradient;
-    st_value *x[INPUTS], *given[INPUTS];
+    st_value *x[INPUTS] = {NULL}, *given[INPUTS];
     double loss = 0;
     st_tape_options_init(&options);
     options.dtype = dtype;

@@ -134,7 +134,8 @@ static PyObject *search_for(st_py_state *state, const given *from, int64_t k, se
                             PyObject *(*make)(st_py_state *state, const search *made)) {
     PyObject *result = NULL;
     int32_t metric;
-    if (st_py_read_metric(from->metric, &metric) < 0 || st_py_array_import(state, from->queries, "queries", 0, &made->queries) < 0) return NULL;
+    if (st_py_read_metric(from->metric, &metric) < 0 || st_py_array_import(state, from->queries, "queries", 0, &made->queries) < 0)
+        return NULL;
     if (st_py_array_import(state, from->database, "database", 0, &made->database) == 0) {
         if (check_matrices(made) == 0) {
             describe(made, k);
