@@ -35,11 +35,20 @@ typedef struct st_fft st_fft;
  *   DISCRETE_FRACTIONAL: Candan's (Candan, Kutay, Ozaktas 2000, "The discrete fractional Fourier transform"), whose orders add up
  *     exactly: a then b is a + b. It takes N^2 steps, and N is at most 4096.
  *   DIFFERINT: the derivative of an order that need not be whole, below 0 the integral, by Gruenwald's and Letnikov's sum over all
- *     numbers up to the n-th, which lie `step` apart. Real input and output; -order undoes order.
+ *     numbers up to the n-th, which lie `step` apart. Real input and output; -order undoes order. Results are late by half a step for
+ *     each order.
+ *   SPECTRAL_DIFFERINT: the same of a line that repeats, and in time: frequency f is multiplied by (2 pi i f)^order. The mean is left out.
  */
-enum { ST_FFT_COMPLEX = 0, ST_FFT_REAL = 1, ST_FFT_FRACTIONAL = 2, ST_FFT_DISCRETE_FRACTIONAL = 3, ST_FFT_DIFFERINT = 4 };
+enum {
+    ST_FFT_COMPLEX = 0,
+    ST_FFT_REAL = 1,
+    ST_FFT_FRACTIONAL = 2,
+    ST_FFT_DISCRETE_FRACTIONAL = 3,
+    ST_FFT_DIFFERINT = 4,
+    ST_FFT_SPECTRAL_DIFFERINT = 5
+};
 
-/* What is divided by N: the inverse alone, both by sqrt(N), or the forward transform alone. Ignored by the last three forms. */
+/* What is divided by N: the inverse alone, both by sqrt(N), or the forward transform alone. Ignored by the last four forms. */
 enum { ST_FFT_BACKWARD = 0, ST_FFT_ORTHO = 1, ST_FFT_FORWARD = 2 };
 
 /*
@@ -49,15 +58,15 @@ enum { ST_FFT_BACKWARD = 0, ST_FFT_ORTHO = 1, ST_FFT_FORWARD = 2 };
 typedef struct st_fft_request {
     uint32_t struct_size;             /* sizeof(st_fft_request) */
     int32_t form;                     /* ST_FFT_COMPLEX ... */
-    int32_t inverse;                  /* 1: the inverse transform; for the last three forms that of -order */
+    int32_t inverse;                  /* 1: the inverse transform; for the last four forms that of -order */
     int32_t norm;                     /* ST_FFT_BACKWARD ... */
     int32_t dtype;                    /* ST_F32 or ST_F64 */
     int32_t threads;                  /* most threads of a run; 0: the context's */
     int32_t allow_infinite;           /* 1: what is finite may become infinite, and is not watched */
     int32_t axis_count;               /* 1 to 8 */
     int32_t axes[ST_VIEW_DIMENSIONS]; /* each once, below 0 from the end; a REAL transform halves the last one named */
-    double order;                     /* of the last three forms; finite */
-    double step;                      /* of DIFFERINT: between two numbers, over 0 */
+    double order;                     /* of the last four forms; finite */
+    double step;                      /* of derivatives: between two numbers, over 0 */
     st_view input, output;
 } st_fft_request;
 
@@ -66,6 +75,12 @@ typedef struct st_fft_request {
  * REAL side where the form has one. Nothing is checked here. Thread-safe.
  */
 ST_API void st_fft_request_init(st_fft_request *request, int32_t form, int32_t dtype, int32_t dimensions, const int64_t *extents);
+
+/*
+ * Makes of a request the one that undoes it: input and output change places, and `inverse` is turned round. A REAL transform needs both,
+ * as its sides differ. NULL is allowed. Thread-safe.
+ */
+ST_API void st_fft_request_invert(st_fft_request *request);
 
 /*
  * Makes a transform. device: an id or "auto" (also NULL), which takes a GPU where it is expected to be faster than the CPU, copies there
@@ -80,7 +95,11 @@ ST_API st_status st_fft_create(st_context *context, const st_fft_request *reques
 /* NULL is allowed. No run may be going on. */
 ST_API void st_fft_destroy(st_fft *fft);
 
-/* Bytes of scratch memory for a run on the CPU; 0 for NULL and for other devices, which keep their own. Thread-safe. */
+/*
+ * Bytes of scratch memory for a run on the CPU; 0 for NULL and for other devices, which keep their own. COMPLEX and REAL take at most
+ * 4 MiB a thread and twice the data; where a length has a prime factor over 61, five times the data as complex numbers. A single line
+ * whose numbers do not touch is copied beside that. Thread-safe.
+ */
 ST_API uint64_t st_fft_workspace(const st_fft *fft);
 
 /* The Choice by which it runs along an axis, by the number of that axis in the request's list. ST_E_ARGUMENT. Thread-safe. */

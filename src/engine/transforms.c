@@ -14,13 +14,16 @@
 #include "engine/transform_choices.h"
 #include "engine/transform_devices.h"
 #include "engine/transform_learning.h"
+#include "spectral/finite_numbers.h"
 #include "spectral/transform.h"
 #include "spectral/transform_request.h"
 
 struct st_fft {
     st_context *context;
     st_fft_request request; /* resolved */
-    int is_empty;
+    int is_empty, is_brief;
+    st_fft_reach reach;
+    st_number_runs input, output;
     int32_t position;  /* of the device */
     int32_t automatic; /* 1: auto picked it */
     st_choice choices[ST_VIEW_DIMENSIONS];
@@ -39,8 +42,20 @@ static st_status check_choice(const st_choice *choice) {
 static st_status make_here(st_fft *fft, const st_choice *choice) {
     const st_status status = st_transform_choices(fft->context, &fft->request, choice, fft->choices);
     if (status != ST_OK || fft->is_empty) return status;
-    if (choice == NULL) fft->lesson = st_transform_lesson_open(fft->context, &fft->request);
-    return st_transform_plan(&fft->context->resources, &fft->request, fft->choices, &fft->transform);
+    const st_status planned = st_transform_plan(&fft->context->resources, &fft->request, fft->choices, &fft->transform);
+    fft->is_brief = planned == ST_OK && st_transform_is_brief(&fft->transform);
+    if (choice == NULL && planned == ST_OK && !fft->is_brief) fft->lesson = st_transform_lesson_open(fft->context, &fft->request);
+    return planned;
+}
+
+/* What each run would else find out anew. */
+static void measure_sides(st_fft *fft) {
+    const st_fft_request *request = &fft->request;
+    st_line_kernels kernels;
+    st_line_kernels_find(fft->context->resources.isa, request->dtype == ST_F64, &kernels);
+    fft->reach = st_fft_reach_of(request);
+    st_number_runs_find(&kernels, &request->input, st_fft_reads_complex(request), &fft->input);
+    st_number_runs_find(&kernels, &request->output, st_fft_writes_complex(request), &fft->output);
 }
 
 static st_device_transform there(const st_fft *fft) {
@@ -82,6 +97,7 @@ st_status st_fft_create(st_context *context, const st_fft_request *request, cons
     made->context = context;
     made->request = resolved;
     made->is_empty = lines == 0;
+    if (!made->is_empty) measure_sides(made);
     made->automatic = device == NULL || strcmp(device, "auto") == 0;
     made->position = !made->automatic ? position : made->is_empty ? CPU : st_transform_device_pick(context, &resolved);
     st_stoppable call;
@@ -115,11 +131,9 @@ st_status st_fft_choice(const st_fft *fft, int32_t axis, st_choice *choice) {
 }
 
 /* Finite input has given what is not; where the output is the input's place, nobody can tell. */
-static int overflows(const st_fft_request *request, const void *input, const void *output) {
-    const int is_double = request->dtype == ST_F64;
-    return !request->allow_infinite && input != output &&
-           !st_fft_is_finite(&request->output, st_fft_writes_complex(request), is_double, output) &&
-           st_fft_is_finite(&request->input, st_fft_reads_complex(request), is_double, input);
+static int overflows(const st_fft *fft, const void *input, const void *output) {
+    return !fft->request.allow_infinite && input != output && !st_number_runs_are_finite(&fft->output, output) &&
+           st_number_runs_are_finite(&fft->input, input);
 }
 
 static st_status run_here(const st_fft *fft, const void *input, void *output, void *workspace, uint64_t bytes) {
@@ -157,13 +171,17 @@ st_status st_fft_run(const st_fft *fft, const void *input, void *output, void *w
     ST_PLAIN_FLOATS;
     if (fft == NULL) return st_fail(ST_E_ARGUMENT, "fft is NULL");
     if (fft->is_empty) return ST_OK;
-    st_status status = st_fft_places_check(&fft->request, input, output);
+    st_status status = st_fft_places_check(&fft->request, &fft->reach, input, output);
     if (status != ST_OK) return status;
-    st_stoppable call;
-    st_stoppable_begin(&call, &fft->context->resources.stops);
-    status = fft->position == CPU ? run_here(fft, input, output, workspace, bytes) : run_there(fft, input, output);
-    status = st_stoppable_end(&call, status);
-    if (status != ST_OK || !overflows(&fft->request, input, output)) return status;
+    if (fft->is_brief && (workspace == NULL || bytes >= ALIGNMENT)) {
+        st_transform_run_brief(&fft->transform, input, output);
+    } else {
+        st_stoppable call;
+        st_stoppable_begin(&call, &fft->context->resources.stops);
+        status = fft->position == CPU ? run_here(fft, input, output, workspace, bytes) : run_there(fft, input, output);
+        status = st_stoppable_end(&call, status);
+    }
+    if (status != ST_OK || !overflows(fft, input, output)) return status;
     return st_fail(ST_E_RANGE, "the input is finite, but its transform is not; scale it down");
 }
 

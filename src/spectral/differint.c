@@ -69,8 +69,8 @@ static st_status fill_tables(st_ordered *ordered, double order, double step) {
     if (status != ST_OK) return status;
     for (size_t k = 0; k <= half / 2; k++) {
         const st_exact_root root = st_exact_root_at(&roots, k);
-        st_exact_root_write((st_exact_root){root.im / 2, -root.re / 2}, 0, 1, k, unfold);
-        st_exact_root_write((st_exact_root){root.im, root.re}, 0, 1, k, fold);
+        st_exact_root_write(st_line_mirror_root(root, 0), 0, 1, k, unfold);
+        st_exact_root_write(st_line_mirror_root(root, 1), 0, 1, k, fold);
     }
     st_exact_roots_destroy(&roots);
     const size_t bytes = ordered->workspace_bytes;

@@ -15,6 +15,7 @@
 
 #include "base/pool.h"
 #include "spectral/exact_roots.h"
+#include "spectral/odd_line.h"
 #include "spectral/transform_kernels.h"
 
 enum { ST_LINE_MOST_PASSES = 64, ST_LINE_KERNELS = 4 };
@@ -45,6 +46,7 @@ struct st_line {
     size_t length;
     int inverse, several; /* several: made for two lines or more at once */
     double scale;
+    st_odd_line odd;
     size_t pass_count; /* 0 also for a length of 1, and for the other two ways */
     st_line_pass passes[ST_LINE_MOST_PASSES];
     void *table;
@@ -61,6 +63,7 @@ struct st_line {
 typedef struct st_line_request {
     size_t length;
     int inverse, several;
+    int is_real;    /* the input is, or the inverse's output; the other side has half of the transform. For odd lengths, and one line */
     int radix;      /* 2 or 4: of the powers of two */
     size_t on_chip; /* longer lines go by halves */
     double scale;   /* of the results */
@@ -82,6 +85,11 @@ size_t st_line_workspace(const st_line *line, size_t lines, int32_t threads);
  */
 void st_line_run(const st_line *line, size_t lines, const void *from, ptrdiff_t from_pitch, void *to, ptrdiff_t to_pitch, void *workspace,
                  st_pool *pool, int32_t threads);
+
+/* The number that the table of unfold, or of fold, has for exp(-pi i k / half): -i/2 w, or i conj(w). */
+static inline st_exact_root st_line_mirror_root(st_exact_root root, int folds) {
+    return folds ? (st_exact_root){root.im, root.re} : (st_exact_root){root.im / 2, -root.re / 2};
+}
 
 /* ---- the three ways, for line.c ---- */
 st_status st_line_plan_passes(st_line *line, const st_line_request *request);

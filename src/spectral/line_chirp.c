@@ -69,6 +69,7 @@ st_status st_line_plan_chirp(st_line *line, const st_line_request *request) {
     inner.length = padded;
     inner.inverse = 0;
     inner.several = 0;
+    inner.is_real = 0;
     inner.scale = 1;
     st_exact_roots roots = {.table = NULL};
     st_status status = st_line_create(&line->host, &line->kernels, &inner, &line->convolution);
@@ -103,11 +104,14 @@ void st_line_run_chirp(const st_line *line, const void *from, void *to, void *wo
     const size_t length = line->length, padded = line->convolution->length, bytes = line->kernels.number_bytes;
     const st_pass_kernels *kernels = line->kernels.each[0];
     char *const numbers = workspace, *scratch = numbers + padded * bytes;
-    kernels->multiply(length, from, line->chirp, 0, numbers);
+    const int is_odd = line->odd.length > 0;
+    if (is_odd) st_odd_line_read(&line->odd, from, 0, length, numbers);
+    kernels->multiply(length, is_odd ? numbers : from, line->chirp, 0, numbers);
     memset(numbers + length * bytes, 0, (padded - length) * bytes);
     st_line_run(line->convolution, 1, numbers, 1, numbers, 1, scratch, pool, threads);
     /* Back by the same transform: the inverse is the conjugate's conjugate. The filter carries the scale. */
     kernels->multiply(padded, numbers, line->filter, 1, numbers);
     st_line_run(line->convolution, 1, numbers, 1, numbers, 1, scratch, pool, threads);
-    kernels->multiply(length, numbers, line->opposite, 1, to);
+    kernels->multiply(length, numbers, line->opposite, 1, is_odd ? numbers : to);
+    if (is_odd) st_odd_line_write(&line->odd, numbers, 0, length, to);
 }

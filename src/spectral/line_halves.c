@@ -37,6 +37,7 @@ st_status st_line_plan_halves(st_line *line, const st_line_request *request) {
     const size_t blocks = chunks_in(wide, chunk);
     st_line_request half = *request;
     half.several = 1;
+    half.is_real = 0;
     half.length = high;
     half.scale = 1;
     line->chunk = chunk;
@@ -68,8 +69,8 @@ typedef struct halves_run {
 } halves_run;
 
 static size_t worker_numbers(const st_line *line) {
-    const size_t high = line->columns->length, wide = line->rows->length;
-    return line->chunk * (3 * high > 2 * wide ? 3 * high : 2 * wide);
+    const size_t high = line->columns->length, wide = line->rows->length, of_rows = (line->odd.length > 0 ? 3 : 2) * wide;
+    return line->chunk * (3 * high > of_rows ? 3 * high : of_rows);
 }
 
 static size_t turned_numbers(const st_line *line) {
@@ -86,8 +87,11 @@ static void transform_columns(void *argument, int64_t item, int32_t worker) {
     const size_t bytes = line->kernels.number_bytes, chunk = line->chunk, high = line->columns->length, wide = line->rows->length;
     const size_t first = (size_t)item * chunk, here = wide - first < chunk ? wide - first : chunk;
     char *const sheet = run->scratch + (size_t)worker * run->scratch_numbers * bytes;
-    st_line_run_passes(line->columns, here, run->from + first * bytes, (ptrdiff_t)wide, sheet, (ptrdiff_t)here,
-                       sheet + chunk * high * bytes);
+    const int is_odd = line->odd.length > 0;
+    for (size_t row = 0; row < high && is_odd; row++)
+        st_odd_line_read(&line->odd, run->from, row * wide + first, here, sheet + row * here * bytes);
+    st_line_run_passes(line->columns, here, is_odd ? sheet : run->from + first * bytes, (ptrdiff_t)(is_odd ? here : wide), sheet,
+                       (ptrdiff_t)here, sheet + chunk * high * bytes);
     const char *starts = (const char *)line->starts + (size_t)item * high * bytes;
     for (size_t row = 0; row < high; row += chunk) {
         const size_t rows = high - row < chunk ? high - row : chunk;
@@ -101,8 +105,14 @@ static void transform_rows(void *argument, int64_t item, int32_t worker) {
     const st_line *line = run->line;
     const size_t bytes = line->kernels.number_bytes, chunk = line->chunk, high = line->columns->length, wide = line->rows->length;
     const size_t first = (size_t)item * chunk, here = high - first < chunk ? high - first : chunk;
-    st_line_run_passes(line->rows, here, run->turned + first * wide * bytes, (ptrdiff_t)chunk, run->to + first * bytes, (ptrdiff_t)high,
-                       run->scratch + (size_t)worker * run->scratch_numbers * bytes);
+    const char *const turned = run->turned + first * wide * bytes;
+    char *const sheet = run->scratch + (size_t)worker * run->scratch_numbers * bytes;
+    if (line->odd.length == 0) {
+        st_line_run_passes(line->rows, here, turned, (ptrdiff_t)chunk, run->to + first * bytes, (ptrdiff_t)high, sheet);
+        return;
+    }
+    st_line_run_passes(line->rows, here, turned, (ptrdiff_t)chunk, sheet, (ptrdiff_t)here, sheet + chunk * wide * bytes);
+    for (size_t l = 0; l < wide; l++) st_odd_line_write(&line->odd, sheet + l * here * bytes, first + l * high, here, run->to);
 }
 
 static int share(st_pool *pool, int32_t threads, size_t items, void (*work)(void *argument, int64_t item, int32_t worker),

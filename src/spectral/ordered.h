@@ -26,6 +26,8 @@ st_status st_ordered_fractional(const st_host *host, const st_line_kernels *kern
 st_status st_ordered_discrete(const st_host *host, const st_line_kernels *kernels, size_t length, double order, st_ordered **ordered);
 st_status st_ordered_differint(const st_host *host, st_isa isa, int is_double, size_t length, double order, double step,
                                st_ordered **ordered);
+st_status st_ordered_spectral_differint(const st_host *host, st_isa isa, int is_double, size_t length, double order, double step,
+                                        st_ordered **ordered);
 void st_ordered_destroy(st_ordered *ordered);
 
 /* For those that make one: a struct of a line's length, with a table of so many bytes. ST_E_MEMORY. */

@@ -12,6 +12,7 @@
 #include "spectral/line.h"
 #include "spectral/ordered.h"
 #include "spectral/real_lines.h"
+#include "spectral/short_lines.h"
 #include "spiraltorch/choice.h"
 #include "spiraltorch/fft.h"
 
@@ -35,11 +36,13 @@ typedef struct st_transform_step {
     size_t others[ST_VIEW_DIMENSIONS], other_lines;
     st_step_side from, to;
     st_line *line;
-    st_real_lines *reals; /* in place of a line: for several of a REAL transform */
-    st_ordered *ordered;  /* in place of a line */
-    void *table;          /* for fold and unfold: a line of even length goes as half as many complex numbers */
+    st_real_lines *reals;   /* in place of a line: for several of a REAL transform */
+    st_short_lines *shorts; /* in place of a line */
+    st_ordered *ordered;    /* in place of a line */
+    void *table;            /* for fold and unfold: a line of even length goes as half as many complex numbers */
     size_t table_bytes;
     st_choice choice;
+    int32_t workers; /* threads that take lines of their own, and have scratch for them */
 } st_transform_step;
 
 typedef struct st_transform {
@@ -48,7 +51,7 @@ typedef struct st_transform {
     st_line_kernels kernels, copies[2]; /* copies: those whose numbers have 8 bytes, and 16 */
     int32_t step_count;
     st_transform_step steps[ST_VIEW_DIMENSIONS];
-    size_t own_bytes, worker_bytes; /* of the workspace: an array between two steps, then each worker's */
+    size_t own_bytes, worker_bytes; /* of the workspace: an array between two steps, then all workers' */
 } st_transform;
 
 /*
@@ -63,6 +66,10 @@ size_t st_transform_workspace(const st_transform *transform);
 
 /* workspace: so many bytes, aligned to 64. */
 void st_transform_run(const st_transform *transform, const void *input, void *output, void *workspace);
+
+/* Whether all of it is one call of a kernel, which needs no workspace and no threads; and that call. */
+int st_transform_is_brief(const st_transform *transform);
+void st_transform_run_brief(const st_transform *transform, const void *input, void *output);
 
 /* Bytes of a worker's workspace for a step whose lines run on so many threads each. */
 size_t st_transform_step_bytes(const st_transform *transform, const st_transform_step *step);

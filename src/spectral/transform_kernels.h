@@ -38,6 +38,36 @@ typedef struct st_real_pass {
     double scale;
 } st_real_pass;
 
+/* Lines that stay in registers (short_lines.h) have so many numbers at most. */
+enum { ST_SHORT_MOST = 16 };
+
+/* They take butterflies of this radix, and then, where it is not their length, those of what is left. */
+static inline size_t st_short_first_radix(size_t length) {
+    if (length <= 5 || length == 8) return length;
+    return length % 4 == 0 ? 4 : length % 2 == 0 ? 2 : length % 3 == 0 ? 3 : length;
+}
+
+/* Where their table has the twiddles, exp(-2 pi i j / length) or the conjugates; `own` of both radices; and that of fold or unfold. */
+enum { ST_SHORT_TWIDDLES = 0, ST_SHORT_FIRST = 16, ST_SHORT_SECOND = 32, ST_SHORT_MIRROR = 40, ST_SHORT_TABLE = 48 };
+
+typedef struct st_short_pass {
+    double scale;
+    int inverse;
+    union {
+        float f32[2 * ST_SHORT_TABLE];
+        double f64[2 * ST_SHORT_TABLE];
+    } table;
+} st_short_pass;
+
+/* Pitches: bytes from one line to the next. */
+typedef void (*st_short_kernel)(const st_short_pass *pass, size_t lines, const char *from, ptrdiff_t from_pitch, char *to,
+                                ptrdiff_t to_pitch);
+
+/* By the length; real lines by half of theirs. */
+typedef struct st_short_kernels {
+    st_short_kernel of_complex[ST_SHORT_MOST + 1], from_reals[ST_SHORT_MOST / 2 + 1], to_reals[ST_SHORT_MOST / 2 + 1];
+} st_short_kernels;
+
 /* For one precision. */
 typedef struct st_pass_kernels {
     size_t lanes; /* complex numbers of a register; `across` needs runs of at least so many, where that is over 1 */
@@ -60,7 +90,7 @@ typedef struct st_pass_kernels {
      * imaginary part. With r = half - k:
      *   unfold: X_k = (z_k + conj z_r) / 2 + table_k (z_k - conj z_r) for k = 0 ... half, and table_k = -i/2 exp(-pi i k / half);
      *   fold:   z_k = X_k + conj X_r + table_k (X_k - conj X_r) for k below half, and table_k = i exp(pi i k / half).
-     * Both reach k = 0 ... half / 2 of the table.
+     * Both reach k = 0 ... half / 2 of the table, and may write where they read.
      */
     void (*unfold)(size_t half, const void *z, const void *table, void *results);
     void (*fold)(size_t half, const void *results, const void *table, void *z);
@@ -70,6 +100,9 @@ typedef struct st_pass_kernels {
      */
     void (*from_reals)(const st_real_pass *pass, const void *from, void *to);
     void (*to_reals)(const st_real_pass *pass, const void *from, void *to);
+    /* Whether `count` real numbers are all finite. */
+    int (*are_finite)(size_t count, const void *numbers);
+    const st_short_kernels *short_lines; /* NULL: these registers have none */
 } st_pass_kernels;
 
 typedef struct st_transform_kernels {
@@ -77,10 +110,10 @@ typedef struct st_transform_kernels {
 } st_transform_kernels;
 
 /* What transform_kernels.inc made, by the ending that its names have. */
-#define ST_PASS_KERNELS(lanes, ending)                                                                                                     \
+#define ST_PASS_KERNELS(lanes, ending, short_lines)                                                                                        \
     {                                                                                                                                      \
         lanes, across_##ending, along_##ending, turn_##ending, transpose_##ending, copy_row_##ending, multiply_##ending, unfold_##ending,  \
-            fold_##ending, from_reals_##ending, to_reals_##ending                                                                          \
+            fold_##ending, from_reals_##ending, to_reals_##ending, are_finite_##ending, short_lines                                        \
     }
 
 extern const st_transform_kernels st_transform_portable, st_transform_avx2, st_transform_avx512;

@@ -10,6 +10,7 @@
  *   MULTIPLY_ADD(a, b, c)   a * b + c
  *   ALTERNATE(a, b, c)      a * b - c in real parts, a * b + c in imaginary ones
  *   FIRST_PAIRS(re, im) and the other three that real_passes.inc asks for
+ *   LOAD_APART and STORE_APART, where short_kernels.inc is wanted
  *   TURN(x)                 rows for columns, of as many registers as each has complex numbers
  *   STORE_FOURS(p, x)       the first numbers of x[0] to x[3], then their second ones, and so on; where registers hold more than four
  *
@@ -20,6 +21,8 @@
 
 #include "base/inline.h"
 #include "spectral/transform_kernels.h"
+
+typedef unsigned long long NAME(bits) __attribute__((vector_size(sizeof(VECTOR))));
 
 INLINE VECTOR NAME(product)(VECTOR a, VECTOR re, VECTOR im) { return ALTERNATE(a, re, SWAP(a) * im); }
 
@@ -291,6 +294,21 @@ static void NAME(multiply)(size_t count, const void *a, const void *b, int conju
     }
 }
 
+/* A finite number less itself is 0, which has no bits; any other gives NaN. */
+static int NAME(are_finite)(size_t count, const void *numbers) {
+    const REAL *from = numbers;
+    NAME(bits) strange = {0};
+    size_t i = 0;
+    for (; i + 2 * LANES <= count; i += 2 * LANES) {
+        const VECTOR some = LOAD(from + i);
+        strange |= (NAME(bits))(some - some);
+    }
+    int is_finite = 1;
+    for (; i < count; i++) is_finite &= from[i] - from[i] == 0;
+    for (size_t j = 0; j < sizeof strange / sizeof strange[0]; j++) is_finite &= strange[j] == 0;
+    return is_finite;
+}
+
 /* Numbers k and half - k come of the same sum and difference. Places from 1 on. */
 INLINE void NAME(mirror)(size_t half, const REAL *from, const REAL *table, const REAL factor, REAL *to) {
     size_t k = 1, r = half - 1;
@@ -332,6 +350,9 @@ static void NAME(fold)(size_t half, const void *results, const void *table, void
 }
 
 #include "spectral/real_passes.inc"
+#if defined(LOAD_APART) && !defined(__wasm__) /* Browsers would fetch it. */
+#include "spectral/short_kernels.inc"
+#endif
 
 #undef GREATER_RADICES
 #undef NAME
@@ -349,3 +370,5 @@ static void NAME(fold)(size_t half, const void *results, const void *table, void
 #undef REVERSE
 #undef TURN
 #undef STORE_FOURS
+#undef LOAD_APART
+#undef STORE_APART

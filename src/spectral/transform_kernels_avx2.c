@@ -2,6 +2,7 @@
 /* transform_kernels_avx2.c - passes for x86-64 with AVX2 and FMA. */
 #if defined(__x86_64__)
 #include <immintrin.h>
+#include <stddef.h>
 
 #define NAME(x) x##_f32
 #define REAL float
@@ -21,6 +22,16 @@
 #define IN_ORDER(v) _mm256_castpd_ps(_mm256_permute4x64_pd(_mm256_castps_pd(v), 0xd8))
 #define REAL_PARTS(first, last) IN_ORDER(_mm256_shuffle_ps(first, last, 0x88))
 #define IMAGINARY_PARTS(first, last) IN_ORDER(_mm256_shuffle_ps(first, last, 0xdd))
+#define LOAD_APART(p, pitch) _mm256_set_m128(load_two_f32((p) + 2 * (pitch), pitch), load_two_f32(p, pitch))
+#define STORE_APART(p, pitch, v) (store_two_f32(p, pitch, _mm256_castps256_ps128(v)), store_two_f32((p) + 2 * (pitch), pitch, HIGH(v)))
+#define HIGH(v) _mm256_extractf128_ps(v, 1)
+static inline __m128 load_two_f32(const char *from, ptrdiff_t pitch) {
+    return _mm_loadh_pi(_mm_castsi128_ps(_mm_loadu_si64(from)), (const void *)(from + pitch));
+}
+static inline void store_two_f32(char *to, ptrdiff_t pitch, __m128 v) {
+    _mm_storel_pi((void *)to, v);
+    _mm_storeh_pi((void *)(to + pitch), v);
+}
 #define TURN(x) turn_block_f32(x)
 static inline void turn_block_f32(__m256 x[4]) {
     const __m256d a = _mm256_castps_pd(x[0]), b = _mm256_castps_pd(x[1]), c = _mm256_castps_pd(x[2]), d = _mm256_castps_pd(x[3]);
@@ -50,6 +61,8 @@ static inline void turn_block_f32(__m256 x[4]) {
 #define LAST_PAIRS(re, im) _mm256_permute2f128_pd(_mm256_unpacklo_pd(re, im), _mm256_unpackhi_pd(re, im), 0x31)
 #define REAL_PARTS(first, last) _mm256_permute4x64_pd(_mm256_unpacklo_pd(first, last), 0xd8)
 #define IMAGINARY_PARTS(first, last) _mm256_permute4x64_pd(_mm256_unpackhi_pd(first, last), 0xd8)
+#define LOAD_APART(p, pitch) _mm256_loadu2_m128d((const void *)((p) + (pitch)), (const void *)(p))
+#define STORE_APART(p, pitch, v) _mm256_storeu2_m128d((void *)((p) + (pitch)), (void *)(p), v)
 #define TURN(x) turn_block_f64(x)
 static inline void turn_block_f64(__m256d x[2]) {
     const __m256d a = x[0], b = x[1];
@@ -58,5 +71,5 @@ static inline void turn_block_f64(__m256d x[2]) {
 }
 #include "spectral/transform_kernels.inc"
 
-const st_transform_kernels st_transform_avx2 = {ST_PASS_KERNELS(4, f32), ST_PASS_KERNELS(2, f64)};
+const st_transform_kernels st_transform_avx2 = {ST_PASS_KERNELS(4, f32, &short_lines_f32), ST_PASS_KERNELS(2, f64, &short_lines_f64)};
 #endif

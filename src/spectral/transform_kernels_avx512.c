@@ -90,5 +90,5 @@ static inline void store_fours_f32(float *to, const __m512 *x) {
 #define TURN(x) turn_block_f64(x)
 #include "spectral/transform_kernels.inc"
 
-const st_transform_kernels st_transform_avx512 = {ST_PASS_KERNELS(8, f32), ST_PASS_KERNELS(4, f64)};
+const st_transform_kernels st_transform_avx512 = {ST_PASS_KERNELS(8, f32, NULL), ST_PASS_KERNELS(4, f64, NULL)};
 #endif

@@ -20,6 +20,11 @@ typedef double two_doubles __attribute__((vector_size(16)));
 #define LAST_PAIRS(re, im) ((four_floats){(re)[2], (im)[2], (re)[3], (im)[3]})
 #define REAL_PARTS(first, last) ((four_floats){(first)[0], (first)[2], (last)[0], (last)[2]})
 #define IMAGINARY_PARTS(first, last) ((four_floats){(first)[1], (first)[3], (last)[1], (last)[3]})
+#define PAIR(p) (*(const pair_anywhere *)(const void *)(p))
+#define LOAD_APART(p, pitch) ((four_floats)(two_doubles){PAIR(p), PAIR((p) + (pitch))})
+#define STORE_APART(p, pitch, v) (*(pair_anywhere *)(void *)(p) = HALF(v, 0), *(pair_anywhere *)(void *)((p) + (pitch)) = HALF(v, 1))
+#define HALF(v, i) ((two_doubles)(v))[i]
+typedef double pair_anywhere __attribute__((aligned(4), may_alias)); /* of floats */
 #define TURN(x) turn_block_f32(x)
 static inline void turn_block_f32(four_floats x[2]) {
     const four_floats a = x[0], b = x[1];
@@ -46,8 +51,14 @@ typedef float four_floats_anywhere __attribute__((vector_size(16), aligned(4), m
 #define LAST_PAIRS(re, im) ((two_doubles){(re)[1], (im)[1]})
 #define REAL_PARTS(first, last) ((two_doubles){(first)[0], (last)[0]})
 #define IMAGINARY_PARTS(first, last) ((two_doubles){(first)[1], (last)[1]})
+#define LOAD_APART(p, pitch) ((void)(pitch), LOAD(p))
+#define STORE_APART(p, pitch, v) ((void)(pitch), STORE(p, v))
 #define TURN(x) (void)(x)
 typedef double two_doubles_anywhere __attribute__((vector_size(16), aligned(8), may_alias));
 #include "spectral/transform_kernels.inc"
 
-const st_transform_kernels st_transform_portable = {ST_PASS_KERNELS(2, f32), ST_PASS_KERNELS(1, f64)};
+#ifdef __wasm__
+const st_transform_kernels st_transform_portable = {ST_PASS_KERNELS(2, f32, NULL), ST_PASS_KERNELS(1, f64, NULL)};
+#else
+const st_transform_kernels st_transform_portable = {ST_PASS_KERNELS(2, f32, &short_lines_f32), ST_PASS_KERNELS(1, f64, &short_lines_f64)};
+#endif

@@ -6,6 +6,10 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "spectral/transform.h"
+#include "spectral/transform_request.h"
+
+/* Scratch that each thread may have, whatever the data. */
+enum { THREAD_BYTES = 4 << 20 };
 
 typedef struct array_side {
     const st_view *view;
@@ -74,12 +78,8 @@ static st_status fill_table(st_transform *transform, st_transform_step *step) {
     step->table = st_allocate(&transform->resources->host, step->table_bytes);
     if (step->table == NULL) return st_fail(ST_E_MEMORY, "no memory for a transform of %zu numbers", step->length);
     const st_status status = st_exact_roots_create(&transform->resources->host, step->length, &roots);
-    for (size_t k = 0; k < count && status == ST_OK; k++) {
-        const st_exact_root root = st_exact_root_at(&roots, k);
-        /* -i/2 w, or i conj(w) */
-        const st_exact_root turned = to_real ? (st_exact_root){root.im, root.re} : (st_exact_root){root.im / 2, -root.re / 2};
-        st_exact_root_write(turned, 0, transform->kernels.is_double, k, step->table);
-    }
+    for (size_t k = 0; k < count && status == ST_OK; k++)
+        st_exact_root_write(st_line_mirror_root(st_exact_root_at(&roots, k), to_real), 0, transform->kernels.is_double, k, step->table);
     st_exact_roots_destroy(&roots);
     return status;
 }
@@ -90,6 +90,7 @@ static st_status plan_line(st_transform *transform, st_transform_step *step, int
         .length = halved ? step->length / 2 : step->length,
         .inverse = inverse,
         .several = step->several,
+        .is_real = step->kind != ST_LINES_COMPLEX && !halved && !step->several,
         .radix = step->choice.radix,
         .on_chip = (size_t)step->choice.tile_cols,
         .scale = scale,
@@ -98,6 +99,16 @@ static st_status plan_line(st_transform *transform, st_transform_step *step, int
     if (step->several && step->kind != ST_LINES_COMPLEX) return st_real_lines_create(host, &transform->kernels, &request, &step->reals);
     const st_status status = st_line_create(host, &transform->kernels, &request, &step->line);
     return status == ST_OK && halved ? fill_table(transform, step) : status;
+}
+
+static st_status plan_short(st_transform *transform, st_transform_step *step, int inverse, double scale) {
+    enum { FILLS = 4 };
+    const st_line_request request = {.length = step->length,
+                                     .inverse = inverse,
+                                     .several = step->lanes >= FILLS,
+                                     .is_real = step->kind != ST_LINES_COMPLEX,
+                                     .scale = scale};
+    return st_short_lines_create(&transform->resources->host, &transform->kernels, &request, &step->shorts);
 }
 
 #ifdef ST_BROWSER /* forms that calculate with 128 bits there, and would be a twentieth of what is fetched */
@@ -117,8 +128,8 @@ static st_status plan_ordered(st_transform *transform, const st_fft_request *req
         case ST_FFT_FRACTIONAL: return st_ordered_fractional(host, &transform->kernels, step->length, order, &step->ordered);
         case ST_FFT_DISCRETE_FRACTIONAL: return st_ordered_discrete(host, &transform->kernels, step->length, order, &step->ordered);
         default:
-            return st_ordered_differint(host, transform->resources->isa, transform->kernels.is_double, step->length, order, request->step,
-                                        &step->ordered);
+            return (request->form == ST_FFT_DIFFERINT ? st_ordered_differint : st_ordered_spectral_differint)(
+                host, transform->resources->isa, transform->kernels.is_double, step->length, order, request->step, &step->ordered);
     }
 }
 
@@ -152,6 +163,41 @@ static int goes_together(const st_transform_step *step) {
     return step->length % FILLS != 0 && step->length <= (is_odd ? SHORT_ODD : SHORT);
 }
 
+/* Short lines stay in registers whatever the Choice. Real ones of odd length go one by one there, and many are quicker at once. */
+static int stays_in_registers(const st_transform *transform, const st_transform_step *step) {
+    if (step->kind == ST_LINES_ORDERED || !lies_along(&step->from) || !lies_along(&step->to)) return 0;
+    if (step->kind != ST_LINES_COMPLEX && step->length % 2 == 1 && goes_together(step)) return 0;
+    return st_short_lines_serve(&transform->kernels, step->length);
+}
+
+/* Scratch that a step's workers may have beside THREAD_BYTES: twice the data, or what the convolutions of all its lines take. */
+static double allowed_bytes(const st_transform *transform, const st_transform_step *step) {
+    const double lines = (double)step->lanes * (double)step->other_lines;
+    const size_t real_side = step->from.bytes < step->to.bytes ? step->from.bytes : step->to.bytes;
+    const size_t each = st_line_is_smooth(step->length) ? 2 * real_side : 5 * transform->kernels.number_bytes;
+    return lines * (double)step->length * (double)each - (double)transform->own_bytes;
+}
+
+/* Lines at once take two arrays for their passes, and up to four where they are real or are copied. Few long ones go one by one. */
+static int has_room_together(const st_transform *transform, const st_transform_step *step) {
+    const int lanes_touch = step->from.lane == (ptrdiff_t)step->from.bytes && step->to.lane == (ptrdiff_t)step->to.bytes;
+    const int is_plain = step->kind == ST_LINES_COMPLEX && lanes_touch && step->lanes % step->at_once != 1;
+    const double piece = (double)step->at_once * (double)step->length * (double)transform->kernels.number_bytes;
+    return (is_plain ? 2 : 4) * piece <= allowed_bytes(transform, step) + THREAD_BYTES;
+}
+
+/* Threads that take lines of their own: those that get a share, as far as their scratch is allowed. */
+static int32_t count_workers(const st_transform *transform, const st_transform_step *step) {
+    const int64_t shares = st_transform_shares(transform, step);
+    const double allowed = allowed_bytes(transform, step) + (double)transform->threads * THREAD_BYTES;
+    const double bytes = (double)st_transform_step_bytes(transform, step);
+    int32_t workers = st_transform_line_threads(transform, step) > 1 ? 1
+                      : shares < transform->threads                  ? (int32_t)shares
+                                                                     : transform->threads;
+    while (workers > 1 && workers * bytes > allowed && step->kind != ST_LINES_ORDERED) workers--;
+    return workers;
+}
+
 /* One step: axis number `number` of the request, between two arrays. */
 static st_status add_step(st_transform *transform, const st_fft_request *request, const st_choice *choices, int32_t number,
                           const array_side *from, const array_side *to, double scale) {
@@ -162,8 +208,14 @@ static st_status add_step(st_transform *transform, const st_fft_request *request
     step->to = side_of(transform, to, axis);
     step->length = step->kind == ST_LINES_TO_REAL ? step->to.count : step->from.count;
     arrange_lines(step, from, to, axis);
-    step->several = goes_together(step);
+    const int is_short = stays_in_registers(transform, step);
+    step->several = !is_short && goes_together(step);
     step->at_once = lines_at_once(transform, step);
+    if (is_short) return plan_short(transform, step, request->inverse, scale);
+    if (step->several && !has_room_together(transform, step)) {
+        step->several = 0;
+        step->at_once = lines_at_once(transform, step);
+    }
     return step->kind == ST_LINES_ORDERED ? plan_ordered(transform, request, step) : plan_line(transform, step, request->inverse, scale);
 }
 
@@ -175,21 +227,20 @@ static st_status plan_to_real(st_transform *transform, const st_fft_request *req
     array_side from = {&request->input, ST_SIDE_INPUT, 1};
     const array_side own = {&between, ST_SIDE_OWN, 1}, to = {&request->output, ST_SIDE_OUTPUT, 0};
     st_status status = ST_OK;
-    for (int32_t i = 0; i < last && status == ST_OK; i++) {
-        status = add_step(transform, request, choices, i, &from, &own, 1);
-        from = own;
-    }
     if (last > 0) {
         transform->own_bytes = transform->kernels.number_bytes;
         for (int32_t i = 0; i < between.dimensions; i++) transform->own_bytes *= (size_t)between.extents[i];
+    }
+    for (int32_t i = 0; i < last && status == ST_OK; i++) {
+        status = add_step(transform, request, choices, i, &from, &own, 1);
+        from = own;
     }
     return status == ST_OK ? add_step(transform, request, choices, last, &from, &to, scale) : status;
 }
 
 st_status st_transform_plan(const st_resources *resources, const st_fft_request *request, const st_choice *choices,
                             st_transform *transform) {
-    const int is_real = request->form == ST_FFT_REAL, to_real = is_real && request->inverse,
-              reads_real = !to_real && (is_real || request->form == ST_FFT_DIFFERINT);
+    const int to_real = request->form == ST_FFT_REAL && request->inverse;
     *transform = (st_transform){.resources = resources, .threads = request->threads};
     for (int i = 0; i < 2; i++) st_line_kernels_find(resources->isa, i, &transform->copies[i]);
     transform->kernels = transform->copies[request->dtype == ST_F64];
@@ -198,15 +249,17 @@ st_status st_transform_plan(const st_resources *resources, const st_fft_request 
     if (to_real) {
         status = plan_to_real(transform, request, choices, scale);
     } else {
-        array_side from = {&request->input, ST_SIDE_INPUT, !reads_real};
-        const array_side to = {&request->output, ST_SIDE_OUTPUT, request->form != ST_FFT_DIFFERINT};
+        array_side from = {&request->input, ST_SIDE_INPUT, st_fft_reads_complex(request)};
+        const array_side to = {&request->output, ST_SIDE_OUTPUT, st_fft_writes_complex(request)};
         for (int32_t i = request->axis_count - 1; i >= 0 && status == ST_OK; i--) {
             status = add_step(transform, request, choices, i, &from, &to, i == 0 ? scale : 1);
             from = to;
         }
     }
     for (int32_t i = 0; i < transform->step_count && status == ST_OK; i++) {
-        const size_t bytes = st_transform_step_bytes(transform, &transform->steps[i]);
+        st_transform_step *step = &transform->steps[i];
+        step->workers = count_workers(transform, step);
+        const size_t bytes = (size_t)step->workers * st_transform_step_bytes(transform, step);
         if (bytes > transform->worker_bytes) transform->worker_bytes = bytes;
     }
     return status;
@@ -217,6 +270,7 @@ void st_transform_clear(st_transform *transform) {
         st_transform_step *step = &transform->steps[i];
         st_line_destroy(step->line);
         st_real_lines_destroy(step->reals);
+        st_short_lines_destroy(step->shorts);
         st_ordered_destroy(step->ordered);
         if (step->table != NULL) st_release(&transform->resources->host, step->table, step->table_bytes);
     }

@@ -4,7 +4,6 @@
 
 #include <math.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/checked.h"
 #include "base/fail.h"
@@ -24,12 +23,20 @@ void st_fft_request_init(st_fft_request *request, int32_t form, int32_t dtype, i
     }
 }
 
+void st_fft_request_invert(st_fft_request *request) {
+    if (request == NULL) return;
+    const st_view input = request->input;
+    request->input = request->output;
+    request->output = input;
+    request->inverse = !request->inverse;
+}
+
 int st_fft_reads_complex(const st_fft_request *request) {
-    return request->form == ST_FFT_REAL ? request->inverse : request->form != ST_FFT_DIFFERINT;
+    return request->form == ST_FFT_REAL ? request->inverse : request->form < ST_FFT_DIFFERINT;
 }
 
 int st_fft_writes_complex(const st_fft_request *request) {
-    return request->form == ST_FFT_REAL ? !request->inverse : request->form != ST_FFT_DIFFERINT;
+    return request->form == ST_FFT_REAL ? !request->inverse : request->form < ST_FFT_DIFFERINT;
 }
 
 /* The lowest and the highest number that a view reaches, in units of `scale`. */
@@ -115,8 +122,9 @@ static st_status check_extents(const st_fft_request *resolved) {
     for (int32_t i = 0; i < real->dimensions; i++) {
         const int64_t wanted = resolved->form == ST_FFT_REAL && i == last ? real->extents[i] / 2 + 1 : real->extents[i];
         if (other->extents[i] != wanted)
-            return st_fail(ST_E_ARGUMENT, "output: dimension %d has %lld numbers, which does not fit the input's %lld", i,
-                           (long long)resolved->output.extents[i], (long long)resolved->input.extents[i]);
+            return st_fail(ST_E_ARGUMENT, "output: dimension %d has %lld numbers, which does not fit the input's %lld%s", i,
+                           (long long)resolved->output.extents[i], (long long)resolved->input.extents[i],
+                           real == &resolved->output ? "; st_fft_request_invert makes the inverse of a real transform" : "");
     }
     return ST_OK;
 }
@@ -124,7 +132,7 @@ static st_status check_extents(const st_fft_request *resolved) {
 static st_status check_numbers(const st_fft_request *request) {
     if (request->struct_size != sizeof *request)
         return st_fail(ST_E_ARGUMENT, "request: struct_size is not that of st_fft_request; start from st_fft_request_init");
-    if (request->form < ST_FFT_COMPLEX || request->form > ST_FFT_DIFFERINT)
+    if (request->form < ST_FFT_COMPLEX || request->form > ST_FFT_SPECTRAL_DIFFERINT)
         return st_fail(ST_E_ARGUMENT, "form: %d is none", request->form);
     if (request->inverse != 0 && request->inverse != 1) return st_fail(ST_E_ARGUMENT, "inverse: %d; give 0 or 1", request->inverse);
     if (request->dtype != ST_F32 && request->dtype != ST_F64)
@@ -136,7 +144,7 @@ static st_status check_numbers(const st_fft_request *request) {
     } else if (!isfinite(request->order)) {
         return st_fail(ST_E_ARGUMENT, "order: %g; give a finite number", request->order);
     }
-    if (request->form == ST_FFT_DIFFERINT && !(request->step > 0 && isfinite(request->step)))
+    if (request->form >= ST_FFT_DIFFERINT && !(request->step > 0 && isfinite(request->step)))
         return st_fail(ST_E_ARGUMENT, "step: %g; give the distance between two numbers, over 0", request->step);
     return ST_OK;
 }
@@ -178,17 +186,22 @@ int st_fft_is_in_place(const st_fft_request *resolved, uint64_t input, uint64_t 
     return same;
 }
 
-st_status st_fft_places_check(const st_fft_request *resolved, const void *input, const void *output) {
+st_fft_reach st_fft_reach_of(const st_fft_request *resolved) {
     const int64_t size = resolved->dtype == ST_F64 ? 8 : 4;
-    int64_t in_low, in_high, out_low, out_high;
+    st_fft_reach both;
+    st_fft_extent(&resolved->input, size * (st_fft_reads_complex(resolved) ? 2 : 1), &both.in_low, &both.in_high);
+    st_fft_extent(&resolved->output, size * (st_fft_writes_complex(resolved) ? 2 : 1), &both.out_low, &both.out_high);
+    return both;
+}
+
+st_status st_fft_places_check(const st_fft_request *resolved, const st_fft_reach *both, const void *input, const void *output) {
+    const uintptr_t within = resolved->dtype == ST_F64 ? 7 : 3;
     if (input == NULL) return st_fail(ST_E_ARGUMENT, "input is NULL");
     if (output == NULL) return st_fail(ST_E_ARGUMENT, "output is NULL");
-    if ((uintptr_t)input % (uintptr_t)size != 0) return st_fail(ST_E_ARGUMENT, "input is not aligned to its numbers");
-    if ((uintptr_t)output % (uintptr_t)size != 0) return st_fail(ST_E_ARGUMENT, "output is not aligned to its numbers");
-    st_fft_extent(&resolved->input, size * (st_fft_reads_complex(resolved) ? 2 : 1), &in_low, &in_high);
-    st_fft_extent(&resolved->output, size * (st_fft_writes_complex(resolved) ? 2 : 1), &out_low, &out_high);
-    const uintptr_t reads = (uintptr_t)input + (uintptr_t)in_low, reads_end = (uintptr_t)input + (uintptr_t)in_high;
-    const uintptr_t writes = (uintptr_t)output + (uintptr_t)out_low, writes_end = (uintptr_t)output + (uintptr_t)out_high;
+    if ((uintptr_t)input & within) return st_fail(ST_E_ARGUMENT, "input is not aligned to its numbers");
+    if ((uintptr_t)output & within) return st_fail(ST_E_ARGUMENT, "output is not aligned to its numbers");
+    const uintptr_t reads = (uintptr_t)input + (uintptr_t)both->in_low, reads_end = (uintptr_t)input + (uintptr_t)both->in_high;
+    const uintptr_t writes = (uintptr_t)output + (uintptr_t)both->out_low, writes_end = (uintptr_t)output + (uintptr_t)both->out_high;
     if (reads >= writes_end || writes >= reads_end || st_fft_is_in_place(resolved, (uintptr_t)input, (uintptr_t)output)) return ST_OK;
     return st_fail(ST_E_ARGUMENT, "output overlaps the input; give the same array or another");
 }
@@ -212,42 +225,4 @@ st_rank_request st_transform_axis_request(const st_fft_request *request, int32_t
     plan.col_stride = in > out ? in : out;
     if (plan.col_stride != 1) plan.row_stride = 1;
     return plan;
-}
-
-/* All bits of the exponent are set in what is infinite or NaN. */
-#define FINITE(TYPE, BITS, ABOVE)                                                                                                          \
-    static int are_finite_##TYPE(const TYPE *numbers, size_t count) {                                                                      \
-        BITS strange = 0;                                                                                                                  \
-        for (size_t i = 0; i < count; i++) {                                                                                               \
-            BITS bits;                                                                                                                     \
-            memcpy(&bits, numbers + i, sizeof bits);                                                                                       \
-            strange |= (BITS)(bits << 1) >= (ABOVE);                                                                                       \
-        }                                                                                                                                  \
-        return strange == 0;                                                                                                               \
-    }
-FINITE(float, uint32_t, 0xff000000u)
-FINITE(double, uint64_t, 0xffe0000000000000u)
-#undef FINITE
-
-int st_fft_is_finite(const st_view *view, int is_complex, int is_double, const void *numbers) {
-    const size_t width = is_complex ? 2 : 1;
-    int32_t row = -1; /* a dimension whose numbers touch */
-    int64_t rows = 1;
-    for (int32_t i = 0; i < view->dimensions; i++)
-        if (row < 0 && view->strides[i] == 1) row = i;
-    for (int32_t i = 0; i < view->dimensions; i++) rows *= i == row ? 1 : view->extents[i];
-    const size_t count = width * (row < 0 ? 1 : (size_t)view->extents[row]);
-    for (int64_t number = 0; number < rows; number++) {
-        int64_t place = view->base, left = number;
-        for (int32_t i = view->dimensions - 1; i >= 0; i--) {
-            if (i == row) continue;
-            place += left % view->extents[i] * view->strides[i];
-            left /= view->extents[i];
-        }
-        place *= (int64_t)width;
-        if (!(is_double ? are_finite_double((const double *)numbers + place, count)
-                        : are_finite_float((const float *)numbers + place, count)))
-            return 0;
-    }
-    return 1;
 }

@@ -44,12 +44,6 @@ static void copy_matrix(const st_transform *transform, size_t rows, size_t numbe
 static int lies_along(const st_step_side *side) { return side->along == (ptrdiff_t)side->bytes; }
 static int lanes_touch(const st_step_side *side) { return side->lane == (ptrdiff_t)side->bytes; }
 
-/* Complex numbers that a line of a REAL transform becomes. */
-static size_t complex_length(const st_transform_step *step) {
-    if (step->kind == ST_LINES_COMPLEX || step->kind == ST_LINES_ORDERED) return 0;
-    return step->length % 2 == 0 ? step->length / 2 : step->length;
-}
-
 int32_t st_transform_line_threads(const st_transform *transform, const st_transform_step *step) {
     if (step->several || step->choice.wg < 2) return 1;
     return step->choice.wg < transform->threads ? step->choice.wg : transform->threads;
@@ -65,7 +59,7 @@ int64_t st_transform_shares(const st_transform *transform, const st_transform_st
     return shares < pieces ? shares : pieces;
 }
 
-/* A worker's memory: lines that were copied together, before and after; a line of a REAL transform; and what the lines need. */
+/* A worker's memory: lines that were copied together, before and after; half of a real line as complex numbers; what the lines need. */
 typedef struct worker_memory {
     char *before, *after, *line, *rest;
 } worker_memory;
@@ -76,13 +70,34 @@ static size_t at_least(const st_transform_step *step, size_t lines) {
     return lines < least ? least : lines;
 }
 
+/* Bytes of a line that was copied together, whose results take its place. */
+static size_t copied_bytes(const st_transform_step *step) {
+    const size_t in = step->from.count * step->from.bytes, out = step->to.count * step->to.bytes;
+    return in > out ? in : out;
+}
+
+/* Lines of a side that transform_together copies: all, or those of a last piece that fill no register. */
+static size_t copied_lines(const st_transform_step *step, const st_step_side *side) {
+    const size_t last = (step->lanes - 1) % step->at_once + 1;
+    return !lanes_touch(side) ? at_least(step, step->at_once) : last < at_least(step, last) ? at_least(step, last) : 0;
+}
+
 /* The bytes of these four, in their order. */
 static void measure_memory(const st_transform *transform, const st_transform_step *step, size_t parts[4]) {
     const size_t lines = at_least(step, step->at_once), bytes = transform->kernels.number_bytes;
-    parts[0] = rounded(lines * step->from.count * step->from.bytes);
-    parts[1] = rounded(lines * step->to.count * step->to.bytes);
-    parts[2] = step->several ? 0 : rounded(complex_length(step) * bytes);
-    if (step->ordered != NULL)
+    const int is_copied = !lies_along(&step->from) || !lies_along(&step->to);
+    if (step->several) {
+        parts[0] = rounded(copied_lines(step, &step->from) * step->from.count * step->from.bytes);
+        parts[1] = rounded(copied_lines(step, &step->to) * step->to.count * step->to.bytes);
+    } else {
+        parts[0] = is_copied ? rounded(lines * copied_bytes(step)) : 0;
+        parts[1] = 0;
+    }
+    /* Passes are quicker on aligned memory than on the output. A long line is read and written once, and works there. */
+    parts[2] = step->table != NULL && step->line->pass_count > 0 ? rounded(step->length / 2 * bytes) : 0;
+    if (step->shorts != NULL)
+        parts[3] = 0;
+    else if (step->ordered != NULL)
         parts[3] = rounded(step->ordered->workspace_bytes);
     else if (step->reals != NULL)
         parts[3] = rounded(st_real_lines_workspace(step->reals, lines) * bytes);
@@ -110,84 +125,36 @@ static void run_line(const step_run *run, const void *from, void *to, char *rest
     st_line_run(run->step->line, 1, from, 1, to, 1, rest, run->transform->resources->pool, run->line_threads);
 }
 
-/* Real numbers as complex ones, for lines of odd length. */
-#define WIDEN(TYPE)                                                                                                                        \
-    for (size_t i = 0; i < count; i++) ((TYPE *)to)[2 * i] = ((const TYPE *)from)[i], ((TYPE *)to)[2 * i + 1] = 0
-#define NARROW(TYPE)                                                                                                                       \
-    for (size_t i = 0; i < count; i++) ((TYPE *)to)[i] = ((const TYPE *)from)[2 * i]
-static void widen(int is_double, size_t count, const void *from, void *to) {
-    if (is_double)
-        WIDEN(double);
-    else
-        WIDEN(float);
-}
-static void narrow(int is_double, size_t count, const void *from, void *to) {
-    if (is_double)
-        NARROW(double);
-    else
-        NARROW(float);
-}
-/* The second half of a real line's transform: the conjugates of the first. What must be real is. */
-#define COMPLETE(TYPE)                                                                                                                     \
-    for (size_t k = 1; k <= count / 2; k++) {                                                                                              \
-        ((TYPE *)numbers)[2 * (count - k)] = ((TYPE *)numbers)[2 * k];                                                                     \
-        ((TYPE *)numbers)[2 * (count - k) + 1] = -((TYPE *)numbers)[2 * k + 1];                                                            \
-    }                                                                                                                                      \
-    ((TYPE *)numbers)[1] = 0
-static void complete(int is_double, size_t count, void *numbers) {
-    if (is_double) {
-        COMPLETE(double);
-    } else {
-        COMPLETE(float);
-    }
-}
-
-static void transform_odd_line(const step_run *run, const char *from, char *to, const worker_memory *memory) {
-    const st_transform_step *step = run->step;
-    const int is_double = run->transform->kernels.is_double;
-    if (step->kind == ST_LINES_FROM_REAL) {
-        widen(is_double, step->length, from, memory->line);
-        run_line(run, memory->line, memory->line, memory->rest);
-        memcpy(to, memory->line, step->to.count * step->to.bytes);
-    } else {
-        memcpy(memory->line, from, step->from.count * step->from.bytes);
-        complete(is_double, step->length, memory->line);
-        run_line(run, memory->line, memory->line, memory->rest);
-        narrow(is_double, step->length, memory->line, to);
-    }
-}
-
 static void transform_line(const step_run *run, const char *from, char *to, const worker_memory *memory) {
     const st_transform_step *step = run->step;
     const st_pass_kernels *kernels = run->transform->kernels.each[0];
+    char *const half = run->memory[2] > 0 ? memory->line : to;
     if (step->kind == ST_LINES_ORDERED) {
         step->ordered->run(step->ordered, from, to, memory->rest);
-    } else if (step->kind == ST_LINES_COMPLEX) {
+    } else if (step->table == NULL) {
         run_line(run, from, to, memory->rest);
-    } else if (step->length % 2 == 1) {
-        transform_odd_line(run, from, to, memory);
     } else if (step->kind == ST_LINES_FROM_REAL) {
-        run_line(run, from, memory->line, memory->rest);
-        kernels->unfold(step->length / 2, memory->line, step->table, to);
+        run_line(run, from, half, memory->rest);
+        kernels->unfold(step->length / 2, half, step->table, to);
     } else {
-        kernels->fold(step->length / 2, from, step->table, memory->line);
-        run_line(run, memory->line, to, memory->rest);
+        kernels->fold(step->length / 2, from, step->table, half);
+        run_line(run, half, to, memory->rest);
     }
 }
 
 /* Lines one after the other; where their numbers are apart, copied together and back, as neighbours share cache lines. */
 static void transform_each(const step_run *run, size_t lines, const char *from, char *to, const worker_memory *memory) {
     const st_step_side *in = &run->step->from, *out = &run->step->to;
-    const ptrdiff_t in_line = (ptrdiff_t)(in->count * in->bytes), out_line = (ptrdiff_t)(out->count * out->bytes);
+    const ptrdiff_t size = (ptrdiff_t)copied_bytes(run->step);
     const int gathers = !lies_along(in), scatters = !lies_along(out);
     if (gathers)
         copy_matrix(run->transform, in->count, lines, in->bytes, from, (matrix_steps){in->along, in->lane}, memory->before,
-                    (matrix_steps){(ptrdiff_t)in->bytes, in_line});
-    for (size_t i = 0; i < lines; i++)
-        transform_line(run, gathers ? memory->before + (ptrdiff_t)i * in_line : from + (ptrdiff_t)i * in->lane,
-                       scatters ? memory->after + (ptrdiff_t)i * out_line : to + (ptrdiff_t)i * out->lane, memory);
+                    (matrix_steps){(ptrdiff_t)in->bytes, size});
+    for (ptrdiff_t i = 0; i < (ptrdiff_t)lines; i++)
+        transform_line(run, gathers ? memory->before + i * size : from + i * in->lane,
+                       scatters ? memory->before + i * size : to + i * out->lane, memory);
     if (scatters)
-        copy_matrix(run->transform, out->count, lines, out->bytes, memory->after, (matrix_steps){(ptrdiff_t)out->bytes, out_line}, to,
+        copy_matrix(run->transform, out->count, lines, out->bytes, memory->before, (matrix_steps){(ptrdiff_t)out->bytes, size}, to,
                     (matrix_steps){out->along, out->lane});
 }
 
@@ -226,11 +193,13 @@ static void transform_piece(const step_run *run, int64_t item, int32_t worker) {
         to += place * step->to.others[i];
         other /= step->others[i];
     }
-    char *const own = run->workers + (size_t)worker * run->transform->worker_bytes;
     const size_t *parts = run->memory;
+    char *const own = run->workers + (size_t)worker * (parts[0] + parts[1] + parts[2] + parts[3]);
     const worker_memory memory = {own, own + parts[0], own + parts[0] + parts[1], own + parts[0] + parts[1] + parts[2]};
     const size_t lines = left < step->at_once ? left : step->at_once;
-    if (!step->several)
+    if (step->shorts != NULL)
+        st_short_lines_run(step->shorts, lines, run->from + from, step->from.lane, run->to + to, step->to.lane);
+    else if (!step->several)
         transform_each(run, lines, run->from + from, run->to + to, &memory);
     else
         transform_together(run, lines, run->from + from, run->to + to, &memory);
@@ -244,8 +213,16 @@ static void transform_share(void *argument, int64_t share, int32_t worker) {
     for (int64_t piece = first; piece < end && (piece == first || !st_is_stopped()); piece++) transform_piece(run, piece, worker);
 }
 
-size_t st_transform_workspace(const st_transform *transform) {
-    return rounded(transform->own_bytes) + (size_t)transform->threads * transform->worker_bytes;
+size_t st_transform_workspace(const st_transform *transform) { return rounded(transform->own_bytes) + transform->worker_bytes; }
+
+int st_transform_is_brief(const st_transform *transform) {
+    return transform->step_count == 1 && transform->steps[0].shorts != NULL && pieces_of(&transform->steps[0]) == 1;
+}
+
+void st_transform_run_brief(const st_transform *transform, const void *input, void *output) {
+    const st_transform_step *step = &transform->steps[0];
+    st_short_lines_run(step->shorts, step->lanes, (const char *)input + step->from.base, step->from.lane, (char *)output + step->to.base,
+                       step->to.lane);
 }
 
 void st_transform_run(const st_transform *transform, const void *input, void *output, void *workspace) {
@@ -266,6 +243,6 @@ void st_transform_run(const st_transform *transform, const void *input, void *ou
         measure_memory(transform, step, run.memory);
         /* Threads that share a line's work go through the lines together. */
         st_pool *const pool = line_threads == 1 ? transform->resources->pool : NULL;
-        goes_on = st_pool_run_stoppable(pool, transform->threads, run.shares, transform_share, &run);
+        goes_on = st_pool_run_stoppable(pool, step->workers, run.shares, transform_share, &run);
     }
 }

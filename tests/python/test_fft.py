@@ -2,6 +2,7 @@
 """Fourier transforms beside NumPy's: lengths, axes, norms, dtypes and strides, what is refused, threads, and the helpers."""
 import doctest
 import itertools
+import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import numpy
@@ -219,3 +220,52 @@ def test_helpers():
                         number //= factor
                 rests.append(number)
             assert rests[-1] == 1 and 1 not in rests[:-1]
+
+
+@pytest.mark.parametrize("name", LINES)
+def test_out(name):
+    function, x = getattr(fft, name), numbers((5, 12), "f8" if name in REAL or name == "fft" else "c16")
+    expected = function(x)
+    for out in (numpy.empty_like(expected), numpy.empty(expected.shape, expected.dtype, "F")[::-1], numpy.empty(expected.shape, "c8")):
+        assert function(x, out=out) is out and function(x.tolist(), out=out) is out
+        numpy.testing.assert_allclose(out, expected, rtol=1e-6 if out.dtype == "c8" else 0, atol=1e-13)
+    expected = getattr(fft, name + "2")(x)
+    assert numpy.array_equal(getattr(fft, name + "n")(x, out=numpy.empty_like(expected)), expected)
+
+
+def test_out_over_the_input_and_what_is_refused():
+    x = numbers(65, "c16")
+    expected = fft.fft(x[:64])
+    assert numpy.array_equal(fft.fft(x[:64], out=x[1:]), expected)
+    again = fft.fft(x)
+    assert fft.fft(x, out=x) is x and numpy.array_equal(x, again)
+    for out, error, text in ((numpy.empty(3, "c16"), ValueError, "wrong shape"), (numpy.empty(65), TypeError, "cannot hold"),
+                             ([0] * 65, TypeError, "out: expected"), (numpy.broadcast_to(0j, 65), ValueError, "read-only")):
+        with pytest.raises(error, match=text):
+            fft.fft(x, out=out)
+
+
+def test_a_halved_axis_of_one_number():
+    x = numbers((3, 1), "c16")
+    for name in ("irfftn", "irfft2", "hfftn", "hfft2"):
+        check(getattr(fft, name)(x), (numpy.fft.ifft if name[0] == "i" else numpy.fft.fft)(x, axis=0).real, "c16")
+    with pytest.raises(ValueError, match="invalid number of data points"):
+        fft.irfft(x)
+
+
+@pytest.mark.parametrize("n", [1, 200, 101])
+def test_spectral_derivatives(n):
+    x = numbers((2, n))
+    for order in (1, -1, 0.5, 2):
+        factors = numpy.r_[0, (2j * numpy.pi * numpy.fft.rfftfreq(n, 0.1)[1:]) ** order]
+        expected = numpy.fft.irfft(numpy.fft.rfft(x) * factors, n)
+        numpy.testing.assert_allclose(fft.differint(x, order, 0.1, method="spectral"), expected, atol=1e-12 * abs(expected).max())
+    assert fft.differint(x.astype("f4"), 1, axis=0, method="spectral").dtype == "f4"
+    with pytest.raises(ValueError, match="method: 'fast'"):
+        fft.differint(x, 1, method="fast")
+
+
+def test_cosine_transforms_name_scipy_where_it_lacks(monkeypatch):
+    monkeypatch.setitem(sys.modules, "scipy.fft", None)
+    with pytest.raises(ImportError, match="dct is SciPy's.*pip install scipy"):
+        fft.dct([1.0])

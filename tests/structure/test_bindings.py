@@ -21,7 +21,7 @@ NOT_BOUND = {
     r"st_passes_(open_part|counts|candidates)": "passes that several processes make together: for programs that send messages",
     r"st_quantile_method_from_name": "one method's number; the extension goes through all names",
     r"st_memory_(bytes|download)|st_fence_\w+|st_(execute_rank|band_compact)_on": "memory on a device: arrays there keep their own, and wait on streams",
-    r"st_fft_(request_init|workspace|choice|run_on)": "transforms: the extension fills requests itself, and runs on the host",
+    r"st_fft_(request_in(it|vert)|workspace|choice|run_on)": "transforms: the extension fills requests itself, and runs on the host",
     r"st_view_(?!init$)\w+": "strided views: NumPy has them, and their indices",
     r"st_embedding_(open|next|points|close)": "a training an epoch at a time, for pictures; embed() has its own progress",
     r"st_dispatch\w+": "dispatches for a GPU that the program drives itself, which is for browsers",

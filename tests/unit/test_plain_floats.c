@@ -200,7 +200,7 @@ static void ask_delimited(st_context *context, answer *to) {
 static void ask_spectral(st_context *context, answer *to) {
     static const int64_t extents[] = {6, 60};
     static double output[2 * 6 * 60];
-    for (int32_t form = ST_FFT_COMPLEX; form <= ST_FFT_DIFFERINT; form++) {
+    for (int32_t form = ST_FFT_COMPLEX; form <= ST_FFT_SPECTRAL_DIFFERINT; form++) {
         st_fft_request request;
         st_fft *fft = NULL;
         st_fft_request_init(&request, form, ST_F64, 2, extents);

@@ -5,8 +5,10 @@ Functions take the arguments of scipy.fft, and answer with the same arrays: n nu
 or filled up with zeros to these; norm is "backward", "ortho" or "forward"; overwrite_x lets x's memory be used for the result. float32 and
 complex64 are calculated in single precision, all else in double. workers: threads for large transforms, by default those of
 spiraltorch.get_num_threads(). device: "cpu" or another id of spiraltorch.devices(); GPUs take single precision alone, and "auto" has them
-do what they are expected to do faster, copies included. PyTorch's tensors give tensors, all other arrays NumPy's. Any number of threads may
-call at once.
+do what they are expected to do faster, copies included. out: an array of NumPy with the result's shape, which takes it and is returned.
+PyTorch's tensors give tensors, all other arrays NumPy's. Any number of threads may call at once.
+
+Cosine, sine and Hankel transforms are SciPy's own, which must be installed for them.
 
 The module is also a backend of SciPy's: scipy.fft.set_global_backend(spiraltorch.fft) has programs that call scipy.fft use it as they are.
 
@@ -16,6 +18,7 @@ The module is also a backend of SciPy's: scipy.fft.set_global_backend(spiraltorc
 """
 from __future__ import annotations
 
+import importlib
 import math
 import operator
 import os
@@ -27,8 +30,9 @@ from .elements import numpy
 from .recording import is_followed
 
 __all__ = [
-    "dfrft", "differint", "fft", "fft2", "fftfreq", "fftn", "fftshift", "frft", "hfft", "hfft2", "hfftn", "ifft", "ifft2", "ifftn",
-    "ifftshift", "ihfft", "ihfft2", "ihfftn", "irfft", "irfft2", "irfftn", "next_fast_len", "rfft", "rfft2", "rfftfreq", "rfftn",
+    "dct", "dctn", "dfrft", "differint", "dst", "dstn", "fft", "fft2", "fftfreq", "fftn", "fftshift", "fht", "fhtoffset", "frft", "hfft",
+    "hfft2", "hfftn", "idct", "idctn", "idst", "idstn", "ifft", "ifft2", "ifftn", "ifftshift", "ifht", "ihfft", "ihfft2", "ihfftn", "irfft",
+    "irfft2", "irfftn", "next_fast_len", "prev_fast_len", "rfft", "rfft2", "rfftfreq", "rfftn",
 ]
 
 _Array = typing.Any
@@ -37,7 +41,7 @@ _Norm = typing.Optional[str]
 _Device = typing.Optional[str]
 
 # As transforms.c numbers them.
-_FFT, _IFFT, _RFFT, _IRFFT, _HFFT, _IHFFT, _FRFT, _DFRFT, _DIFFERINT = range(9)
+_FFT, _IFFT, _RFFT, _IRFFT, _HFFT, _IHFFT, _FRFT, _DFRFT, _DIFFERINT, _SPECTRAL_DIFFERINT = range(10)
 
 
 class _Unsupported(TypeError):
@@ -98,18 +102,44 @@ def _integer(value: typing.Any, name: str) -> int:
 
 
 def _line(what: int, x: _Array, n: typing.Optional[int], axis: int, norm: _Norm, overwrite_x: bool, workers: typing.Optional[int],
-          plan: typing.Any, device: _Device) -> _Array:
+          plan: typing.Any, device: _Device, out: _Array) -> _Array:
     _check_plan(plan)
     if type(axis) is not int or not (n is None or type(n) is int):
         n, axis = None if n is None else _integer(n, "n"), _integer(axis, "axis")
-    return _lines(what, x, n, axis, norm, overwrite_x, workers, device)
+    return _lines(what, x, n, axis, norm, overwrite_x, workers, device, out)
+
+
+def _check_out(out: _Array) -> None:
+    if not isinstance(out, numpy.ndarray):
+        raise TypeError(f"out: expected an array of NumPy, and got {type(out).__name__}")
+    if not out.flags.writeable:
+        raise ValueError("out: is read-only; give an array that can be written")
+
+
+def _deliver(made: _Array, out: _Array) -> _Array:
+    """Copies a result that the engine could not write to out at once."""
+    if made is out:
+        return out
+    if made.shape != out.shape:
+        raise ValueError(f"out: output array has wrong shape {out.shape}; the result has {made.shape}")
+    if not numpy.can_cast(made.dtype, out.dtype, "same_kind"):
+        raise TypeError(f"out: has elements of {out.dtype}, which cannot hold the result's {made.dtype}")
+    numpy.copyto(out, made)
+    return out
 
 
 def _lines(what: int, x: _Array, n: typing.Any, axis: typing.Any, norm: _Norm, overwrite_x: bool, workers: typing.Optional[int],
-           device: _Device) -> _Array:
+           device: _Device, out: _Array) -> _Array:
     threads = 0 if workers is None else _count(workers)
-    made = _engine.fourier(what, x, n, axis, norm, overwrite_x, threads, 0, 1, device)
-    return made if made is not NotImplemented else _convert(what, x, n, axis, norm, overwrite_x, threads, 0, 1, device)
+    if out is not None:
+        _check_out(out)
+        x = x if type(x) is numpy.ndarray else _ready(what, x)
+        is_apart = not numpy.may_share_memory(x, out)
+        arguments = (n, axis, norm, overwrite_x or out is x, threads, 0, 1, device, out if is_apart else None)
+        made = _engine.fourier(what, x, *arguments)
+        return _deliver(made if made is not NotImplemented else _convert(what, x, *arguments), out)
+    made = _engine.fourier(what, x, n, axis, norm, overwrite_x, threads, 0, 1, device, None)
+    return made if made is not NotImplemented else _convert(what, x, n, axis, norm, overwrite_x, threads, 0, 1, device, None)
 
 
 def _tuple(value: _Integers, name: str) -> typing.Optional[tuple[int, ...]]:
@@ -122,120 +152,123 @@ def _tuple(value: _Integers, name: str) -> typing.Optional[tuple[int, ...]]:
 
 
 def _axes(what: int, x: _Array, s: _Integers, axes: _Integers, norm: _Norm, overwrite_x: bool, workers: typing.Optional[int],
-          plan: typing.Any, device: _Device) -> _Array:
+          plan: typing.Any, device: _Device, out: _Array) -> _Array:
     lengths, along = _tuple(s, "s"), _tuple(axes, "axes")
     if what <= _IFFT and (along == () or (along is None and numpy.ndim(x) == 0)) and not lengths:
-        return x
+        if out is None:
+            return x
+        _check_out(out)
+        return _deliver(numpy.asarray(x), out)
     _check_plan(plan)
-    return _lines(what, x, lengths, along, norm, overwrite_x, workers, device)
+    return _lines(what, x, lengths, along, norm, overwrite_x, workers, device, out)
 
 
 def fft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-        workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+        workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """The transform of each line: X_k = sum over m of x_m exp(-2 pi i k m / n), complex."""
-    return _line(_FFT, x, n, axis, norm, overwrite_x, workers, plan, device)
+    return _line(_FFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
 
 
 def ifft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """What fft was given: x_m = sum over k of X_k exp(2 pi i k m / n) / n."""
-    return _line(_IFFT, x, n, axis, norm, overwrite_x, workers, plan, device)
+    return _line(_IFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
 
 
 def rfft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """The first n // 2 + 1 numbers of fft for real x; the others are their conjugates."""
-    return _line(_RFFT, x, n, axis, norm, overwrite_x, workers, plan, device)
+    return _line(_RFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
 
 
 def irfft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """What rfft was given, n real numbers; by default 2 (m - 1) of m."""
-    return _line(_IRFFT, x, n, axis, norm, overwrite_x, workers, plan, device)
+    return _line(_IRFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
 
 
 def hfft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """The real transform of n numbers whose first n // 2 + 1 are x, and the others these ones' conjugates."""
-    return _line(_HFFT, x, n, axis, norm, overwrite_x, workers, plan, device)
+    return _line(_HFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
 
 
 def ihfft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """What hfft was given, n // 2 + 1 numbers, for real x."""
-    return _line(_IHFFT, x, n, axis, norm, overwrite_x, workers, plan, device)
+    return _line(_IHFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
 
 
 def fft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """fftn along two axes, the last ones by default."""
-    return _axes(_FFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_FFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def fftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """fft along several axes, one after the other; by default all, or the last len(s)."""
-    return _axes(_FFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_FFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def ifft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """ifftn along two axes, the last ones by default."""
-    return _axes(_IFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_IFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def ifftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """What fftn was given."""
-    return _axes(_IFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_IFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def rfft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """rfftn along two axes, the last ones by default."""
-    return _axes(_RFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_RFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def rfftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """fftn for real x; the last of the axes keeps its first n // 2 + 1 numbers."""
-    return _axes(_RFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_RFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def irfft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """irfftn along two axes, the last ones by default."""
-    return _axes(_IRFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_IRFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def irfftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """What rfftn was given; s says how many numbers there are along the last of the axes, by default 2 (m - 1) of m."""
-    return _axes(_IRFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_IRFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def hfft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """hfftn along two axes, the last ones by default."""
-    return _axes(_HFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_HFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def hfftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """hfft along the last of the axes, and fft along the others."""
-    return _axes(_HFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_HFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def ihfft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """ihfftn along two axes, the last ones by default."""
-    return _axes(_IHFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_IHFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def ihfftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto") -> _Array:
+           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
     """What hfftn was given."""
-    return _axes(_IHFFT, x, s, axes, norm, overwrite_x, workers, plan, device)
+    return _axes(_IHFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
 
 
 def frft(x: _Array, order: float, axis: int = -1, *, workers: typing.Optional[int] = None) -> _Array:
@@ -262,29 +295,36 @@ def dfrft(x: _Array, order: float, axis: int = -1, *, workers: typing.Optional[i
     return _turned(_DFRFT, x, order, 1, axis, workers)
 
 
-def differint(x: _Array, order: float, step: float = 1.0, axis: int = -1, *, workers: typing.Optional[int] = None) -> _Array:
+def differint(x: _Array, order: float, step: float = 1.0, axis: int = -1, *, method: str = "sum",
+              workers: typing.Optional[int] = None) -> _Array:
     """The derivative of an order that need not be whole, or below 0 the integral, of numbers that lie `step` apart.
 
-    Number m is the sum of Gruenwald and Letnikov over the numbers up to m, with nothing before the first; -order undoes order. Whole
+    method "sum": number m is the sum of Gruenwald and Letnikov over the numbers up to m, with nothing before the first; -order undoes
+    order. A derivative is late by half a step for each order, and an integral early: 9 degrees at a twentieth of the rate. Whole
     orders up to 16 are differences and running sums. Others are calculated with the whole line at once: errors are some digits behind its
     largest number's last, and NaN anywhere makes all of it NaN.
+
+    method "spectral": the transform times (2 pi i f)^order, without the mean. It is exact for a line that repeats, as vibrations do.
 
     >>> import spiraltorch
     >>> spiraltorch.fft.differint([0.0, 1.0, 4.0, 9.0], 1).round(9).tolist()
     [0.0, 1.0, 3.0, 5.0]
     """
+    if method not in ("sum", "spectral"):
+        raise ValueError(f'method: {method!r}; give "sum" or "spectral"')
+    what = _DIFFERINT if method == "sum" else _SPECTRAL_DIFFERINT
     if numpy.iscomplexobj(x):
         if not hasattr(x, "real"):
             x = numpy.asarray(x)
-        return differint(x.real, order, step, axis, workers=workers) + 1j * differint(x.imag, order, step, axis, workers=workers)
-    return _turned(_DIFFERINT, x, order, step, axis, workers)
+        return _turned(what, x.real, order, step, axis, workers) + 1j * _turned(what, x.imag, order, step, axis, workers)
+    return _turned(what, x, order, step, axis, workers)
 
 
 def _turned(what: int, x: _Array, order: float, step: float, axis: int, workers: typing.Optional[int]) -> _Array:
     threads = 0 if workers is None else _count(workers)
     axis = _integer(axis, "axis")
-    made = _engine.fourier(what, x, None, axis, None, False, threads, order, step, None)
-    return made if made is not NotImplemented else _convert(what, x, None, axis, None, False, threads, order, step, None)
+    made = _engine.fourier(what, x, None, axis, None, False, threads, order, step, None, None)
+    return made if made is not NotImplemented else _convert(what, x, None, axis, None, False, threads, order, step, None, None)
 
 
 def _check_count(n: int, name: str = "n") -> int:
@@ -344,6 +384,26 @@ def _next_smooth(target: int, factors: tuple[int, ...]) -> int:
     return best
 
 
+def _of_scipy(name: str) -> typing.Callable[..., typing.Any]:
+    """A function that hands its arguments to SciPy's of that name."""
+
+    def call(*args: typing.Any, **kwargs: typing.Any) -> typing.Any:
+        try:
+            function = getattr(importlib.import_module("scipy.fft"), name)
+        except ImportError as error:
+            raise ImportError(f"spiraltorch.fft.{name} is SciPy's, which is not installed; pip install scipy") from error
+        except AttributeError as error:
+            raise ImportError(f"spiraltorch.fft.{name} is SciPy's, and the one here is too old for it; pip install -U scipy") from error
+        return function(*args, **kwargs)
+
+    call.__name__ = call.__qualname__ = name
+    call.__doc__ = f"Calls scipy.fft.{name}. ImportError: SciPy is not installed."
+    return call
+
+
+dct, idct, dctn, idctn, dst, idst, dstn, idstn = map(_of_scipy, ("dct", "idct", "dctn", "idctn", "dst", "idst", "dstn", "idstn"))
+fht, ifht, fhtoffset, prev_fast_len = map(_of_scipy, ("fht", "ifht", "fhtoffset", "prev_fast_len"))
+
 __ua_domain__ = "numpy.scipy.fft"
 _engine.outlive(sys.modules[__name__])  # SciPy 1.10 lets go of a global backend after Python's end, which crashed where PyTorch is loaded
 
@@ -353,12 +413,16 @@ _BACKEND = {name: globals()[name] for name in __all__ if name.rstrip("2n") in ("
 def __ua_function__(method: typing.Any, args: tuple[typing.Any, ...], kwargs: dict[str, typing.Any]) -> typing.Any:
     """Answers for a function of scipy.fft, by SciPy's protocol for backends; what this module lacks, SciPy's own backend does.
 
-    A global backend takes the place of SciPy's, so that NotImplemented would leave nobody to answer.
+    A global backend takes the place of SciPy's, so that NotImplemented would leave nobody to answer. Threads are SciPy's, too: one, unless
+    workers or scipy.fft.set_workers say otherwise, since programs written for it start a process for each processor.
     """
     function = _BACKEND.get(method.__name__)
     if function is not None:
         try:
-            return function(*args, **kwargs)
+            workers = args[5] if len(args) > 5 else kwargs.get("workers")
+            if workers is not None:
+                return function(*args, **kwargs)
+            return function(*args[:5], **{**kwargs, "workers": sys.modules["scipy.fft"].get_workers()})
         except _Unsupported:
             pass
     with sys.modules["scipy.fft"].set_backend("scipy", only=True):

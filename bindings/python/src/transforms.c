@@ -18,9 +18,9 @@
 #include "arguments.h"
 
 /* As spiraltorch/fft.py has them. */
-enum { FFT, IFFT, RFFT, IRFFT, HFFT, IHFFT, FRFT, DFRFT, DIFFERINT };
+enum { FFT, IFFT, RFFT, IRFFT, HFFT, IHFFT, FRFT, DFRFT, DIFFERINT, SPECTRAL_DIFFERINT };
 
-enum { X, S, AXES, NORM, OVERWRITES, WORKERS, ORDER, STEP, DEVICE, ARGUMENTS };
+enum { X, S, AXES, NORM, OVERWRITES, WORKERS, ORDER, STEP, DEVICE, OUT, ARGUMENTS };
 
 /* Below this many numbers a call is over sooner than another thread could make use of the GIL, or of a share of the work. */
 enum { WORTH_RELEASING = 4096, WORTH_SHARING = 1 << 16 };
@@ -84,13 +84,14 @@ static int read_axes(call *of, PyObject *axes, PyObject *s) {
 }
 
 /* What the transform's two sides count along its axes; s: None or numbers, of which -1 in a tuple means all that x has. */
-static int read_lengths(call *of, PyObject *s) {
+static int read_lengths(call *of, PyObject *s, int is_nd) {
     for (int32_t i = 0; i < of->request.axis_count; i++) {
         const int32_t axis = of->request.axes[i], is_last = i == of->request.axis_count - 1;
         int64_t length = -1;
         if (s != Py_None && read_item(s, i, "s", &length) < 0) return -1;
         if (s == Py_None || (length == -1 && PyTuple_Check(s)))
             length = is_last && s == Py_None && reads_hermitian(of) ? 2 * (of->x.shape[axis] - 1) : of->x.shape[axis];
+        if (length == 0 && s == Py_None && is_nd && of->x.shape[axis] == 1) length = 1; /* as SciPy, whose irfft refuses it */
         if (length < 1) {
             PyErr_Format(PyExc_ValueError, "x: invalid number of data points (%lld) specified along axis %d; a transform takes at least 1",
                          (long long)length, axis);
@@ -125,7 +126,8 @@ static int read_values(call *of, PyObject *const *values) {
     memcpy(request->input.extents, of->x.shape, (size_t)of->x.dims * sizeof *of->x.shape);
     request->output = request->input;
     if (read_norm(values[NORM], &request->norm) < 0 || read_axes(of, values[AXES], values[S]) < 0) return -1;
-    if (read_lengths(of, values[S]) < 0 || st_py_read_integer(values[WORKERS], "workers", &workers) < 0) return -1;
+    if (read_lengths(of, values[S], !PyLong_Check(values[AXES])) < 0) return -1;
+    if (st_py_read_integer(values[WORKERS], "workers", &workers) < 0) return -1;
     if (st_py_read_device(values[DEVICE], &of->device) < 0) return -1;
     if (of->device != NULL && strcmp(of->device, "auto") == 0) of->device = NULL;
     if (of->what >= FRFT && st_py_read_number(values[ORDER], "order", &request->order) < 0) return -1;
@@ -138,9 +140,10 @@ static int read_values(call *of, PyObject *const *values) {
 
 /* Chooses the engine's transform, and what has to happen before and after it. */
 static void plan(call *of) {
-    static const int32_t forms[] = {[RFFT] = ST_FFT_REAL,          [IRFFT] = ST_FFT_REAL,      [HFFT] = ST_FFT_REAL,
-                                    [IHFFT] = ST_FFT_REAL,         [FRFT] = ST_FFT_FRACTIONAL, [DFRFT] = ST_FFT_DISCRETE_FRACTIONAL,
-                                    [DIFFERINT] = ST_FFT_DIFFERINT};
+    static const int32_t forms[] = {[RFFT] = ST_FFT_REAL,           [IRFFT] = ST_FFT_REAL,
+                                    [HFFT] = ST_FFT_REAL,           [IHFFT] = ST_FFT_REAL,
+                                    [FRFT] = ST_FFT_FRACTIONAL,     [DFRFT] = ST_FFT_DISCRETE_FRACTIONAL,
+                                    [DIFFERINT] = ST_FFT_DIFFERINT, [SPECTRAL_DIFFERINT] = ST_FFT_SPECTRAL_DIFFERINT};
     st_fft_request *request = &of->request;
     of->completes = of->what <= IFFT && !of->x.is_complex;
     of->conjugates = of->what == IHFFT || (of->what == IFFT && of->completes);
@@ -250,6 +253,26 @@ static int transform(st_py_state *state, call *of, int64_t numbers) {
     return st_py_context_leave(context) < 0 || failed ? -1 : 0;
 }
 
+/* The array for the result: `out` where it is of the same kind and shape, x where that is allowed, or a new one. */
+static PyObject *find_output(st_py_state *state, call *of, PyObject *const *values, int overwrites) {
+    const int is_complex = !reads_hermitian(of) && of->what < DIFFERINT;
+    const size_t bytes = (size_t)of->x.dims * sizeof *of->result;
+    st_py_floats out;
+    st_py_packed_strides(of->x.dims, of->result, of->request.output.strides);
+    if (values[OUT] != Py_None && st_py_numpy_floats(state, values[OUT], &out) && out.is_writable && out.dtype == of->x.dtype &&
+        out.is_complex == is_complex && out.dims == of->x.dims && memcmp(out.shape, of->result, bytes) == 0) {
+        memcpy(of->request.output.strides, out.strides, bytes);
+        of->output = out.data;
+        Py_INCREF(values[OUT]);
+        return values[OUT];
+    }
+    if (!overwrites || !may_overwrite(of))
+        return st_py_numpy_make_floats(state, of->x.dtype, is_complex, of->x.dims, of->result, &of->output);
+    of->output = of->x.data;
+    Py_INCREF(values[X]);
+    return values[X];
+}
+
 PyObject *st_py_fourier(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
     st_py_state *state = st_py_state_of(module);
     call of = {.copies = 0};
@@ -259,27 +282,18 @@ PyObject *st_py_fourier(PyObject *module, PyObject *const *arguments, Py_ssize_t
     PyObject *const *values = arguments + 1;
     if (st_py_read_integer(arguments[0], "what", &what) < 0 || st_py_read_flag(values[OVERWRITES], 0, &overwrites) < 0) return NULL;
     of.what = (int32_t)what;
-    if (what < FFT || what > DIFFERINT) return PyErr_Format(PyExc_ValueError, "what: %lld is no transform", (long long)what);
+    if (what < FFT || what > SPECTRAL_DIFFERINT) return PyErr_Format(PyExc_ValueError, "what: %lld is no transform", (long long)what);
     if (!st_py_numpy_floats(state, values[X], &of.x)) Py_RETURN_NOTIMPLEMENTED;
-    const int takes_real = of.what <= RFFT || of.what == IHFFT || of.what == DIFFERINT;
-    const int takes_complex = of.what != RFFT && of.what != IHFFT && of.what != DIFFERINT;
+    const int takes_real = of.what <= RFFT || of.what == IHFFT || of.what >= DIFFERINT;
+    const int takes_complex = of.what != RFFT && of.what != IHFFT && of.what < DIFFERINT;
     if (of.x.is_complex ? !takes_complex : !takes_real) Py_RETURN_NOTIMPLEMENTED;
     if (read_values(&of, values) < 0) return NULL;
     if (of.request.axis_count == 0) return PyErr_Format(PyExc_ValueError, "axes: at least 1 axis must be transformed");
     plan(&of);
-    PyObject *made;
-    if (overwrites && may_overwrite(&of)) {
-        made = values[X];
-        Py_INCREF(made);
-        of.output = of.x.data;
-    } else {
-        const int is_complex = !reads_hermitian(&of) && of.what != DIFFERINT;
-        made = st_py_numpy_make_floats(state, of.x.dtype, is_complex, of.x.dims, of.result, &of.output);
-    }
+    PyObject *made = find_output(state, &of, values, overwrites);
     const int64_t numbers = count_numbers(of.x.dims, of.result);
     if (made == NULL || numbers == 0) return made;
     if (of.request.threads == 0 && numbers < WORTH_SHARING) of.request.threads = 1;
-    st_py_packed_strides(of.x.dims, of.result, of.request.output.strides);
     if (of.copies)
         st_py_packed_strides(of.x.dims, of.request.input.extents, of.request.input.strides);
     else

@@ -5,7 +5,7 @@
 
 #include "arrays.h"
 
-/* fourier(what, x, s, axes, norm, overwrites, workers, order, step, device): what spiraltorch/fft.py calls. */
+/* fourier(what, x, s, axes, norm, overwrites, workers, order, step, device, out): what spiraltorch/fft.py calls. */
 PyObject *st_py_fourier(PyObject *module, PyObject *const *arguments, Py_ssize_t count);
 
 /* outlive(object): keeps it for ever. SciPy 1.10 lets go of its global backend after Python has ended. */

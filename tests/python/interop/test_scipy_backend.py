@@ -87,3 +87,23 @@ def test_python_ends_well_beside_pytorch():
     program = "import torch, scipy.fft, spiraltorch as st; scipy.fft.set_global_backend(st.fft); print(scipy.fft.fft([1, 2])[0].real)"
     done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120)
     assert (done.returncode, done.stdout) == (0, "3.0\n"), done
+
+
+def test_threads_are_those_of_scipy(monkeypatch):
+    asked = []
+    monkeypatch.setattr(st.fft, "_BACKEND", {"fft": lambda *args, **kwargs: asked.append(args[5] if args[5:] else kwargs["workers"])})
+    with scipy_fft.set_backend(st.fft):
+        scipy_fft.fft([1.0])
+        scipy_fft.fft([1.0], None, -1, None, False, None)
+        with scipy_fft.set_workers(3):
+            scipy_fft.fft([1.0])
+            scipy_fft.fft([1.0], workers=2)
+            scipy_fft.fft([1.0], None, -1, None, False, 4)
+    assert asked == [1, 1, 3, 2, 4]
+
+
+def test_what_is_handed_to_scipy():
+    x = numpy.random.default_rng(1).normal(size=(4, 8))
+    for name in ("dct", "idct", "dctn", "idctn", "dst", "idst", "dstn", "idstn"):
+        assert numpy.array_equal(getattr(st.fft, name)(x, 3, norm="ortho"), getattr(scipy_fft, name)(x, 3, norm="ortho"))
+    numpy.testing.assert_allclose(st.fft.ifht(st.fft.fht(x, 0.1, 0, st.fft.fhtoffset(0.1, 0)), 0.1, 0, scipy_fft.fhtoffset(0.1, 0)), x)
