@@ -1,221 +1,123 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* fft_command.c - fft: its options, and where the results go. */
-#include <math.h>
+/* fft_command.c - fft: its options, and what is done for them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "commands.h"
-#include "fft/columns.h"
-#include "fft/signal.h"
+#include "fft/results.h"
+#include "fft/segments.h"
+#include "fft/signal_pictures.h"
+#include "fft/time_column.h"
+#include "fft/tones.h"
 #include "interrupt.h"
 #include "options.h"
 #include "rank/rank_setup.h"
-#include "rank/sink_forms.h"
 #include "text/text_options.h"
 
 static const char name[] = "fft";
 
+static const char *const windows[] = {"hann", "none", NULL}, *const methods[] = {"sum", "spectral", NULL};
+static const char *const days[] = {"dmy", "mdy", NULL}; /* from ST_DAY_FIRST on */
+
+/* Peaks that a picture names without --peaks; and the segments of --density, as SciPy has them. */
+enum { USUAL_NAMED = 5, USUAL_SEGMENT = 256 };
+
 typedef struct wish {
-    const char *path, *output, *order_text, *differint_text, *rate_text, *device;
-    int64_t axis, peaks, threads;
-    int32_t inverse, real, has_peaks, json, quiet;
+    const char *path, *output, *order_text, *differint_text, *rate_text, *device, *time, *picture, *spectrogram;
+    int64_t axis, peaks, threads, segment;
+    int32_t inverse, real, has_peaks, json, quiet, density, is_plain, has_window, is_spectral, has_method, day, has_day;
     double order, rate;
     st_text_setup text;
 } wish;
 
-/* What is printed: a signal after its transform, or its peaks. */
-typedef struct results {
-    const wish *want;
-    const st_signal *signal;
-    int32_t is_numbered; /* lines begin with the row's number */
-    int64_t rows;
-    st_peak *peaks;
-    int64_t *counts;
-    int64_t *rows_of; /* of each printed peak: its row, and its number within it */
-    int64_t *numbers;
-} results;
-
-/* ---- numbers as text ------------------------------------------------------------------------------------------------------- */
-
-/* Results of the ordinary transform have frequencies, the second half those below 0. */
-static int has_frequencies(const wish *want) { return want->rate_text && !want->inverse && !want->order_text && !want->differint_text; }
-
-static double frequency_of(const wish *want, int64_t place, int64_t cols) {
-    return (double)(2 * place >= cols && !want->has_peaks ? place - cols : place) * want->rate / (double)cols;
+/* The first option that asks for what real numbers alone have; NULL: none. */
+static const char *first_analysis(const wish *want) {
+    return want->has_peaks     ? "--peaks"
+           : want->density     ? "--density"
+           : want->picture     ? "--picture"
+           : want->spectrogram ? "--spectrogram"
+                               : NULL;
 }
 
-static void write_number(st_dtype dtype, double number, char text[32]) {
-    const float narrow = (float)number;
-    st_format_element(dtype, dtype == ST_F32 ? (const void *)&narrow : &number, text);
+/* Pictures alone print nothing. */
+static int wants_transform(const wish *want) {
+    return !want->has_peaks && !want->density && (first_analysis(want) == NULL || want->output || want->json);
 }
 
-static void write_result(const void *of, int64_t line, int32_t column, char text[32]) {
-    const results *all = of;
-    const int64_t row = line / all->signal->cols, place = line % all->signal->cols;
-    double real, imaginary;
-    column += !all->is_numbered;
-    if (column == 0) {
-        st_format_element(ST_I64, &row, text);
-    } else if (column == 1 && has_frequencies(all->want)) {
-        write_number(ST_F64, frequency_of(all->want, place, all->signal->cols), text);
-    } else if (column == 1) {
-        st_format_element(ST_I64, &place, text);
-    } else {
-        st_signal_at(all->signal, row, place, &real, &imaginary);
-        write_number(all->signal->dtype, column == 2 ? real : imaginary, text);
-    }
-}
-
-/* Seven digits are more than a person reads, and fewer than rounding touches; --json has all. */
-static void write_peak(const void *of, int64_t line, int32_t column, char text[32]) {
-    const results *all = of;
-    const int64_t row = all->rows_of[line];
-    const st_peak *peak = &all->peaks[row * all->want->peaks + all->numbers[line]];
-    const double frequency = frequency_of(all->want, peak->place, all->signal->cols);
-    column += !all->is_numbered;
-    if (column == 0)
-        st_format_element(ST_I64, &row, text);
-    else
-        snprintf(text, 32, "%.7g", column == 1 ? frequency : column == 2 ? 1 / frequency : peak->amplitude);
-}
-
-/* ---- the ways out ---------------------------------------------------------------------------------------------------------- */
-
-static int finish_json(st_json_writer *json) {
-    st_json_end_object(json);
-    if (st_json_finish(json) != ST_OK) return ferror(stdout) ? st_sink_stdout_failed() : st_cli_fail(name, "%s", st_last_message());
-    putchar('\n');
-    return ST_CLI_OK;
-}
-
-static void write_part(st_json_writer *json, const results *all, const char *key, int is_imaginary) {
-    st_json_key(json, key);
-    st_json_begin_array(json);
-    for (int64_t row = 0; row < all->rows; row++) {
-        st_json_begin_array(json);
-        for (int64_t place = 0; place < all->signal->cols; place++) {
-            double parts[2];
-            st_signal_at(all->signal, row, place, &parts[0], &parts[1]);
-            const float narrow = (float)parts[is_imaginary];
-            st_json_element(json, all->signal->dtype, all->signal->dtype == ST_F32 ? (const void *)&narrow : &parts[is_imaginary]);
-        }
-        st_json_end_array(json);
-    }
-    st_json_end_array(json);
-}
-
-static int print_json(const results *all) {
-    st_json_writer json;
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
-    st_json_member_integer(&json, "rows", all->rows);
-    write_part(&json, all, all->signal->is_complex ? "real" : "values", 0);
-    if (all->signal->is_complex) write_part(&json, all, "imaginary", 1);
-    return finish_json(&json);
-}
-
-static int print_peaks_json(const results *all) {
-    st_json_writer json;
-    st_json_start(&json, st_sink_json_print, NULL);
-    st_json_begin_object(&json);
-    st_json_member_integer(&json, "rows", all->rows);
-    st_json_key(&json, "peaks");
-    st_json_begin_array(&json);
-    for (int64_t row = 0; row < all->rows; row++) {
-        st_json_begin_array(&json);
-        for (int64_t i = 0; i < all->counts[row]; i++) {
-            const st_peak *peak = &all->peaks[row * all->want->peaks + i];
-            const double frequency = frequency_of(all->want, peak->place, all->signal->cols);
-            st_json_begin_object(&json);
-            st_json_member_number(&json, "frequency", frequency);
-            st_json_member_number(&json, "period", 1 / frequency);
-            st_json_member_number(&json, "amplitude", peak->amplitude);
-            st_json_end_object(&json);
-        }
-        st_json_end_array(&json);
-    }
-    st_json_end_array(&json);
-    return finish_json(&json);
-}
-
-static int write_file(const wish *want, const st_signal *signal) {
-    st_npy_writer *writer = NULL;
-    st_status status = (signal->is_complex ? st_npy_create_complex : st_npy_create)(NULL, want->output, signal->dtype, signal->dims,
-                                                                                    signal->shape, &writer);
-    if (status == ST_OK) status = st_npy_append(writer, signal->numbers, signal->outer * signal->cols * signal->inner);
-    if (status == ST_OK)
-        status = st_npy_commit(writer);
-    else
-        st_npy_discard(writer);
-    return status == ST_OK ? ST_CLI_OK : st_cli_fail(name, "%s", st_last_message());
-}
-
-static int put_signal(const wish *want, const st_signal *signal) {
-    const results all = {.want = want, .signal = signal, .is_numbered = signal->dims > 1, .rows = signal->outer * signal->inner};
-    if (want->output) return write_file(want, signal);
-    if (want->json) return print_json(&all);
-    const char *const names[] = {"row", has_frequencies(want) ? "frequency" : "position", signal->is_complex ? "real" : "value",
-                                 "imaginary"};
-    st_columns columns = {
-        .count = 2 + signal->is_complex + all.is_numbered, .lines = all.rows * signal->cols, .write = write_result, .of = &all};
-    memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
-    return st_columns_print(&columns);
-}
-
-/* ---- peaks ----------------------------------------------------------------------------------------------------------------- */
-
-static int print_peaks(results *all) {
-    static const char *const names[] = {"row", "frequency", "period", "amplitude"};
-    int64_t lines = 0;
-    st_columns columns = {.count = 3 + all->is_numbered, .write = write_peak, .of = all};
-    memcpy(columns.names, names + !all->is_numbered, (size_t)columns.count * sizeof *names);
-    for (int64_t row = 0; row < all->rows; row++) {
-        for (int64_t i = 0; i < all->counts[row]; i++) {
-            all->rows_of[lines] = row;
-            all->numbers[lines++] = i;
-        }
-    }
-    columns.lines = lines;
-    return st_columns_print(&columns);
-}
-
-static int put_peaks(const wish *want, const st_signal *signal, st_context *context) {
-    const int64_t most = signal->cols / 2 + 1, rows = signal->outer * signal->inner;
-    wish within = *want;
-    if (within.peaks > most) within.peaks = most;
-    const size_t room = (size_t)(rows * within.peaks) + 1;
-    results all = {.want = &within,
-                   .signal = signal,
-                   .is_numbered = signal->dims > 1,
-                   .rows = rows,
-                   .peaks = calloc(room, sizeof(st_peak)),
-                   .counts = calloc((size_t)rows + 1, sizeof(int64_t)),
-                   .rows_of = calloc(room, sizeof(int64_t)),
-                   .numbers = calloc(room, sizeof(int64_t))};
-    int status = ST_CLI_FAILED;
-    if (all.peaks && all.counts && all.rows_of && all.numbers) {
-        status = st_signal_peaks(signal, context, within.peaks, all.peaks, all.counts);
-        if (status == ST_CLI_OK) status = want->json ? print_peaks_json(&all) : print_peaks(&all);
-    } else {
-        st_cli_fail(name, "out of memory");
-    }
-    free(all.peaks);
-    free(all.counts);
-    free(all.rows_of);
-    free(all.numbers);
-    return status;
-}
-
-/* ---- the command ----------------------------------------------------------------------------------------------------------- */
+/* ---- reading --------------------------------------------------------------------------------------------------------------- */
 
 /* Sound as programs read it has a column for each channel, and the last axis is across them. */
 static void warn_of_channels(const st_signal *signal) {
     enum { FEW = 8, MANY = 256 };
     if (signal->dims == 2 && signal->along == 1 && signal->cols <= FEW && signal->outer >= MANY)
-        fprintf(stderr, "spiraltorch %s: transforms %lld rows of %lld numbers; --axis 0 transforms the columns\n", name,
-                (long long)signal->outer, (long long)signal->cols);
+        st_signal_note(signal, "transforms %lld rows of %lld numbers; --axis 0 transforms the columns", (long long)signal->outer,
+                       (long long)signal->cols);
 }
+
+static int wants_times(const wish *want) { return want->time == NULL || strcmp(want->time, "none") != 0; }
+
+/* Too few numbers cannot be fitted. */
+static int has_plain_peaks(const wish *want, const st_signal *signal) { return want->is_plain || signal->cols < ST_TONES_LEAST_NUMBERS; }
+
+/* Says what was made of a column of times, where that changes something or could. */
+static void tell_of_times(const wish *want, const st_signal *signal) {
+    const char *const column = signal->time.name, *const unit = signal->time.is_in_seconds ? " s" : "";
+    const double step = signal->time.step;
+    char hint[2 * ST_SIGNAL_NAME] = "";
+    if (step == 0) return;
+    if (signal->rate == 0)
+        snprintf(hint, sizeof hint, "; frequencies are cycles a step, and with --time %s %s", column, *unit ? "Hz" : "in its unit");
+    if (signal->places == NULL) {
+        if (*hint && first_analysis(want) != NULL) st_signal_note(signal, "column %s has steps of %.7g%s%s", column, step, unit, hint);
+        return;
+    }
+    const int are_used = !wants_transform(want) && !want->density && !has_plain_peaks(want, signal);
+    st_signal_note(signal, "rows are uneven: column %s has %lld times over %.0f steps of %.7g%s; %s%s", column, (long long)signal->cols,
+                   signal->places[signal->cols - 1] + 1, step, unit,
+                   are_used ? "they are taken at these times (--time none: as they stand)"
+                            : "they are taken as they stand, which moves frequencies (--peaks goes by their times)",
+                   are_used ? hint : "");
+}
+
+static int read_signal(const wish *want, st_input *input, st_signal *signal) {
+    const char *const column = want->text.options.column;
+    const int is_table = column != NULL && (wants_times(want) || strchr(column, ',') != NULL);
+    const st_input_options options = {.command = name,
+                                      .path = want->path,
+                                      .text = want->text.options,
+                                      .text_given = want->text.given                  ? want->text.given
+                                                    : want->time && wants_times(want) ? "time"
+                                                                                      : NULL,
+                                      .again = is_table,
+                                      .defers_text = is_table,
+                                      .takes_complex = 1,
+                                      .takes_wav = 1,
+                                      .quiet = want->quiet};
+    const char *const needs_real = want->differint_text ? "--differint" : first_analysis(want);
+    int status = st_input_open(input, &options);
+    if (status != ST_CLI_OK) return status;
+    if (needs_real && input->info.is_complex)
+        return st_cli_usage(name, "%s: takes real numbers, and %s has complex ones; save array.real", needs_real, input->name);
+    if (want->time && wants_times(want) && !is_table) return st_cli_usage(name, "--time: names the times; add --column for the numbers");
+    status = input->is_wav ? st_signal_read_wav(signal, input)
+             : is_table    ? st_signal_read_table(signal, input)
+                           : st_signal_read(signal, input);
+    if (status == ST_CLI_OK) status = st_signal_settle(signal, input->name, want->axis);
+    if (status == ST_CLI_OK && input->array == NULL && signal->along != signal->dims - 1)
+        return st_cli_usage(name, "--axis: each %s of %s is a row already; leave it out", is_table ? "column" : "channel", input->name);
+    if (status == ST_CLI_OK && is_table && wants_times(want)) status = st_time_column_read(signal, input, want->time);
+    if (status != ST_CLI_OK) return status;
+    if (want->rate_text) {
+        signal->rate = want->rate;
+        signal->is_in_seconds = input->is_wav;
+    }
+    warn_of_channels(signal);
+    tell_of_times(want, signal);
+    return ST_CLI_OK;
+}
+
+/* ---- the work -------------------------------------------------------------------------------------------------------------- */
 
 static void print_warning(void *user, const char *text) {
     const wish *want = user;
@@ -233,56 +135,95 @@ static int create_context(const wish *want, const st_input *input, st_context **
     return status != ST_OK ? st_input_fail(name, status) : st_setup_device(name, *context, want->device);
 }
 
-static int execute(const wish *want) {
-    const st_input_options input_options = {.command = name,
-                                            .path = want->path,
-                                            .text = want->text.options,
-                                            .text_given = want->text.given,
-                                            .takes_complex = 1,
-                                            .quiet = want->quiet};
-    const int stays_real = want->has_peaks || want->differint_text;
-    st_input input;
-    st_signal signal = {.command = name};
-    st_context *context = NULL;
-    int status = st_input_open(&input, &input_options);
-    if (status == ST_CLI_OK && stays_real && !input.is_text && input.info.is_complex)
-        status = st_cli_usage(name, "%s: takes real numbers, and %s has complex ones; save array.real",
-                              want->has_peaks ? "--peaks" : "--differint", input.name);
-    if (status == ST_CLI_OK) status = st_signal_read(&signal, &input, want->axis, !stays_real);
-    if (status == ST_CLI_OK && !want->quiet) warn_of_channels(&signal);
-    if (status == ST_CLI_OK) status = create_context(want, &input, &context);
-    if (status == ST_CLI_OK && want->has_peaks) {
-        status = put_peaks(want, &signal, context);
-    } else if (status == ST_CLI_OK) {
-        const st_signal_change change = {.device = want->device,
-                                         .form = want->order_text       ? ST_FFT_FRACTIONAL
-                                                 : want->differint_text ? ST_FFT_DIFFERINT
-                                                                        : ST_FFT_COMPLEX,
-                                         .inverse = want->inverse,
-                                         .order = want->order,
-                                         .step = 1 / want->rate};
-        status = st_signal_transform(&signal, context, &change);
-        if (status == ST_CLI_OK && want->real) st_signal_keep_real(&signal);
-        if (status == ST_CLI_OK) status = put_signal(want, &signal);
+static int analyse(const wish *want, const st_signal *signal, st_context *context) {
+    st_results how = {.output = want->output, .json = want->json, .has_frequencies = 1};
+    st_peaks peaks = {.peaks = NULL};
+    st_signal density = {.numbers = NULL};
+    int status = ST_CLI_OK;
+    if (want->has_peaks || want->picture)
+        status = st_peaks_find(signal, context, want->has_peaks ? want->peaks : USUAL_NAMED, has_plain_peaks(want, signal), &peaks);
+    if (status == ST_CLI_OK && want->density) {
+        how.segment = want->segment > 0 ? want->segment : USUAL_SEGMENT;
+        status = st_signal_density(signal, context, &how.segment, &density);
     }
+    if (status == ST_CLI_OK && want->picture)
+        status = want->density ? st_signal_draw_density(want->picture, &density, how.segment, &peaks)
+                               : st_signal_draw_spectrum(want->picture, signal, context, &peaks);
+    if (status == ST_CLI_OK && want->spectrogram) status = st_signal_draw_spectrogram(want->spectrogram, signal, context, want->segment);
+    if (status == ST_CLI_OK && want->has_peaks) status = st_results_put_peaks(&how, signal, &peaks);
+    if (status == ST_CLI_OK && want->density) status = st_results_put_signal(&how, &density);
+    st_peaks_free(&peaks);
+    st_signal_free(&density);
+    return status;
+}
+
+static int transform(const wish *want, st_signal *signal, st_context *context) {
+    const int32_t derivative = want->is_spectral ? ST_FFT_SPECTRAL_DIFFERINT : ST_FFT_DIFFERINT;
+    const st_signal_change change = {.device = want->device,
+                                     .form = want->order_text       ? ST_FFT_FRACTIONAL
+                                             : want->differint_text ? derivative
+                                                                    : ST_FFT_COMPLEX,
+                                     .inverse = want->inverse,
+                                     .order = want->order,
+                                     .step = 1 / st_signal_rate(signal)};
+    const st_results how = {
+        .output = want->output, .json = want->json, .has_frequencies = signal->rate > 0 && !want->inverse && change.form == ST_FFT_COMPLEX};
+    const int status = st_signal_transform(signal, context, &change);
+    if (status == ST_CLI_OK && want->real) st_signal_keep_real(signal);
+    return status == ST_CLI_OK ? st_results_put_signal(&how, signal) : status;
+}
+
+static int execute(const wish *want) {
+    st_input input;
+    st_signal signal = {.command = name, .quiet = want->quiet};
+    st_context *context = NULL;
+    int status = read_signal(want, &input, &signal);
+    if (status == ST_CLI_OK) status = create_context(want, &input, &context);
+    if (want->is_plain || want->density) { /* rows as they stand */
+        free(signal.places);
+        signal.places = NULL;
+    }
+    if (status == ST_CLI_OK && first_analysis(want) != NULL) status = analyse(want, &signal, context);
+    if (status == ST_CLI_OK && wants_transform(want)) status = transform(want, &signal, context);
     st_signal_free(&signal);
     st_input_close(&input);
     st_context_destroy(context);
     return status;
 }
 
+/* ---- options --------------------------------------------------------------------------------------------------------------- */
+
 static int read_number(const char *option, const char *text, double *number) {
     if (text == NULL || (st_parse_element(text, ST_F64, number) == ST_OK && isfinite(*number))) return ST_CLI_OK;
     return st_cli_usage(name, "%s: '%s' is no number", option, text);
 }
 
+/* Options that do not go together, or not alone. */
+static int check_company(const wish *want) {
+    const char *const change = want->inverse ? "--inverse" : want->order_text ? "--order" : want->differint_text ? "--differint" : NULL;
+    const char *const others = change ? change : want->output ? "-o" : want->device ? "--device" : want->density ? "--density" : NULL;
+    if (want->order_text && want->differint_text)
+        return st_cli_usage(name, "--order: turns, and --differint differentiates; leave one of them out");
+    if (want->has_peaks && others) return st_cli_usage(name, "--peaks: lists the strongest frequencies; leave %s out", others);
+    if (first_analysis(want) && change)
+        return st_cli_usage(name, "%s: looks at the signal as it is; leave %s out", first_analysis(want), change);
+    if (want->has_window && !want->has_peaks) return st_cli_usage(name, "--window: says how peaks are found; add --peaks K");
+    if (want->has_method && !want->differint_text) return st_cli_usage(name, "--method: says how to differentiate; add --differint A");
+    if (want->segment > 0 && !want->density && !want->spectrogram)
+        return st_cli_usage(name, "--segment: is for --density and --spectrogram; add one of them");
+    if (want->picture && want->spectrogram && strcmp(want->picture, want->spectrogram) == 0)
+        return st_cli_usage(name, "--spectrogram: would replace the picture in %s; name another file", want->picture);
+    return ST_CLI_OK;
+}
+
+static int check_picture(const char *option, const char *path) {
+    if (path == NULL) return ST_CLI_OK;
+    if (!*path || strcmp(path, "-") == 0)
+        return st_cli_usage(name, "%s: '%s' names no file; give one, as in %s out.png", option, path, option);
+    return st_signal_picture_check(name, path);
+}
+
 static int check(wish *want) {
-    const char *const others = want->inverse          ? "--inverse"
-                               : want->order_text     ? "--order"
-                               : want->differint_text ? "--differint"
-                               : want->output         ? "-o"
-                               : want->device         ? "--device"
-                                                      : NULL;
     want->rate = 1;
     int status = read_number("--order", want->order_text, &want->order);
     if (status == ST_CLI_OK) status = read_number("--differint", want->differint_text, &want->order);
@@ -290,19 +231,21 @@ static int check(wish *want) {
     if (status != ST_CLI_OK) return status;
     if (want->rate <= 0)
         return st_cli_usage(name, "--rate: '%s'; give how many numbers there are in a unit of time, over 0", want->rate_text);
-    if (want->order_text && want->differint_text)
-        return st_cli_usage(name, "--order: turns, and --differint differentiates; leave one of them out");
-    if (want->has_peaks && others) return st_cli_usage(name, "--peaks: lists the strongest frequencies; leave %s out", others);
+    status = check_company(want);
+    if (status == ST_CLI_OK) status = check_picture("--picture", want->picture);
+    if (status == ST_CLI_OK) status = check_picture("--spectrogram", want->spectrogram);
+    if (status != ST_CLI_OK) return status;
     if (want->output && want->json)
         return st_cli_usage(name, "--json: prints the result, but -o writes it to a file; leave one of them out");
     if (want->output && (!*want->output || strcmp(want->output, "-") == 0))
         return st_cli_usage(name, "-o: '%s' names no file; give one, as in -o spectrum.npy, or leave it out to print", want->output);
     status = st_text_setup_check(&want->text, name);
+    want->text.options.day = want->has_day ? ST_DAY_FIRST + want->day : ST_DAY_AUTO;
     want->text.options.missing = ST_MISSING_REFUSED; /* the others would move together */
     return status;
 }
 
-/* How text is read, but for what speaks of missing cells or dates: a signal has a number at each step. */
+/* How text is read, but for what speaks of missing cells: a signal has a number in each row. */
 static int32_t add_text_options(st_text_setup *text, st_option *options) {
     static const char *const others[] = {"missing", "null", "type"};
     int32_t count = 0;
@@ -310,6 +253,10 @@ static int32_t add_text_options(st_text_setup *text, st_option *options) {
     for (int32_t i = 0; i < all; i++) {
         int is_other = 0;
         for (size_t j = 0; j < sizeof others / sizeof others[0]; j++) is_other |= strcmp(options[i].name, others[j]) == 0;
+        if (strcmp(options[i].name, "column") == 0) {
+            options[i].value = "NAME|N[,...]";
+            options[i].about = "text: the fields with the numbers, by name or from 1; each is a row";
+        }
         if (!is_other) options[count++] = options[i];
     }
     return count;
@@ -327,10 +274,27 @@ int st_cli_fft(int argc, char **argv) {
          &want.rate_text, 0, 0, NULL, NULL},
         {"peaks", 0, ST_OPTION_NUMBER, "K", "list the K strongest frequencies, strongest first", &want.peaks, 1, INT32_MAX, NULL,
          &want.has_peaks},
+        {"window", 0, ST_OPTION_WORD, "hann|none",
+         "how peaks are found: hann (default) fits them, between the steps\nof the transform; none reads them from the plain transform",
+         &want.is_plain, 0, 0, windows, &want.has_window},
+        {"time", 0, ST_OPTION_TEXT, "NAME|N|none",
+         "text: the field with the times, in whose unit frequencies are told;\ndates: in Hz. Default: the first, for lost rows alone",
+         &want.time, 0, 0, NULL, NULL},
+        {"type", 0, ST_OPTION_WORD, "dmy|mdy", "text: times such as 05/06/2024 have the day first, or the month", &want.day, 0, 0, days,
+         &want.has_day},
+        {"density", 0, ST_OPTION_FLAG, NULL, "Welch's power spectral density, as scipy.signal.welch has it", &want.density, 0, 0, NULL,
+         NULL},
+        {"segment", 0, ST_OPTION_NUMBER, "N", "numbers in a segment of --density (256) and of --spectrogram", &want.segment, 2, INT32_MAX,
+         NULL, NULL},
+        {"picture", 0, ST_OPTION_TEXT, "FILE", "draw the spectrum, or the density, in decibels, as PNG", &want.picture, 0, 0, NULL, NULL},
+        {"spectrogram", 0, ST_OPTION_TEXT, "FILE", "draw its course in time, as PNG", &want.spectrogram, 0, 0, NULL, NULL},
         {"order", 0, ST_OPTION_TEXT, "A", "the fractional transform: A quarter turns between time (0) and\nfrequency (1); -A undoes A",
          &want.order_text, 0, 0, NULL, NULL},
         {"differint", 0, ST_OPTION_TEXT, "A", "the derivative of order A, which need not be whole; below 0 the\nintegral",
          &want.differint_text, 0, 0, NULL, NULL},
+        {"method", 0, ST_OPTION_WORD, "sum|spectral",
+         "of --differint: differences and running sums (default), half a step\nlate for each order; or by the transform, without the mean",
+         &want.is_spectral, 0, 0, methods, &want.has_method},
         {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON object", &want.json, 0, 0, NULL, NULL},
         {"device", 0, ST_OPTION_TEXT, "ID",
          "where to transform: auto (default), or an id from spiraltorch\ndevices; GPUs take arrays of float32 and\ncomplex64 alone",
@@ -347,12 +311,14 @@ int st_cli_fft(int argc, char **argv) {
         .usage = "[options] INPUT",
         .about = "Transforms signals between time and frequency, by the discrete Fourier transform of any length. Prints position,\n"
                  "real and imaginary part, or with --peaks K the strongest oscillations: frequency, period and amplitude.\n",
-        .notes = "INPUT is a file, or - for standard input: a .npy array, also of complex numbers, or text, one number a line or a\n"
-                 "table with --column. Its numbers lie evenly apart, so a missing one is an error that names its line. All of them\n"
-                 "are held in memory. float32 and complex64 are calculated in single precision, all else in double.\n"
-                 "A peak is stronger than the frequencies beside it; the mean is none. n numbers tell frequencies apart that\n"
-                 "differ by rate / n or more; an oscillation between two such steps shows up to 36 % weaker.\n",
+        .notes = "INPUT is a file, or - for standard input: a .npy array, also of complex numbers; a .wav file, with a row for each\n"
+                 "channel and its own rate; or text, one number a line or a table with --column. A missing cell is an error that\n"
+                 "names its line. All numbers are held in memory. Arrays of float32 and complex64 are transformed in single precision.\n"
+                 "Peaks are fitted together with the mean and a drift, and where a table has times, rows may be lost. n numbers\n"
+                 "tell frequencies apart that differ by rate / n or more.\n",
         .examples = "  spiraltorch fft --column temperature --rate 24 --peaks 3 log.csv   # hourly: cycles a day\n"
+                    "  spiraltorch fft --column x,y,z --time t --peaks 3 --picture spectrum.png vibration.csv\n"
+                    "  spiraltorch fft --spectrogram sound.png sound.wav\n"
                     "  spiraltorch fft signal.npy -o spectrum.npy\n"
                     "  spiraltorch fft --inverse --real spectrum.npy -o signal.npy\n"
                     "  spiraltorch fft --differint 0.5 signal.npy -o half.npy\n",

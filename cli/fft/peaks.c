@@ -1,22 +1,23 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * peaks.c - the strongest frequencies of a line.
+ * peaks.c - the strongest frequencies of each row: fitted (tones.c), or plain, at the steps of the transform.
  *
  * An oscillation of amplitude a that fits p times into n numbers gives |X_p| = a n / 2. One that does not fit is spread over the places
  * around it, the less the farther away: so of these only the strongest is a peak, and the others are no oscillations of their own.
  */
+#include "fft/peaks.h"
+
 #include <float.h>
-#include <math.h>
 #include <stdlib.h>
 
-#include "fft/signal.h"
+#include "commands.h"
+#include "fft/tones.h"
 #include "options.h"
 
-/* What one line needs. */
+/* What the plain peaks of one line need. */
 typedef struct spectrum {
     st_context *context;
     st_fft *fft;
-    double *line;       /* cols numbers */
     double *waves;      /* cols / 2 + 1 pairs */
     double *amplitudes; /* of the peaks */
     int64_t *places;    /* theirs, in ascending order */
@@ -28,14 +29,12 @@ static int open_spectrum(const st_signal *signal, st_context *context, int64_t k
     const size_t cols = (size_t)signal->cols, most = cols / 2 + 1, kept = (size_t)k < most ? (size_t)k : most;
     st_fft_request request;
     of->context = context;
-    of->line = malloc(cols * sizeof(double));
     of->waves = malloc(most * 2 * sizeof(double));
     of->amplitudes = malloc(most * sizeof(double));
     of->places = malloc(most * sizeof(int64_t));
     of->strongest = malloc(kept * sizeof(double));
     of->order = malloc(kept * sizeof(int64_t));
-    if (!of->line || !of->waves || !of->amplitudes || !of->places || !of->strongest || !of->order)
-        return st_cli_fail(signal->command, "out of memory");
+    if (!of->waves || !of->amplitudes || !of->places || !of->strongest || !of->order) return st_signal_no_memory(signal);
     st_fft_request_init(&request, ST_FFT_REAL, ST_F64, 1, &signal->cols);
     const st_status status = st_fft_create(context, &request, NULL, NULL, &of->fft);
     return status == ST_OK ? ST_CLI_OK : st_input_fail(signal->command, status);
@@ -43,7 +42,6 @@ static int open_spectrum(const st_signal *signal, st_context *context, int64_t k
 
 static void close_spectrum(spectrum *of) {
     st_fft_destroy(of->fft);
-    free(of->line);
     free(of->waves);
     free(of->amplitudes);
     free(of->places);
@@ -53,13 +51,11 @@ static void close_spectrum(spectrum *of) {
 
 /* Copies a line without its mean. *largest: of the absolute values that it had. */
 static int read_line(const st_signal *signal, int64_t row, double *line, double *largest) {
-    double sum = 0, unused;
+    const int status = st_signal_line(signal, row, line);
+    double sum = 0;
     *largest = 0;
+    if (status != ST_CLI_OK) return status;
     for (int64_t i = 0; i < signal->cols; i++) {
-        st_signal_at(signal, row, i, &line[i], &unused);
-        if (!isfinite(line[i]))
-            return st_cli_fail(signal->command, "row %lld, position %lld is %s, which has no frequencies; fill it in", (long long)row,
-                               (long long)i, isnan(line[i]) ? "nan" : "infinite");
         sum += line[i] / (double)signal->cols;
         *largest = fabs(line[i]) > *largest ? fabs(line[i]) : *largest;
     }
@@ -90,25 +86,61 @@ static int64_t find_peaks(const st_signal *signal, const spectrum *of, double la
     return count;
 }
 
-static int find_strongest(const st_signal *signal, const spectrum *of, int64_t row, int64_t k, st_peak *peaks, int64_t *count) {
-    double largest;
-    const int status = read_line(signal, row, of->line, &largest);
-    if (status != ST_CLI_OK) return status;
-    st_status done = st_fft_run(of->fft, of->line, of->waves, NULL, 0);
-    if (done != ST_OK) return st_input_fail(signal->command, done);
-    const int64_t found = find_peaks(signal, of, largest);
-    *count = k < found ? k : found;
-    if (*count > 0) done = st_topk(of->context, ST_F64, of->amplitudes, 1, found, *count, of->strongest, of->order);
-    if (done != ST_OK) return st_input_fail(signal->command, done);
-    for (int64_t i = 0; i < *count; i++) peaks[i] = (st_peak){.place = of->places[of->order[i]], .amplitude = of->strongest[i]};
-    return ST_CLI_OK;
-}
-
-int st_signal_peaks(const st_signal *signal, st_context *context, int64_t k, st_peak *peaks, int64_t *counts) {
+static int find_plain(const st_signal *signal, st_context *context, double *line, st_peaks *all) {
     spectrum of = {.fft = NULL};
-    int status = open_spectrum(signal, context, k, &of);
-    for (int64_t row = 0; row < signal->outer * signal->inner && status == ST_CLI_OK; row++)
-        status = find_strongest(signal, &of, row, k, peaks + row * k, &counts[row]);
+    int status = open_spectrum(signal, context, all->k, &of);
+    for (int64_t row = 0; row < st_signal_rows(signal) && status == ST_CLI_OK; row++) {
+        double largest;
+        status = read_line(signal, row, line, &largest);
+        if (status != ST_CLI_OK) break;
+        st_status done = st_fft_run(of.fft, line, of.waves, NULL, 0);
+        const int64_t found = done == ST_OK ? find_peaks(signal, &of, largest) : 0, count = all->k < found ? all->k : found;
+        if (count > 0) done = st_topk(of.context, ST_F64, of.amplitudes, 1, found, count, of.strongest, of.order);
+        if (done != ST_OK) status = st_input_fail(signal->command, done);
+        for (int64_t i = 0; i < count && done == ST_OK; i++)
+            all->peaks[row * all->k + i] = (st_peak){.cycles = (double)of.places[of.order[i]], .amplitude = of.strongest[i]};
+        all->counts[row] = count;
+    }
     close_spectrum(&of);
     return status;
+}
+
+static int find_fitted(const st_signal *signal, st_context *context, double *line, st_peaks *all) {
+    st_tone_search search;
+    st_progress progress;
+    int status = st_tone_search_open(&search, signal, context);
+    all->span = search.line.span;
+    /* Phases of many cycles have lost digits, in the numbers as in the fit. */
+    const double rounding = fmax(signal->dtype == ST_F32 ? FLT_EPSILON : DBL_EPSILON, DBL_EPSILON * all->span / 64);
+    st_progress_start(&progress, signal->quiet, "fitting", " tones", -1);
+    for (int64_t row = 0; row < st_signal_rows(signal) && status == ST_CLI_OK; row++) {
+        double largest;
+        status = read_line(signal, row, line, &largest);
+        if (status != ST_CLI_OK || largest == 0) continue;
+        for (int64_t i = 0; i < signal->cols; i++) line[i] /= largest; /* whose squares then neither overflow nor vanish */
+        const st_status done = st_tone_search_run(&search, line, rounding, all->k, &progress, &all->counts[row]);
+        status = st_cli_interrupted() ? ST_CLI_INTERRUPTED : done == ST_OK ? ST_CLI_OK : st_input_fail(signal->command, done);
+        for (int64_t i = 0; i < all->counts[row]; i++)
+            all->peaks[row * all->k + i] = (st_peak){search.found[i].cycles, search.found[i].amplitude * largest};
+    }
+    st_progress_hide(&progress);
+    st_tone_search_close(&search);
+    return status;
+}
+
+int st_peaks_find(const st_signal *signal, st_context *context, int64_t k, int is_plain, st_peaks *found) {
+    const int64_t most = signal->cols / 2 + 1, rows = st_signal_rows(signal);
+    double *const line = malloc((size_t)signal->cols * sizeof *line);
+    *found = (st_peaks){.k = k < most ? k : most, .span = (double)signal->cols};
+    found->peaks = calloc((size_t)(rows * found->k) + 1, sizeof *found->peaks);
+    found->counts = calloc((size_t)rows + 1, sizeof *found->counts);
+    const int status = line && found->peaks && found->counts ? (is_plain ? find_plain : find_fitted)(signal, context, line, found)
+                                                             : st_signal_no_memory(signal);
+    free(line);
+    return status;
+}
+
+void st_peaks_free(st_peaks *found) {
+    free(found->peaks);
+    free(found->counts);
 }

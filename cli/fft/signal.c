@@ -2,7 +2,8 @@
 /* signal.c - reading all of an input, and transforming it in its place. */
 #include "fft/signal.h"
 
-#include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,16 @@
 #include "text/element_numbers.h"
 
 static size_t number_bytes(const st_signal *signal) { return (size_t)st_dtype_size(signal->dtype) * (1 + (size_t)signal->is_complex); }
+
+void st_signal_note(const st_signal *signal, const char *format, ...) {
+    char text[1024];
+    va_list arguments;
+    if (signal->quiet) return;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    st_cli_fail(signal->command, "%s", text);
+}
 
 /* ---- reading --------------------------------------------------------------------------------------------------------------- */
 
@@ -19,57 +30,43 @@ static int reserve(st_signal *signal, int64_t count, int64_t *room) {
     const int64_t wanted = count > *room * 2 ? count : *room * 2;
     void *grown =
         wanted > (int64_t)(SIZE_MAX / 2 / number_bytes(signal)) ? NULL : realloc(signal->numbers, (size_t)wanted * number_bytes(signal));
-    if (grown == NULL) return st_cli_fail(signal->command, "out of memory; a transform holds all numbers at once");
+    if (grown == NULL) return st_signal_no_memory(signal);
     signal->numbers = grown;
     *room = wanted;
     return ST_CLI_OK;
 }
 
-/* Numbers in double, each followed by 0 where they are to be complex. */
-static int convert(const st_signal *signal, st_dtype dtype, const void *elements, int64_t count, double *to) {
-    double numbers[1024];
-    uint32_t rests[1024];
-    for (int64_t done = 0; done < count;) {
-        const int64_t part = count - done < 1024 ? count - done : 1024;
-        st_elements_to_numbers(dtype, (const char *)elements + done * st_dtype_size(dtype), part, numbers, rests);
-        for (int64_t i = 0; i < part; i++, to += 1 + signal->is_complex) {
-            to[0] = numbers[i];
-            if (signal->is_complex) to[1] = 0;
-        }
-        done += part;
-    }
-    return ST_CLI_OK;
-}
-
 static void take(st_signal *signal, const st_input *input, const st_input_block *block, int64_t at) {
+    enum { PART = 1024 };
     char *to = (char *)signal->numbers + (size_t)at * number_bytes(signal);
-    const int is_same = input->dtype == signal->dtype && (!input->is_text && input->info.is_complex) == signal->is_complex;
-    if (is_same) {
+    uint32_t rests[PART];
+    if (input->dtype == signal->dtype) {
         memcpy(to, block->elements, (size_t)block->count * number_bytes(signal));
-    } else if (signal->dtype == ST_F64) {
-        convert(signal, input->dtype, block->elements, block->count, (double *)(void *)to);
-    } else {
-        for (int64_t i = 0; i < block->count; i++) {
-            ((float *)(void *)to)[2 * i] = ((const float *)block->elements)[i];
-            ((float *)(void *)to)[2 * i + 1] = 0;
-        }
+        return;
     }
+    for (int64_t done = 0; done < block->count; done += PART)
+        st_elements_to_numbers(input->dtype, (const char *)block->elements + done * st_dtype_size(input->dtype),
+                               block->count - done < PART ? block->count - done : PART, (double *)(void *)to + done, rests);
 }
 
-/* The shape: text has one axis, whose length is known at its end. */
-static int settle(st_signal *signal, const st_input *input, int64_t axis, int64_t count) {
-    signal->dims = input->is_text ? 1 : input->info.dims;
-    signal->shape[0] = count;
-    if (!input->is_text) memcpy(signal->shape, input->info.shape, sizeof signal->shape);
+void st_signal_take_rows(st_signal *signal, double *numbers, int64_t rows, int64_t cols) {
+    signal->numbers = numbers;
+    signal->dtype = ST_F64;
+    signal->dims = rows > 1 ? 2 : 1;
+    signal->shape[0] = rows;
+    signal->shape[signal->dims - 1] = cols;
+}
+
+int st_signal_settle(st_signal *signal, const char *name, int64_t axis) {
     if (axis < -signal->dims || axis >= signal->dims)
         return st_cli_usage(signal->command, "--axis: %lld is outside the %d axes of %s; give one from %d to %d", (long long)axis,
-                            signal->dims, input->name, -signal->dims, signal->dims - 1);
+                            signal->dims, name, -signal->dims, signal->dims - 1);
     signal->along = (int32_t)(axis < 0 ? axis + signal->dims : axis);
     signal->outer = signal->inner = 1;
     signal->cols = signal->shape[signal->along];
     for (int32_t i = 0; i < signal->dims; i++)
         *(i < signal->along ? &signal->outer : &signal->inner) *= i == signal->along ? 1 : signal->shape[i];
-    return signal->cols > 0 ? ST_CLI_OK : st_cli_fail(signal->command, "%s has no numbers to transform", input->name);
+    return signal->cols > 0 ? ST_CLI_OK : st_cli_fail(signal->command, "%s has no numbers to transform", name);
 }
 
 /* One number that is not finite makes all results useless. Text has such by mistake; in an array they are a program's. */
@@ -85,10 +82,10 @@ static int check_finite(const st_signal *signal, const st_input *input, const st
                        input->name, (long long)line, (int)(length < 40 ? length : 40), cell);
 }
 
-int st_signal_read(st_signal *signal, st_input *input, int64_t axis, int wants_complex) {
+int st_signal_read(st_signal *signal, st_input *input) {
     int64_t count = 0, room = 0;
     signal->dtype = input->dtype == ST_F32 ? ST_F32 : ST_F64;
-    signal->is_complex = wants_complex || (!input->is_text && input->info.is_complex);
+    signal->is_complex = !input->is_text && input->info.is_complex;
     for (;;) {
         st_input_block block;
         int status = st_input_next(input, &block);
@@ -100,19 +97,40 @@ int st_signal_read(st_signal *signal, st_input *input, int64_t axis, int wants_c
         count += block.count;
     }
     st_progress_hide(&input->progress);
-    return settle(signal, input, axis, count);
+    signal->dims = input->is_text ? 1 : input->info.dims;
+    signal->shape[0] = count;
+    if (!input->is_text) memcpy(signal->shape, input->info.shape, sizeof signal->shape);
+    return ST_CLI_OK;
 }
 
 void st_signal_free(st_signal *signal) {
     free(signal->numbers);
-    signal->numbers = NULL;
+    free(signal->places);
+    signal->numbers = signal->places = NULL;
 }
 
 /* ---- transforms ------------------------------------------------------------------------------------------------------------ */
 
+/* Gives each real number an imaginary part, from the end, so that none is written over. */
+static int make_complex(st_signal *signal) {
+    const size_t count = (size_t)(st_signal_rows(signal) * signal->cols), size = number_bytes(signal);
+    char *const grown = realloc(signal->numbers, 2 * count * size + 1);
+    if (grown == NULL) return st_signal_no_memory(signal);
+    for (size_t i = count; i-- > 0;) {
+        if (signal->dtype == ST_F64)
+            memmove(grown + 2 * i * size, (double[]){((double *)(void *)grown)[i], 0}, 2 * sizeof(double));
+        else
+            memmove(grown + 2 * i * size, (float[]){((float *)(void *)grown)[i], 0}, 2 * sizeof(float));
+    }
+    signal->numbers = grown;
+    signal->is_complex = 1;
+    return ST_CLI_OK;
+}
+
 int st_signal_transform(st_signal *signal, st_context *context, const st_signal_change *change) {
     st_fft_request request;
     st_fft *fft = NULL;
+    if (!signal->is_complex && change->form < ST_FFT_DIFFERINT && make_complex(signal) != ST_CLI_OK) return ST_CLI_FAILED;
     st_fft_request_init(&request, change->form, (int32_t)signal->dtype, signal->dims, signal->shape);
     request.axes[0] = signal->along;
     request.inverse = change->inverse;
@@ -136,7 +154,7 @@ void st_signal_keep_real(st_signal *signal) {
 }
 
 void st_signal_at(const st_signal *signal, int64_t row, int64_t place, double *real, double *imaginary) {
-    const int64_t at = (row / signal->inner * signal->cols + place) * signal->inner + row % signal->inner;
+    const int64_t at = st_signal_place(signal, row, place);
     const int64_t step = 1 + signal->is_complex, next = signal->is_complex;
     if (signal->dtype == ST_F64) {
         *real = ((const double *)signal->numbers)[at * step];
@@ -145,4 +163,15 @@ void st_signal_at(const st_signal *signal, int64_t row, int64_t place, double *r
         *real = ((const float *)signal->numbers)[at * step];
         *imaginary = next ? ((const float *)signal->numbers)[at * step + 1] : 0;
     }
+}
+
+int st_signal_line(const st_signal *signal, int64_t row, double *line) {
+    const int64_t first = st_signal_place(signal, row, 0);
+    for (int64_t i = 0, at = first; i < signal->cols; i++, at += signal->inner) {
+        line[i] = signal->dtype == ST_F64 ? ((const double *)signal->numbers)[at] : (double)((const float *)signal->numbers)[at];
+        if (!isfinite(line[i]))
+            return st_cli_fail(signal->command, "row %lld, position %lld is %s, which has no frequencies; fill it in", (long long)row,
+                               (long long)i, isnan(line[i]) ? "nan" : "infinite");
+    }
+    return ST_CLI_OK;
 }

@@ -26,7 +26,11 @@ int strokes_open(strokes *on, uint32_t width, uint32_t height, colour paper, con
     }
     if (FT_Init_FreeType(&library) != 0) return 1;
     on->library = library;
-    if (FT_New_Face(library, font, 0, &face) == 0) on->font = face;
+    const char *const fonts[] = {font, "/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf",
+                                 "/usr/share/fonts/dejavu-sans-fonts/DejaVuSans.ttf", "/usr/share/fonts/TTF/DejaVuSans.ttf",
+                                 "/System/Library/Fonts/Helvetica.ttc"};
+    for (size_t i = font == NULL; i < sizeof fonts / sizeof *fonts && on->font == NULL; i++)
+        if (FT_New_Face(library, fonts[i], 0, &face) == 0) on->font = face;
     return 1;
 }
 
@@ -44,6 +48,8 @@ static void cover(strokes *on, int64_t x, int64_t y, double coverage, colour ink
     float *pixel = on->pixels + 3 * ((size_t)y * on->width + (size_t)x);
     for (int i = 0; i < 3; i++) pixel[i] += share * (light[i] - pixel[i]);
 }
+
+void strokes_pixel(strokes *on, int64_t x, int64_t y, colour ink) { cover(on, x, y, 1, ink); }
 
 /* Positive where p is to the left of the way from o through q. */
 static double side(const double o[2], const double q[2], const double p[2]) {

@@ -16,12 +16,17 @@ typedef struct colour {
     float red, green, blue, alpha; /* of sRGB, in [0, 1] */
 } colour;
 
-/* Starts with paper of one colour. font names a file that FreeType reads; where it can't, there is no text. 0: no memory. */
+/*
+ * Starts with paper of one colour. font names a file that FreeType reads; NULL, or where it can't, one that systems have is
+ * taken, and without any there is no text. 0: no memory.
+ */
 int strokes_open(strokes *on, uint32_t width, uint32_t height, colour paper, const char *font);
 void strokes_close(strokes *on);
 
 /* The shorter arc from a to b of the circle around `centre`; where radius is 0, the straight line from a to b. */
 void strokes_arc(strokes *on, const double a[2], const double b[2], const double centre[2], double radius, double width, colour ink);
+
+void strokes_pixel(strokes *on, int64_t x, int64_t y, colour ink);
 
 void strokes_dot(strokes *on, const double at[2], double radius, colour ink);
 

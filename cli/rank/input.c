@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "fft/wav_format.h"
 #include "interrupt.h"
 #include "options.h"
 #include "rank/input_files.h"
@@ -75,7 +76,7 @@ void st_input_note(const st_input *input, const char *file, const char *note) {
  */
 
 /* The magic of .npy; and what shows it within a compressed file, of which zstd needs the first 128 KiB. */
-enum { MAGIC = 6, LOOK = 160 << 10 };
+enum { MAGIC = 6, LOOK = 160 << 10, WAV = -1 };
 
 /* Copies the first bytes of a pipe, and leaves them in it. Returns how many; -1 where they are not to be had. */
 static ssize_t peek_pipe(int descriptor, char bytes[LOOK]) {
@@ -100,8 +101,7 @@ static ssize_t peek_pipe(int descriptor, char bytes[LOOK]) {
 #endif
 }
 
-/* How many of the bytes of .npy's magic the input begins with, as far as it can be seen; 0 where it begins otherwise.
- */
+/* How many of the bytes of .npy's magic the input begins with, as far as it can be seen; 0 where it begins otherwise, or WAV. */
 static int peek(int descriptor) {
     struct stat about;
     char bytes[LOOK];
@@ -120,7 +120,7 @@ static int peek(int descriptor) {
         st_interrupt_wait_end();
     }
     if (count >= MAGIC) {
-        return st_npy_begins(bytes, count) ? MAGIC : 0;
+        return st_npy_begins(bytes, count) ? MAGIC : st_wav_begins(bytes, (size_t)count) ? WAV : 0;
     }
     return count > 0 && memcmp(bytes, "\x93NUMPY", (size_t)count) == 0 ? (int)count : 0;
 }
@@ -259,6 +259,12 @@ static int check_array(const st_input *input, int is_raw) {
 static int open_found(st_input *input, int seen) {
     const st_input_options *options = &input->options;
     int format = options->format;
+    if (seen == WAV && options->takes_wav) {
+        input->is_wav = 1;
+        return options->text_given ? st_cli_usage(options->command, "--%s: speaks of text, but %s is a .wav file; leave it out",
+                                                  options->text_given, input->name)
+                                   : ST_CLI_OK;
+    }
     if (format == ST_INPUT_FORMAT_AUTO) {
         /* A pipe may show its first byte alone. No text begins with it; but raw data may. */
         int is_npy = seen == MAGIC || (seen > 0 && !options->cols);
@@ -271,7 +277,7 @@ static int open_found(st_input *input, int seen) {
         if (status == ST_CLI_OK && options->again && !input->again) {
             status = st_input_copy_pipe(input);
         }
-        return status == ST_CLI_OK ? open_text(input) : status;
+        return status == ST_CLI_OK && !options->defers_text ? open_text(input) : status;
     }
     int is_raw = format == ST_INPUT_FORMAT_RAW;
     if (!is_raw && options->describes_raw) {
@@ -290,7 +296,7 @@ static int open_found(st_input *input, int seen) {
 }
 
 static void start_progress(st_input *input, int status) {
-    if (status != ST_CLI_OK) {
+    if (status != ST_CLI_OK || (input->array == NULL && input->text == NULL)) {
         return;
     }
     int64_t size = st_dtype_size(input->dtype), total = input->about.size;

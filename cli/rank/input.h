@@ -25,6 +25,8 @@ typedef struct st_input_options {
     const char *text_given;    /* an option that speaks of text alone, without its dashes; NULL: none is given */
     int32_t again; /* text from a pipe is copied into a file first, so that it can be read more than once */
     int32_t takes_complex; /* arrays of complex numbers are read, too: see info.is_complex */
+    int32_t takes_wav;     /* a .wav file is told by is_wav, and left to the caller */
+    int32_t defers_text;   /* text is made ready to be read again and again, but no reader is opened */
     int32_t describes_raw; /* dtype and cols are for raw binary alone: .npy is read as it says of itself */
     int32_t quiet;
 } st_input_options;
@@ -40,7 +42,7 @@ typedef struct st_input_units {
 typedef struct st_input {
     st_input_options options;
     const char *name; /* the path, or "standard input" */
-    int32_t is_text;
+    int32_t is_text, is_wav;
     int32_t again; /* 1: a file, which can be read more than once */
     int64_t records, missing; /* of text so far; and those without a number */
     int64_t unread, first_unread; /* of `missing`, as st_delimited_info has them */

@@ -182,7 +182,7 @@ int st_setup_is_sooner_here(const st_input *input) {
     if (named && *named) {
         return 0;
     }
-    return input->is_text || (info->elements >= 0 && info->elements < LEAST_FOR_GPU / st_dtype_size(info->dtype));
+    return input->is_text || input->is_wav || (info->elements >= 0 && info->elements < LEAST_FOR_GPU / st_dtype_size(info->dtype));
 }
 
 int st_setup_open(const st_setup *setup, const char *command, const char *device, st_input *input, st_context **context) {

@@ -57,7 +57,8 @@ def test_the_strongest_frequencies(tmp_path):
     assert len(answer(*arguments, 9, "-", input="day,temperature\n" + rows)["peaks"][0]) == 3  # and not what rounding leaves
     np.save(tmp_path / "x.npy", np.stack([x, 0 * x, x * np.cos(np.pi * np.arange(x.size))], 1))
     found = answer("fft", "--axis", 0, "--peaks", 1, "--rate", 24, tmp_path / "x.npy")["peaks"]
-    assert [len(row) for row in found] == [1, 0, 1] and found[0][0]["frequency"] == 1
+    assert [len(row) for row in found] == [1, 0, 1] and abs(found[0][0]["frequency"] - 1) < 1e-12
+    assert run(*arguments, 3, "--window", "none", "-", input="day,temperature\n" + rows, check=0).out == done.out
     assert "--axis 0 transforms the columns" in run("fft", tmp_path / "x.npy", "-o", tmp_path / "y.npy", check=0).err
     assert found[2][0]["frequency"] == 12 and abs(found[2][0]["amplitude"] - 12) < 1e-9
 

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* results.c - a signal or its peaks as columns, as JSON, or as a file. */
+#include "fft/results.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fft/columns.h"
+#include "options.h"
+#include "rank/sink_forms.h"
+
+/* What is printed: a signal after its transform, or its peaks. */
+typedef struct results {
+    const st_results *how;
+    const st_signal *signal;
+    int32_t is_numbered; /* lines begin with the row's number */
+    int64_t rows;
+    const st_peaks *found;
+    int64_t *printed; /* of each line of peaks, its place among them */
+} results;
+
+/* ---- numbers as text ------------------------------------------------------------------------------------------------------- */
+
+/* The second half of an ordinary transform has the frequencies below 0. */
+static double frequency_at(const results *all, int64_t place) {
+    const int64_t cols = all->signal->cols, length = all->how->segment > 0 ? all->how->segment : cols;
+    return (double)(2 * place >= cols && all->how->segment == 0 ? place - cols : place) * st_signal_rate(all->signal) / (double)length;
+}
+
+static double frequency_of(const results *all, const st_peak *peak) {
+    return peak->cycles * st_signal_rate(all->signal) / all->found->span;
+}
+
+static void write_number(st_dtype dtype, double number, char text[32]) {
+    const float narrow = (float)number;
+    st_format_element(dtype, dtype == ST_F32 ? (const void *)&narrow : &number, text);
+}
+
+static void write_result(const void *of, int64_t line, int32_t column, char text[32]) {
+    const results *all = of;
+    const int64_t row = line / all->signal->cols, place = line % all->signal->cols;
+    double real, imaginary;
+    column += !all->is_numbered;
+    if (column == 0) {
+        st_format_element(ST_I64, &row, text);
+    } else if (column == 1 && all->how->has_frequencies) {
+        write_number(ST_F64, frequency_at(all, place), text);
+    } else if (column == 1) {
+        st_format_element(ST_I64, &place, text);
+    } else {
+        st_signal_at(all->signal, row, place, &real, &imaginary);
+        write_number(all->signal->dtype, column == 2 ? real : imaginary, text);
+    }
+}
+
+/* Seven digits are more than a person reads, and fewer than rounding touches; --json has all. */
+static void write_peak(const void *of, int64_t line, int32_t column, char text[32]) {
+    const results *all = of;
+    const int64_t row = all->printed[line] / all->found->k;
+    const st_peak *peak = &all->found->peaks[all->printed[line]];
+    const double frequency = frequency_of(all, peak);
+    column += !all->is_numbered;
+    if (column == 0)
+        st_format_element(ST_I64, &row, text);
+    else
+        snprintf(text, 32, "%.7g", column == 1 ? frequency : column == 2 ? 1 / frequency : peak->amplitude);
+}
+
+/* ---- the ways out ---------------------------------------------------------------------------------------------------------- */
+
+static int finish_json(const results *all, st_json_writer *json) {
+    st_json_end_object(json);
+    if (st_json_finish(json) != ST_OK)
+        return ferror(stdout) ? st_sink_stdout_failed() : st_cli_fail(all->signal->command, "%s", st_last_message());
+    putchar('\n');
+    return ST_CLI_OK;
+}
+
+static void write_part(st_json_writer *json, const results *all, const char *key, int is_imaginary) {
+    st_json_key(json, key);
+    st_json_begin_array(json);
+    for (int64_t row = 0; row < all->rows; row++) {
+        st_json_begin_array(json);
+        for (int64_t place = 0; place < all->signal->cols; place++) {
+            double parts[2];
+            st_signal_at(all->signal, row, place, &parts[0], &parts[1]);
+            const float narrow = (float)parts[is_imaginary];
+            st_json_element(json, all->signal->dtype, all->signal->dtype == ST_F32 ? (const void *)&narrow : &parts[is_imaginary]);
+        }
+        st_json_end_array(json);
+    }
+    st_json_end_array(json);
+}
+
+static int print_json(const results *all) {
+    st_json_writer json;
+    st_json_start(&json, st_sink_json_print, NULL);
+    st_json_begin_object(&json);
+    st_json_member_integer(&json, "rows", all->rows);
+    if (all->how->segment > 0) {
+        st_json_key(&json, "frequencies");
+        st_json_begin_array(&json);
+        for (int64_t place = 0; place < all->signal->cols; place++) st_json_element(&json, ST_F64, &(double){frequency_at(all, place)});
+        st_json_end_array(&json);
+    }
+    write_part(&json, all, all->signal->is_complex ? "real" : all->how->segment > 0 ? "densities" : "values", 0);
+    if (all->signal->is_complex) write_part(&json, all, "imaginary", 1);
+    return finish_json(all, &json);
+}
+
+static int print_peaks_json(const results *all) {
+    st_json_writer json;
+    st_json_start(&json, st_sink_json_print, NULL);
+    st_json_begin_object(&json);
+    st_json_member_integer(&json, "rows", all->rows);
+    st_json_key(&json, "peaks");
+    st_json_begin_array(&json);
+    for (int64_t row = 0; row < all->rows; row++) {
+        st_json_begin_array(&json);
+        for (int64_t i = 0; i < all->found->counts[row]; i++) {
+            const st_peak *peak = &all->found->peaks[row * all->found->k + i];
+            const double frequency = frequency_of(all, peak);
+            st_json_begin_object(&json);
+            st_json_member_number(&json, "frequency", frequency);
+            st_json_member_number(&json, "period", 1 / frequency);
+            st_json_member_number(&json, "amplitude", peak->amplitude);
+            st_json_end_object(&json);
+        }
+        st_json_end_array(&json);
+    }
+    st_json_end_array(&json);
+    return finish_json(all, &json);
+}
+
+static int write_file(const st_results *how, const st_signal *signal) {
+    st_npy_writer *writer = NULL;
+    st_status status = (signal->is_complex ? st_npy_create_complex : st_npy_create)(NULL, how->output, signal->dtype, signal->dims,
+                                                                                    signal->shape, &writer);
+    if (status == ST_OK) status = st_npy_append(writer, signal->numbers, signal->outer * signal->cols * signal->inner);
+    if (status == ST_OK)
+        status = st_npy_commit(writer);
+    else
+        st_npy_discard(writer);
+    return status == ST_OK ? ST_CLI_OK : st_cli_fail(signal->command, "%s", st_last_message());
+}
+
+int st_results_put_signal(const st_results *how, const st_signal *signal) {
+    const results all = {.how = how, .signal = signal, .is_numbered = signal->dims > 1, .rows = signal->outer * signal->inner};
+    if (how->output) return write_file(how, signal);
+    if (how->json) return print_json(&all);
+    const char *const names[] = {"row", how->has_frequencies ? "frequency" : "position",
+                                 signal->is_complex ? "real"
+                                 : how->segment > 0 ? "density"
+                                                    : "value",
+                                 "imaginary"};
+    st_columns columns = {
+        .count = 2 + signal->is_complex + all.is_numbered, .lines = all.rows * signal->cols, .write = write_result, .of = &all};
+    memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
+    return st_columns_print(&columns);
+}
+
+/* ---- peaks ----------------------------------------------------------------------------------------------------------------- */
+
+int st_results_put_peaks(const st_results *how, const st_signal *signal, const st_peaks *peaks) {
+    static const char *const names[] = {"row", "frequency", "period", "amplitude"};
+    results all = {.how = how, .signal = signal, .is_numbered = signal->dims > 1, .rows = st_signal_rows(signal), .found = peaks};
+    if (how->json) return print_peaks_json(&all);
+    st_columns columns = {.count = 3 + all.is_numbered, .write = write_peak, .of = &all};
+    memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
+    all.printed = calloc((size_t)(all.rows * peaks->k) + 1, sizeof *all.printed);
+    if (all.printed == NULL) return st_signal_no_memory(signal);
+    for (int64_t row = 0; row < all.rows; row++)
+        for (int64_t i = 0; i < peaks->counts[row]; i++) all.printed[columns.lines++] = row * peaks->k + i;
+    const int status = st_columns_print(&columns);
+    free(all.printed);
+    return status;
+}

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* table_signal.c - columns of a table as the rows of a signal. The file is read once for each, so that each is read as it would be alone.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "fft/signal.h"
+#include "options.h"
+
+/* Whether the table has a column that is called so, or stands there. */
+static int has_column(const st_input *table, const char *column) {
+    st_delimited_options options = table->options.text;
+    st_delimited *reader = NULL;
+    options.column = column;
+    const st_status status = st_delimited_open(NULL, table->options.path, &options, &reader);
+    if (status == ST_OK) st_delimited_close(reader);
+    return status != ST_E_ARGUMENT;
+}
+
+/*
+ * Ends a list behind its first column: the longest piece up to a comma or the end that is a name, or else the first piece. Returns the
+ * others; NULL: there are none.
+ */
+static char *cut_first(const st_input *table, char *list) {
+    char *rest = NULL;
+    for (char *comma; (comma = strrchr(list, ',')) != NULL && !has_column(table, list); rest = comma + 1) {
+        if (rest != NULL) rest[-1] = ',';
+        *comma = '\0';
+    }
+    return rest;
+}
+
+/* Takes a column's numbers as the signal's next row. */
+static int append(st_signal *signal, const st_input *input, st_signal *column, int64_t rows) {
+    const int64_t cols = column->shape[0];
+    if (rows > 0 && cols != signal->shape[signal->dims - 1])
+        return st_cli_fail(signal->command, "%s: column %s has %lld numbers, and %s has %lld; say by --header whether line 1 has names",
+                           input->name, input->about.column, (long long)cols, signal->names[0], (long long)signal->shape[signal->dims - 1]);
+    double *const numbers = realloc(rows > 0 ? signal->numbers : column->numbers, (size_t)((rows + 1) * cols + 1) * sizeof *numbers);
+    if (numbers == NULL) return st_signal_no_memory(signal);
+    if (rows == 0)
+        column->numbers = NULL;
+    else if (cols > 0)
+        memcpy(numbers + rows * cols, column->numbers, (size_t)cols * sizeof *numbers);
+    st_signal_take_rows(signal, numbers, rows + 1, cols);
+    snprintf(signal->names[rows], sizeof signal->names[rows], "%s", input->about.column);
+    return ST_CLI_OK;
+}
+
+static int read_column(st_signal *signal, const st_input *table, const char *name, int64_t rows) {
+    st_input_options options = table->options;
+    st_signal column = {.command = signal->command};
+    st_input input;
+    options.text.column = name;
+    options.format = ST_INPUT_FORMAT_TEXT;
+    options.defers_text = 0;
+    int status = st_input_open(&input, &options);
+    if (status == ST_CLI_OK) status = st_signal_read(&column, &input);
+    if (status == ST_CLI_OK) status = append(signal, &input, &column, rows);
+    st_signal_free(&column);
+    st_input_close(&input);
+    return status;
+}
+
+int st_signal_read_table(st_signal *signal, const st_input *table) {
+    char *const list = strdup(table->options.text.column);
+    int status = list != NULL ? ST_CLI_OK : st_signal_no_memory(signal);
+    int64_t rows = 0;
+    for (char *name = list, *rest; name != NULL && status == ST_CLI_OK; name = rest) {
+        rest = cut_first(table, name);
+        status = rows < ST_SIGNAL_COLUMNS ? read_column(signal, table, name, rows++)
+                                          : st_cli_usage(signal->command, "--column: names over %d columns", ST_SIGNAL_COLUMNS);
+    }
+    free(list);
+    return status;
+}

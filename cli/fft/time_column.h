@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* time_column.h - when the rows of a table were recorded. */
+#ifndef ST_CLI_TIME_COLUMN_H
+#define ST_CLI_TIME_COLUMN_H
+
+#include "fft/signal.h"
+
+/*
+ * Gives a signal that was read from the table its `time`, and its `places` where rows are uneven. column: what --time says, which gives
+ * the rate too; NULL: the first column, where that looks like times. Prints errors; exit status or ST_CLI_OK.
+ */
+int st_time_column_read(st_signal *signal, const st_input *table, const char *column);
+
+#endif

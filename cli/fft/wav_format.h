@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* wav_format.h - the bytes of a .wav file: RIFF, RIFX or RF64, with whole numbers of 8 to 32 bits or floats. They are untrusted. */
+#ifndef ST_CLI_WAV_FORMAT_H
+#define ST_CLI_WAV_FORMAT_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+typedef struct st_wav {
+    const unsigned char *samples; /* within the bytes: frame after frame, each with a sample for every channel */
+    size_t frames;
+    uint32_t channels, rate, sample_bytes;
+    int is_float, is_big_endian;
+    int is_cut; /* the file ends before its header says */
+} st_wav;
+
+/* Whether a file that begins so is one. 12 bytes tell. */
+int st_wav_begins(const void *bytes, size_t count);
+
+/* NULL, or why the file cannot be read, as the end of a sentence. */
+const char *st_wav_parse(const unsigned char *bytes, size_t count, st_wav *wav);
+
+/* A sample; whole numbers are scaled to [-1, 1). */
+double st_wav_sample(const st_wav *wav, size_t frame, uint32_t channel);
+
+#endif

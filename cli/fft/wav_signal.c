@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* wav_signal.c - a .wav file as a signal: a row for each channel, and its rate. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "commands.h"
+#include "fft/signal.h"
+#include "fft/wav_format.h"
+#include "interrupt.h"
+#include "options.h"
+
+/* Memory grows with what has really come. *bytes is the caller's whatever the answer. */
+static int read_all(const st_signal *signal, const st_input *input, FILE *file, unsigned char **bytes, size_t *count) {
+    for (size_t room = 1 << 16;; room *= 2) {
+        unsigned char *grown = realloc(*bytes, room);
+        if (grown == NULL) return st_signal_no_memory(signal);
+        *bytes = grown;
+        st_interrupt_wait_begin();
+        *count += fread(grown + *count, 1, room - *count, file);
+        st_interrupt_wait_end();
+        if (st_cli_interrupted()) return ST_CLI_INTERRUPTED;
+        if (ferror(file)) return st_cli_fail(signal->command, "%s: cannot be read: %s", input->name, strerror(errno));
+        if (*count < room) return ST_CLI_OK;
+    }
+}
+
+static int take(st_signal *signal, const st_input *input, const unsigned char *bytes, size_t count) {
+    st_wav wav;
+    const char *const trouble = st_wav_parse(bytes, count, &wav);
+    if (trouble != NULL) return st_cli_fail(signal->command, "%s: %s", input->name, trouble);
+    if (wav.is_cut) st_signal_note(signal, "%s ends before its header says; takes the %zu frames that it has", input->name, wav.frames);
+    double *const numbers = calloc(wav.frames * wav.channels + 1, sizeof *numbers);
+    if (numbers == NULL) return st_signal_no_memory(signal);
+    for (uint32_t channel = 0; channel < wav.channels; channel++)
+        for (size_t frame = 0; frame < wav.frames; frame++) numbers[channel * wav.frames + frame] = st_wav_sample(&wav, frame, channel);
+    st_signal_take_rows(signal, numbers, wav.channels, (int64_t)wav.frames);
+    signal->rate = wav.rate;
+    signal->is_in_seconds = 1;
+    return ST_CLI_OK;
+}
+
+int st_signal_read_wav(st_signal *signal, const st_input *input) {
+    unsigned char *bytes = NULL;
+    size_t count = 0;
+    FILE *file = strcmp(input->options.path, "-") == 0 ? stdin : fopen(input->options.path, "rb");
+    if (file == NULL) return st_cli_fail(signal->command, "%s: cannot open: %s", input->name, strerror(errno));
+    int status = read_all(signal, input, file, &bytes, &count);
+    if (file != stdin) fclose(file);
+    if (status == ST_CLI_OK) status = take(signal, input, bytes, count);
+    free(bytes);
+    return status;
+}
