@@ -76,7 +76,7 @@ static void tell_of_times(const wish *want, const st_signal *signal) {
     st_signal_note(signal, "rows are uneven: column %s has %lld times over %.0f steps of %.7g%s; %s%s", column, (long long)signal->cols,
                    signal->places[signal->cols - 1] + 1, step, unit,
                    are_used ? "they are taken at these times (--time none: as they stand)"
-                            : "they are taken as they stand, which moves frequencies (--peaks goes by their times)",
+                            : "they are taken as they stand, which moves frequencies (fitted --peaks go by their times)",
                    are_used ? hint : "");
 }
 
@@ -270,7 +270,7 @@ int st_cli_fft(int argc, char **argv) {
         {"real", 0, ST_OPTION_FLAG, NULL, "keep the real part of the result, as after --inverse where the signal\nwas real", &want.real, 0,
          0, NULL, NULL},
         {"axis", 0, ST_OPTION_NUMBER, "A", "transform along this axis of an array; default: -1, the last", &want.axis, -8, 7, NULL, NULL},
-        {"rate", 0, ST_OPTION_TEXT, "HZ", "numbers in a unit of time, such as 44100 a second, or 24 a day:\nfrequencies are told in these",
+        {"rate", 0, ST_OPTION_TEXT, "HZ", "rows in a unit of time, such as 44100 a second, or 24 a day:\nfrequencies are told in these",
          &want.rate_text, 0, 0, NULL, NULL},
         {"peaks", 0, ST_OPTION_NUMBER, "K", "list the K strongest frequencies, strongest first", &want.peaks, 1, INT32_MAX, NULL,
          &want.has_peaks},

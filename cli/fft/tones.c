@@ -26,6 +26,7 @@ typedef struct findings {
     double least; /* amplitude */
     int64_t count;
     st_tone_fit fit;
+    st_peak seen[MOST_FITS]; /* each as the windowed transform had it */
 } findings;
 
 int st_tone_search_open(st_tone_search *search, const st_signal *signal, st_context *context) {
@@ -118,12 +119,16 @@ static void fit_next(findings *all, int64_t k, double *numbers, double rounding)
     }
     const double cycles = has_pauses && !is_fixed ? find_fringe(all, k) : tone_at(line, k).cycles;
     search->is_taken[k] = 1;
+    all->seen[all->count] = tone_at(line, k);
     all->fit.tones[all->fit.count++] = (st_tone){.cycles = cycles, .is_fixed = is_fixed};
     st_tone_fit_improve(&all->fit, line, numbers, rounding, search->rest);
     all->count++;
     for (int32_t t = 0; t < all->fit.count; t++) {
         const st_tone *tone = &all->fit.tones[t];
-        search->found[all->count - all->fit.count + t] = (st_peak){tone->cycles, hypot(tone->cosine, tone->sine)};
+        const int64_t number = all->count - all->fit.count + t;
+        const st_peak fitted = {tone->cycles, hypot(tone->cosine, tone->sine)};
+        /* What the window hardly saw is no steady tone: the fit has taken up something at the line's ends, such as a drift that bends. */
+        search->found[number] = fitted.amplitude > 4 * all->seen[number].amplitude ? all->seen[number] : fitted;
     }
 }
 

@@ -34,6 +34,8 @@ static const char *read_format(const unsigned char *chunk, uint64_t size, st_wav
     wav->rate = (uint32_t)number_at(wav, chunk + 4, 4);
     wav->sample_bytes = frame / channels;
     wav->is_float = format == FLOATS;
+    const uint64_t filled = (number_at(wav, chunk + 14, 2) + 7) / 8; /* 24 bits may lie in 4 bytes */
+    if (filled != wav->sample_bytes && (filled != 3 || wav->sample_bytes != 4)) return "its header's bits do not fit its frames' bytes";
     if (wav->rate == 0) return "its header has a rate of 0";
     if (wav->is_float ? wav->sample_bytes != 4 && wav->sample_bytes != 8 : wav->sample_bytes > 4)
         return "its samples are neither whole numbers of 8 to 32 bits nor floats of 32 or 64";

@@ -43,9 +43,20 @@ static int judge_points(const st_plain_field *field) {
     return st_number_marks(field, &groups) == ST_MARKS_POINT ? FRACTION : NO_POINT;
 }
 
+/* Whether a number is written as instruments do that have a decimal comma: 1,000000E-03. */
+static int has_comma_and_exponent(const st_plain_field *field) {
+    static const st_cell_rules commas = {.cells = ST_CELLS_NUMBERS, .decimal = ','};
+    double value;
+    uint32_t rest;
+    if (memchr(field->text, ',', field->length) == NULL) return 0;
+    if (memchr(field->text, 'e', field->length) == NULL && memchr(field->text, 'E', field->length) == NULL) return 0;
+    return st_cell_read(&commas, field->text, field->length, &value, &rest) == ST_CELL_NUMBER;
+}
+
 static void look_at(const st_plain_field *field, int is_own, seen *found) {
     char groups = 0;
-    const int marks = st_number_marks(field, &groups), points = judge_points(field);
+    const int marks = has_comma_and_exponent(field) ? ST_MARKS_DECIMAL_COMMA : st_number_marks(field, &groups),
+              points = judge_points(field);
     found->decimal_commas += marks == ST_MARKS_DECIMAL_COMMA;
     found->thousands_commas += marks == ST_MARKS_THOUSANDS_COMMA;
     if (groups != 0) found->groups = groups;

@@ -96,6 +96,25 @@ def test_times_that_are_irregular_fall_or_pause():
         np.testing.assert_allclose(found, [(17.31, 3)], rtol=1e-8)
 
 
+def test_times_as_loggers_write_them():
+    rows, few = np.arange(4000), np.flatnonzero(np.random.default_rng(3).random(4000) > 0.6)
+    moments = [datetime.datetime(2024, 1, 31, 23, 30) + datetime.timedelta(seconds=int(i)) for i in rows]
+    for times, places, rate in (([f"{i / 400:.3f}" for i in rows], rows, 400), ([f"{i / 800:.3f}" for i in rows], rows, 800),
+                                (few / 100, few, 100), ([each.strftime("%Y%m%d%H%M%S") for each in moments], rows, 1),
+                                ([each.strftime("%H:%M:%S") for each in moments], rows, 1)):
+        found = peaks("-c", "x", "--time", "t", "--peaks", 3, text=table(t=times, x=np.sin(TURN * 0.4 * places)))[0]
+        np.testing.assert_allclose(found, [(0.4 * rate, 1)], rtol=2e-4)
+    assert "add --time t" in peaks("-c", "x", "--peaks", 1, text=table(t=few, x=np.sin(few)))[1]
+    text = "t;x\n" + "".join(f"{i / 1000:.6E};{np.sin(TURN * 0.05 * i):.6E}\n" for i in range(500)).replace(".", ",")
+    np.testing.assert_allclose(peaks("-c", "x", "--time", "t", "--peaks", 1, text=text)[0], [(50, 1)], rtol=1e-6)
+
+
+def test_a_drift_that_bends_makes_no_tones_far_from_it():
+    t = np.arange(4000) / 1000
+    found = peaks("--rate", 1000, "--peaks", 8, text=table(x=5 * np.exp(-t) + 0.1 * np.sin(TURN * 50 * t)))[0]
+    np.testing.assert_allclose(found[(found[:, 0] > 5) & (found[:, 1] > 1e-4)], [(50, 0.1)], rtol=0.02)
+
+
 def test_first_columns_that_change_nothing():
     days = [datetime.date(2023, 1, 1) + datetime.timedelta(i) for i in range(700)]
     x = np.sin(TURN * np.arange(700) / 7.3)
@@ -156,7 +175,8 @@ def test_sound_of_other_kinds():
         assert np.array_equal(samples_of(riff(3, 2, width, x.astype(f"{order}f{width}").tobytes(), size, order)), x)
     assert "takes the 2 frames" in run("fft", "-", input=riff(1, 1, 2, bytes(5), 100), check=0).err
     for content, words in ((riff(7, 1, 1, b"ab"), "compressed"), (riff(1, 0, 2, b"ab"), "no channels"), (riff(3, 1, 2, b"ab"), "neither"),
-                           (riff(1, 1, 2, b""), "no numbers"), (riff(1, 1, 2, b"ab")[:40], "cut short")):
+                           (riff(1, 1, 2, b""), "no numbers"), (sound(np.ones((4, 1)), 4).replace(b"\4\0 \0", b"\4\0\20\0"), "do not fit"),
+                           (riff(1, 1, 2, b"ab")[:40], "cut short")):
         assert words in error("fft", "-", input=content, status=1)
     assert ".wav file" in error("fft", "-c", 1, "-", input=riff(1, 1, 2, b"ab"), status=2)
 

@@ -269,3 +269,10 @@ def test_cosine_transforms_name_scipy_where_it_lacks(monkeypatch):
     monkeypatch.setitem(sys.modules, "scipy.fft", None)
     with pytest.raises(ImportError, match="dct is SciPy's.*pip install scipy"):
         fft.dct([1.0])
+
+
+def test_set_workers(monkeypatch):
+    monkeypatch.setattr(st._engine, "fourier", lambda *arguments: arguments[6])
+    with fft.set_workers(3):
+        assert (fft.get_workers(), fft.fft([1]), fft.fft([1], workers=2)) == (3, 3, 2)
+    assert (fft.get_workers(), fft.fft([1])) == (st.get_num_threads(), 0)

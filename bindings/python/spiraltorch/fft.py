@@ -18,6 +18,8 @@ The module is also a backend of SciPy's: scipy.fft.set_global_backend(spiraltorc
 """
 from __future__ import annotations
 
+import contextlib
+import contextvars
 import importlib
 import math
 import operator
@@ -30,9 +32,9 @@ from .elements import numpy
 from .recording import is_followed
 
 __all__ = [
-    "dct", "dctn", "dfrft", "differint", "dst", "dstn", "fft", "fft2", "fftfreq", "fftn", "fftshift", "fht", "fhtoffset", "frft", "hfft",
-    "hfft2", "hfftn", "idct", "idctn", "idst", "idstn", "ifft", "ifft2", "ifftn", "ifftshift", "ifht", "ihfft", "ihfft2", "ihfftn", "irfft",
-    "irfft2", "irfftn", "next_fast_len", "prev_fast_len", "rfft", "rfft2", "rfftfreq", "rfftn",
+    "dct", "dctn", "dfrft", "differint", "dst", "dstn", "fft", "fft2", "fftfreq", "fftn", "fftshift", "fht", "fhtoffset", "frft",
+    "get_workers", "hfft", "hfft2", "hfftn", "idct", "idctn", "idst", "idstn", "ifft", "ifft2", "ifftn", "ifftshift", "ifht", "ihfft",
+    "ihfft2", "ihfftn", "irfft", "irfft2", "irfftn", "next_fast_len", "prev_fast_len", "rfft", "rfft2", "rfftfreq", "rfftn", "set_workers",
 ]
 
 _Array = typing.Any
@@ -89,6 +91,24 @@ def _count(workers: int) -> int:
     return workers if workers > 0 else workers + 1 + most
 
 
+_workers = contextvars.ContextVar("workers", default=0)
+
+
+@contextlib.contextmanager
+def set_workers(workers: int) -> typing.Iterator[None]:
+    """Within ``with set_workers(n):`` this thread's transforms take n threads, where they are not given workers."""
+    before = _workers.set(_count(_integer(workers, "workers")))
+    try:
+        yield
+    finally:
+        _workers.reset(before)
+
+
+def get_workers() -> int:
+    """The threads of a large transform that is not given workers."""
+    return _workers.get() or _engine.get_num_threads()
+
+
 def _check_plan(plan: typing.Any) -> None:
     if plan is not None:
         raise NotImplementedError("plan: Passing a precomputed plan is not yet supported; transforms are kept for the next call anyway")
@@ -130,7 +150,7 @@ def _deliver(made: _Array, out: _Array) -> _Array:
 
 def _lines(what: int, x: _Array, n: typing.Any, axis: typing.Any, norm: _Norm, overwrite_x: bool, workers: typing.Optional[int],
            device: _Device, out: _Array) -> _Array:
-    threads = 0 if workers is None else _count(workers)
+    threads = _workers.get() if workers is None else _count(workers)
     if out is not None:
         _check_out(out)
         x = x if type(x) is numpy.ndarray else _ready(what, x)
@@ -321,7 +341,7 @@ def differint(x: _Array, order: float, step: float = 1.0, axis: int = -1, *, met
 
 
 def _turned(what: int, x: _Array, order: float, step: float, axis: int, workers: typing.Optional[int]) -> _Array:
-    threads = 0 if workers is None else _count(workers)
+    threads = _workers.get() if workers is None else _count(workers)
     axis = _integer(axis, "axis")
     made = _engine.fourier(what, x, None, axis, None, False, threads, order, step, None, None)
     return made if made is not NotImplemented else _convert(what, x, None, axis, None, False, threads, order, step, None, None)
