@@ -106,6 +106,20 @@ ST_API st_status st_value_backward(st_value *loss);
 ST_API st_status st_value_backward_from(st_value *value, const st_tensor *gradient);
 
 /*
+ * The gradients of `value` by `count` inputs, as values: parameters, variables, and results of operations. by: the gradient by value, of
+ * its shape; NULL: 1, for a single number. gradients[i] is NULL where inputs[i] did not go into value. No other gradient changes, and
+ * nothing is calculated for what leads to none of the inputs.
+ *
+ * Where the tape records, the gradients are recorded, too, and have gradients: those of g . v are a Hessian's product with v. Else
+ * (st_tape_set_recording) they are constants, with the bits and the speed of st_value_backward, and a held tape lets go of the way back
+ * as it does there. A tape does not notice that parameters have moved: use what was recorded before they do.
+ *
+ * ST_E_ARGUMENT: a shape, or value or an input has no gradient; ST_E_UNSUPPORTED names an st_apply without record_backward; ST_E_STATE;
+ * ST_E_MEMORY; or the tape's first mistake. What is not finite passes.
+ */
+ST_API st_status st_value_differentiate(st_value *value, st_value *by, int32_t count, st_value *const *inputs, st_value **gradients);
+
+/*
  * A value's tensor, to read while the value lives; and its gradient, for parameters and variables: NULL where none was found yet. It is
  * to be read until the next backward call, step or clear. ST_E_ARGUMENT, or the tape's first mistake.
  */
@@ -286,6 +300,11 @@ typedef struct st_apply {
     st_status (*backward)(void *user, int32_t count, const st_tensor *const *inputs, const st_tensor *output, const st_tensor *gradient,
                           st_tensor *const *gradients);
     void (*release)(void *user); /* when the value ends; NULL: nothing to do */
+    /*
+     * For st_value_differentiate on a tape that records: the gradient by inputs[input] from that by output, written with operations, whose
+     * results need no release. It returns NULL where there is none. NULL: the gradient has no gradient.
+     */
+    st_value *(*record_backward)(void *user, int32_t count, st_value *const *inputs, st_value *output, st_value *gradient, int32_t input);
 } st_apply;
 
 /* The result has dtype 0 for the tape's, or ST_I64, and this shape. */

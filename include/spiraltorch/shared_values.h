@@ -72,6 +72,13 @@ ST_API st_status st_value_lend(st_value *value);
 ST_API st_status st_value_share_gradient(st_value *value, st_value **gradient);
 
 /*
+ * st_value_backward, or with `by` st_value_backward_from, whose gradients are recorded: st_value_share_gradient gives them with their
+ * history. They hold their variables until st_value_forget_gradient. For tapes whose option `held` is set; parameters of models get
+ * nothing. Errors as st_value_differentiate.
+ */
+ST_API st_status st_value_backward_recorded(st_value *value, st_value *by);
+
+/*
  * For changes in place that are recorded, whose result `by` has elements of its own: the caller goes on with it in place of `value`. All
  * others that share the elements of value have old ones, and are refused from now on, by ST_E_STATE. ST_E_ARGUMENT: they are those of a
  * variable, which no operation changes.

@@ -2,8 +2,9 @@
 /* apply.c - operations that others bring along: users, and rooms above this one. */
 #include <string.h>
 
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
+#include "base/sized.h"
 
 typedef struct own_operation {
     st_operation operation; /* first: the value points here */
@@ -37,19 +38,30 @@ static void back_apply(st_value *value) {
     if (status != ST_OK) note(value->tape, apply->name, status);
 }
 
+static st_value *apply_rule(st_value *y, st_value *dy, int32_t input) {
+    const st_apply *apply = &own_of(y)->apply;
+    st_value *inputs[ST_APPLY_INPUTS] = {NULL};
+    for (int32_t i = 0; i < y->input_count; i++) inputs[i] = st_input_of(y, i);
+    st_value *made = apply->record_backward(apply->user, y->input_count, inputs, y, dy, input);
+    if (made == NULL || (made->tape == y->tape && (st_is_mistake(made) || st_same_shape(made, inputs[input])))) return made;
+    return st_mistake(y->tape, apply->name, ST_E_ARGUMENT, "record_backward gave no value of this tape in the shape of input %d", input);
+}
+
 static void release_apply(st_value *value) {
     own_operation *own = (own_operation *)(void *)(uintptr_t)value->operation;
     if (own->apply.release != NULL) own->apply.release(own->apply.user);
     st_give(value->tape, own);
 }
 
-st_value *st_value_apply(const st_apply *apply, int32_t count, st_value *const *inputs, st_dtype dtype, int32_t axes,
+st_value *st_value_apply(const st_apply *given, int32_t count, st_value *const *inputs, st_dtype dtype, int32_t axes,
                          const int64_t *shape) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (apply == NULL || apply->struct_size != sizeof *apply || apply->forward == NULL || apply->name == NULL || inputs == NULL ||
-        count < 1 || count > ST_APPLY_INPUTS) {
+    st_apply read;
+    const st_apply *const apply = &read;
+    if (given == NULL || ST_SIZED_READ(st_apply, &read, given, "apply") != ST_OK || apply->forward == NULL || apply->name == NULL ||
+        inputs == NULL || count < 1 || count > ST_APPLY_INPUTS) {
         st_fail(ST_E_ARGUMENT, "apply: it needs struct_size, a name and a forward function, and 1 to %d inputs", ST_APPLY_INPUTS);
         for (int32_t i = 0; inputs != NULL && i < count && i < ST_APPLY_INPUTS; i++)
             if (inputs[i] != NULL && inputs[i]->tape != NULL)
@@ -59,7 +71,7 @@ st_value *st_value_apply(const st_apply *apply, int32_t count, st_value *const *
     }
     if (!st_inputs_ready(apply->name, count, count, inputs, UINT32_MAX, &tape, &result)) return result;
     /* The value gets what it has to release once it is there; before, the caller's own is released here. */
-    const st_operation plain = {apply->name, apply->backward != NULL ? back_apply : NULL, NULL};
+    const st_operation plain = {.name = apply->name, .back = apply->backward != NULL ? back_apply : NULL};
     own_operation *own = st_take(tape, apply->name, sizeof *own);
     if (own != NULL) result = st_record(tape, &plain, count, inputs, dtype, axes, shape);
     if (own == NULL || st_is_mistake(result)) {
@@ -67,7 +79,7 @@ st_value *st_value_apply(const st_apply *apply, int32_t count, st_value *const *
         if (apply->release != NULL) apply->release(apply->user);
         return &tape->mistaken;
     }
-    *own = (own_operation){{apply->name, plain.back, release_apply}, *apply};
+    *own = (own_operation){{apply->name, plain.back, release_apply, apply->record_backward != NULL ? apply_rule : NULL, NULL}, *apply};
     result->operation = &own->operation;
     const st_tensor *tensors[ST_APPLY_INPUTS];
     for (int32_t i = 0; i < count; i++) tensors[i] = &inputs[i]->tensor;

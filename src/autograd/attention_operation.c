@@ -6,7 +6,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 
 enum { BLOCK = 64 };
@@ -157,7 +157,7 @@ static void back_attention(st_value *value) {
     st_give(tape, a.workspaces);
 }
 
-static const st_operation attention_operation = {"attention", back_attention, NULL};
+static const st_operation attention_operation = {.name = "attention", .back = back_attention, .formula = st_attention_formula};
 
 st_value *st_value_attention(st_value *q, st_value *k, st_value *v, int32_t heads, int32_t causal) {
     ST_PLAIN_FLOATS;

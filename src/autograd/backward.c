@@ -8,8 +8,21 @@
 
 /* ---- gradients -------------------------------------------------------------------------------------------------------- */
 
+/* A gradient with a history is read by ways back: what is added goes to a copy. 0: there was no memory. */
+static int leave_recorded(st_value *input, size_t bytes) {
+    if (input->shared_gradient == NULL || !input->shared_gradient->wants_gradient) return 1;
+    void *copy = st_take(input->tape, "gradient", bytes);
+    if (copy == NULL) return 0;
+    memcpy(copy, input->gradient.elements, bytes);
+    st_gradient_give(input);
+    input->gradient.elements = copy;
+    input->gradient.data = input->tensor.dtype == ST_F32 ? copy : NULL;
+    return 1;
+}
+
 static void *gradient_memory(st_tape *tape, st_value *input) {
     const size_t bytes = st_count_of(input) * (size_t)st_dtype_size(input->tensor.dtype);
+    if (!leave_recorded(input, bytes)) return NULL;
     if (input->gradient.elements == NULL) {
         void *memory = input->tape != NULL ? st_take(tape, "gradient", bytes) : st_allocate(&input->tensor.resources->host, bytes);
         if (memory == NULL) st_mistake(tape, "gradient", ST_E_MEMORY, "no memory for %zu bytes", bytes);
@@ -193,6 +206,22 @@ static void drop_gradient(st_value *value) {
     value->gradient.elements = NULL;
 }
 
+int st_way_is_open(const st_value *value) {
+    if (value->is_spent)
+        st_mistake(value->tape, "backward", ST_E_STATE, "part of the way back was gone already, and its memory let go; calculate it again");
+    if (value->operation != NULL && value->operation->back != NULL && is_outdated(value))
+        st_mistake(value->tape, value->operation->name, ST_E_STATE,
+                   "elements that its gradient needs were changed in place since; calculate it again, or change them after backward");
+    return value->tape->mistake == ST_OK;
+}
+
+void st_way_back(st_value *value) {
+    bound(value->tape, value);
+    value->operation->back(value);
+    st_reserve_give(&value->tape->reserve, value->gradient.elements);
+    value->gradient.elements = NULL;
+}
+
 static int has_mistake(const st_tape *tape) { return tape->mistake != ST_OK || (tape->peer != NULL && tape->peer->mistake != ST_OK); }
 
 /*
@@ -223,17 +252,9 @@ static const st_operation *go_back(st_value *from, int blame) {
         st_tape *tape = value->tape;
         if (has_mistake(tape)) drop_gradient(value);
         if (has_mistake(tape) || blamed != NULL || value->gradient.elements == NULL) continue;
-        if (value->is_spent)
-            st_mistake(tape, "backward", ST_E_STATE, "part of the way back was gone already, and its memory let go; calculate it again");
-        if (value->operation != NULL && value->operation->back != NULL && is_outdated(value))
-            st_mistake(tape, value->operation->name, ST_E_STATE,
-                       "elements that its gradient needs were changed in place since; calculate it again, or change them after backward");
-        if (tape->mistake != ST_OK) drop_gradient(value);
+        if (!st_way_is_open(value)) drop_gradient(value);
         if (tape->mistake != ST_OK || value->operation == NULL || value->operation->back == NULL) continue;
-        bound(tape, value);
-        value->operation->back(value);
-        st_reserve_give(&tape->reserve, value->gradient.elements);
-        value->gradient.elements = NULL;
+        st_way_back(value);
         for (int32_t i = 0; blame && i < value->input_count; i++)
             if (value->inputs[i] != NULL && !all_finite(tape->kernels, &value->inputs[i]->gradient)) blamed = value->operation;
         if (tape->options.held && !tape->retains) forget_way(value);
@@ -289,15 +310,29 @@ static st_status start(st_value *value, const st_tensor *gradient) {
     return ST_OK;
 }
 
-static st_status backward(st_value *value, const st_tensor *gradient) {
-    st_tape *tape = value->tape;
+static st_status usable(const st_value *value) {
+    if (value == NULL) return st_fail(ST_E_ARGUMENT, "value is NULL; the first operation had no tape");
+    if (value->tape == NULL) return st_fail(ST_E_ARGUMENT, "value is a parameter; a loss is made of some");
+    if (value->tape->mistake != ST_OK) return st_tape_status(value->tape);
+    return st_is_mistake(value) ? st_fail(ST_E_STATE, "value was made before the tape was cleared") : ST_OK;
+}
+
+st_status st_way_begins(const st_value *value) {
+    const st_status status = usable(value);
+    if (status != ST_OK) return status;
     if (value->is_spent)
         return st_fail(ST_E_STATE, "the way back from this value was gone already, and its memory let go; calculate it again");
-    if (!value->wants_gradient)
-        return st_fail(ST_E_ARGUMENT,
-                       "nothing that this value was made from has a gradient: no parameter or variable, or the tape is not in training");
+    if (value->wants_gradient) return ST_OK;
+    return st_fail(ST_E_ARGUMENT,
+                   "nothing that this value was made from has a gradient: no parameter or variable, or the tape is not in training");
+}
+
+static st_status backward(st_value *value, const st_tensor *gradient) {
+    st_tape *tape = value->tape;
+    st_status status = st_way_begins(value);
+    if (status != ST_OK) return status;
     if (!tape->options.any && !all_finite(tape->kernels, &value->tensor)) return blame_value(tape, value);
-    st_status status = start(value, gradient);
+    status = start(value, gradient);
     if (status != ST_OK) return status;
     go_back(value, 0);
     if (has_mistake(tape)) return st_tape_status(tape->mistake != ST_OK ? tape : tape->peer);
@@ -316,13 +351,6 @@ static st_status backward(st_value *value, const st_tensor *gradient) {
     for_parameters(value, forget);
     return st_fail(ST_E_RANGE, "a gradient is not finite: it comes from %s; gradients are forgotten, and parameters as they were",
                    blamed != NULL ? blamed->name : "several backward calls together");
-}
-
-static st_status usable(const st_value *value) {
-    if (value == NULL) return st_fail(ST_E_ARGUMENT, "value is NULL; the first operation had no tape");
-    if (value->tape == NULL) return st_fail(ST_E_ARGUMENT, "value is a parameter; a loss is made of some");
-    if (value->tape->mistake != ST_OK) return st_tape_status(value->tape);
-    return st_is_mistake(value) ? st_fail(ST_E_STATE, "value was made before the tape was cleared") : ST_OK;
 }
 
 st_status st_value_backward(st_value *loss) {

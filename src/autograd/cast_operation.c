@@ -5,7 +5,7 @@
  * Joined tapes number their values together. So the way back, which goes along one tape, can take in the other from the first cast on that
  * it meets (go_back in backward.c): of both tapes the later value comes first, and has its whole gradient then.
  */
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 #include "spiraltorch/shared_values.h"
 
@@ -44,7 +44,9 @@ static void back_cast(st_value *value) {
     if (!x->tape->is_reached) x->tape->is_reached = 1;
 }
 
-static const st_operation cast_operation = {"cast", back_cast, NULL};
+static st_value *cast_rule(st_value *y, st_value *dy, int32_t input) { return st_value_cast(y->inputs[input]->tape, dy); }
+
+static const st_operation cast_operation = {.name = "cast", .back = back_cast, .rule = cast_rule};
 
 st_value *st_value_cast(st_tape *tape, st_value *x) {
     ST_PLAIN_FLOATS;

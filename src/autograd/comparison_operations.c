@@ -26,7 +26,7 @@ static void compare_some(void *argument, size_t first, size_t end) {
 }
 
 static const st_operation operations[] = {
-    [ST_IS_LESS] = {"less", NULL, NULL}, [ST_IS_LESS_OR_EQUAL] = {"less_equal", NULL, NULL}, [ST_IS_EQUAL] = {"equal", NULL, NULL}};
+    [ST_IS_LESS] = {.name = "less"}, [ST_IS_LESS_OR_EQUAL] = {.name = "less_equal"}, [ST_IS_EQUAL] = {.name = "equal"}};
 
 static st_value *compare(st_comparison how, st_value *a, st_value *b) {
     ST_PLAIN_FLOATS;

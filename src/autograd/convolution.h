@@ -14,8 +14,15 @@ typedef struct st_convolution {
     const char *x, *weight, *dy;                                 /* dy: the gradient by the result */
 } st_convolution;
 
+/* Of an image x, whose result is like y. */
+st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const st_value *weight, const st_value *y, int64_t stride,
+                                 int64_t padding);
+
 /* The result y of x; bias may be NULL. 0: there was no memory, and the mistake is on the tape. */
 int st_convolve(st_tape *tape, const st_convolution *c, const void *bias, char *y);
+
+/* The same without a bias, added to what is there with `add`. */
+void st_convolve_into(st_tape *tape, const st_convolution *c, char *y, int add);
 
 /* The same bits by registers that hold outputs, for the shapes where that is faster. */
 int st_is_better_by_outputs(const st_convolution *c);

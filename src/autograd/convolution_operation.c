@@ -20,6 +20,7 @@
 
 #include "autograd/convolution.h"
 #include "autograd/padded_planes.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 #include "tensor/pieces.h"
 #include "tensor/product_kernels.h"
@@ -30,9 +31,9 @@ static size_t least(size_t a, size_t b) { return a < b ? a : b; }
 static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / most; }
 static size_t lines_of_cache(size_t bytes) { return parts_of(bytes, CACHE_LINE) * CACHE_LINE; }
 
-static st_convolution convolution_of(const st_value *x, const st_value *weight, const st_value *y, int64_t stride, int64_t padding) {
+st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const st_value *weight, const st_value *y, int64_t stride,
+                                 int64_t padding) {
     const int64_t *in = x->tensor.shape, *by = weight->tensor.shape, *out = y->tensor.shape;
-    const st_tape *tape = y->tape;
     return (st_convolution){.tape = tape,
                             .kernels = st_image_kernels_for(tape->resources->isa, tape->options.dtype),
                             .images = (size_t)in[0],
@@ -470,8 +471,15 @@ void st_convolve_for_weights(st_tape *tape, const st_convolution *c, char *dw, i
 
 /* ---- the operation ---------------------------------------------------------------------------------------------------- */
 
+void st_convolve_into(st_tape *tape, const st_convolution *c, char *y, int add) {
+    const size_t count = c->images * c->outputs * c->out_height * c->out_width;
+    char *found = add ? st_take(tape, "conv2d", count * c->size) : y;
+    if (found != NULL && st_convolve(tape, c, NULL, found) && add) tape->kernels->add_scaled(count, 1, found, y, 1);
+    if (add) st_give(tape, found);
+}
+
 static void back_conv2d(st_value *value) {
-    st_convolution c = convolution_of(value->inputs[0], value->inputs[1], value, value->sizes[0], value->sizes[1]);
+    st_convolution c = st_convolution_of(value->tape, value->inputs[0], value->inputs[1], value, value->sizes[0], value->sizes[1]);
     int add_dw, add_db, add_dx;
     c.dy = value->gradient.elements;
     char *dw = st_gradient_of(value, 1, &add_dw), *db = st_gradient_of(value, 2, &add_db);
@@ -480,7 +488,7 @@ static void back_conv2d(st_value *value) {
     if (dx != NULL) st_convolve_back(value->tape, &c, dx, add_dx);
 }
 
-static const st_operation conv2d_operation = {"conv2d", back_conv2d, NULL};
+static const st_operation conv2d_operation = {.name = "conv2d", .back = back_conv2d, .rule = st_conv2d_rule};
 
 st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding) {
     ST_PLAIN_FLOATS;
@@ -509,7 +517,7 @@ st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t
     if (st_is_mistake(result) || st_count_of(result) == 0) return result;
     result->sizes[0] = stride;
     result->sizes[1] = padding;
-    const st_convolution c = convolution_of(x, weight, result, stride, padding);
+    const st_convolution c = st_convolution_of(tape, x, weight, result, stride, padding);
     return st_convolve(tape, &c, bias != NULL ? bias->tensor.elements : NULL, result->tensor.elements) ? st_finish(result)
                                                                                                        : &tape->mistaken;
 }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "autograd/broadcast.h"
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 
 /* ---- one value -------------------------------------------------------------------------------------------------------- */
@@ -43,14 +43,24 @@ static void back_unary(st_value *value) {
     if (p.out != NULL) st_share(p.tape, st_count_of(value), cost_of(p.kind), backward_pass, &p);
 }
 
+#define UNARY(NAME)                                                                                                                        \
+    { .name = (NAME), .back = back_unary, .rule = st_unary_rule }
 static const st_operation unary_operations[] = {
-    [ST_SCALED] = {"scale", back_unary, NULL},  [ST_EXP] = {"exp", back_unary, NULL},
-    [ST_LOG] = {"log", back_unary, NULL},       [ST_SQRT] = {"sqrt", back_unary, NULL},
-    [ST_TANH] = {"tanh", back_unary, NULL},     [ST_SIGMOID] = {"sigmoid", back_unary, NULL},
-    [ST_RELU] = {"relu", back_unary, NULL},     [ST_GELU] = {"gelu", back_unary, NULL},
-    [ST_SILU] = {"silu", back_unary, NULL},     [ST_ABSOLUTE] = {"abs", back_unary, NULL},
-    [ST_CLAMPED] = {"clamp", back_unary, NULL}, [ST_SINE] = {"sin", back_unary, NULL},
-    [ST_COSINE] = {"cos", back_unary, NULL},    [ST_GELU_TANH] = {"gelu_tanh", back_unary, NULL},
+    [ST_SCALED] = UNARY("scale"),
+    [ST_EXP] = UNARY("exp"),
+    [ST_LOG] = UNARY("log"),
+    [ST_SQRT] = UNARY("sqrt"),
+    [ST_TANH] = UNARY("tanh"),
+    [ST_SIGMOID] = UNARY("sigmoid"),
+    [ST_RELU] = UNARY("relu"),
+    [ST_GELU] = UNARY("gelu"),
+    [ST_SILU] = UNARY("silu"),
+    [ST_ABSOLUTE] = UNARY("abs"),
+    [ST_CLAMPED] = UNARY("clamp"),
+    [ST_SINE] = UNARY("sin"),
+    [ST_COSINE] = UNARY("cos"),
+    [ST_GELU_TANH] = UNARY("gelu_tanh"),
+    [ST_NORMAL] = UNARY("gelu's gradient"),
 };
 
 static st_value *unary(st_unary kind, st_value *x, double first, double second) {
@@ -79,6 +89,7 @@ st_value *st_value_sigmoid(st_value *x) { return unary(ST_SIGMOID, x, 0, 0); }
 st_value *st_value_relu(st_value *x) { return unary(ST_RELU, x, 0, 0); }
 st_value *st_value_gelu(st_value *x) { return unary(ST_GELU, x, 0, 0); }
 st_value *st_value_gelu_tanh(st_value *x) { return unary(ST_GELU_TANH, x, 0, 0); }
+st_value *st_normal_share(st_value *x) { return unary(ST_NORMAL, x, 0, 0); }
 st_value *st_value_silu(st_value *x) { return unary(ST_SILU, x, 0, 0); }
 st_value *st_value_abs(st_value *x) { return unary(ST_ABSOLUTE, x, 0, 0); }
 st_value *st_value_sin(st_value *x) { return unary(ST_SINE, x, 0, 0); }
@@ -148,10 +159,11 @@ static void back_binary(st_value *value) {
     }
 }
 
+#define BINARY(NAME)                                                                                                                       \
+    { .name = (NAME), .back = back_binary, .rule = st_binary_rule }
 static const st_operation binary_operations[] = {
-    [ST_PLUS] = {"add", back_binary, NULL},    [ST_MINUS] = {"subtract", back_binary, NULL}, [ST_TIMES] = {"multiply", back_binary, NULL},
-    [ST_OVER] = {"divide", back_binary, NULL}, [ST_LARGER] = {"maximum", back_binary, NULL}, [ST_SMALLER] = {"minimum", back_binary, NULL},
-    [ST_POWER] = {"pow", back_binary, NULL},
+    [ST_PLUS] = BINARY("add"),       [ST_MINUS] = BINARY("subtract"),  [ST_TIMES] = BINARY("multiply"), [ST_OVER] = BINARY("divide"),
+    [ST_LARGER] = BINARY("maximum"), [ST_SMALLER] = BINARY("minimum"), [ST_POWER] = BINARY("pow"),
 };
 
 static st_value *binary(st_binary kind, st_value *a, st_value *b) {
@@ -237,7 +249,7 @@ static void back_where(st_value *value) {
     }
 }
 
-static const st_operation where_operation = {"where", back_where, NULL};
+static const st_operation where_operation = {.name = "where", .back = back_where, .rule = st_where_rule};
 
 st_value *st_value_where(st_value *condition, st_value *a, st_value *b) {
     ST_PLAIN_FLOATS;

@@ -5,6 +5,7 @@
  */
 #include <string.h>
 
+#include "autograd/recorded.h"
 #include "autograd/row_users.h"
 #include "base/memory.h"
 #include "base/plain_floats.h"
@@ -192,7 +193,8 @@ static void back_expert_linear(st_value *value) {
     close_passing(&p);
 }
 
-static const st_operation expert_linear_operation = {"expert_linear", back_expert_linear, NULL};
+static const st_operation expert_linear_operation = {
+    .name = "expert_linear", .back = back_expert_linear, .formula = st_expert_linear_formula};
 
 static int fits(st_tape *tape, const st_value *x, const st_value *weight, const st_value *bias, const st_value *indices) {
     const int32_t axes = x->tensor.axes;

@@ -2,7 +2,7 @@
 /* gather_operation.c - elements of rows by their columns. */
 #include <string.h>
 
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 #include "spiraltorch/selection.h"
 
@@ -41,7 +41,7 @@ static void back_gather(st_value *value) {
         scatter_f64(rows, cols, picked, value->gradient.elements, indices, to);
 }
 
-static const st_operation gather_operation = {"gather", back_gather, NULL};
+static const st_operation gather_operation = {.name = "gather", .back = back_gather, .rule = st_gather_rule};
 
 st_value *st_value_gather(st_value *x, st_value *indices) {
     ST_PLAIN_FLOATS;

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "autograd/real_functions.h"
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 
 static double number_of(const st_tape *tape, const void *element) {
@@ -56,7 +56,7 @@ static void back_cross_entropy(st_value *value) {
     if (r.dx != NULL) st_share(value->tape, scores->tensor.rows, 3 * (double)r.cols, back_cross_entropy_rows, &r);
 }
 
-static const st_operation cross_entropy_operation = {"cross_entropy", back_cross_entropy, NULL};
+static const st_operation cross_entropy_operation = {.name = "cross_entropy", .back = back_cross_entropy, .rule = st_cross_entropy_rule};
 
 typedef struct rows_forward {
     const st_tape *tape;
@@ -150,8 +150,28 @@ static void back_to_first(st_value *value, slopes *single, slopes *twice) {
         (value->tape->size == sizeof(float) ? single : twice)(st_count_of(x), x->tensor.elements, y->tensor.elements, share, to, add);
 }
 
-static void back_entropy(st_value *value) { back_to_first(value, back_entropy_f32, back_entropy_f64); }
-static void back_likelihood(st_value *value) { back_to_first(value, back_likelihood_f32, back_likelihood_f64); }
+/* Of targets, which may be learnt as well: -x of scores, log(1 - x) - log(x) of probabilities. */
+static void back_to_targets(st_value *value, int of_scores) {
+    const st_tape *tape = value->tape;
+    const st_value *x = value->inputs[0];
+    const double share = number_of(tape, value->gradient.elements) / (double)st_count_of(x);
+    int add;
+    char *to = st_gradient_of(value, 1, &add);
+    for (size_t i = 0; to != NULL && i < st_count_of(x); i++) {
+        const double number = number_of(tape, (const char *)x->tensor.elements + i * tape->size);
+        tape->kernels->fill(1, share * (of_scores ? -number : short_log_f64(1 - number) - short_log_f64(number)), to + i * tape->size, add);
+    }
+}
+
+static void back_entropy(st_value *value) {
+    back_to_first(value, back_entropy_f32, back_entropy_f64);
+    back_to_targets(value, 1);
+}
+
+static void back_likelihood(st_value *value) {
+    back_to_first(value, back_likelihood_f32, back_likelihood_f64);
+    back_to_targets(value, 0);
+}
 
 static void back_squared(st_value *value) {
     for (int side = 0; side < 2; side++) {
@@ -165,9 +185,9 @@ static void back_squared(st_value *value) {
     }
 }
 
-static const st_operation entropy_operation = {"binary_cross_entropy", back_entropy, NULL},
-                          likelihood_operation = {"binary_cross_entropy", back_likelihood, NULL},
-                          squared_operation = {"mean_squared_error", back_squared, NULL};
+static const st_operation entropy_operation = {.name = "binary_cross_entropy", .back = back_entropy, .rule = st_entropy_rule},
+                          likelihood_operation = {.name = "binary_cross_entropy", .back = back_likelihood, .rule = st_likelihood_rule},
+                          squared_operation = {.name = "mean_squared_error", .back = back_squared, .rule = st_squared_error_rule};
 
 static st_value *mean_loss(const st_operation *operation, st_value *x, st_value *y) {
     ST_PLAIN_FLOATS;

@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 
 /* ---- softmax ---------------------------------------------------------------------------------------------------------- */
@@ -38,7 +38,8 @@ static void back_softmax(st_value *value) {
     if (p.out != NULL) st_share(p.tape, value->tensor.rows, 2 * (double)p.cols, back_softmax_rows, &p);
 }
 
-static const st_operation softmax_operation = {"softmax", back_softmax, NULL}, log_softmax_operation = {"log_softmax", back_softmax, NULL};
+static const st_operation softmax_operation = {.name = "softmax", .back = back_softmax, .rule = st_softmax_rule},
+                          log_softmax_operation = {.name = "log_softmax", .back = back_softmax, .rule = st_softmax_rule};
 
 static st_value *softmax(const st_operation *operation, st_value *x, int logs) {
     ST_PLAIN_FLOATS;
@@ -124,7 +125,8 @@ static void back_norm(st_value *value) {
     st_give(tape, sums);
 }
 
-static const st_operation layer_norm_operation = {"layer_norm", back_norm, NULL}, rms_norm_operation = {"rms_norm", back_norm, NULL};
+static const st_operation layer_norm_operation = {.name = "layer_norm", .back = back_norm, .formula = st_norm_formula},
+                          rms_norm_operation = {.name = "rms_norm", .back = back_norm, .formula = st_norm_formula};
 
 static st_value *norm_over_rows(const st_operation *operation, int centred, st_value *x, st_value *weight, st_value *bias, double epsilon) {
     ST_PLAIN_FLOATS;
@@ -141,6 +143,7 @@ static st_value *norm_over_rows(const st_operation *operation, int centred, st_v
     result = st_record(tape, operation, 3, inputs, 0, x->tensor.axes, x->tensor.shape);
     if (st_is_mistake(result) || st_count_of(x) == 0) return result;
     result->sizes[0] = centred;
+    result->numbers[0] = epsilon;
     result->kept = st_take(tape, operation->name, 2 * x->tensor.rows * tape->size);
     if (result->kept == NULL) return &tape->mistaken;
     norm n = {.tape = tape,
@@ -260,7 +263,7 @@ static void back_batch_norm(st_value *value) {
     st_give(tape, c.by_weight);
 }
 
-static const st_operation batch_norm_operation = {"batch_norm", back_batch_norm, NULL};
+static const st_operation batch_norm_operation = {.name = "batch_norm", .back = back_batch_norm, .formula = st_batch_norm_formula};
 
 static double number_at(const st_value *value, size_t i) {
     return value->tensor.dtype == ST_F32 ? (double)value->tensor.data[i] : ((const double *)value->tensor.elements)[i];
@@ -312,6 +315,7 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
     double *means = result->kept = st_take(tape, "batch_norm", 2 * (size_t)x->tensor.shape[1] * sizeof(double));
     if (means == NULL) return &tape->mistaken;
     result->sizes[0] = !tape->options.training;
+    result->numbers[0] = epsilon;
     channels c = channels_of(x, means);
     find_statistics(tape, &c, running_mean, running_variance, momentum, epsilon, means);
     for (int i = 1; i < 3 && tape->options.training; i++) st_write_back(all[i]);
@@ -366,7 +370,27 @@ static void back_dropout(st_value *value) {
     if (d.to != NULL) st_share(value->tape, st_count_of(value), 3, drop_some, &d);
 }
 
-static const st_operation dropout_operation = {"dropout", back_dropout, NULL};
+static st_rule dropout_rule;
+static const st_operation dropout_operation = {.name = "dropout", .back = back_dropout, .rule = dropout_rule};
+
+static st_value *record_dropout(st_value *x, uint64_t draw, uint64_t below, double factor, st_tape *tape) {
+    st_value *result = st_record(tape, &dropout_operation, 1, &x, 0, x->tensor.axes, x->tensor.shape);
+    result->reads = ST_READS_INDICES;
+    if (st_is_mistake(result)) return result;
+    drop d = {.tape = tape, .draw = draw, .below = below, .factor = factor, .from = x->tensor.elements, .to = result->tensor.elements};
+    result->sizes[0] = (int64_t)draw;
+    result->sizes[1] = (int64_t)below;
+    result->numbers[0] = factor;
+    st_share(tape, st_count_of(x), 3, drop_some, &d);
+    return st_finish(result);
+}
+
+/* The gradient loses the same elements. */
+static st_value *dropout_rule(st_value *y, st_value *dy, int32_t input) {
+    (void)input;
+    if (!st_make_dense(dy)) return &y->tape->mistaken;
+    return record_dropout(dy, (uint64_t)y->sizes[0], (uint64_t)y->sizes[1], y->numbers[0], y->tape);
+}
 
 /* draw: NULL is the tape's next. */
 static st_value *drop_out(st_value *x, double probability, const uint64_t *draw) {
@@ -376,20 +400,8 @@ static st_value *drop_out(st_value *x, double probability, const uint64_t *draw)
     if (!(probability >= 0 && probability <= 1))
         return st_mistake(tape, "dropout", ST_E_ARGUMENT, "a probability of %g; it is from 0 to 1", probability);
     if (!tape->options.training || probability == 0) return st_value_reshape(x, x->tensor.axes, x->tensor.shape);
-    result = st_record(tape, &dropout_operation, 1, &x, 0, x->tensor.axes, x->tensor.shape);
-    result->reads = ST_READS_INDICES;
-    if (st_is_mistake(result)) return result;
-    drop d = {.tape = tape,
-              .draw = draw != NULL ? *draw : ++tape->draws,
-              .below = (uint64_t)(probability * 0x1p32),
-              .factor = probability < 1 ? 1 / (1 - probability) : 0,
-              .from = x->tensor.elements,
-              .to = result->tensor.elements};
-    result->sizes[0] = (int64_t)d.draw;
-    result->sizes[1] = (int64_t)d.below;
-    result->numbers[0] = d.factor;
-    st_share(tape, st_count_of(x), 3, drop_some, &d);
-    return st_finish(result);
+    return record_dropout(x, draw != NULL ? *draw : ++tape->draws, (uint64_t)(probability * 0x1p32),
+                          probability < 1 ? 1 / (1 - probability) : 0, tape);
 }
 
 st_value *st_value_dropout(st_value *x, double probability) {

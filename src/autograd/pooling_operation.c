@@ -2,7 +2,7 @@
 /* pooling_operation.c - the largest number of each square of an image. */
 #include <string.h>
 
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 #include "tensor/image_kernels.h"
 
@@ -102,7 +102,20 @@ static void back_max_pool2d(st_value *value) {
              &p);
 }
 
-static const st_operation max_pool2d_operation = {"max_pool2d", back_max_pool2d, NULL};
+static st_value *max_pool2d_rule(st_value *y, st_value *dy, int32_t input) {
+    const pooling p = pooling_of(y->inputs[input], y);
+    st_value *places = st_zeros(y->tape, ST_I64, 1, (int64_t[]){(int64_t)st_count_of(y)});
+    for (size_t i = 0; i < st_count_of(places); i++) {
+        const size_t corner = is_of_fours(&p) ? ((const uint8_t *)p.places)[i] : 0;
+        const size_t place = is_of_fours(&p)
+                                 ? (i / p.out_width * 2 + corner / 2) * p.width + i % p.out_width * 2 + corner % 2
+                                 : i / (p.out_height * p.out_width) * p.height * p.width + (size_t)((const int32_t *)p.places)[i];
+        st_whole_numbers(places)[i] = (int64_t)place;
+    }
+    return st_put(dy, places, y->inputs[input]);
+}
+
+static const st_operation max_pool2d_operation = {.name = "max_pool2d", .back = back_max_pool2d, .rule = max_pool2d_rule};
 
 st_value *st_value_max_pool2d_padded(st_value *x, int64_t window, int64_t stride, int64_t padding) {
     ST_PLAIN_FLOATS;

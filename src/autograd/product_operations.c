@@ -2,7 +2,7 @@
 /* product_operations.c - matrix products, and layers that are one. */
 #include <string.h>
 
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 
 /* ---- matmul ----------------------------------------------------------------------------------------------------------- */
@@ -61,7 +61,7 @@ static void back_matmul(st_value *value) {
     }
 }
 
-static const st_operation matmul_operation = {"matmul", back_matmul, NULL};
+static const st_operation matmul_operation = {.name = "matmul", .back = back_matmul, .rule = st_matmul_rule};
 
 st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32_t turn_b) {
     ST_PLAIN_FLOATS;
@@ -164,7 +164,7 @@ static void back_linear(st_value *value) {
     if (to != NULL) st_column_sums(tape, "linear", rows, outputs, value->gradient.elements, to, add);
 }
 
-static const st_operation linear_operation = {"linear", back_linear, NULL};
+static const st_operation linear_operation = {.name = "linear", .back = back_linear, .rule = st_linear_rule};
 
 st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias) {
     ST_PLAIN_FLOATS;

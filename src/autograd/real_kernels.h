@@ -28,6 +28,7 @@ typedef enum st_unary {
     ST_SINE,
     ST_COSINE,
     ST_GELU_TANH,
+    ST_NORMAL, /* the normal distribution's integral */
     ST_UNARIES
 } st_unary;
 typedef enum st_binary { ST_PLUS, ST_MINUS, ST_TIMES, ST_OVER, ST_LARGER, ST_SMALLER, ST_POWER, ST_BINARIES } st_binary;

@@ -50,6 +50,11 @@ static inline REAL F(gelu_of)(REAL x) {
     REAL density;
     return x * F(normal)(x, &density);
 }
+static inline REAL F(density_of)(REAL x) {
+    REAL density;
+    F(normal)(x, &density);
+    return density;
+}
 /* (1 + tanh(u)) / 2 is sigmoid(2 u); 1.5957... is 2 sqrt(2 / pi). */
 static inline REAL F(gelu_tanh_share)(REAL x) { return F(sigmoid)((REAL)1.5957691216057308 * x * (1 + (REAL)0.044715 * x * x)); }
 static inline REAL F(gelu_tanh_slope)(REAL x) {
@@ -75,6 +80,7 @@ DEFINE_UNARY(logistic, F(sigmoid)(x), dy *(y *(1 - y)))
 DEFINE_UNARY(rectified, x > 0 ? x : x != x ? x : 0, y > 0 ? dy : (REAL)0)
 DEFINE_UNARY(gelu, F(gelu_of)(x), dy *F(gelu_slope)(x))
 DEFINE_UNARY(gelu_tanh, x *F(gelu_tanh_share)(x), dy *F(gelu_tanh_slope)(x))
+DEFINE_UNARY(normal_share, F(normal)(x, &(REAL){0}), dy *F(density_of)(x))
 DEFINE_UNARY(silu, x *F(sigmoid)(x), dy *F(silu_slope)(x))
 DEFINE_UNARY(absolute, F(fabs)(x), dy *(x > 0 ? (REAL)1 : x < 0 ? (REAL)-1 : (REAL)0))
 DEFINE_UNARY(clamped, F(clamp)(x, first, second), ((x >= first) & (x <= second)) ? dy : (REAL)0)
@@ -474,10 +480,10 @@ static void F(adadelta)(size_t count, double given_rate, double given_memory, do
 
 const st_real_kernels KERNELS = {
     .unary = {F(scaled), F(exponential), F(logarithm), F(root), F(hyperbolic), F(logistic), F(rectified), F(gelu), F(silu), F(absolute),
-              F(clamped), F(wave), F(wave_ahead), F(gelu_tanh)},
+              F(clamped), F(wave), F(wave_ahead), F(gelu_tanh), F(normal_share)},
     .unary_back = {F(scaled_back), F(exponential_back), F(logarithm_back), F(root_back), F(hyperbolic_back), F(logistic_back),
                    F(rectified_back), F(gelu_back), F(silu_back), F(absolute_back), F(clamped_back), F(wave_back), F(wave_ahead_back),
-                   F(gelu_tanh_back)},
+                   F(gelu_tanh_back), F(normal_share_back)},
     .binary = {F(plus), F(minus), F(times), F(over), F(larger), F(smaller), F(power)},
     .binary_back = {F(plus_back), F(minus_back), F(times_back), F(over_back), F(larger_back), F(smaller_back), F(power_back)},
     .compare = F(compare),

@@ -8,7 +8,7 @@
  */
 #include <string.h>
 
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 
 typedef struct layer_kind {
@@ -270,7 +270,7 @@ static void back_recurrent(st_value *value) {
     st_give(tape, memory);
 }
 
-static const st_operation recurrent_operation = {"recurrent", back_recurrent, NULL};
+static const st_operation recurrent_operation = {.name = "recurrent", .back = back_recurrent, .formula = st_recurrent_formula};
 
 st_value *st_value_recurrent(st_value *x, st_value *weight, st_value *bias, st_value *state, int32_t kind, int32_t is_turned) {
     ST_PLAIN_FLOATS;

@@ -2,6 +2,7 @@
 /* row_operations.c - sums of a table's rows by index and weight. */
 #include <string.h>
 
+#include "autograd/recorded.h"
 #include "autograd/row_users.h"
 #include "base/plain_floats.h"
 #include "spiraltorch/selection.h"
@@ -42,7 +43,8 @@ static void back_weighted_rows(st_value *value) {
     st_give(tape, users.memory);
 }
 
-static const st_operation weighted_rows_operation = {"weighted_rows", back_weighted_rows, NULL};
+static const st_operation weighted_rows_operation = {
+    .name = "weighted_rows", .back = back_weighted_rows, .formula = st_weighted_rows_formula};
 
 st_value *st_value_weighted_rows(st_value *table, st_value *indices, st_value *weights) {
     ST_PLAIN_FLOATS;

@@ -2,7 +2,7 @@
 /* shape_operations.c - operations that only move elements. */
 #include <string.h>
 
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 #include "spiraltorch/shared_values.h"
 #include "tensor/product_kernels.h"
@@ -85,7 +85,7 @@ static st_value *take(const st_operation *operation, st_value *x, const int64_t 
 /* ---- another shape ---------------------------------------------------------------------------------------------------- */
 
 static void back_reshape(st_value *value) { st_gradient_pass(value, value->inputs[0]); }
-static const st_operation reshape_operation = {"reshape", back_reshape, NULL};
+static const st_operation reshape_operation = {.name = "reshape", .back = back_reshape, .rule = st_reshape_rule};
 
 st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
     ST_PLAIN_FLOATS;
@@ -145,7 +145,7 @@ static void back_permute(st_value *value) {
     st_give(tape, turned);
 }
 
-static const st_operation permute_operation = {"permute", back_permute, NULL};
+static const st_operation permute_operation = {.name = "permute", .back = back_permute, .rule = st_permute_rule};
 
 st_value *st_value_permute(st_value *x, int32_t axes, const int32_t *order) {
     ST_PLAIN_FLOATS;
@@ -211,7 +211,7 @@ static void back_slice(st_value *value) {
         move_pieces(value->tape, size, part, i, value->gradient.elements, whole, first + i * step, to, 1, 1);
 }
 
-static const st_operation slice_operation = {"slice", back_slice, NULL};
+static const st_operation slice_operation = {.name = "slice", .back = back_slice, .rule = st_slice_rule};
 
 /* `count` pieces of an axis from `first` on, so many apart. */
 static st_value *cut_out(st_value *x, int32_t axis, int64_t first, int64_t count, int64_t step) {
@@ -266,7 +266,7 @@ static void back_concatenate(st_value *value) {
     }
 }
 
-static const st_operation concatenate_operation = {"concatenate", back_concatenate, NULL};
+static const st_operation concatenate_operation = {.name = "concatenate", .back = back_concatenate, .rule = st_concatenate_rule};
 
 st_value *st_value_concatenate(int32_t count, st_value *const *values, int32_t axis) {
     ST_PLAIN_FLOATS;
@@ -325,7 +325,7 @@ static void back_rows(st_value *value) {
     }
 }
 
-static const st_operation rows_operation = {"rows", back_rows, NULL};
+static const st_operation rows_operation = {.name = "rows", .back = back_rows, .rule = st_rows_rule};
 
 st_value *st_value_rows(st_value *table, st_value *indices) {
     ST_PLAIN_FLOATS;

@@ -2,7 +2,7 @@
 /* sum_operations.c - sums, means and maxima over one axis or all. */
 #include <string.h>
 
-#include "autograd/tape.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 
 /* An axis cuts a value into `outer` runs of `size` pieces of `inner` numbers, and each run becomes one piece. */
@@ -54,7 +54,8 @@ static void back_sum(st_value *value) {
         }
 }
 
-static const st_operation sum_operation = {"sum", back_sum, NULL}, mean_operation = {"mean", back_sum, NULL};
+static const st_operation sum_operation = {.name = "sum", .back = back_sum, .rule = st_sum_rule},
+                          mean_operation = {.name = "mean", .back = back_sum, .rule = st_sum_rule};
 
 static st_value *sum(const st_operation *operation, st_value *x, int32_t axis) {
     ST_PLAIN_FLOATS;
@@ -138,7 +139,7 @@ static void back_max(st_value *value) {
         give_back_f64(st_count_of(value), value->gradient.elements, value->kept, to);
 }
 
-static const st_operation max_operation = {"max", back_max, NULL}, argmax_operation = {"argmax", NULL, NULL};
+static const st_operation max_operation = {.name = "max", .back = back_max, .rule = st_max_rule}, argmax_operation = {.name = "argmax"};
 
 static st_value *refuse_empty(st_tape *tape, const char *name) {
     return st_mistake(tape, name, ST_E_ARGUMENT, "the axis is empty, and has no largest element");

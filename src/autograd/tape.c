@@ -180,7 +180,7 @@ int st_inputs_strided(const char *name, int32_t required, int32_t count, st_valu
             st_mistake(*tape, name, ST_E_ARGUMENT, "input %d is on another tape", i);
         else if (input->tape != NULL && st_is_mistake(input))
             st_mistake(*tape, name, ST_E_STATE, "input %d was made before the tape was cleared", i);
-        else if (st_is_replaced(input))
+        else if (st_is_replaced(input) && !(*tape)->takes_replaced)
             st_mistake(*tape, name, ST_E_STATE, "input %d " ST_REPLACED, i);
         else if (input->tensor.dtype != (*tape)->options.dtype && !(indices >> (i < 31 ? i : 31) & 1))
             st_mistake(*tape, name, ST_E_ARGUMENT, "input %d has elements of %s; the tape's are %s", i, st_dtype_name(input->tensor.dtype),
@@ -335,7 +335,8 @@ st_value *st_tape_number(st_tape *tape, double number) {
 }
 
 static void back_use(st_value *value) { st_gradient_pass(value, value->inputs[0]); }
-static const st_operation use_operation = {.name = "use", .back = back_use};
+static st_value *use_rule(st_value *y, st_value *dy, int32_t input) { return (void)y, (void)input, dy; }
+static const st_operation use_operation = {.name = "use", .back = back_use, .rule = use_rule};
 
 st_value *st_tape_use(st_tape *tape, st_value *parameter) {
     ST_PLAIN_FLOATS;

@@ -22,6 +22,9 @@ typedef struct st_operation {
     void (*back)(st_value *value);
     /* Frees what `kept` refers to, if anything; NULL: nothing. */
     void (*release)(st_value *value);
+    /* The way back with operations, for gradients that have gradients: one of these two (recorded.h). */
+    st_value *(*rule)(st_value *y, st_value *dy, int32_t input);
+    st_value *(*formula)(const st_value *y, st_value *const *x);
 } st_operation;
 
 /* Rows of a table that a step went through, so that the others cost nothing. */
@@ -47,6 +50,13 @@ enum { ST_READS_ALL = 0, ST_READS_INDICES, ST_READS_FACTORS };
 
 /* How much of a gradient is there. */
 enum { ST_NO_GRADIENT = 0, ST_SOME_ROWS, ST_WHOLE_GRADIENT };
+
+/* What a walk of differentiate.c writes on a value. The first two are its stamp, where they hold. */
+typedef struct st_walk_marks {
+    uint64_t reached, leads;
+    st_value *next, *gradient;
+    int is_muted; /* wants_gradient is set aside */
+} st_walk_marks;
 
 struct st_value {
     st_tensor tensor;              /* first: tensor.elements are the value's */
@@ -74,6 +84,7 @@ struct st_value {
     double numbers[ST_KEPT_NUMBERS];
     int64_t sizes[ST_KEPT_SIZES];
     st_touched *touched; /* of a table: the rows of its gradient that are there, in ST_SOME_ROWS */
+    st_walk_marks walk;
 };
 
 struct st_tape {
@@ -94,9 +105,17 @@ struct st_tape {
     st_tape *peer;            /* cast_operation.c; NULL: there is none */
     int32_t is_reached;       /* by a way back that began on the other one */
     int32_t retains;          /* held values keep their way back once it was gone */
+    int32_t takes_replaced;   /* a recorded way back reads values as they were before a change in place */
 };
 
 /* ---- for the way back ------------------------------------------------------------------------------------------------- */
+
+/* Whether a way back can begin at a value; and whether it can go through one, else the mistake is on the tape. */
+st_status st_way_begins(const st_value *value);
+int st_way_is_open(const st_value *value);
+
+/* Has a value's operation hand its gradient on to the inputs. */
+void st_way_back(st_value *value);
 
 /* Lets go of what a value was made from; inputs that nobody else holds are put in front of *ended, for st_values_end. */
 void st_way_forget(st_value *value, st_value **ended);

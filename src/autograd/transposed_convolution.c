@@ -6,41 +6,12 @@
 #include <string.h>
 
 #include "autograd/convolution.h"
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
-
-static st_convolution convolution_of(const st_value *x, const st_value *weight, const st_value *y, int64_t stride, int64_t padding) {
-    const int64_t *in = x->tensor.shape, *by = weight->tensor.shape, *out = y->tensor.shape;
-    const st_tape *tape = y->tape;
-    return (st_convolution){.tape = tape,
-                            .kernels = st_image_kernels_for(tape->resources->isa, tape->options.dtype),
-                            .images = (size_t)in[0],
-                            .channels = (size_t)out[1],
-                            .height = (size_t)out[2],
-                            .width = (size_t)out[3],
-                            .outputs = (size_t)in[1],
-                            .rows = (size_t)by[2],
-                            .cols = (size_t)by[3],
-                            .out_height = (size_t)in[2],
-                            .out_width = (size_t)in[3],
-                            .stride = (size_t)stride,
-                            .padding = (size_t)padding,
-                            .size = tape->size,
-                            .weight = weight->tensor.elements};
-}
-
-static void go_back_to_x(st_value *value, const st_convolution *c) {
-    st_tape *tape = value->tape;
-    const size_t count = st_count_of(value->inputs[0]);
-    int add;
-    char *dx = st_gradient_of(value, 0, &add), *found = add ? st_take(tape, "conv_transpose2d", count * c->size) : dx;
-    if (found == NULL || !st_convolve(tape, c, NULL, found) || !add) return;
-    tape->kernels->add_scaled(count, 1, found, dx, 1);
-    st_give(tape, found);
-}
 
 static void back_conv_transpose2d(st_value *value) {
     const st_real_kernels *kernels = value->tape->kernels;
-    st_convolution c = convolution_of(value->inputs[0], value->inputs[1], value, value->sizes[0], value->sizes[1]);
+    st_convolution c = st_convolution_of(value->tape, value, value->inputs[1], value->inputs[0], value->sizes[0], value->sizes[1]);
     int add;
     c.x = value->gradient.elements;
     c.dy = value->inputs[0]->tensor.elements;
@@ -53,10 +24,12 @@ static void back_conv_transpose2d(st_value *value) {
         for (size_t image = 0; image < c.images; image++) sum += kernels->sum(plane, c.x + (image * c.channels + channel) * plane * c.size);
         kernels->fill(1, sum, db + channel * c.size, add);
     }
-    go_back_to_x(value, &c);
+    char *dx = st_gradient_of(value, 0, &add);
+    if (dx != NULL) st_convolve_into(value->tape, &c, dx, add);
 }
 
-static const st_operation conv_transpose2d_operation = {"conv_transpose2d", back_conv_transpose2d, NULL};
+static const st_operation conv_transpose2d_operation = {
+    .name = "conv_transpose2d", .back = back_conv_transpose2d, .rule = st_conv_transpose2d_rule};
 
 st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding, int64_t more) {
     ST_PLAIN_FLOATS;
@@ -85,7 +58,7 @@ st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bia
     if (st_is_mistake(result) || st_count_of(result) == 0) return result;
     result->sizes[0] = stride;
     result->sizes[1] = padding;
-    st_convolution c = convolution_of(x, weight, result, stride, padding);
+    st_convolution c = st_convolution_of(tape, result, weight, x, stride, padding);
     char *y = result->tensor.elements;
     const size_t plane = c.height * c.width;
     for (size_t i = 0; bias != NULL && i < c.images * c.channels; i++)

@@ -19,6 +19,11 @@ typedef struct st_resources {
 /* A context's, which begins with them. For NULL: libc's memory, one thread, and the best instruction set here. */
 const st_resources *st_resources_of(const st_context *context);
 
+/* And back: the context that resources are of, for public functions that take one. */
+static inline st_context *st_context_of(const st_resources *resources) {
+    return resources == st_resources_of(NULL) ? NULL : (st_context *)(void *)(uintptr_t)resources;
+}
+
 /* st_pool_run on all threads of the resources; the caller alone goes through the items where there is no pool. */
 void st_resources_run(const st_resources *resources, int64_t items, void (*work)(void *argument, int64_t item, int32_t worker),
                       void *argument);

@@ -2,6 +2,7 @@
 /* product_selecting.c - linear_topk: the largest outputs of a linear layer, without the others. */
 #include <string.h>
 
+#include "autograd/recorded.h"
 #include "autograd/row_users.h"
 #include "base/memory.h"
 #include "base/plain_floats.h"
@@ -108,7 +109,16 @@ static void back_linear_topk(st_value *value) {
     st_give(tape, users.memory);
 }
 
-static const st_operation linear_topk_operation = {"linear_topk", back_linear_topk, NULL};
+/* x: rows, weight, bias, and the outputs that were chosen. */
+static st_value *linear_topk_formula(const st_value *y, st_value *const *x) {
+    const int64_t rows = (int64_t)y->tensor.rows, k = (int64_t)y->tensor.cols, inputs = (int64_t)x[0]->tensor.cols;
+    st_value *chosen = st_value_reshape(st_rows_or_zeros(x[1], y->inputs[3]), 3, (int64_t[]){rows, k, inputs});
+    st_value *products = st_shaped_like(st_value_matmul(chosen, st_value_reshape(x[0], 3, (int64_t[]){rows, inputs, 1})), y);
+    if (x[2] == NULL) return products;
+    return st_value_add(products, st_shaped_like(st_rows_or_zeros(st_as_rows(x[2], st_count_of(x[2]), 1), y->inputs[3]), y));
+}
+
+static const st_operation linear_topk_operation = {.name = "linear_topk", .back = back_linear_topk, .formula = linear_topk_formula};
 static const st_operation places_operation = {.name = "linear_topk"};
 
 static int fits(st_tape *tape, const st_value *x, const st_value *weight, const st_value *bias, int64_t k) {

@@ -9,6 +9,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/recorded.h"
 #include "base/plain_floats.h"
 #include "engine/selecting.h"
 #include "spiraltorch/selection.h"
@@ -64,7 +65,17 @@ static void back_soft_topk(st_value *value) {
     if (s.dx != NULL) st_share(value->tape, value->tensor.rows, 4 * (double)value->tensor.cols, run_back, &s);
 }
 
-static const st_operation soft_topk_operation = {"soft_topk", back_soft_topk, NULL};
+/* The elements between 0 and 1 share a fixed sum: each gets its gradient less their mean. */
+static st_value *soft_topk_rule(st_value *y, st_value *dy, int32_t input) {
+    st_value *above = st_only_where(st_value_less(st_number_like(y, 0), y), st_number_like(y, 1));
+    st_value *parts = st_only_where(st_value_less(y, st_number_like(y, 1)), above),
+             *count = st_value_clamp(st_sum_keeping(parts, -1), 1, INFINITY);
+    st_value *mean = st_value_divide(st_sum_keeping(st_only_where(parts, dy), -1), count);
+    (void)input;
+    return st_only_where(parts, st_value_scale(st_value_subtract(dy, mean), 1 / y->numbers[0]));
+}
+
+static const st_operation soft_topk_operation = {.name = "soft_topk", .back = back_soft_topk, .rule = soft_topk_rule};
 
 st_value *st_value_soft_topk(st_value *x, int64_t k, double temperature) {
     ST_PLAIN_FLOATS;

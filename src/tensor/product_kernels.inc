@@ -85,4 +85,42 @@ static void tile_f64(size_t rows, size_t depth, const double *left, const double
     }
 }
 
-const st_product_kernels KERNELS = {.turn_f32 = turn_f32, .turn_f64 = turn_f64, .tile_f64 = tile_f64};
+/* Some rows share each load of x. Each has eight sums on any instruction set, so all have the same bits. */
+INLINE void some_rows_f64(const size_t rows, size_t terms, const double *a, size_t stride, const double *x, double *out) {
+    enum { SUMS = 8, VECTORS = SUMS / SQUARE_f64 };
+    vector_f64 sums[4][VECTORS] = {{{0}}}, factors, numbers;
+    size_t term = 0;
+    for (; term + SUMS <= terms; term += SUMS)
+        for (size_t i = 0; i < VECTORS; i++) {
+            memcpy(&factors, x + term + i * SQUARE_f64, BYTES);
+            for (size_t row = 0; row < rows; row++) {
+                memcpy(&numbers, a + row * stride + term + i * SQUARE_f64, BYTES);
+                sums[row][i] += numbers * factors;
+            }
+        }
+    for (size_t row = 0; row < rows; row++) {
+        double each[SUMS], rest = 0;
+        memcpy(each, sums[row], sizeof each);
+        for (size_t i = term; i < terms; i++) rest += a[row * stride + i] * x[i];
+        out[row] += ((each[0] + each[4]) + (each[2] + each[6])) + ((each[1] + each[5]) + (each[3] + each[7])) + rest;
+    }
+}
+
+static void by_rows_f64(size_t rows, size_t terms, const double *a, size_t stride, const double *x, double *out) {
+    size_t row = 0;
+    for (; row + 4 <= rows; row += 4) some_rows_f64(4, terms, a + row * stride, stride, x, out + row);
+    for (; row < rows; row++) some_rows_f64(1, terms, a + row * stride, stride, x, out + row);
+}
+
+static void by_columns_f64(size_t rows, size_t terms, const double *a, size_t stride, const double *x, double *restrict out) {
+    size_t term = 0;
+    for (; term + 4 <= terms; term += 4, a += 4 * stride)
+        for (size_t row = 0; row < rows; row++)
+            out[row] += (a[row] * x[term] + a[stride + row] * x[term + 1]) +
+                        (a[2 * stride + row] * x[term + 2] + a[3 * stride + row] * x[term + 3]);
+    for (; term < terms; term++, a += stride)
+        for (size_t row = 0; row < rows; row++) out[row] += a[row] * x[term];
+}
+
+const st_product_kernels KERNELS = {
+    .turn_f32 = turn_f32, .turn_f64 = turn_f64, .tile_f64 = tile_f64, .by_rows_f64 = by_rows_f64, .by_columns_f64 = by_columns_f64};

@@ -172,6 +172,37 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
     }
 }
 
+/* ---- a matrix of doubles by a vector ------------------------------------------------------------------------------------ */
+
+/* Solvers make these by the hundred. Each number of the matrix is used once, so it is read where it lies. */
+static int is_by_vector(const st_product *p) {
+    return p->dtype == ST_F64 && p->cols == 1 && p->batches == 1 && p->b.row == 1 && p->out_row == 1 && (p->a.col == 1 || p->a.row == 1);
+}
+
+static void multiply_by_vector(void *argument, int64_t item, int32_t worker) {
+    const work *w = argument;
+    const st_product *p = &w->p;
+    const size_t first = (size_t)item * w->block_rows, rows = least(p->rows - first, w->block_rows);
+    const double *a = (const double *)p->a.numbers + first * p->a.row;
+    double *out = (double *)p->out + first;
+    (void)worker;
+    if (!p->add) memset(out, 0, rows * sizeof *out);
+    if (p->a.col == 1)
+        w->kernels->by_rows_f64(rows, p->terms, a, p->a.row, p->b.numbers, out);
+    else
+        w->kernels->by_columns_f64(rows, p->terms, a, p->a.col, p->b.numbers, out);
+}
+
+static void run_by_vector(const st_resources *resources, int32_t threads, const st_product *product) {
+    work w = {.kernels = st_product_kernels_for(resources->isa), .p = *product, .block_rows = product->rows};
+    if (threads == 1 || product->rows * product->terms < ALONE) {
+        multiply_by_vector(&w, 0, 0);
+        return;
+    }
+    w.block_rows = parts_of(parts_of(product->rows, (size_t)threads), ROWS_AT_ONCE) * ROWS_AT_ONCE;
+    st_resources_run(resources, (int64_t)parts_of(product->rows, w.block_rows), multiply_by_vector, &w);
+}
+
 /* ---- planning --------------------------------------------------------------------------------------------------------- */
 
 /*
@@ -235,6 +266,10 @@ void st_product_run(const st_resources *resources, int32_t threads, const st_pro
         for (size_t i = 0; i < product->batches * product->rows && !product->add; i++)
             memset((char *)product->out + (i / product->rows * product->out_batch + i % product->rows * product->out_row) * size, 0,
                    product->cols * size);
+        return;
+    }
+    if (is_by_vector(product)) {
+        run_by_vector(resources, threads, product);
         return;
     }
     work w = plan(resources, threads, product);

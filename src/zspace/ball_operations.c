@@ -6,6 +6,7 @@
 #include "base/plain_floats.h"
 #include "spiraltorch/hyperbolic.h"
 #include "spiraltorch/poincare.h"
+#include "zspace/ball_formulas.h"
 #include "zspace/ball_gradients.h"
 #include "zspace/ball_maps.h"
 
@@ -70,10 +71,10 @@ static void back_map(st_value *value) {
     }
 }
 
-static const st_operation operations[] = {{"poincare_add", back_map, NULL},
-                                          {"poincare_exp", back_map, NULL},
-                                          {"poincare_log", back_map, NULL},
-                                          {"poincare_distance", back_map, NULL}};
+static const st_operation operations[] = {{.name = "poincare_add", .back = back_map, .formula = st_ball_formula},
+                                          {.name = "poincare_exp", .back = back_map, .formula = st_ball_formula},
+                                          {.name = "poincare_log", .back = back_map, .formula = st_ball_formula},
+                                          {.name = "poincare_distance", .back = back_map, .formula = st_ball_formula}};
 
 static st_value *apply(st_ball_map map, int32_t required, st_value *x, st_value *y, double curvature) {
     ST_PLAIN_FLOATS;

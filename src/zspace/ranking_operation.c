@@ -10,6 +10,7 @@
 #include "base/plain_floats.h"
 #include "spiraltorch/hyperbolic.h"
 #include "spiraltorch/poincare.h"
+#include "zspace/ball_formulas.h"
 #include "zspace/ball_maps.h"
 #include "zspace/ranking_lists.h"
 
@@ -64,13 +65,16 @@ static st_status grade_f64(const st_tensor *points, double curvature, const st_r
     return status;
 }
 
-/* ---- the operation: `kept` has the rows that were named, then the gradient by each ---------------------------------------- */
+/* ---- the operation: `kept` has the lists' starts and positives, their rows, then the gradient by each ---------------------- */
+
+/* sizes: how many rows, and lists. */
+static int64_t *rows_of(const st_value *value) { return (int64_t *)value->kept + 2 * value->sizes[1] + 1; }
 
 static void back_ranking_loss(st_value *value) {
     st_tape *tape = value->tape;
     st_value *points = value->inputs[0];
     const size_t count = (size_t)value->sizes[0], cols = points->tensor.cols;
-    const int64_t *rows = value->kept;
+    const int64_t *rows = rows_of(value);
     const double factor = st_number_at(tape, value->gradient.elements, 0) * value->numbers[0];
     st_row_users users;
     void *to = count == 0 ? NULL : st_gradient_rows(tape, points),
@@ -84,7 +88,46 @@ static void back_ranking_loss(st_value *value) {
     st_give(tape, weights);
 }
 
-static const st_operation ranking_loss_operation = {"ranking_loss", back_ranking_loss, NULL};
+/* All lists as rows of one width, behind their anchors. What is not there is the anchor again, and counts for nothing. */
+typedef struct padded_lists {
+    st_value *anchors, *others, *positive, *negative; /* positive: each one's share of the loss; negative: 1 */
+} padded_lists;
+
+static padded_lists pad_lists(const st_value *y) {
+    const int64_t count = y->sizes[1], *starts = y->kept, *positives = starts + count + 1, *rows = rows_of(y);
+    int64_t width = 1;
+    for (int64_t i = 0; i < count; i++) width = starts[i + 1] - starts[i] - 1 > width ? starts[i + 1] - starts[i] - 1 : width;
+    const int64_t shape[] = {count, width};
+    const padded_lists all = {st_zeros(y->tape, ST_I64, 2, (int64_t[]){count, 1}), st_zeros(y->tape, ST_I64, 2, shape),
+                              st_zeros(y->tape, 0, 2, shape), st_zeros(y->tape, 0, 2, shape)};
+    for (int64_t i = 0; i < count && y->tape->mistake == ST_OK; i++) {
+        const int64_t others = starts[i + 1] - starts[i] - 1, counted = positives[i] > 0 && positives[i] < others ? others : 0;
+        st_whole_numbers(all.anchors)[i] = rows[starts[i]];
+        for (int64_t j = 0, at = i * width; j < width; j++, at++) {
+            st_whole_numbers(all.others)[at] = rows[starts[i] + (j < counted ? 1 + j : 0)];
+            if (j < counted && j < positives[i]) st_set_number(all.positive, (size_t)at, y->numbers[0] / (double)positives[i]);
+            if (j < counted && j >= positives[i]) st_set_number(all.negative, (size_t)at, 1);
+        }
+    }
+    return all;
+}
+
+/* A positive at distance d adds log(1 + exp(d + s)), where s is the logarithm of the sum of exp(-d) over the negatives. */
+static st_value *ranking_formula(const st_value *y, st_value *const *x) {
+    if (y->sizes[0] == 0) return st_number_like(y, 0);
+    const padded_lists all = pad_lists(y);
+    st_value *anchors = st_value_rows(x[0], all.anchors);
+    st_value *d = st_shaped_like(st_ball_distance_formula(anchors, st_value_rows(x[0], all.others), y->numbers[1]), all.others);
+    st_value *nearness = st_value_where(all.negative, st_value_scale(d, -1), st_number_like(y, -1e30));
+    st_value *most = st_as_rows(st_value_max(nearness, -1), d->tensor.rows, 1);
+    st_value *s = st_value_add(most, st_value_log(st_sum_keeping(st_value_exp(st_value_subtract(nearness, most)), -1)));
+    st_value *u = st_only_where(all.positive, st_value_add(d, s)), *larger = st_value_relu(u),
+             *rest = st_value_exp(st_value_scale(larger, -1));
+    st_value *losses = st_value_add(larger, st_value_log(st_value_add(rest, st_value_exp(st_value_subtract(u, larger)))));
+    return st_value_sum(st_value_multiply(losses, all.positive), ST_ALL_AXES);
+}
+
+static const st_operation ranking_loss_operation = {.name = "ranking_loss", .back = back_ranking_loss, .formula = ranking_formula};
 
 static st_value *fail(st_tape *tape, st_status status) {
     char message[ST_MESSAGE_BYTES];
@@ -96,10 +139,7 @@ static st_value *fail(st_tape *tape, st_status status) {
 static st_status grade(const st_tape *tape, const st_tensor *points, double curvature, const st_ranking_lists *lists, void *work,
                        void *gradients, double *sum) {
     if (points->dtype == ST_F64) return grade_f64(points, curvature, lists, work, gradients, sum);
-    const st_resources *resources = tape->resources;
-    st_context *context =
-        resources == st_resources_of(NULL) ? NULL : (st_context *)(void *)(uintptr_t)resources; /* which begins with them */
-    const st_status status = st_ranking_loss(context, points, curvature, lists, gradients, work);
+    const st_status status = st_ranking_loss(st_context_of(tape->resources), points, curvature, lists, gradients, work);
     for (int64_t i = 0; i < lists->count && status == ST_OK; i++) *sum += (double)((const float *)work)[i];
     return status;
 }
@@ -120,14 +160,22 @@ st_value *st_value_ranking_loss(st_tape *tape, st_value *points, double curvatur
     const size_t count = lists.count == 0 ? 0 : (size_t)lists.starts[lists.count], cols = points->tensor.cols;
     st_value *result = st_record(tape, &ranking_loss_operation, 1, &points, 0, 0, NULL);
     if (st_is_mistake(result)) return result;
-    int64_t *rows = result->kept = st_take(tape, "ranking_loss", (count + 1) * (sizeof *rows + cols * tape->size));
+    const size_t head = 2 * (size_t)lists.count + 1;
+    int64_t *starts = result->kept = st_take(tape, "ranking_loss", (head + count) * sizeof *starts + count * cols * tape->size);
+    int64_t *rows = starts != NULL ? starts + head : NULL;
     void *work = st_take(tape, "ranking_loss", (count + 1) * sizeof(double));
-    if (count > 0 && rows != NULL) memcpy(rows, lists.rows, count * sizeof *rows);
+    if (count > 0 && rows != NULL) {
+        memcpy(starts, lists.starts, ((size_t)lists.count + 1) * sizeof *starts);
+        memcpy(starts + lists.count + 1, lists.positives, (size_t)lists.count * sizeof *starts);
+        memcpy(rows, lists.rows, count * sizeof *rows);
+    }
     if (rows != NULL && work != NULL) status = grade(tape, &points->tensor, curvature, &lists, work, rows + count, &sum);
     if (status != ST_OK) fail(tape, status);
     st_give(tape, work);
     if (tape->mistake != ST_OK) return st_give_up(result);
     result->sizes[0] = (int64_t)count;
+    result->sizes[1] = lists.count;
+    result->numbers[1] = curvature;
     result->numbers[0] = lists.count > 0 ? 1 / (double)lists.count : 0;
     tape->kernels->fill(1, sum * result->numbers[0], result->tensor.elements, 0);
     return st_finish(result);

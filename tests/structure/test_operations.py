@@ -8,7 +8,8 @@ ROOT = Path(__file__).resolve().parents[2]
 NO_OPERATIONS = {"st_value_hold", "st_value_release", "st_value_backward", "st_value_backward_from", "st_value_read", "st_value_gradient",
                  "st_value_number", "st_value_wants_gradient", "st_value_is_leaf", "st_value_want_gradient", "st_value_forget_gradient",
                  "st_value_set_gradient", "st_value_changed", "st_value_view", "st_value_lend", "st_value_share_gradient",
-                 "st_value_replace", "st_value_restore", "st_value_share", "st_value_cast", "st_value_set_elements"}
+                 "st_value_replace", "st_value_restore", "st_value_share", "st_value_cast", "st_value_set_elements",
+                 "st_value_backward_recorded"}
 
 
 def operations():

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * test_gradients.c - the gradient of every operation, in f64 against central differences, and in f32 against f64.
+ * test_gradients.c - the first and second derivatives of every operation, in f64 against central differences, and in f32 against f64.
  * tests/structure/test_operations.py reads here whether there is a case for each.
  */
 #include <math.h>
@@ -125,6 +125,17 @@ static st_value *binary_cross_entropy(st_tape *t, st_value **x) {
 static st_value *likelihood(st_tape *t, st_value **x) {
     return (void)t, st_value_binary_cross_entropy_of_probabilities(st_value_scale(x[0], 0.45), st_value_sigmoid(st_value_scale(x[0], 0)));
 }
+static st_value *soft_labels(st_tape *t, st_value **x) { return (void)t, st_value_binary_cross_entropy(x[0], st_value_sigmoid(x[1])); }
+static st_value *soft_likelihood(st_tape *t, st_value **x) {
+    return (void)t, st_value_binary_cross_entropy_of_probabilities(st_value_sigmoid(x[0]), st_value_sigmoid(x[1]));
+}
+static st_value *fours(st_tape *t, st_value **x) { return (void)t, st_value_max_pool2d(x[0], 2, 2); }
+static st_value *running_norm(st_tape *t, st_value **x) {
+    st_value *same = st_value_add(st_value_scale(x[1], 0), st_tape_number(t, 0.7));
+    st_tape_set_training(t, 0);
+    st_tape_set_recording(t, 1);
+    return st_value_batch_norm(x[0], x[1], x[2], same, same, 0.1, 1e-5);
+}
 static st_value *mean_squared_error(st_tape *t, st_value **x) { return (void)t, st_value_mean_squared_error(x[0], x[1]); }
 
 static st_value *gather(st_tape *t, st_value **x) {
@@ -211,8 +222,14 @@ static st_status back_cube(void *user, int32_t count, const st_tensor *const *in
     return ST_OK;
 }
 
+static st_value *record_cube(void *user, int32_t count, st_value *const *inputs, st_value *output, st_value *gradient, int32_t input) {
+    (void)user, (void)count, (void)output;
+    return st_value_multiply(gradient, st_value_scale(st_value_multiply(inputs[input], inputs[input]), 3));
+}
+
 static st_value *apply(st_tape *t, st_value **x) {
-    static const st_apply own = {.struct_size = sizeof own, .name = "cube", .forward = own_cube, .backward = back_cube};
+    static const st_apply own = {
+        .struct_size = sizeof own, .name = "cube", .forward = own_cube, .backward = back_cube, .record_backward = record_cube};
     (void)t;
     return st_value_apply(&own, 1, x, 0, 2, (int64_t[]){3, 4});
 }
@@ -314,6 +331,10 @@ static const operation operations[] = {
     {"poincare_linear", poincare_linear, {{2, 5, 3}, {2, 4, 3}, {1, 4}}, 3, 0},
     {"ranking_loss", ranking_loss, {{2, 6, 3}}, 1, 0},
     {"expert_linear, a row for each", expert_linear, {{3, 5, 2, 7}, {3, 4, 3, 7}, {2, 4, 3}}, 3, 0},
+    {"binary_cross_entropy by its targets", soft_labels, {{2, 5, 7}, {2, 5, 7}}, 2, 0},
+    {"binary_cross_entropy of probabilities by its targets", soft_likelihood, {{2, 5, 7}, {2, 5, 7}}, 2, 0},
+    {"max_pool2d of fours", fours, {{4, 2, 2, 6, 4}}, 1, 0},
+    {"batch_norm by running statistics", running_norm, {{4, 4, 3, 2, 2}, {1, 3}, {1, 3}}, 3, 0},
 };
 
 /* ---- a loss of any operation ------------------------------------------------------------------------------------------ */
@@ -397,21 +418,26 @@ static int differs(const operation *by, int is_other_loss, const numbers *got, c
     return 1;
 }
 
+static void draw_inputs(size_t number, numbers *drawn) {
+    const operation *by = &operations[number];
+    st_random random;
+    st_random_seed(&random, 7 + number);
+    drawn->count = 0;
+    for (int i = 0; i < by->count; i++) drawn->count += count_of(by->shapes[i]);
+    assert_true(drawn->count <= MOST);
+    for (int64_t i = 0; i < drawn->count; i++) {
+        const double draw = (double)(st_random_next(&random) >> 40) * 0x1p-24;
+        drawn->inputs[i] = (double)(float)(by->positive ? 0.5 + 1.5 * draw : 4 * draw - 2);
+    }
+}
+
 static void test_every_operation(void **state) {
     static numbers exact, single, viewed;
     (void)state;
     int failures = 0;
     for (size_t number = 0; number < sizeof operations / sizeof operations[0]; number++) {
         const operation *by = &operations[number];
-        st_random random;
-        st_random_seed(&random, 7 + number);
-        exact.count = 0;
-        for (int i = 0; i < by->count; i++) exact.count += count_of(by->shapes[i]);
-        assert_true(exact.count <= MOST);
-        for (int64_t i = 0; i < exact.count; i++) {
-            const double draw = (double)(st_random_next(&random) >> 40) * 0x1p-24;
-            exact.inputs[i] = (double)(float)(by->positive ? 0.5 + 1.5 * draw : 4 * draw - 2);
-        }
+        draw_inputs(number, &exact);
         single = exact;
         const double loss = loss_of(by, ST_F64, &exact, 1, 0), narrow_loss = loss_of(by, ST_F32, &single, 1, 0);
         viewed = exact;
@@ -437,8 +463,94 @@ static void test_every_operation(void **state) {
     assert_int_equal(failures, 0);
 }
 
+/* ---- gradients of gradients -------------------------------------------------------------------------------------------- */
+
+static double direction_at(int64_t place) { return sin((double)(place * place) + 0.3); }
+
+/* Inputs from `first` on, moved along the direction; or with inputs NULL the direction itself. */
+static st_value *moved(st_tape *tape, const int64_t *shape, const double *inputs, int64_t first, double step) {
+    const st_tensor *tensor;
+    st_value *x = st_tape_space(tape, 0, (int32_t)shape[0], shape + 1, inputs != NULL);
+    assert_int_equal(st_value_read(x, &tensor), ST_OK);
+    for (int64_t i = 0; i < count_of(shape); i++) {
+        const double number = (inputs != NULL ? inputs[first + i] : 0) + step * direction_at(first + i);
+        if (st_tensor_dtype(tensor) == ST_F32) st_tensor_data(tensor)[i] = (float)number;
+        if (st_tensor_dtype(tensor) == ST_F64) ((double *)st_tensor_elements(tensor))[i] = number;
+    }
+    return x;
+}
+
+/*
+ * The gradient of a loss's derivative of order - 1 along the direction, at inputs that are moved along it by `step`. The loss is curved, so
+ * that the gradient by a linear operation's result has a gradient. The last way back is recorded, or not.
+ */
+static void derive(const operation *by, st_dtype dtype, const numbers *at, double step, int order, int records, double *found) {
+    st_tape_options options;
+    st_tape *tape;
+    st_value *x[INPUTS] = {NULL}, *given[INPUTS], *along[INPUTS] = {NULL}, *gradients[INPUTS];
+    const st_tensor *tensor;
+    st_tape_options_init(&options);
+    options.dtype = dtype;
+    assert_int_equal(st_tape_create(NULL, &options, &tape), ST_OK);
+    st_tape_set_views(tape, records);
+    for (int64_t i = 0, first = 0; i < by->count; first += count_of(by->shapes[i++])) {
+        x[i] = moved(tape, by->shapes[i], at->inputs, first, step);
+        given[i] = records ? with_gaps(x[i], by->shapes[i]) : x[i];
+        along[i] = moved(tape, by->shapes[i], NULL, first, 1);
+    }
+    st_value *loss = st_value_sum(st_value_sin(st_value_scale(by->build(tape, given), 0.3)), ST_ALL_AXES);
+    for (; order > 0; order--) {
+        st_tape_set_recording(tape, order > 1 || records);
+        if (st_value_differentiate(loss, NULL, by->count, x, gradients) != ST_OK) fail_msg("%s: %s", by->name, st_last_message());
+        loss = st_tape_number(tape, 0);
+        for (int i = 0; i < by->count; i++) loss = st_value_add(loss, st_value_sum(st_value_multiply(gradients[i], along[i]), ST_ALL_AXES));
+    }
+    for (int i = 0; i < by->count; i++) {
+        assert_int_equal(st_value_read(gradients[i], &tensor), ST_OK);
+        for (int64_t j = 0; j < count_of(by->shapes[i]); j++)
+            *found++ = dtype == ST_F32 ? (double)st_tensor_data(tensor)[j] : ((double *)st_tensor_elements(tensor))[j];
+    }
+    st_tape_destroy(tape);
+}
+
+static int is_off(const operation *by, const char *what, int64_t count, const double *found, const double *right, double tolerance) {
+    double largest = 0, worst = 0;
+    for (int64_t i = 0; i < count; i++) {
+        largest = fmax(largest, fabs(right[i]));
+        worst = fabs(found[i] - right[i]) <= worst ? worst : isnan(found[i]) ? INFINITY : fabs(found[i] - right[i]);
+    }
+    if (largest > 0 && worst <= tolerance * largest) return 0;
+    print_error("%s: %s is off by %g of %g\n", by->name, what, worst, largest);
+    return 1;
+}
+
+static void test_gradients_of_gradients(void **state) {
+    static numbers at;
+    static double found[MOST], right[MOST], below[MOST];
+    const double step = 1e-6;
+    int failures = 0;
+    (void)state;
+    for (size_t number = 0; number < sizeof operations / sizeof operations[0]; number++) {
+        const operation *by = &operations[number];
+        draw_inputs(number, &at);
+        derive(by, ST_F64, &at, 0, 1, 0, right);
+        derive(by, ST_F64, &at, 0, 1, 1, found);
+        failures += is_off(by, "the recorded gradient", at.count, found, right, 1e-10);
+        for (int order = 2; order <= 3; order++) {
+            derive(by, ST_F64, &at, step, order - 1, 0, right);
+            derive(by, ST_F64, &at, -step, order - 1, 0, below);
+            for (int64_t i = 0; i < at.count; i++) right[i] = (right[i] - below[i]) / (2 * step);
+            derive(by, ST_F64, &at, 0, order, 0, found);
+            failures += is_off(by, order == 2 ? "the second derivative" : "the third derivative", at.count, found, right, 1e-5);
+            if (order == 2) derive(by, ST_F32, &at, 0, order, 1, found);
+            if (order == 2) failures += is_off(by, "that in f32", at.count, found, right, 1e-3);
+        }
+    }
+    assert_int_equal(failures, 0);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_operation)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_operation), cmocka_unit_test(test_gradients_of_gradients)};
     const int failed = cmocka_run_group_tests(tests, NULL, NULL);
     st_tensor_destroy(labels);
     st_tensor_destroy(indices);

@@ -6,7 +6,7 @@ from __future__ import annotations
 import typing
 
 from . import indexing, meaning, tensors
-from .elements import float32, float64
+from .elements import float32, float64, numpy
 from .tensor_methods import TensorMethods
 
 if typing.TYPE_CHECKING:
@@ -16,9 +16,15 @@ if typing.TYPE_CHECKING:
 class History(TensorMethods):
     """What spiraltorch.Tensor adds its operations to. Here, too, self is a Tensor, which this class is a part of."""
 
+    _has_recorded = False  # whether any gradient ever got a history
+    _gradient_of: typing.Optional["Tensor"] = None  # of a gradient with a history: whose it is
+
     @property
     def grad(self: "Tensor") -> typing.Optional["Tensor"]:
-        """The gradient: a copy, which is assigned to change it; after as_torch() the gradient itself."""
+        """The gradient: a copy, which is assigned to change it; after as_torch() the gradient itself, as is one with a history."""
+        if History._has_recorded and (shared := self._share_gradient()) is not None and shared.requires_grad:
+            typing.cast("Tensor", shared)._gradient_of = self
+            return typing.cast("Tensor", shared)
         return typing.cast("typing.Optional[Tensor]", self._share_gradient() if meaning.torch_meaning else self._gradient())
 
     @grad.setter
@@ -29,11 +35,20 @@ class History(TensorMethods):
             self._set_gradient(gradient)
 
     def backward(self: "Tensor", gradient: typing.Optional["Tensor"] = None, retain_graph: typing.Optional[bool] = None,
-                 create_graph: bool = False) -> None:
-        """Adds to ``grad`` of all leaves that this was made from. A second call needs ``retain_graph``, or the calculation done again."""
-        if create_graph:
-            raise NotImplementedError("create_graph: gradients have no gradients here")
-        self._backward(gradient, bool(retain_graph))
+                 create_graph: bool = False, inputs: typing.Any = None) -> None:
+        """Adds to ``grad`` of all leaves that this was made from. A second call needs ``retain_graph``, or the calculation done again.
+
+        create_graph: these gradients have gradients, and the way back stays. inputs: the only leaves that get theirs.
+        """
+        if inputs is not None:
+            from .autograd import backward
+
+            backward(self, gradient, retain_graph, create_graph, inputs)
+        elif create_graph:
+            History._has_recorded = True
+            self._backward_recorded(gradient)
+        else:
+            self._backward(gradient, bool(retain_graph))
 
     def requires_grad_(self: "Tensor", requires_grad: bool = True) -> "Tensor":
         self.requires_grad = requires_grad
@@ -62,8 +77,18 @@ class History(TensorMethods):
         if self.is_leaf:
             self.requires_grad = False
         else:
-            self._replace_by(tensors._wrap(self.numpy(), self.dtype))
+            self._take_place_of(tensors._wrap(self.numpy(), self.dtype))
         return self
+
+    def _take_place_of(self: "Tensor", result: "Tensor") -> None:
+        """Takes the place of another tensor, after a recorded change in place. Whose gradient this is has the new one."""
+        owner = self._gradient_of
+        present = typing.cast("typing.Optional[Tensor]", None if owner is None else owner._share_gradient())
+        if owner is not None and present is not None and numpy.may_share_memory(present._elements(), self._elements()):
+            owner._forget_gradient()
+            owner.backward(result, create_graph=result.requires_grad)
+            result = typing.cast("Tensor", owner._share_gradient())
+        self._replace_by(result)
 
     def clone(self: "Tensor") -> "Tensor":
         return self * 1.0 if self.dtype in (float32, float64) else tensors._wrap(self.numpy(), self.dtype)

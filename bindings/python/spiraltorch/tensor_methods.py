@@ -296,6 +296,12 @@ class TensorMethods(Numbers):
             return numpy.std(self.numpy(), **numpys)
         return _root(self.var(dim, unbiased, keepdim, correction=correction))
 
+    def square(self: "Tensor") -> "Tensor":
+        return self * self
+
+    def rsqrt(self: "Tensor") -> "Tensor":
+        return 1 / self.sqrt()
+
     def norm(self: "Tensor", p: typing.Any = "fro", dim: typing.Any = None, keepdim: _Flag = False) -> "Tensor":
         """(sum |x|^p)^(1/p); by default p is 2."""
         if p in ("fro", 2, None):

@@ -22,7 +22,7 @@ if typing.TYPE_CHECKING:
 _MOST_STEPS = 32  # a loop such as x = x[1:] would gather them without end
 
 # How a view was taken: from which tensor, which it does not keep alive, by which operation, and with which numbers.
-Step = typing.Tuple["weakref.ref[Tensor]", int, typing.Tuple[int, ...]]
+Step = typing.Tuple[typing.Callable[[], typing.Optional["Tensor"]], int, typing.Tuple[int, ...]]
 
 
 def view(operation: int, x: "Tensor", integers: typing.Tuple[int, ...]) -> "Tensor":
@@ -30,7 +30,7 @@ def view(operation: int, x: "Tensor", integers: typing.Tuple[int, ...]) -> "Tens
     result = typing.cast("Tensor", _engine.operate(operation, (x,), integers, (), False))
     result._is_bool = x._is_bool
     if meaning.torch_meaning and _engine.is_recording():
-        result._steps = (*x._steps[-_MOST_STEPS:], (weakref.ref(x), operation, integers))
+        result._steps = (*x._steps[-_MOST_STEPS:], (_reference(x), operation, integers))
     return result
 
 
@@ -38,6 +38,11 @@ def scattered(x: "Tensor", sources: typing.Any, given: "Tensor") -> "Tensor":
     """x with some elements of given. sources: an array of x's shape with their numbers in given, and -1 where x's own stay."""
     spread = tensors._run(tensors._ROWS, given.reshape(-1, 1), tensors._wrap(numpy.maximum(sources, 0))).reshape(*x.shape)
     return tensors.where(tensors._wrap(sources >= 0), spread, x)
+
+
+def _reference(source: "Tensor") -> typing.Callable[[], typing.Optional["Tensor"]]:
+    """Weak, but for a gradient with a history: nobody else holds x.grad, and a change of its view has to reach it."""
+    return weakref.ref(source) if source._gradient_of is None else lambda: source
 
 
 def _shares(source: typing.Optional["Tensor"], x: "Tensor") -> bool:
@@ -55,7 +60,7 @@ def take_over(x: "Tensor", result: "Tensor") -> None:
     # The new whole has no gaps. The steps give views of it again where the old one had none either.
     first = next((i for i, each in enumerate(line) if each is not None and each._is_dense), None)
     if first is None:
-        x._replace_by(result)
+        x._take_place_of(result)
         return
     whole, steps = typing.cast("Tensor", line[first]), x._steps[first:]
     places = tensors._wrap(numpy.arange(whole.numel()).reshape(whole.shape))
@@ -68,4 +73,4 @@ def take_over(x: "Tensor", result: "Tensor") -> None:
         anew.append(tensors._run(operation, anew[-1], integers=integers))
     for old, new in zip([*line[first:], x], anew, strict=True):
         if old is not None:
-            old._replace_by(new)
+            old._take_place_of(new)

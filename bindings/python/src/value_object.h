@@ -48,6 +48,10 @@ PyObject *st_py_value_replace_by(PyObject *self, PyObject *other);
 PyObject *st_py_value_rejoin(PyObject *self, PyObject *other);
 PyObject *st_py_value_memory(PyObject *self, PyObject *unused);
 
+/* differentiating.c: _differentiate(gradient or None, inputs, create_graph, retain_graph); _backward_recorded(gradient or None). */
+PyObject *st_py_value_differentiate(PyObject *self, PyObject *arguments);
+PyObject *st_py_value_backward_recorded(PyObject *self, PyObject *gradient);
+
 /* Gives back memory that was borrowed and that no tape needs any longer. The caller has the turn, and may have lost it afterwards. */
 void st_py_return_loans(st_py_state *state);
 

@@ -51,6 +51,7 @@ static void value_dealloc(PyObject *self) {
     st_py_value *value = st_py_own(self);
     if (value->value != NULL && value->forks >= value->state->tape_forks) {
         st_py_turn_wait(value->state);
+        if (st_value_is_leaf(value->value)) st_value_forget_gradient(value->value); /* a recorded one would hold it for ever */
         st_value_release(value->value);
         value->state->live_values--;
         st_py_return_loans(value->state);
@@ -267,6 +268,8 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_rejoin", st_py_value_rejoin, METH_O, "To be called before a part that has become another is written back here."},
         {"_memory", st_py_value_memory, METH_NOARGS, "A memoryview of the elements, which of bool are whole numbers."},
         {"_backward", value_backward, METH_VARARGS, "Finds gradients from a single number, or from a gradient by each element."},
+        {"_backward_recorded", st_py_value_backward_recorded, METH_O, "The same, with gradients that have gradients."},
+        {"_differentiate", st_py_value_differentiate, METH_VARARGS, "The gradients by some tensors; None for those that are not used."},
         {"item", value_item, METH_NOARGS, "item($self, /)\n--\n\nThe number of a tensor that has one."},
         {NULL, NULL, 0, NULL}};
     static PyGetSetDef attributes[] = {

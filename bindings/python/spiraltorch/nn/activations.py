@@ -27,6 +27,17 @@ def leaky_relu(x: Tensor, negative_slope: float = 0.01, inplace: bool = False) -
     return _placed(x, _tensors.where(x > 0, x, x * negative_slope), inplace)
 
 
+def elu(x: Tensor, alpha: float = 1.0, inplace: bool = False) -> Tensor:
+    """x, and below 0 alpha (exp x - 1)."""
+    return _placed(x, _tensors.where(x > 0, x, (_tensors.where(x > 0, 0.0, x).exp() - 1) * alpha), inplace)
+
+
+def softplus(x: Tensor, beta: float = 1.0, threshold: float = 20.0) -> Tensor:
+    """log(1 + exp(beta x)) / beta, which keeps a number above 0; x itself where beta x is above the threshold."""
+    is_linear = x * beta > threshold
+    return _tensors.where(is_linear, x, _tensors.where(is_linear, 0.0, x * beta).exp().log1p() / beta)
+
+
 def gelu(x: Tensor, approximate: str = "none") -> Tensor:
     """approximate: "tanh" is a formula that some models were trained with."""
     if approximate not in ("none", "tanh"):

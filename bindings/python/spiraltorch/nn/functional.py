@@ -7,7 +7,7 @@ import typing
 from .. import tensors as _tensors
 from ..pointwise import log, sigmoid, softmax, tanh
 from ..tensors import Tensor, _run
-from .activations import dropout, dropout2d, gelu, leaky_relu, log_softmax, relu, silu
+from .activations import dropout, dropout2d, elu, gelu, leaky_relu, log_softmax, relu, silu, softplus
 from .attention import scaled_dot_product_attention
 from .images import adaptive_avg_pool2d, conv2d, conv_transpose2d, max_pool2d, pixel_shuffle
 from .linear_layers import embedding, embedding_bag, expert_linear, linear
@@ -17,7 +17,7 @@ from .losses import (
 from .norms import layer_norm, rms_norm
 
 __all__ = [
-    "adaptive_avg_pool2d",
+    "adaptive_avg_pool2d", "elu", "softplus",
     "binary_cross_entropy", "binary_cross_entropy_with_logits", "conv2d", "conv_transpose2d", "cross_entropy", "dropout", "dropout2d",
     "embedding", "embedding_bag", "expert_linear", "gelu", "l1_loss", "layer_norm", "leaky_relu", "linear", "log", "log_softmax",
     "max_pool2d", "mse_loss", "nll_loss", "pixel_shuffle", "ranking_loss", "relu", "rms_norm", "scaled_dot_product_attention", "sigmoid",

@@ -129,8 +129,9 @@ def smooth_l1_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, r
     if beta < 0:
         raise ValueError(f"beta: {beta}; it is at least 0")
     _is_alike(x, target)
-    off = (x - target).abs()
-    return _reduced(off if beta == 0 else where(off < beta, off * off * (0.5 / beta), off - 0.5 * beta), reduction)
+    signed = x - target  # squared as it is: abs has no slope at 0, and would take the curvature there
+    off = signed.abs()
+    return _reduced(off if beta == 0 else where(off < beta, signed * signed * (0.5 / beta), off - 0.5 * beta), reduction)
 
 
 def binary_cross_entropy(x: Tensor, target: Tensor, weight: _Weight = None, size_average: typing.Any = None, reduce: typing.Any = None,

@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Gradients by chosen tensors, which may have gradients themselves, by the names of torch.autograd.
+
+>>> import spiraltorch as st
+>>> x = st.tensor(2.0, requires_grad=True)
+>>> slope, = st.autograd.grad(x**3, x, create_graph=True)
+>>> slope.item(), st.autograd.grad(slope, x)[0].item()
+(12.0, 12.0)
+"""
+from __future__ import annotations
+
+from ..recording import enable_grad, inference_mode, no_grad, set_grad_enabled
+from . import functional
+from .gradients import Variable, backward, grad
+
+__all__ = ["Variable", "backward", "enable_grad", "functional", "grad", "inference_mode", "no_grad", "set_grad_enabled"]

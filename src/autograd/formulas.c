@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * formulas.c - fused operations, written with plain ones. Where gradients are recorded, the way back goes through these: they keep what
+ * the fused forms were made to spare, such as attention's scores.
+ */
+#include <math.h>
+
+#include "autograd/recorded.h"
+#include "autograd/row_users.h"
+
+/* ---- norms ---------------------------------------------------------------------------------------------------------------- */
+
+static st_value *weighed(st_value *x, st_value *weight, st_value *bias) {
+    if (weight != NULL) x = st_value_multiply(x, weight);
+    return bias != NULL ? st_value_add(x, bias) : x;
+}
+
+static st_value *row_means(st_value *x) { return st_value_scale(st_sum_keeping(x, -1), 1 / (double)x->tensor.cols); }
+
+/* sizes[0]: the mean is taken away; numbers[0]: epsilon. */
+st_value *st_norm_formula(const st_value *y, st_value *const *x) {
+    st_value *apart = y->sizes[0] ? st_value_subtract(x[0], row_means(x[0])) : x[0];
+    return weighed(st_value_divide(apart, st_value_sqrt(st_plus(row_means(st_squared(apart)), y->numbers[0]))), x[1], x[2]);
+}
+
+static st_value *channel_means(st_value *x) { return st_value_mean(row_means(x), 0); }
+
+/* sizes[0]: the statistics were the running ones, and `kept` has their means, then 1 / deviations. */
+st_value *st_batch_norm_formula(const st_value *y, st_value *const *x) {
+    const size_t channels = (size_t)y->tensor.shape[1];
+    st_value *planes = st_value_reshape(x[0], 3, (int64_t[]){y->tensor.shape[0], y->tensor.shape[1], -1}), *normal;
+    if (y->sizes[0]) {
+        st_value *means = st_zeros(y->tape, 0, 2, (int64_t[]){(int64_t)channels, 1});
+        st_value *scales = st_zeros(y->tape, 0, 2, (int64_t[]){(int64_t)channels, 1});
+        for (size_t i = 0; i < channels; i++) {
+            st_set_number(means, i, ((const double *)y->kept)[i]);
+            st_set_number(scales, i, ((const double *)y->kept)[channels + i]);
+        }
+        normal = st_value_multiply(st_value_subtract(planes, means), scales);
+    } else {
+        st_value *apart = st_value_subtract(planes, channel_means(planes));
+        normal = st_value_divide(apart, st_value_sqrt(st_plus(channel_means(st_squared(apart)), y->numbers[0])));
+    }
+    st_value *weight = x[1] != NULL ? st_as_rows(x[1], channels, 1) : NULL, *bias = x[2] != NULL ? st_as_rows(x[2], channels, 1) : NULL;
+    return st_shaped_like(weighed(normal, weight, bias), y);
+}
+
+/* ---- attention ------------------------------------------------------------------------------------------------------------ */
+
+static const int32_t heads_first[] = {0, 2, 1, 3};
+
+static st_value *by_heads(st_value *x, int64_t heads) {
+    const int64_t *shape = x->tensor.shape;
+    return st_value_permute(st_value_reshape(x, 4, (int64_t[]){shape[0], shape[1], heads, shape[2] / heads}), 4, heads_first);
+}
+
+/* sizes: heads, and whether it is causal. */
+st_value *st_attention_formula(const st_value *y, st_value *const *x) {
+    const int64_t heads = y->sizes[0], queries = y->tensor.shape[1], keys = y->inputs[1]->tensor.shape[1];
+    st_value *q = by_heads(x[0], heads), *k = by_heads(x[1], heads), *v = by_heads(x[2], heads);
+    st_value *scores = st_value_scale(st_value_matmul_turned(q, 0, k, 1), sqrt((double)heads / (double)y->tensor.cols));
+    if (y->sizes[1]) {
+        st_value *hidden = st_zeros(y->tape, 0, 2, (int64_t[]){queries, keys});
+        for (int64_t i = 0; i < queries; i++)
+            for (int64_t j = i + keys - queries + 1; j < keys; j++) st_set_number(hidden, (size_t)(i * keys + j), -INFINITY);
+        scores = st_value_add(scores, hidden);
+    }
+    return st_shaped_like(st_value_permute(st_value_matmul(st_value_softmax(scores), v), 4, heads_first), y);
+}
+
+/* ---- recurrent layers ----------------------------------------------------------------------------------------------------- */
+
+static st_value *gate(st_value *x, int64_t number, int64_t size) { return st_value_slice(x, -1, number * size, (number + 1) * size); }
+
+/* The state after a step, from what x adds to the gates and the state before. */
+static st_value *next_state(int64_t kind, st_value *x, st_value *before, st_value *weight, st_value *bias) {
+    const int64_t n = (int64_t)weight->tensor.cols;
+    st_value *own = st_value_linear(gate(before, 0, n), weight, bias), *sums = st_value_add(x, own);
+    if (kind == ST_RECURRENT_TANH) return st_value_tanh(sums);
+    if (kind == ST_RECURRENT_RELU) return st_value_relu(sums);
+    st_value *first = st_value_sigmoid(gate(sums, 0, n)), *second = st_value_sigmoid(gate(sums, 1, n));
+    if (kind == ST_RECURRENT_GRU) {
+        st_value *made = st_value_tanh(st_value_add(st_value_multiply(first, gate(own, 2, n)), gate(x, 2, n)));
+        return st_value_add(made, st_value_multiply(second, st_value_subtract(before, made)));
+    }
+    st_value *stays = st_value_multiply(second, gate(before, 1, n));
+    st_value *cells = st_value_add(stays, st_value_multiply(first, st_value_tanh(gate(sums, 2, n))));
+    st_value *out = st_value_sigmoid(gate(sums, 3, n));
+    return st_value_concatenate(2, (st_value *[]){st_value_multiply(out, st_value_tanh(cells)), cells}, -1);
+}
+
+/* x: what the input adds, weight, state, bias. sizes: the kind, and whether it is turned. */
+st_value *st_recurrent_formula(const st_value *y, st_value *const *x) {
+    const int64_t steps = y->tensor.shape[0];
+    st_value **parts = st_take(y->tape, "recurrent", (size_t)steps * sizeof(void *));
+    if (y->tape->mistake != ST_OK) return st_give(y->tape, parts), &y->tape->mistaken;
+    st_value *state = st_value_reshape(x[2], 3, (int64_t[]){1, y->tensor.shape[1], y->tensor.shape[2]});
+    st_split(x[0], parts);
+    for (int64_t i = 0; i < steps; i++) {
+        st_value **part = &parts[y->sizes[1] ? steps - 1 - i : i];
+        state = *part = next_state(y->sizes[0], *part, state, x[1], x[3]);
+    }
+    st_value *states = st_value_concatenate((int32_t)steps, parts, 0);
+    st_give(y->tape, parts);
+    return states;
+}
+
+/* ---- rows by index -------------------------------------------------------------------------------------------------------- */
+
+/* x: table, indices, weights. */
+st_value *st_weighted_rows_formula(const st_value *y, st_value *const *x) {
+    const st_value *indices = y->inputs[1];
+    st_value *rows = st_rows_or_zeros(x[0], indices);
+    if (x[2] != NULL) rows = st_value_multiply(rows, st_as_rows(x[2], st_count_of(indices), 1));
+    const int64_t shape[] = {(int64_t)indices->tensor.rows, (int64_t)indices->tensor.cols, (int64_t)y->tensor.cols};
+    return st_shaped_like(st_value_sum(st_value_reshape(rows, 3, shape), 1), y);
+}
+
+/* `count` places, or with `share` the rows of x that they belong to. */
+static st_value *listed(st_tape *tape, const int64_t *places, int64_t count, int64_t share) {
+    st_value *list = st_zeros(tape, ST_I64, 1, &count);
+    for (size_t i = 0; i < st_count_of(list); i++) st_whole_numbers(list)[i] = places[i] / share;
+    return list;
+}
+
+/* x: rows, weight, bias, indices. An expert's rows are one product. */
+st_value *st_expert_linear_formula(const st_value *y, st_value *const *x) {
+    st_tape *tape = y->tape;
+    const st_tensor *weight = &y->inputs[1]->tensor, *given = &y->inputs[0]->tensor;
+    const size_t experts = (size_t)weight->shape[0], places = st_count_of(y->inputs[3]);
+    st_row_users users;
+    if (tape->mistake != ST_OK || !st_row_users_find(tape, "expert_linear", places, st_whole_numbers(y->inputs[3]), experts, &users))
+        return &tape->mistaken;
+    st_value **parts = users.count > 0 ? st_take(tape, "expert_linear", experts * sizeof(void *)) : NULL, *result = NULL;
+    if (parts != NULL) {
+        st_value *rows = st_as_rows(x[0], given->rows, given->cols);
+        st_split(x[1], parts);
+        for (size_t i = 0; i < users.count; i++) {
+            const int64_t expert = users.rows[i], count = users.starts[i + 1] - users.starts[i];
+            st_value *own = st_value_rows(rows, listed(tape, users.places + users.starts[i], count, (int64_t)(places / given->rows)));
+            st_value *bias = x[2] != NULL ? st_flattened(st_value_slice(x[2], 0, expert, expert + 1)) : NULL;
+            /* Experts ascend, so no weight that is still needed is written over. */
+            parts[i] = st_value_linear(own, st_as_rows(parts[expert], y->tensor.cols, weight->cols), bias);
+        }
+        st_value *all = st_value_concatenate((int32_t)users.count, parts, 0);
+        result = st_put(all, st_places_of_rows(listed(tape, users.places, users.starts[users.count], 1), y), y);
+    }
+    st_give(tape, parts);
+    st_give(tape, users.memory);
+    return result != NULL ? result : st_zeros(tape, 0, y->tensor.axes, y->tensor.shape);
+}

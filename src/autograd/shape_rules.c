@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* shape_rules.c - recorded ways back of operations that move elements or add them up: each is the transpose of its operation. */
+#include <string.h>
+
+#include "autograd/recorded.h"
+
+st_value *st_reshape_rule(st_value *y, st_value *dy, int32_t input) { return st_shaped_like(dy, y->inputs[input]); }
+
+st_value *st_permute_rule(st_value *y, st_value *dy, int32_t input) {
+    int32_t back[ST_TENSOR_AXES] = {0};
+    (void)input;
+    for (int32_t axis = 0; axis < y->tensor.axes; axis++) back[y->sizes[axis]] = axis;
+    return st_value_permute(dy, y->tensor.axes, back);
+}
+
+static st_value *zeros_along(const st_value *y, int32_t axis, int64_t size) {
+    int64_t shape[ST_TENSOR_AXES];
+    memcpy(shape, y->tensor.shape, sizeof shape);
+    shape[axis] = size;
+    return st_zeros(y->tape, 0, y->tensor.axes, shape);
+}
+
+static st_value *places_for(const st_value *y) { return st_zeros(y->tape, ST_I64, 1, (int64_t[]){(int64_t)st_count_of(y)}); }
+
+/* From number sizes[1] of axis sizes[0] on, every sizes[2]-th piece was taken. */
+st_value *st_slice_rule(st_value *y, st_value *dy, int32_t input) {
+    const int32_t axis = (int32_t)y->sizes[0];
+    const int64_t first = y->sizes[1], step = y->sizes[2], taken = y->tensor.shape[axis], whole = y->inputs[input]->tensor.shape[axis];
+    if (step == 1) {
+        st_value *before = zeros_along(y, axis, first), *after = zeros_along(y, axis, whole - first - taken);
+        return st_value_concatenate(3, (st_value *[]){before, dy, after}, axis);
+    }
+    st_value *places = places_for(y);
+    int64_t inner = 1;
+    for (int32_t later = axis + 1; later < y->tensor.axes; later++) inner *= y->tensor.shape[later];
+    for (int64_t i = 0; i < (int64_t)st_count_of(places); i++)
+        st_whole_numbers(places)[i] = (i / inner / taken * whole + first + i / inner % taken * step) * inner + i % inner;
+    return st_put(dy, places, y->inputs[input]);
+}
+
+st_value *st_concatenate_rule(st_value *y, st_value *dy, int32_t input) {
+    const int32_t axis = (int32_t)y->sizes[0];
+    int64_t first = 0;
+    for (int32_t i = 0; i < input; i++) first += y->inputs[i]->tensor.shape[axis];
+    return st_value_slice(dy, axis, first, first + y->inputs[input]->tensor.shape[axis]);
+}
+
+st_value *st_rows_rule(st_value *y, st_value *dy, int32_t input) {
+    return st_put(dy, st_places_of_rows(y->inputs[1], y->inputs[input]), y->inputs[input]);
+}
+
+st_value *st_gather_rule(st_value *y, st_value *dy, int32_t input) {
+    const size_t cols = y->inputs[input]->tensor.cols;
+    st_value *places = places_for(y);
+    for (size_t i = 0; i < st_count_of(places); i++) {
+        const int64_t column = st_whole_numbers(y->inputs[1])[i];
+        st_whole_numbers(places)[i] = (uint64_t)column < cols ? (int64_t)(i / y->tensor.cols * cols) + column : -1;
+    }
+    return st_put(dy, places, y->inputs[input]);
+}
+
+/* sizes[0] is the axis, numbers[0] what the sum was multiplied by. */
+st_value *st_sum_rule(st_value *y, st_value *dy, int32_t input) {
+    const st_tensor *x = &y->inputs[input]->tensor;
+    int64_t shape[ST_TENSOR_AXES];
+    for (int32_t axis = 0; axis < x->axes; axis++) shape[axis] = axis == y->sizes[0] || y->sizes[0] == ST_ALL_AXES ? 1 : x->shape[axis];
+    st_value *each = st_value_reshape(y->numbers[0] == 1 ? dy : st_value_scale(dy, y->numbers[0]), x->axes, shape);
+    return st_value_add(each, st_zeros(y->tape, 0, x->axes, x->shape));
+}
+
+/* `kept` has the place of each maximum. */
+st_value *st_max_rule(st_value *y, st_value *dy, int32_t input) {
+    st_value *places = places_for(y);
+    if (st_count_of(places) > 0) memcpy(places->tensor.elements, y->kept, st_count_of(places) * sizeof(int64_t));
+    return st_put(dy, places, y->inputs[input]);
+}
