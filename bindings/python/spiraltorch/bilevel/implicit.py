@@ -1,0 +1,119 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Hypergradients where training rests, as src/bilevel/implicit.c derives them: A^T u = E_w, and dE/dh = E_h - d(r . u)/dh."""
+from __future__ import annotations
+
+import functools
+import itertools
+import math
+import operator
+import typing
+
+from ..elements import float64, numpy
+from ..making import zeros, zeros_like
+from ..tensors import Tensor
+from ..zspace import conjugate_gradient
+from .problem import ConvergenceError, Gradients, Problem, Report, added, length_of
+
+_Vector = typing.Any
+
+
+class Solver(typing.NamedTuple):
+    method: str
+    tolerance: typing.Optional[float]
+    damping: float
+    terms: typing.Optional[int]
+    guess: _Vector
+    rate: typing.Any
+
+
+class _Product:
+    """v times the derivative of some outputs by some inputs, plus damping times v. Vectors are arrays of all weights' numbers.
+
+    The sum of the outputs' products with v is recorded once, and v's numbers are written to before each way back.
+    """
+
+    def __init__(self, outputs: Gradients, inputs: typing.Sequence[Tensor], damping: float, wants_v: bool = False) -> None:
+        self.inputs, self.damping = tuple(inputs), damping
+        self.v = [zeros_like(each).requires_grad_(wants_v) for each in inputs]
+        self.numbers = [each._elements().reshape(-1) for each in self.v]
+        ends = numpy.cumsum([0] + [each.size for each in self.numbers]).tolist()
+        self.parts = [slice(first, end) for first, end in itertools.pairwise(ends)]
+        terms = [(output * part).sum() for output, part in zip(outputs, self.v, strict=True) if output is not None]
+        self.along = functools.reduce(operator.add, terms) if terms else zeros(())
+
+    def by(self, vector: _Vector, inputs: typing.Tuple[Tensor, ...], create_graph: bool = False) -> Gradients:
+        for numbers, part in zip(self.numbers, self.parts, strict=True):
+            numbers[:] = vector[part]
+        return list(self.along._differentiate(None, inputs, create_graph, True)) if self.along.requires_grad else [None] * len(inputs)
+
+    def joined(self, found: Gradients, into: _Vector) -> _Vector:
+        for each, part in zip(found, self.parts, strict=True):
+            if each is not None:
+                into[part] += each._elements().reshape(-1)
+        return into
+
+    def __call__(self, vector: _Vector) -> _Vector:
+        return self.joined(self.by(vector, self.inputs), self.damping * vector)
+
+
+def _solve(transposed: _Product, b: _Vector, solver: Solver, is_symmetric: bool, report: Report) -> Report:
+    tolerance = solver.tolerance or (1e-10 if all(each.dtype is float64 for each in transposed.inputs) else 1e-3)
+    # A z is the gradient of z . (A^T v) by v.
+    matrix = (lambda z: z) if is_symmetric else _Product(transposed.by(b, transposed.inputs, True), transposed.v, solver.damping)
+    try:
+        found = conjugate_gradient(lambda v: matrix(transposed(v)), matrix(b), solver.guess, tolerance=tolerance,
+                                   max_iterations=solver.terms or 1000)
+    except ValueError as error:
+        if "positive definite" not in str(error):
+            raise
+        what = "the Hessian of the inner loss is not positive definite" if is_symmetric else "the step has no single fixed point"
+        raise ConvergenceError(f"{what}, where the inner gradient's length is {report.slope:.3g}; train on, or raise damping from "
+                               f"{solver.damping:g}", report._replace(residual=1.0)) from None
+    report = report._replace(iterations=found.iterations, residual=found.residual, solution=found.x)
+    if not found.converged:
+        raise ConvergenceError(f"after {found.iterations} iterations the residual is {found.residual:.3g}, and not {tolerance:.3g}; "
+                               "raise terms, tolerance or damping", report)
+    return report
+
+
+def _sum_series(transposed: _Product, term: _Vector, solver: Solver, rate: float, report: Report) -> Report:
+    """u is rate times the sum of the terms (I - rate A^T)^k b. The next term is what u leaves of b."""
+    if not 0 < rate < math.inf:
+        raise ValueError(f"rate: {rate}; the series needs one above 0, and below 2 / the Hessian's largest eigenvalue")
+    tolerance, first, total = solver.tolerance or 0.0, float(numpy.linalg.norm(term)), numpy.zeros_like(term)
+    residual, ratio, count = float(first > 0), 0.0, 0
+    while count < (solver.terms or 100) and tolerance < residual < 1e6:
+        total, term = total + rate * term, term - rate * transposed(term)
+        ratio = float(numpy.linalg.norm(term)) / first / residual
+        residual, count = residual * ratio, count + 1
+    report = report._replace(residual=residual, ratio=ratio, iterations=count, solution=total)
+    if not (ratio <= 1 or residual <= tolerance):
+        raise ConvergenceError(f"the series grows by {ratio:.4g} a term, to {residual:.3g} after {count}: lower rate, or raise damping "
+                               "where the Hessian is not positive definite", report)
+    if 0 < tolerance < residual:
+        raise ConvergenceError(f"after {count} terms the residual is {residual:.3g}, and not {tolerance:.3g}; each is {ratio:.6g} of the "
+                               "last: raise terms", report)
+    return report
+
+
+def gradient(problem: Problem, outer: typing.Any, solver: Solver) -> typing.Tuple[Gradients, Report]:
+    if not (0 <= solver.damping < math.inf and 0 <= (solver.tolerance or 0) < 1 and (solver.terms is None or solver.terms >= 1)):
+        raise ValueError("damping is at least 0, tolerance from 0 to below 1, and terms at least 1")
+    before = problem.snapshot()
+    value, by_weights, by_hyper = problem.outer_gradients(outer, 0)
+    residuals = problem.residuals(0, True)
+    transposed = _Product(residuals, problem.weights, solver.damping, problem.step is not None and solver.method == "cg")
+    report = Report(value, length_of(residuals))
+    # A weight that the inner loss does not train is a constant.
+    b = transposed.joined([None if residual is None else each for residual, each in zip(residuals, by_weights, strict=True)],
+                          numpy.zeros(transposed.parts[-1].stop))
+    if solver.guess is not None and numpy.shape(solver.guess) != b.shape:
+        raise ValueError(f"guess: has the shape {numpy.shape(solver.guess)}; give the solution of a report on the same weights")
+    if solver.method == "cg":
+        report = _solve(transposed, b, solver, problem.step is None, report)
+    else:
+        rate = 1 if problem.step is not None else problem.call(solver.rate, "rate", 0) if callable(solver.rate) else solver.rate
+        report = _sum_series(transposed, b, solver, rate.item() if isinstance(rate, Tensor) else rate, report)
+    found = added(by_hyper, transposed.by(report.solution, problem.hyper), -1.0)
+    problem.write(before.arrays)  # running statistics
+    return found, report

@@ -1,0 +1,190 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Weights, hyperparameters and losses as the methods need them, checked."""
+from __future__ import annotations
+
+import contextlib
+import inspect
+import math
+import typing
+
+from ..autograd.gradients import grad, listed
+from ..drawing import get_rng_state, set_rng_state
+from ..elements import numpy
+from ..nn.module import Module
+from ..tensors import Tensor
+
+Gradients = typing.List[typing.Optional[Tensor]]
+
+
+class Report(typing.NamedTuple):
+    """How far a hypergradient can be believed.
+
+    outer: the outer loss. slope: the length of the inner gradient, or of what a step moves; "cg" and "neumann" want 0. residual: what is
+    left of their linear system, relative. ratio: the length of the series' last term over that of the one before. iterations: of "cg",
+    terms, or steps gone back through. states: copies of the weights and the optimiser that "unrolled" kept at once. solution: of "cg",
+    for the next call's guess.
+    """
+
+    outer: float
+    slope: float
+    residual: float = 0.0
+    ratio: float = 0.0
+    iterations: int = 0
+    states: int = 0
+    solution: typing.Any = None
+
+    def __repr__(self) -> str:
+        return "Report(" + ", ".join(f"{name}={getattr(self, name):.6g}" for name in self._fields[:-1]) + ")"
+
+
+class ConvergenceError(ArithmeticError):
+    """A hypergradient that cannot be believed; ``report`` has the numbers."""
+
+    def __init__(self, message: str, report: typing.Optional[Report] = None) -> None:
+        super().__init__(message)
+        self.report = report
+
+
+class Snapshot(typing.NamedTuple):
+    """Copies of what a loss depends on and may move: weights, then running statistics; and dropout's draws."""
+
+    arrays: typing.List[typing.Any]
+    draws: Tensor
+
+
+def length_of(tensors: typing.Iterable[typing.Optional[Tensor]]) -> float:
+    return math.sqrt(sum(float(numpy.square(each._elements(), dtype="f8").sum()) for each in tensors if each is not None))
+
+
+def back(outputs: typing.Sequence[typing.Optional[Tensor]], inputs: typing.Sequence[Tensor], by: typing.Sequence[typing.Optional[Tensor]],
+         create_graph: bool = False) -> Gradients:
+    """autograd.grad of those outputs that have a gradient; the way back stays."""
+    used = [(output, seed) for output, seed in zip(outputs, by, strict=True) if output is not None and output.requires_grad]
+    if not used:
+        return [None] * len(inputs)
+    return list(grad([output for output, _ in used], inputs, [seed for _, seed in used], True, create_graph, allow_unused=True))
+
+
+def _takes_step(function: typing.Callable[..., typing.Any]) -> bool:
+    """Whether a third argument is wanted. One with a default is, if it is called step: others carry a lambda's data."""
+    try:
+        third = list(inspect.signature(function).parameters.values())[2:3]
+    except (TypeError, ValueError):
+        return False
+    return any(each.kind <= each.POSITIONAL_OR_KEYWORD and (each.default is each.empty or each.name == "step") for each in third)
+
+
+class Problem:
+    def __init__(self, inner: typing.Any, step: typing.Any, weights: typing.Any, hyper: typing.Any) -> None:
+        if (inner is None) == (step is None):
+            raise ValueError("inner, step: give one of them, the loss to train with or a step of your own")
+        self.inner, self.step, self.given = inner, step, (weights, hyper)
+        self.weights, self.hyper = listed(self.tensors_of(weights), "weights"), listed(self.tensors_of(hyper), "hyper")
+        self.buffers = tuple(weights.buffers()) if isinstance(weights, Module) else ()
+        self.takes_step: typing.Dict[int, bool] = {}
+        for name, given, tensors in (("weights", weights, self.weights), ("hyper", hyper, self.hyper)):
+            for number, each in enumerate(tensors):
+                if not each.requires_grad or (name == "weights" and not each.is_leaf):
+                    raise ValueError(f"{name}: {self.name_of(given, number)} is no leaf that requires a gradient; give x.requires_grad_()")
+        if {id(each) for each in self.weights} & {id(each) for each in self.hyper}:
+            raise ValueError("hyper: has a tensor that is among the weights, too; for first weights give `first` tensors of their own")
+
+    @staticmethod
+    def tensors_of(given: typing.Any) -> typing.Any:
+        if isinstance(given, Module):
+            return [each for each in given.parameters() if each.requires_grad]
+        if isinstance(given, typing.Iterator):
+            raise TypeError("weights, hyper: an iterator would be used up before the losses get it; give a list, or the module")
+        return given.values() if isinstance(given, dict) else given
+
+    @staticmethod
+    def names_of(given: typing.Any) -> typing.Optional[typing.List[typing.Any]]:
+        if isinstance(given, Module):
+            return [name for name, each in given.named_parameters() if each.requires_grad]
+        return list(given) if isinstance(given, dict) else None
+
+    def name_of(self, given: typing.Any, number: int) -> str:
+        names = self.names_of(given)
+        return repr(names[number]) if names else f"number {number}"
+
+    def as_hyper(self, found: Gradients, method: str) -> typing.Any:
+        hyper = self.given[1]
+        for number, each in enumerate(found):
+            if each is None:
+                hint = "" if method == "unrolled" else '; method "unrolled" learns rates and first weights'
+                raise ValueError(f"hyper: neither loss depends on {self.name_of(hyper, number)}: use it, or leave it out{hint}")
+            if not numpy.isfinite(each._elements()).all():
+                raise FloatingPointError(f"hyper: the gradient by {self.name_of(hyper, number)} is not finite")
+        names = self.names_of(hyper)
+        return found[0] if isinstance(hyper, Tensor) else dict(zip(names, found, strict=True)) if names else found
+
+    def snapshot(self) -> Snapshot:
+        return Snapshot([each._elements().copy() for each in (*self.weights, *self.buffers)], get_rng_state())
+
+    def write(self, arrays: typing.Sequence[typing.Any]) -> None:
+        for each, array in zip((*self.weights, *self.buffers), arrays, strict=False):
+            if each._elements().tobytes() != array.tobytes():  # what is not written to stays good for ways back that wait
+                each._write(..., array)
+
+    def restore(self, snapshot: Snapshot) -> None:
+        self.write(snapshot.arrays)
+        set_rng_state(snapshot.draws)
+
+    @contextlib.contextmanager
+    def restoring(self) -> typing.Iterator[None]:
+        """After an error all is as it was."""
+        before = self.snapshot()
+        try:
+            yield
+        except BaseException:
+            self.restore(before)
+            raise
+
+    def call(self, function: typing.Any, name: str, step: int) -> typing.Any:
+        before = [each._elements().tobytes() for each in self.weights]
+        if id(function) not in self.takes_step:
+            self.takes_step[id(function)] = _takes_step(function)
+        made = function(*self.given, step) if self.takes_step[id(function)] else function(*self.given)
+        for number, each in enumerate(self.weights):
+            if each._elements().tobytes() != before[number]:
+                raise ValueError(f"{name}: changed the trained weight {self.name_of(self.given[0], number)}; only steps move it")
+        return made
+
+    def loss(self, function: typing.Any, name: str, step: int) -> Tensor:
+        made = self.call(function, name, step)
+        if not isinstance(made, Tensor) or made.numel() != 1:
+            what = f"the shape {tuple(made.shape)}" if isinstance(made, Tensor) else type(made).__name__
+            raise ValueError(f"{name}: gave {what}; it must be a tensor of a single number, such as a mean")
+        return made
+
+    def stepped(self, step: int) -> typing.Tuple[Tensor, ...]:
+        """The weights after a step of the caller's own."""
+        made = self.call(self.step, "step", step)
+        names = self.names_of(self.given[0])
+        after = listed([made[name] for name in names] if names and isinstance(made, dict) else made, "step's result")
+        if [each.shape for each in after] != [each.shape for each in self.weights]:
+            raise ValueError("step: must give a tensor for each of the weights, in its shape")
+        return after
+
+    def residuals(self, step: int, create_graph: bool) -> Gradients:
+        """What is 0 where training rests: the inner gradient, or the weights less a step."""
+        if self.step is not None:
+            return [weight - after for weight, after in zip(self.weights, self.stepped(step), strict=True)]
+        found = back([self.loss(self.inner, "inner", step)], self.weights, [None], create_graph)
+        if all(each is None for each in found):
+            raise ValueError("inner: depends on none of the weights")
+        return found
+
+    def outer_gradients(self, outer: typing.Any, step: int) -> typing.Tuple[float, Gradients, Gradients]:
+        """The outer loss, and its own gradients by weights and hyperparameters."""
+        loss = self.loss(outer, "outer", step)
+        if not math.isfinite(loss.item()):
+            raise FloatingPointError(f"outer: the loss is {loss.item()}")
+        found = back([loss], (*self.weights, *self.hyper), [None])
+        if all(each is None for each in found):
+            raise ValueError("outer: depends on neither weights nor hyperparameters; is it detached, or made under no_grad()?")
+        return loss.item(), found[:len(self.weights)], found[len(self.weights):]
+
+
+def added(sums: Gradients, more: Gradients, factor: float = 1.0) -> Gradients:
+    return [a if b is None else b * factor if a is None else a + b * factor for a, b in zip(sums, more, strict=True)]

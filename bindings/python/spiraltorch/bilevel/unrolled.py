@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Back through the steps of a training, as src/bilevel/unrolled.c does it: every sqrt(T)-th state is kept, others are calculated again."""
+from __future__ import annotations
+
+import math
+import operator
+import typing
+
+from ..drawing import get_rng_state
+from ..elements import numpy
+from ..making import zeros_like
+from ..recording import set_grad_enabled
+from ..tensors import Tensor, _wrap, where
+from .problem import Gradients, Problem, Report, Snapshot, added, back, length_of
+
+_MEMORY, _EPSILON = 0.999, 1e-8  # Adam's
+
+
+class State(typing.NamedTuple):
+    """What a step begins with. moments: a mean, or velocity, for each weight; then Adam's squares."""
+
+    models: Snapshot
+    moments: typing.List[Tensor]
+
+
+def _root(square: Tensor) -> Tensor:
+    """The root of 0 has no slope: of a weight that never had a gradient it counts as a constant."""
+    return where(square > 0, where(square > 0, square, 1.0).sqrt(), 0.0)
+
+
+def _single(setting: typing.Any, name: str) -> typing.Any:
+    if isinstance(setting, Tensor) and setting.numel() != 1:
+        raise ValueError(f"{name}: has the shape {tuple(setting.shape)}; give one number, or a step of your own for one by weight")
+    return setting.reshape(()) if isinstance(setting, Tensor) else setting
+
+
+class Training:
+    """Steps that are written with operations, and so have gradients."""
+
+    def __init__(self, problem: Problem, optimiser: str, rate: typing.Any, momentum: typing.Any) -> None:
+        if optimiser not in ("sgd", "adam"):
+            raise ValueError(f'optimiser: {optimiser!r}; give "sgd" or "adam", or a step of your own')
+        self.problem, self.is_adam, self.settings = problem, optimiser == "adam", {"rate": rate, "momentum": momentum}
+        self.moments = [] if problem.step is not None else [zeros_like(each) for each in problem.weights * (1 + self.is_adam)]
+
+    def state(self) -> State:
+        return State(self.problem.snapshot(), self.moments)
+
+    def restore(self, state: State) -> None:
+        self.problem.restore(state.models)
+        self.moments = state.moments
+
+    def record(self, step: int, moments: typing.List[Tensor], create_graph: bool) -> typing.List[Tensor]:
+        """The weights after a step, then the moments."""
+        problem, count = self.problem, len(self.problem.weights)
+        if problem.step is not None:
+            return list(problem.stepped(step))
+        slopes = problem.residuals(step, create_graph)
+        with set_grad_enabled(create_graph):
+            rate, momentum = (problem.call(each, name, step) if callable(each) else each for name, each in self.settings.items())
+            rate, momentum = _single(rate, "rate"), _single(momentum, "momentum")
+            after = [*problem.weights, *moments]
+            for i, slope in enumerate(slopes):
+                if slope is None:
+                    continue
+                move = after[count + i] = momentum * moments[i] + ((1 - momentum) * slope if self.is_adam else slope)
+                if self.is_adam:
+                    square = after[2 * count + i] = _MEMORY * moments[count + i] + (1 - _MEMORY) * slope * slope
+                    move = move / (1 - momentum ** (step + 1)) / (_root(square / (1 - _MEMORY ** (step + 1))) + _EPSILON)
+                after[i] = problem.weights[i] - rate * move
+        return after
+
+    def advance(self, step: int) -> None:
+        after, count = self.record(step, self.moments, False), len(self.problem.weights)
+        arrays = [each._elements().copy() for each in after[:count]]
+        if not all(numpy.isfinite(each).all() for each in arrays):
+            raise FloatingPointError(f"after step {step} the weights are not finite; lower the rate")
+        self.problem.write(arrays)
+        self.moments = after[count:]
+
+    def run(self, steps: typing.Optional[int], last: typing.Optional[int]) -> typing.Dict[int, State]:
+        """Trains. Returns the states that are kept of the last steps, by their numbers; None: of all."""
+        if steps is None or operator.index(steps) < 1:
+            raise ValueError(f"steps: {steps}; train for 1 at least")
+        count = steps if last is None else min(last, steps)
+        kept, marks = {}, range(steps - count, steps, math.isqrt(max(count - 1, 0)) + 1)
+        for step in range(steps):
+            if step in marks:
+                kept[step] = self.state()
+            self.advance(step)
+        return {**kept, steps: self.state()}
+
+
+def _between(training: Training, kept: typing.Dict[int, State], first: int, end: int) -> typing.List[State]:
+    states = []
+    training.restore(kept[first])
+    for step in range(first, end):
+        states.append(training.state())
+        training.advance(step)
+    if any(a.tobytes() != b.tobytes() for a, b in zip(training.problem.snapshot().arrays, kept[end].models.arrays, strict=True)):
+        raise ValueError(f"inner: steps {first} to {end - 1} came out differently the second time; choose batches by the step's number, "
+                         "the third argument, and give the module itself as weights where it has running statistics")
+    return states
+
+
+def gradient(training: Training, outer: typing.Any, steps: typing.Optional[int], last: typing.Optional[int],
+             begin: typing.Optional[typing.Sequence[Tensor]]) -> typing.Tuple[Gradients, Report]:
+    problem, count = training.problem, len(training.problem.weights)
+    if last is not None and operator.index(last) < 1:
+        raise ValueError(f"last: {last}; go back through 1 step at least, or give None for all")
+    if begin is not None and last is not None and steps is not None and last < steps:
+        raise ValueError(f"first, last: going back through {last} of {steps} steps does not reach the first weights; leave one out")
+    if begin is not None and [each.shape for each in begin] != [each.shape for each in problem.weights]:
+        raise ValueError("first: must have a tensor for each of the weights, in its shape")
+    problem.write([each._elements() for each in begin or ()])
+    kept = training.run(steps, last)
+    marks = list(kept)
+    value, by_state, found = problem.outer_gradients(outer, marks[-1])
+    slope, draws = length_of(problem.residuals(marks[-1], False)), get_rng_state()
+    by_state += [None] * len(training.moments)
+    for first, end in reversed(list(zip(marks, marks[1:], strict=False))):
+        for step, state in reversed(list(enumerate(_between(training, kept, first, end), first))):
+            training.restore(state)
+            moments = [_wrap(each._elements(), each.dtype, True) for each in state.moments]
+            after = training.record(step, moments, True)
+            inputs = (*problem.weights, *moments, *problem.hyper)
+            slopes = back([None if by is None else each for each, by in zip(after, by_state, strict=True)], inputs, by_state)
+            by_state, found = slopes[:len(after)], added(found, slopes[len(after):])
+    if begin is not None:
+        reached = [None if by is None else each for each, by in zip(begin, by_state, strict=False)]
+        found = added(found, back(reached, problem.hyper, by_state[:count]))
+    problem.restore(kept[marks[-1]].models._replace(draws=draws))
+    return found, Report(value, slope, iterations=marks[-1] - marks[0], states=len(marks) + marks[1] - marks[0] + 2)

@@ -1,0 +1,120 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Hypergradients beside a closed form and differences, the forms that tensors come in, and what is refused."""
+import doctest
+import re
+from pathlib import Path
+
+import numpy
+import pytest
+
+import spiraltorch as st
+from spiraltorch import bilevel, nn
+
+DRAW = numpy.random.default_rng(1)
+X, Y, GOAL = DRAW.normal(size=(20, 5)) / 4, DRAW.normal(size=20), DRAW.normal(size=5)
+HESSIAN = X.T @ X + 0.3 * numpy.eye(5)
+BEST = numpy.linalg.solve(HESSIAN, X.T @ Y)
+RIGHT = -(BEST - GOAL) @ numpy.linalg.solve(HESSIAN, BEST)
+
+
+def variable(numbers):
+    return st.tensor(numbers, dtype=st.float64, requires_grad=True)
+
+
+def inner(w, penalty):
+    return (((st.tensor(X) @ w - st.tensor(Y)) ** 2).sum() + penalty * (w * w).sum()) / 2
+
+
+def outer(w, _):
+    return ((w - st.tensor(GOAL)) ** 2).sum() / 2
+
+
+def uneven_step(w, penalty):
+    return w - st.tensor([0.2, 0.3, 0.25, 0.35, 0.4]).double() * st.autograd.grad(inner(w, penalty), w, create_graph=True)[0]
+
+
+def test_examples_hold():
+    page = (Path(__file__).resolve().parents[2] / "docs/bilevel.md").read_text(encoding="utf-8")
+    runner = doctest.DocTestRunner()
+    examples = "\n".join(re.findall(r"^```python\n(>>> .*?)^```$", page, re.M | re.S))
+    runner.run(doctest.DocTestParser().get_doctest(examples, {}, "", None, None))
+    assert runner.failures == 0 and runner.tries > 8 and doctest.testmod(bilevel) == (0, 4)
+
+
+@pytest.mark.parametrize("by_step", [False, True])
+@pytest.mark.parametrize("method, options", [("cg", {}), ("neumann", {"rate": 0.4, "tolerance": 1e-11, "terms": 300}),
+                                             ("unrolled", {"rate": 0.4, "momentum": 0.2, "steps": 160, "last": 150})])
+def test_ridge(method, options, by_step):
+    w, penalty = variable(BEST), variable(0.3)
+    with st.no_grad():
+        found, report = bilevel.gradient(None if by_step else inner, outer, w, penalty, method,
+                                         step=uneven_step if by_step else None, **options)
+    assert found.item() == pytest.approx(RIGHT, rel=1e-9) and report.slope < 1e-14 and report.residual <= 1e-10
+    assert w.grad is None and penalty.grad is None and report.states == (28 if method == "unrolled" else 0)
+
+
+def test_a_guess_spares_iterations():
+    first = bilevel.gradient(inner, outer, variable(BEST), variable(0.3))[1]
+    assert first.iterations == 5 and bilevel.gradient(inner, outer, variable(BEST), variable(0.3), guess=first.solution)[1].iterations == 0
+
+
+@pytest.mark.parametrize("optimiser", ["sgd", "adam"])
+def test_a_module_with_batches_dropout_and_statistics(optimiser):
+    st.manual_seed(1)
+    model = nn.Sequential(nn.Linear(5, 4, bias=False), nn.BatchNorm1d(4), nn.Tanh(), nn.Dropout(0.2), nn.Linear(4, 1)).double()
+    first = [each.detach().clone().requires_grad_() for each in model.parameters()]
+    hyper = {"rate": variable(0.03), "momentum": variable(0.5), "weight": first[0]}
+
+    def loss(model, hyper, step):
+        return nn.functional.mse_loss(model(st.tensor(X[step % 2::2]))[:, 0], st.tensor(Y[step % 2::2]))
+
+    def run():
+        st.manual_seed(2)
+        return bilevel.gradient(loss, loss, model, hyper, "unrolled", steps=11, optimiser=optimiser, rate=lambda _, hyper: hyper["rate"],
+                                momentum=hyper["momentum"], first=first)
+
+    found = run()[0]
+    for name, each in hyper.items():
+        sides = []
+        for step in (1e-6, -2e-6, 1e-6):
+            with st.no_grad():
+                each += step
+            sides.append(run()[1].outer)
+        assert found[name].sum().item() == pytest.approx((sides[0] - sides[1]) / 2e-6, rel=1e-5)
+
+
+def test_an_outer_loss_without_a_history_is_refused():
+    with pytest.raises(ValueError, match="outer: depends on neither"):
+        bilevel.gradient(inner, lambda w, h: outer(w, h).detach(), variable(GOAL), variable(0.3))
+
+
+def writes(w, penalty):
+    with st.no_grad():
+        w += 1
+    return inner(w, penalty)
+
+
+@pytest.mark.parametrize("loss, options, error, text", [
+    (lambda w, h: w * h, {}, ValueError, r"inner: gave the shape \(5,\)"),
+    (lambda w, h: inner(w, 1.0), {}, ValueError, "neither loss depends on number 0"),
+    (lambda w, h: h * h, {}, ValueError, "none of the weights"),
+    (writes, {}, ValueError, "changed the trained weight"),
+    (lambda w, h: 1 / 0, {}, ZeroDivisionError, "division"),
+    (lambda w, h: -inner(w, h), {}, bilevel.ConvergenceError, "not positive definite.*damping"),
+    (inner, {"terms": 2}, bilevel.ConvergenceError, "after 2 iterations"),
+    (inner, {"method": "neumann", "rate": 5}, bilevel.ConvergenceError, "grows"),
+    (inner, {"method": "neumann", "tolerance": 1e-9}, bilevel.ConvergenceError, "after 100 terms"),
+    (inner, {"method": "unrolled", "steps": 0}, ValueError, "steps: 0"),
+    (inner, {"method": "unrolled", "steps": 99, "rate": 1e9}, FloatingPointError, "lower the rate"),
+    (lambda w, h: inner(w, h * DRAW.random()), {"method": "unrolled", "steps": 4}, ValueError, "differently the second time"),
+    (inner, {"method": "neumann", "rate": 0}, ValueError, "rate: 0"),
+    (inner, {"method": "unrolled", "steps": 2, "rate": st.ones(2)}, ValueError, "rate: has the shape"),
+    (inner, {"method": "unrolled", "steps": 5, "last": 2, "first": variable(GOAL)}, ValueError, "does not reach the first"),
+    (inner, {"steps": 3}, ValueError, "unrolled"),
+    (inner, {"method": "newton"}, ValueError, "method: 'newton'"),
+])
+def test_refusals(loss, options, error, text):
+    w = variable(GOAL * 2)
+    with pytest.raises(error, match=text):
+        bilevel.gradient(loss, outer, w, variable(0.3), **options)
+    assert numpy.array_equal(w.detach().numpy(), GOAL * 2)
