@@ -229,6 +229,7 @@ if [ "$all" ]; then
     need_packages dataset-fashion-mnist libhwy-dev liburing-dev python3-matplotlib libpng-dev libfreetype-dev fonts-dejavu-core \
         wordnet-base python3-torch python3-scipy || echo "The tests that need them will be skipped."
     need_packages python3-dask python3-distributed python3-pandas python3-xarray || echo "The tests of spiraltorch.dask will be skipped."
+    need_packages python3-zmq libzmq3-dev || echo "The tests of a mesh over sockets will be skipped."
     need_packages mpich libmpich-dev || echo "The library for MPI programs is left out, and its tests are skipped."
     need_packages chromium || wgpu_missing="no second software Vulkan driver"
     need_packages firefox-esr || echo "The browser package is not tested in Firefox."

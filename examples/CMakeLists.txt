@@ -5,6 +5,7 @@ find_package(ZLIB)
 if(PkgConfig_FOUND)
     pkg_check_modules(LIBPNG IMPORTED_TARGET libpng)
     pkg_check_modules(FREETYPE IMPORTED_TARGET freetype2)
+    pkg_check_modules(LIBZMQ IMPORTED_TARGET libzmq)
 endif()
 set(pictures "${PROJECT_SOURCE_DIR}/cli/picture") # which the program draws with, too
 
@@ -30,8 +31,32 @@ foreach(example IN ITEMS train_autoencoder train_fashion)
     endif()
 endforeach()
 
+if(ZLIB_FOUND AND LIBPNG_FOUND)
+    add_executable(clean_labels clean_labels.c picture_batches.c idx_images.c ${pictures}/png_file.c)
+    target_include_directories(clean_labels PRIVATE ${pictures})
+    target_link_libraries(clean_labels PRIVATE spiraltorch_static st_compile ZLIB::ZLIB PkgConfig::LIBPNG)
+else()
+    message(STATUS "examples/clean_labels is left out: it needs zlib and libpng")
+endif()
+
+if(ZLIB_FOUND AND LIBPNG_FOUND AND FREETYPE_FOUND)
+    add_executable(train_mesh train_mesh.c picture_batches.c idx_images.c ${pictures}/chart.c ${pictures}/canvas_strokes.c
+                   ${pictures}/png_file.c)
+    target_include_directories(train_mesh PRIVATE ${pictures})
+    target_link_libraries(train_mesh PRIVATE spiraltorch_static st_compile ZLIB::ZLIB PkgConfig::LIBPNG PkgConfig::FREETYPE m)
+else()
+    message(STATUS "examples/train_mesh is left out: it needs zlib, libpng and FreeType")
+endif()
+
+if(LIBZMQ_FOUND)
+    add_executable(mesh_agent mesh_agent.c)
+    target_link_libraries(mesh_agent PRIVATE spiraltorch_static st_compile PkgConfig::LIBZMQ)
+else()
+    message(STATUS "examples/mesh_agent is left out: it needs libzmq")
+endif()
+
 # Those that need the library alone.
-foreach(example IN ITEMS encode_text guarded_solve hypergrad_text linear_regression)
+foreach(example IN ITEMS encode_text guarded_solve hypergrad_text learn_penalty linear_regression)
     add_executable(${example} ${example}.c)
     target_link_libraries(${example} PRIVATE spiraltorch_static st_compile)
 endforeach()

@@ -21,12 +21,15 @@
 
 #include "spiraltorch/status.h"
 
+#define ST_LAST_st_agent_info refused
+#define ST_LAST_st_apply release
 #define ST_LAST_st_array_info elements
 #define ST_LAST_st_array_options cols
 #define ST_LAST_st_backend memory
 #define ST_LAST_st_backend_memory view
 #define ST_LAST_st_band_buffers capacity
 #define ST_LAST_st_band_places capacity
+#define ST_LAST_st_bilevel_report states
 #define ST_LAST_st_context_options wgpu_library
 #define ST_LAST_st_delimited_block records
 #define ST_LAST_st_delimited_info line_end
@@ -42,7 +45,9 @@
 #define ST_LAST_st_logit_changes penalties
 #define ST_LAST_st_memory_buffers indices_stride
 #define ST_LAST_st_merge_request indices
+#define ST_LAST_st_mesh_options longest_delay
 #define ST_LAST_st_nearest_options leave_out_ends
+#define ST_LAST_st_neighbour_info residual
 #define ST_LAST_st_plan_place identity
 #define ST_LAST_st_race_calls measure
 #define ST_LAST_st_race_options limit_ns

@@ -50,6 +50,8 @@ NOT_BOUND = {
     r"st_nearest|st_sample|st_candidates": "short forms of st_nearest_with, st_sample_changed and st_candidates_changed, which are called",
     r"st_nearest_(open|open_with|add|finish|close)": "a database in blocks: numpy.memmap is searched in place",
     r"st_nearest_metric_from_name": "one metric's number; the extension goes through all names",
+    r"st_bilevel_\w+": "for models of C: spiraltorch.bilevel has the same methods for tensors and modules",
+    r"st_mesh_\w+|st_agent_(create_for|step)": "a simulated network, and models of C: spiraltorch.mesh has sockets, and adds changes",
     r"st_version_number": "Python has the version as text, in __version__",
     r"st_caps_(recommended|preferred|prefers)_\w+": "hints for those who write backends",
 }

@@ -10,12 +10,12 @@ FLOORS = {
     "base": 0,
     "rank": 1, "io": 1, "tensor": 1,
     "delimited": 2, "device": 2, "spectral": 2, "autograd": 2, "sketch": 2,
-    "spiralk": 3, "gpu": 3, "table": 3, "zspace": 3,
+    "spiralk": 3, "gpu": 3, "table": 3, "zspace": 3, "bilevel": 3,
     "backends/cpu": 4, "backends/wgpu": 4, "backends/simt": 4,
     "plan": 5,
     "learn": 6, "nearest": 6,
     "engine": 7,
-    "embedding": 8, "index": 8, "sampling": 8,
+    "embedding": 8, "index": 8, "mesh": 8, "sampling": 8,
 }
 # Folders beside src/ that are users of the public headers alone.
 USERS = ("cli", "mpi", "pure", "bindings", "bench", "tools", "web", "examples")

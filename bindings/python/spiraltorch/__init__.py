@@ -152,7 +152,8 @@ _LEARNING = {name: module for module, names in {
 }.items() for name in names.split()}
 _ELSEWHERE = {"bool": "bool_", "double": "float64", "float": "float32", "long": "int64"}  # under names that Python's own do not have
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", **dict.fromkeys(
-    "accelerator amp backends cuda distributed distributions fft lorentz models nn optim poincare utils zspace".split(), "numpy")}
+    "accelerator amp autograd backends bilevel cuda distributed distributions fft lorentz mesh models nn optim poincare utils "
+    "zspace".split(), "numpy")}
 
 
 def __getattr__(name: str) -> object:

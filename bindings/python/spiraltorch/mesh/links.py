@@ -1,0 +1,131 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""An agent of mesh.h on a carrier: who is behind which connection, when to say something again, and when to give someone up.
+
+A frame is a message of mesh.h, or one of three that examples/mesh_agent.c knows, too:
+
+    (empty)             who is there? The dialler's first
+    "id", 8 bytes       the answer, lowest byte first
+    "no", UTF-8         why a message was refused
+"""
+from __future__ import annotations
+
+import dataclasses
+import time
+import typing
+import warnings
+
+from .. import _engine
+from .carrier import Carrier, Route
+
+_FIRST_PAUSE, _LONGEST_TEXT = 0.25, 300  # seconds before something is said again, which double; bytes of a refusal
+
+
+@dataclasses.dataclass
+class _Other:
+    """A neighbour, or an address where none has answered."""
+
+    route: Route
+    life: typing.Optional[int] = None
+    silence: float = 0.0
+    due: float = 0.0
+    pause: float = _FIRST_PAUSE
+
+
+class Links:
+    def __init__(self, core: typing.Any, own_id: int, carrier: Carrier, patience: float, take_back: bool) -> None:
+        self.core, self.id, self.carrier, self.patience, self.take_back = core, own_id, carrier, patience, take_back
+        self.others: typing.Dict[int, _Other] = {}
+        self.unanswered = {address: _Other(Route(address)) for address in carrier.sockets if address}
+        self.found: typing.Dict[str, int] = {}  # who answered where
+        self.former: typing.Dict[int, typing.Optional[int]] = {}  # the life before each one's present
+        self.message = memoryview(bytearray(carrier.largest))
+        self.now, self.alone = time.monotonic(), 0.0 if carrier.address else patience
+        self.refused, self.refusal = 0, ""
+        self.fatal = ""  # the latest exchange's refusal on a link that was dialled, which thus never comes to rest
+
+    def exchange(self) -> bool:
+        """Takes in what came, and says what is due. Whether the value may have moved."""
+        # What this agent slept through is not the others' silence: their answers may not have had time to come.
+        before, self.now = self.now, time.monotonic()
+        passed = min(self.now - before, self.patience / 8)
+        self.alone, self.fatal = self.alone + passed, ""
+        for other in (*self.others.values(), *self.unanswered.values()):
+            other.silence += passed
+        came = [self._take(route, frame) for route, frame in self.carrier.receive()]
+        silent = [each for each, other in self.others.items() if other.silence > self.patience]
+        for each in silent:
+            self._drop(each)
+        for other in self.unanswered.values():
+            if self._is_due(other):
+                self.carrier.send(other.route, b"")
+        for each, awaits, *_ in _engine.agent_info(self.core)[2]:
+            other = self.others[each]
+            if not awaits:
+                other.due, other.pause = 0.0, _FIRST_PAUSE
+            if self._is_due(other) and (size := _engine.agent_write(self.core, each, self.message)):
+                self.carrier.send(other.route, self.message[:size])
+        return any(came) or bool(silent)
+
+    def expects_someone(self) -> bool:
+        """An address has not answered, or nobody has called, and patience is not at its end."""
+        return self.alone < self.patience or any(other.silence < self.patience for other in self.unanswered.values())
+
+    def _is_due(self, other: _Other) -> bool:
+        if self.now < other.due:
+            return False
+        other.due, other.pause = self.now + min(other.pause, self.patience / 4), min(2 * other.pause, 8.0)
+        return True
+
+    def _drop(self, neighbour: int) -> typing.List[str]:
+        """Returns where it was dialled."""
+        _engine.agent_drop(self.core, neighbour, self.take_back)
+        del self.others[neighbour]
+        addresses = [address for address, each in self.found.items() if each == neighbour]
+        for address in addresses:
+            del self.found[address]
+            self.unanswered[address] = _Other(Route(address), silence=self.patience)
+        return addresses
+
+    def _take(self, route: Route, frame: memoryview) -> bool:
+        try:
+            if len(frame) == 0:
+                self.carrier.send(route, b"id" + self.id.to_bytes(8, "little"))
+            elif bytes(frame[:2]) == b"id" and len(frame) == 10:
+                self._greet(route, int.from_bytes(frame[2:], "little"))
+            elif bytes(frame[:2]) == b"no":
+                self._complain(route, f"refuses: {bytes(frame[2:_LONGEST_TEXT]).decode(errors='replace')!r}")
+            else:
+                self._read(route, frame)
+                return True
+        except (_engine.Error, ValueError) as error:
+            self.refused += 1
+            self.carrier.send(route, b"no" + str(error).encode())
+            self._complain(route, f"is refused: {error}")
+        return False
+
+    def _complain(self, route: Route, reason: str) -> None:
+        text = f"{route.address or 'a caller'} {reason}"
+        self.fatal = text if route.address else self.fatal
+        if text != self.refusal:
+            warnings.warn(f"agent {self.id}: {text}", RuntimeWarning, stacklevel=6)
+        self.refusal = text
+
+    def _greet(self, route: Route, neighbour: int) -> None:
+        if route.address in self.unanswered:
+            _engine.agent_connect(self.core, neighbour)
+            del self.unanswered[route.address]
+            self.found[route.address], self.alone = neighbour, self.patience
+            self.others.setdefault(neighbour, _Other(route))
+
+    def _read(self, route: Route, message: memoryview) -> None:
+        neighbour, life = _engine.agent_sender(message)
+        if self.former.get(neighbour) == life:
+            return
+        if neighbour in self.others and self.others[neighbour].life not in (None, life):  # it has started again, so it died
+            self.former[neighbour] = self.others[neighbour].life
+            for address in self._drop(neighbour):
+                self._greet(Route(address), neighbour)
+        _engine.agent_read(self.core, message)
+        if any(link[0] == neighbour for link in _engine.agent_info(self.core)[2]):
+            other = self.others.setdefault(neighbour, _Other(route))
+            other.route, other.life, other.silence, self.alone = route, life, 0.0, self.patience

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* links.c - an agent's neighbours: who they are, the memory for each, and whether all is calm. */
+#include <math.h>
+
+#include "base/fail.h"
+#include "base/memory.h"
+#include "base/plain_floats.h"
+#include "base/sized.h"
+#include "mesh/agent.h"
+
+st_link *st_link_find(const st_agent *agent, uint64_t id) {
+    for (size_t i = 0; i < agent->link_count; i++)
+        if (agent->links[i].is_open && agent->links[i].id == id) return &agent->links[i];
+    return NULL;
+}
+
+/* The place of a link that was dropped: the one to this neighbour, or where there is no other room, any. */
+static st_link *find_place(st_agent *agent, uint64_t id) {
+    st_link *any = NULL;
+    for (size_t i = 0; i < agent->link_count; i++) {
+        if (agent->links[i].id == id) return &agent->links[i];
+        if (!agent->links[i].is_open && any == NULL) any = &agent->links[i];
+    }
+    if (agent->link_count < agent->link_room) any = &agent->links[agent->link_count++];
+    if (any != NULL) *any = (st_link){.id = id};
+    return any;
+}
+
+st_status st_link_open(st_agent *agent, uint64_t id, st_link **link) {
+    if ((*link = st_link_find(agent, id)) != NULL) return ST_OK;
+    if (agent->link_count == agent->link_room && agent->link_room < ST_AGENT_NEIGHBOURS) {
+        const size_t room = agent->link_room == 0 ? 4 : 2 * agent->link_room;
+        st_link *links = st_allocate(&agent->resources->host, room * sizeof *links);
+        if (links == NULL) return st_fail(ST_E_MEMORY, "no memory for a neighbour");
+        for (size_t i = 0; i < agent->link_count; i++) links[i] = agent->links[i];
+        st_release(&agent->resources->host, agent->links, agent->link_room * sizeof *links);
+        agent->links = links;
+        agent->link_room = room;
+    }
+    st_link *made = *link = find_place(agent, id);
+    if (made == NULL)
+        return st_fail(ST_E_CAPACITY, "agent %llu would be a neighbour beyond %d", (unsigned long long)id, ST_AGENT_NEIGHBOURS);
+    st_link_clear(agent, made, 0);
+    made->is_open = 1;
+    made->asks = 0;
+    made->own = (st_link_name){agent->life, ++agent->links_made};
+    made->other.number = 0;
+    return ST_OK;
+}
+
+static void free_said(const st_agent *agent, st_link *link) {
+    st_release(&agent->resources->host, link->said.numbers, link->room * sizeof *link->said.numbers);
+    st_release(&agent->resources->host, link->said.places, link->room * sizeof *link->said.places);
+    link->said = (st_some_numbers){.count = 0};
+    link->room = 0;
+}
+
+void st_link_clear(st_agent *agent, st_link *link, int take_back) {
+    for (size_t i = 0; i < agent->count && take_back && link->flow != NULL; i++) agent->values[i] -= link->flow[i];
+    st_release(&agent->resources->host, link->flow, agent->count * sizeof *link->flow);
+    st_release(&agent->resources->host, link->shadow, agent->count * sizeof *link->shadow);
+    free_said(agent, link);
+    link->flow = link->shadow = NULL;
+    link->exchanges = 0;
+    link->awaits = link->other_joins = link->other_calm = 0;
+    link->owes = -1;
+    link->residual = INFINITY;
+    link->unsent = 0;
+}
+
+st_status st_link_prepare(const st_agent *agent, st_link *link, size_t said, int has_shadow) {
+    const st_host *host = &agent->resources->host;
+    const size_t bytes = agent->count * sizeof *link->flow;
+    if (link->flow == NULL) link->flow = st_allocate_zeroed(host, bytes);
+    if (link->shadow == NULL && has_shadow) link->shadow = st_allocate_zeroed(host, bytes);
+    if (said > link->room) {
+        link->room = said;
+        link->said.numbers = st_allocate(host, said * sizeof *link->said.numbers);
+        link->said.places = said < agent->count ? st_allocate(host, said * sizeof *link->said.places) : NULL;
+        if (link->said.numbers == NULL || (said < agent->count && link->said.places == NULL)) free_said(agent, link);
+    }
+    if (link->flow != NULL && (link->shadow != NULL || !has_shadow) && said <= link->room) return ST_OK;
+    return st_fail(ST_E_MEMORY, "no memory for the link to agent %llu", (unsigned long long)link->id);
+}
+
+st_status st_agent_connect(st_agent *agent, uint64_t neighbour) {
+    st_link *link = NULL;
+    if (agent == NULL) return st_fail(ST_E_ARGUMENT, "agent is NULL");
+    if (neighbour == agent->options.id)
+        return st_fail(ST_E_ARGUMENT, "neighbour: %llu is this agent's own id", (unsigned long long)neighbour);
+    if (st_link_find(agent, neighbour) != NULL) return ST_OK;
+    const st_status status = st_link_open(agent, neighbour, &link);
+    if (link != NULL) link->asks = 1;
+    return status;
+}
+
+st_status st_agent_drop(st_agent *agent, uint64_t neighbour, int32_t take_back) {
+    st_link *link = agent != NULL ? st_link_find(agent, neighbour) : NULL;
+    if (link == NULL) return st_fail(ST_E_ARGUMENT, "neighbour: %llu is none of this agent's", (unsigned long long)neighbour);
+    st_link_clear(agent, link, take_back);
+    link->is_open = 0;
+    link->took_back = take_back != 0;
+    return ST_OK;
+}
+
+/* ---- coming to rest --------------------------------------------------------------------------------------------------------- */
+
+int st_agent_calm(const st_agent *agent) {
+    int least = ST_SETTLED - 1, has_heard = 0;
+    if (agent->is_settled) return ST_SETTLED;
+    if (agent->tolerance < 0) return 0;
+    for (size_t i = 0; i < agent->link_count; i++) {
+        const st_link *link = &agent->links[i];
+        if (!link->is_open) continue;
+        if (!(link->residual <= agent->tolerance)) return 0;
+        least = link->other_calm < least ? link->other_calm : least;
+        has_heard |= link->other_calm >= ST_SETTLED;
+    }
+    return has_heard ? ST_SETTLED : least + 1;
+}
+
+st_status st_agent_settle(st_agent *agent, double tolerance) {
+    ST_PLAIN_FLOATS;
+    if (agent == NULL || isnan(tolerance)) return st_fail(ST_E_ARGUMENT, "agent is NULL, or the tolerance is NaN");
+    agent->rests += agent->is_settled != 0;
+    agent->tolerance = tolerance;
+    agent->is_settled = 0;
+    for (size_t i = 0; i < agent->link_count && tolerance >= 0; i++) {
+        agent->links[i].residual = INFINITY;
+        agent->links[i].other_calm = 0;
+    }
+    return ST_OK;
+}
+
+st_status st_agent_get_info(const st_agent *agent, st_agent_info *info) {
+    ST_PLAIN_FLOATS;
+    if (agent == NULL || info == NULL) return st_fail(ST_E_ARGUMENT, "agent or info is NULL");
+    const st_status status = ST_SIZED_CHECK(st_agent_info, info, "info");
+    st_agent_info own = {.is_settled = st_agent_calm(agent) == ST_SETTLED, .numbers = (int64_t)agent->count, .refused = agent->refused};
+    for (size_t i = 0; i < agent->link_count; i++) own.neighbours += agent->links[i].is_open;
+    if (status == ST_OK) ST_SIZED_WRITE(st_agent_info, info, &own);
+    return status;
+}
+
+st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st_neighbour_info *info) {
+    ST_PLAIN_FLOATS;
+    if (agent == NULL || info == NULL) return st_fail(ST_E_ARGUMENT, "agent or info is NULL");
+    const st_status status = ST_SIZED_CHECK(st_neighbour_info, info, "info");
+    int32_t seen = 0;
+    for (size_t i = 0; i < agent->link_count && status == ST_OK; i++) {
+        const st_link *link = &agent->links[i];
+        if (!link->is_open || seen++ != index) continue;
+        const st_neighbour_info own = {
+            0, link->id, link->asks, link->awaits, link->other_calm >= ST_SETTLED, (int64_t)link->exchanges, link->residual};
+        ST_SIZED_WRITE(st_neighbour_info, info, &own);
+        return ST_OK;
+    }
+    return status != ST_OK ? status : st_fail(ST_E_ARGUMENT, "index: %d; the agent has %d neighbours", index, seen);
+}
