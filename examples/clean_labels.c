@@ -175,7 +175,8 @@ int main(int argc, char **argv) {
     if (status == ST_OK) status = take(&training, order + count, RIGHT, side, &sets[1]);
     if (status == ST_OK) status = take(&test, NULL, (int64_t)test.count, side, &sets[2]);
     if (status == ST_OK) status = compare(context, sets, trust, is_wrong);
-    if (status == ST_OK) status = draw(context, argc > 2 ? argv[2] : "distrusted.png", &training, order, count, trust, is_wrong);
+    if (status == ST_OK && order != NULL)
+        status = draw(context, argc > 2 ? argv[2] : "distrusted.png", &training, order, count, trust, is_wrong);
     if (status != ST_OK) fprintf(stderr, "clean_labels: %s\n", st_last_message());
     for (int i = 0; i < 3; i++) st_tensor_destroy(sets[i].pictures), st_tensor_destroy(sets[i].labels);
     st_context_destroy(context);

@@ -58,7 +58,7 @@ static st_status take_frame(carrier *c, int socket) {
         send_frame(&from, answer, sizeof answer);
         return ST_OK;
     }
-    if (size == 10 && memcmp(frame, "id", 2) == 0) {
+    if (size >= 10 && memcmp(frame, "id", 2) == 0) {
         for (int i = 0; i < 8; i++) from.id |= (uint64_t)frame[2 + i] << 8 * i;
         c->has_answered[socket] = 1;
         status = st_agent_connect(c->agent, from.id);

@@ -114,7 +114,7 @@ st_status st_hypergradient_add(const st_bilevel *problem, st_hypergradient *sum,
 st_status st_bilevel_implicit(st_bilevel *problem, st_hypergradient *sum);
 st_status st_bilevel_unroll(st_bilevel *problem, st_hypergradient *sum);
 
-/* The hyperparameter that a trained weight begins as, by options.first; NULL: there is none. In training.c. */
+/* The hyperparameter that a trained weight begins as, by options.first; NULL: there is none. In inner_training.c. */
 st_value *st_bilevel_first_of(const st_bilevel *problem, const st_value *weight);
 
 /* Copies the elements of all hyperparameters to `copy`, or compares them with it. Returns their bytes; 0 where they differ. */

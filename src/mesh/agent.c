@@ -3,6 +3,7 @@
 #include "mesh/agent.h"
 
 #include <math.h>
+#include <string.h>
 
 #include "autograd/parameters.h"
 #include "base/memory.h"
@@ -50,10 +51,12 @@ static st_status add_tensor(st_agent *agent, const st_tensor *tensor, size_t fir
     return ST_OK;
 }
 
-static void write_tensor(const st_agent *agent, size_t first, st_tensor *tensor) {
+/* A move that comes late can be larger than a variance that has shrunk since: that stays as it is meanwhile. */
+static void write_tensor(const st_agent *agent, size_t first, st_tensor *tensor, int is_variance) {
     for (size_t row = 0, at = first; row < tensor->rows; row++)
         for (size_t col = 0; col < tensor->cols; col++, at++) {
             const double number = (double)(int64_t)agent->values[at] * ST_AGENT_UNIT;
+            if (is_variance && number < 0) continue;
             if (tensor->dtype == ST_F32)
                 tensor->data[row * tensor->row_stride + col] = (float)number;
             else
@@ -181,7 +184,7 @@ st_status st_agent_step(st_agent *agent) {
     if (status != ST_OK && is_first) free_numbers(agent);
     for (size_t i = 0, at = 0; i < agent->model->count && status == ST_OK && agent->last != NULL; i++) {
         st_tensor *tensor = &agent->model->parameters[i]->value.tensor;
-        write_tensor(agent, at, tensor);
+        write_tensor(agent, at, tensor, strstr(agent->model->parameters[i]->name, "running_var") != NULL);
         for (size_t j = 0; j < count_of(tensor); j++) agent->last[at++] = float_at(tensor, j);
     }
     return status;
@@ -193,7 +196,7 @@ st_status st_agent_value(const st_agent *agent, st_tensor *value, double *residu
     if (value != NULL && agent->count == 0) return st_fail(ST_E_STATE, "the agent has no value before its first st_agent_step");
     const st_status status = value != NULL ? check_tensor(value, "value", agent->count) : ST_OK;
     if (status != ST_OK) return status;
-    if (value != NULL) write_tensor(agent, 0, value);
+    if (value != NULL) write_tensor(agent, 0, value, 0);
     if (residual != NULL) *residual = 0;
     for (size_t i = 0; i < agent->link_count && residual != NULL; i++)
         if (agent->links[i].is_open) *residual = fmax(*residual, agent->links[i].residual);

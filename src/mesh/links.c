@@ -84,6 +84,7 @@ st_status st_link_prepare(const st_agent *agent, st_link *link, size_t said, int
 }
 
 st_status st_agent_connect(st_agent *agent, uint64_t neighbour) {
+    ST_PLAIN_FLOATS;
     st_link *link = NULL;
     if (agent == NULL) return st_fail(ST_E_ARGUMENT, "agent is NULL");
     if (neighbour == agent->options.id)
@@ -95,6 +96,7 @@ st_status st_agent_connect(st_agent *agent, uint64_t neighbour) {
 }
 
 st_status st_agent_drop(st_agent *agent, uint64_t neighbour, int32_t take_back) {
+    ST_PLAIN_FLOATS;
     st_link *link = agent != NULL ? st_link_find(agent, neighbour) : NULL;
     if (link == NULL) return st_fail(ST_E_ARGUMENT, "neighbour: %llu is none of this agent's", (unsigned long long)neighbour);
     st_link_clear(agent, link, take_back);

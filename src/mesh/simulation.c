@@ -88,6 +88,7 @@ static member *find(st_mesh *mesh, uint64_t id) {
 }
 
 st_status st_mesh_register(st_mesh *mesh, st_agent *agent) {
+    ST_PLAIN_FLOATS;
     if (mesh == NULL || agent == NULL) return st_fail(ST_E_ARGUMENT, "mesh or agent is NULL");
     member **place = place_of(mesh, agent->options.id);
     if (*place != NULL) return st_fail(ST_E_ARGUMENT, "the mesh has an agent %llu already", (unsigned long long)agent->options.id);
@@ -97,6 +98,7 @@ st_status st_mesh_register(st_mesh *mesh, st_agent *agent) {
 }
 
 st_status st_mesh_connect(st_mesh *mesh, uint64_t id, uint64_t neighbour) {
+    ST_PLAIN_FLOATS;
     const member *own = find(mesh, neighbour) != NULL ? find(mesh, id) : NULL;
     return own != NULL ? st_agent_connect(own->agent, neighbour) : ST_E_ARGUMENT;
 }
@@ -108,6 +110,7 @@ st_status st_mesh_seed(st_mesh *mesh, uint64_t id, const st_tensor *gradient) {
 }
 
 st_status st_mesh_sleep(st_mesh *mesh, uint64_t id, int64_t rounds) {
+    ST_PLAIN_FLOATS;
     member *own = find(mesh, id);
     if (own == NULL) return ST_E_ARGUMENT;
     if (rounds < 0 || rounds > INT32_MAX) return st_fail(ST_E_ARGUMENT, "rounds: %lld; give 0 to %d", (long long)rounds, INT32_MAX);
@@ -138,6 +141,7 @@ static int is_from(st_mesh *mesh, const letter *each, uint64_t id, st_status *st
 }
 
 st_status st_mesh_remove(st_mesh *mesh, uint64_t id, int32_t take_back) {
+    ST_PLAIN_FLOATS;
     member *own = find(mesh, id);
     if (own == NULL) return ST_E_ARGUMENT;
     *place_of(mesh, id) = own->next;

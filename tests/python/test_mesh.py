@@ -79,6 +79,40 @@ def test_modules_train_one_model(make, name):
     assert abs(first["0.running_mean"][0].item() - 2) < 0.5 and first["mask"][1].item() > 0
 
 
+def test_dicts_in_any_order_and_one_list_of_addresses_for_all(make, tmp_path):
+    addresses = [f"ipc://{tmp_path}/{each}" for each in "ab"]
+    models = [{"w": numpy.ones(1), "b": numpy.zeros(1)}, {"b": numpy.zeros(1), "w": numpy.ones(1)}]
+    settle(*(make(models[i], i, addresses[i], addresses) for i in range(2)))
+    assert [(each["w"][0], each["b"][0]) for each in models] == [(1, 0), (1, 0)]
+    with pytest.raises(OSError, match="already in use"):
+        Agent(models[0], 5, addresses[0])
+
+
+def test_a_late_move_makes_no_variance_negative(make):
+    models = [{"running_var": numpy.array([each])} for each in (0.0, 1.0)]
+    first, second = chain(make, models)
+    assert step_until(lambda: models[0]["running_var"][0] > 0, second, first)
+    models[1]["running_var"][0] = 0.01
+    assert step_until(lambda: second.neighbours[0].exchanges, second) and models[1]["running_var"][0] == 0.01
+
+
+def test_one_id_twice_is_named(make):
+    hub = make([numpy.zeros(1)], 1, ANY)
+    twins = [make([numpy.zeros(1)], 2, None, [hub.address]) for _ in range(2)]
+    with pytest.warns(RuntimeWarning, match="two agents have the id 2"):
+        assert step_until(lambda: hub.refused, hub, *twins)
+
+
+@pytest.mark.filterwarnings("ignore:agent . has no neighbours")
+def test_where_all_join_none_waits_for_ever(make):
+    with pytest.raises(ConnectionError, match="without `joins`"):
+        agents = chain(make, [[numpy.zeros(1)], [numpy.ones(1)]], joins=True, patience=1)
+        with ThreadPoolExecutor(1) as pool:
+            waiting = pool.submit(agents[0].settle)
+            step_until(waiting.done, agents[1])
+        waiting.result()
+
+
 def test_who_joins_begins_with_a_neighbours_numbers(make):
     old, new = numpy.full(3, 5.0), numpy.zeros(3, "f4")
     first = make([old], 1, ANY)
@@ -169,7 +203,7 @@ def test_keys_are_made_once_and_never_mixed_up(tmp_path):
             Agent([numpy.zeros(1)], 1, ANY, **options)
 
 
-@pytest.mark.parametrize("size, options, text", [(4, {}, "agent 2 has 4 numbers"), (3, {"run": 7}, "of run 7"), (3, {"id": 1}, "own id")])
+@pytest.mark.parametrize("size, options, text", [(4, {}, "different shapes"), (3, {"run": 7}, "of run 7"), (3, {"id": 1}, "own id")])
 def test_another_model_or_run_is_named(make, size, options, text):
     first = make([numpy.zeros(3)], 1, ANY)
     second = make([numpy.ones(size)], **{"id": 2, **options}, neighbours=[first.address])

@@ -74,7 +74,8 @@ class Agent:
         carrier = Carrier(listen, dialled, key, [allowed] if isinstance(allowed, (str, os.PathLike)) else allowed,
                           _engine.agent_info(self._core)[0])
         self._end = weakref.finalize(self, _close, carrier, os.getpid())
-        self._links = Links(self._core, self.id, carrier, min(patience, 1e9), take_back)
+        self._links = Links(self._core, self.id, self._weights.checksum, carrier, min(patience, 1e9), take_back)
+        self._joins = joins  # and has had no exchange yet
         self._links.exchange()
 
     @property
@@ -110,7 +111,7 @@ class Agent:
 
     def _give_value(self) -> None:
         _engine.agent_value(self._core, self._present)
-        self._weights.write(self._present)
+        self._weights.write(self._present, self._last)
         self._weights.read(self._last)  # as their type has rounded them
 
     def step(self) -> None:
@@ -120,13 +121,14 @@ class Agent:
         """
         self._add_changes()
         if self._links.exchange():
+            self._joins = self._joins and not any(each.exchanges for each in self.neighbours)
             self._give_value()
 
     def settle(self, tolerance: float = 1e-6, timeout: typing.Optional[float] = None) -> None:
         """At the end: waits until all have called it, and no two neighbours differ by more than the tolerance in any number.
 
-        Who is silent or was never reached is waited for as long as `patience` says; an agent that ends alone says so in a RuntimeWarning.
-        Training may go on afterwards. TimeoutError: after so many seconds. ConnectionError: a neighbour that it dials is refused.
+        Who is silent or was never reached is waited for as long as `patience` says; a RuntimeWarning then names them.
+        Training may go on afterwards. TimeoutError: after so many seconds. ConnectionError: a neighbour is refused, or all join.
         """
         if not tolerance >= _FINEST:
             raise ValueError(f"tolerance: {tolerance}; give {_FINEST} at least, since numbers are multiples of 2^-32")
@@ -139,6 +141,7 @@ class Agent:
 
     def _come_to_rest(self, tolerance: float, deadline: float) -> None:
         links, has_said, farewell = self._links, False, math.inf
+        patient_until = time.monotonic() + links.patience
         while True:
             if not has_said and not links.expects_someone():
                 _engine.agent_settle(self._core, tolerance)
@@ -148,6 +151,9 @@ class Agent:
             farewell = min(farewell, links.now + _FAREWELL) if is_settled else math.inf
             if is_settled and (links.now > farewell or all(other[2] for other in others)):
                 break
+            self._joins = self._joins and not any(other[3] for other in others)
+            if self._joins and links.now > patient_until and others:
+                raise ConnectionError(f"agent {self.id} joins, and no neighbour has a model to begin with; start one without `joins`")
             if links.fatal:
                 raise ConnectionError(f"agent {self.id}: {links.fatal}")
             if links.now > deadline:
@@ -156,9 +162,11 @@ class Agent:
             links.carrier.wait(0.05)
             if has_said and not is_settled and any(other[4] <= tolerance for other in others):
                 time.sleep(0.002)  # some still train, perhaps for hours: no need to keep a processor busy
-        if not others:
-            hint = f"; nobody answers at {', '.join(links.unanswered)}: are addresses and keys right?" if links.unanswered else ""
-            warnings.warn(f"agent {self.id} has no neighbours, and ends alone{hint}", RuntimeWarning, stacklevel=3)
+        missed = [f"agent {each} fell silent" for each in sorted(links.lost)]
+        missed += [f"nobody answers at {each} (is it running, and are address and keys right?)" for each in links.unanswered]
+        if missed or not others:
+            how = "has settled without some, whose models may differ" if others else "has no neighbours, and ends alone"
+            warnings.warn(f"agent {self.id} {how}: {'; '.join(missed) or 'nobody has called'}", RuntimeWarning, stacklevel=3)
 
     def close(self) -> None:
         """Ends its connections. The neighbours give it up after their patience."""

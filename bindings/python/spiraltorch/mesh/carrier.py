@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import errno
 import ipaddress
+import socket as sockets
 import threading
 import typing
 
@@ -82,6 +84,11 @@ class Carrier:
             raise OSError(error.errno, f"{name}: {address}: {self.zmq.strerror(error.errno)}") from None
 
     def _listen(self, address: str, allowed: typing.Set[bytes]) -> str:
+        if address.startswith("ipc://"):  # which libzmq would take from its owner
+            with sockets.socket(sockets.AF_UNIX) as probe:
+                probe.settimeout(1)
+                if probe.connect_ex(address[6:]) == 0:
+                    raise OSError(errno.EADDRINUSE, f"listen: {address}: Address already in use")
         with self._opening(self.zmq.ROUTER, address, "listen") as socket:
             if self.secret is not None:
                 judge = self.context.socket(self.zmq.REP)

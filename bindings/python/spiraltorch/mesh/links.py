@@ -4,12 +4,13 @@
 A frame is a message of mesh.h, or one of three that examples/mesh_agent.c knows, too:
 
     (empty)             who is there? The dialler's first
-    "id", 8 bytes       the answer, lowest byte first
+    "id", 8 bytes       the answer, lowest byte first. Then may follow 4 of a checksum of its model's shapes, and 4 random ones
     "no", UTF-8         why a message was refused
 """
 from __future__ import annotations
 
 import dataclasses
+import os
 import time
 import typing
 import warnings
@@ -32,12 +33,14 @@ class _Other:
 
 
 class Links:
-    def __init__(self, core: typing.Any, own_id: int, carrier: Carrier, patience: float, take_back: bool) -> None:
+    def __init__(self, core: typing.Any, own_id: int, checksum: int, carrier: Carrier, patience: float, take_back: bool) -> None:
         self.core, self.id, self.carrier, self.patience, self.take_back = core, own_id, carrier, patience, take_back
+        self.greeting = b"id" + own_id.to_bytes(8, "little") + checksum.to_bytes(4, "little") + os.urandom(4)
+        self.lost: typing.Set[int] = set()  # who was given up, and has not come back
         self.others: typing.Dict[int, _Other] = {}
         self.unanswered = {address: _Other(Route(address)) for address in carrier.sockets if address}
         self.found: typing.Dict[str, int] = {}  # who answered where
-        self.former: typing.Dict[int, typing.Optional[int]] = {}  # the life before each one's present
+        self.former: typing.Dict[int, typing.Tuple[typing.Optional[int], float]] = {}  # each one's life before, and when it ended
         self.message = memoryview(bytearray(carrier.largest))
         self.now, self.alone = time.monotonic(), 0.0 if carrier.address else patience
         self.refused, self.refusal = 0, ""
@@ -55,6 +58,7 @@ class Links:
         silent = [each for each, other in self.others.items() if other.silence > self.patience]
         for each in silent:
             self._drop(each)
+            self.lost.add(each)
         for other in self.unanswered.values():
             if self._is_due(other):
                 self.carrier.send(other.route, b"")
@@ -89,9 +93,9 @@ class Links:
     def _take(self, route: Route, frame: memoryview) -> bool:
         try:
             if len(frame) == 0:
-                self.carrier.send(route, b"id" + self.id.to_bytes(8, "little"))
-            elif bytes(frame[:2]) == b"id" and len(frame) == 10:
-                self._greet(route, int.from_bytes(frame[2:], "little"))
+                self.carrier.send(route, self.greeting)
+            elif bytes(frame[:2]) == b"id" and len(frame) in (10, len(self.greeting)):
+                self._hear_greeting(route, bytes(frame))
             elif bytes(frame[:2]) == b"no":
                 self._complain(route, f"refuses: {bytes(frame[2:_LONGEST_TEXT]).decode(errors='replace')!r}")
             else:
@@ -110,6 +114,15 @@ class Links:
             warnings.warn(f"agent {self.id}: {text}", RuntimeWarning, stacklevel=6)
         self.refusal = text
 
+    def _hear_greeting(self, route: Route, frame: bytes) -> None:
+        neighbour = int.from_bytes(frame[2:10], "little")
+        if frame == self.greeting:  # its own address, in one list for all
+            self.unanswered.pop(route.address or "", None)
+        elif frame[10:14] not in (b"", self.greeting[10:14]):
+            raise ValueError(f"the numbers of agents {self.id} and {neighbour} have different shapes; give all the same model")
+        else:
+            self._greet(route, neighbour)
+
     def _greet(self, route: Route, neighbour: int) -> None:
         if route.address in self.unanswered:
             _engine.agent_connect(self.core, neighbour)
@@ -119,13 +132,17 @@ class Links:
 
     def _read(self, route: Route, message: memoryview) -> None:
         neighbour, life = _engine.agent_sender(message)
-        if self.former.get(neighbour) == life:
+        former, ended = self.former.get(neighbour, (None, 0.0))
+        if life == former and self.now > ended + 1:
+            raise ValueError(f"two agents have the id {neighbour}; give each one of its own")
+        if life == former:  # the last words of one that died
             return
         if neighbour in self.others and self.others[neighbour].life not in (None, life):  # it has started again, so it died
-            self.former[neighbour] = self.others[neighbour].life
+            self.former[neighbour] = self.others[neighbour].life, self.now
             for address in self._drop(neighbour):
                 self._greet(Route(address), neighbour)
         _engine.agent_read(self.core, message)
         if any(link[0] == neighbour for link in _engine.agent_info(self.core)[2]):
             other = self.others.setdefault(neighbour, _Other(route))
+            self.lost.discard(neighbour)
             other.route, other.life, other.silence, self.alone = route, life, 0.0, self.patience

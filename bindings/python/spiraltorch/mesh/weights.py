@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import typing
+import zlib
 
 from ..elements import numpy
 
@@ -23,13 +24,14 @@ class Weights:
                                 "floats that can be written to")
         self.shapes = {name: tuple(each.shape) for name, each in self.named().items()}
         self.ends = numpy.cumsum([0] + [numpy.prod(shape, dtype=int) for shape in self.shapes.values()]).tolist()
+        self.checksum = zlib.crc32(repr([[int(size) for size in shape] for shape in self.shapes.values()]).encode())
         if self.ends[-1] == 0:
             raise ValueError("model: has no numbers")
 
     def named(self) -> typing.Mapping[typing.Any, typing.Any]:
         """Asked each time, since a module may be moved. Other buffers than running statistics are masks and tables, which stay exact."""
         if isinstance(self.model, typing.Mapping):
-            return self.model
+            return dict(sorted(self.model.items(), key=lambda item: (0, item[0]) if isinstance(item[0], int) else (1, str(item[0]))))
         statistics = {name: each for name, each in self.model.named_buffers() if name.rpartition(".")[2].startswith("running_")}
         return {**dict(self.model.named_parameters()), **statistics}
 
@@ -48,8 +50,10 @@ class Weights:
                 plain = each.detach().cpu()
                 part[...] = (plain.float() if "bfloat16" in str(each.dtype) else plain).numpy()
 
-    def write(self, vector: typing.Any) -> None:
-        for _, each, part in self._parts(vector):
+    def write(self, vector: typing.Any, before: typing.Any) -> None:
+        for (name, each, part), (_, _, old) in zip(self._parts(vector), self._parts(before), strict=True):
+            if str(name).endswith("running_var"):  # a move that comes late can be larger than a variance that has shrunk since
+                numpy.copyto(part, old, where=part < 0)
             if isinstance(each, numpy.ndarray):
                 each[...] = part
                 continue
