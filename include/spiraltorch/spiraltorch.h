@@ -8,6 +8,7 @@
 #include "band.h"
 #include "bilevel.h"
 #include "canvas.h"
+#include "causal.h"
 #include "choice.h"
 #include "complex_tensor.h"
 #include "conjugate_gradient.h"

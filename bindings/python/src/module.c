@@ -80,7 +80,7 @@ static int execute(PyObject *module) {
         return -1;
     if (PyModule_AddFunctions(module, st_py_zspace_functions) < 0 || PyModule_AddFunctions(module, st_py_points_functions) < 0 ||
         PyModule_AddFunctions(module, st_py_fractal_functions) < 0 || PyModule_AddFunctions(module, st_py_index_functions) < 0 ||
-        PyModule_AddFunctions(module, st_py_sketch_functions) < 0 || PyModule_AddFunctions(module, st_py_agent_functions) < 0)
+        PyModule_AddFunctions(module, st_py_sketch_functions) < 0 || PyModule_AddFunctions(module, st_py_agent_functions) < 0 || PyModule_AddFunctions(module, st_py_stage_functions) < 0)
         return -1;
     return PyModule_AddStringConstant(module, "__version__", st_version());
 }

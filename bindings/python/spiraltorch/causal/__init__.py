@@ -1,0 +1,22 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Answers by a deadline: a graph of stages that leaves out what matters least.
+
+>>> import time, spiraltorch as st
+>>> search = st.causal.Graph("query")
+>>> @search.stage(must=True)
+... def found(query):
+...     return [query, query.upper()]
+>>> @search.stage(effect=0.2, otherwise="found")
+... def reranked(found):
+...     time.sleep(0.2)
+...     return sorted(found)
+>>> search("a", ceiling=10).value, search("a", ceiling=0.1).value
+(['A', 'a'], ['a', 'A'])
+"""
+from __future__ import annotations
+
+from .effects import Effect
+from .graph import Graph, Seen
+from .runs import Answer, LeftBehind, extend, time_left
+
+__all__ = ["Answer", "Effect", "Graph", "LeftBehind", "Seen", "extend", "time_left"]

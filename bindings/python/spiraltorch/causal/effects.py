@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""What each optional stage is worth: the same queries with all stages, and without it."""
+from __future__ import annotations
+
+import math
+import statistics
+import time
+import typing
+
+from .runs import Call, Run
+from .stages import Stage, Values
+from .workers import begin_in_loop
+
+Compare = typing.Callable[[typing.Any, typing.Any], float]
+
+
+class Effect(typing.NamedTuple):
+    """The mean over so many queries, and its 95 % interval."""
+
+    mean: float
+    low: float
+    high: float
+    queries: int
+
+
+def _student(degrees: int) -> float:
+    """The 97.5 % point of Student's t, from 3 degrees on within 0.3 % (Abramowitz and Stegun 26.7.5)."""
+    return {1: 12.706, 2: 4.303}.get(degrees) or 1.959964 + (2.3723 + (2.8225 + (2.5558 + 1.5895 / degrees) / degrees) / degrees) / degrees
+
+
+def summed_up(differences: typing.Sequence[float]) -> Effect:
+    mean = abs(statistics.fmean(differences))
+    reach = _student(len(differences) - 1) * statistics.stdev(differences) / math.sqrt(len(differences))
+    return Effect(mean, max(mean - reach, 0.0), mean + reach, len(differences))
+
+
+class Trial:
+    """One query, without anything learnt or left behind. Stages before the first that is left out run once, for all comparisons."""
+
+    def __init__(self, stages: typing.Sequence[Stage], inputs: Values, ceiling: float) -> None:
+        self.stages, self.inputs, self.ceiling = stages, inputs, ceiling
+        self.errors: typing.Dict[str, Exception] = {}
+        self.whole = self._go(dict(inputs), 0, set(), self.errors)
+
+    def _go(self, values: Values, first: int, without: typing.Set[str], errors: typing.Dict[str, Exception]) -> Values:
+        for stage in self.stages[first:]:
+            stage.leave_out(values)
+            if stage.name in without or any(name not in values for name in stage.needs):
+                continue
+            call = Call(Run(None, values, self.ceiling), stage, time.monotonic_ns(), 0)
+            try:
+                values[stage.name] = begin_in_loop(call).result() if stage.is_async else call.plainly()
+            except Exception as error:
+                if stage.must:
+                    raise
+                errors[stage.name] = error
+        return values
+
+    def _answer(self, without: typing.Set[str]) -> typing.Any:
+        first = next((stage.number for stage in self.stages if stage.name in without), len(self.stages))
+        before = {stage.name: self.whole[stage.name] for stage in self.stages[:first] if stage.name in self.whole}
+        return self._go({**self.inputs, **before}, first, without, {})[self.stages[-1].name]
+
+    def difference(self, stage: Stage, compare: Compare) -> typing.Optional[float]:
+        """None where it did not run. Stages that need it are left out on both sides, so that their effects do not count twice."""
+        if stage.name in self.errors or stage.name not in self.whole:
+            return None
+        without = {stage.name}
+        for later in self.stages[stage.number:]:
+            if without.intersection(later.needs):
+                without.add(later.name)
+        best = self.whole[self.stages[-1].name]
+        found = float(compare(best, self._answer(without))) - float(compare(best, self._answer(without - {stage.name})))
+        if not math.isfinite(found):
+            raise ValueError(f"compare: gave a number that is not finite, without {stage.name}")
+        return found

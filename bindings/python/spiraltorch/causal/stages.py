@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""A stage as it was added, and where its arguments come from."""
+from __future__ import annotations
+
+import inspect
+import typing
+
+Values = typing.Dict[str, typing.Any]
+
+
+class Stage(typing.NamedTuple):
+    """arguments: the name of each, and what it is where that stage was left out. needs: optional stages that it cannot do without."""
+
+    number: int
+    name: str
+    function: typing.Callable[..., typing.Any]
+    must: bool
+    otherwise: typing.Optional[str]
+    arguments: Values
+    needs: typing.Tuple[str, ...]
+    is_async: bool
+    stops: bool
+
+    def arguments_from(self, values: Values) -> Values:
+        return {name: values.get(name, default) for name, default in self.arguments.items()}
+
+    def leave_out(self, values: Values) -> None:
+        if self.otherwise is not None:
+            values[self.name] = values[self.otherwise]
+
+    @property
+    def may_be_missing(self) -> bool:
+        return not self.must and self.otherwise is None
+
+
+def describe(function: typing.Any, name: str, must: bool, otherwise: typing.Optional[str], stops: bool, inputs: typing.Sequence[str],
+             earlier: typing.Mapping[str, Stage]) -> Stage:
+    """ValueError names what does not fit."""
+    known = [*inputs, *earlier]
+    if name in known:
+        raise ValueError(f"{name}: the name is taken; give another by name=, or make a new graph")
+    if otherwise is not None and must:
+        raise ValueError(f"{name}: must run, and so has no use for otherwise")
+    if otherwise is not None and (otherwise not in known or (otherwise in earlier and earlier[otherwise].may_be_missing)):
+        sure = [each for each in known if each not in earlier or not earlier[each].may_be_missing]
+        raise ValueError(f"{name}: otherwise is {otherwise!r}; give the name of what always has a value: {', '.join(sure)}")
+    arguments, needs = {}, []
+    for each in inspect.signature(function).parameters.values():
+        has_default = each.default is not each.empty
+        if each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD) or (each.name not in known and has_default):
+            continue
+        if each.name not in known or each.kind is each.POSITIONAL_ONLY:
+            raise ValueError(f"{name}: its argument {each.name!r} is not there yet; by name it can take {', '.join(known) or 'nothing'}")
+        arguments[each.name] = each.default if has_default else None
+        if not must and not has_default and each.name in earlier and earlier[each.name].may_be_missing:
+            needs.append(each.name)
+    is_async = any(map(inspect.iscoroutinefunction, (function, inspect.unwrap(function), type(function).__call__)))
+    return Stage(len(earlier), name, function, must, otherwise, arguments, tuple(needs), is_async, stops)

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Where stages run that do not on the caller's thread: a pool for plain ones, and an event loop for `async def` ones of a plain call."""
+from __future__ import annotations
+
+import concurrent.futures
+import contextvars
+import os
+import threading
+import typing
+
+from .runs import Call
+
+Future = concurrent.futures.Future[typing.Any]
+_loops: typing.Dict[int, typing.Any] = {}  # by process. One for all graphs and for good: clients are bound to the loop of their first use
+
+
+def begin_in_loop(call: Call) -> Future:
+    import asyncio
+
+    if os.getpid() not in _loops:
+        loop = asyncio.new_event_loop()
+        if _loops.setdefault(os.getpid(), loop) is loop:
+            threading.Thread(target=loop.run_forever, name="spiraltorch.causal loop", daemon=True).start()
+        else:
+            loop.close()
+    return asyncio.run_coroutine_threadsafe(call.awaited(), _loops[os.getpid()])
+
+
+class Workers:
+    """Of one process: a child of fork has none of the threads."""
+
+    def __init__(self, threads: int) -> None:
+        self.process, self.free = os.getpid(), threading.Semaphore(threads)
+        self.pool = concurrent.futures.ThreadPoolExecutor(threads, "spiraltorch.causal")
+
+    def _serve(self, context: contextvars.Context, call: Call) -> typing.Any:
+        try:
+            return context.run(call.stoppably)
+        finally:
+            self.free.release()
+
+    def _free_if_never_begun(self, future: Future) -> None:
+        if future.cancelled():
+            self.free.release()
+
+    def begin(self, call: Call) -> typing.Optional[Future]:
+        """None: no thread can be had."""
+        if not self.free.acquire(blocking=False):
+            return None
+        try:
+            future = self.pool.submit(self._serve, contextvars.copy_context(), call)
+        except RuntimeError:  # where the system has no more, the call stays in the pool's queue, and ends at once when its turn comes
+            call.is_left = True
+            return None
+        future.add_done_callback(self._free_if_never_begun)
+        return future

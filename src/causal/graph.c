@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* graph.c - making a graph and its stages, looking at them, and taking it over in a child of fork. */
+#include "causal/graph.h"
+
+#include <sched.h>
+#include <string.h>
+
+#include "base/forks.h"
+#include "base/memory.h"
+#include "base/plain_floats.h"
+#include "base/sized.h"
+
+/* Times that are kept of a stage, and of what follows an optional one: enough to tell one in a thousand. */
+enum { OWN_TIMES = 64, REST_TIMES = 2000, MOST_THREADS = 1024 };
+
+static const int64_t most_bytes = (int64_t)(SIZE_MAX / 256); /* so that those of all stages can be added up */
+
+void st_causal_stage_init(st_causal_stage *stage) {
+    if (stage != NULL) *stage = (st_causal_stage){.struct_size = sizeof *stage};
+}
+
+void st_causal_options_init(st_causal_options *options) {
+    if (options != NULL) *options = (st_causal_options){.struct_size = sizeof *options, .threads = 8, .waking_ns = 200000};
+}
+
+static size_t graph_bytes(int32_t threads) { return sizeof(st_causal) + (size_t)threads * sizeof(st_worker); }
+static size_t stage_bytes(int32_t must) { return sizeof(st_stage) + 2 * sizeof(float) * (must ? OWN_TIMES : OWN_TIMES + REST_TIMES); }
+
+st_status st_causal_create(st_context *context, const st_causal_options *options, st_causal **causal) {
+    ST_PLAIN_FLOATS;
+    st_causal_options own;
+    if (causal == NULL) return st_fail(ST_E_ARGUMENT, "causal is NULL; give the address of a pointer");
+    *causal = NULL;
+    st_causal_options_init(&own);
+    const st_status status = options != NULL ? ST_SIZED_READ(st_causal_options, &own, options, "options") : ST_OK;
+    if (status != ST_OK) return status;
+    if (own.threads < 1 || own.threads > MOST_THREADS)
+        return st_fail(ST_E_ARGUMENT, "threads: %d; give 1 to %d", own.threads, MOST_THREADS);
+    if (!(own.skip_threshold >= 0)) return st_fail(ST_E_ARGUMENT, "skip_threshold: %g; give 0 or more", own.skip_threshold);
+    if (own.input_bytes < 0 || own.input_bytes > most_bytes)
+        return st_fail(ST_E_ARGUMENT, "input_bytes: %lld is no size", (long long)own.input_bytes);
+    if (own.waking_ns < 0) return st_fail(ST_E_ARGUMENT, "waking_ns: %lld; give 0 or more", (long long)own.waking_ns);
+    const st_resources *resources = st_resources_of(context);
+    st_causal *made = st_allocate_zeroed(&resources->host, graph_bytes(own.threads));
+    if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for a graph");
+    made->resources = resources;
+    made->options = own;
+    made->run_bytes = st_run_aligned(sizeof(st_run)) + st_run_aligned((size_t)own.input_bytes);
+    atomic_init(&made->process, 2 * st_forks());
+    pthread_mutex_init(&made->mutex, NULL);
+    *causal = made;
+    return ST_OK;
+}
+
+/* A child has none of the threads. Where one held the mutex, times may be half written. */
+static void take_over(st_causal *causal) {
+    const int was_held = pthread_mutex_trylock(&causal->mutex) != 0;
+    if (was_held)
+        pthread_mutex_init(&causal->mutex, NULL);
+    else
+        st_graph_unlock(causal);
+    for (; causal->started > 0; causal->started--) st_forget_thread(&causal->resources->host, causal->workers[causal->started - 1].thread);
+    for (int32_t i = 0; i < causal->count; i++) {
+        causal->stages[i]->behind = 0;
+        if (was_held) st_times_forget(&causal->stages[i]->own), st_times_forget(&causal->stages[i]->rest);
+    }
+}
+
+void st_graph_lock(st_causal *causal) {
+    const uint32_t here = 2 * st_forks();
+    for (uint32_t seen; (seen = atomic_load(&causal->process)) != here;) {
+        if (seen == here + 1 || !atomic_compare_exchange_strong(&causal->process, &seen, here + 1)) {
+            sched_yield();
+            continue;
+        }
+        take_over(causal);
+        atomic_store(&causal->process, here);
+    }
+    pthread_mutex_lock(&causal->mutex);
+}
+
+void st_causal_destroy(st_causal *causal) {
+    if (causal == NULL) return;
+    const st_host *host = &causal->resources->host;
+    st_workers_end(causal);
+    pthread_mutex_destroy(&causal->mutex);
+    for (int32_t i = 0; i < causal->count; i++) st_release(host, causal->stages[i], stage_bytes(causal->stages[i]->given.must));
+    st_release(host, causal, graph_bytes(causal->options.threads));
+}
+
+static st_status check_effect(const char *name, double effect) {
+    return effect >= 0 && effect <= 1e300 ? ST_OK
+                                          : st_fail(ST_E_ARGUMENT, "%s: its effect is %g; give a finite one, 0 or more", name, effect);
+}
+
+static st_status check_inputs(const st_causal *causal, const st_causal_stage *stage) {
+    if (stage->input_count < 0 || stage->input_count > ST_CAUSAL_STAGES || (stage->input_count > 0 && stage->inputs == NULL))
+        return st_fail(ST_E_ARGUMENT, "%s: input_count is %d; give 0 to %d inputs", stage->name, stage->input_count, ST_CAUSAL_STAGES);
+    if (stage->needed < 0 || stage->needed > stage->input_count)
+        return st_fail(ST_E_ARGUMENT, "%s: needed is %d, of %d inputs", stage->name, stage->needed, stage->input_count);
+    for (int32_t i = 0; i < stage->input_count; i++) {
+        const int32_t input = stage->inputs[i];
+        if (input < ST_CAUSAL_INPUT || input >= causal->count)
+            return st_fail(ST_E_ARGUMENT, "%s: input %d is stage %d, which is not there yet; add it before", stage->name, i, input);
+        if (stage->must && i < stage->needed && input >= 0 && !causal->stages[input]->given.must)
+            return st_fail(ST_E_ARGUMENT, "%s: must run, and so cannot need %s, which is optional", stage->name,
+                           causal->stages[input]->name);
+    }
+    return ST_OK;
+}
+
+static st_status check_stage(const st_causal *causal, const st_causal_stage *stage) {
+    const char *name = stage->name;
+    if (name == NULL || name[0] == 0 || strlen(name) >= sizeof causal->stages[0]->name)
+        return st_fail(ST_E_ARGUMENT, "name: give one of 1 to 127 bytes");
+    for (int32_t i = 0; i < causal->count; i++)
+        if (strcmp(name, causal->stages[i]->name) == 0) return st_fail(ST_E_ARGUMENT, "%s: the name is taken; give another", name);
+    if (causal->has_run) return st_fail(ST_E_STATE, "%s: stages are added before the first run; make a new graph", name);
+    if (causal->count == ST_CAUSAL_STAGES || (!stage->must && causal->optional_count == ST_CAUSAL_OPTIONAL))
+        return st_fail(ST_E_ARGUMENT, "%s: a graph has at most %d stages, and %d optional ones; join some", name, ST_CAUSAL_STAGES,
+                       ST_CAUSAL_OPTIONAL);
+    if (stage->expected_ns < 0) return st_fail(ST_E_ARGUMENT, "%s: its expected time is below 0", name);
+    if (stage->output_bytes < 0 || stage->output_bytes > most_bytes)
+        return st_fail(ST_E_ARGUMENT, "%s: output_bytes is %lld, which is no size", name, (long long)stage->output_bytes);
+    const st_status status = check_effect(name, stage->effect);
+    return status != ST_OK ? status : check_inputs(causal, stage);
+}
+
+static st_status append(st_causal *causal, const st_causal_stage *given) {
+    st_stage *stage = st_allocate_zeroed(&causal->resources->host, stage_bytes(given->must));
+    if (stage == NULL) return st_fail(ST_E_MEMORY, "%s: no memory for it", given->name);
+    stage->given = *given;
+    stage->given.name = memcpy(stage->name, given->name, strlen(given->name));
+    stage->given.inputs = stage->inputs;
+    for (int32_t i = 0; i < given->input_count; i++) {
+        const int32_t input = stage->inputs[i] = given->inputs[i];
+        if (i < given->needed && input >= 0 && !causal->stages[input]->given.must) stage->needs |= UINT64_C(1) << input;
+    }
+    stage->seen.effect = given->effect;
+    stage->own = (st_times){.sorted = stage->numbers, .room = OWN_TIMES};
+    if (!given->must) stage->rest = (st_times){.sorted = stage->numbers + (size_t)2 * OWN_TIMES, .room = REST_TIMES};
+    stage->output_at = causal->run_bytes;
+    stage->inputs_at = stage->output_at + st_run_aligned((size_t)given->output_bytes);
+    causal->run_bytes = stage->inputs_at + st_run_aligned((size_t)given->input_count * sizeof(void *));
+    causal->optional_count += !given->must;
+    causal->lacks_a_function |= given->run == NULL;
+    causal->stages[causal->count++] = stage;
+    return ST_OK;
+}
+
+st_status st_causal_add(st_causal *causal, const st_causal_stage *stage, int32_t *number) {
+    ST_PLAIN_FLOATS;
+    st_causal_stage own;
+    if (causal == NULL || stage == NULL) return st_fail(ST_E_ARGUMENT, "causal or stage is NULL");
+    st_status status = ST_SIZED_READ(st_causal_stage, &own, stage, "stage");
+    st_graph_lock(causal);
+    if (status == ST_OK) status = check_stage(causal, &own);
+    if (status == ST_OK) status = append(causal, &own);
+    if (status == ST_OK && number != NULL) *number = causal->count - 1;
+    st_graph_unlock(causal);
+    return status;
+}
+
+st_status st_graph_check_number(const st_causal *causal, int32_t number) {
+    if (causal == NULL) return st_fail(ST_E_ARGUMENT, "causal is NULL");
+    return number >= 0 && number < causal->count ? ST_OK
+                                                 : st_fail(ST_E_ARGUMENT, "number: %d; the graph has %d stages", number, causal->count);
+}
+
+st_status st_causal_adapt(st_causal *causal, int32_t number, double effect) {
+    ST_PLAIN_FLOATS;
+    st_status status = st_graph_check_number(causal, number);
+    if (status == ST_OK) status = check_effect(causal->stages[number]->name, effect);
+    if (status != ST_OK) return status;
+    st_graph_lock(causal);
+    causal->stages[number]->seen.effect = effect;
+    st_graph_unlock(causal);
+    return ST_OK;
+}
+
+st_status st_causal_look(st_causal *causal, int32_t number, st_causal_seen *seen) {
+    ST_PLAIN_FLOATS;
+    if (seen == NULL) return st_fail(ST_E_ARGUMENT, "seen is NULL");
+    st_status status = st_graph_check_number(causal, number);
+    if (status == ST_OK) status = ST_SIZED_CHECK(st_causal_seen, seen, "seen");
+    if (status != ST_OK) return status;
+    st_graph_lock(causal);
+    st_stage *stage = causal->stages[number];
+    stage->seen.median_ns = (int64_t)st_times_median(&stage->own, 0);
+    stage->seen.slow_ns = stage->own.count > 0 ? (int64_t)stage->own.sorted[stage->own.count - 1] : 0;
+    ST_SIZED_WRITE(st_causal_seen, seen, &stage->seen);
+    st_graph_unlock(causal);
+    return ST_OK;
+}

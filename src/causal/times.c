@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* times.c - see times.h. */
+#include "causal/times.h"
+
+#include <string.h>
+
+int32_t st_times_within(const st_times *times, double ns) {
+    int32_t low = 0, high = times->count;
+    while (low < high) {
+        const int32_t middle = (low + high) / 2;
+        if (times->sorted[middle] <= ns)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+void st_times_add(st_times *times, int64_t ns) {
+    float *const sorted = times->sorted, *const oldest = sorted + times->room + times->next, time = (float)ns;
+    const int32_t gap = times->count < times->room ? times->count : st_times_within(times, *oldest) - 1;
+    int32_t place = st_times_within(times, time);
+    if (place > gap)
+        memmove(sorted + gap, sorted + gap + 1, (size_t)(--place - gap) * sizeof *sorted);
+    else
+        memmove(sorted + place + 1, sorted + place, (size_t)(gap - place) * sizeof *sorted);
+    sorted[place] = *oldest = time;
+    times->count += times->count < times->room;
+    times->next = (times->next + 1) % times->room;
+}

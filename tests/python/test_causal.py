@@ -1,0 +1,175 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Graphs of stages from threads and event loops. Times are far apart, so that a busy machine changes nothing."""
+import asyncio
+import contextvars
+import doctest
+import os
+import random
+import re
+import threading
+import time
+from pathlib import Path
+
+import pytest
+
+from spiraltorch import causal
+
+WHO = contextvars.ContextVar("who")
+
+
+@pytest.fixture(params=["thread", "loop"])
+def ask(request):
+    if request.param == "thread":
+        return causal.Graph.__call__
+    return lambda graph, *inputs, **named: asyncio.run(graph.start(*inputs, **named))
+
+
+def graph_with(function, **options):
+    graph = causal.Graph("x")
+    graph.stage(name="better", otherwise="x", **options)(function)
+    return graph
+
+
+def test_examples_hold():
+    page = (Path(__file__).resolve().parents[2] / "docs/causal.md").read_text(encoding="utf-8")
+    runner, examples = doctest.DocTestRunner(), "\n".join(re.findall(r"^```python\n(>>> .*?)^```$", page, re.M | re.S))
+    for text in (examples, causal.__doc__):
+        runner.run(doctest.DocTestParser().get_doctest(text, {}, "", None, None))
+    assert runner.tries > 8 and runner.failures == 0
+
+
+def test_arguments_threads_and_context(ask):
+    graph = causal.Graph("a", "b", skip_threshold=0.01)
+    graph.stage(name="never", effect=0.001)(lambda a: 1 / 0)
+    graph.stage(name="needs", effect=1)(lambda never: 1 / 0)
+    graph.stage(name="copes", effect=1)(lambda b, never=5, other=7: (b + never + other, WHO.get(), threading.get_ident()))
+
+    @graph.stage(effect=1)
+    async def waited(a):
+        await asyncio.sleep(0)
+        return a, WHO.get()
+
+    graph.stage(name="last", must=True)(lambda copes, waited, needs: (copes, waited, needs, threading.get_ident()))
+    WHO.set("me")
+    answer = ask(graph, 1, b=2, ceiling=100)
+    copes, both, needs, thread = answer.value
+    assert copes[:2] == (14, "me") and both == (1, "me") and needs is None and copes[2] != thread == threading.get_ident()
+    assert answer.used == ("copes", "waited", "last") and not answer.late and not answer.failed
+    assert re.search(r"never .* below skip_threshold\n(.*\n)*1 answers, 0 of them late", str(graph))
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_what_is_left_behind_is_ended(ask, is_async):
+    ended = threading.Event()
+
+    def plain(x):
+        try:
+            while True:
+                time.sleep(0.001)
+        except causal.LeftBehind:
+            ended.set()
+
+    async def waiting(x):
+        try:
+            await asyncio.sleep(100)
+        except asyncio.CancelledError:
+            ended.set()
+            raise
+
+    graph = graph_with(waiting if is_async else plain)
+    answer = ask(graph, 1, ceiling=1)
+    assert (answer.value, answer.used, answer.left_behind, answer.late) == (1, (), ("better",), False) and ended.wait(10)
+
+
+def test_a_call_that_still_runs_keeps_its_stage_out_but_not_in_a_child(ask):
+    free, ended = threading.Event(), []
+    graph = graph_with(lambda x: ended.append(free.wait(60)) if x else "quick", stops=False)
+    assert ask(graph, 1, ceiling=0.5).left_behind and ask(graph, 0, ceiling=100).value == 0
+    if "asan" not in os.environ.get("LD_PRELOAD", ""):
+        child = os.fork()
+        if child == 0:
+            os._exit(graph(0, ceiling=100).value != "quick")
+        assert os.waitpid(child, 0)[1] == 0
+    threading.Timer(0.1, free.set).start()
+    graph.close()
+    assert ended == [True]
+    with pytest.raises(ValueError, match="closed"):
+        ask(graph, 0, ceiling=1)
+
+
+def test_exceptions_reach_nothing_but_the_stage():
+    def busy(x):
+        while causal.time_left() > x:
+            pass
+        return "done"
+
+    for _ in range(100):
+        graph = graph_with(busy)
+        assert graph(random.choice([0, 1e-4]), ceiling=0.006).value in ("done", 0, 1e-4)
+        assert graph._workers.pool.submit(sum, range(10000)).result() == 49995000
+        graph.close()
+        assert graph._workers.free._value == 8
+
+
+def test_time_left_and_more_of_it(ask):
+    def slow(x):
+        before = causal.time_left()
+        causal.extend(100)
+        time.sleep(0.7)
+        return before, causal.time_left()
+
+    answer = ask(graph_with(slow), 0, ceiling=0.6)
+    assert answer.value[0] < 0.6 and answer.value[1] > 90 and not answer.late and causal.time_left() == 86400
+
+
+def test_failures(ask):
+    graph = graph_with(lambda x: int(x))
+    graph.stage(name="last", must=True)(lambda better: {"a\n": 1}[better])
+    assert ask(graph, "a\n", ceiling=100)[:2] == (1, ("last",)) and graph.look("better").message.startswith("ValueError: invalid literal")
+    with pytest.raises(KeyError):
+        ask(graph, "3", ceiling=100)
+    assert graph.look("last")[1:5] == (2, 1, 0, 1) and len(str(graph).splitlines()) == 4
+
+
+def test_a_stage_that_often_fails_counts_less_and_a_slow_first_call_is_forgotten():
+    graph = causal.Graph()
+    graph.stage(name="fails", effect=2, expected=1000)(lambda: 1 / 0)
+    graph.stage(name="works", effect=1, expected=1000)(lambda: 1)
+    graph.stage(name="last", must=True)(lambda works: works)
+    values = [graph(ceiling=10).value for _ in range(60)]
+    assert values[0] is None and values[-1] == 1 and graph.look("fails").failed > 0
+
+
+def test_measured_effects_count_once():
+    graph = causal.Graph("x")
+    graph.stage(name="features")(lambda x: x)
+    graph.stage(name="rerank")(lambda features: features)
+    graph.stage(name="last", must=True)(lambda features, rerank: (features is not None) + (rerank or 0))
+    for compare in (lambda best, other: best - other, lambda best, other: 1 - abs(best - other)):
+        effects = graph.measure([2, 4], compare)
+        assert effects["features"] == (1, 1, 1, 2) and effects["rerank"] == pytest.approx((3, 0, 15.706, 2))
+    assert graph.look("rerank").effect == 3 and "3 (0 to 15.7)" in str(graph)
+    with pytest.raises(RuntimeError, match="better: ran for 0 of 2"):
+        graph_with(lambda x: 1 / 0).measure([1, 2], compare)
+
+
+def test_intervals_hold_the_true_effect():
+    draw, graph = random.Random(1), graph_with(lambda x: 0)
+    effects = [graph.measure([draw.gauss(0.3, 0.2) for _ in range(12)], lambda best, other: other)["better"] for _ in range(1000)]
+    assert 930 <= sum(each.low <= 0.3 <= each.high for each in effects) <= 970
+
+
+@pytest.mark.parametrize("function, options, text", [
+    (lambda later: 0, {}, "new: its argument 'later' is not there yet"), (lambda: 0, {"name": "x"}, "x: the name is taken"),
+    (lambda: 0, {"effect": -1}, "new: its effect"), (lambda: 0, {"effect": float("nan")}, "new: its effect"),
+    (lambda: 0, {"otherwise": "maybe"}, "always has a value: x"), (lambda: 0, {"expected": -1}, "expected"),
+])
+def test_refusals(function, options, text):
+    graph = causal.Graph("x")
+    graph.stage(name="maybe")(lambda: 0)
+    with pytest.raises(ValueError, match=text):
+        graph.stage(**{"name": "new", **options})(function)
+    with pytest.raises(ValueError, match="maybe gives the answer"):
+        graph(1, ceiling=1)
+    with pytest.raises(TypeError, match=r"\(x, ceiling=seconds\)"):
+        graph(1, 2, ceiling=1)

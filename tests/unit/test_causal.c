@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* test_causal.c - the choice of stages in simulated time and beside brute force; stages that are left behind on real threads. */
+#define _GNU_SOURCE
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "../../bench/staged_load.h"
+#include "failing_host.h"
+#include "sanitized.h"
+#include "spiraltorch/spiraltorch.h"
+
+#define CHECK(call) assert_int_equal(call, ST_OK)
+
+static const int64_t ms = 1000000, for_ever = INT64_MAX;
+
+static st_causal *without_waking(double skip_threshold) {
+    st_causal_options options;
+    st_causal *graph;
+    st_causal_options_init(&options);
+    options.waking_ns = 0;
+    options.skip_threshold = skip_threshold;
+    CHECK(st_causal_create(NULL, &options, &graph));
+    return graph;
+}
+
+typedef struct tally {
+    double on_time, effect, possible, reranked;
+} tally;
+
+/* Stages that are left behind stop there, so that their times are never known. */
+static tally simulate(st_causal *graph, uint64_t *random, int requests, double slower) {
+    tally sums = {0};
+    for (int request = 0; request < requests; request++) {
+        double times[LOAD_STAGES];
+        int64_t ns[LOAD_STAGES], left = LOAD_CEILING * ms;
+        uint64_t used = 0;
+        load_draw(random, times);
+        for (int32_t i = 0; i < LOAD_STAGES; i++) {
+            int64_t allowed = for_ever;
+            ns[i] = (int64_t)(times[i] * 1e6 * (load_effects[i] > 0 ? slower : 1));
+            if (load_effects[i] > 0) CHECK(st_causal_decide(graph, i, used, left, &allowed));
+            if (allowed == 0) continue;
+            if (ns[i] > allowed) CHECK(st_causal_record(graph, i, ST_CAUSAL_LEFT_BEHIND, 0, NULL));
+            CHECK(
+                st_causal_record(graph, i, ns[i] > allowed ? ST_CAUSAL_GAVE_UP : ST_CAUSAL_USED, ns[i] > allowed ? allowed : ns[i], NULL));
+            used |= (uint64_t)(ns[i] <= allowed) << i;
+            left -= ns[i] > allowed ? allowed : ns[i];
+        }
+        CHECK(st_causal_finish(graph, ns));
+        sums.on_time += left >= 0;
+        sums.effect += left >= 0 ? load_effect_of(used) : 0;
+        sums.possible += load_possible(times);
+        sums.reranked += (double)(used >> LOAD_RERANK & 1);
+    }
+    return (tally){sums.on_time / requests, sums.effect / sums.possible, 1, sums.reranked / requests};
+}
+
+static void test_a_service_in_simulated_time(void **state) {
+    st_causal *graph = without_waking(0);
+    uint64_t random = 1;
+    (void)state;
+    for (int32_t i = 0; i < LOAD_STAGES; i++) {
+        const st_causal_stage stage = load_stage(i);
+        CHECK(st_causal_add(graph, &stage, NULL));
+    }
+    const tally usual = simulate(graph, &random, 100000, 1), slow = simulate(graph, &random, 10000, 6);
+    simulate(graph, &random, 3000, 1);
+    const tally after = simulate(graph, &random, 7000, 1);
+    print_message("on time %.2f %%, effect %.1f %%; reranked %.0f %%, while slow %.0f %%, after %.0f %%\n", 100 * usual.on_time,
+                  100 * usual.effect, 100 * usual.reranked, 100 * slow.reranked, 100 * after.reranked);
+    assert_true(usual.on_time >= 0.995 && usual.effect >= 0.7 && slow.on_time >= 0.99);
+    assert_true(slow.reranked < 0.01 && after.reranked > 0.9 * usual.reranked);
+    st_causal_destroy(graph);
+}
+
+static void test_the_chosen_set_is_the_best(void **state) {
+    uint64_t random = 2;
+    (void)state;
+    for (int round = 0; round < 1000 / ST_SLOWER; round++) {
+        const int32_t count = 1 + round % ST_CAUSAL_OPTIONAL;
+        const int64_t ceiling = 1000 * (int64_t)(load_uniform(&random) * 30 * count) + 500;
+        st_causal *graph = without_waking(3);
+        st_causal_stage stages[ST_CAUSAL_OPTIONAL];
+        int32_t inputs[ST_CAUSAL_OPTIONAL];
+        for (int32_t i = 0; i < count; i++) {
+            st_causal_stage_init(&stages[i]);
+            inputs[i] = load_uniform(&random) < 0.6 ? ST_CAUSAL_INPUT : (int32_t)(load_uniform(&random) * (i + 1)) - 1;
+            stages[i].name = &"abcdefghijklm"[i];
+            stages[i].effect = floor(load_uniform(&random) * 40);
+            stages[i].expected_ns = 1000 * (1 + (int64_t)(load_uniform(&random) * 50));
+            stages[i].inputs = &inputs[i];
+            stages[i].needed = stages[i].input_count = 1;
+            CHECK(st_causal_add(graph, &stages[i], NULL));
+        }
+        CHECK(st_causal_finish(graph, (int64_t[ST_CAUSAL_OPTIONAL]){0}));
+        double best = 0, found = 0;
+        for (uint64_t set = 0; set < UINT64_C(1) << count; set++) {
+            double effect = 0;
+            int64_t time = 0;
+            for (int32_t i = 0; i < count; i++) {
+                if (!(set >> i & 1)) continue;
+                effect += stages[i].effect;
+                time += stages[i].effect < 3 || (inputs[i] >= 0 && !(set >> inputs[i] & 1)) ? 2 * ceiling : stages[i].expected_ns;
+            }
+            if (time <= ceiling) best = fmax(best, effect);
+        }
+        uint64_t used = 0;
+        for (int64_t i = 0, left = ceiling, allowed; i < count; i++) {
+            CHECK(st_causal_decide(graph, (int32_t)i, used, left, &allowed));
+            if (allowed > 0) used |= UINT64_C(1) << i, left -= stages[i].expected_ns, found += stages[i].effect;
+        }
+        assert_true(found == best);
+        st_causal_destroy(graph);
+    }
+}
+
+/* ---- on threads: the input and each output point to a number of their own ---- */
+
+static _Atomic int64_t boxes, wrong_answers;
+static _Atomic int is_held;
+
+enum { QUICK, FAILS, OUTSTAYS, EXTENDS, HANGS, ENDS_RUN };
+
+static int *box(int number) {
+    int *made = malloc(sizeof *made);
+    if (made == NULL) abort();
+    boxes++;
+    *made = number;
+    return made;
+}
+
+static void unbox(void *user, void *place) {
+    (void)user;
+    boxes -= *(int **)place != NULL;
+    free(*(int **)place);
+}
+
+static st_status improve(void *user, st_causal_call *call, const void *const *inputs, void *output) {
+    const int how = **(int *const *)inputs[0];
+    (void)user;
+    if (how == EXTENDS) st_causal_extend(call, for_ever), usleep(250000);
+    while ((how == OUTSTAYS && st_causal_time_left(call) > 0) || (how == HANGS && is_held)) usleep(20);
+    if (how == OUTSTAYS) usleep(200);
+    *(int **)output = box(100 + **(int *const *)inputs[0]);
+    return how == FAILS ? st_apply_message(ST_E_RANGE, "refused") : ST_OK;
+}
+
+static st_status answer(void *user, st_causal_call *call, const void *const *inputs, void *output) {
+    (void)user, (void)call;
+    *(int **)output = box(**(int *const *)inputs[inputs[1] != NULL]);
+    return **(int *const *)inputs[0] == ENDS_RUN ? st_apply_message(ST_E_IO, "no answer") : ST_OK;
+}
+
+static st_status make_graph(st_context *context, st_causal **graph) {
+    const st_causal_options options = {.struct_size = sizeof options, .threads = 2, .input_bytes = sizeof(int *), .release = unbox};
+    st_causal_stage stage = {.struct_size = sizeof stage,
+                             .name = "improve",
+                             .effect = 1,
+                             .output_bytes = sizeof(int *),
+                             .input_count = 1,
+                             .inputs = (int32_t[]){ST_CAUSAL_INPUT, 0},
+                             .run = improve,
+                             .release = unbox};
+    st_status status = st_causal_create(context, &options, graph);
+    if (status == ST_OK) status = st_causal_add(*graph, &stage, NULL);
+    stage.name = "answer", stage.must = 1, stage.input_count = 2, stage.run = answer;
+    return status != ST_OK ? status : st_causal_add(*graph, &stage, NULL);
+}
+
+/* The answer, or the status. The caller's copy of the input is gone at once. */
+static int ask(st_causal *graph, int how, int64_t ceiling, st_causal_report *report) {
+    int **input = malloc(sizeof *input), *output = NULL;
+    if (input == NULL) abort();
+    *input = box(how);
+    *report = (st_causal_report){.struct_size = sizeof *report};
+    const st_status status = st_causal_run(graph, ceiling, input, &output, report);
+    free(input);
+    const int found = status == ST_OK ? *output : status;
+    unbox(NULL, &output);
+    return found;
+}
+
+static void test_what_comes_of_a_stage(void **state) {
+    st_causal *graph;
+    st_causal_report report;
+    st_causal_seen seen = {.struct_size = sizeof seen};
+    (void)state;
+    CHECK(make_graph(NULL, &graph));
+    assert_true(ask(graph, QUICK, for_ever, &report) == 100 && report.used == 3 && !report.late);
+    assert_true(ask(graph, FAILS, for_ever, &report) == FAILS && report.used == 2 && report.failed == 1);
+    assert_true(ask(graph, QUICK, 0, &report) == QUICK && report.used == 2 && report.late);
+    assert_true(ask(graph, EXTENDS, 200 * ms, &report) == 100 + EXTENDS && !report.late && report.ns > 250 * ms);
+    assert_true(ask(graph, ENDS_RUN, for_ever, &report) == ST_E_IO && strcmp(st_last_message(), "no answer") == 0 && boxes == 0);
+    is_held = 1;
+    assert_true(ask(graph, HANGS, 200 * ms, &report) == HANGS && report.left_behind == 1 && boxes == 1);
+    assert_true(ask(graph, QUICK, for_ever, &report) == QUICK); /* the call before still runs */
+    CHECK(st_causal_look(graph, 0, &seen));
+    assert_true(seen.runs == 7 && seen.used == 3 && seen.failed == 1 && seen.left_behind == 1 && strcmp(seen.message, "refused") == 0);
+#if !defined(__SANITIZE_THREAD__) && !defined(__SANITIZE_ADDRESS__) && defined(__x86_64__) /* theirs, and qemu's, take no threads there */
+    int status = -1;
+    const pid_t child = fork();
+    if (child == 0) {
+        const int found = ask(graph, QUICK, for_ever, &report);
+        st_causal_destroy(graph);
+        _exit(found != 100);
+    }
+    assert_true(waitpid(child, &status, 0) == child && status == 0);
+#endif
+    is_held = 0;
+    st_causal_destroy(graph);
+    assert_int_equal(boxes, 0);
+}
+
+static void *ask_often(void *graph) {
+    st_causal_report report;
+    for (int i = 0; i < 5; i++) {
+        const int how = i % 3 == 0 ? OUTSTAYS : i % 2, found = ask(graph, how, ms / 5, &report);
+        wrong_answers += found != how + (report.used & 1 ? 100 : 0);
+    }
+    return NULL;
+}
+
+/* A graph soon learns to leave such a stage out, so there are many graphs. */
+static void test_many_runs_with_stages_left_behind(void **state) {
+    int64_t left_behind = 0;
+    (void)state;
+    for (int round = 0; round < 1000; round++) {
+        st_causal *graph;
+        st_causal_seen seen = {.struct_size = sizeof seen};
+        pthread_t other;
+        CHECK(make_graph(NULL, &graph));
+        assert_int_equal(pthread_create(&other, NULL, ask_often, graph), 0);
+        ask_often(graph);
+        pthread_join(other, NULL);
+        CHECK(st_causal_look(graph, 0, &seen));
+        left_behind += seen.left_behind;
+        st_causal_destroy(graph);
+        assert_true(boxes == 0 && wrong_answers == 0);
+    }
+    assert_true(left_behind > 300);
+}
+
+static void test_no_memory_and_no_threads(void **state) {
+    (void)state;
+    for (int64_t nth = 1, failures = 1; failures > 0; nth++) {
+        st_failing_host failing;
+        st_context *context;
+        st_causal *graph;
+        st_causal_report report;
+        st_failing_host_open(&failing, 0);
+        CHECK(st_context_create(&(st_context_options){.struct_size = sizeof(st_context_options), .threads = 1, .host = &failing.host},
+                                &context));
+        failing.fail_at = failing.events + nth;
+        const st_status status = make_graph(context, &graph);
+        const int found = status == ST_OK ? ask(graph, QUICK, for_ever, &report) : status;
+        failures = failing.failures;
+        assert_true(failures > 0 ? found == ST_E_MEMORY || found == QUICK : found == 100);
+        st_causal_destroy(graph);
+        st_context_destroy(context);
+        assert_true(st_failing_host_close(&failing) && boxes == 0);
+    }
+}
+
+static void assert_refused(st_status found, st_status status, const char *words) {
+    if (found != status || strstr(st_last_message(), words) == NULL) fail_msg("%d: %s; expected %s", found, st_last_message(), words);
+}
+
+static void test_what_is_refused(void **state) {
+    static const char *const words[] = {"parse: the name is taken", "x: input 0 is stage 2", "x: its effect is nan", "x: its effect is -1",
+                                        "x: must run, and so cannot need expand"};
+    st_causal *graph = without_waking(0);
+    int64_t allowed;
+    (void)state;
+    for (int32_t i = 0; i < 2; i++) CHECK(st_causal_add(graph, (st_causal_stage[]){load_stage(i)}, NULL));
+    for (int i = 0; i < 5; i++) {
+        const st_causal_stage stage = {.struct_size = sizeof stage,
+                                       .must = 1,
+                                       .name = i == 0 ? "parse" : "x",
+                                       .effect = i == 2 ? nan("") : -(i == 3),
+                                       .needed = 1,
+                                       .input_count = 1,
+                                       .inputs = (int32_t[]){i == 1 ? 2 : 1}};
+        assert_refused(st_causal_add(graph, &stage, NULL), ST_E_ARGUMENT, words[i]);
+    }
+    for (int i = 1; i <= ST_CAUSAL_OPTIONAL; i++) {
+        const st_status status =
+            st_causal_add(graph, &(st_causal_stage){.struct_size = sizeof(st_causal_stage), .name = &"abcdefghijklm"[i]}, NULL);
+        if (i < ST_CAUSAL_OPTIONAL)
+            CHECK(status);
+        else
+            assert_refused(status, ST_E_ARGUMENT, "12 optional");
+    }
+    assert_refused(st_causal_run(graph, ms, NULL, NULL, NULL), ST_E_ARGUMENT, "the last stage");
+    assert_refused(st_causal_adapt(graph, 99, 1), ST_E_ARGUMENT, "number: 99");
+    assert_refused(st_causal_decide(graph, 0, 0, ms, &allowed), ST_E_ARGUMENT, "parse: must run");
+    CHECK(st_causal_decide(graph, 1, 0, ms, &allowed));
+    assert_refused(st_causal_add(graph, (st_causal_stage[]){load_stage(6)}, NULL), ST_E_STATE, "before the first run");
+    st_causal_destroy(graph);
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_service_in_simulated_time), cmocka_unit_test(test_the_chosen_set_is_the_best),
+        cmocka_unit_test(test_what_comes_of_a_stage),       cmocka_unit_test(test_many_runs_with_stages_left_behind),
+        cmocka_unit_test(test_no_memory_and_no_threads),    cmocka_unit_test(test_what_is_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
