@@ -131,7 +131,7 @@ def test_failures(ask):
     assert graph.look("last")[1:5] == (2, 1, 0, 1) and len(str(graph).splitlines()) == 4
 
 
-def test_a_stage_that_often_fails_counts_less_and_a_slow_first_call_is_forgotten():
+def test_stages_that_were_thought_slow_are_tried_again():
     graph = causal.Graph()
     graph.stage(name="fails", effect=2, expected=1000)(lambda: 1 / 0)
     graph.stage(name="works", effect=1, expected=1000)(lambda: 1)

@@ -123,6 +123,23 @@ static void test_the_chosen_set_is_the_best(void **state) {
     }
 }
 
+static void test_a_stage_that_fails_counts_less(void **state) {
+    st_causal *graph = without_waking(0);
+    int64_t allowed;
+    (void)state;
+    for (int i = 0; i < 2; i++) { /* one of the two fits */
+        const st_causal_stage stage = {.struct_size = sizeof stage, .name = &"ab"[i], .effect = 5 - 3 * i, .expected_ns = 6 * ms};
+        CHECK(st_causal_add(graph, &stage, NULL));
+    }
+    CHECK(st_causal_finish(graph, (int64_t[2]){0}));
+    for (int failures = 0; failures < 4; failures++) { /* 5, then 5 / 2, 5 / 3 and 5 / 4, against 2 */
+        CHECK(st_causal_decide(graph, 0, 0, 10 * ms, &allowed));
+        assert_int_equal(allowed > 0, failures < 2);
+        CHECK(st_causal_record(graph, 0, ST_CAUSAL_FAILED, 6 * ms, "refused"));
+    }
+    st_causal_destroy(graph);
+}
+
 /* ---- on threads: the input and each output point to a number of their own ---- */
 
 static _Atomic int64_t boxes, wrong_answers;
@@ -309,9 +326,10 @@ static void test_what_is_refused(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_service_in_simulated_time), cmocka_unit_test(test_the_chosen_set_is_the_best),
-        cmocka_unit_test(test_what_comes_of_a_stage),       cmocka_unit_test(test_many_runs_with_stages_left_behind),
-        cmocka_unit_test(test_no_memory_and_no_threads),    cmocka_unit_test(test_what_is_refused),
+        cmocka_unit_test(test_a_service_in_simulated_time),    cmocka_unit_test(test_the_chosen_set_is_the_best),
+        cmocka_unit_test(test_what_comes_of_a_stage),          cmocka_unit_test(test_many_runs_with_stages_left_behind),
+        cmocka_unit_test(test_no_memory_and_no_threads),       cmocka_unit_test(test_what_is_refused),
+        cmocka_unit_test(test_a_stage_that_fails_counts_less),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
