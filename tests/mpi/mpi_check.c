@@ -13,6 +13,7 @@
 
 #include "rank_case.h"
 #include "spiraltorch_mpi.h"
+#include "whole_lines.h"
 
 enum { MOST_PROCESSES = 64 };
 
@@ -148,7 +149,7 @@ int main(int argc, char **argv) {
     const st_context_options options = {.struct_size = sizeof options, .threads = 1};
     st_context *context = NULL;
     if (size > MOST_PROCESSES || st_context_create(&options, &context) != ST_OK) MPI_Abort(MPI_COMM_WORLD, 2);
-    setvbuf(stdout, NULL, _IOLBF, BUFSIZ);
+    write_whole_lines();
     failures = check_cases(context, rank, size, seed, configs);
     st_context_destroy(context);
     MPI_Allreduce(MPI_IN_PLACE, &failures, 1, MPI_INT, MPI_SUM, MPI_COMM_WORLD);

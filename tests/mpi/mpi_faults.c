@@ -11,6 +11,7 @@
 #include "failing_host.h"
 #include "patient_mpi.h"
 #include "spiraltorch_mpi.h"
+#include "whole_lines.h"
 
 enum { ROWS = 4, COLS = 100, K = 5 };
 
@@ -195,7 +196,7 @@ int main(int argc, char **argv) {
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &size);
     if (size != 3) MPI_Abort(MPI_COMM_WORLD, 2);
-    setvbuf(stdout, NULL, _IOLBF, BUFSIZ);
+    write_whole_lines();
     check_fields();
     check_arguments();
     check_nan();

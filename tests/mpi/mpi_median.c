@@ -10,6 +10,7 @@
 #include "patient_mpi.h"
 #include "rank_case.h"
 #include "spiraltorch_mpi.h"
+#include "whole_lines.h"
 
 static int check_median(st_context *context, int rank, int size, int64_t total) {
     const int64_t first = total * rank / size, count = total * (rank + 1) / size - first;
@@ -37,7 +38,7 @@ int main(int argc, char **argv) {
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &size);
     if (argc != 2 || st_context_create(&options, &context) != ST_OK) MPI_Abort(MPI_COMM_WORLD, 2);
-    setvbuf(stdout, NULL, _IOLBF, BUFSIZ);
+    write_whole_lines();
     const int failed = check_median(context, rank, size, strtoll(argv[1], NULL, 10));
     st_context_destroy(context);
     MPI_Finalize();
