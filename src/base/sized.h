@@ -30,10 +30,8 @@
 #define ST_LAST_st_band_buffers capacity
 #define ST_LAST_st_band_places capacity
 #define ST_LAST_st_bilevel_report states
-#define ST_LAST_st_causal_options waking_ns
 #define ST_LAST_st_causal_report failed
 #define ST_LAST_st_causal_seen message
-#define ST_LAST_st_causal_stage release
 #define ST_LAST_st_context_options wgpu_library
 #define ST_LAST_st_delimited_block records
 #define ST_LAST_st_delimited_info line_end

@@ -32,8 +32,8 @@ st_status st_causal_create(st_context *context, const st_causal_options *options
     if (causal == NULL) return st_fail(ST_E_ARGUMENT, "causal is NULL; give the address of a pointer");
     *causal = NULL;
     st_causal_options_init(&own);
-    const st_status status = options != NULL ? ST_SIZED_READ(st_causal_options, &own, options, "options") : ST_OK;
-    if (status != ST_OK) return status;
+    if (options != NULL && options->struct_size != sizeof own) return st_fail(ST_E_ARGUMENT, "options: begin with st_causal_options_init");
+    if (options != NULL) own = *options;
     if (own.threads < 1 || own.threads > MOST_THREADS)
         return st_fail(ST_E_ARGUMENT, "threads: %d; give 1 to %d", own.threads, MOST_THREADS);
     if (!(own.skip_threshold >= 0)) return st_fail(ST_E_ARGUMENT, "skip_threshold: %g; give 0 or more", own.skip_threshold);
@@ -150,12 +150,11 @@ static st_status append(st_causal *causal, const st_causal_stage *given) {
 
 st_status st_causal_add(st_causal *causal, const st_causal_stage *stage, int32_t *number) {
     ST_PLAIN_FLOATS;
-    st_causal_stage own;
     if (causal == NULL || stage == NULL) return st_fail(ST_E_ARGUMENT, "causal or stage is NULL");
-    st_status status = ST_SIZED_READ(st_causal_stage, &own, stage, "stage");
+    if (stage->struct_size != sizeof *stage) return st_fail(ST_E_ARGUMENT, "stage: begin with st_causal_stage_init");
     st_graph_lock(causal);
-    if (status == ST_OK) status = check_stage(causal, &own);
-    if (status == ST_OK) status = append(causal, &own);
+    st_status status = check_stage(causal, stage);
+    if (status == ST_OK) status = append(causal, stage);
     if (status == ST_OK && number != NULL) *number = causal->count - 1;
     st_graph_unlock(causal);
     return status;
