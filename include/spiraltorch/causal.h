@@ -42,7 +42,7 @@ typedef struct st_causal_stage {
     void *user;            /* lives until st_causal_destroy returns */
     /*
      * Reads inputs, which are NULL for stages that were left out, and which others may be reading too. With any status but ST_OK, such as a
-     * guard's of topos.h, it counts as left out; or it ends the run, if it must run.
+     * guard's of topos.h, it counts as left out; or it ends the run, if it must run. st_apply_message gives it a message.
      */
     st_status (*run)(void *user, st_causal_call *call, const void *const *inputs, void *output);
     /* Frees what an output points to, after each call of `run`, failed ones too, once no stage of that run is running. May be NULL. */

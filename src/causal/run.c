@@ -22,7 +22,13 @@ static void *input_of(st_run *run) { return st_run_at(run, st_run_aligned(sizeof
 
 st_status st_run_stage(st_causal_call *call) {
     const st_stage *stage = call->run->causal->stages[call->number];
-    return stage->given.run(stage->given.user, call, st_run_at(call->run, stage->inputs_at), st_run_at(call->run, stage->output_at));
+    char before[ST_MESSAGE_BYTES];
+    const int had_message = st_last_message()[0] != '\0'; /* which says nothing of this stage */
+    if (had_message) st_message_copy(before), st_message_set(ST_OK, "");
+    const st_status status =
+        stage->given.run(stage->given.user, call, st_run_at(call->run, stage->inputs_at), st_run_at(call->run, stage->output_at));
+    if (status == ST_OK) return had_message ? st_message_set(ST_OK, before) : ST_OK;
+    return st_last_message()[0] != '\0' ? status : st_fail(status, "%s: failed with %s", stage->name, st_status_name(status));
 }
 
 void st_run_let_go(st_run *run) {

@@ -3,9 +3,14 @@
 import asyncio
 import contextvars
 import doctest
+import functools
+import io
+import logging
 import os
 import random
 import re
+import subprocess
+import sys
 import threading
 import time
 from pathlib import Path
@@ -173,3 +178,60 @@ def test_refusals(function, options, text):
         graph(1, ceiling=1)
     with pytest.raises(TypeError, match=r"\(x, ceiling=seconds\)"):
         graph(1, 2, ceiling=1)
+
+
+def test_no_lock_stays_held():
+    """Neither that of logging, nor one that is taken before `try`; and `finally` goes to its end."""
+    lock, log, given_back = threading.Lock(), logging.Logger("stages"), []
+    log.addHandler(logging.StreamHandler(io.StringIO()))
+
+    def careful(x):
+        for i in range(300):
+            log.info("candidate %d", i)
+            lock.acquire()
+            try:
+                x += 1
+            finally:
+                time.sleep(0.0001)
+                lock.release()
+        given_back.append(x)
+
+    for _ in range(15):
+        graph = graph_with(careful)
+        graph(0, ceiling=0.012)
+        graph.close()
+        assert not lock.locked() and log.handlers[0].lock.acquire(blocking=False)
+        log.handlers[0].lock.release()
+
+
+def test_a_closed_loop_keeps_no_stage_out():
+    async def waiting(x):
+        await asyncio.sleep(x)
+        return "better"
+
+    graph, loop = graph_with(waiting), asyncio.new_event_loop()
+    assert loop.run_until_complete(graph.start(100, ceiling=0.2)).left_behind == ("better",)
+    loop.close()
+    assert graph(0, ceiling=10).value == "better"
+
+
+def test_stages_run_after_the_main_thread_has_returned():
+    program = """if True:
+        import threading, spiraltorch as st
+        graph = st.causal.Graph("x")
+        graph.stage(name="twice", otherwise="x")(lambda x: 2 * x)
+        threading.Thread(target=lambda: (threading.main_thread().join(), print(graph(4, ceiling=10).value))).start()"""
+    assert subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=True).stdout == "8\n"
+
+
+def test_a_graph_within_a_stage_has_its_time():
+    inner = graph_with(lambda x: causal.time_left())
+    assert 0 < graph_with(lambda x: inner(x, ceiling=1000).value)(0, ceiling=10).value < 10
+
+
+def test_what_partial_has_bound_stays():
+    assert graph_with(functools.partial(lambda x: x, x="bound"))("given", ceiling=10).value == "bound"
+    with pytest.raises(TypeError, match="with brackets"):
+        causal.Graph("x").stage(abs)
+    with pytest.raises(ValueError, match="is a generator"):
+        graph_with(lambda x: (yield x))

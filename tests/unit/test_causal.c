@@ -324,12 +324,28 @@ static void test_what_is_refused(void **state) {
     st_causal_destroy(graph);
 }
 
+static st_status fail_without_a_word(void *user, st_causal_call *call, const void *const *inputs, void *output) {
+    (void)user, (void)call, (void)inputs, (void)output;
+    return ST_E_STATE;
+}
+
+static void test_an_old_message_is_not_a_stage_s(void **state) {
+    const st_causal_stage stage = {.struct_size = sizeof stage, .must = 1, .name = "silent", .run = fail_without_a_word};
+    st_causal *graph;
+    (void)state;
+    CHECK(st_causal_create(NULL, NULL, &graph));
+    CHECK(st_causal_add(graph, &stage, NULL));
+    assert_refused(st_causal_run(graph, -1, NULL, NULL, NULL), ST_E_ARGUMENT, "ceiling_ns");
+    assert_refused(st_causal_run(graph, ms, NULL, NULL, NULL), ST_E_STATE, "silent: failed with");
+    st_causal_destroy(graph);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_service_in_simulated_time),    cmocka_unit_test(test_the_chosen_set_is_the_best),
         cmocka_unit_test(test_what_comes_of_a_stage),          cmocka_unit_test(test_many_runs_with_stages_left_behind),
         cmocka_unit_test(test_no_memory_and_no_threads),       cmocka_unit_test(test_what_is_refused),
-        cmocka_unit_test(test_a_stage_that_fails_counts_less),
+        cmocka_unit_test(test_a_stage_that_fails_counts_less), cmocka_unit_test(test_an_old_message_is_not_a_stage_s),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

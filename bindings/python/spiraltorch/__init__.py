@@ -151,7 +151,8 @@ _LEARNING = {name: module for module, names in {
     ".typed_tensors": "DoubleTensor FloatTensor LongTensor",
 }.items() for name in names.split()}
 _ELSEWHERE = {"bool": "bool_", "double": "float64", "float": "float32", "long": "int64"}  # under names that Python's own do not have
-_MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "sys", **dict.fromkeys(
+# Modules, each with a package that it needs.
+_MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", **dict.fromkeys(
     "accelerator amp autograd backends bilevel cuda distributed distributions fft lorentz mesh models nn optim poincare utils "
     "zspace".split(), "numpy")}
 

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from .effects import Effect
 from .graph import Graph, Seen
-from .runs import Answer, LeftBehind, extend, time_left
+from .runs import Answer, extend, time_left
+from .stopping import LeftBehind
 
 __all__ = ["Answer", "Effect", "Graph", "LeftBehind", "Seen", "extend", "time_left"]

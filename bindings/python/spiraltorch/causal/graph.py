@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
+import numbers
 import os
 import typing
 
@@ -57,8 +58,8 @@ class Graph:
         self._runs = self._late = 0
         self._has_run = self._is_closed = False
 
-    def stage(self, *, must: bool = False, effect: float = 0.0, otherwise: typing.Optional[str] = None, expected: float = 0.0,
-              name: typing.Optional[str] = None, stops: bool = True) -> typing.Callable[[_Function], _Function]:
+    def stage(self, *misplaced: typing.NoReturn, must: bool = False, effect: float = 0.0, otherwise: typing.Optional[str] = None,
+              expected: float = 0.0, name: typing.Optional[str] = None, stops: bool = True) -> typing.Callable[[_Function], _Function]:
         """A decorator that adds a function, plain or `async def`, and leaves it as it is.
 
         Its arguments are inputs and earlier stages, by name, and are only read. For one that was left out it gets that stage's
@@ -68,14 +69,20 @@ class Graph:
         expected: its seconds, for the first run. stops: LeftBehind is raised in a plain one that is left behind; False lets it go on.
         ValueError names what does not fit: an argument that is not there yet, a name that is taken, more than 12 optional stages.
         """
+        if misplaced:
+            raise TypeError("stage: write @graph.stage(must=True), or @graph.stage(effect=...), with brackets")
+        if not isinstance(effect, numbers.Real):
+            raise TypeError(f"effect: {effect!r}; give a number")
 
         def add(function: _Function) -> _Function:
             called = name or getattr(function, "__name__", None)
-            if not called:
-                raise ValueError(f"name: {function!r} has none; give one")
+            if not called or not isinstance(called, str):
+                raise ValueError(f"name: {function!r} has none that is text; give one")
             stage = describe(function, called, must, otherwise, stops, self._inputs, self._stages)
-            if self._has_run or stage.number == _MOST_STAGES:
-                raise ValueError(f"{called}: a graph takes up to {_MOST_STAGES} stages, before its first run; make a new one")
+            if self._has_run:
+                raise ValueError(f"{called}: stages are added before the first run; make a new graph")
+            if stage.number == _MOST_STAGES:
+                raise ValueError(f"{called}: a graph takes up to {_MOST_STAGES} stages; join some")
             needs = sum(1 << self._stages[each].number for each in stage.needs)
             _engine.causal_add(self._core, called, must, effect, nanoseconds(expected, "expected"), needs)
             self._stages[called] = stage
@@ -157,8 +164,9 @@ class Graph:
         """Runs each query with all stages and without each optional one, and sets the effects. Returns them by name.
 
         queries: two at least; tuples where there are several inputs. compare(best, other): how alike, or how far apart, the answer of all
-        stages and another are. A stage's effect is how much that changes without it, on average. ceiling: what ``time_left()`` begins at
-        in each stage; none is left behind. RuntimeError: a stage fails for all queries, or all but one. No effect is set then.
+        stages and another are. A stage's effect is how much that changes without it, on average, less what stages that need it
+        count for themselves. ceiling: what ``time_left()`` begins at in each stage; none is left behind.
+        RuntimeError: a stage fails for all queries, or all but one. No effect is set then.
         """
         self._last()
         stages, errors, count = list(self._stages.values()), {}, 0

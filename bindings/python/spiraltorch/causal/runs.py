@@ -6,20 +6,17 @@ import contextvars
 import functools
 import inspect
 import numbers
-import sys
 import time
 import typing
 
 from .. import _engine
 from .stages import Stage, Values
+from .stopping import LeftBehind, stop
 
 _USED, _FAILED, _LEFT_BEHIND, _RETURNED, _GAVE_UP = range(5)  # st_causal_outcome
 _DAY = 86400.0
 _present: contextvars.ContextVar[Call] = contextvars.ContextVar("spiraltorch.causal")
-
-
-class LeftBehind(BaseException):
-    """Raised in a plain stage that nobody waits for any more. ``except Exception`` lets it through."""
+_behind: typing.Dict[Call, typing.Any] = {}  # calls that were left behind and have not ended, with their futures or tasks
 
 
 class Answer(typing.NamedTuple):
@@ -55,20 +52,13 @@ def extend(seconds: float) -> None:
         call.run.deadline += more
 
 
-def _is_importing(thread: int) -> bool:
-    frame = sys._current_frames().get(thread)
-    while frame is not None and not frame.f_code.co_filename.startswith("<frozen importlib"):
-        frame = frame.f_back
-    return frame is not None
-
-
 class Call:
     """A stage in a run. It is left behind `kept` nanoseconds before the deadline."""
 
     def __init__(self, run: Run, stage: Stage, began: int, kept: int) -> None:
         self.run, self.stage, self.began, self.kept = run, stage, began, kept
         self.function = functools.partial(stage.function, **stage.arguments_from(run.values))
-        self.is_left = self.has_asked = False
+        self.is_left = self.has_asked = self.is_over = False
         self.running: typing.Set[int] = set()
 
     def seconds_left(self) -> float:
@@ -81,6 +71,7 @@ class Call:
         try:
             value = self.function()
         finally:
+            self.is_over = True
             _present.reset(before)
         if inspect.iscoroutine(value):
             value.close()
@@ -95,24 +86,29 @@ class Call:
         try:
             return await self.function()
         finally:
+            self.is_over = True
             _present.reset(before)
 
     def stop(self) -> None:
-        """An import that is broken off would leave half a module."""
-        if self.stage.stops and not any(map(_is_importing, tuple(self.running))):
-            _engine.stop_call(self.running, LeftBehind)
+        if self.stage.stops:
+            stop(self.running, Call.plainly.__code__)
 
 
 class Run:
     def __init__(self, core: typing.Any, values: Values, ceiling: float) -> None:
         self.start = self.mark = time.monotonic_ns()  # mark: from when the next stage that must run counts
         self.core, self.values, self.deadline = core, values, self.start + nanoseconds(ceiling, "ceiling")
+        if (outer := _present.get(None)) is not None and not outer.is_over:  # a graph within a stage has no more time than that
+            self.deadline = min(self.deadline, self.start + int(time_left() * 1e9))
         self.used = 0
         self.times: typing.List[int] = []
         self.names: typing.Tuple[typing.List[str], ...] = ([], [], [])  # by outcome
 
     def calls(self, stages: typing.Iterable[Stage]) -> typing.Iterator[Call]:
         """Those that are to be begun."""
+        for call, future in _behind.copy().items():
+            if hasattr(future, "get_loop") and not future.get_loop().is_running():  # its task may never get a turn to end
+                call.run._returned(call, future)
         for stage in stages:
             self.times.append(0)
             stage.leave_out(self.values)  # until it has a value of its own
@@ -144,6 +140,7 @@ class Run:
         if not future.done():
             call.is_left = True
             self._record(call, _LEFT_BEHIND)
+            _behind[call] = future
             future.add_done_callback(functools.partial(self._returned, call))
             future.cancel()
             call.stop()
@@ -155,8 +152,9 @@ class Run:
             self.use(call, future.result())
 
     def _returned(self, call: Call, future: typing.Any) -> None:
-        was_cut = future.cancelled() or future.exception() is not None or call.has_asked
-        self._record(call, _GAVE_UP if was_cut else _RETURNED)
+        if _behind.pop(call, None) is not None:
+            was_cut = not future.done() or future.cancelled() or future.exception() is not None or call.has_asked
+            self._record(call, _GAVE_UP if was_cut else _RETURNED)
 
     def answer(self, name: str) -> Answer:
         now = time.monotonic_ns()

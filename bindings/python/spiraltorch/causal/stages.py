@@ -2,6 +2,7 @@
 """A stage as it was added, and where its arguments come from."""
 from __future__ import annotations
 
+import functools
 import inspect
 import typing
 
@@ -44,12 +45,16 @@ def describe(function: typing.Any, name: str, must: bool, otherwise: typing.Opti
     if otherwise is not None and (otherwise not in known or (otherwise in earlier and earlier[otherwise].may_be_missing)):
         sure = [each for each in known if each not in earlier or not earlier[each].may_be_missing]
         raise ValueError(f"{name}: otherwise is {otherwise!r}; give the name of what always has a value: {', '.join(sure)}")
-    arguments, needs = {}, []
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        raise ValueError(f"{name}: is a generator, whose work would be done after the stage; return a list")
+    arguments, needs, bound = {}, [], function.keywords if isinstance(function, functools.partial) else {}
     for each in inspect.signature(function).parameters.values():
         has_default = each.default is not each.empty
-        if each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD) or (each.name not in known and has_default):
+        if each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD) or each.name in bound or (each.name not in known and has_default):
             continue
-        if each.name not in known or each.kind is each.POSITIONAL_ONLY:
+        if each.kind is each.POSITIONAL_ONLY:
+            raise ValueError(f"{name}: takes {each.name!r} by position alone, and stages get arguments by name; wrap it in a lambda")
+        if each.name not in known:
             raise ValueError(f"{name}: its argument {each.name!r} is not there yet; by name it can take {', '.join(known) or 'nothing'}")
         arguments[each.name] = each.default if has_default else None
         if not must and not has_default and each.name in earlier and earlier[each.name].may_be_missing:

@@ -43,12 +43,27 @@ class Workers:
         if future.cancelled():
             self.free.release()
 
+    def _serve_alone(self, future: Future, context: contextvars.Context, call: Call) -> None:
+        if future.set_running_or_notify_cancel():
+            try:
+                future.set_result(self._serve(context, call))
+            except BaseException as error:
+                future.set_exception(error)
+
+    def _submit(self, context: contextvars.Context, call: Call) -> Future:
+        """Pools take no work once the main thread has returned, though a server's threads go on: then each call gets a thread."""
+        if threading.main_thread().is_alive():
+            return self.pool.submit(self._serve, context, call)
+        future = Future()
+        threading.Thread(target=self._serve_alone, args=(future, context, call), name="spiraltorch.causal").start()
+        return future
+
     def begin(self, call: Call) -> typing.Optional[Future]:
         """None: no thread can be had."""
         if not self.free.acquire(blocking=False):
             return None
         try:
-            future = self.pool.submit(self._serve, contextvars.copy_context(), call)
+            future = self._submit(contextvars.copy_context(), call)
         except RuntimeError:  # where the system has no more, the call stays in the pool's queue, and ends at once when its turn comes
             call.is_left = True
             return None

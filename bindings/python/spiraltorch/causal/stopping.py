@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Raising LeftBehind in another thread, at a place where that leaves no lock held and nothing half released."""
+from __future__ import annotations
+
+import contextlib
+import dis
+import functools
+import sys
+import threading
+import time
+import types
+import typing
+
+from .. import _engine
+
+
+class LeftBehind(BaseException):
+    """Raised in a plain stage that nobody waits for any more. ``except Exception`` lets it through."""
+
+
+@functools.lru_cache(maxsize=256)
+def _is_ready_for_it(code: types.CodeType, at: int) -> bool:
+    """A function with `try` or `with` takes and gives back outside of their bodies. Between two turns of a loop it does neither."""
+    instructions = dis.Bytecode(code)
+    bodies = getattr(instructions, "exception_entries", ())
+    return (not bodies or any(body.start <= at < body.end for body in bodies)
+            or any(each.offset == at and "BACKWARD" in each.opname for each in instructions))
+
+
+def _is_safe(frame: typing.Optional[types.FrameType], caller: types.CodeType) -> bool:
+    """The standard library has the locks of logging, of queues and of imports."""
+    while frame is not None and frame.f_code is not caller:
+        is_standard = str(frame.f_globals.get("__name__")).partition(".")[0] in sys.stdlib_module_names
+        if is_standard or not _is_ready_for_it(frame.f_code, frame.f_lasti):
+            return False
+        frame = frame.f_back
+    return frame is not None
+
+
+def _try(running: typing.Set[int], caller: types.CodeType) -> bool:
+    """Whether nothing is left to do."""
+    for thread in tuple(running):
+        frame = sys._current_frames().get(thread)
+        at = frame.f_lasti if frame is not None else -1
+        if frame is None or not _is_safe(frame, caller) or frame.f_lasti != at:  # no thread gets a turn between the last look and the call
+            return False
+        _engine.stop_call(running, LeftBehind)
+    return True
+
+
+def _keep_trying(running: typing.Set[int], caller: types.CodeType) -> None:
+    pause = 0.001
+    while not _try(running, caller):
+        time.sleep(pause)
+        pause = min(1.1 * pause, 0.05)
+
+
+def stop(running: typing.Set[int], caller: types.CodeType) -> None:
+    """running: the thread, for as long as it is in the stage. caller: what called the stage there. Does not wait."""
+    if not _try(running, caller):
+        with contextlib.suppress(RuntimeError):  # no thread can be had: the stage goes on to its end
+            threading.Thread(target=_keep_trying, args=(running, caller), name="spiraltorch.causal stop", daemon=True).start()
