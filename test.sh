@@ -385,6 +385,11 @@ else
         wgpu_rank_check swiftshader ST_WGPU_SUBGROUPS=1 0 $quarter
         wgpu_rank_check swiftshader ST_WGPU_SUBGROUPS=0 $quarter $((quarter / 2))
         wgpu_rank_check swiftshader ST_WGPU_LIMITS=floor $((2 * quarter)) $((quarter / 2))
+        # Under Metal's name, and with its plans.
+        # shellcheck disable=SC2046 # the environment is words
+        tally run plain --name "rank_check on mps:0, 100 configurations" --timeout 600 -- \
+            $(wgpu_environment lavapipe "ST_WGPU_LIBRARY=$here/build/release/tests/librenaming_driver.so") \
+            build/release/tests/property/rank_check --backend mps:0 --configs 100 --seconds 40 --seed "$wgpu_seed"
     } &
     {
         wgpu_rank_check lavapipe ST_WGPU_SUBGROUPS=1 0 $((2 * quarter))

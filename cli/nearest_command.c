@@ -16,7 +16,7 @@ static const char name[] = "nearest";
 
 static const char *const metrics[] = {"l2", "dot", "cosine", NULL}; /* as ST_NEAREST_* */
 
-static const char index_magic[8] = "\x89STI\r\n\x1a\n";
+static const char index_magic[8] = {'\x89', 'S', 'T', 'I', '\r', '\n', '\x1a', '\n'};
 
 typedef struct wish {
     const char *queries, *database, *prefix, *dtype;
@@ -176,7 +176,7 @@ static int search_database(const wish *want, const char *queries, st_dtype dtype
     const st_context_options options = {.struct_size = sizeof options,
                                         .threads = (int32_t)want->threads,
                                         .wgpu_library = "none",
-                                        .cuda_library = "none"}; /* the CPU's alone */
+                                        .cuda_library = "none", .hip_library = "none"}; /* the CPU's alone */
     st_context *context = NULL;
     st_nearest_search *search = NULL;
     st_nearest_request request;
@@ -248,7 +248,7 @@ static int search_index(const wish *want, st_context *context, st_index *index, 
 
 static int execute_index(const wish *want, st_input *queries) {
     const st_context_options options = {
-        .struct_size = sizeof options, .threads = (int32_t)want->threads, .wgpu_library = "none", .cuda_library = "none"};
+        .struct_size = sizeof options, .threads = (int32_t)want->threads, .wgpu_library = "none", .cuda_library = "none", .hip_library = "none"};
     const st_index_options from = {.struct_size = sizeof from, .path = want->database};
     st_context *context = NULL;
     st_index *index = NULL;

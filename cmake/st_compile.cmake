@@ -20,6 +20,9 @@ endif()
 set(warnings -w)
 if(PROJECT_IS_TOP_LEVEL)
     set(warnings -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
+    if(CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+        list(APPEND warnings -Wno-enum-float-conversion) # enumerators are how C names integers
+    endif()
 endif()
 
 add_library(st_link INTERFACE)

@@ -25,7 +25,7 @@ mkdir -p "$work/texts"
 for text in kernels/wgsl/*.wgsl; do
     name=$(basename "$text" .wgsl)
     case $name in
-    band* | view | element | transform* | butterflies | exchange_* | factors | unfold) echo ;; # pages select, and do no more, on GPUs
+    band* | view | merge | element | transform* | butterflies | exchange_* | factors | unfold) echo ;; # pages select, and do no more, on GPUs
     *) sed 's, *//.*,,; s/^ *//; /^$/d' "$text" ;;
     esac >"$work/texts/new"
     cmp -s "$work/texts/new" "$work/texts/$name.wgsl" || cp "$work/texts/new" "$work/texts/$name.wgsl"

@@ -143,7 +143,7 @@ static void print_warning(void *user, const char *text) {
 static int make_context(const st_setup *setup, const char *command, int on_cpu, st_context **context) {
     st_host host = {.struct_size = sizeof host, .user = (void *)(uintptr_t)setup, .warn = print_warning};
     st_context_options options = {.struct_size = sizeof options, .threads = (int32_t)setup->threads, .host = &host};
-    options.wgpu_library = options.cuda_library = on_cpu ? "none" : NULL;
+    options.wgpu_library = options.cuda_library = options.hip_library = on_cpu ? "none" : NULL;
     st_status status = st_context_create(&options, context);
     if (status != ST_OK) {
         *context = NULL;

@@ -41,6 +41,7 @@ typedef struct st_context_options {
     const char *nvrtc_library; /* the path of libnvrtc, which compiles kernels for it, or "none"; NULL: ST_NVRTC_LIBRARY, likewise */
     void *user;                /* handed to stops */
     int32_t (*stops)(void *user); /* whether to stop a call, as below; NULL: none is stopped */
+    const char *hip_library;      /* the path of AMD's libamdhip64, or "none"; NULL: ST_HIP_LIBRARY, else one that is loaded, or the newest */
 } st_context_options;
 
 /*

@@ -39,6 +39,8 @@
 #define ST_LAST_st_device_info caps
 #define ST_LAST_st_embedding_quality cycle
 #define ST_LAST_st_fractal_counts resident
+#define ST_LAST_st_gpu_merge_buffers indices
+#define ST_LAST_st_gpu_merge_request indices_block
 #define ST_LAST_st_host warn
 #define ST_LAST_st_index_info cols
 #define ST_LAST_st_index_options checks

@@ -67,6 +67,18 @@ static double work_factor(const st_rank_request *request, const st_device_caps *
     }
 }
 
+/*
+ * What naga writes for Metal has one thread clear a workgroup's memory, in every workgroup: a word in about a clock, not measured. Queues in
+ * subgroups keep their entries in registers. Clearing stays on, since without it Metal's compiler can lose barriers.
+ */
+static double clearing_ns(const st_rank_request *request, const st_device_caps *caps, const st_choice *choice) {
+    static const double word_ns = 0.8, histogram_words = 256;
+    if (caps->backend != ST_BACKEND_MPS || choice->mk == ST_MK_WARP) return 0;
+    const double entries = 2 * (double)st_gpu_kept(request) + (choice->mk == ST_MK_RADIX ? 0 : choice->wg);
+    const double words = entries * (st_dtype_size(request->dtype) == 8 ? 3 : 2) + histogram_words;
+    return word_ns * fmin(words, (double)st_caps_shared_budget(caps) / 4);
+}
+
 double st_gpu_estimate(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
     if (request->kind == ST_FFT) return st_gpu_transform_estimate(request, choice, caps);
     const double rows = (double)request->rows, cols = (double)request->cols;
@@ -90,7 +102,8 @@ double st_gpu_estimate(const st_rank_request *request, const st_choice *choice, 
     const double read_ns = bytes / st_gpu_bandwidth(caps) * 1e9 / (busy * depth);
     const double merge_ns = pieces > 1 ? rows * pieces * (double)st_gpu_kept(request) * (element + 4) * 2 / st_gpu_bandwidth(caps) * 1e9 : 0;
     const double launches = choice->use_2ce ? 2 : 1;
-    return launches * LAUNCH_NS + read_ns * barriers * work_factor(request, caps, choice, cols / pieces) + rows_ns + merge_ns;
+    const double cleared_ns = clearing_ns(request, caps, choice) * (ceil(rows * pieces / enough) + launches - 1);
+    return launches * LAUNCH_NS + read_ns * barriers * work_factor(request, caps, choice, cols / pieces) + rows_ns + merge_ns + cleared_ns;
 }
 
 /* Seven families, in one pass and two, with two sizes of workgroups. */

@@ -86,7 +86,7 @@ void st_registry_start(st_registry *registry) {
         item->info.caps.backend = number; /* the rest 0: not known */
         snprintf(item->info.id, sizeof item->info.id, "%s:0", name);
         snprintf(item->info.backend, sizeof item->info.backend, "%s", name);
-        snprintf(item->info.reason, sizeof item->info.reason, "this build has no %s backend yet", name);
+        snprintf(item->info.reason, sizeof item->info.reason, "this build has no %s backend", name);
     }
 }
 
@@ -228,6 +228,9 @@ st_status st_registry_add(st_registry *registry, const st_backend *given) {
 }
 
 int32_t st_registry_find(const st_registry *registry, const char *id) {
+    const int may_be_mps = registry->wgpu_is_mps && strncmp(id, "wgpu:", 5) == 0;
+    for (int32_t i = 0; i < registry->count && may_be_mps; i++)
+        if (registry->items[i].info.caps.backend == ST_BACKEND_MPS && strcmp(registry->items[i].info.id + 4, id + 5) == 0) return i;
     for (int32_t i = 0; i < registry->count; i++)
         if (strcmp(registry->items[i].info.id, id) == 0) return i;
     return -1;

@@ -20,10 +20,12 @@ typedef struct st_registered {
     char name[16];            /* a registered backend's name, which its caller may free */
     st_backend_memory memory; /* and the calls of its memory, where it has one */
     double link;              /* bytes a second that copies should reach; 0: measuring them harms nobody */
+    uint32_t pci;             /* vendor << 16 | device, by which two backends' lines are known as one GPU; 0: not known */
 } st_registered;
 
 typedef struct st_registry {
     int32_t count;
+    int32_t wgpu_is_mps; /* 1: all adapters of WebGPU are Metal's, and wgpu:N is a second name of mps:N */
     st_registered items[ST_REGISTRY_MOST];
 } st_registry;
 
@@ -46,7 +48,7 @@ void st_registry_place_all(st_registry *registry, const st_host *host, const st_
 /* Adds a caller's backend, after checking it and asking it for its device. ST_E_ARGUMENT, ST_E_CAPACITY. */
 st_status st_registry_add(st_registry *registry, const st_backend *backend);
 
-/* The position of a device id ("cpu", "cuda:0"); -1 where there is none. */
+/* The position of a device id ("cpu", "cuda:0"), or of its second name; -1 where there is none. */
 int32_t st_registry_find(const st_registry *registry, const char *id);
 
 /* Calls every backend's close, last registered first. */

@@ -28,15 +28,22 @@ static void learn_caps(const st_throughput *throughput, st_device_caps *caps) {
     if (caps->bandwidth <= 0) caps->bandwidth = throughput->bandwidth;
 }
 
-/* A GPU that CUDA serves as well is not measured by way of WebGPU, unless the order of backends is the user's own. */
-static const st_device_info *twin_of(const st_registry *registry, const st_device_info *info) {
-    for (int32_t position = 0; position < registry->count; position++) {
+/* A GPU that CUDA or HIP serves as well is not measured by way of WebGPU, unless the order of backends is the user's own. */
+static const st_device_info *twin_of(const st_registry *registry, const st_registered *item) {
+    for (int32_t position = 0; position < registry->count && item->info.caps.backend == ST_BACKEND_WGPU; position++) {
         const st_device_info *other = &registry->items[position].info;
-        if (info->caps.backend == ST_BACKEND_WGPU && other->caps.backend == ST_BACKEND_CUDA && other->available && !other->software &&
-            strcmp(other->name, info->name) == 0)
-            return other;
+        if (!other->available || other->software) continue;
+        if (other->caps.backend == ST_BACKEND_CUDA && strcmp(other->name, item->info.name) == 0) return other;
+        if (other->caps.backend == ST_BACKEND_HIP && item->pci != 0 && registry->items[position].pci == item->pci) return other;
     }
     return NULL;
+}
+
+/* Where a backend first stands among the priorities; -1: nowhere. Metal's devices are WebGPU's, too. */
+static int32_t priority_of(const st_settings *settings, int32_t backend) {
+    for (int32_t i = 0; i < settings->priority_count; i++)
+        if (settings->priorities[i] == backend || (backend == ST_BACKEND_MPS && settings->priorities[i] == ST_BACKEND_WGPU)) return i;
+    return -1;
 }
 
 /* Adds a device, unless its copies cannot be measured: what cannot be reached is not picked. */
@@ -58,12 +65,10 @@ static void consider(st_automatic *automatic, const st_host *host, st_registered
 static void explain(st_registry *registry, const st_settings *settings) {
     for (int32_t position = 0; position < registry->count; position++) {
         st_device_info *info = &registry->items[position].info;
-        int named = 0;
-        for (int32_t i = 0; i < settings->priority_count; i++) named |= settings->priorities[i] == info->caps.backend;
         if (info->reason[0] != '\0') continue;
         if (info->software)
             snprintf(info->reason, sizeof info->reason, "a software adapter, which auto never picks");
-        else if (!named)
+        else if (priority_of(settings, info->caps.backend) < 0)
             snprintf(info->reason, sizeof info->reason, "not in ST_DEVICE_AUTO_PRIORITIES, so auto passes it by");
     }
 }
@@ -74,8 +79,8 @@ void st_automatic_settle(st_automatic *automatic, const st_host *host, st_regist
     for (int32_t i = 0; i < settings->priority_count; i++)
         for (int32_t position = 0; position < registry->count; position++) {
             st_registered *item = &registry->items[position];
-            if (item->info.caps.backend != settings->priorities[i] || !item->info.available || item->info.software) continue;
-            const st_device_info *twin = settings->priorities_named ? NULL : twin_of(registry, &item->info);
+            if (priority_of(settings, item->info.caps.backend) != i || !item->info.available || item->info.software) continue;
+            const st_device_info *twin = settings->priorities_named ? NULL : twin_of(registry, item);
             if (twin == NULL)
                 consider(automatic, host, item, position);
             else

@@ -2,6 +2,7 @@
 /* devices.c - the list of devices, finding one by its id, and registered backends. */
 #include "spiraltorch/device.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/fail.h"
@@ -49,8 +50,14 @@ st_status st_device_at(const st_context *context, int32_t position, st_device_in
     if (status != ST_OK) return status;
     if (position < 0 || position >= context->registry.count)
         return st_fail(ST_E_ARGUMENT, "position is %d; there are %d devices", position, context->registry.count);
-    st_device_info own = context->registry.items[position].info;
+    const int is_second_name = context->registry.wgpu_is_mps && position == ST_BACKEND_WGPU - 1;
+    st_device_info own = context->registry.items[is_second_name ? ST_BACKEND_MPS - 1 : position].info;
     st_automatic_tell(&context->automatic, position, &own);
+    if (is_second_name) {
+        snprintf(own.id, sizeof own.id, "wgpu:0");
+        snprintf(own.backend, sizeof own.backend, "wgpu");
+        snprintf(own.reason, sizeof own.reason, "a second name of mps:0");
+    }
     ST_SIZED_WRITE(st_device_info, info, &own);
     return ST_OK;
 }

@@ -20,10 +20,12 @@ struct st_wgpu_recording {
     void *handle; /* NULL: there was nothing to record */
 };
 
-/* Whether the backend at a position is the library's own for WebGPU, so that its handles are known. */
+/* Whether a device's backend is the library's own for WebGPU, so that its handles are known. */
+static int is_wgpu(const st_device_info *info) { return info->caps.backend == ST_BACKEND_WGPU || info->caps.backend == ST_BACKEND_MPS; }
+
 static st_status check_wgpu(const st_context *context, int32_t position) {
     const st_device_info *info = &context->registry.items[position].info;
-    if (info->caps.backend == ST_BACKEND_WGPU) return ST_OK;
+    if (is_wgpu(info)) return ST_OK;
     return st_fail(ST_E_ARGUMENT, "device %s is no WebGPU device; use one whose id begins with wgpu", info->id);
 }
 
@@ -92,7 +94,7 @@ static st_status follow_data(st_context *context, const st_memory_buffers *buffe
     if (!revised->automatic || input == NULL || input->context != context || input->position == *position) return ST_OK;
     const st_device_info *info = &context->registry.items[input->position].info;
     st_plan own;
-    if (info->caps.backend != ST_BACKEND_WGPU) return ST_OK;
+    if (!is_wgpu(info)) return ST_OK;
     const st_status status = st_plan_request(context, &revised->request, info->id, NULL, &own);
     return status == ST_OK ? st_plan_revise(context, &own, revised, position) : status;
 }

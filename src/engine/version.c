@@ -57,5 +57,9 @@ const char *st_features(void) {
            "cuda: no\n"
            "hip: no\n"
 #endif
+#if defined(ST_WGPU) && defined(__APPLE__)
+           "mps: by wgpu-native\n";
+#else
            "mps: no\n";
+#endif
 }

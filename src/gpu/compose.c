@@ -22,6 +22,15 @@ static void set_pair(uint32_t pair[2], uint64_t value) {
 
 static uint32_t divide_up(uint32_t a, uint32_t b) { return a / b + (a % b != 0); }
 
+void st_gpu_tell_order(const st_order *order, st_gpu_numbers *numbers) {
+    set_pair(numbers->mask, order->mask);
+    set_pair(numbers->negative_fill, order->negative_fill);
+    set_pair(numbers->flip, order->flip);
+    set_pair(numbers->infinity, order->infinity);
+    set_pair(numbers->negative_zero, order->negative_zero);
+    set_pair(numbers->nan_key, order->nan_key);
+}
+
 void st_gpu_set_order(st_gpu_composer *composer, int reversed) {
     const st_window window = st_window_of(composer->request, (size_t)composer->cols);
     st_order order = st_order_of(composer->request->dtype, window.descending, composer->request->nan_rule);
@@ -33,12 +42,7 @@ void st_gpu_set_order(st_gpu_composer *composer, int reversed) {
         numbers->flags |= ST_GPU_NUMBERS_REVERSED;
         numbers->kept = composer->cols - (uint32_t)window.lo;
     }
-    set_pair(numbers->mask, order.mask);
-    set_pair(numbers->negative_fill, order.negative_fill);
-    set_pair(numbers->flip, order.flip);
-    set_pair(numbers->infinity, order.infinity);
-    set_pair(numbers->negative_zero, order.negative_zero);
-    set_pair(numbers->nan_key, order.nan_key);
+    st_gpu_tell_order(&order, numbers);
 }
 
 /*

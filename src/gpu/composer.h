@@ -6,6 +6,7 @@
 #include "gpu/gpu_kernels.h"
 #include "gpu/gpu_program.h"
 #include "device/gpu_rules.h"
+#include "rank/order.h"
 
 typedef struct st_gpu_composer {
     const st_rank_request *request;
@@ -31,6 +32,9 @@ st_status st_gpu_take(st_gpu_composer *composer, uint64_t words, uint32_t *base)
 
 /* Takes the room of all of a program's entries, before any other: sets numbers.plane, in whose first words their bases are. */
 st_status st_gpu_take_entries(st_gpu_composer *composer, uint64_t count);
+
+/* Copies an order's constants to where kernels read them. */
+void st_gpu_tell_order(const st_order *order, st_gpu_numbers *numbers);
 
 /* Sets in numbers the order of keys, from the row's first rank on or, reversed, from its last, and what is kept of it. */
 void st_gpu_set_order(st_gpu_composer *composer, int reversed);

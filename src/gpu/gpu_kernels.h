@@ -31,6 +31,7 @@ enum {
     ST_GPU_KERNEL_BAND_MOVE,    /* and moving them from there; between the two, */
     ST_GPU_KERNEL_BAND_SCAN,    /* where pieces and rows start */
     ST_GPU_KERNEL_VIEW,         /* elements and segments of a strided view's positions */
+    ST_GPU_KERNEL_MERGE,        /* selections of parts become one */
     ST_GPU_KERNEL_TRANSFORM,    /* Fourier transforms whose threads exchange numbers through workgroup memory, */
     ST_GPU_KERNEL_TRANSFORM_LANES, /* or through a subgroup's registers; */
     ST_GPU_KERNEL_FACTORS,      /* factor by factor, of lengths that have none over 7; */
@@ -73,6 +74,7 @@ extern const char st_wgsl_visits[], st_wgsl_heap[], st_wgsl_kway[], st_wgsl_queu
 extern const char st_wgsl_queue_sweep[], st_wgsl_queue_outputs[], st_wgsl_queue_entries[], st_wgsl_nan[], st_wgsl_nan_row[];
 extern const char st_wgsl_nan_column[], st_wgsl_band[], st_wgsl_band_sweep[], st_wgsl_band_outputs[], st_wgsl_band_count[];
 extern const char st_wgsl_band_write[], st_wgsl_band_room[], st_wgsl_band_move[], st_wgsl_band_scan[], st_wgsl_view[], st_wgsl_element[];
+extern const char st_wgsl_merge[];
 extern const char st_wgsl_transform_numbers[], st_wgsl_transform_sides[], st_wgsl_transform[], st_wgsl_butterflies[];
 extern const char st_wgsl_exchange_memory[], st_wgsl_exchange_lanes[], st_wgsl_unfold[], st_wgsl_transform_words[], st_wgsl_transform_pairs[], st_wgsl_factors[];
 

@@ -52,6 +52,7 @@ static const struct {
     [ST_GPU_KERNEL_BAND_MOVE] = {"band_move", WAY_OWN, {st_wgsl_band_outputs, st_wgsl_band_move, st_wgsl_entry}},
     [ST_GPU_KERNEL_BAND_SCAN] = {"band_scan", WAY_OWN, {st_wgsl_band_scan}},
     [ST_GPU_KERNEL_VIEW] = {"view", WAY_OWN, {st_wgsl_element, st_wgsl_view}},
+    [ST_GPU_KERNEL_MERGE] = {"merge", WAY_OWN, {st_wgsl_merge}},
     [ST_GPU_KERNEL_TRANSFORM] = {"transform",
                                  WAY_TRANSFORM,
                                  {st_wgsl_transform_sides, st_wgsl_butterflies, st_wgsl_exchange_memory, st_wgsl_transform}},

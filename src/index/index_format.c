@@ -16,7 +16,8 @@ _Static_assert(sizeof(st_index_header) == ST_INDEX_ALIGNMENT && sizeof(st_part_h
 enum { VERSION = 1 };
 
 /* As that of PNG: what takes a file for text changes it. */
-static const char file_magic[8] = "\x89STI\r\n\x1a\n", head_magic[8] = "STI part", record_magic[8] = "STI done";
+static const char file_magic[8] = {'\x89', 'S', 'T', 'I', '\r', '\n', '\x1a', '\n'};
+static const char head_magic[8] = {'S', 'T', 'I', ' ', 'p', 'a', 'r', 't'}, record_magic[8] = {'S', 'T', 'I', ' ', 'd', 'o', 'n', 'e'};
 
 static uint64_t check_of(const void *sealed) { return st_hash64_of(sealed, ST_INDEX_ALIGNMENT - sizeof(uint64_t), 0); }
 

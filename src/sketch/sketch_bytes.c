@@ -22,7 +22,7 @@ typedef struct sketch_header {
 
 _Static_assert(sizeof(sketch_header) == 56 && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the header is copied as it lies in memory");
 
-static const char magic[8] = "\x89STQ\r\n\x1a\n";
+static const char magic[8] = {'\x89', 'S', 'T', 'Q', '\r', '\n', '\x1a', '\n'};
 
 /* ---- writing ---------------------------------------------------------------------------------------------------------------------- */
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""peers.py - who else ranks or transforms rows on CUDA devices, where installed: timed on the same data, ranks compared with torch's."""
+"""peers.py - who else ranks or transforms rows on GPUs, where installed: timed on the same data, ranks compared with torch's."""
 import functools
 import importlib
 import statistics
@@ -9,11 +9,11 @@ import numpy
 
 def time_ns(torch, call):
     """The median of nine batches of ten calls, by the device's own clock."""
-    times = []
+    times, gpu = [], torch.cuda if torch.cuda.is_available() else torch.mps
     for _ in range(3):
         call()
     for _ in range(9):
-        begun, ended = torch.cuda.Event(enable_timing=True), torch.cuda.Event(enable_timing=True)
+        begun, ended = gpu.Event(enable_timing=True), gpu.Event(enable_timing=True)
         begun.record()
         for _ in range(10):
             call()
@@ -62,7 +62,7 @@ MAKERS = {"torch": of_torch, "cub sort": of_cub, "cupy": of_cupy, "raft": of_raf
 
 
 class Peers:
-    """All that are installed; none where torch has no CUDA device."""
+    """All that are installed; none where torch has no GPU."""
 
     def __init__(self):
         self.calls = {}
@@ -70,7 +70,8 @@ class Peers:
             torch = importlib.import_module("torch")
         except ImportError:
             torch = None
-        self.torch = torch if torch and torch.cuda.is_available() else None
+        self.device = "cuda" if torch and torch.cuda.is_available() else "mps"
+        self.torch = torch if torch and (self.device == "cuda" or torch.backends.mps.is_available()) else None
         for name, maker in MAKERS.items() if self.torch else ():
             try:
                 self.calls[name] = maker(self.torch)
@@ -83,7 +84,7 @@ class Peers:
         """Bytes read and written per nanosecond; None without torch."""
         if not self.torch:
             return None
-        source = self.torch.randn(1 << 29, device="cuda")
+        source = self.torch.randn(1 << (29 if self.device == "cuda" else 27), device=self.device)
         target = self.torch.empty_like(source)
         return 2 * source.nbytes / time_ns(self.torch, lambda: target.copy_(source))
 
@@ -91,7 +92,7 @@ class Peers:
         """Nanoseconds of torch.fft, which is cuFFT or hipFFT, for complex lines; none without torch."""
         if not self.torch:
             return {}
-        x = self.torch.randn(rows, cols, dtype=self.torch.complex64, device="cuda")
+        x = self.torch.randn(rows, cols, dtype=self.torch.complex64, device=self.device)
         return {"torch.fft": time_ns(self.torch, lambda: self.torch.fft.fft(x))}
 
     def times(self, dtype, rows, cols, k, file):
@@ -99,7 +100,7 @@ class Peers:
         if not self.torch:
             return {}
         host = self.torch.from_numpy(numpy.fromfile(file, numpy.int16 if dtype == "bf16" else numpy.float32))
-        x = (host.view(self.torch.bfloat16) if dtype == "bf16" else host).reshape(rows, cols).cuda()
+        x = (host.view(self.torch.bfloat16) if dtype == "bf16" else host).reshape(rows, cols).to(self.device)
         want, found = self.torch.topk(x, k, dim=1).values.float(), {}
         for name, call in self.calls.items():
             try:

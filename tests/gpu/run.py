@@ -17,7 +17,7 @@ choice costs against the best candidate. --sanitize runs random configurations u
 What was timed is also written to FOLDER/gpu.json, case by case, and the table to FOLDER/tuner.json.
 
 Needs a C compiler, CMake and numpy; for cuda the driver and NVRTC (PyPI: nvidia-cuda-nvrtc), or what ST_CUDA_LIBRARY and
-ST_NVRTC_LIBRARY name, such as the stand-ins of tests/simt, with --quick; for hip ROCm, or what ST_HIP_LIBRARY names; for wgpu the
+ST_NVRTC_LIBRARY name, such as the stand-ins of tests/simt, with --quick; for hip ROCm, or what ST_HIP_LIBRARY names; for wgpu and mps the
 library and headers that tools/get_wgpu.sh puts into build/wgpu, with no network where they are there (or ST_WGPU_INCLUDE and
 ST_WGPU_LIBRARY).
 """
@@ -228,11 +228,13 @@ def main():
     folder = given.build.resolve()
     if given.out:
         given.out.mkdir(parents=True, exist_ok=True)
-    if given.device.startswith("wgpu"):
+    if given.device.startswith(("wgpu", "mps")):
         find_wgpu()
     build(folder)
     find_device(folder, given.device, given.quick)
     cases = QUICK if given.quick else CASES
+    most = {"hip": 0.7, "mps": 0.6}.get(given.device.partition(":")[0], 1)  # less of the bandwidth is asked of these
+    cases = [(*case[:4], case[4] and min(case[4], most), case[5]) for case in cases]
     os.environ["SPIRALTORCH_HOME"] = str(folder / "state")  # what is installed on this machine plays no part
     if given.tune:
         tune(folder, given.device, cases, given)
@@ -245,7 +247,7 @@ def main():
         passed &= sanitize(folder, given.device, given.sanitize)
     left = int(given.seconds - (time.monotonic() - begun))
     if left > 0:
-        passed &= check(folder, given.device, 20 if given.quick else 4000, left)
+        passed &= check(folder, given.device, 20 if given.quick else 20000, left)
     else:
         print("no time was left for random configurations")
     print("all answers right" if passed else "NOT all answers right")

@@ -17,6 +17,7 @@
 #include "gpu/gpu_kernels.h"
 #include "gpu/gpu_program.h"
 #include "gpu/transform_program.h"
+#include "gpu/merge_program.h"
 #include "gpu/view_program.h"
 #include "rank/request.h"
 #include "spectral/transform_request.h"
@@ -134,6 +135,7 @@ static int other_program(int number, st_gpu_program *program) {
         case 4: return compose_transform(1 << 20, ST_MK_WARP, program);
         case 5: return compose_transform(1000, ST_MK_SHARED, program);
         case 6: return compose_long_row(program);
+        case 7: program->steps[0].variant = st_gpu_merge_variant(ST_BF16); return (int)(program->count = 1);
         default: return random_program(program);
     }
 }

@@ -541,13 +541,13 @@ def test_torch_views_that_negate(torch):
 
 def test_torch_views_that_negate_on_cuda(torch, monkeypatch):
     """What looks at tensors there, asked about one of the processor's: CUDA is needed for the stream alone."""
-    on_cuda = importlib.import_module("spiraltorch.on_cuda")
+    on_gpu = importlib.import_module("spiraltorch.on_gpu")
     monkeypatch.setattr(torch.cuda, "current_stream", lambda device: types.SimpleNamespace(cuda_stream=0))
     x = torch.tensor([1 + 2j, 3 - 4j]).conj().imag
     with pytest.raises(ValueError, match=r"x: is a view that negates.*x\.resolve_neg\(\)"):
-        on_cuda._see(x, "x")
+        on_gpu._see(x, "x")
     plain = x.resolve_neg()
-    assert on_cuda._see(plain, "x").address == plain.data_ptr()
+    assert on_gpu._see(plain, "x").address == plain.data_ptr()
 
 
 def test_torch_layouts_are_named_with_the_way_out(torch):

@@ -1,22 +1,29 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Arrays on a CUDA device, here one that tests/simt stands in for: ranked where they lie, as the processor ranks their copies."""
+"""Arrays on a device of CUDA or HIP, here one that tests/simt stands in for: ranked where they lie, as the processor ranks their copies."""
+import contextlib
 import ctypes
+import importlib
+import itertools
 import os
 import pathlib
+import sys
+import types
 
 import numpy
 import pytest
-from dlpack_objects import Exporter
+from dlpack_objects import Exporter, Plain
 
 import spiraltorch as st
 
 STAND_IN = pathlib.Path(os.environ.get("ST_BUILD", "build/release")) / "tests/simt/libsimt.so"
+pointer_of = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.py_object, ctypes.c_char_p)(("PyCapsule_GetPointer", ctypes.pythonapi))
 
 
 class Driver:
     """The few calls of CUDA's driver that a library of arrays would make."""
 
-    def __init__(self):
+    def __init__(self, backend):
+        self.device, self.dlpack = f"{backend}:0", (2 if backend == "cuda" else 10, 0)
         self.library = ctypes.CDLL(str(STAND_IN))
         context = ctypes.c_void_p()
         self.call("cuInit", ctypes.c_uint(0))
@@ -34,7 +41,14 @@ class Driver:
         return address.value
 
     def down(self, array):
-        """What an array with the interface holds, once its stream has come to it."""
+        """What a result holds, once its stream has come to it."""
+        if self.device == "hip:0":
+            assert not hasattr(array, "__cuda_array_interface__") and array.__dlpack_device__() == self.dlpack
+            capsule = array.__dlpack__(stream=12345)  # another stream, so that its own is waited for
+            tensor = Plain.from_address(pointer_of(capsule, b"dltensor")).tensor
+            assert (tensor.device_type, tensor.bits) == (10, 8 * numpy.dtype(array.dtype).itemsize)
+            shape = tensor.shape[:tensor.ndim]  # the stand-in's memory is the processor's own
+            return numpy.frombuffer(ctypes.string_at(tensor.data, int(numpy.prod(shape)) * tensor.bits // 8), array.dtype).reshape(shape)
         interface = array.__cuda_array_interface__
         assert interface["strides"] is None
         copy = numpy.empty(interface["shape"], interface["typestr"])
@@ -46,26 +60,65 @@ class Driver:
 
 
 class There:
-    """An array of another library: a copy of NumPy's on the device, with the same shape and strides."""
+    """An array of another library: a copy of NumPy's on the device, with the same shape and strides. On ROCm it has DLPack alone."""
 
-    def __init__(self, driver, array):
-        base = array if array.base is None else array.base
-        address = driver.up(base) + array.ctypes.data - base.ctypes.data
-        self.__cuda_array_interface__ = {"shape": array.shape, "typestr": array.dtype.str, "data": (address, False),
-                                         "strides": array.strides, "version": 3, "stream": 1}
+    def __init__(self, driver, array, base=None, address=None):
+        whole = array if array.base is None else array.base
+        self.address = address or driver.up(whole) + array.ctypes.data - whole.ctypes.data
+        self.driver, self.array, self.base, self.streams = driver, array, base, []
+        if driver.device == "cuda:0":
+            self.__cuda_array_interface__ = {"shape": array.shape, "typestr": array.dtype.str, "data": (self.address, False),
+                                             "strides": array.strides, "version": 3, "stream": 1}
+        self.exporter = Exporter(array, False, device=driver.dlpack, data=self.address)
+
+    def __dlpack_device__(self):
+        return self.driver.dlpack
+
+    def __dlpack__(self, *, stream=None):
+        assert stream != (0 if self.driver.device == "cuda:0" else 1)
+        self.streams.append(stream)
+        return self.exporter.__dlpack__()
+
+    def __iter__(self):
+        return (There(self.driver, each, self, self.address + i * self.array.strides[0]) for i, each in enumerate(self.array))
 
 
-@pytest.fixture(scope="module")
-def driver():
+@pytest.fixture(scope="module", params=["cuda", "hip"])
+def driver(request):
     if not STAND_IN.exists():
-        pytest.skip(f"{STAND_IN} is not built: what stands in for a CUDA device")
-    before = {name: os.environ.get(name) for name in ("ST_CUDA_LIBRARY", "ST_NVRTC_LIBRARY")}
-    os.environ.update(ST_CUDA_LIBRARY=str(STAND_IN), ST_NVRTC_LIBRARY=str(STAND_IN))
+        pytest.skip(f"{STAND_IN} is not built: what stands in for a GPU")
+    with pytest.MonkeyPatch.context() as patch:
+        for name in ("ST_CUDA_LIBRARY", "ST_NVRTC_LIBRARY") if request.param == "cuda" else ("ST_HIP_LIBRARY",):
+            patch.setenv(name, str(STAND_IN))
+        st.reload()
+        yield Driver(request.param)
     st.reload()
-    yield Driver()
-    for name, value in before.items():
-        os.environ.pop(name) if value is None else os.environ.update({name: value})
-    st.reload()
+
+
+@pytest.fixture
+def cupy(driver, monkeypatch):
+    """As much of CuPy as is asked of it, with a stream of its own."""
+    stream = ctypes.c_void_p()
+    driver.call("cuStreamCreate", ctypes.byref(stream), ctypes.c_uint(1))
+
+    class Array(There):
+        __module__, device = "cupy", contextlib.nullcontext()
+
+        def __init__(self, array):
+            super().__init__(driver, array)
+            getattr(self, "__cuda_array_interface__", {}).update(stream=stream.value)
+
+        def reshape(self, *shape):
+            return self
+
+        def get(self):
+            return numpy.frombuffer(ctypes.string_at(self.address, self.array.nbytes), self.array.dtype).reshape(self.array.shape)
+
+    current = types.SimpleNamespace(ptr=stream.value, is_capturing=lambda: False)
+    module = types.SimpleNamespace(asarray=Array, empty=lambda *given: Array(numpy.zeros(*given)), moveaxis=lambda x, *axes: x,
+                                   cuda=types.SimpleNamespace(get_current_stream=lambda: current), stream=stream)
+    monkeypatch.setitem(sys.modules, "cupy", module)
+    return module
 
 
 def check(driver, found, wanted):
@@ -76,10 +129,10 @@ def check(driver, found, wanted):
 
 def test_transforms(driver):
     x = numpy.random.default_rng(1).normal(size=(3, 64)).astype("f4")
-    found = st.fft.fft(x, device="cuda:0")
+    found = st.fft.fft(x, device=driver.device)
     assert found.dtype == "c8" and numpy.abs(found - numpy.fft.fft(x)).max() < 1e-5
     with pytest.raises(st.Error, match='take "cpu" for f64'):
-        st.fft.fft(x.astype("f8"), device="cuda:0")
+        st.fft.fft(x.astype("f8"), device=driver.device)
 
 
 @pytest.mark.parametrize("dtype", ["float32", "float16", "int64"])
@@ -100,7 +153,7 @@ def test_views_and_other_selections(driver):
 def test_an_array_with_dlpack_alone(driver):
     x = numpy.random.default_rng(4).standard_normal((3, 40)).astype(numpy.float32)
     place = (ctypes.c_float * x.size).from_address(driver.up(x))  # the stand-in's memory is the processor's own
-    exporter = Exporter(numpy.frombuffer(place, numpy.float32).reshape(x.shape), True, device=(2, 0))
+    exporter = Exporter(numpy.frombuffer(place, numpy.float32).reshape(x.shape), True, device=driver.dlpack)
     check(driver, st.topk(exporter, 5), st.topk(x, 5))
 
 
@@ -117,28 +170,72 @@ def test_one_result_alone(driver):
     indices = st.topk(There(driver, x), 3).indices
     values = st.topk(There(driver, x), 3).values
     st.topk(There(driver, x), 3)
-    st.on_cuda._prepared.clear()  # as after many kinds of selections
+    st.on_gpu._prepared.clear()  # as after many kinds of selections
     check(driver, (values, indices), st.topk(x, 3))
 
 
-def test_a_captured_selection(driver):
+def test_a_captured_selection(driver, cupy):
     """What the graph uses stays, also where one result is dropped, and the plan with it."""
     x = numpy.random.default_rng(6).standard_normal((4, 60)).astype(numpy.float32)
-    there, stream, graph = There(driver, x), ctypes.c_void_p(), ctypes.c_void_p()
-    driver.call("cuStreamCreate", ctypes.byref(stream), ctypes.c_uint(1))
-    there.__cuda_array_interface__["stream"] = stream.value
+    there, stream, graph = There(driver, x), cupy.stream, ctypes.c_void_p()
+    if driver.device == "cuda:0":
+        there.__cuda_array_interface__["stream"] = stream.value
+    else:
+        there = st.on_cuda.CudaArray(driver.device, x.shape, "float32", stream.value, x.tobytes())
     driver.call("cuStreamBeginCapture_v2", stream, ctypes.c_int(0))
     indices = st.topk(there, 3).indices
     driver.call("cuStreamEndCapture", stream, ctypes.byref(graph))
-    st.on_cuda._prepared.clear()
+    st.on_gpu._prepared.clear()
     for _ in range(2):
         driver.call("cuGraphLaunch", graph, stream)
         driver.call("cuStreamSynchronize", stream)
-        address = indices.__cuda_array_interface__["data"][0]  # the stand-in's memory is the processor's own
-        found = numpy.frombuffer((ctypes.c_int64 * 12).from_address(address), numpy.int64).reshape(4, 3)
+        found = numpy.frombuffer(ctypes.string_at(indices._address, 96), numpy.int64).reshape(4, 3)
         numpy.testing.assert_array_equal(found, st.topk(x, 3).indices)
     driver.call("cuGraphDestroy", graph)
-    driver.call("cuStreamDestroy_v2", stream)
+
+
+def test_cupys_arrays_on_their_current_stream(driver, cupy):
+    x = numpy.random.default_rng(7).standard_normal((4, 60)).astype(numpy.float32)
+    there = cupy.asarray(x)
+    indices = st.topk(there, 3).indices
+    assert not indices.get().any() and there.streams == ([cupy.stream.value] if driver.device == "hip:0" else [])
+    driver.call("cuStreamSynchronize", cupy.stream)
+    numpy.testing.assert_array_equal(indices.get(), st.topk(x, 3).indices)
+
+
+def test_tensors_of_pytorch_for_rocm_call_their_device_cuda(driver, monkeypatch):
+    class Tensor:
+        device = types.SimpleNamespace(index=0)
+
+    version = types.SimpleNamespace(hip="6.4" if driver.device == "hip:0" else None)
+    monkeypatch.setitem(sys.modules, "torch", types.SimpleNamespace(Tensor=Tensor, version=version))
+    assert importlib.import_module("spiraltorch.on_gpu")._device_of(Tensor()) == driver.device
+
+
+@pytest.mark.parametrize("largest", [True, False])
+def test_merging_parts_that_lie_apart(driver, largest):
+    x = numpy.random.default_rng(8).integers(-9, 9, (2, 3, 70)).astype(numpy.float32)
+    x[0, 1, 33], edges = numpy.nan, [0, 30, 30, 32, 70]
+    parts = [st.topk(x[..., a:b], min(5, b - a), largest=largest, sorted=False) for a, b in itertools.pairwise(edges)]
+    there = [(There(driver, values), There(driver, indices.astype("i4" if i % 2 else "i8"))) for i, (values, indices) in enumerate(parts)]
+    for k in (5, 0, 20):
+        check(driver, st.merge(there, k, largest, offsets=edges[:-1]), st.merge(parts, k, largest, offsets=edges[:-1]))
+    check(driver, st.merge(there[:1], 2, largest), st.merge(parts[:1], 2, largest))
+    with pytest.raises(st.Error, match="is NaN"):
+        st.merge([(There(driver, x), There(driver, x.argsort()))], 2, nan="error")
+    for wrong, words in (([parts[0], there[0]], "one device"), ([there[0], parts[0]], "one device"), ([there[0], there[0][:1]], "no pair")):
+        with pytest.raises((ValueError, TypeError), match=words):
+            st.merge(wrong, 2)
+
+
+def test_merging_what_was_gathered_takes_one_launch(driver, monkeypatch):
+    x = numpy.random.default_rng(9).standard_normal((3, 80)).astype(numpy.float32)
+    values, indices = (There(driver, numpy.stack(each)) for each in zip(*(st.topk(part, 4) for part in numpy.split(x, 8, 1)), strict=True))
+    launches, launch = [], st._engine._gpu_run
+    monkeypatch.setattr(st._engine, "_gpu_run", lambda *given: launches.append(launch(*given)))
+    merged = st.merge(zip(values, indices, strict=True), 4, offsets=range(0, 80, 10))
+    assert len(launches) == 1
+    check(driver, merged, st.topk(x, 4))
 
 
 def test_nothing_to_do(driver):
@@ -166,8 +263,8 @@ def test_nan_that_is_an_error(driver):
 def test_explanations(driver):
     x = numpy.zeros((6, 300), numpy.float32)
     found = st.explain(There(driver, x), 5)
-    assert found.device == "cuda:0" and found.kernel.startswith("cuda/") and found.advice == [] and found.as_dict()["rows"] == 6
+    assert found.device == driver.device and found.kernel.startswith(driver.device[:3]) and found.advice == [] and found.as_dict()["rows"] == 6
     assert "fetches each by itself" in st.explain(There(driver, x), 5, dim=0).advice[0]
-    assert "x lies in the host's memory" in st.explain(x, 5, device="cuda:0").advice[0]
+    assert "x lies in the host's memory" in st.explain(x, 5, device=driver.device).advice[0]
     with pytest.raises(ValueError, match="k: 301"):
         st.explain(There(driver, x), 301)

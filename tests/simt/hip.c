@@ -62,6 +62,7 @@ SAME(hiprtcGetCode, nvrtcGetCUBIN, (void *program, char *code), (program, code))
 SAME(hiprtcVersion, nvrtcVersion, (int *major, int *minor), (major, minor))
 
 int hipFree(uint64_t address);
+int hipDrvPointerGetAttributes(unsigned count, int *attributes, void **values, uint64_t address);
 int hipMemcpyDtoDAsync(uint64_t to, uint64_t from, size_t bytes, void *stream);
 int hipDeviceGetAttribute(int *value, int attribute, int device);
 int hipModuleLoadData(void **module, const void *image);
@@ -151,6 +152,30 @@ int hipModuleLoadData(void **module, const void *image) {
 
 int hipHostMalloc(void **memory, size_t bytes, unsigned flags) {
     return kept(flags == 0 ? cuMemAllocHost_v2(memory, bytes) : ST_CUDA_INVALID_VALUE);
+}
+
+/* ---- pointers ------------------------------------------------------------------------------------------------------- */
+
+int hipMemGetAddressRange(uint64_t *start, size_t *bytes, uint64_t address) {
+    int attributes[] = {ST_CUDA_POINTER_RANGE_START, ST_CUDA_POINTER_RANGE_SIZE};
+    const int error = cuPointerGetAttributes(2, attributes, (void *[]){start, bytes}, address);
+    return kept(error == 0 && *bytes == 0 ? NOT_FOUND : error);
+}
+
+/* As in ROCm 5: it reads through a pointer that it does not know, sizes have 32 bits, and memory of the device is of type 1. */
+int hipDrvPointerGetAttributes(unsigned count, int *attributes, void **values, uint64_t address) {
+    int asked[] = {ST_CUDA_POINTER_MEMORY_TYPE, ST_CUDA_POINTER_RANGE_SIZE};
+    unsigned type = 0;
+    size_t bytes = 0;
+    int error = cuPointerGetAttributes(2, asked, (void *[]){&type, &bytes}, address);
+    if (error == 0 && type == 0) return break_down("HIP reads through a pointer that it does not know");
+    for (unsigned i = 0; i < count && error == 0; i++) switch (attributes[i]) {
+            case ST_CUDA_POINTER_MEMORY_TYPE: *(unsigned *)values[i] = type - 1; break;
+            case ST_CUDA_POINTER_RANGE_SIZE: *(uint32_t *)values[i] = (uint32_t)bytes; break;
+            case ST_CUDA_POINTER_ON_HOST: *(uint64_t *)values[i] = type == 1 ? address : 0; break;
+            default: error = cuPointerGetAttributes(1, &attributes[i], &values[i], address);
+        }
+    return kept(error);
 }
 
 /* ---- the compiler --------------------------------------------------------------------------------------------------- */

@@ -103,14 +103,17 @@ struct scene {
     uint64_t input, values, indices, scratch;
     st_memory *memories[4];
     st_plan plan;
+    int has_captured;
 };
+
+static unsigned long left_to_hip; /* kernels that its graphs have captured stay loaded */
 
 enum { AHEAD = 2 }; /* elements before the data: pointers as those of slices */
 
 static struct scene open_scene(void) {
     struct scene scene = {.context = open_usual()};
     const st_rank_request request = request_of();
-    assert_fine(st_plan_request(scene.context, &request, "cuda:0", NULL, &scene.plan));
+    assert_fine(st_plan_request(scene.context, &request, device, NULL, &scene.plan));
     assert_int_equal(cuda.init(0), 0);
     assert_int_equal(cuda.context_retain(&scene.cuda_context, 0), 0);
     assert_int_equal(cuda.context_push(scene.cuda_context), 0);
@@ -120,7 +123,7 @@ static struct scene open_scene(void) {
     assert_int_equal(cuda.memory_make(&scene.indices, sizeof want + AHEAD * 8), 0);
     assert_fine(st_gpu_wrap(scene.context, NULL, (void *)(uintptr_t)(scene.input + AHEAD * 4), sizeof input, &scene.memories[0]));
     assert_fine(
-        st_gpu_wrap(scene.context, "cuda:0", (void *)(uintptr_t)(scene.values + AHEAD * 4), sizeof want_values, &scene.memories[1]));
+        st_gpu_wrap(scene.context, device, (void *)(uintptr_t)(scene.values + AHEAD * 4), sizeof want_values, &scene.memories[1]));
     assert_fine(st_gpu_wrap(scene.context, NULL, (void *)(uintptr_t)(scene.indices + AHEAD * 8), sizeof want, &scene.memories[2]));
     return scene;
 }
@@ -137,7 +140,8 @@ static void close_scene(struct scene *scene) {
     assert_int_equal(cuda.context_pop(&popped), 0);
     assert_ptr_equal(popped, scene->cuda_context);
     assert_int_equal(cuda.context_release(0), 0);
-    assert_int_equal(left(), 0);
+    if (scene->has_captured && is_hip()) left_to_hip = left();
+    assert_int_equal(left(), left_to_hip);
 }
 
 static st_memory_buffers buffers_of(const struct scene *scene) {
@@ -188,6 +192,7 @@ static void test_a_plan_on_a_stream_and_in_a_graph(void **state) {
     assert_int_equal(run_graph(graph, scene.stream), 0);
     check_outputs(&scene);
     assert_int_equal(free_graph(graph), 0);
+    scene.has_captured = 1;
 
     const st_memory_place late = {scene.memories[3], 16};
     refused(st_gpu_run_prepared(prepared, &buffers, &late, scene.stream), ST_E_ARGUMENT, "scratch has");
@@ -216,10 +221,14 @@ static void test_pointers_are_checked(void **state) {
     struct scene scene = open_scene();
     st_memory *memory;
     char here[64];
-    refused(st_gpu_wrap(scene.context, "cuda:0", here, sizeof here, &memory), ST_E_ARGUMENT, "no device memory");
+    refused(st_gpu_wrap(scene.context, device, here, sizeof here, &memory), ST_E_ARGUMENT, "no device memory");
     refused(st_gpu_wrap(scene.context, NULL, here, sizeof here, &memory), ST_E_ARGUMENT, "no memory of a CUDA device");
     refused(st_gpu_wrap(scene.context, NULL, (void *)(uintptr_t)scene.input, sizeof input * 2, &memory), ST_E_ARGUMENT, "ends before");
     refused(st_gpu_wrap(scene.context, "cpu", (void *)(uintptr_t)scene.input, 4, &memory), ST_E_ARGUMENT, "no CUDA device");
+    void *pinned;
+    assert_int_equal(cuda.host_make(&pinned, 64), 0);
+    refused(st_gpu_wrap(scene.context, device, pinned, 64, &memory), ST_E_ARGUMENT, "no device memory");
+    assert_int_equal(cuda.host_free(pinned), 0);
     assert_fine(st_gpu_wrap(scene.context, NULL, (void *)(uintptr_t)(scene.input + 1), sizeof input, &memory));
     st_memory_buffers buffers = buffers_of(&scene);
     buffers.input.memory = memory;
@@ -380,9 +389,9 @@ static void test_a_prepared_run_allocates_nothing(void **state) {
     st_gpu_prepared *prepared;
     st_plan plan;
     uint64_t bytes[] = {sizeof input, sizeof want_values, sizeof want, 0};
-    assert_fine(st_plan_request(context, &request, "cuda:0", NULL, &plan));
+    assert_fine(st_plan_request(context, &request, device, NULL, &plan));
     assert_fine(st_gpu_prepare(context, &plan, &prepared, &bytes[3]));
-    for (int i = 0; i < 4; i++) assert_fine(st_memory_create(context, "cuda:0", bytes[i], &memories[i]));
+    for (int i = 0; i < 4; i++) assert_fine(st_memory_create(context, device, bytes[i], &memories[i]));
     assert_fine(st_memory_upload(memories[0], 0, input, sizeof input));
     assert_true(st_gpu_address(memories[0]) != 0);
     const st_memory_buffers places = {
@@ -392,7 +401,7 @@ static void test_a_prepared_run_allocates_nothing(void **state) {
     fail_call("");
     assert_fine(st_gpu_run_prepared(prepared, &places, &scratch, NULL));
     assert_int_equal(allocations, before);
-    assert_true(calls() <= 4 + 2 * 8); /* into the context and out of it; a few launches */
+    assert_true(calls() <= 4 + 2 * 8 + 3 * (unsigned)is_hip()); /* into the context and out of it; a few launches */
     time_runs(prepared, &places, &scratch);
     for (int i = 0; i < 4; i++) st_memory_destroy(memories[i]);
     st_gpu_prepared_destroy(prepared);
@@ -411,6 +420,10 @@ int main(void) {
                                        cmocka_unit_test(test_short_rows),
                                        cmocka_unit_test(test_an_unknown_architecture),
                                        cmocka_unit_test(test_a_prepared_run_allocates_nothing),
+                                       cmocka_unit_test_setup_teardown(test_a_prepared_run_allocates_nothing, begin_hip, end_hip),
+                                       cmocka_unit_test_setup_teardown(test_an_unprepared_plan, begin_hip, end_hip),
+                                       cmocka_unit_test_setup_teardown(test_pointers_are_checked, begin_hip, end_hip),
+                                       cmocka_unit_test_setup_teardown(test_a_plan_on_a_stream_and_in_a_graph, begin_hip, end_hip),
                                        cmocka_unit_test(test_every_call_may_fail),
                                        cmocka_unit_test_setup_teardown(test_hip_is_listed, begin_hip, end_hip),
                                        cmocka_unit_test_setup_teardown(test_what_faults_mean, begin_hip, end_hip),

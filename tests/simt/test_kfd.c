@@ -43,7 +43,8 @@ static int set_up(void **state) {
     if (mkdtemp(folder) == NULL) return -1;
     write_file("0/properties", "cpu_cores_count 64\nsimd_count 0\ngfx_target_version 0\n");
     write_file("1/properties",
-               "simd_count 440\nsimd_per_cu 4\nwave_front_size 64\ngfx_target_version 90010\nunique_id 81985529216486895\n");
+               "simd_count 440\nsimd_per_cu 4\nwave_front_size 64\ngfx_target_version 90010\nunique_id 81985529216486895\n"
+               "vendor_id 4098\ndevice_id 29711\n");
     write_file("1/mem_banks/0/properties", "heap_type 1\nsize_in_bytes 68702699520\nwidth 4096\nmem_clk_max 1600\n");
     write_file("2/name", "\n");
     write_file("3/properties", "not a number\nsimd_count 64\nsimd_per_cu 2\nwave_front_size 32\ngfx_target_version 110001\nunique_id 0\n");
@@ -67,6 +68,7 @@ static void test_nodes_are_read(void **state) {
     assert_int_equal(st_kfd_list(folder, gpus, 4, &there), 2);
     assert_int_equal(there, 1);
     assert_string_equal(gpus[0].architecture, "gfx90a");
+    assert_true(gpus[0].pci == 0x1002740f && gpus[1].pci == 0);
     assert_string_equal(gpus[0].uuid, "GPU-0123456789abcdef");
     assert_int_equal(gpus[0].units, 110);
     assert_int_equal(gpus[0].lanes, 64);

@@ -314,6 +314,8 @@ int main(void) {
                                        cmocka_unit_test_setup_teardown(test_a_failed_selection_reads_no_more, begin_hip, end_hip),
                                        cmocka_unit_test_setup_teardown(test_errors_of_others_stay, begin_hip, end_hip),
                                        cmocka_unit_test_setup_teardown(test_a_block_of_one_warp, begin_hip, end_hip),
-                                       cmocka_unit_test(test_a_graph_outlives_the_context)};
+                                       cmocka_unit_test_setup_teardown(test_a_run_keeps_what_it_uses, begin_hip, end_hip),
+                                       cmocka_unit_test(test_a_graph_outlives_the_context),
+                                       cmocka_unit_test_setup_teardown(test_a_graph_outlives_the_context, begin_hip, end_hip)};
     return cmocka_run_group_tests(tests, find_more, NULL);
 }

@@ -70,6 +70,11 @@ void st_validate_text(const char *text, const st_gpu_variant *variant) {
         tint = succeeds("command -v tint > /dev/null 2>&1");
         if (!tint) print_message("tint is not on PATH: naga alone is asked\n");
     }
-    validate("naga", "", "", text, variant);
+    char metal[] = "/tmp/st_kernel_XXXXXX.metal", options[64]; /* it validates, and then writes what Metal would compile */
+    const int file = mkstemps(metal, 6);
+    assert_true(file >= 0);
+    snprintf(options, sizeof options, "%s --metal-version 2.3", metal);
+    validate("naga", options, "", text, variant);
+    assert_true(lseek(file, 0, SEEK_END) > 0 && close(file) == 0 && unlink(metal) == 0);
     if (tint) validate("tint", "--format=wgsl -o /dev/null", "enable subgroups;\ndiagnostic(off, subgroup_uniformity);\n", text, variant);
 }

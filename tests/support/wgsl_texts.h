@@ -16,7 +16,7 @@ void st_assert_twins(const char *text, const st_twin_field *fields, size_t count
 /* Whether naga, the validator that wgpu-native has, is on PATH; if not, that is printed. */
 int st_has_validator(void);
 
-/* Fails where naga refuses a variant's text, or Tint, which browsers have, where that is on PATH. */
+/* Fails where naga refuses a variant's text or cannot write it as MSL, or Tint, which browsers have, where that is on PATH. */
 void st_validate_text(const char *text, const st_gpu_variant *variant);
 
 #endif

@@ -21,6 +21,7 @@
 static struct gpu {
     st_status status;
     int runs, bands, transforms, no_bands, software, no_memory, by_cuda;
+    uint32_t by_hip; /* the PCI numbers of a GPU that HIP serves; WebGPU's has 0x1002740f */
     double ns;
 } gpu;
 
@@ -159,6 +160,11 @@ static st_context *context_of(const char *priorities) {
         twin->link = 1e10;
         snprintf(twin->info.name, sizeof twin->info.name, "test gpu");
     }
+    item->pci = 0x1002740f;
+    twin = &context->registry.items[ST_BACKEND_HIP - 1];
+    twin->info.available = gpu.by_hip != 0;
+    twin->link = 1e10;
+    twin->pci = gpu.by_hip;
     assert_int_equal(st_settings_read(&options, &settings), ST_OK);
     st_automatic_settle(&context->automatic, &context->resources.host, &context->registry, &settings);
     return context;
@@ -175,6 +181,17 @@ static const char *planned(st_context *context, int64_t rows, int64_t cols) {
     assert_int_equal(st_plan_rank(context, ST_TOPK, rows, cols, 8, NULL, &plan), ST_OK);
     assert_int_equal(plan.automatic, 1);
     return plan.device;
+}
+
+static void test_a_gpu_that_hip_serves_too(void **state) {
+    (void)state;
+    for (uint32_t other = 0; other < 2; other++) {
+        gpu = (struct gpu){.ns = 1000, .by_hip = 0x1002740f + other};
+        st_context *context = context_of(NULL);
+        assert_int_equal(context->automatic.count, 2 + other);
+        assert_string_equal(info_of(context, ST_BACKEND_WGPU - 1).reason, other ? "" : "the GPU of hip:0, which auto uses by that name");
+        st_context_destroy(context);
+    }
 }
 
 /* A GPU that two backends serve: CUDA has it, and starts nothing to know how fast copies are, unless the user says otherwise. */
@@ -458,6 +475,7 @@ static void test_transforms(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_gpu_that_cuda_serves_too),
+        cmocka_unit_test(test_a_gpu_that_hip_serves_too),
                                        cmocka_unit_test(test_it_goes_where_the_answer_comes_first),
                                        cmocka_unit_test(test_what_was_measured_is_planned_by),
         cmocka_unit_test(test_software_and_others_are_passed_by),

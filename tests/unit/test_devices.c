@@ -80,7 +80,7 @@ static void test_named_devices(void **state) {
     }
     /* A named device that cannot run is an error, never another device. */
     static const char *const absent[] = {"wgpu:0", "cuda:0", "hip:0", "mps:0"};
-    static const char *const reasons[] = {"wgpu", "cuda", "hip", "this build has no"};
+    static const char *const reasons[] = {"wgpu", "cuda", "hip", "Metal"};
     for (int i = 0; i < 4; i++) {
         assert_int_equal(plan_on(context, absent[i], &plan), ST_E_DEVICE);
         assert_non_null(strstr(st_last_message(), absent[i]));

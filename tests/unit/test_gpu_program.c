@@ -15,6 +15,7 @@
 
 #include "gpu/band_program.h"
 #include "gpu/translate.h"
+#include "gpu/merge_program.h"
 #include "gpu/view_program.h"
 #include "gpu/gpu_kernels.h"
 #include "gpu/gpu_program.h"
@@ -467,6 +468,10 @@ static void validate_others(void) {
     assert_int_equal(st_gpu_compose_view(&view, 0, 100, 7, ST_OUT_INDICES | ST_OUT_VALUES, &floor_limits, &program), ST_OK);
     check_program(&floor_limits, &layout);
     validate_program();
+    for (st_dtype dtype = 1; dtype <= ST_U64; dtype++) {
+        program.steps[0].variant = st_gpu_merge_variant(dtype);
+        validate_program();
+    }
 }
 
 /* One program of each kind of variant: its text goes through naga, and Tint where that is. */

@@ -153,7 +153,7 @@ int st_py_array_import(st_py_state *state, PyObject *object, const char *name, i
     array->view = array->held = NULL;
     array->copy = NULL;
     array->has_buffer = 0;
-    array->is_on_cuda = 0;
+    array->is_on_gpu = 0;
     array->torch_view = ST_PY_UNSEEN;
     int found = refuse_followed(state, object, name);
     if (found == 0) found = st_py_numpy_import(state, object, name, writable, array);

@@ -29,7 +29,7 @@ typedef struct st_py_array {
     char *copy;         /* of elements that are not aligned, for free(), or NULL */
     PyObject *held;     /* a capsule of DLPack, the dtype of NumPy's array, or NULL */
     int32_t has_buffer; /* 1: `buffer` is to be released */
-    int32_t is_on_cuda; /* 1: refused because it lies on a CUDA device; set after a failed import too */
+    int32_t is_on_gpu; /* 1: refused because it lies on a GPU; set after a failed import too */
     int32_t torch_view; /* what PyTorch makes of the call, ST_PY_UNSEEN and so on; set after a failed import too */
     Py_buffer buffer;
 } st_py_array;

@@ -106,6 +106,7 @@ static st_py_context *make(const st_py_state *state, int sees_gpus) {
                                                         : wgpu == Py_None ? NULL
                                                                           : PyBytes_AsString(wgpu),
                                         .cuda_library = sees_gpus ? NULL : "none",
+                                        .hip_library = sees_gpus ? NULL : "none", /* PyTorch may yet bring its own */
                                         .stops = st_py_hear_signals};
     st_py_signals_begin();
     const st_status status = st_context_create_with_parser(&options, st_py_json_parser(), &context->engine);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * cuda_interface.c - arrays that say where they lie by __cuda_array_interface__ alone, such as Numba's. Selections of them
- * are on_cuda.py's; all other functions refuse them.
+ * are on_gpu.py's; all other functions refuse them.
  */
 #include "arrays.h"
 
@@ -13,6 +13,6 @@ int st_py_cuda_refuse(const st_py_state *state, PyObject *object, const char *na
         return 0;
     }
     Py_DECREF(interface);
-    array->is_on_cuda = 1;
+    array->is_on_gpu = 1;
     return st_py_refuse_device(state, name, "a CUDA device", "give a copy on the host, such as x.copy_to_host() of Numba");
 }

@@ -73,8 +73,8 @@ static int refuse_place(const st_py_state *state, const char *name, int64_t type
     static const struct {
         int32_t type;
         const char *name;
-    } places[] = {{ST_DL_CUDA, "cuda"}, {4, "opencl"}, {7, "vulkan"}, {8, "mps"}, {9, "vpi"}, {10, "hip"}, {13, "cuda (managed)"},
-                  {14, "oneapi"}, {15, "wgpu"}, {16, "hexagon"}};
+    } places[] = {{ST_DL_CUDA, "cuda"}, {4, "opencl"}, {7, "vulkan"}, {ST_DL_METAL, "mps"}, {9, "vpi"}, {ST_DL_ROCM, "hip"},
+                  {13, "cuda (managed)"}, {14, "oneapi"}, {15, "wgpu"}, {16, "hexagon"}};
     const char *place = "device";
     for (size_t i = 0; i < sizeof places / sizeof places[0]; i++)
         if (places[i].type == type) place = places[i].name;
@@ -85,7 +85,7 @@ static int refuse_place(const st_py_state *state, const char *name, int64_t type
     return -1;
 }
 
-/* Asked before any capsule is made, because making one on a device may wait for its streams. */
+/* Asked before any capsule is made, because making one on a device may wait for its streams. 1: it is Metal's, which the host may share. */
 static int check_device(const st_py_state *state, PyObject *object, const char *name, st_py_array *array) {
     PyObject *pair = PyObject_CallMethodObjArgs(object, ST_PY_INTERNED(state, __dlpack_device__), NULL);
     if (pair == NULL) return -1;
@@ -103,7 +103,8 @@ static int check_device(const st_py_state *state, PyObject *object, const char *
         PyErr_Format(PyExc_ValueError, "%s: its __dlpack_device__ does not give a pair of integers", name);
         return -1;
     }
-    array->is_on_cuda = numbers[0] == ST_DL_CUDA;
+    array->is_on_gpu = numbers[0] == ST_DL_CUDA || numbers[0] == ST_DL_ROCM;
+    if (numbers[0] == ST_DL_METAL) return 1;
     return is_host(numbers[0]) ? 0 : refuse_place(state, name, numbers[0], numbers[1]);
 }
 
@@ -157,6 +158,22 @@ static PyObject *capsule_of(const st_py_state *state, PyObject *object) {
     return capsule;
 }
 
+/* MLX's memory is the host's as well, and it says so when asked. What else is on Metal has a buffer there, and no address. */
+static PyObject *capsule_on_host(const st_py_state *state, PyObject *object, const char *name) {
+    PyObject *make = PyObject_GetAttr(object, ST_PY_INTERNED(state, __dlpack__)), *none = PyTuple_New(0);
+    PyObject *words = Py_BuildValue("{s:(ii),s:(ii),s:O}", "max_version", 1, 0, "dl_device", ST_DL_CPU, 0, "copy", Py_False);
+    PyObject *capsule = make == NULL || none == NULL || words == NULL ? NULL : PyObject_Call(make, none, words);
+    Py_XDECREF(words);
+    Py_XDECREF(none);
+    Py_XDECREF(make);
+    if (capsule != NULL || !(PyErr_ExceptionMatches(PyExc_BufferError) || PyErr_ExceptionMatches(PyExc_TypeError) ||
+                             PyErr_ExceptionMatches(PyExc_ValueError)))
+        return capsule;
+    PyErr_Clear();
+    if (!PyObject_CheckBuffer(object)) refuse_place(state, name, ST_DL_METAL, 0);
+    return NULL;
+}
+
 /* Arrays of pyarrow with gaps have no capsule; NumPy's view of them has NaN there. */
 static int has_another_view(const st_py_state *state, PyObject *type) {
     if (!PyErr_ExceptionMatches(PyExc_TypeError) && !PyErr_ExceptionMatches(PyExc_ValueError) && !PyErr_ExceptionMatches(PyExc_BufferError)) return 0;
@@ -176,14 +193,16 @@ int st_py_dlpack_import(const st_py_state *state, PyObject *object, const char *
     PyObject *type = (PyObject *)Py_TYPE(object); /* asking it runs none of the object's own code */
     if (!PyObject_HasAttr(type, ST_PY_INTERNED(state, __dlpack__)) || !PyObject_HasAttr(type, ST_PY_INTERNED(state, __dlpack_device__)))
         return 0;
-    if (check_device(state, object, name, array) < 0) return -1;
-    PyObject *capsule = capsule_of(state, object);
+    const int is_metals = check_device(state, object, name, array);
+    if (is_metals < 0) return -1;
+    PyObject *capsule = is_metals ? capsule_on_host(state, object, name) : capsule_of(state, object);
+    if (capsule == NULL && is_metals) return PyErr_Occurred() ? -1 : 0; /* an older MLX has its buffer */
     if (capsule == NULL) return !writable && has_another_view(state, type) ? 0 : -1;
     array->library = ST_PY_DLPACK;
     return take(state, capsule, name, writable, array) < 0 ? -1 : 1;
 }
 
-/* ---- what lies on a CUDA device, for on_cuda.py ---------------------------------------------------------------------------- */
+/* ---- what lies on a GPU, for on_gpu.py ---------------------------------------------------------------------------- */
 
 /* A tuple of so many numbers, which are strides of C order where there are none. */
 static PyObject *numbers_of(const int64_t *numbers, const st_dl_tensor *tensor) {
@@ -197,10 +216,12 @@ static PyObject *numbers_of(const int64_t *numbers, const st_dl_tensor *tensor) 
     return tuple;
 }
 
-/* (x) -> (address, dtype, shape, strides, what holds the memory): ready on CUDA's default stream, which DLPack calls 1. */
-PyObject *st_py_cuda_dlpack(PyObject *module, PyObject *object) {
+/* (x, stream as DLPack numbers it) -> (address, dtype, shape, strides, what holds the memory): ready on that stream. */
+PyObject *st_py_gpu_dlpack(PyObject *module, PyObject *arguments) {
     const st_py_state *state = st_py_state_of(module);
-    PyObject *make = PyObject_GetAttr(object, ST_PY_INTERNED(state, __dlpack__)), *none = PyTuple_New(0), *words = Py_BuildValue("{s:i}", "stream", 1);
+    PyObject *object, *stream;
+    if (!PyArg_ParseTuple(arguments, "OO", &object, &stream)) return NULL;
+    PyObject *make = PyObject_GetAttr(object, ST_PY_INTERNED(state, __dlpack__)), *none = PyTuple_New(0), *words = Py_BuildValue("{s:O}", "stream", stream);
     PyObject *capsule = make == NULL || none == NULL || words == NULL ? NULL : PyObject_Call(make, none, words);
     Py_XDECREF(words);
     Py_XDECREF(none);

@@ -5,7 +5,7 @@
 
 #include "binding.h"
 
-enum { ST_DL_CPU = 1, ST_DL_CUDA = 2, ST_DL_CUDA_HOST = 3, ST_DL_ROCM_HOST = 11 };
+enum { ST_DL_CPU = 1, ST_DL_CUDA = 2, ST_DL_CUDA_HOST = 3, ST_DL_METAL = 8, ST_DL_ROCM = 10, ST_DL_ROCM_HOST = 11 };
 enum { ST_DL_INT = 0, ST_DL_UINT = 1, ST_DL_FLOAT = 2, ST_DL_BFLOAT = 4 };
 enum { ST_DL_READ_ONLY = 1, ST_DL_COPIED = 2 }; /* bits of flags; COPIED: the taker is the only one who has this memory */
 
@@ -65,7 +65,7 @@ st_dl_tensor st_dl_tensor_of(st_dtype dtype, int32_t dims, int64_t *shape, int64
 /* The destructor of capsules: one that nobody took still has its first name, and its memory is given back. */
 void st_dl_drop_capsule(PyObject *capsule);
 
-/* How an array lies on a CUDA device, by its __dlpack__. */
-PyObject *st_py_cuda_dlpack(PyObject *module, PyObject *object);
+/* How an array lies on a GPU, by its __dlpack__. */
+PyObject *st_py_gpu_dlpack(PyObject *module, PyObject *arguments);
 
 #endif

@@ -100,7 +100,7 @@
     "merge(parts, k, largest=True, sorted=True, nan='greatest', *, offsets=None)\n--\n\n"                                        \
     "The k largest elements of a whole, from selections of its parts; in any order, at once or one after the other.\n\n"         \
     "parts: pairs (values, indices) such as topk gives. They lie along the last axis, and may differ in its length. Index -1\n"  \
-    "    is a missing place. At least one pair.\n"                                                                               \
+    "    is a missing place. At least one pair. Those on one GPU are merged there, and the result is sorted.\n"                 \
     "offsets: where each part begins in the whole, which is added to its indices; None: they are those of the whole.\n"          \
     "k: how many; where the parts have fewer, the rest is index -1 and value 0.\n"                                               \
     "largest, sorted, nan: as in topk, and as the parts were selected with.\n\n"                                                 \

@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "arguments.h"
+#include "in_python.h"
+#include "on_gpu.h"
 #include "outcomes.h"
 
 enum { VALUES = 0, INDICES = 1, PAIR = 2 };
@@ -29,6 +31,7 @@ typedef struct merging {
     int64_t *widths; /* these three are the request's, of one row */
     const void **values;
     const int64_t **indices;
+    int is_on_gpu; /* 1: an array was refused for that */
 } merging;
 
 /* ---- reading the parts --------------------------------------------------------------------------------------------------- */
@@ -67,7 +70,10 @@ static int read_pair(st_py_state *state, merging *made, int32_t number, PyObject
         char name[32];
         snprintf(name, sizeof name, "parts[%d][%d]", number, which);
         to->objects[which] = PySequence_GetItem(pair, which);
-        if (to->objects[which] == NULL || st_py_array_import(state, to->objects[which], name, 0, &to->arrays[which]) < 0) return -1;
+        if (to->objects[which] == NULL || st_py_array_import(state, to->objects[which], name, 0, &to->arrays[which]) < 0) {
+            made->is_on_gpu = to->arrays[which].is_on_gpu;
+            return -1;
+        }
         if (check_dtype(made, which, name, to->arrays[which].dtype) < 0 || check_shape(made, number, name, &to->arrays[which]) < 0)
             return -1;
     }
@@ -241,6 +247,10 @@ static PyObject *answer(st_py_state *state, merging *made) {
     return result;
 }
 
+static PyObject *merge_on_gpu(const void *arguments) {
+    return st_py_call_in("spiraltorch.gpu_merging", "_merge", (PyObject *)(uintptr_t)arguments, NULL);
+}
+
 PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     static char *names[] = {"parts", "k", "largest", "sorted", "nan", "offsets", NULL};
     st_py_state *state = st_py_state_of(module);
@@ -256,6 +266,11 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     made.request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
     PyObject *pairs = PySequence_List(given);
     if (pairs != NULL && read_parts(state, &made, pairs) == 0 && read_offsets(&made, offsets) == 0) result = answer(state, &made);
+    PyObject *asked = !made.is_on_gpu ? NULL
+                                      : Py_BuildValue("(OLiiOO)", pairs, (long long)made.request.k, is_largest, is_sorted,
+                                                      nan != NULL ? nan : Py_None, offsets != NULL ? offsets : Py_None);
+    if (asked != NULL) result = st_py_answer_on_gpu(merge_on_gpu, asked);
+    Py_XDECREF(asked);
     drop(&made);
     Py_XDECREF(pairs);
     return result;

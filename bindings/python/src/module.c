@@ -11,7 +11,7 @@
 #include "indexes.h"
 #include "merging.h"
 #include "neighbours.h"
-#include "on_cuda.h"
+#include "on_gpu.h"
 #include "planning.h"
 #include "ranking.h"
 #include "sampling.h"
@@ -201,11 +201,13 @@ static PyMethodDef functions[] = {
     {"set_recording", st_py_set_recording, METH_O, "Whether this thread's are from now on; returns what was before."},
     {"set_tensor_type", st_py_set_tensor_type, METH_O, "The subclass of Value that operations answer with."},
     {"_array", st_py_own_rebuild, METH_VARARGS, "_array(dtype, shape, data, /)\n--\n\nAn Array out of a pickle."},
-    {"_cuda_dlpack", st_py_cuda_dlpack, METH_O, "How an array lies on a CUDA device, by its __dlpack__."},
-    {"_cuda_explain", st_py_cuda_explain, METH_VARARGS, "What explain answers, for a plan on a device."},
-    {"_cuda_memory", st_py_cuda_memory, METH_VARARGS, "Memory on a CUDA device, and its address."},
-    {"_cuda_prepare", st_py_cuda_prepare, METH_VARARGS, "A plan with its kernels, and the bytes of scratch that it needs."},
-    {"_cuda_run", st_py_cuda_run, METH_VARARGS, "Puts a prepared plan on a stream."},
+    {"_gpu_dlpack", st_py_gpu_dlpack, METH_VARARGS, "How an array lies on a GPU, by its __dlpack__."},
+    {"_gpu_explain", st_py_gpu_explain, METH_VARARGS, "What explain answers, for a plan on a device."},
+    {"_gpu_memory", st_py_gpu_memory, METH_VARARGS, "Memory on a GPU, and its address."},
+    {"_gpu_prepare", st_py_gpu_prepare, METH_VARARGS, "A plan with its kernels, and the bytes of scratch that it needs."},
+    {"_gpu_prepare_merge", st_py_gpu_prepare_merge, METH_VARARGS, "A merge with its kernel."},
+    {"_gpu_export", st_py_gpu_export, METH_VARARGS, "A capsule of DLPack for memory on a GPU."},
+    {"_gpu_run", st_py_gpu_run, METH_VARARGS, "Puts a prepared plan or merge on a stream."},
     {"_after_fork", st_py_after_fork, METH_NOARGS, "_after_fork()\n--\n\nForgets the threads that a forked child does not have."},
     {NULL, NULL, 0, NULL}};
 

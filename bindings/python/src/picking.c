@@ -214,7 +214,7 @@ static int read_array(st_py_state *state, PyObject *given, const st_py_pickable 
     if (picked->held == NULL) return -1;
     if (st_py_array_import(state, picked->held, from->name, 0, &picked->array) < 0) {
         Py_CLEAR(picked->held);
-        if (!picked->array.is_on_cuda) return -1;
+        if (!picked->array.is_on_gpu) return -1;
         PyErr_Clear();
         return read_by_list(state, given, from, picked);
     }

@@ -9,6 +9,7 @@
 #include "arguments.h"
 #include "explaining.h"
 #include "lengths.h"
+#include "on_gpu.h"
 #include "outcomes.h"
 #include "selecting.h"
 #include "values.h"
@@ -153,20 +154,9 @@ static PyObject *pass_on(const question *asked, const char *module_name, const c
     return result;
 }
 
-/* A selection where its array lies, on a CUDA device; where the engine has none, the exception stays that refused the array. */
-static PyObject *answer_on_cuda(const question *asked) {
-    PyObject *type, *value, *trace;
-    PyErr_Fetch(&type, &value, &trace);
-    PyObject *result = pass_on(asked, "spiraltorch.on_cuda", asked->is_explained ? "_explain" : "_select");
-    if (result == Py_NotImplemented) {
-        Py_DECREF(result);
-        PyErr_Restore(type, value, trace);
-        return NULL;
-    }
-    Py_XDECREF(type);
-    Py_XDECREF(value);
-    Py_XDECREF(trace);
-    return result;
+static PyObject *select_on_gpu(const void *argument) {
+    const question *asked = argument;
+    return pass_on(asked, "spiraltorch.on_gpu", asked->is_explained ? "_explain" : "_select");
 }
 
 /* For a tensor that requires a gradient: which function passes it on. */
@@ -189,7 +179,7 @@ static PyObject *answer(PyObject *module, const question *asked) {
         return pass_on(asked, "spiraltorch.torch", "_pass_on"); /* an operator, which PyTorch sees: what it records is the selection itself */
     }
     if (made.x.torch_view == ST_PY_FOLLOWED) return refuse_gradient(asked);
-    if (failed) return made.x.is_on_cuda ? answer_on_cuda(asked) : NULL;
+    if (failed) return made.x.is_on_gpu ? st_py_answer_on_gpu(select_on_gpu, asked) : NULL;
     made.rows.gathered = NULL;
     made.lengths = NULL;
     made.values.object = made.indices.object = NULL;

@@ -164,7 +164,7 @@ static int check_place(const st_py_state *state, PyObject *object, const char *n
     if (is_here != 0) return is_here < 0 ? -1 : 0;
     PyObject *device = PyObject_GetAttr(object, ST_PY_INTERNED(state, device)), *text = device == NULL ? NULL : PyObject_Str(device);
     const char *place = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
-    array->is_on_cuda = place != NULL && strncmp(place, "cuda", 4) == 0;
+    array->is_on_gpu = place != NULL && strncmp(place, "cuda", 4) == 0;
     if (place != NULL && strcmp(place, "meta") == 0) refuse_memoryless(name, array);
     else if (place != NULL) st_py_refuse_device(state, name, place, "give a copy on the host, such as x.cpu()");
     Py_XDECREF(text);

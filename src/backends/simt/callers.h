@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* callers.h - what gpu.h needs of a CUDA backend that has a device. Errors as the calls of gpu.h. */
+/* callers.h - what gpu.h needs of a CUDA or HIP backend that has a device. Errors as the calls of gpu.h. */
 #ifndef ST_BACKENDS_SIMT_CALLERS_H
 #define ST_BACKENDS_SIMT_CALLERS_H
 
+#include "gpu/merge_program.h"
 #include "spiraltorch/backend.h"
 
 /* Whether a pointer is memory of this device; a caller's pointer as memory of the backend; where a memory begins, once copies are there. */
@@ -22,5 +23,10 @@ st_status st_simt_prepare(const st_backend *backend, const st_plan *plan, st_sim
 st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_buffers *buffers, const st_backend_place *scratch,
                                   void *stream);
 void st_simt_prepared_close(st_simt_prepared *prepared);
+
+/* Likewise one kernel, and launching that of a merge. */
+st_status st_simt_prepare_kernel(const st_backend *backend, const st_gpu_variant *variant, st_simt_prepared **prepared);
+st_status st_simt_launch_merge(st_simt_prepared *prepared, const st_gpu_merging *merging, const st_backend_place places[ST_MERGE_PLACES],
+                               void *stream);
 
 #endif

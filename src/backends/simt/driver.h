@@ -43,6 +43,7 @@ enum {
 enum {
     ST_CUDA_POINTER_MEMORY_TYPE = 2, /* 1: host, 2: device */
     ST_CUDA_POINTER_ON_DEVICE = 3,   /* as kernels of the current context have it; 0: they cannot reach it */
+    ST_CUDA_POINTER_ON_HOST = 4,     /* as the host has it; 0: it cannot reach it */
     ST_CUDA_POINTER_IS_MANAGED = 8,  /* one byte */
     ST_CUDA_POINTER_ORDINAL = 9,
     ST_CUDA_POINTER_RANGE_START = 11,
@@ -84,7 +85,8 @@ enum {
     FUNCTION(int, copy_down, cuMemcpyDtoHAsync_v2, hipMemcpyDtoHAsync, (void *to, uint64_t from, size_t bytes, void *stream))              \
     FUNCTION(int, copy_across, cuMemcpyAsync, hipMemcpyDtoDAsync, (uint64_t to, uint64_t from, size_t bytes, void *stream))                \
     FUNCTION(int, fill_words, cuMemsetD32Async, hipMemsetD32Async, (uint64_t to, unsigned word, size_t words, void *stream))               \
-    FUNCTION(int, pointer_attributes, cuPointerGetAttributes, , (unsigned count, int *attributes, void **values, uint64_t address))        \
+    FUNCTION(int, pointer_attributes, cuPointerGetAttributes, hipDrvPointerGetAttributes,                                                  \
+             (unsigned count, int *attributes, void **values, uint64_t address))                                                           \
     FUNCTION(int, module_load, cuModuleLoadData, hipModuleLoadData, (void **module, const void *image))                                    \
     FUNCTION(int, module_unload, cuModuleUnload, hipModuleUnload, (void *module))                                                          \
     FUNCTION(int, module_function, cuModuleGetFunction, hipModuleGetFunction, (void **function, void *module, const char *name))           \
@@ -120,6 +122,7 @@ enum {
     FUNCTION(int, device_choose, , hipSetDevice, (int device))                                                                             \
     FUNCTION(int, device_name, , hipDeviceGetName, (char *name, int bytes, int device))                                                    \
     FUNCTION(int, device_facts, , hipGetDeviceProperties, (void *facts, int device)) /* ST_HIP_FACTS_BYTES are enough for any version */   \
+    FUNCTION(int, address_range, , hipMemGetAddressRange, (uint64_t * start, size_t * bytes, uint64_t address))                            \
     FUNCTION(int, host_make, , hipHostMalloc, (void **memory, size_t bytes, unsigned flags))
 enum { ST_HIP_FACTS_BYTES = 8192 };
 

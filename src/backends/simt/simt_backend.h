@@ -17,6 +17,7 @@ typedef struct st_simt_found {
     st_simt_device *devices[ST_SIMT_MOST_DEVICES];
     st_device_info infos[ST_SIMT_MOST_DEVICES];
     double links[ST_SIMT_MOST_DEVICES]; /* bytes a second that copies from and to the host should reach */
+    uint32_t pci[ST_SIMT_MOST_DEVICES]; /* as st_registered has it */
 } st_simt_found;
 
 /*

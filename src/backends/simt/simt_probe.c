@@ -68,8 +68,7 @@ static int is_filled(const char *variable) {
 static st_status read_hip_settings(const st_context_options *options, void *memory) {
     settings *all = memory;
     const char *own = is_filled("HIP_VISIBLE_DEVICES") ? "HIP_VISIBLE_DEVICES" : "CUDA_VISIBLE_DEVICES";
-    (void)options;
-    st_status status = keep_library(NULL, "ST_HIP_LIBRARY", all->library, &all->read.hip_library);
+    st_status status = keep_library(options->hip_library, "ST_HIP_LIBRARY", all->library, &all->read.hip_library);
     if (status == ST_OK && is_filled(own)) status = keep_list(own, all->visible, &all->read.visible);
     if (status == ST_OK) status = keep_list("ROCR_VISIBLE_DEVICES", all->visible_first, &all->read.visible_first);
     return status == ST_OK ? read_cache(all) : status;
@@ -102,9 +101,12 @@ static st_status place(const st_host *host, int32_t kind, const settings *all, s
         return status;
     }
     st_registry_place_all(registry, host, backends, found.infos, found.count, found.more);
-    for (int32_t position = 0; position < registry->count; position++)
-        for (int32_t i = 0; i < found.count; i++)
-            if (strcmp(registry->items[position].info.id, found.infos[i].id) == 0) registry->items[position].link = found.links[i];
+    for (int32_t i = 0; i < found.count; i++) {
+        const int32_t position = st_registry_find(registry, found.infos[i].id);
+        if (position < 0) continue;
+        registry->items[position].link = found.links[i];
+        registry->items[position].pci = found.pci[i];
+    }
     return ST_OK;
 }
 #else

@@ -34,10 +34,13 @@ st_status st_wgpu_adapters_find(const st_host *host, const st_wgpu_settings *set
                                 st_wgpu_device *devices[ST_WGPU_MOST_ADAPTERS], int32_t *count, int32_t *more);
 
 /*
- * What a list of devices says: id wgpu:N, name, driver, caps, software. lanes is what is known of this vendor's hardware:
- * wgpu-native 29 does not tell, and only an opened device can measure it (limits.lanes, device.h). From any thread.
+ * What a list of devices says: id wgpu:N, or mps:N where Metal drives it, name, driver, caps, software. lanes is what is known of this
+ * vendor's hardware: wgpu-native 29 does not tell, and only an opened device can measure it (limits.lanes, device.h). From any thread.
  */
 void st_wgpu_device_info(const st_wgpu_device *device, st_device_info *info);
+
+/* vendor << 16 | device; 0: not known. */
+uint32_t st_wgpu_device_pci(const st_wgpu_device *device);
 
 /*
  * Waits for what was submitted, bounded, and frees the device and all that it pools. NULL is allowed. No other call on the

@@ -11,7 +11,9 @@ static const uint64_t KERNELS = 0x484e7b50a81f6900u;
 #ifdef ST_WGPU
 
 st_status st_wgpu_backend_open(const st_host *host, st_wgpu_device *device, st_backend *backend) {
-    return st_gpu_backend_open(host, "wgpu", KERNELS, &st_wgpu_calls, device, backend);
+    st_device_info info = {.struct_size = sizeof info};
+    if (device != NULL) st_wgpu_device_info(device, &info);
+    return st_gpu_backend_open(host, info.caps.backend == ST_BACKEND_MPS ? "mps" : "wgpu", KERNELS, &st_wgpu_calls, device, backend);
 }
 
 st_status st_wgpu_backend_record(const st_backend *backend, const st_plan *plan, const st_backend_buffers *buffers, void *encoder,

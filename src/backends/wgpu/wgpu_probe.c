@@ -48,34 +48,65 @@ static st_status read_settings(const st_context_options *options, void *memory) 
     return ST_OK;
 }
 
+/* Metal is reached through wgpu-native: on a Mac what that lacks is what Metal lacks. */
+static void explain_metal(const char *lack, st_registry *registry) {
+    st_device_info *info = &registry->items[ST_BACKEND_MPS - 1].info;
+#ifndef __APPLE__
+    lack = NULL;
+#endif
+    snprintf(info->reason, sizeof info->reason, "%.190s", lack != NULL ? lack : "mps needs an adapter that Metal drives, as on a Mac");
+}
+
 /* Plans for WebGPU without a device: its line in the list stays, and says why. */
 static st_status place_absent(const st_host *host, const char *reason, st_registry *registry) {
     st_backend backend;
     st_device_info info = registry->items[WGPU].info;
     snprintf(info.reason, sizeof info.reason, "%.190s", reason);
+    if (!registry->wgpu_is_mps) explain_metal(reason, registry);
     const st_status status = st_wgpu_backend_open(host, NULL, &backend);
     if (status == ST_OK) st_registry_place(registry, &backend, &info);
     return status;
 }
 
 #ifdef ST_WGPU
+/* Puts the devices of one backend into the list, and returns how many there are. */
+static int32_t place_kind(const st_host *host, int32_t kind, st_wgpu_device *const *devices, const st_backend *all, int32_t count,
+                          int32_t more, st_registry *registry) {
+    st_backend backends[ST_WGPU_MOST_ADAPTERS] = {0};
+    st_device_info infos[ST_WGPU_MOST_ADAPTERS] = {0};
+    uint32_t pci[ST_WGPU_MOST_ADAPTERS];
+    int32_t found = 0;
+    for (int32_t i = 0; i < count; i++) {
+        st_wgpu_device_info(devices[i], &infos[found]);
+        backends[found] = all[i];
+        pci[found] = st_wgpu_device_pci(devices[i]);
+        found += infos[found].caps.backend == kind;
+    }
+    st_registry_place_all(registry, host, backends, infos, found, more);
+    for (int32_t i = 0; i < found; i++) {
+        const int32_t position = st_registry_find(registry, infos[i].id);
+        if (position >= 0) registry->items[position].pci = pci[i];
+    }
+    return found;
+}
+
 static st_status find(const st_host *host, const void *memory, st_registry *registry) {
     const settings *all = memory;
     st_wgpu_device *devices[ST_WGPU_MOST_ADAPTERS];
     st_backend backends[ST_WGPU_MOST_ADAPTERS];
-    st_device_info infos[ST_WGPU_MOST_ADAPTERS];
     int32_t count, more, opened = 0;
     st_status status = st_wgpu_adapters_find(host, &all->read, devices, &count, &more);
     if (status == ST_E_DEVICE) return place_absent(host, st_last_message(), registry);
     while (status == ST_OK && opened < count) {
-        infos[opened] = (st_device_info){.struct_size = sizeof infos[opened]};
-        st_wgpu_device_info(devices[opened], &infos[opened]);
         status = st_wgpu_backend_open(host, devices[opened], &backends[opened]);
         opened += status == ST_OK;
     }
     if (status == ST_OK) {
-        st_registry_place_all(registry, host, backends, infos, count, more);
-        return ST_OK;
+        const int32_t of_metal = place_kind(host, ST_BACKEND_MPS, devices, backends, count, 0, registry);
+        if (of_metal == 0) explain_metal(NULL, registry);
+        place_kind(host, ST_BACKEND_WGPU, devices, backends, count, more, registry);
+        registry->wgpu_is_mps = of_metal == count;
+        return registry->wgpu_is_mps ? place_absent(host, "a second name of mps:0", registry) : ST_OK;
     }
     for (int32_t i = 0; i < opened; i++) backends[i].close(backends[i].self);
     for (int32_t i = opened; i < count; i++) st_wgpu_device_close(devices[i]);

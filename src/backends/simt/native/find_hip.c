@@ -56,6 +56,7 @@ static st_status add(const st_host *host, st_simt_library *library, const st_kfd
         describe(found->devices[i], &gpus[i]);
         found->infos[i] = found->devices[i]->info;
         found->links[i] = found->devices[i]->link;
+        found->pci[i] = gpus[i].pci;
         found->count++;
     }
     return status;

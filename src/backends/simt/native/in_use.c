@@ -2,6 +2,7 @@
 /*
  * in_use.c - work of ours on callers' streams. CUDA's calls that free memory or unload kernels need not wait for it, so an event is
  * recorded behind it, one for each stream. A graph has no end to wait for: CUDA tells a user object when it is gone.
+ * ROCm 5.2 has no user objects, nor ids of streams.
  */
 #include "backends/simt/native/in_use.h"
 
@@ -36,12 +37,13 @@ static st_simt_caller *find_caller(st_simt_device *device, unsigned long long st
 
 void st_simt_note_caller(st_simt_device *device, void *stream) {
     const st_cuda_table *call = &device->library->cuda;
-    unsigned long long id;
+    unsigned long long id = (uintptr_t)stream;
     int is_noted = 0;
-    if (call->stream_id(stream, &id) == ST_CUDA_SUCCESS) {
+    if (device->library->is_hip || call->stream_id(stream, &id) == ST_CUDA_SUCCESS) {
         pthread_mutex_lock(&device->using);
         st_simt_caller *caller = find_caller(device, id);
-        if (caller != NULL) {
+        /* Where a handle stands for the id, the event may be behind another stream's work: the new record must come behind that, too. */
+        if (caller != NULL && (!device->library->is_hip || call->stream_await(stream, caller->event, 0) == ST_CUDA_SUCCESS)) {
             caller->stream = id;
             is_noted = call->event_record(caller->event, stream) == ST_CUDA_SUCCESS;
         }
@@ -65,7 +67,6 @@ void st_simt_finish_callers(st_simt_device *device) {
 
 /* ---- graphs --------------------------------------------------------------------------------------------------------- */
 
-enum { MEMORIES = 5 }; /* input, lengths, values, indices, scratch */
 enum { IN_GRAPH = 0, GRAPH_IS_GONE = 1, DEVICE_IS_GONE = 2 };
 
 struct st_simt_kept {
@@ -74,7 +75,7 @@ struct st_simt_kept {
     _Atomic int32_t state; /* who comes second frees this */
     st_gpu_self *self;
     st_simt_prepared *prepared;
-    st_gpu_memory *memories[MEMORIES]; /* of ours: callers look after their own */
+    st_gpu_memory *memories[ST_SIMT_PLACES]; /* of ours: callers look after their own */
 };
 
 /* CUDA calls this on a thread of its own, which may not call CUDA. */
@@ -86,40 +87,44 @@ static void note_gone(void *pointer) {
 
 static void let_go(st_simt_kept *kept, int graph_is_gone) {
     st_simt_prepared_drop(kept->prepared, !graph_is_gone);
-    for (int i = 0; i < MEMORIES; i++) {
+    for (int i = 0; i < ST_SIMT_PLACES; i++) {
         if (kept->memories[i] == NULL) continue;
         if (!graph_is_gone) kept->memories[i]->borrowed = 1; /* from now on it is the graph's */
         st_gpu_memory_drop(kept->self, kept->memories[i]);
     }
 }
 
-int st_simt_keep_for_graph(st_gpu_self *self, void *stream, st_simt_prepared *prepared, const st_backend_buffers *buffers,
-                           const st_backend_place *scratch) {
+/* Has CUDA tell *kept of the graph's end; after an error it is gone. */
+static int follow_graph(const st_cuda_table *call, void *graph, st_simt_kept *kept) {
+    const st_host host = kept->host;
+    void *object;
+    int error = call->object_make(&object, kept, note_gone, 1, ST_CUDA_OBJECT_NO_SYNC);
+    if (error != ST_CUDA_SUCCESS) {
+        st_release(&host, kept, sizeof *kept);
+    } else if ((error = call->graph_keep(graph, object, 1, ST_CUDA_OBJECT_MOVE)) != ST_CUDA_SUCCESS) {
+        atomic_store(&kept->state, DEVICE_IS_GONE); /* nothing is held yet */
+        call->object_free(object, 1);
+    }
+    return error;
+}
+
+int st_simt_keep_for_graph(st_gpu_self *self, void *stream, st_simt_prepared *prepared, const st_backend_place places[ST_SIMT_PLACES]) {
     st_simt_device *device = self->device;
     const st_cuda_table *call = &device->library->cuda;
-    const st_backend_place *const places[MEMORIES] = {&buffers->input, &buffers->lengths, &buffers->values, &buffers->indices, scratch};
-    int captures;
-    void *graph = NULL, *object;
-    int error = call->captured_graph(stream, &captures, NULL, &graph, NULL, NULL);
+    const int is_hip = device->library->is_hip;
+    int captures = ST_CUDA_CAPTURE_ACTIVE;
+    void *graph = NULL;
+    int error = is_hip ? ST_CUDA_SUCCESS : call->captured_graph(stream, &captures, NULL, &graph, NULL, NULL);
     if (error != ST_CUDA_SUCCESS || captures != ST_CUDA_CAPTURE_ACTIVE) return error; /* of one that is spoilt the launch tells */
     st_simt_kept *kept = st_allocate_zeroed(&device->host, sizeof *kept);
     if (kept == NULL) return ST_CUDA_OUT_OF_MEMORY;
     kept->host = device->host;
     kept->self = self;
-    error = call->object_make(&object, kept, note_gone, 1, ST_CUDA_OBJECT_NO_SYNC);
-    if (error != ST_CUDA_SUCCESS) {
-        st_release(&device->host, kept, sizeof *kept);
-        return error;
-    }
-    if ((error = call->graph_keep(graph, object, 1, ST_CUDA_OBJECT_MOVE)) != ST_CUDA_SUCCESS) {
-        atomic_store(&kept->state, DEVICE_IS_GONE); /* nothing is held yet */
-        call->object_free(object, 1);
-        return error;
-    }
+    if (!is_hip && (error = follow_graph(call, graph, kept)) != ST_CUDA_SUCCESS) return error;
     st_simt_prepared_hold(prepared);
     kept->prepared = prepared;
-    for (int i = 0; i < MEMORIES; i++) {
-        st_gpu_memory *memory = places[i]->memory;
+    for (int i = 0; i < ST_SIMT_PLACES; i++) {
+        st_gpu_memory *memory = places[i].memory;
         if (memory == NULL || memory->borrowed) continue;
         st_gpu_memory_hold(memory);
         kept->memories[i] = memory;
@@ -161,7 +166,8 @@ void st_simt_in_use_close(st_simt_device *device) {
         st_simt_kept *kept = device->kept;
         device->kept = kept->next;
         let_go(kept, 0);
-        if (atomic_exchange(&kept->state, DEVICE_IS_GONE) == GRAPH_IS_GONE || left_behind) st_release(&device->host, kept, sizeof *kept);
+        if (atomic_exchange(&kept->state, DEVICE_IS_GONE) == GRAPH_IS_GONE || left_behind || device->library->is_hip)
+            st_release(&device->host, kept, sizeof *kept);
     }
     for (st_simt_caller *at = atomic_load(&device->callers), *next; at != NULL; at = next) {
         next = at->next;

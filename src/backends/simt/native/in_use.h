@@ -18,10 +18,10 @@ void st_simt_finish_callers(st_simt_device *device);
 
 /*
  * Within a visit, before a stream's capture is given work: what that uses stays until CUDA says that the graph is gone, and with it all
- * that was made of it. 0, or the driver's error.
+ * that was made of it; in HIP for good. 0, or the driver's error.
  */
-int st_simt_keep_for_graph(st_gpu_self *self, void *stream, st_simt_prepared *prepared, const st_backend_buffers *buffers,
-                           const st_backend_place *scratch);
+enum { ST_SIMT_PLACES = 5 };
+int st_simt_keep_for_graph(st_gpu_self *self, void *stream, st_simt_prepared *prepared, const st_backend_place places[ST_SIMT_PLACES]);
 
 /* Lets go what graphs used that are gone. Not within their destructors, where CUDA may not be called. */
 void st_simt_forget_graphs(st_simt_device *device);

@@ -44,6 +44,7 @@ static int read_gpu(const char *node, const property *properties, st_kfd_gpu *gp
     if (version == 0) return 0;
     *gpu = (st_kfd_gpu){.lanes = (int32_t)properties[3].value, .bandwidth = read_bandwidth(node)};
     snprintf(gpu->architecture, sizeof gpu->architecture, "gfx%u%x%x", version / 10000 % 100, version / 100 % 100 & 15, version % 100 & 15);
+    gpu->pci = (uint32_t)(properties[5].value << 16 | (properties[6].value & 0xffff));
     if (properties[2].value > 0) gpu->units = (int32_t)(properties[1].value / properties[2].value);
     if (properties[4].value != 0) snprintf(gpu->uuid, sizeof gpu->uuid, "GPU-%016" PRIx64, properties[4].value);
     return 1;
@@ -54,12 +55,12 @@ int32_t st_kfd_list(const char *folder, st_kfd_gpu *gpus, int32_t most, int32_t 
     int32_t count = 0;
     *there = access(folder, R_OK) == 0;
     for (int number = 0; number < MOST_NODES && count < most && *there; number++) {
-        property properties[] = {
-            {"gfx_target_version", 0}, {"simd_count", 0}, {"simd_per_cu", 0}, {"wave_front_size", 0}, {"unique_id", 0}};
+        property properties[] = {{"gfx_target_version", 0}, {"simd_count", 0}, {"simd_per_cu", 0}, {"wave_front_size", 0},
+                                 {"unique_id", 0},          {"vendor_id", 0},  {"device_id", 0}};
         if (snprintf(node, sizeof node, "%s/%d", folder, number) >= (int)sizeof node) break;
         snprintf(path, sizeof path, "%s/properties", node);
         if (access(node, F_OK) != 0) break;
-        if (!read_properties(path, properties, 5)) continue; /* a container may not read those of GPUs that it does not have */
+        if (!read_properties(path, properties, 7)) continue; /* a container may not read those of GPUs that it does not have */
         count += read_gpu(node, properties, &gpus[count]);
     }
     return count;

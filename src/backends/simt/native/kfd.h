@@ -12,6 +12,7 @@ typedef struct st_kfd_gpu {
     char architecture[16]; /* such as "gfx90a" */
     char uuid[24];         /* "GPU-" and 16 digits; "" where it has none */
     int32_t units, lanes;  /* compute units; threads of a warp */
+    uint32_t pci;          /* vendor << 16 | device; 0: not known */
     double bandwidth;      /* of its memory, bytes a second; 0: not known */
 } st_kfd_gpu;
 

@@ -98,29 +98,83 @@ static st_status compose(st_simt_prepared *prepared, const st_gpu_opened *opened
     return status;
 }
 
-st_status st_simt_prepare(const st_backend *backend, const st_plan *plan, st_simt_prepared **out, uint64_t *scratch_bytes) {
+static st_status begin(const st_backend *backend, st_gpu_opened *opened, st_simt_prepared **prepared) {
     st_gpu_self *self = backend->self;
-    st_gpu_opened opened;
-    uint32_t avoided;
-    st_status status = self->calls->open(self->device, &opened);
+    const st_status status = self->calls->open(self->device, opened);
     if (status != ST_OK) return status;
-    st_simt_prepared *prepared = st_allocate_zeroed(&self->host, sizeof *prepared);
-    if (prepared == NULL) return st_fail(ST_E_MEMORY, "no memory for a prepared plan");
-    prepared->host = self->host;
-    prepared->users = 1;
-    prepared->self = self;
-    prepared->device = self->device;
-    prepared->request = plan->request;
-    const st_choice choice = st_gpu_fit(self, &opened, plan, &avoided);
-    if (plan->request.rows > 0 && st_request_width(&plan->request) > 0) status = compose(prepared, &opened, &choice);
+    *prepared = st_allocate_zeroed(&self->host, sizeof **prepared);
+    if (*prepared == NULL) return st_fail(ST_E_MEMORY, "no memory for a prepared plan");
+    **prepared = (st_simt_prepared){.host = self->host, .users = 1, .self = self, .device = self->device};
+    return ST_OK;
+}
+
+static st_status hand_over(st_simt_prepared *prepared, st_status status, st_simt_prepared **out) {
     if (status != ST_OK) {
         st_simt_prepared_close(prepared);
         return status;
     }
     st_simt_expect_caller(prepared->device);
-    *scratch_bytes = STATE_ROOM + prepared->scratch_bytes;
     *out = prepared;
     return ST_OK;
+}
+
+st_status st_simt_prepare(const st_backend *backend, const st_plan *plan, st_simt_prepared **out, uint64_t *scratch_bytes) {
+    st_gpu_opened opened;
+    st_simt_prepared *prepared;
+    uint32_t avoided;
+    st_status status = begin(backend, &opened, &prepared);
+    if (status != ST_OK) return status;
+    prepared->request = plan->request;
+    const st_choice choice = st_gpu_fit(prepared->self, &opened, plan, &avoided);
+    if (plan->request.rows > 0 && st_request_width(&plan->request) > 0) status = compose(prepared, &opened, &choice);
+    *scratch_bytes = STATE_ROOM + prepared->scratch_bytes;
+    return hand_over(prepared, status, out);
+}
+
+st_status st_simt_prepare_kernel(const st_backend *backend, const st_gpu_variant *variant, st_simt_prepared **out) {
+    st_gpu_opened opened;
+    st_simt_prepared *prepared;
+    st_status status = begin(backend, &opened, &prepared);
+    if (status != ST_OK) return status;
+    status = st_grow(&prepared->host, (void **)&prepared->steps, &prepared->steps_bytes, sizeof *prepared->steps);
+    if (status == ST_OK) status = st_simt_kernel_take(prepared->device, variant, &prepared->steps[0].kernel);
+    prepared->count = status == ST_OK;
+    return hand_over(prepared, status, out);
+}
+
+/* A visit that puts kernels on a caller's stream. */
+struct launching {
+    st_simt_visit visit;
+    int is_inside, captures, error;
+};
+
+static struct launching begin_launches(st_simt_prepared *prepared, const st_backend_place places[ST_SIMT_PLACES], void *stream) {
+    struct launching at = {.captures = ST_CUDA_CAPTURE_NONE};
+    at.error = st_simt_enter(prepared->device, &at.visit);
+    at.is_inside = at.error == ST_CUDA_SUCCESS;
+    if (at.is_inside) at.error = prepared->device->library->cuda.stream_captures(stream, &at.captures);
+    if (at.captures != ST_CUDA_CAPTURE_NONE && at.error == ST_CUDA_SUCCESS)
+        at.error = st_simt_keep_for_graph(prepared->self, stream, prepared, places);
+    return at;
+}
+
+static st_status end_launches(st_simt_prepared *prepared, const struct launching *at, int has_launched, void *stream, const char *what) {
+    if (has_launched && at->captures == ST_CUDA_CAPTURE_NONE) st_simt_note_caller(prepared->device, stream);
+    if (at->is_inside) st_simt_leave(prepared->device, &at->visit);
+    return st_simt_answer(prepared->device, at->error, what);
+}
+
+st_status st_simt_launch_merge(st_simt_prepared *prepared, const st_gpu_merging *merging, const st_backend_place places[ST_MERGE_PLACES],
+                               void *stream) {
+    _Static_assert((int)ST_MERGE_PLACES == (int)ST_SIMT_PLACES, "graphs keep all of them");
+    st_gpu_step step;
+    st_gpu_bindings bindings;
+    st_status status = st_simt_device_check(prepared->device);
+    if (status == ST_OK) status = st_gpu_compose_merge(merging, places, &prepared->device->opened.limits, &step, &bindings);
+    if (status != ST_OK) return status;
+    struct launching at = begin_launches(prepared, places, stream);
+    if (at.error == ST_CUDA_SUCCESS) at.error = st_simt_launch(prepared->device, prepared->steps[0].kernel, &step, &bindings, stream);
+    return end_launches(prepared, &at, at.error == ST_CUDA_SUCCESS, stream, "a merge");
 }
 
 /* An address as an aligned one, and elements from there on. ST_E_ARGUMENT: the pointer is not aligned to its element. */
@@ -141,7 +195,6 @@ st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_b
                   index_size = request->index_dtype == ST_I32 ? 4 : 8;
     uint32_t input = 0, values = 0, indices = 0, lengths = 0, room = 0;
     st_gpu_bindings bindings = {0};
-    st_simt_visit visit;
     st_status status = st_simt_device_check(prepared->device);
     if (status == ST_OK) status = align("input", &buffers->input, prepared->low, size, &bindings.span[ST_GPU_INPUT], &input);
     if (status == ST_OK) status = align("values", &buffers->values, 0, size, &bindings.span[ST_GPU_VALUES], &values);
@@ -154,12 +207,9 @@ st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_b
         return st_fail(ST_E_UNSUPPORTED, "outputs of more than 4 GiB must be packed for a prepared plan");
     bindings.span[ST_GPU_SCRATCH].buffer = (char *)bindings.span[ST_GPU_STATE].buffer + STATE_ROOM;
     uint32_t launched = 0;
-    int captures = ST_CUDA_CAPTURE_NONE, error = st_simt_enter(prepared->device, &visit);
-    const int inside = error == ST_CUDA_SUCCESS;
-    if (inside) error = prepared->device->library->cuda.stream_captures(stream, &captures);
-    if (captures != ST_CUDA_CAPTURE_NONE && error == ST_CUDA_SUCCESS)
-        error = st_simt_keep_for_graph(prepared->self, stream, prepared, buffers, scratch);
-    for (; launched < prepared->count && error == ST_CUDA_SUCCESS; launched += error == ST_CUDA_SUCCESS) {
+    const st_backend_place places[ST_SIMT_PLACES] = {buffers->input, buffers->lengths, buffers->values, buffers->indices, *scratch};
+    struct launching at = begin_launches(prepared, places, stream);
+    for (; launched < prepared->count && at.error == ST_CUDA_SUCCESS; launched += at.error == ST_CUDA_SUCCESS) {
         st_gpu_step step = prepared->steps[launched].step;
         st_gpu_numbers *numbers = &step.numbers;
         numbers->input_base += input;
@@ -171,9 +221,7 @@ st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_b
             numbers->flags |= ST_GPU_NUMBERS_LENGTHS;
             numbers->lengths_base = lengths;
         }
-        error = st_simt_launch(prepared->device, prepared->steps[launched].kernel, &step, &bindings, stream);
+        at.error = st_simt_launch(prepared->device, prepared->steps[launched].kernel, &step, &bindings, stream);
     }
-    if (launched > 0 && captures == ST_CUDA_CAPTURE_NONE) st_simt_note_caller(prepared->device, stream);
-    if (inside) st_simt_leave(prepared->device, &visit);
-    return st_simt_answer(prepared->device, error, "a prepared plan");
+    return end_launches(prepared, &at, launched > 0, stream, "a prepared plan");
 }

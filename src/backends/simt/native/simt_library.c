@@ -179,9 +179,13 @@ st_status st_simt_library_find_compiler(const st_simt_settings *settings, int dr
 
 /* ---- HIP ---------------------------------------------------------------------------------------------------------- */
 
-/* The newest first, then what the packages for developers, and PyTorch, call it, then where ROCm installs it. */
+/*
+ * The newest first, then what the packages for developers, and PyTorch, call it, then where ROCm installs it. But one that is loaded goes
+ * before all: PyTorch brings its own, and pointers and streams belong to the copy that made them.
+ */
 static void *open_newest_of(const char *const *names) {
     void *handle = NULL;
+    for (int i = 0; handle == NULL && names[i] != NULL; i++) handle = dlopen(names[i], RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE | RTLD_NOLOAD);
     while (handle == NULL && *names != NULL) handle = open_library(*names++);
     return handle;
 }
@@ -204,7 +208,7 @@ static st_status open_hip(const st_simt_settings *settings, st_simt_library *lib
                                       "libamdhip64.so",
                                       "/opt/rocm/lib/libamdhip64.so",
                                       NULL};
-    static const char *const compilers[] = {"libhiprtc.so.8", "libhiprtc.so.7", "libhiprtc.so", "/opt/rocm/lib/libhiprtc.so", NULL};
+    static const char *const compilers[] = {"libhiprtc.so.8", "libhiprtc.so.7", "libhiprtc.so.6", "libhiprtc.so", "/opt/rocm/lib/libhiprtc.so", NULL};
     void *handle;
     library->name = "HIP";
     library->is_hip = 1;

@@ -73,6 +73,8 @@ static void copy_text(char *target, size_t size, WGPUStringView text) {
  */
 static int32_t usual_lanes(const WGPUAdapterInfo *adapter, const char *name) {
     const char *const bits = strstr(name, " bits)");
+    if (adapter->backendType == WGPUBackendType_Metal && adapter->vendorID == 0) /* Metal names no vendor */
+        return strstr(name, "AMD") != NULL ? 64 : strstr(name, "Intel") != NULL ? 16 : 32;
     switch (adapter->vendorID) {
         case 0x10de: return 32;  /* NVIDIA */
         case 0x106b: return 32;  /* Apple */
@@ -109,6 +111,8 @@ static void add_processors(st_device_caps *caps) {
     caps->bandwidth = bytes_a_second * processor.cpus;
 }
 
+static int is_metal(const WGPUAdapterInfo *adapter) { return adapter->backendType == WGPUBackendType_Metal; }
+
 enum { FLOOR_INVOCATIONS = 256, FLOOR_SHARED = 16384 };
 
 static void describe(st_wgpu_device *device, const st_wgpu_settings *settings, const WGPUAdapterInfo *adapter, int32_t number) {
@@ -121,8 +125,9 @@ static void describe(st_wgpu_device *device, const st_wgpu_settings *settings, c
     device->wanted = defaults;
     if (!settings->floor_limits) want_limits(&has, &device->wanted);
     device->subgroups = !settings->no_subgroups && call->AdapterHasFeature(device->adapter, (WGPUFeatureName)WGPUNativeFeature_Subgroup);
-    snprintf(info->id, sizeof info->id, "wgpu:%d", number);
-    snprintf(info->backend, sizeof info->backend, "wgpu");
+    snprintf(info->backend, sizeof info->backend, "%s", is_metal(adapter) ? "mps" : "wgpu");
+    snprintf(info->id, sizeof info->id, "%s:%d", info->backend, number);
+    device->pci = adapter->vendorID > 0xffff ? 0 : adapter->vendorID << 16 | (adapter->deviceID & 0xffff); /* greater: not PCI's numbers */
     copy_text(info->name, sizeof info->name, adapter->device);
     copy_text(driver, sizeof driver, adapter->description);
     copy_text(maker, sizeof maker, adapter->vendor);
@@ -132,7 +137,7 @@ static void describe(st_wgpu_device *device, const st_wgpu_settings *settings, c
     info->software = adapter->adapterType == WGPUAdapterType_CPU;
     info->caps = (st_device_caps){
         .struct_size = sizeof info->caps,
-        .backend = ST_BACKEND_WGPU,
+        .backend = is_metal(adapter) ? ST_BACKEND_MPS : ST_BACKEND_WGPU,
         .subgroup = device->subgroups,
         .lanes = usual_lanes(adapter, info->name),
         .max_workgroup = settings->floor_limits ? FLOOR_INVOCATIONS : (int32_t)has.maxComputeInvocationsPerWorkgroup,
@@ -164,12 +169,13 @@ static st_status keep_first(st_wgpu_connection *connection, const st_wgpu_settin
                             st_wgpu_device *devices[ST_WGPU_MOST_ADAPTERS], int32_t *count) {
     const st_wgpu_table *call = &connection->library.call;
     st_status status = ST_OK;
+    int32_t numbers[2] = {0}; /* each kind counts its own */
     for (size_t i = 0; i < found; i++) {
         const int kept = status == ST_OK && i < ST_WGPU_MOST_ADAPTERS;
         if (kept) status = st_wgpu_device_new(&connection->host, connection, settings, &devices[i]);
         if (kept && status == ST_OK) {
             devices[i]->adapter = all[i].adapter;
-            describe(devices[i], settings, &all[i].info, (int32_t)i);
+            describe(devices[i], settings, &all[i].info, numbers[is_metal(&all[i].info)]++);
             *count = (int32_t)i + 1;
         } else {
             call->AdapterRelease(all[i].adapter);
@@ -211,3 +217,5 @@ st_status st_wgpu_adapters_find(const st_host *host, const st_wgpu_settings *set
     st_wgpu_connection_drop(connection);
     return status;
 }
+
+uint32_t st_wgpu_device_pci(const st_wgpu_device *device) { return device->pci; }

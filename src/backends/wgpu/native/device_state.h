@@ -34,6 +34,7 @@ struct st_wgpu_device {
     st_host host;
     st_wgpu_connection *connection;
     WGPUAdapter adapter; /* NULL for a caller's device */
+    uint32_t pci;
     st_device_info info;
     WGPULimits wanted; /* what is asked of the adapter */
     int32_t subgroups; /* 1 where the device has them, and they are not refused */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* meeting_cuda.c - a program's own CUDA pointers and streams in a context. */
+/* meeting_simt.c - a program's own CUDA or HIP pointers and streams in a context. */
 #include "backends/simt/callers.h"
 #include "base/fail.h"
 #include "base/memory.h"
@@ -20,22 +20,23 @@ struct st_gpu_prepared {
 
 static const st_backend *backend_at(const st_context *context, int32_t position) { return &context->registry.items[position].backend; }
 
-/* Whether the device at a position is one of CUDA's that is here, so that its handles are known. */
-static int is_cuda(const st_context *context, int32_t position) {
-    return context->registry.items[position].info.caps.backend == ST_BACKEND_CUDA && backend_at(context, position)->memory != NULL;
+/* Whether the device at a position is one of CUDA's or HIP's that is here, so that its handles are known. */
+static int is_simt(const st_context *context, int32_t position) {
+    const int32_t kind = context->registry.items[position].info.caps.backend;
+    return (kind == ST_BACKEND_CUDA || kind == ST_BACKEND_HIP) && backend_at(context, position)->memory != NULL;
 }
 
-static st_status check_cuda(const st_context *context, int32_t position) {
-    if (is_cuda(context, position)) return ST_OK;
-    return st_fail(ST_E_ARGUMENT, "device %s is no CUDA device that is here; use one whose id begins with cuda",
+static st_status check_simt(const st_context *context, int32_t position) {
+    if (is_simt(context, position)) return ST_OK;
+    return st_fail(ST_E_ARGUMENT, "device %s is no CUDA device that is here, nor one of HIP; use one whose id begins with cuda, or hip",
                    context->registry.items[position].info.id);
 }
 
 /* The device that a pointer belongs to. */
 static st_status find_owner(const st_context *context, const void *pointer, int32_t *position) {
     for (*position = 0; *position < context->registry.count; (*position)++)
-        if (is_cuda(context, *position) && st_simt_owns(backend_at(context, *position), pointer)) return ST_OK;
-    return st_fail(ST_E_ARGUMENT, "pointer is no memory of a CUDA device of this context");
+        if (is_simt(context, *position) && st_simt_owns(backend_at(context, *position), pointer)) return ST_OK;
+    return st_fail(ST_E_ARGUMENT, "pointer is no memory of a CUDA device of this context, nor of one of HIP");
 }
 
 st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory) {
@@ -48,7 +49,7 @@ st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, ui
     if (pointer == NULL) return st_fail(ST_E_ARGUMENT, "pointer is NULL");
     if (bytes == 0) return st_fail(ST_E_ARGUMENT, "bytes is 0; it must be at least 1");
     st_status status = device == NULL ? find_owner(context, pointer, &position) : st_device_find(context, device, &position);
-    if (status == ST_OK) status = check_cuda(context, position);
+    if (status == ST_OK) status = check_simt(context, position);
     if (status != ST_OK) return status;
     const st_backend *backend = backend_at(context, position);
     if ((status = st_simt_wrap(backend, pointer, bytes, &handle)) != ST_OK) return status;
@@ -58,7 +59,7 @@ st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, ui
 }
 
 uint64_t st_gpu_address(const st_memory *memory) {
-    if (memory == NULL || !is_cuda(memory->context, memory->position)) return 0;
+    if (memory == NULL || !is_simt(memory->context, memory->position)) return 0;
     return st_simt_address(backend_at(memory->context, memory->position), memory->handle);
 }
 
@@ -70,7 +71,7 @@ st_status st_gpu_prepare(st_context *context, const st_plan *plan, st_gpu_prepar
     *prepared = NULL;
     if (scratch_bytes == NULL) return st_fail(ST_E_ARGUMENT, "scratch_bytes is NULL");
     st_status status = st_plan_revise(context, plan, &revised, &position);
-    if (status == ST_OK) status = check_cuda(context, position);
+    if (status == ST_OK) status = check_simt(context, position);
     if (status != ST_OK) return status;
     if (revised.request.nan_rule == ST_NAN_ERROR)
         return st_fail(ST_E_UNSUPPORTED, "nan_rule is error, and a prepared plan waits for no answer: use another rule, or st_gpu_rank_on");
@@ -122,20 +123,20 @@ st_status st_gpu_rank_on(st_context *context, const st_plan *plan, const st_memo
     st_plan revised;
     int32_t position;
     st_status status = st_plan_revise(context, plan, &revised, &position);
-    if (status == ST_OK) status = check_cuda(context, position);
+    if (status == ST_OK) status = check_simt(context, position);
     if (status == ST_OK) status = st_simt_finish_stream(backend_at(context, position), stream);
     return status == ST_OK ? st_execute_rank_on(context, plan, buffers, NULL) : status;
 }
 
 #else
 
-static st_status no_cuda(void) { return st_fail(ST_E_UNSUPPORTED, "this build has no cuda backend"); }
+static st_status no_simt(void) { return st_fail(ST_E_UNSUPPORTED, "this build has no cuda or hip backend"); }
 
 st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory) {
     ST_PLAIN_FLOATS;
     (void)context, (void)device, (void)pointer, (void)bytes;
     if (memory != NULL) *memory = NULL;
-    return no_cuda();
+    return no_simt();
 }
 
 uint64_t st_gpu_address(const st_memory *memory) {
@@ -147,14 +148,14 @@ st_status st_gpu_prepare(st_context *context, const st_plan *plan, st_gpu_prepar
     ST_PLAIN_FLOATS;
     (void)context, (void)plan, (void)scratch_bytes;
     if (prepared != NULL) *prepared = NULL;
-    return no_cuda();
+    return no_simt();
 }
 
 st_status st_gpu_run_prepared(const st_gpu_prepared *prepared, const st_memory_buffers *buffers, const st_memory_place *scratch,
                               void *stream) {
     ST_PLAIN_FLOATS;
     (void)prepared, (void)buffers, (void)scratch, (void)stream;
-    return no_cuda();
+    return no_simt();
 }
 
 void st_gpu_prepared_destroy(st_gpu_prepared *prepared) { (void)prepared; }
@@ -162,7 +163,7 @@ void st_gpu_prepared_destroy(st_gpu_prepared *prepared) { (void)prepared; }
 st_status st_gpu_rank_on(st_context *context, const st_plan *plan, const st_memory_buffers *buffers, void *stream) {
     ST_PLAIN_FLOATS;
     (void)context, (void)plan, (void)buffers, (void)stream;
-    return no_cuda();
+    return no_simt();
 }
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* callers_cuda.c - pointers and streams that a program made with CUDA itself. */
+/* callers_pointers.c - pointers and streams that a program made with CUDA or HIP itself. */
 #include <math.h>
 
 #include "backends/simt/callers.h"
@@ -17,19 +17,41 @@ struct origin {
 enum { ON_DEVICE = 2, ALIGNMENT = 256 };
 
 /* Memory of another context is the device's as well, but kernels that touch it end CUDA in this process. Pools belong to no context. */
-static int ask(const st_simt_device *device, const void *pointer, struct origin *origin) {
+static int ask_cuda(const st_cuda_table *call, uint64_t address, struct origin *origin) {
     int attributes[] = {ST_CUDA_POINTER_MEMORY_TYPE, ST_CUDA_POINTER_ORDINAL, ST_CUDA_POINTER_RANGE_START, ST_CUDA_POINTER_RANGE_SIZE};
     int reach = ST_CUDA_POINTER_ON_DEVICE;
     uint64_t reached = 0;
     void *values[] = {&origin->type, &origin->ordinal, &origin->start, &origin->bytes}, *reached_value[] = {&reached};
-    const st_cuda_table *call = &device->library->cuda;
-    const uint64_t address = (uint64_t)(uintptr_t)pointer;
+    const int error = call->pointer_attributes(4, attributes, values, address);
+    origin->is_reached = call->pointer_attributes(1, &reach, reached_value, address) == ST_CUDA_SUCCESS && reached != 0;
+    return error;
+}
+
+/*
+ * HIP's attributes have sizes in 32 bits, number the types of memory by the version, and in ROCm 5 read through a pointer that is not
+ * known. So the range is asked first; what the host reaches, unless it is managed, is the host's.
+ */
+static int ask_hip(const st_simt_library *library, uint64_t address, struct origin *origin) {
+    int attributes[] = {ST_CUDA_POINTER_ORDINAL, ST_CUDA_POINTER_ON_HOST, ST_CUDA_POINTER_IS_MANAGED};
+    uint64_t on_host = 0;
+    uint32_t is_managed = 0;
+    size_t bytes = 0;
+    void *values[] = {&origin->ordinal, &on_host, &is_managed};
+    if (library->hip.address_range(&origin->start, &bytes, address) != ST_CUDA_SUCCESS) return ST_CUDA_SUCCESS;
+    const int error = library->cuda.pointer_attributes(3, attributes, values, address);
+    origin->type = on_host == 0 || is_managed != 0 ? ON_DEVICE : 0;
+    origin->bytes = bytes;
+    origin->is_reached = 1;
+    return error;
+}
+
+static int ask(const st_simt_device *device, const void *pointer, struct origin *origin) {
+    const st_simt_library *library = device->library;
     st_simt_visit visit;
     *origin = (struct origin){0};
     int error = st_simt_enter(device, &visit);
     if (error != ST_CUDA_SUCCESS) return error;
-    error = call->pointer_attributes(4, attributes, values, address);
-    origin->is_reached = call->pointer_attributes(1, &reach, reached_value, address) == ST_CUDA_SUCCESS && reached != 0;
+    error = library->is_hip ? ask_hip(library, (uintptr_t)pointer, origin) : ask_cuda(&library->cuda, (uintptr_t)pointer, origin);
     st_simt_leave(device, &visit);
     return error;
 }
@@ -49,10 +71,12 @@ st_status st_simt_wrap(const st_backend *backend, void *pointer, uint64_t bytes,
     st_status status = st_simt_device_open(device);
     if (status == ST_OK) status = st_simt_answer(device, ask(device, pointer, &origin), "a caller's pointer");
     if (status != ST_OK) return status;
-    if (origin.type != ON_DEVICE) return st_fail(ST_E_ARGUMENT, "pointer is no device memory; copy it there, or use st_execute_rank");
+    if (origin.type != ON_DEVICE)
+        return st_fail(ST_E_ARGUMENT, "pointer is no device memory; copy it there, or use st_execute_rank%s",
+                       device->library->is_hip ? ". If another libamdhip64.so made it, name that one in ST_HIP_LIBRARY" : "");
     if (origin.ordinal != device->ordinal)
-        return st_fail(ST_E_ARGUMENT, "pointer belongs to CUDA device %d, and %s is device %d", origin.ordinal, device->info.id,
-                       device->ordinal);
+        return st_fail(ST_E_ARGUMENT, "pointer belongs to %s device %d, and %s is device %d", device->library->name, origin.ordinal,
+                       device->info.id, device->ordinal);
     if (!origin.is_reached)
         return st_fail(
             ST_E_ARGUMENT,

@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""spiraltorch.merge of parts that lie on one GPU: there, on the stream of the first part's library, without waiting."""
+from __future__ import annotations
+
+import math
+import operator
+from typing import Any, NamedTuple
+
+import spiraltorch as st
+
+from . import _engine
+from .on_cuda import _SIZES, CudaArray
+from .on_gpu import _Seen, _Used, _device_of, _is_available, _is_packed, _is_tensor, _kept, _lies_there, _make, _place_of, _see, _wait
+
+
+class _Blocks(NamedTuple):
+    """Values or indices of parts, as an all-gather leaves them: memory or an address, its bytes, and elements from a block to the next."""
+
+    memory: Any
+    size: int
+    step: int
+
+
+def _read(parts: list[Any], offsets: Any) -> tuple[list[tuple[Any, Any]], list[tuple[_Seen, _Seen]], tuple[int, ...]]:
+    arrays, seen = [], []
+    for number, pair in enumerate(parts):
+        if not isinstance(pair, (tuple, list)) or len(pair) != 2:
+            raise TypeError(f"parts: number {number} is no pair (values, indices), but {type(pair)}")
+        if not all(_lies_there(each) and _device_of(each) == _device_of(parts[0][0]) for each in pair):
+            raise ValueError(f"parts[{number}]: is not on {_device_of(parts[0][0])}, as parts[0][0] is; bring all to one device")
+        values, indices = (each.contiguous() if _is_tensor(each) else each for each in pair)
+        arrays.append((values, indices))
+        seen.append((_see(values, f"parts[{number}][0]"), _see(indices, f"parts[{number}][1]")))
+        one, other, first = *seen[-1], seen[0][0]
+        if not one.shape or one.shape != other.shape or one.shape[:-1] != first.shape[:-1]:
+            raise ValueError(f"parts[{number}]: values and indices have one shape, and all parts the same but for the last axis")
+        if one.dtype != first.dtype or other.dtype not in ("int32", "int64"):
+            raise TypeError(f"parts[{number}]: has {one.dtype} and {other.dtype}; give {first.dtype}, and int64 or int32")
+        if not _is_packed(one) or not _is_packed(other):
+            raise ValueError(f"parts[{number}]: on a GPU parts are in C order; give copies")
+    firsts = (0,) * len(parts) if offsets is None else tuple(map(operator.index, offsets))
+    if len(firsts) != len(parts) or not all(0 <= first < 2**63 for first in firsts):
+        raise ValueError(f"offsets: give one for each of {len(parts)} parts, from 0 on")
+    return arrays, seen, firsts
+
+
+def _as_gathered(arrays: list[Any], seen: list[_Seen]) -> _Blocks | None:
+    """Views of one array at equal distances are merged as they lie."""
+    size, last = _SIZES[seen[0].dtype], seen[-1].address + _SIZES[seen[-1].dtype] * math.prod(seen[-1].shape)
+    if len(seen) == 1:
+        return _Blocks(_place_of(arrays[0]), last - seen[0].address, 0)
+    bases = [getattr(each, "_base", getattr(each, "base", None)) for each in arrays]
+    distance = seen[1].address - seen[0].address
+    fits = all(base is not None and base is bases[0] for base in bases) and distance % size == 0 and all(
+        each.address == seen[0].address + number * distance and each.dtype == seen[0].dtype and 0 < size * math.prod(each.shape) <= distance
+        for number, each in enumerate(seen))
+    return _Blocks(seen[0].address, last - seen[0].address, distance // size) if fits else None
+
+
+def _merge(parts: list[Any], k: int, largest: bool, is_sorted: bool, nan: Any, offsets: Any) -> Any:
+    """NotImplemented: the engine has no such device."""
+    if not _lies_there(parts[0][0]):
+        raise ValueError("parts: some lie on a GPU, and parts[0][0] does not; bring all to one device")
+    if not _is_available(_device_of(parts[0][0])):
+        return NotImplemented
+    if not is_sorted:
+        raise ValueError("sorted: on a GPU the result is sorted, whatever the parts are; leave it out")
+    arrays, seen, firsts = _read(parts, offsets)
+    like, first, widths = arrays[0][0], seen[0][0], tuple(values.shape[-1] for values, _ in seen)
+    rows, size, made = math.prod(first.shape[:-1]), _SIZES[first.dtype], []
+    for stream in {each.stream for pair in seen for each in pair} - {first.stream}:
+        _wait(first.device, stream)
+    if nan == "error":
+        for (values, _), width in zip(arrays, widths, strict=True):
+            st.topk(values, min(width, 1), nan=nan)
+    nan = "greatest" if nan in (None, "error") else nan
+
+    def make(count: int, width: int) -> tuple[Any, Any]:
+        made.extend(_make(like, first, (*(count,) * (count > 1), *first.shape[:-1], width), dtype) for dtype in (first.dtype, "int64"))
+        return made[-2], made[-1]
+
+    def launch(blocks: list[Any], index_dtype: str, of: tuple[tuple[int, ...], ...], to: tuple[Any, Any], width: int, at: int) -> None:
+        asked = (first.device, largest, first.dtype, index_dtype, nan, rows, width, blocks[0].step, blocks[1].step, *of)
+        before, after = at * rows * width, (at + 1) * rows * width
+        _engine._gpu_run(_kept(_engine._gpu_prepare_merge, *asked), first.stream, *((each.memory, each.size, 0) for each in blocks),
+                         (_place_of(to[0]), after * size, before * size), (_place_of(to[1]), after * 8, before * 8), (0, 0, 0))
+
+    result, index_dtype = make(1, k), seen[0][1].dtype
+    blocks = [_as_gathered([pair[which] for pair in arrays], [pair[which] for pair in seen]) for which in (0, 1)]
+    if None in blocks and rows * k > 0:  # a merge of one part alone puts it into its block, with the indices of the whole
+        width = max(min(k, max(widths)), 1)
+        gathered = make(len(parts), width)
+        for number, (pair, both) in enumerate(zip(arrays, seen, strict=True)):
+            launch([_as_gathered([pair[which]], [both[which]]) for which in (0, 1)], both[1].dtype,
+                   (widths[number:number + 1], firsts[number:number + 1]), gathered, width, number)
+        blocks = [_Blocks(_place_of(each), len(parts) * rows * width * one, 0) for each, one in zip(gathered, (size, 8), strict=True)]
+        index_dtype, widths, firsts = "int64", (width,) * len(parts), (0,) * len(parts)
+    if rows * k > 0:
+        launch(blocks, index_dtype, (widths, firsts), result, k, 0)
+    if isinstance(result[0], CudaArray):
+        result[0]._used = result[1]._used = _Used([each._memory for each in made], [arrays, seen])
+    return st.TopK(*result)

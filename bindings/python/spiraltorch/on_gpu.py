@@ -1,0 +1,319 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Selections of arrays that lie on a device of CUDA or HIP: they run there, on the stream that the array's library is using, and wait for
+nothing.
+
+spiraltorch.topk and its like come here by themselves. An array is a tensor of PyTorch, or has ``__cuda_array_interface__``, as those
+of CuPy, Numba and JAX do, or ``__dlpack__``. Results lie on the same device: tensors, CuPy's arrays, or a `CudaArray`, which all of
+these can view.
+"""
+from __future__ import annotations
+
+import itertools
+import math
+import operator
+import os
+import sys
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+import spiraltorch as st
+
+from . import _engine
+from .on_cuda import _DLPACK_TYPES, _DTYPES, _SIZES, CudaArray
+
+_KINDS = {"topk": 1, "midk": 2, "bottomk": 3, "window": 4}
+_BACKENDS = {number: name for name, number in _DLPACK_TYPES.items()}
+
+_prepared: dict[tuple[Any, ...], Any] = {}  # plans and merges with their kernels, by what was asked
+_MOST_PREPARED = 256
+_available: set[tuple[int, str]] = set()
+
+
+class _Used:
+    """What the kernels of a selection use. All its results hold it, so that one may be dropped while they still run."""
+
+    def __init__(self, made: list[Any], given: list[Any]) -> None:
+        self.made, self.given = made, given
+
+    def __del__(self) -> None:
+        self.made.clear()  # the engine frees its memory behind the kernels, so that what the caller gave is free only then
+
+
+class _Seen(NamedTuple):
+    """An array as it lies: strides in elements."""
+
+    address: int
+    device: str
+    stream: int
+    dtype: str
+    shape: tuple[int, ...]
+    strides: tuple[int, ...]
+    holder: Any = None  # of the memory
+
+
+def _is_tensor(x: Any) -> bool:
+    torch = sys.modules.get("torch")
+    return torch is not None and isinstance(x, getattr(torch, "Tensor", ()))
+
+
+def _is_cupy(x: Any) -> bool:
+    return type(x).__module__.partition(".")[0] == "cupy"
+
+
+def _lies_there(x: Any) -> bool:
+    if _is_tensor(x):
+        return bool(x.is_cuda)
+    return hasattr(x, "__cuda_array_interface__") or (hasattr(x, "__dlpack_device__") and int(x.__dlpack_device__()[0]) in _BACKENDS)
+
+
+def _device_of(x: Any) -> str:
+    """PyTorch for ROCm calls its devices cuda, too."""
+    if _is_tensor(x):
+        return f"{'hip' if getattr(sys.modules['torch'].version, 'hip', None) else 'cuda'}:{x.device.index}"
+    kind, number = x.__dlpack_device__() if hasattr(x, "__dlpack_device__") else (2, 0)
+    return f"{_BACKENDS.get(int(kind), 'cuda')}:{int(number)}"
+
+
+def _cupys_stream(x: Any) -> Any:
+    with x.device:
+        return sys.modules["cupy"].cuda.get_current_stream()
+
+
+def _see_tensor(x: Any, name: str) -> _Seen:
+    if x.is_neg():
+        raise ValueError(f"{name}: is a view that negates its memory; give {name}.resolve_neg()")
+    stream = sys.modules["torch"].cuda.current_stream(x.device).cuda_stream
+    dtype = str(x.dtype).rpartition(".")[2]
+    return _Seen(x.data_ptr(), _device_of(x), stream, dtype, tuple(x.shape), tuple(x.stride()))
+
+
+def _packed(shape: tuple[int, ...]) -> tuple[int, ...]:
+    return tuple(math.prod(shape[axis + 1:]) for axis in range(len(shape)))
+
+
+def _is_packed(seen: _Seen) -> bool:
+    steps = zip(seen.shape, seen.strides, _packed(seen.shape), strict=True)
+    return 0 in seen.shape or all(count == 1 or stride == packed for count, stride, packed in steps)
+
+
+def _handle(stream: int | None) -> int:
+    """CUDA's own for the default stream, which the interface calls 1, and None where the data is ready."""
+    return 0 if stream in (None, 1) else int(stream)
+
+
+def _see_interface(x: Any, name: str) -> _Seen:
+    """By https://numba.readthedocs.io/en/stable/cuda/cuda_array_interface.html, which names no device: DLPack does."""
+    interface = x.__cuda_array_interface__
+    code, shape = interface["typestr"], tuple(interface["shape"])
+    dtype = _DTYPES.get(code[1:])
+    if dtype is None or code[0] == ">":
+        raise TypeError(f"{name}: elements of {code} cannot be ranked; give float16, float32, float64, or an integer of 8 to 64 bits")
+    size, steps = _SIZES[dtype], interface.get("strides")
+    if interface.get("mask") is not None:
+        raise ValueError(f"{name}: has a mask, which is not heeded; fill what it covers")
+    if steps is not None and any(step % size for step in steps):
+        raise ValueError(f"{name}: has strides that are no multiple of an element; give a copy of it")
+    strides = _packed(shape) if steps is None else tuple(step // size for step in steps)
+    return _Seen(interface["data"][0], _device_of(x), _handle(interface.get("stream")), dtype, shape, strides)
+
+
+def _see_dlpack(x: Any) -> _Seen:
+    """DLPack calls the default stream 1 for CUDA, and 0 for ROCm, where CuPy has no other interface."""
+    device, stream = _device_of(x), _cupys_stream(x).ptr if _is_cupy(x) else 0
+    address, dtype, shape, strides, holder = _engine._gpu_dlpack(x, stream or int(device.startswith("cuda")))
+    return _Seen(address, device, stream, dtype, shape, strides, holder)
+
+
+def _see(x: Any, name: str) -> _Seen:
+    if _is_tensor(x):
+        seen = _see_tensor(x, name)
+    elif isinstance(x, CudaArray):
+        seen = _Seen(x._address, x.device, x._stream, x.dtype, x.shape, _packed(x.shape))
+    elif hasattr(x, "__cuda_array_interface__"):
+        seen = _see_interface(x, name)
+    else:
+        seen = _see_dlpack(x)
+    if seen.dtype not in _SIZES:
+        raise TypeError(f"{name}: elements of {seen.dtype} cannot be ranked; give float16, bfloat16, float32, float64, or an integer")
+    return seen
+
+
+def _make(x: Any, seen: _Seen, shape: tuple[int, ...], dtype: str) -> Any:
+    """A new array of the library of x on its device, in C order. Its stream orders when memory is used again."""
+    if _is_tensor(x):
+        return x.new_empty(shape, dtype=getattr(sys.modules["torch"], dtype))
+    if _is_cupy(x):
+        with x.device:
+            return sys.modules["cupy"].empty(shape, dtype)
+    return CudaArray(seen.device, shape, dtype, seen.stream)
+
+
+def _make_scratch(x: Any, seen: _Seen, size: int) -> Any:
+    """As _make. A graph that is captured keeps scratch of the engine; of CuPy's it knows nothing, and PyTorch keeps its own."""
+    if _is_cupy(x) and seen.device.startswith("cuda") and _cupys_stream(x).is_capturing():  # on ROCm CuPy captures nothing
+        return CudaArray(seen.device, (size,), "uint8", seen.stream)
+    return _make(x, seen, (size,), "uint8")
+
+
+def _place_of(array: Any) -> Any:
+    """Memory of the engine, or an address."""
+    return array._memory if isinstance(array, CudaArray) else 0 if array is None else _see(array, "out").address
+
+
+def _lengths_of(x: Any, seen: _Seen, lengths: Any, batch: tuple[int, ...]) -> Any:
+    """Lengths as the engine reads them: 32 bits each, on the device, packed. Those that lie there already are not looked at."""
+    if _is_tensor(x):
+        torch = sys.modules["torch"]
+        made = torch.as_tensor(lengths, device=x.device).to(torch.int32).contiguous()
+    elif _lies_there(lengths):
+        made = lengths
+        there = _see(made, "lengths")
+        if there.dtype not in ("int32", "uint32") or not _is_packed(there):
+            raise TypeError("lengths: on a device they are int32 or uint32, in C order")
+    else:
+        numbers = list(itertools.chain.from_iterable(row if hasattr(row, "__iter__") else [row] for row in lengths))
+        wrong = [number for number in numbers if not 0 <= operator.index(number) <= max(seen.shape)]
+        if wrong:
+            raise ValueError(f"lengths: {wrong[0]} is not in 0 to the elements of a row")
+        data = b"".join(operator.index(number).to_bytes(4, sys.byteorder) for number in numbers)
+        made = CudaArray(seen.device, batch if math.prod(batch) == len(numbers) else (len(numbers),), "uint32", seen.stream, data or None)
+    if math.prod(_see(made, "lengths").shape) != math.prod(batch):
+        raise ValueError(f"lengths: expected one for each row, {math.prod(batch)} in all")
+    return made
+
+
+def _joined(axes: list[tuple[int, int]]) -> list[tuple[int, int]]:
+    """Axes (elements, stride) with those joined that one stride leads through; at least one."""
+    joined: list[tuple[int, int]] = []
+    for count, stride in axes:
+        if count == 1:
+            continue
+        if joined and joined[-1][1] == count * stride:
+            joined[-1] = (joined[-1][0] * count, stride)
+        else:
+            joined.append((count, stride))
+    return joined or [(1, 0)]
+
+
+def _extent(address: int, size: int, axes: list[tuple[int, int]]) -> tuple[int, int, int]:
+    """The memory that elements lie in, as the engine takes it: address, bytes, and where in it the first one is."""
+    reach = [(count - 1) * stride for count, stride in axes]
+    low, high = sum(min(step, 0) for step in reach), sum(max(step, 0) for step in reach)
+    return address + low * size, (high - low + 1) * size, -low * size
+
+
+def _is_available(device: str) -> bool:
+    """Whether the engine runs there: asked once, where it does."""
+    key = (os.getpid(), device)
+    if key not in _available and any(found.id == device and found.available for found in st.devices()):
+        _available.add(key)
+    return key in _available
+
+
+def _kept(prepare: Callable[..., Any], *asked: Any) -> Any:
+    key = (os.getpid(), prepare, *asked)
+    found = _prepared.get(key)
+    if found is None:
+        if len(_prepared) >= _MOST_PREPARED:
+            _prepared.clear()
+        found = _prepared[key] = prepare(*asked)
+    return found
+
+
+def _wait(device: str, stream: int) -> None:
+    """For all that is on a stream: a plan whose NaN rule is error does that, and one without rows no more."""
+    plan, _ = _kept(_engine._gpu_prepare, device, _KINDS["topk"], "float32", 0, 1, 1, 1, 1, 0, 0, True, True, "error")
+    _engine._gpu_run(plan, stream, *[(0, 0, 0)] * 5)
+
+
+def _rank(
+    asked: tuple[Any, ...], x: Any, seen: _Seen, axes: list[tuple[int, int]], row: tuple[int, int], width: int, lengths: Any,
+) -> tuple[Any, Any]:
+    """Values and indices, packed: a call of the engine for each step of the axes outside the last."""
+    kind, *ranks = asked
+    size, (cols, col_stride), (rows, row_stride), outer = _SIZES[seen.dtype], row, axes[-1], axes[:-1]
+    col_stride = col_stride if cols > 1 else 1
+    total = rows * math.prod(count for count, _ in outer)
+    values, indices = _make(x, seen, (total, width), seen.dtype), _make(x, seen, (total, width), "int64")
+    if total * width == 0:
+        return values, indices
+    plan, scratch_bytes = _kept(_engine._gpu_prepare, seen.device, kind, seen.dtype, rows, cols, row_stride, col_stride, *ranks)
+    scratch = _make_scratch(x, seen, scratch_bytes) if scratch_bytes else None
+    arrays = [lengths, values, indices, scratch]
+    made = [array._memory for array in arrays if isinstance(array, CudaArray)]
+    places = [_place_of(array) for array in arrays]
+    for step, at in enumerate(itertools.product(*(range(count) for count, _ in outer))):
+        first = seen.address + size * sum(number * stride for number, (_, stride) in zip(at, outer, strict=True))
+        done, after = step * rows, (step + 1) * rows
+        _engine._gpu_run(plan, seen.stream, _extent(first, size, [(rows, row_stride), (cols, col_stride)]),
+                          (places[0], after * 4 if lengths is not None else 0, done * 4),
+                          (places[1], after * width * size, done * width * size),
+                          (places[2], after * width * 8, done * width * 8), (places[3], scratch_bytes, 0))
+    if isinstance(values, CudaArray):
+        values._used = indices._used = _Used(made, [x, seen.holder, lengths])
+    return values, indices
+
+
+def _shaped(array: Any, batch: tuple[int, ...], width: int, dim: int) -> Any:
+    """The packed rows of a result with their axis back where x has it."""
+    if isinstance(array, CudaArray):
+        if dim != len(batch):
+            raise ValueError("dim: results for this array's library have their ranks along the last axis; move that of x there")
+        array.shape = (*batch, width)
+        return array
+    array = array.reshape(*batch, width)
+    return array.movedim(-1, dim) if _is_tensor(array) else sys.modules["cupy"].moveaxis(array, -1, dim)
+
+
+def _read_ranks(kind: str, cols: int, k: Any, lo: Any, hi: Any) -> tuple[int, int, int, int]:
+    """k, lo, hi as integers that the row has, and how many elements come back."""
+    k, lo, hi = operator.index(k), operator.index(lo), operator.index(hi)
+    for name, number in (("lo", lo), ("hi", hi)) if kind == "window" else (("k", k),):
+        if not 0 <= number <= cols:
+            raise ValueError(f"{name}: {number} is not in 0 to {cols}, the elements that are ranked")
+    if kind == "window" and hi < lo:
+        raise ValueError(f"hi: {hi} is less than lo, {lo}")
+    return k, lo, hi, hi - lo if kind == "window" else k
+
+
+def _select(x: Any, kind: str, descending: bool, axes: int, *, k: Any = 0, lo: Any = 0, hi: Any = 0, dim: int | None = -1,
+            sorted: Any = True, nan: Any = "greatest", lengths: Any = None, device: str | None = None, out: Any = None,
+            explains: bool = False) -> Any:
+    """What spiraltorch.topk and its like answer for an array on a GPU; NotImplemented: the engine has no such device."""
+    if not _is_available(_device_of(x)):
+        return NotImplemented
+    seen = _see(x, "x")
+    dims = len(seen.shape)
+    if device not in (None, "auto", seen.device):
+        raise ValueError(f"device: x lies on {seen.device}, and is ranked there; leave it out")
+    if out is not None:
+        raise ValueError("out: results on a device are new arrays; take those that come back")
+    if axes and dims != axes:
+        raise ValueError(f"x: has {dims} axes; this function takes {axes}, rows and columns")
+    every = list(zip(seen.shape, seen.strides, strict=True))
+    batch: tuple[int, ...] = ()
+    if dim is None:
+        joined = _joined(every)
+        if len(joined) > 1 and 0 not in seen.shape:
+            raise ValueError("dim: None takes all elements as one row, and those of x are not in one stride; give a copy of it")
+        place, row, others = 0, (math.prod(seen.shape), joined[0][1]), every[:0]
+    else:
+        if not -dims <= dim < dims:
+            raise ValueError(f"dim: {dim} is no axis of x, which has {dims}")
+        place = dim % dims
+        row, others = every[place], every[:place] + every[place + 1:]
+        batch = seen.shape[:place] + seen.shape[place + 1:]
+    k, lo, hi, width = _read_ranks(kind, row[0], k, lo, hi)
+    lengths = None if lengths is None else _lengths_of(x, seen, lengths, batch)
+    asked = (_KINDS[kind], k, lo, hi, bool(descending), bool(sorted), nan)
+    joined = _joined(others)
+    if explains:
+        plan = (seen.device, asked[0], seen.dtype, joined[-1][0], row[0], joined[-1][1], row[1] if row[0] > 1 else 1, *asked[1:])
+        return _engine._gpu_explain(plan, math.prod(count for count, _ in joined))
+    values, indices = _rank(asked, x, seen, joined, row, width, lengths)
+    return st.TopK(_shaped(values, batch, width, place), _shaped(indices, batch, width, place))
+
+
+def _explain(*given: Any, **words: Any) -> Any:
+    """What spiraltorch.explain puts in words, of an array on a GPU."""
+    return _select(*given, explains=True, **words)

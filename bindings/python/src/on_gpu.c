@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* on_gpu.c - a plan is prepared once, which compiles its kernels, and then put on a caller's stream as often as wanted. */
+#include "on_gpu.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "arguments.h"
+#include "arrays.h"
+#include "dlpack.h"
+#include "explaining.h"
+#include "spiraltorch/gpu.h"
+
+static const char capsule_name[] = "spiraltorch.prepared", memory_name[] = "spiraltorch.memory";
+
+PyObject *st_py_answer_on_gpu(PyObject *(*answer)(const void *asked), const void *asked) {
+    PyObject *type, *value, *trace;
+    PyErr_Fetch(&type, &value, &trace);
+    PyObject *result = answer(asked);
+    if (result == Py_NotImplemented) {
+        Py_DECREF(result);
+        PyErr_Restore(type, value, trace);
+        return NULL;
+    }
+    Py_XDECREF(type);
+    Py_XDECREF(value);
+    Py_XDECREF(trace);
+    return result;
+}
+
+static void drop_memory(PyObject *capsule) { st_memory_destroy(PyCapsule_GetPointer(capsule, memory_name)); }
+
+/* (device, bytes, data or None) -> (capsule, address) */
+PyObject *st_py_gpu_memory(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    const char *device, *data;
+    unsigned long long bytes;
+    Py_ssize_t length;
+    if (!PyArg_ParseTuple(arguments, "sKz#", &device, &bytes, &data, &length)) return NULL;
+    st_py_context *context = st_py_context_enter(state);
+    if (context == NULL) return NULL;
+    st_memory *memory = NULL;
+    st_status status = st_memory_create(st_py_context_engine(context), device, bytes, &memory);
+    if (status == ST_OK && data != NULL) status = st_memory_upload(memory, 0, data, (uint64_t)length);
+    if (status != ST_OK) st_py_raise(state, status);
+    const int is_left = st_py_context_leave(context) == 0;
+    PyObject *capsule = status == ST_OK && is_left ? PyCapsule_New(memory, memory_name, drop_memory) : NULL;
+    if (capsule == NULL) {
+        st_memory_destroy(memory);
+        return NULL;
+    }
+    return Py_BuildValue("(NK)", capsule, (unsigned long long)st_gpu_address(memory));
+}
+
+static st_dtype dtype_named(const char *name) {
+    st_dtype dtype = ST_U64;
+    while (dtype > 0 && strcmp(st_py_dtype_name(dtype), name) != 0) dtype--;
+    return dtype;
+}
+
+/* The integers of a tuple; -1 with an exception. */
+static int read_numbers(PyObject *tuple, const char *name, int64_t *numbers) {
+    for (Py_ssize_t i = 0; i < PyTuple_Size(tuple); i++)
+        if (st_py_read_integer(PyTuple_GetItem(tuple, i), name, &numbers[i]) < 0) return -1;
+    return 0;
+}
+
+typedef struct exported {
+    st_dl_managed managed;
+    int64_t shape[ST_PY_MOST_DIMS], strides[ST_PY_MOST_DIMS];
+} exported;
+
+/* On any thread of the taker's. */
+static void delete_exported(st_dl_managed *self) {
+    if (Py_IsInitialized()) {
+        const PyGILState_STATE before = PyGILState_Ensure();
+        Py_DECREF((PyObject *)self->manager);
+        PyGILState_Release(before);
+    }
+    free(self);
+}
+
+/* (owner, address, device as DLPack has it, dtype, shape) -> a capsule that keeps the owner */
+PyObject *st_py_gpu_export(PyObject *module, PyObject *arguments) {
+    PyObject *owner, *shape;
+    unsigned long long address;
+    int type, id;
+    const char *dtype;
+    (void)module;
+    if (!PyArg_ParseTuple(arguments, "OK(ii)sO!", &owner, &address, &type, &id, &dtype, &PyTuple_Type, &shape)) return NULL;
+    if (PyTuple_Size(shape) > ST_PY_MOST_DIMS) return PyErr_Format(PyExc_BufferError, "it has over %d axes", ST_PY_MOST_DIMS);
+    const int32_t dims = (int32_t)PyTuple_Size(shape);
+    exported *made = calloc(1, sizeof *made);
+    if (made == NULL) return PyErr_NoMemory();
+    PyObject *capsule = read_numbers(shape, "shape", made->shape) < 0 ? NULL : PyCapsule_New(made, "dltensor", st_dl_drop_capsule);
+    if (capsule == NULL) {
+        free(made);
+        return NULL;
+    }
+    st_py_packed_strides(dims, made->shape, made->strides);
+    made->managed = (st_dl_managed){st_dl_tensor_of(dtype_named(dtype), dims, made->shape, made->strides, (char *)(uintptr_t)address),
+                                    Py_NewRef(owner), delete_exported};
+    made->managed.tensor.device.type = type;
+    made->managed.tensor.device.id = id;
+    return capsule;
+}
+
+/* What a capsule holds. */
+typedef struct prepared {
+    st_py_context *context;
+    st_plan plan;
+    st_gpu_prepared *ready; /* NULL with the NaN rule `error`, whose answer is waited for */
+    st_gpu_merge *merge;    /* in place of a plan */
+    char device[32];
+} prepared;
+
+static void drop(prepared *made) {
+    if (!st_py_context_is_gone(made->context)) { /* else they are the parent's */
+        st_gpu_prepared_destroy(made->ready);
+        st_gpu_merge_destroy(made->merge);
+    }
+    if (st_py_context_leave(made->context) < 0) PyErr_Clear();
+    PyMem_Free(made);
+}
+
+static void drop_capsule(PyObject *capsule) {
+    PyObject *type, *value, *trace;
+    PyErr_Fetch(&type, &value, &trace);
+    drop(PyCapsule_GetPointer(capsule, capsule_name));
+    PyErr_Restore(type, value, trace);
+}
+
+static st_status prepare(prepared *made, const st_rank_request *request, uint64_t *scratch_bytes) {
+    st_context *engine = st_py_context_engine(made->context);
+    const st_status status = st_plan_request(engine, request, made->device, NULL, &made->plan);
+    if (status != ST_OK || request->nan_rule == ST_NAN_ERROR) return status;
+    return st_gpu_prepare(engine, &made->plan, &made->ready, scratch_bytes);
+}
+
+/* (device, kind, dtype, rows, cols, row_stride, col_stride, k, lo, hi, descending, sorted, nan); -1 with an exception. */
+static int read_request(PyObject *arguments, const char **device, st_rank_request *request) {
+    long long rows, cols, row_stride, col_stride, k, lo, hi;
+    int kind, is_descending, is_sorted;
+    const char *dtype;
+    PyObject *nan;
+    if (!PyArg_ParseTuple(arguments, "sisLLLLLLLppO", device, &kind, &dtype, &rows, &cols, &row_stride, &col_stride, &k, &lo, &hi,
+                          &is_descending, &is_sorted, &nan))
+        return -1;
+    st_rank_request_init(request, kind, rows, cols, k);
+    request->dtype = dtype_named(dtype);
+    request->row_stride = row_stride;
+    request->col_stride = col_stride;
+    request->lo = lo;
+    request->hi = hi;
+    request->descending = is_descending;
+    request->order = is_sorted ? ST_SORTED : ST_UNSORTED;
+    request->index_dtype = ST_I64;
+    return st_py_read_word(nan, "nan", st_py_nan_words, &request->nan_rule);
+}
+
+/* What read_request takes, of one call and its rows in all -> what explaining.h says of it. */
+PyObject *st_py_gpu_explain(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    const char *device;
+    st_rank_request request;
+    PyObject *asked;
+    long long rows;
+    if (!PyArg_ParseTuple(arguments, "O!L", &PyTuple_Type, &asked, &rows) || read_request(asked, &device, &request) < 0) return NULL;
+    st_py_context *context = st_py_context_enter(state);
+    if (context == NULL) return NULL;
+    PyObject *found = st_py_explain_rows(state, st_py_context_engine(context), &request, device, rows, NULL);
+    if (st_py_context_leave(context) < 0) Py_CLEAR(found);
+    return found;
+}
+
+/* NULL with an exception. */
+static prepared *begin(st_py_state *state, const char *device) {
+    prepared *made = PyMem_Calloc(1, sizeof *made);
+    if (made == NULL) return (prepared *)PyErr_NoMemory();
+    made->context = st_py_context_enter(state);
+    strncpy(made->device, device, sizeof made->device - 1);
+    if (made->context != NULL) return made;
+    PyMem_Free(made);
+    return NULL;
+}
+
+static PyObject *hand_over(st_py_state *state, prepared *made, st_status status) {
+    PyObject *capsule = status == ST_OK ? PyCapsule_New(made, capsule_name, drop_capsule) : st_py_raise(state, status);
+    if (capsule == NULL) drop(made);
+    return capsule;
+}
+
+/* What read_request takes -> (capsule, bytes of scratch) */
+PyObject *st_py_gpu_prepare(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    const char *device;
+    st_rank_request request;
+    prepared *made = read_request(arguments, &device, &request) < 0 ? NULL : begin(state, device);
+    if (made == NULL) return NULL;
+    uint64_t scratch_bytes = 0;
+    PyThreadState *thread = PyEval_SaveThread(); /* compiling takes seconds */
+    const st_status status = prepare(made, &request, &scratch_bytes);
+    PyEval_RestoreThread(thread);
+    PyObject *capsule = hand_over(state, made, status);
+    return capsule == NULL ? NULL : Py_BuildValue("(NK)", capsule, (unsigned long long)scratch_bytes);
+}
+
+/* (device, largest, dtype, index dtype, nan, rows, k, values_block, indices_block, widths, first columns) -> capsule */
+PyObject *st_py_gpu_prepare_merge(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    const char *device, *dtype, *index_dtype;
+    int is_largest;
+    long long rows, k, values_block, indices_block;
+    PyObject *nan, *widths, *firsts;
+    if (!PyArg_ParseTuple(arguments, "spssOLLLLO!O!", &device, &is_largest, &dtype, &index_dtype, &nan, &rows, &k, &values_block,
+                          &indices_block, &PyTuple_Type, &widths, &PyTuple_Type, &firsts))
+        return NULL;
+    const size_t parts = (size_t)PyTuple_Size(widths);
+    int64_t *numbers = PyMem_Calloc(2 * parts + (size_t)PyTuple_Size(firsts), sizeof *numbers);
+    if (numbers == NULL) return PyErr_NoMemory();
+    st_gpu_merge_request request = {.struct_size = sizeof request,
+                                    .kind = is_largest ? ST_TOPK : ST_BOTTOMK,
+                                    .dtype = dtype_named(dtype),
+                                    .index_dtype = dtype_named(index_dtype),
+                                    .parts = (int32_t)parts,
+                                    .rows = rows,
+                                    .k = k,
+                                    .widths = numbers,
+                                    .first_columns = numbers + parts,
+                                    .values_block = values_block,
+                                    .indices_block = indices_block};
+    const int is_read = st_py_read_word(nan, "nan", st_py_nan_words, &request.nan_rule) == 0 &&
+                        read_numbers(widths, "widths", numbers) == 0 && read_numbers(firsts, "offsets", numbers + parts) == 0;
+    prepared *made = is_read ? begin(state, device) : NULL;
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = made != NULL ? st_gpu_prepare_merge(st_py_context_engine(made->context), device, &request, &made->merge) : ST_OK;
+    PyEval_RestoreThread(thread);
+    PyMem_Free(numbers);
+    return made != NULL ? hand_over(state, made, status) : NULL;
+}
+
+/*
+ * What is given for an array, (memory, bytes, offset), as a place: memory is an address, or what _gpu_memory made. bytes 0: there is none.
+ * *wrapped is to be destroyed behind the run.
+ */
+static st_status place(const prepared *made, PyObject *given, st_memory_place *target, st_memory **wrapped) {
+    unsigned long long bytes, offset;
+    PyObject *memory;
+    if (!PyArg_ParseTuple(given, "OKK", &memory, &bytes, &offset)) return ST_E_ARGUMENT;
+    *target = (st_memory_place){NULL, offset};
+    if (bytes == 0) return ST_OK;
+    if (PyCapsule_IsValid(memory, memory_name)) {
+        target->memory = PyCapsule_GetPointer(memory, memory_name);
+        return ST_OK;
+    }
+    const unsigned long long address = PyLong_AsUnsignedLongLong(memory);
+    if (PyErr_Occurred()) return ST_E_ARGUMENT;
+    const st_status status = st_gpu_wrap(st_py_context_engine(made->context), made->device, (void *)(uintptr_t)address, bytes, wrapped);
+    target->memory = *wrapped;
+    return status;
+}
+
+/*
+ * (capsule, stream, input, lengths, values, indices, scratch); a merge has the parts' values and indices for the first two. Waits for
+ * nothing but the answer of the NaN rule `error`.
+ */
+PyObject *st_py_gpu_run(PyObject *module, PyObject *arguments) {
+    enum { INPUT, LENGTHS, VALUES, INDICES, SCRATCH, PLACES };
+    PyObject *capsule, *given[PLACES];
+    unsigned long long stream;
+    if (!PyArg_ParseTuple(arguments, "OKO!O!O!O!O!", &capsule, &stream, &PyTuple_Type, &given[INPUT], &PyTuple_Type, &given[LENGTHS],
+                          &PyTuple_Type, &given[VALUES], &PyTuple_Type, &given[INDICES], &PyTuple_Type, &given[SCRATCH]))
+        return NULL;
+    const prepared *made = PyCapsule_GetPointer(capsule, capsule_name);
+    if (made == NULL) return NULL;
+    st_memory_place places[PLACES] = {{NULL, 0}};
+    st_memory *wrapped[PLACES] = {NULL};
+    st_status status = ST_OK;
+    for (int i = 0; i < PLACES && status == ST_OK; i++) status = place(made, given[i], &places[i], &wrapped[i]);
+    if (status == ST_OK && made->merge != NULL) {
+        const st_gpu_merge_buffers buffers = {sizeof buffers, places[INPUT], places[LENGTHS], places[VALUES], places[INDICES]};
+        PyThreadState *thread = PyEval_SaveThread();
+        status = st_gpu_run_merge(made->merge, &buffers, (void *)(uintptr_t)stream);
+        PyEval_RestoreThread(thread);
+    } else if (status == ST_OK) {
+        const st_memory_buffers buffers = {.struct_size = sizeof buffers,
+                                           .input = places[INPUT],
+                                           .lengths = places[LENGTHS],
+                                           .values = places[VALUES],
+                                           .indices = places[INDICES]};
+        void *const there = (void *)(uintptr_t)stream;
+        Py_BEGIN_ALLOW_THREADS status = made->ready != NULL
+                                            ? st_gpu_run_prepared(made->ready, &buffers, &places[SCRATCH], there)
+                                            : st_gpu_rank_on(st_py_context_engine(made->context), &made->plan, &buffers, there);
+        Py_END_ALLOW_THREADS
+    }
+    for (int i = 0; i < PLACES; i++) st_memory_destroy(wrapped[i]);
+    if (PyErr_Occurred()) return NULL;
+    if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
+    Py_RETURN_NONE;
+}
