@@ -27,6 +27,8 @@ extern "C" {
  * device: an id, or NULL for the device that the pointer belongs to. st_memory_destroy forgets the pointer and frees nothing of the caller's, who keeps
  * the memory until all that was begun on it has ended. ST_E_ARGUMENT: a NULL, host memory, another device's, of a CUDA context that the
  * program made for itself, or beyond the end of what was allocated; ST_E_DEVICE; ST_E_MEMORY. Thread-safe.
+ *
+ * Kernels touch whole words of 4 bytes, also where elements are smaller. Drivers allocate in multiples of 256.
  */
 ST_API st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory);
 
@@ -70,7 +72,8 @@ ST_API st_status st_gpu_rank_on(st_context *context, const st_plan *plan, const 
 
 /*
  * Selections of the parts of rows, as an all-gather leaves them on one device: a block of values for each part, one behind the other, and
- * likewise of indices. A block has `rows` rows of the part's width. A negative index is a missing place.
+ * likewise of indices. A block has `rows` rows of the part's width. A negative index is a missing place; others, and first
+ * columns, are below 2^62.
  */
 typedef struct st_gpu_merge_request {
     uint32_t struct_size;         /* sizeof(st_gpu_merge_request) */

@@ -80,7 +80,7 @@ struct ShortRow : Kernel {
 extern "C" __global__ void __launch_bounds__(WG)
     st_main(const u32 *__restrict__ input, const __grid_constant__ Numbers numbers, const u32 *__restrict__ lists, u32 *__restrict__ values,
             u32 *__restrict__ indices, u32 *__restrict__ scratch, u32 *__restrict__ state) {
-    __shared__ Key keys[WG * HELD];
+    __shared__ array<Key, WG * HELD> keys; // GCC would initialise a plain array of pairs when it is first reached
     __shared__ u32 places[WG * HELD];
     ShortRow row{{input, numbers, lists, values, indices, scratch, state}};
     const u32 warp = threadIdx.x / LANES, number = row.group_number({blockIdx.x, blockIdx.y, 0u}) * PARTS + warp;
@@ -88,7 +88,7 @@ extern "C" __global__ void __launch_bounds__(WG)
     row.lane = threadIdx.x % LANES;
     const Part part = row.part_numbered(number);
     row.wanted = min(part.hi, part.count);
-    if (row.wanted > 0u) row.serve(part, keys + warp * LANES * HELD, places + warp * LANES * HELD);
+    if (row.wanted > 0u) row.serve(part, keys.at + warp * LANES * HELD, places + warp * LANES * HELD);
     for (u32 place = row.wanted + row.lane; place < numbers.width; place += LANES) row.output_nothing(part, place);
     row.report_reads();
 }

@@ -48,8 +48,8 @@ static st_status check_request(const st_gpu_merge_request *request) {
         status = check_number("one of widths", request->widths[i]);
         if (request->row_stride != 0 && request->row_stride < request->widths[i])
             return st_fail(ST_E_ARGUMENT, "row_stride is less than widths[%d]", i);
-        if (request->first_columns != NULL && request->first_columns[i] < 0)
-            return st_fail(ST_E_ARGUMENT, "first_columns[%d] is negative", i);
+        if (request->first_columns != NULL && (uint64_t)request->first_columns[i] >> 62 != 0)
+            return st_fail(ST_E_ARGUMENT, "first_columns[%d] is not in 0 to 2^62 - 1", i);
     }
     return status;
 }

@@ -220,6 +220,8 @@ def test_merging_parts_that_lie_apart(driver, largest):
     there = [(There(driver, values), There(driver, indices.astype("i4" if i % 2 else "i8"))) for i, (values, indices) in enumerate(parts)]
     for k in (5, 0, 20):
         check(driver, st.merge(there, k, largest, offsets=edges[:-1]), st.merge(parts, k, largest, offsets=edges[:-1]))
+    cut = [tuple(each[..., :3] for each in st.topk(x[..., :9].copy(), 5))] * 2  # as from an all-gather of narrower parts
+    check(driver, st.merge([[There(driver, each) for each in pair] for pair in cut], 4, offsets=[0, 9]), st.merge(cut, 4, offsets=[0, 9]))
     check(driver, st.merge(there[:1], 2, largest), st.merge(parts[:1], 2, largest))
     with pytest.raises(st.Error, match="is NaN"):
         st.merge([(There(driver, x), There(driver, x.argsort()))], 2, nan="error")

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Arrays that say that they lie with Metal: MLX's are the host's as well, and PyTorch's are not."""
+import types
+
 import numpy
 import pytest
 from dlpack_objects import Exporter
@@ -32,3 +34,11 @@ def test_a_buffer_of_metal_is_refused():
     for exporter in (None, liar):
         with pytest.raises(Exception, match=r"mps:0.*x\.cpu\(\)"):
             st.topk(OnMetal(exporter), 1)
+
+
+def test_doubles_of_mlx_stay_doubles(monkeypatch):
+    """Its from_dlpack rounds them, and its constructor does not where it is given the dtype."""
+    mlx = types.ModuleType("mlx.core")
+    mlx.float64, mlx.array, mlx.from_dlpack = numpy.float64, numpy.array, lambda x: numpy.float32(x) if x.dtype == "float64" else x
+    monkeypatch.setattr(OnMetal, "__array_namespace__", lambda self: mlx, raising=False)
+    assert st.topk(OnMetal(Exporter(numpy.array([1.0, 2**40 + 1]), True)), 1).values.tolist() == [2**40 + 1]

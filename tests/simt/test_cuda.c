@@ -333,6 +333,14 @@ static void test_short_rows(void **state) {
     assert_int_equal(plan.choice.wg, 32);
     assert_fine(st_execute_rank(context, &plan, &buffers));
     assert_memory_equal(indices, want, sizeof want);
+    double wide[ROWS * COLS], wide_values[ROWS * K]; /* whose keys are pairs of words */
+    for (int i = 0; i < ROWS * COLS; i++) wide[i] = input[i];
+    plan.request.dtype = ST_F64;
+    const st_rank_buffers of_doubles = {.struct_size = sizeof buffers, .input = wide, .indices = indices, .values = wide_values};
+    const st_rank_request doubles = plan.request;
+    assert_fine(st_plan_with_choice(context, &doubles, device, &choice, &plan));
+    assert_fine(st_execute_rank(context, &plan, &of_doubles));
+    assert_memory_equal(indices, want, sizeof want);
     st_context_destroy(context);
 }
 

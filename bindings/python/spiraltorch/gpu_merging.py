@@ -10,7 +10,7 @@ import spiraltorch as st
 
 from . import _engine
 from .on_cuda import _SIZES, CudaArray
-from .on_gpu import _Seen, _Used, _device_of, _is_available, _is_packed, _is_tensor, _kept, _lies_there, _make, _place_of, _see, _wait
+from .on_gpu import _device_of, _is_available, _is_packed, _is_tensor, _joined, _kept, _lies_there, _make, _place_of, _see, _Seen, _Used, _wait
 
 
 class _Blocks(NamedTuple):
@@ -19,6 +19,21 @@ class _Blocks(NamedTuple):
     memory: Any
     size: int
     step: int
+    row_stride: int = 0
+
+
+def _row_stride(seen: _Seen) -> int | None:
+    """0: rows are packed; None: no one stride leads through them."""
+    if _is_packed(seen):
+        return 0
+    rows = _joined(list(zip(seen.shape[:-1], seen.strides[:-1], strict=True)))
+    return rows[0][1] if len(rows) == 1 and rows[0][1] >= seen.shape[-1] and (seen.shape[-1] == 1 or seen.strides[-1] == 1) else None
+
+
+def _bytes_of(seen: _Seen) -> int:
+    """From its first element to its last."""
+    reach = sum((count - 1) * stride for count, stride in zip(seen.shape, seen.strides, strict=True))
+    return 0 if 0 in seen.shape else _SIZES[seen.dtype] * (reach + 1)
 
 
 def _read(parts: list[Any], offsets: Any) -> tuple[list[tuple[Any, Any]], list[tuple[_Seen, _Seen]], tuple[int, ...]]:
@@ -26,34 +41,40 @@ def _read(parts: list[Any], offsets: Any) -> tuple[list[tuple[Any, Any]], list[t
     for number, pair in enumerate(parts):
         if not isinstance(pair, (tuple, list)) or len(pair) != 2:
             raise TypeError(f"parts: number {number} is no pair (values, indices), but {type(pair)}")
-        if not all(_lies_there(each) and _device_of(each) == _device_of(parts[0][0]) for each in pair):
-            raise ValueError(f"parts[{number}]: is not on {_device_of(parts[0][0])}, as parts[0][0] is; bring all to one device")
+        for which, each in enumerate(pair):
+            if not _lies_there(each) or _device_of(each) != _device_of(parts[0][0]):
+                raise ValueError(f"parts[{number}][{which}]: is not where parts[0][0] is, {_device_of(parts[0][0])}; bring all to one device")
         values, indices = (each.contiguous() if _is_tensor(each) else each for each in pair)
         arrays.append((values, indices))
         seen.append((_see(values, f"parts[{number}][0]"), _see(indices, f"parts[{number}][1]")))
         one, other, first = *seen[-1], seen[0][0]
-        if not one.shape or one.shape != other.shape or one.shape[:-1] != first.shape[:-1]:
+        if not one.shape:
+            raise ValueError(f"parts[{number}]: is a single element; parts lie along the last axis")
+        if one.shape != other.shape or one.shape[:-1] != first.shape[:-1]:
             raise ValueError(f"parts[{number}]: values and indices have one shape, and all parts the same but for the last axis")
         if one.dtype != first.dtype or other.dtype not in ("int32", "int64"):
             raise TypeError(f"parts[{number}]: has {one.dtype} and {other.dtype}; give {first.dtype}, and int64 or int32")
-        if not _is_packed(one) or not _is_packed(other):
-            raise ValueError(f"parts[{number}]: on a GPU parts are in C order; give copies")
-    firsts = (0,) * len(parts) if offsets is None else tuple(map(operator.index, offsets))
-    if len(firsts) != len(parts) or not all(0 <= first < 2**63 for first in firsts):
-        raise ValueError(f"offsets: give one for each of {len(parts)} parts, from 0 on")
+        if _row_stride(one) is None or _row_stride(one) != _row_stride(other):
+            raise ValueError(f"parts[{number}]: on a GPU values and indices are in C order, or cut alike from such rows; give copies")
+    try:
+        firsts = (0,) * len(parts) if offsets is None else tuple(map(operator.index, offsets))
+    except TypeError as error:
+        raise TypeError(f"offsets: {error}") from None
+    if len(firsts) != len(parts) or not all(0 <= first < 2**62 for first in firsts):
+        raise ValueError(f"offsets: give one for each of {len(parts)} parts, from 0 to 2**62 - 1")
     return arrays, seen, firsts
 
 
 def _as_gathered(arrays: list[Any], seen: list[_Seen]) -> _Blocks | None:
     """Views of one array at equal distances are merged as they lie."""
-    size, last = _SIZES[seen[0].dtype], seen[-1].address + _SIZES[seen[-1].dtype] * math.prod(seen[-1].shape)
+    size, last = _SIZES[seen[0].dtype], seen[-1].address + _bytes_of(seen[-1])
     if len(seen) == 1:
-        return _Blocks(_place_of(arrays[0]), last - seen[0].address, 0)
+        return _Blocks(_place_of(arrays[0]), last - seen[0].address, 0, _row_stride(seen[0]) or 0)
     bases = [getattr(each, "_base", getattr(each, "base", None)) for each in arrays]
     distance = seen[1].address - seen[0].address
     fits = all(base is not None and base is bases[0] for base in bases) and distance % size == 0 and all(
-        each.address == seen[0].address + number * distance and each.dtype == seen[0].dtype and 0 < size * math.prod(each.shape) <= distance
-        for number, each in enumerate(seen))
+        each.address == seen[0].address + number * distance and each.dtype == seen[0].dtype and 0 < _bytes_of(each) <= distance
+        and _is_packed(each) for number, each in enumerate(seen))
     return _Blocks(seen[0].address, last - seen[0].address, distance // size) if fits else None
 
 
@@ -80,7 +101,7 @@ def _merge(parts: list[Any], k: int, largest: bool, is_sorted: bool, nan: Any, o
         return made[-2], made[-1]
 
     def launch(blocks: list[Any], index_dtype: str, of: tuple[tuple[int, ...], ...], to: tuple[Any, Any], width: int, at: int) -> None:
-        asked = (first.device, largest, first.dtype, index_dtype, nan, rows, width, blocks[0].step, blocks[1].step, *of)
+        asked = (first.device, largest, first.dtype, index_dtype, nan, rows, width, blocks[0].row_stride, blocks[0].step, blocks[1].step, *of)
         before, after = at * rows * width, (at + 1) * rows * width
         _engine._gpu_run(_kept(_engine._gpu_prepare_merge, *asked), first.stream, *((each.memory, each.size, 0) for each in blocks),
                          (_place_of(to[0]), after * size, before * size), (_place_of(to[1]), after * 8, before * 8), (0, 0, 0))

@@ -117,10 +117,10 @@ def _see_interface(x: Any, name: str) -> _Seen:
     return _Seen(interface["data"][0], _device_of(x), _handle(interface.get("stream")), dtype, shape, strides)
 
 
-def _see_dlpack(x: Any) -> _Seen:
+def _see_dlpack(x: Any, name: str) -> _Seen:
     """DLPack calls the default stream 1 for CUDA, and 0 for ROCm, where CuPy has no other interface."""
     device, stream = _device_of(x), _cupys_stream(x).ptr if _is_cupy(x) else 0
-    address, dtype, shape, strides, holder = _engine._gpu_dlpack(x, stream or int(device.startswith("cuda")))
+    address, dtype, shape, strides, holder = _engine._gpu_dlpack(x, stream or int(device.startswith("cuda")), name)
     return _Seen(address, device, stream, dtype, shape, strides, holder)
 
 
@@ -132,7 +132,7 @@ def _see(x: Any, name: str) -> _Seen:
     elif hasattr(x, "__cuda_array_interface__"):
         seen = _see_interface(x, name)
     else:
-        seen = _see_dlpack(x)
+        seen = _see_dlpack(x, name)
     if seen.dtype not in _SIZES:
         raise TypeError(f"{name}: elements of {seen.dtype} cannot be ranked; give float16, bfloat16, float32, float64, or an integer")
     return seen

@@ -68,7 +68,7 @@ int st_py_refuse_dtype(const char *name, PyObject *dtype) {
 }
 
 int st_py_refuse_device(const st_py_state *state, const char *name, const char *device, const char *fix) {
-    PyObject *text = PyUnicode_FromFormat("%s: lies on %s, and no backend here can run there; device= says where plans run, not where data "
+    PyObject *text = PyUnicode_FromFormat("%s: lies on %s, where this call cannot run; device= says where plans run, not where data "
                                           "lies, and nothing is copied unasked: %s", name, device, fix);
     const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
     if (message != NULL) st_py_raise_error(state, ST_E_DEVICE, message, NULL);
@@ -209,11 +209,28 @@ static PyObject *namespace_of(const st_py_state *state, PyObject *x) {
     return found;
 }
 
+/* MLX's from_dlpack rounds doubles to floats, and says nothing. NULL without an exception: this is another library, or another dtype. */
+static PyObject *as_doubles_of_mlx(PyObject *library, PyObject *made) {
+    const char *name = PyModule_Check(library) ? PyModule_GetName(library) : "";
+    if (name == NULL || strcmp(name, "mlx.core") != 0) return NULL;
+    PyObject *own = PyObject_GetAttrString(made, "dtype");
+    PyObject *doubles = own != NULL && PyUnicode_CompareWithASCIIString(own, "float64") == 0 ? PyObject_GetAttrString(library, "float64") : NULL;
+    PyObject *given = doubles == NULL ? NULL : PyObject_CallMethod(library, "array", "OO", made, doubles);
+    Py_XDECREF(doubles);
+    Py_XDECREF(own);
+    return given;
+}
+
 /* Where the library of x takes no DLPack, the array stays one of ours. */
 static PyObject *hand_over(const st_py_state *state, PyObject *x, PyObject *made) {
     PyObject *library = namespace_of(state, x);
-    PyObject *take = library == NULL ? NULL : PyObject_GetAttr(library, ST_PY_INTERNED(state, from_dlpack));
+    PyObject *doubles = library == NULL ? NULL : as_doubles_of_mlx(library, made);
+    PyObject *take = library == NULL || doubles != NULL || PyErr_Occurred() ? NULL : PyObject_GetAttr(library, ST_PY_INTERNED(state, from_dlpack));
     Py_XDECREF(library);
+    if (doubles != NULL) {
+        Py_DECREF(made);
+        return doubles;
+    }
     if (take == NULL && (PyErr_Occurred() == NULL || PyErr_ExceptionMatches(PyExc_AttributeError))) {
         PyErr_Clear();
         return made;

@@ -216,25 +216,26 @@ static PyObject *numbers_of(const int64_t *numbers, const st_dl_tensor *tensor) 
     return tuple;
 }
 
-/* (x, stream as DLPack numbers it) -> (address, dtype, shape, strides, what holds the memory): ready on that stream. */
+/* (x, stream as DLPack numbers it, name) -> (address, dtype, shape, strides, what holds the memory): ready on that stream. */
 PyObject *st_py_gpu_dlpack(PyObject *module, PyObject *arguments) {
     const st_py_state *state = st_py_state_of(module);
     PyObject *object, *stream;
-    if (!PyArg_ParseTuple(arguments, "OO", &object, &stream)) return NULL;
+    const char *name;
+    if (!PyArg_ParseTuple(arguments, "OOs", &object, &stream, &name)) return NULL;
     PyObject *make = PyObject_GetAttr(object, ST_PY_INTERNED(state, __dlpack__)), *none = PyTuple_New(0), *words = Py_BuildValue("{s:O}", "stream", stream);
     PyObject *capsule = make == NULL || none == NULL || words == NULL ? NULL : PyObject_Call(make, none, words);
     Py_XDECREF(words);
     Py_XDECREF(none);
     Py_XDECREF(make);
-    PyObject *holder = capsule == NULL ? NULL : take_over(capsule, "x"), *result = NULL;
+    PyObject *holder = capsule == NULL ? NULL : take_over(capsule, name), *result = NULL;
     Py_XDECREF(capsule);
     if (holder == NULL) return NULL;
     void *managed = PyCapsule_GetPointer(holder, PyCapsule_GetName(holder));
     const st_dl_tensor *tensor = PyCapsule_GetName(holder) == used_versioned_name ? &((st_dl_versioned *)managed)->tensor : &((st_dl_managed *)managed)->tensor;
     if (tensor->dims < 0 || tensor->dims > ST_PY_MOST_DIMS) {
-        PyErr_Format(PyExc_ValueError, "x: has %d axes; at most %d are ranked", tensor->dims, ST_PY_MOST_DIMS);
+        PyErr_Format(PyExc_ValueError, "%s: has %d axes; at most %d are ranked", name, tensor->dims, ST_PY_MOST_DIMS);
     } else if (st_dl_dtype_of(tensor) == 0) {
-        refuse_element("x", tensor);
+        refuse_element(name, tensor);
     } else {
         PyObject *shape = numbers_of(tensor->shape, tensor), *strides = shape == NULL ? NULL : numbers_of(tensor->strides, tensor);
         if (strides != NULL)

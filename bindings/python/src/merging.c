@@ -104,7 +104,7 @@ static int read_parts(st_py_state *state, merging *made, PyObject *pairs) {
 /* Where each part begins. */
 static int read_offsets(merging *made, PyObject *given) {
     if (given == NULL || given == Py_None) return 0;
-    PyObject *offsets = PySequence_List(given);
+    PyObject *offsets = PyLong_Check(given) ? PyErr_Format(PyExc_TypeError, "offsets: give one for each part") : PySequence_List(given);
     const Py_ssize_t count = offsets == NULL ? -1 : PyList_Size(offsets);
     int failed = count < 0;
     if (!failed && count != made->request.parts) {

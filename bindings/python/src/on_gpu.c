@@ -205,15 +205,15 @@ PyObject *st_py_gpu_prepare(PyObject *module, PyObject *arguments) {
     return capsule == NULL ? NULL : Py_BuildValue("(NK)", capsule, (unsigned long long)scratch_bytes);
 }
 
-/* (device, largest, dtype, index dtype, nan, rows, k, values_block, indices_block, widths, first columns) -> capsule */
+/* (device, largest, dtype, index dtype, nan, rows, k, row_stride, values_block, indices_block, widths, first columns) -> capsule */
 PyObject *st_py_gpu_prepare_merge(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
     const char *device, *dtype, *index_dtype;
     int is_largest;
-    long long rows, k, values_block, indices_block;
+    long long rows, k, row_stride, values_block, indices_block;
     PyObject *nan, *widths, *firsts;
-    if (!PyArg_ParseTuple(arguments, "spssOLLLLO!O!", &device, &is_largest, &dtype, &index_dtype, &nan, &rows, &k, &values_block,
-                          &indices_block, &PyTuple_Type, &widths, &PyTuple_Type, &firsts))
+    if (!PyArg_ParseTuple(arguments, "spssOLLLLLO!O!", &device, &is_largest, &dtype, &index_dtype, &nan, &rows, &k, &row_stride,
+                          &values_block, &indices_block, &PyTuple_Type, &widths, &PyTuple_Type, &firsts))
         return NULL;
     const size_t parts = (size_t)PyTuple_Size(widths);
     int64_t *numbers = PyMem_Calloc(2 * parts + (size_t)PyTuple_Size(firsts), sizeof *numbers);
@@ -227,6 +227,7 @@ PyObject *st_py_gpu_prepare_merge(PyObject *module, PyObject *arguments) {
                                     .k = k,
                                     .widths = numbers,
                                     .first_columns = numbers + parts,
+                                    .row_stride = row_stride,
                                     .values_block = values_block,
                                     .indices_block = indices_block};
     const int is_read = st_py_read_word(nan, "nan", st_py_nan_words, &request.nan_rule) == 0 &&
