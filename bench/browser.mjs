@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// browser.mjs - topk in Node beside ONNX Runtime Web, TensorFlow.js (WebAssembly), quickselect and a heap in JavaScript, on one thread, the
+// browser.mjs - topk, and then search, in Node beside ONNX Runtime Web, TensorFlow.js (WebAssembly), quickselect and a heap in JavaScript, on one thread, the
 // copies into and out of each module included. Answers are compared first. Medians over 5 turns, in milliseconds of processor time.
 //     node bench/browser.mjs [FOLDER [MODULE]]     FOLDER/node_modules has onnxruntime-web, @tensorflow/tfjs and @tensorflow/tfjs-backend-wasm
 import { createRequire } from 'node:module';
@@ -104,6 +104,31 @@ function byQuickselect(x, rows, cols, k) {
     return { values, indices };
 }
 
+/** The nearest by squared distance, as one would write it: a loop, and a sorted list of the best so far. */
+function byLoop(vectors, rows, cols, queries, k) {
+    const count = queries.length / cols, indices = new Int32Array(count * k), best = new Float64Array(k);
+    for (let query = 0; query < count; query++) {
+        const own = queries.subarray(query * cols, (query + 1) * cols), found = indices.subarray(query * k);
+        best.fill(Infinity);
+        for (let row = 0, at = 0; row < rows; row++) {
+            let sum = 0, place = k - 1;
+            for (let col = 0; col < cols; col++) {
+                const difference = own[col] - vectors[at++];
+                sum += difference * difference;
+            }
+            if (sum >= best[place]) continue;
+            for (; place > 0 && best[place - 1] > sum; place--) {
+                best[place] = best[place - 1];
+                found[place] = found[place - 1];
+            }
+            best[place] = sum;
+            found[place] = row;
+        }
+    }
+    return { indices };
+}
+const searchers = { loop: (...held) => (queries, k) => byLoop(...held, queries, k) };
+
 async function onnx(folder) {
     const ort = createRequire(path.join(folder, 'x.js'))('onnxruntime-web');
     ort.env.wasm.numThreads = 1;
@@ -127,6 +152,10 @@ async function tensorflow(folder) {
     wasm.setWasmPaths(`${path.join(folder, 'node_modules/@tensorflow/tfjs-backend-wasm/dist')}/`);
     await tf.setBackend('wasm');
     await tf.ready();
+    searchers.tensorflow = (vectors, rows, cols) => { // |x|^2 - 2 q x has the order of the squared distances
+        const held = tf.tensor2d(vectors, [rows, cols]), turned = tf.transpose(held), halves = tf.mul(tf.sum(tf.square(held), 1), 0.5);
+        return (queries, k) => ({ indices: tf.tidy(() => tf.topk(tf.sub(tf.matMul(tf.tensor2d(queries, [queries.length / cols, cols]), turned), halves), k).indices.dataSync().slice()) });
+    };
     return async (x, rows, cols, k) => {
         const input = tf.tensor2d(x, [rows, cols]), { values, indices } = tf.topk(input, k), answer = { values: values.dataSync().slice(), indices: indices.dataSync().slice() };
         tf.dispose([input, values, indices]);
@@ -171,3 +200,13 @@ for (const [rows, cols, k] of shapes) {
     console.log([`${rows}x${cols}`, k, ...times.map((value) => value.toPrecision(3)), ratio.toFixed(2)].join('\t'));
 }
 console.log(`geometric mean\t${(product ** (1 / shapes.length)).toFixed(2)}`);
+
+const ROWS = 100000, COLS = 64, K = 10, vectors = Float32Array.from({ length: ROWS * COLS }, Math.random);
+const index = await st.index({ data: vectors, shape: [ROWS, COLS] }), others = Object.values(searchers).map((make) => make(vectors, ROWS, COLS));
+console.log([`queries among ${ROWS}x${COLS}`, 'spiraltorch', ...Object.keys(searchers).map((name) => `${name} / spiraltorch`)].join('\t'));
+for (const count of [1, 100]) {
+    const queries = Float32Array.from({ length: count * COLS }, Math.random), search = () => index.search({ data: queries, shape: [count, COLS] }, K);
+    if (others.some((other) => other(queries, K).indices[0] !== search().indices[0])) throw new Error('the nearest rows differ');
+    const [own, ...times] = await timeAll([search, ...others.map((other) => () => other(queries, K))]);
+    console.log([count, own.toPrecision(3), ...times.map((time) => (time / own).toFixed(2))].join('\t'));
+}

@@ -41,7 +41,9 @@ differing=$(grep -rlE 'ST_(BROWSER|SMALL|JANSSON)\b' src --include='*.c' | sort)
 kernels=$(echo "$library" | grep -E "$fast")
 common=$(echo "$library" | grep -vE "$fast|^($(echo "$differing" | tr ' \n' '||'))\$")
 # Rooms of which a selection on the CPU needs no more than one file: compiled without SIMD, they would only take time.
-large='^src/(embedding|gpu|io|spectral|tensor|zspace|backends/(simt|wgpu))/'
+large='^src/(embedding|gpu|io|spectral|tensor|zspace|backends/(simt|wgpu))/|/(transform_model|gpu_transform)\.c$'
+# Search, for the modules with threads and with all: its portable kernels have WebAssembly's registers of four floats.
+search=$(find src/nearest src/index/index_format.c -name '*.c' | sort | grep -vE '_(avx2|avx512|neon)\.c$')
 # shellcheck disable=SC2089 # zig gets the quotes as they are
 flags="-std=gnu17 -include web/src/lacking.h -ffp-contract=off -DST_VERSION_TEXT=\"$version\""
 # One libc is compiled for all modules. It may have atomics, which shared memory needs, and uses none; our own sources are compiled for each
@@ -65,29 +67,38 @@ jansson_flags='-include web/src/lacking.h -DHAVE_STDINT_H -DHAVE_UNISTD_H -DHAVE
 link() {
     name=$1 all_flags="$flags $2" definition=$3 sources=$4 other_flags=${5:-} others=${6:-}
     left_out='^$'
-    case $definition in *ST_SMALL*) left_out=$large ;; esac
+    case $definition in *ST_SMALL*) left_out=$large sources="$sources web/src/no_transforms.c" ;; esac
+    own_kernels=$(echo "$sources" | tr ' ' '\n' | grep '/filter_kernels_' || true)
+    sources=$(echo "$sources" | tr ' ' '\n' | grep -v '/filter_kernels_')
     say "$name.wasm"
     mkdir -p "$work/named"
     # shellcheck disable=SC2046,SC2086,SC2090 # words on purpose
     "$zig" build-exe --name spiraltorch "-femit-bin=$work/named/$name.wasm" -target wasm32-wasi "-mcpu=$processor" \
         -O ReleaseSmall -fno-strip -lc $linking -I include -I src -I web/src --stack 1048576 -mexec-model=reactor \
         -cflags $all_flags -- $sources web/src/lacking.c web/src/text.c "$work/texts.c" $(echo "$common" | grep -vE "$left_out") \
-        -cflags $all_flags -O3 -fno-slp-vectorize -fno-math-errno -- $(echo "$kernels" | grep -vE "$left_out") \
+        -cflags $all_flags -O3 -fno-slp-vectorize -fno-math-errno -- $(echo "$kernels" | grep -vE "$left_out") $own_kernels \
         -cflags $all_flags $definition -- $differing \
         ${others:+-cflags $other_flags -- $others}
     node tools/strip_wasm.mjs "$work/named/$name.wasm" "$work/$name.wasm"
 }
 
 # pack: the package's folder; the pages, with the package beside them, for any https host; and the archive that npm installs.
+# shellcheck disable=SC2086 # words on purpose
 pack() {
     rm -rf "$package"
     mkdir "$package"
     cp web/src/*.js web/src/*.d.ts web/README.md LICENSE "$work"/*.wasm "$package/"
     sed "s/\"version\": \"[^\"]*\"/\"version\": \"$version\"/" web/package.json >"$package/package.json"
+    # The same source for require() and for a <script> tag, where files are found beside the script.
+    esbuild="$(tools/get_web_peers.sh esbuild)/node_modules/esbuild/bin/esbuild web/src/spiraltorch.js --bundle --log-level=error"
+    node $esbuild --define:import.meta.url=undefined --format=cjs --platform=node "--outfile=$package/spiraltorch.cjs" --supported:dynamic-import=false
+    node $esbuild --define:import.meta.url=undefined --format=iife --global-name=spiraltorch --minify "--outfile=$package/spiraltorch.global.js"
+    cp web/src/spiraltorch.d.ts "$package/spiraltorch.d.cts"
     rm -rf "$work/site"
     mkdir "$work/site"
     cp -r "$package" "$work/site/spiraltorch"
-    cp -r web/index.html web/style.css web/icon.svg web/canvas web/mammals web/tuner "$work/site/"
+    cp -r web/index.html web/style.css web/icon.svg web/canvas web/mammals web/pictures web/tuner "$work/site/"
+    node tools/pack_pictures.mjs "$work/site/pictures/fashion.bin"
     archive=$work/spiraltorch-$version.tgz
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$(git log -1 --format=%ct)" --mode=a+r -czf "$archive" package
     say "$archive: $(wc -c <"$archive") bytes"
@@ -95,7 +106,7 @@ pack() {
 
 [ $# -gt 0 ] || set -- spiraltorch spiraltorch-plain spiraltorch-threads spiraltorch-all
 # spiraltorch selects on the CPU; spiraltorch-plain does so without SIMD, and spiraltorch-threads with threads. spiraltorch-all has the GPU's
-# kernels, pictures and the tuner.
+# kernels, search, pictures and the tuner.
 for module in "$@"; do
     case $module in
     spiraltorch) link "$module" "$simd $alone" "-DST_BROWSER -DST_SMALL" "web/src/selection.c src/spectral/line.c" ;;
@@ -103,11 +114,11 @@ for module in "$@"; do
     spiraltorch-threads)
         # threads.js makes the memory, of this size. threads.c goes first: so its locks are taken, and not those of the libc.
         linking='--import-memory --shared-memory --initial-memory=4194304 --max-memory=4294967296 --export=__stack_pointer'
-        link "$module" "$simd" "-DST_BROWSER -DST_SMALL" "web/src/threads.c web/src/selection.c src/spectral/line.c"
+        link "$module" "$simd" "-DST_BROWSER -DST_SMALL" "web/src/threads.c web/src/selection.c src/spectral/line.c web/src/search.c $search"
         linking=
         ;;
     spiraltorch-all)
-        link "$module" "$simd $alone" "-DST_BROWSER -DST_JANSSON=\"2.14\" -I $jansson" "$(echo web/src/*.c | sed 's/web.src.\(lacking\|text\|threads\).c//g')" \
+        link "$module" "$simd $alone" "-DST_BROWSER -DST_JANSSON=\"2.14\" -I $jansson" "$(echo web/src/*.c | sed 's/web.src.\(lacking\|no_transforms\|text\|threads\).c//g') $search" \
             "$alone $jansson_flags -I $jansson" "$(find "$jansson" -name '*.c' | sort)"
         ;;
     *)

@@ -30,13 +30,14 @@ function checkTable(table) {
     }
 }
 
-function checkPages({ failures, answer, features, rate, moving, still, name, note, table }, gpu) {
+function checkPages({ failures, answer, features, rate, moving, still, name, alike, note, table }, gpu) {
     assert.deepEqual(failures, []);
     assert.match(answer, /^0\.99\d* to 0\.99\d*, in [\d.]+ ms$/);
     assert.match(features, new RegExp(`simd: on .*gpu: ${gpu}`));
     assert.match(rate, /^\d+ frames a second$/);
     assert.deepEqual([moving, still], [true, true]);
-    assert.match(name, /\bmammal$/); // whatever was there, it is a kind of that
+    assert.match(name, /^dog, a kind of canine, a kind of carnivore: 189 kinds$/);
+    assert.match(alike, /^(trousers,){9}trousers$|built without the pictures/);
     assert.match(note, gpu === 'on' ? /^$/ : /^There is no GPU to measure: /);
     checkTable(table);
 }

@@ -14,6 +14,8 @@ test('selections of a typed array', () => {
     assert.deepEqual(st.topk(x, 2), { values: new Float32Array([5, 4]), indices: new Int32Array([4, 2]) });
     assert.deepEqual(st.bottomk(x, 2), { values: new Float32Array([1, 1]), indices: new Int32Array([1, 3]) });
     assert.deepEqual(st.midk(x, 1), { values: new Float32Array([3]), indices: new Int32Array([0]) });
+    assert.deepEqual(st.window(x, 3, Infinity), st.window(x, 3, x.length));
+    assert.equal(st.window(x, 50, 99).indices.length, 0);
     assert.deepEqual(st.window(x, 1, 3), { values: new Float32Array([1, 3]), indices: new Int32Array([3, 0]) });
     assert.deepEqual(st.window(x, 1, 3, { descending: true, indices: BigInt64Array }), { values: new Float32Array([4, 3]), indices: new BigInt64Array([2n, 0n]) });
 });

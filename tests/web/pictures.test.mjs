@@ -51,7 +51,20 @@ test("the mammals end in the native program's places", { skip: program ? false :
     const lines = written.trimEnd().split('\n').map((line) => line.split('\t'));
     assert.deepEqual(lines.map(([name]) => name), names);
     assert.deepEqual(Float32Array.from(lines.flatMap(([, x, y]) => [Number(x), Number(y)])), Float32Array.from(hierarchy.points));
-    const disk = new Disk(200, new Int32Array(names.length).fill(-1), names.indexOf('mammal'));
-    disk.draw(hierarchy.points);
-    assert.equal(disk.nearest(100, 100), names.indexOf('mammal'));
+});
+
+test('no mammal is drawn at the rim, and a chosen tree fills the disk', () => {
+    const { names, pairs } = readPairs(readFileSync(mammals, 'utf8')), hierarchy = new Hierarchy(names.length, pairs), parents = new Int32Array(names.length).fill(-1);
+    while (hierarchy.next());
+    for (let i = pairs.length - 2; i >= 0; i -= 2) parents[pairs[i]] = pairs[i + 1];
+    const disk = new Disk(900, parents, names.indexOf('mammal')), { places } = disk;
+    const away = (node, x, y) => Math.hypot(places[2 * node] - x, places[2 * node + 1] - y);
+    for (const node of [disk.chosen, names.indexOf('dog'), ...Array.from({ length: 19 }, (_, i) => 61 * (i + 1))]) {
+        disk.choose(node);
+        disk.draw(hierarchy.points);
+        assert.ok(names.every((_, each) => away(each, 450, 450) < 446), names[node]);
+        assert.equal(disk.nearest(places[2 * node], places[2 * node + 1]), node);
+        const lonely = disk.tree.filter((one) => disk.tree.every((other) => other === one || away(other, places[2 * one], places[2 * one + 1]) >= 10));
+        assert.ok(2 * lonely.length >= disk.tree.length || disk.tree.length > 300, names[node]); // the four largest have no such room
+    }
 });

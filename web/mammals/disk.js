@@ -1,72 +1,89 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // disk.js - a hierarchy on the Poincare disk, drawn into one buffer of pixels. Nothing is allocated per picture.
+import { distanceOf, drawnRadius, View } from './view.js';
 
 const GROUPS = 10, LEAST_PART = 1 / 60; // of all nodes, for a colour of their own
+/** How strongly what is outside the chosen tree is drawn; and the hyperbolic length of an arc's straight pieces. */
+const FAINT = 0.25, STEP = 0.2;
 const PAPER = Uint8Array.of(22, 24, 31, 255), GREY = [150, 154, 166];
 const COLOURS = [[244, 96, 84], [84, 168, 232], [104, 196, 104], [255, 152, 56], [176, 132, 236], [52, 196, 196], [240, 120, 188], [208, 172, 60],
     [128, 140, 248], [188, 140, 112]];
 
 export class Disk {
+    #x = 0;
+    #y = 0;
+    #strength = 1;
+
     /** @param {Int32Array} parents of each node; -1: none */
     constructor(side, parents, root) {
         this.side = side;
-        this.root = root;
         this.parents = parents;
         this.pixels = new Uint8ClampedArray(side * side * 4);
         this.whole = new Uint32Array(this.pixels.buffer);
         /** Where each node was drawn, in pixels. */
         this.places = new Float32Array(2 * parents.length);
-        this.moved = new Float64Array(2 * parents.length);
+        this.view = new View(parents.length);
         const { order, sizes } = sizesOf(parents);
+        this.sizes = sizes;
         /** The nodes whose trees have a colour of their own. */
         this.heads = headsOf(parents, sizes, root);
         this.order = order.sort((a, b) => sizes[b] - sizes[a]); // what is fine is drawn above what is coarse
         this.widths = Float32Array.from(sizes, (size) => 0.9 + 0.45 * Math.log2(size));
         this.colours = coloursOf(parents, this.order, this.heads);
+        /** 1 for the nodes of the tree that is looked at. */
+        this.inTree = new Uint8Array(parents.length);
+        this.choose(root);
     }
 
-    /** Moves the disk so that the root is in its middle: (z - a) / (1 - conj(a) z), which keeps all distances. */
-    #centre(points) {
-        const ax = points[2 * this.root], ay = points[2 * this.root + 1], { moved } = this;
-        for (let i = 0; i < points.length; i += 2) {
-            const x = points[i], y = points[i + 1], px = x - ax, py = y - ay, qx = 1 - (ax * x + ay * y), qy = ay * x - ax * y;
-            const square = qx * qx + qy * qy;
-            moved[i] = (px * qx + py * qy) / square;
-            moved[i + 1] = (py * qx - px * qy) / square;
-        }
+    /** A node's children, the largest tree first. */
+    kindsOf(node) {
+        return this.order.filter((each) => this.parents[each] === node);
     }
 
-    draw(points) {
-        const { pixels, side, places, moved, parents, order, widths } = this, radius = side / 2 - 6;
+    /** Looks at a node's tree from now on; at its parent's where it has no children. */
+    choose(node) {
+        const { parents, inTree } = this, top = this.sizes[node] > 1 || parents[node] < 0 ? node : parents[node];
+        for (const each of this.order) inTree[each] = each === top || inTree[parents[each]] === 1; // parents come first
+        this.chosen = node;
+        this.tree = this.order.filter((each) => inTree[each]);
+    }
+
+    /** Draws the points, after going a share of the way to where the chosen tree is balanced. */
+    draw(points, share = 1) {
+        const { pixels, side, places, parents, order, widths, view, inTree } = this;
         this.whole.fill(new Uint32Array(PAPER.buffer)[0]);
-        this.#centre(points);
-        for (let i = 0; i < moved.length; i++) places[i] = side / 2 + radius * moved[i];
-        for (const node of order) if (parents[node] >= 0) this.#geodesic(node, parents[node], radius);
-        for (const node of order) this.#dot(places[2 * node], places[2 * node + 1], node, 0.8 + 0.7 * widths[node]);
+        /** How far it is still to go. */
+        this.left = view.approach(points, this.tree, share);
+        for (const node of order) {
+            this.#place(view.lifted[2 * node], view.lifted[2 * node + 1]);
+            [places[2 * node], places[2 * node + 1]] = [this.#x, this.#y];
+        }
+        for (let inside = 0; inside < 2; inside++) {
+            this.#strength = inside ? 1 : FAINT;
+            for (const node of order) if (parents[node] >= 0 && inTree[parents[node]] === inside) this.#geodesic(node, parents[node], points);
+            for (const node of order) if (inTree[node] === inside) this.#dot(places[2 * node], places[2 * node + 1], node, (1 + 0.7 * widths[node] + inside) * side / 900);
+        }
         return pixels;
     }
 
-    /**
-     * An arc of the circle that meets the rim at right angles, whose centre c has 2 <c, u> = 1 + |u|^2 for each point u on it; a straight
-     * line where that circle is too large to tell.
-     */
-    #geodesic(from, to, radius) {
-        const { moved, places, side, widths } = this, ux = moved[2 * from], uy = moved[2 * from + 1], vx = moved[2 * to], vy = moved[2 * to + 1];
-        const across = 2 * (ux * vy - uy * vx), uu = 1 + ux * ux + uy * uy, vv = 1 + vx * vx + vy * vy, half = widths[from] / 2;
-        let x0 = places[2 * from], y0 = places[2 * from + 1];
-        if (Math.abs(across) > 1e-4) {
-            const cx = (uu * vy - vv * uy) / across, cy = (vv * ux - uu * vx) / across, around = Math.hypot(ux - cx, uy - cy);
-            const start = Math.atan2(uy - cy, ux - cx), turn = Math.atan2(vy - cy, vx - cx) - start, angle = turn - 2 * Math.PI * Math.round(turn / (2 * Math.PI));
-            const steps = Math.ceil((radius * around * Math.abs(angle)) / 5);
-            for (let step = 1; step < steps; step++) {
-                const at = start + (angle * step) / steps;
-                const x1 = side / 2 + radius * (cx + around * Math.cos(at)), y1 = side / 2 + radius * (cy + around * Math.sin(at));
-                this.#line(x0, y0, x1, y1, half, from);
-                x0 = x1;
-                y0 = y1;
-            }
+    /** Sets #x and #y to the pixel of a point of the hyperboloid. */
+    #place(x, y) {
+        const length = Math.sqrt(x * x + y * y), scale = length === 0 ? 0 : ((this.side / 2 - 6) * drawnRadius(Math.asinh(length))) / length;
+        this.#x = this.side / 2 + scale * x;
+        this.#y = this.side / 2 + scale * y;
+    }
+
+    /** On the hyperboloid the shortest way from u to v, of length d, is (sinh(d - t) u + sinh(t) v) / sinh(d). */
+    #geodesic(from, to, points) {
+        const { lifted } = this.view, { places } = this, length = distanceOf(points, from, to), whole = Math.sinh(length);
+        const steps = Math.ceil(Math.min(length / STEP, Math.hypot(places[2 * from] - places[2 * to], places[2 * from + 1] - places[2 * to + 1])));
+        let x = places[2 * from], y = places[2 * from + 1];
+        for (let step = 1; step <= steps; step++) {
+            const u = Math.sinh(length - (length * step) / steps) / whole, v = Math.sinh((length * step) / steps) / whole;
+            this.#place(u * lifted[2 * from] + v * lifted[2 * to], u * lifted[2 * from + 1] + v * lifted[2 * to + 1]);
+            this.#line(x, y, this.#x, this.#y, this.widths[from] / 2, from);
+            [x, y] = [this.#x, this.#y];
         }
-        this.#line(x0, y0, places[2 * to], places[2 * to + 1], half, from);
     }
 
     /**
@@ -76,7 +93,7 @@ export class Disk {
     #line(x0, y0, x1, y1, half, node) {
         const isFlat = Math.abs(x1 - x0) >= Math.abs(y1 - y0), [a0, b0, a1, b1] = isFlat ? [x0, y0, x1, y1] : [y0, x0, y1, x1];
         if (a0 === a1) return;
-        const slope = (b1 - b0) / (a1 - a0), reach = half * Math.sqrt(1 + slope * slope), share = this.widths[node] > 1 ? 0.8 : 0.4;
+        const slope = (b1 - b0) / (a1 - a0), reach = half * Math.sqrt(1 + slope * slope), share = this.widths[node] > 1 ? 0.7 : 0.22;
         for (let along = Math.ceil(Math.min(a0, a1) - 0.5), end = Math.max(a0, a1) - 0.5; along < end; along++) {
             const middle = b0 + slope * (along + 0.5 - a0);
             for (let at = Math.floor(middle - reach); at < middle + reach; at++) {
@@ -98,6 +115,7 @@ export class Disk {
     #blend(column, row, node, share) {
         if (column < 0 || row < 0 || column >= this.side || row >= this.side) return;
         const at = 4 * (row * this.side + column), { pixels, colours } = this;
+        share *= this.#strength;
         pixels[at] += (colours[3 * node] - pixels[at]) * share;
         pixels[at + 1] += (colours[3 * node + 1] - pixels[at + 1]) * share;
         pixels[at + 2] += (colours[3 * node + 2] - pixels[at + 2]) * share;

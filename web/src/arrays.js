@@ -54,6 +54,9 @@ export function whole(value, argument) {
     return value;
 }
 
+/** A number that asks for all there is, Infinity too, as one that no array exceeds. */
+export const atMost31Bits = (value) => (typeof value === 'number' ? Math.min(value, 2 ** 31 - 1) : value);
+
 /** One word of a list, by its position. */
 function word(value, words, argument) {
     const position = words.indexOf(value);
@@ -74,6 +77,11 @@ export function optionsOf(options, names, argument = 'options') {
 /** The options of a kind of selection. */
 export function optionsFor(kind, options) {
     return optionsOf(options, kind === kinds.window ? windowOptions : selectOptions);
+}
+
+/** The ranks lo and hi of a selection of so many columns: a window has what is there, as slice does. */
+export function ranksOf(kind, lo, hi, cols) {
+    return kind === kinds.window && lo <= hi ? [Math.min(lo, cols), Math.min(hi, cols)] : [lo, hi];
 }
 
 /** An option that is on or off. */

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // canvas.js - relations that stream through the fractal scheduler, as pictures on a canvas.
 import { optionsOf, show, whole } from './arrays.js';
-import { compile, Instance } from './module.js';
+import { compile, Instance, locateAll } from './module.js';
 
 let instance;
 
 /** Loads the module of the pictures; once, before the first FractalCanvas. wasm: as load() takes it. */
 export async function init(options) {
-    const { wasm = new URL('./spiraltorch-all.wasm', import.meta.url) } = optionsOf(options, ['wasm']);
+    const { wasm = locateAll } = optionsOf(options, ['wasm']);
     instance ??= await Instance.create(await compile(wasm));
 }
 

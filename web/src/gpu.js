@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu.js - selections on WebGPU. C composes a plan's dispatches and their WGSL (include/spiraltorch/dispatch.h); this compiles, binds and
 // submits them, and reads back. The module with the kernels' texts is fetched by the first call.
-import { checkNames, dtypeOf, howOf, indexTypeOf, kinds, optionsFor, rowsOf, shapeOf, whole } from './arrays.js';
+import { atMost31Bits, checkNames, dtypeOf, howOf, indexTypeOf, kinds, optionsFor, ranksOf, rowsOf, shapeOf, whole } from './arrays.js';
 import { closed, compile, Instance } from './module.js';
 
 const BINDINGS = { input: 0, numbers: 1, lists: 2, values: 3, indices: 4, scratch: 5, state: 6 };
@@ -257,7 +257,7 @@ export class Gpu {
     }
 
     window(x, lo, hi, options) {
-        return this.#select(kinds.window, x, whole(lo, 'lo'), whole(hi, 'hi'), options);
+        return this.#select(kinds.window, x, whole(lo, 'lo'), whole(atMost31Bits(hi), 'hi'), options);
     }
 
     async #open() {
@@ -315,9 +315,9 @@ export class Gpu {
         return { data, dtype, Type: dtype.Type, ...shapeOf(x.shape, length, 'x') };
     }
 
-    async #select(kind, x, lo, hi, given) {
+    async #select(kind, x, first, end, given) {
         const input = this.#rowsOf(x), options = optionsFor(kind, given), how = howOf(options), IndexType = indexTypeOf(options.indices);
-        const kept = isBuffer(input.data) ? input.data : undefined;
+        const [lo, hi] = ranksOf(kind, first, end, input.cols), kept = isBuffer(input.data) ? input.data : undefined;
         // The caller may change the array while the GPU works.
         const bytes = kept ? undefined : new Uint8Array(words(input.data.byteLength));
         bytes?.set(new Uint8Array(input.data.buffer, input.data.byteOffset, input.data.byteLength));

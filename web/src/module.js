@@ -15,33 +15,56 @@ const ALIGNMENT = 16;
 /** What calls of an engine get after its close(). */
 export const closed = () => new Error('the engine is closed; load() gives another');
 
-const BESIDE = "the package's .wasm files must lie beside the script that a bundler made, or where load({ wasm }) says";
+const BESIDE = "the package's .wasm files must lie beside the script that a bundler made, or where load({ wasm }) says; on a server, keep the package out of the bundle";
 
-export const isNode = typeof process === 'object' && !!process.versions?.node && typeof window === 'undefined';
+/** Whether Node's modules are there. That says nothing of what else is: tests give Node a window, and other runtimes have both. */
+export const hasNode = typeof process === 'object' && !!process.versions?.node;
 
-/** A file's bytes, in Node, whose fetch knows no files. */
-async function readFile(url) {
-    const name = 'node:fs/promises'; // kept from bundlers, which would look for it
-    const { readFile: read } = await import(/* @vite-ignore */ /* webpackIgnore: true */ name);
-    return read(url);
+/** Frees what was not freed by hand, some time after its last use. */
+export const released = typeof FinalizationRegistry === 'function' ? new FinalizationRegistry((free) => free()) : undefined;
+
+/** A module of Node's own. Bundlers, which would look for it, do not see the name. */
+export const node = async (name) => process.getBuiltinModule?.(name) ?? import(/* @vite-ignore */ /* webpackIgnore: true */ `node:${name}`);
+
+const addressOfPath = (path) => `file:///${path.replaceAll('\\', '/').replace(/^\//, '').replace(/[%#?]/g, encodeURIComponent)}`;
+
+/** The script that is running, where it is no ES module: a page tells only while it is first run. */
+const script = globalThis.document?.currentScript?.src || (hasNode && typeof __filename === 'string' ? addressOfPath(__filename) : globalThis.location?.href);
+
+/**
+ * The address of one of the package's files. written gives new URL('./name', import.meta.url), which Vite and webpack look for as it is
+ * written; bundles that are no ES modules have no import.meta.url, and the file is then beside the script.
+ */
+export function locate(name, written) {
+    try {
+        return resolve(written().href, here()); // that of Next.js is no whole address
+    } catch {
+        return resolve(name, script);
+    }
 }
 
-function resolve(address) {
-    const base = isNode ? `file://${process.cwd()}/` : globalThis.location?.href ?? import.meta.url;
+/** The module that has more than selections. */
+export const locateAll = () => locate('spiraltorch-all.wasm', () => new URL('./spiraltorch-all.wasm', import.meta.url));
+
+function resolve(address, base) {
     try {
         return new URL(address, base);
     } catch {
-        throw new TypeError(`wasm: "${address}" is no address`);
+        throw new TypeError(`wasm: "${address}" is no address here; give load({ wasm }) a whole one, or the module's bytes`);
     }
 }
 
+/** What a caller's address starts from: the page, or Node's folder. A window without workers is a test's. */
+const here = () => (hasNode && (typeof Worker !== 'function' || !globalThis.location) ? addressOfPath(`${process.cwd()}/`) : globalThis.location?.href);
+
 async function fetchBytes(url) {
-    if (url.protocol === 'file:' && isNode) {
-        return readFile(url).catch((error) => {
+    const files = url.protocol === 'file:' && hasNode && await node('fs').catch(() => undefined); // Node's fetch knows none
+    if (files) {
+        return files.promises.readFile((await node('url')).fileURLToPath(url.href)).catch((error) => {
             throw new TypeError(`wasm: ${url} cannot be read: ${error.message}; ${BESIDE}`);
         });
     }
-    const response = await fetch(url).catch((error) => {
+    const response = await fetch(url.href).catch((error) => {
         throw new TypeError(`wasm: ${url} cannot be fetched: ${error.message}`);
     });
     if (!response.ok) throw new TypeError(`wasm: ${url} answered with status ${response.status}; ${BESIDE}`);
@@ -54,17 +77,21 @@ async function fetchBytes(url) {
     return bytes;
 }
 
-/** Compiles a module from an address, its bytes or itself. */
-export async function compile(source) {
+/** Compiles a module from an address, its bytes or itself; or from what a function gives, which is asked no sooner. */
+export async function compile(given) {
+    const source = typeof given === 'function' ? given() : given;
     if (source instanceof WebAssembly.Module) return source;
-    const isAddress = typeof source === 'string' || source instanceof URL;
-    if (!isAddress && !(source instanceof ArrayBuffer) && !ArrayBuffer.isView(source)) {
+    const isAddress = typeof source === 'string' || typeof source?.href === 'string';
+    if (!isAddress && Object.prototype.toString.call(source) !== '[object ArrayBuffer]' && !ArrayBuffer.isView(source)) {
         throw new TypeError('wasm: expected a URL, the bytes of a module, or a WebAssembly.Module');
     }
-    const bytes = isAddress ? await fetchBytes(source instanceof URL ? source : resolve(source)) : source;
+    const bytes = isAddress ? await fetchBytes(resolve(source.href ?? source, here())) : source;
     try {
         return await WebAssembly.compile(bytes);
     } catch (error) {
+        if (/Content Security Policy|CSP|unsafe-eval|disallowed by embedder/.test(error.message)) {
+            throw new TypeError("wasm: the page's Content-Security-Policy forbids WebAssembly; its script-src needs 'wasm-unsafe-eval'");
+        }
         throw new TypeError(`wasm: is no module that can be compiled here: ${error.message}`);
     }
 }
@@ -92,6 +119,9 @@ export function systemOf(module, memoryOf) {
         },
     });
 }
+
+/** Jest's jsdom hides TextDecoder. */
+export const textOf = (bytes) => (typeof TextDecoder === 'function' ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes) : globalThis.Buffer.from(bytes).toString());
 
 /** Whether an array's memory was transferred or grew away. A detached array looks like an empty one, but nothing can be made on it. */
 export function isDetached(array) {
@@ -136,7 +166,7 @@ export class Instance {
 
     text(address) {
         const bytes = this.view(Uint8Array, address);
-        return new TextDecoder().decode(bytes.slice(0, bytes.indexOf(0)));
+        return textOf(bytes.slice(0, bytes.indexOf(0)));
     }
 
     /** Throws what a status other than ST_OK stands for, in the library's words. */
@@ -154,7 +184,7 @@ export class Instance {
 
     /** Has a context go by a measured table, the text of a tuner.json. */
     useTable(context, table) {
-        const bytes = new TextEncoder().encode(table), [address] = this.lay([bytes.length]);
+        const bytes = typeof TextEncoder === 'function' ? new TextEncoder().encode(table) : globalThis.Buffer.from(table), [address] = this.lay([bytes.length]);
         this.view(Uint8Array, address, bytes.length).set(bytes);
         this.check(this.exports.use_table(context, address, bytes.length));
     }

@@ -88,6 +88,33 @@ export interface Spectrum<T> {
     shape: number[];
 }
 
+export type Metric = 'l2' | 'dot' | 'cosine';
+
+/** The same number for each query, one query after the other, the nearest first; of equals the lowest row. */
+export interface Neighbours {
+    /** Squared distances for l2, which are least; else products or cosines, which are greatest. Exact, in double precision. */
+    values: Float64Array;
+    /** Rows of the index. */
+    indices: Int32Array;
+    /** Of a saved index: what these rows are called. */
+    ids?: Id[];
+}
+
+/** A bigint from 2^53 on. */
+export type Id = number | bigint | string;
+
+export interface Index {
+    readonly rows: number;
+    readonly cols: number;
+    readonly metric: Metric;
+    /** Of a saved index: what each row is called. */
+    readonly ids?: readonly Id[];
+    /** queries: one vector, or rows of them. keep: whether a row counts. Where fewer than k do, there are as many as do. */
+    search(queries: Elements | Rows, k: number, options?: { keep?: (row: number) => unknown }): Neighbours;
+    /** Gives the memory back; else that happens some time after the last use. */
+    free(): void;
+}
+
 export interface Feature {
     on: boolean;
     /** Why it is off; else empty. */
@@ -136,12 +163,17 @@ export interface SpiralTorch {
     midk<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, k: number, options?: SelectOptions<I>): Selection<T, Indices<I>>;
     /** The k smallest of each row, the smallest first. */
     bottomk<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, k: number, options?: SelectOptions<I>): Selection<T, Indices<I>>;
-    /** Ranks lo to hi - 1 of each row. */
+    /** Ranks lo to hi - 1 of each row; what there is of them, as slice gives. */
     window<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, lo: number, hi: number, options?: WindowOptions<I>): Selection<T, Indices<I>>;
     /** The elements x with lower <= x <= upper of each row, by ascending index. */
     compact<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, lower: number | bigint, upper: number | bigint, options?: { indices?: I }): Band<T, Indices<I>>;
     /** A window of one long row that arrives in chunks, in memory for the window alone. */
     stream<I extends IndexType = Int32ArrayConstructor>(options: StreamOptions<I>): Stream<I>;
+    /**
+     * A copy of vectors, for exact search: floats, or integers of up to 32 bits; l2 by default. Or the bytes of a file that Python's
+     * Index.save wrote, which has its metric. The first index fetches the module that searches, unless there are threads.
+     */
+    index(x: (Rows & { readonly shape: readonly number[] }) | ArrayBuffer | Uint8Array, options?: { metric?: Metric }): Promise<Index>;
     /** The Fourier transform of complex numbers, of any length. The first transform fetches the module that has them. */
     fft<T extends Float32Array | Float64Array>(x: T | Signal<T>, options?: TransformOptions & { inverse?: boolean }): Promise<Spectrum<T>>;
     /** That of n real numbers: the first floor(n / 2) + 1 results along the last of the axes, as the others are their conjugates. */
@@ -161,10 +193,10 @@ export interface LoadOptions {
      */
     threads?: number;
     /** The WebAssembly module: its address, its bytes, or itself. Without it, the file beside this one. */
-    wasm?: string | URL | ArrayBuffer | ArrayBufferView | WebAssembly.Module;
+    wasm?: string | { readonly href: string } | ArrayBuffer | ArrayBufferView | object;
     /** What the tuner page exported for this machine: the text of a tuner.json, or its array. Both CPU and GPU go by it. */
     table?: string | readonly object[];
-    /** false: do without. A device: buffers are shared with it. wasm: the module for it and for transforms, as above. */
+    /** false: do without. A device: buffers are shared with it. wasm: the module for it, for transforms and for indexes, as above. */
     gpu?: boolean | { device?: GpuDevice; wasm?: LoadOptions['wasm'] };
 }
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // spiraltorch.js - exact selections on typed arrays: load() gives an engine. docs/browser.md has examples; spiraltorch.d.ts the types.
-import { boundsOf, dtypeOf, dtypes, howOf, indexTypeOf, kinds, optionsFor, optionsOf, rowsOf, show, whole, windowOptions } from './arrays.js';
+import { atMost31Bits, boundsOf, dtypeOf, dtypes, howOf, indexTypeOf, kinds, optionsFor, optionsOf, ranksOf, rowsOf, show, whole, windowOptions } from './arrays.js';
 import { Transforms } from './fft.js';
 import { findAdapter, Gpu } from './gpu.js';
-import { closed } from './module.js';
+import { closed, locate, locateAll, released } from './module.js';
 import { bring, select } from './pieces.js';
+import { Indexes } from './search.js';
 import { openCpu } from './threads.js';
 
 /** ST_E_CAPACITY: a band has more elements than there was room for. */
@@ -20,8 +21,6 @@ const MOST_THREADS = 64;
 
 /** The smallest module with a 128-bit instruction: () => i8x16.splat(0), dropped. */
 const simdProbe = new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0, 1, 4, 1, 96, 0, 0, 3, 2, 1, 0, 10, 9, 1, 7, 0, 65, 0, 253, 15, 26, 11]);
-
-const released = typeof FinalizationRegistry === 'function' ? new FinalizationRegistry((free) => free()) : undefined;
 
 /** An array in the module's memory, which calls read where it lies. */
 class EngineArray {
@@ -137,8 +136,9 @@ class Engine {
     #handle;
     #end;
     #transforms;
+    #indexes;
 
-    constructor({ instance, threads, end }, { features, gpu, table, transforms }) {
+    constructor({ instance, threads, end }, { features, gpu, table, transforms, indexes }) {
         this.#instance = instance;
         this.#end = end;
         released?.register(this, end, this);
@@ -150,6 +150,7 @@ class Engine {
         /** The same selections on the GPU; null where there is none. */
         this.gpu = gpu;
         this.#transforms = transforms;
+        this.#indexes = indexes;
     }
 
     get #context() {
@@ -174,7 +175,7 @@ class Engine {
 
     /** Ranks lo to hi - 1 of each row, ascending unless options.descending. */
     window(x, lo, hi, options) {
-        return this.#select(kinds.window, x, whole(lo, 'lo'), whole(hi, 'hi'), options);
+        return this.#select(kinds.window, x, whole(lo, 'lo'), whole(atMost31Bits(hi), 'hi'), options);
     }
 
     /** The elements from lower to upper of each row, in the order of their indices, and how many each row has. */
@@ -214,6 +215,11 @@ class Engine {
         return new EngineArray(this.#instance, dtypeOf(dtype), sizes);
     }
 
+    /** Vectors to be searched: a copy of an array's rows, or those of a saved index. */
+    index(x, options) {
+        return this.#indexes.make(x, options, () => this.#context);
+    }
+
     /** The Fourier transform of complex numbers, or its inverse. */
     fft(x, options) {
         return this.#transforms.fft(x, options);
@@ -244,8 +250,9 @@ class Engine {
         return this.#instance.view(Type, address, count).slice();
     }
 
-    #select(kind, x, lo, hi, given) {
+    #select(kind, x, first, end, given) {
         const input = rowsOf(x), options = optionsFor(kind, given), isWhole = options.nan === 'error'; // then a message names the row
+        const [lo, hi] = ranksOf(kind, first, end, input.cols);
         const request = { kind, lo, hi, how: howOf(options), IndexType: indexTypeOf(options.indices), isWhole };
         return this.#instance.within(() => select(this.#instance, this.#context, input, request));
     }
@@ -280,11 +287,12 @@ function tableText(table) {
  */
 export async function load(options) {
     const { threads = 1, wasm, gpu: asked = true, table: given } = optionsOf(options, ['threads', 'wasm', 'gpu', 'table']);
-    const simd = WebAssembly.validate(simdProbe), table = tableText(given), all = new URL('./spiraltorch-all.wasm', import.meta.url);
+    const simd = WebAssembly.validate(simdProbe), table = tableText(given), all = locateAll;
     if (table !== undefined && !simd) throw new Error('table: this runtime has no SIMD, and the module that reads tables needs it');
     if (whole(threads, 'threads') < 1 || threads > MOST_THREADS) throw new RangeError(`threads: ${threads} is not from 1 to ${MOST_THREADS}`);
     const device = deviceOf(asked); // what is wrong with arguments is said before there are workers
-    const own = simd ? new URL('./spiraltorch.wasm', import.meta.url) : new URL('./spiraltorch-plain.wasm', import.meta.url);
+    const own = () => (simd ? locate('spiraltorch.wasm', () => new URL('./spiraltorch.wasm', import.meta.url))
+        : locate('spiraltorch-plain.wasm', () => new URL('./spiraltorch-plain.wasm', import.meta.url)));
     const against = !simd ? NO_SIMD : table === undefined ? '' : 'the module that reads tables has one';
     const [cpu, { gpu, reason }] = await Promise.all([openCpu(table === undefined ? own : all, { wasm, threads, against }), openGpu(asked, device, all, table)]);
     const features = {
@@ -292,5 +300,6 @@ export async function load(options) {
         threads: { on: cpu.threads > 1, count: cpu.threads, reason: cpu.reason },
         gpu: { on: gpu !== null, reason },
     };
-    return new Engine(cpu, { features, gpu, table, transforms: new Transforms({ wasm: asked.wasm ?? all, table }) });
+    const more = asked.wasm ?? all;
+    return new Engine(cpu, { features, gpu, table, transforms: new Transforms({ wasm: more, table }), indexes: new Indexes(cpu.instance, more) });
 }

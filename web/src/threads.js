@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // threads.js - the module that selects on the CPU, with threads where they are asked for and can be had. They are workers: each has an
 // instance of the module on one shared memory (threads.c).
-import { compile, Instance, isNode } from './module.js';
+import { compile, hasNode, Instance, locate, node } from './module.js';
 
 /** WebAssembly's pages. A shared memory begins with what tools/build_web.sh says, and may grow to 4 GiB. */
 const INITIAL_PAGES = 64, MOST_PAGES = 65536, FEWEST_PAGES = 4096;
@@ -11,13 +11,12 @@ const PATIENCE = 30000;
 const ONE_WANTED = 'there is one unless load({ threads }) asks for more';
 const NOT_ISOLATED = 'the page is not isolated: its server must send Cross-Origin-Opener-Policy: same-origin and Cross-Origin-Embedder-Policy: require-corp';
 /** Browsers say nothing of why. */
-const UNLOADED = 'worker.js is not there, comes without Cross-Origin-Embedder-Policy: require-corp, or is forbidden by the page\'s worker-src';
+const UNLOADED = 'worker.js is not there, comes without Cross-Origin-Embedder-Policy: require-corp (from another origin: Access-Control-Allow-Origin), or is forbidden by the page\'s worker-src';
 
-/** A module of Node's own. Bundlers, which would look for it, do not see the name. */
-const node = (name) => import(/* @vite-ignore */ /* webpackIgnore: true */ `node:${name}`);
+const locateShared = () => locate('spiraltorch-threads.wasm', () => new URL('./spiraltorch-threads.wasm', import.meta.url));
 
 async function countProcessors() {
-    if (!isNode) return navigator.hardwareConcurrency ?? 1;
+    if (typeof Worker === 'function') return globalThis.navigator?.hardwareConcurrency ?? 1;
     const { availableParallelism, cpus } = await node('os');
     return availableParallelism?.() ?? cpus().length;
 }
@@ -27,7 +26,7 @@ function missing() {
     if (typeof SharedArrayBuffer !== 'function') {
         return globalThis.crossOriginIsolated === false ? NOT_ISOLATED : 'this runtime has no SharedArrayBuffer';
     }
-    return isNode || typeof Worker === 'function' ? '' : 'this runtime has no workers';
+    return hasNode || typeof Worker === 'function' ? '' : 'this runtime has no workers';
 }
 
 /** Whether this thread may sleep: a page's own may not. */
@@ -50,12 +49,24 @@ function makeMemory(maximum = MOST_PAGES) {
     }
 }
 
+async function makeWorker() {
+    const beside = new URL('./worker.js', locateShared()).href;
+    if (typeof Worker !== 'function') return new (await node('worker_threads')).Worker((await node('url')).fileURLToPath(beside));
+    const options = { type: 'module', name: 'spiraltorch' };
+    if (/^https?:/.test(beside) && new URL(beside).origin !== globalThis.location?.origin) { // browsers refuse such a worker, but not such an import
+        return new Worker(URL.createObjectURL(new Blob([`import ${JSON.stringify(beside)};`], { type: 'text/javascript' })), options);
+    }
+    try {
+        return new Worker(new URL('./worker.js', import.meta.url), { type: 'module', name: 'spiraltorch' }); // as bundlers look for it
+    } catch {
+        return new Worker(beside, options);
+    }
+}
+
 /** Starts a worker, which then waits for work at its place. */
 async function startWorker(module, memory, place) {
-    const file = './worker.js'; // a name that bundlers do not see; they see the one below, which must be written as it is
-    const worker = isNode ? new (await node('worker_threads')).Worker(new URL(file, import.meta.url))
-        : new Worker(new URL('./worker.js', import.meta.url), { type: 'module', name: 'spiraltorch' });
-    const once = (event, call) => (isNode ? worker.once(event, call) : worker.addEventListener(event, call, { once: true }));
+    const worker = await makeWorker();
+    const once = (event, call) => (worker.addEventListener ? worker.addEventListener(event, call, { once: true }) : worker.once(event, call));
     let timer;
     try {
         await new Promise((resolve, reject) => {
@@ -91,7 +102,7 @@ async function openShared(module, threads) {
 
 /**
  * Opens the module that selects on the CPU.
- * @param {URL} own the package's file that has one thread
+ * @param {() => URL} own gives the package's file that has one thread
  * @param {{ wasm?: unknown, threads: number, against?: string }} options wasm: a module to take instead; threads: how many are wanted, the
  *   caller's among them; against: why there can be but one
  * @returns {Promise<{ instance: Instance, threads: number, reason: string, end: () => void }>} reason: why there is but one; end: to be
@@ -105,7 +116,7 @@ export async function openCpu(own, { wasm, threads, against }) {
     let reason = threads === 1 ? ONE_WANTED : given ? 'wasm: the module that was given has one thread' : against || none;
     if (!reason) {
         try {
-            return await openShared(await compile(new URL('./spiraltorch-threads.wasm', import.meta.url)), threads);
+            return await openShared(await compile(locateShared), threads);
         } catch (error) {
             reason = error.message; // one thread gives the same answers
         }

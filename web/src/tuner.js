@@ -2,7 +2,7 @@
 // tuner.js - measures which plans are fastest here, cell by cell, and writes what it found as a tuner.json.
 import { optionsOf, show, whole } from './arrays.js';
 import { Gpu, Program } from './gpu.js';
-import { compile, Instance } from './module.js';
+import { compile, Instance, locateAll } from './module.js';
 
 /** Questions and answers of a race: tuner.c, and ST_RACE_* of include/spiraltorch/tune.h. */
 const NOTHING = 0, CHECK = 1;
@@ -30,7 +30,7 @@ export class Tuner {
      *   CPU; name: what the table calls it; most: plans that race for a cell, all by default
      */
     static async open(options) {
-        const { gpu, name = '', most = 0, wasm = new URL('./spiraltorch-all.wasm', import.meta.url) } = optionsOf(options, ['gpu', 'name', 'most', 'wasm']);
+        const { gpu, name = '', most = 0, wasm = locateAll } = optionsOf(options, ['gpu', 'name', 'most', 'wasm']);
         if (gpu !== undefined && !(gpu instanceof Gpu)) throw new TypeError(`gpu: expected the one of an engine that load() gave, got ${show(gpu)}`);
         const made = new Tuner();
         made.#gpu = await gpu?.ready();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // worker.js - a thread of the module with threads: an instance on the memory of the others. threads.js starts it. It sleeps in that memory
 // until the library has work for it, and so hears no more of JavaScript.
-import { isNode, systemOf } from './module.js';
+import { node, systemOf } from './module.js';
 
 async function serve({ module, memory, place }, port) {
     const { exports } = await WebAssembly.instantiate(module, { env: { memory }, wasi_snapshot_preview1: systemOf(module, () => memory) });
@@ -10,9 +10,5 @@ async function serve({ module, memory, place }, port) {
     exports.serve(place);
 }
 
-if (isNode) {
-    const name = 'node:worker_threads'; // kept from bundlers, which would look for it
-    import(/* @vite-ignore */ /* webpackIgnore: true */ name).then(({ parentPort }) => parentPort.once('message', (sent) => serve(sent, parentPort)));
-} else {
-    addEventListener('message', ({ data }) => serve(data, globalThis), { once: true });
-}
+if (typeof postMessage === 'function') addEventListener('message', ({ data }) => serve(data, globalThis), { once: true });
+else node('worker_threads').then(({ parentPort }) => parentPort.once('message', (sent) => serve(sent, parentPort)));

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * no_transforms.c - modules that only select leave out how transforms are planned, 4 KB by Brotli. The planner names these functions, and
+ * calls them for requests of ST_FFT alone, which no export of those modules makes.
+ */
+#include "backends/cpu/transform_model.h"
+#include "device/gpu_transform.h"
+
+#define NEVER                                                                                                                              \
+    { __builtin_trap(); }
+#define REQUEST const st_rank_request *request
+#define CAPS const st_device_caps *caps
+
+int st_transform_legal(int32_t mk, int32_t mkd) NEVER;
+double st_transform_estimate(REQUEST, const st_choice *choice, CAPS) NEVER;
+int32_t st_transform_candidates(REQUEST, CAPS, st_choice *choices, int32_t capacity) NEVER;
+void st_transform_normalise(REQUEST, CAPS, st_choice *choice) NEVER;
+void st_transform_fallback(REQUEST, CAPS, st_choice *choice) NEVER;
+void st_transform_describe(REQUEST, const st_choice *choice, st_isa isa, char name[64]) NEVER;
+
+int st_gpu_transform_legal(int32_t mk, int32_t mkd) NEVER;
+double st_gpu_transform_estimate(REQUEST, const st_choice *choice, CAPS) NEVER;
+int32_t st_gpu_transform_candidates(REQUEST, CAPS, st_choice *choices, int32_t capacity) NEVER;
+void st_gpu_transform_normalise(REQUEST, CAPS, st_choice *choice, st_changes *changes) NEVER;
+void st_gpu_transform_fallback(REQUEST, CAPS, st_choice *choice) NEVER;
+void st_gpu_transform_describe(REQUEST, const st_choice *choice, CAPS, char name[64]) NEVER;
