@@ -5,7 +5,8 @@ project(spiraltorch VERSION 0.2.0 LANGUAGES C DESCRIPTION "Exact, deterministic 
 include(GNUInstallDirs)
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
 
-option(ST_BUILD_SHARED "Build the shared library" ON)
+include(CMakeDependentOption)
+cmake_dependent_option(ST_BUILD_SHARED "Build the shared library" ON "NOT WIN32" OFF)
 option(ST_INSTALL "Have rules for cmake --install" ON)
 option(ST_BUILD_TESTS "Build the test programs (needs cmocka)" ${PROJECT_IS_TOP_LEVEL})
 option(ST_BUILD_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
@@ -37,6 +38,7 @@ include(st_pkg_config)
 # ---- the library: compiled once, then packed as an archive and linked as a shared object ----------------------------
 file(GLOB_RECURSE library_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/src/*.c"
      "${PROJECT_SOURCE_DIR}/pure/*.c")
+include(st_windows)
 include(st_kernels)
 include(st_wgsl)
 add_library(spiraltorch_objects OBJECT ${library_sources})
@@ -103,16 +105,19 @@ file(GLOB program_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/cli/*.c" "${P
      "${PROJECT_SOURCE_DIR}/cli/text/*.c" "${PROJECT_SOURCE_DIR}/cli/quantile/*.c"
      "${PROJECT_SOURCE_DIR}/cli/bench/*.c" "${PROJECT_SOURCE_DIR}/cli/embed/*.c"
      "${PROJECT_SOURCE_DIR}/cli/fft/*.c")
+if(WIN32)
+    list(TRANSFORM program_sources REPLACE "/bench_worker\\.c$" "/windows/no_workers.c")
+endif()
 if(program_sources)
     add_executable(spiraltorch ${program_sources})
     target_include_directories(spiraltorch PRIVATE cli)
     target_link_libraries(spiraltorch PRIVATE spiraltorch_static st_compile)
     # Who links with the program's name means the library. The program itself shows nothing to others. Nobody does for a wheel, and zig's
     # linker, which makes those, lacks the option.
-    if(NOT SKBUILD)
+    if(NOT SKBUILD AND NOT WIN32)
         set_target_properties(spiraltorch PROPERTIES ENABLE_EXPORTS ON)
         target_link_libraries(spiraltorch INTERFACE spiraltorch::spiraltorch)
-        if(NOT APPLE AND NOT WIN32)
+        if(NOT APPLE)
             target_link_options(spiraltorch PRIVATE LINKER:--no-export-dynamic)
         endif()
     endif()

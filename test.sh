@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # test.sh [all] - builds and tests. Without a word it takes some minutes: the optimised build on this processor, its command line and
 # Python package, and WebGPU on a driver that is a program. With `all` it is what continuous integration runs: more of these, and
-# sanitizers, fuzz targets, a second driver, lower instruction sets, ARM under emulation, wheels, lint.
+# sanitizers, fuzz targets, a second driver, lower instruction sets, ARM under emulation, Windows under wine, wheels, lint.
 # Installs what is missing with apt. The last line is "N passed, N failed, N skipped"; the exit status says the same.
 # ST_TEST_CONFIGS sets how many random configurations the optimised build goes through, ST_TEST_WGPU_CONFIGS how many on each WebGPU
 # driver; ST_TEST_LARGE=0 leaves the row of 20 GB out.
@@ -53,6 +53,7 @@ address sanitizer          |   0 | 620
 thread sanitizer           |   0 | 430
 fuzz targets               |   0 | 215
 ARM                        |   0 | 145
+Windows                    |   0 | 120
 '
 part_name=
 
@@ -223,6 +224,7 @@ wgpu_missing=
 need_packages python3-pip libvulkan1 mesa-vulkan-drivers || wgpu_missing="no software Vulkan driver"
 fuzz_missing=
 arm_missing=
+windows_missing=
 web_missing=
 if [ "$all" ]; then
     need_packages ccache clang-format-14 clang-tidy-14 shellcheck || echo "What they do will be left out."
@@ -236,6 +238,7 @@ if [ "$all" ]; then
     command -v npm >/dev/null || need_packages nodejs npm || web_missing="no Node"
     need_packages clang-14 libclang-rt-14-dev || fuzz_missing="no clang with libFuzzer"
     need_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static || arm_missing="no ARM cross compiler and qemu"
+    need_packages wine wine64 python3-venv || windows_missing="no wine"
 fi
 
 ST_PYTHON=
@@ -541,6 +544,18 @@ if part "ARM"; then
             tally run build --name "build aarch64" --timeout 1800 -- \
                 cmake --build build/aarch64 -j "$jobs" --target rank_check &&
             rank_check aarch64 $((configs / 20)) "$random_seconds" qemu-aarch64-static
+    fi
+fi
+
+if part "Windows"; then
+    if [ -z "$windows_missing" ] && ! { tools/get_zig.sh && tools/get_jansson.sh build/wheels/jansson; } >/dev/null; then
+        windows_missing="zig cannot be had from PyPI, or jansson's source from apt"
+    fi
+    if [ -n "$windows_missing$python_missing" ]; then
+        skip "Windows" "${windows_missing:-$python_missing}"
+    else
+        tally run build --name "Windows, built and run" --timeout 1500 -- env "SPIRALTORCH=$here/build/release/spiraltorch" \
+            "ST_TEST_RUNNER=$ST_PYTHON tests/tally.py run pytest --part Windows --name Windows --timeout 600 --" sh tests/windows/run.sh
     fi
 fi
 

@@ -25,4 +25,7 @@ int st_cli_interrupted(void);
 /* Keeps the errno with which standard output first refused a write, until main.c reports it. */
 void st_cli_output_failed(int cause);
 
+/* Whether that errno says that the reader of standard output has gone. */
+int st_cli_is_closed_pipe(int cause);
+
 #endif

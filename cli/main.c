@@ -15,9 +15,16 @@
 
 static int output_cause;
 
+int st_cli_is_closed_pipe(int cause) {
+#ifdef _WIN32
+    if (cause == EINVAL) return 1; /* what its C library makes of a pipe that is being closed */
+#endif
+    return cause == EPIPE;
+}
+
 void st_cli_output_failed(int cause) {
     if (!output_cause) {
-        output_cause = cause;
+        output_cause = st_cli_is_closed_pipe(cause) ? EPIPE : cause;
     }
 }
 
@@ -136,6 +143,9 @@ static int run_command(int argc, char **argv) {
 
 int main(int argc, char **argv) {
     static char buffer[1 << 16];
+#ifdef _WIN32
+    st_windows_begin(&argc, &argv);
+#endif
     hold_standard_descriptors();
     set_signals();
     quiet_mesa();

@@ -176,7 +176,8 @@ static int search_database(const wish *want, const char *queries, st_dtype dtype
     const st_context_options options = {.struct_size = sizeof options,
                                         .threads = (int32_t)want->threads,
                                         .wgpu_library = "none",
-                                        .cuda_library = "none", .hip_library = "none"}; /* the CPU's alone */
+                                        .cuda_library = "none",
+                                        .hip_library = "none"}; /* the CPU's alone */
     st_context *context = NULL;
     st_nearest_search *search = NULL;
     st_nearest_request request;
@@ -247,8 +248,11 @@ static int search_index(const wish *want, st_context *context, st_index *index, 
 }
 
 static int execute_index(const wish *want, st_input *queries) {
-    const st_context_options options = {
-        .struct_size = sizeof options, .threads = (int32_t)want->threads, .wgpu_library = "none", .cuda_library = "none", .hip_library = "none"};
+    const st_context_options options = {.struct_size = sizeof options,
+                                        .threads = (int32_t)want->threads,
+                                        .wgpu_library = "none",
+                                        .cuda_library = "none",
+                                        .hip_library = "none"};
     const st_index_options from = {.struct_size = sizeof from, .path = want->database};
     st_context *context = NULL;
     st_index *index = NULL;

@@ -3,6 +3,9 @@
 # and rank_check, and every tests/fuzz/fuzz_*.c is a libFuzzer target. All see the rooms of src/ and the helpers of tests/support.
 
 file(GLOB support_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/support/*.c")
+if(WIN32) # it has neither fork nor POSIX's sockets
+    list(FILTER support_sources EXCLUDE REGEX "/(guard_pages|redis_server|temporary_file)\\.c$")
+endif()
 # The helpers that need cmocka stay out where it is not.
 find_path(CMOCKA_INCLUDE cmocka.h)
 find_library(CMOCKA_LIBRARY cmocka)

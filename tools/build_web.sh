@@ -34,7 +34,7 @@ done >"$work/texts.new"
 cmp -s "$work/texts.new" "$work/texts.c" || cp "$work/texts.new" "$work/texts.c"
 
 # Rooms that browsers have no use for, other processors' kernels, and drivers that are opened at run time.
-library=$(find src -name '*.c' | sort | grep -vE '^src/(delimited|autograd|nearest|index|sketch|sampling|mesh|bilevel|causal)/|/native/|_(avx2|avx512|neon)(_[a-z0-9_]+)?\.c$')
+library=$(find src -name '*.c' | sort | grep -vE '^src/(delimited|autograd|nearest|index|sketch|sampling|mesh|bilevel|causal|windows)/|/native/|_(avx2|avx512|neon)(_[a-z0-9_]+)?\.c$')
 fast='/backends/cpu/|/rank/entry\.c|/spectral/transform_kernels_' # where users wait for single calls; all else is kept small
 # Where ST_BROWSER leaves out what needs files, ST_SMALL what a selection on the CPU does not need; ST_JANSSON says that tables can be read.
 differing=$(grep -rlE 'ST_(BROWSER|SMALL|JANSSON)\b' src --include='*.c' | sort)
@@ -67,7 +67,7 @@ jansson_flags='-include web/src/lacking.h -DHAVE_STDINT_H -DHAVE_UNISTD_H -DHAVE
 link() {
     name=$1 all_flags="$flags $2" definition=$3 sources=$4 other_flags=${5:-} others=${6:-}
     left_out='^$'
-    case $definition in *ST_SMALL*) left_out=$large sources="$sources web/src/no_transforms.c" ;; esac
+    case $definition in *ST_SMALL*) left_out=$large ;; esac
     own_kernels=$(echo "$sources" | tr ' ' '\n' | grep '/filter_kernels_' || true)
     sources=$(echo "$sources" | tr ' ' '\n' | grep -v '/filter_kernels_')
     say "$name.wasm"
@@ -118,7 +118,7 @@ for module in "$@"; do
         linking=
         ;;
     spiraltorch-all)
-        link "$module" "$simd $alone" "-DST_BROWSER -DST_JANSSON=\"2.14\" -I $jansson" "$(echo web/src/*.c | sed 's/web.src.\(lacking\|no_transforms\|text\|threads\).c//g') $search" \
+        link "$module" "$simd $alone" "-DST_BROWSER -DST_JANSSON=\"2.14\" -I $jansson" "$(echo web/src/*.c | sed 's/web.src.\(lacking\|text\|threads\).c//g') $search" \
             "$alone $jansson_flags -I $jansson" "$(find "$jansson" -name '*.c' | sort)"
         ;;
     *)

@@ -3,9 +3,9 @@
 # build_wheels.sh - the source distribution of what is committed and, out of it, the wheels: into build/wheels/dist. docs/wheels.md
 # says what they are and need.
 #     tools/build_wheels.sh [TARGET...]     without a TARGET: linux-x86_64 linux-aarch64
-# TARGETs: linux-x86_64 linux-aarch64 macos-x86_64 macos-arm64. ST_WHEEL_PYTHON is the interpreter whose headers are built with:
-# python3, 3.11 or later. A free-threaded one makes wheels for its own version, others one for all versions. JANSSON_ARCHIVE may name
-# jansson's source archive; else apt fetches Debian's.
+# TARGETs: linux-x86_64 linux-aarch64 macos-x86_64 macos-arm64 windows-x86_64; the last gives spiraltorch.exe too. ST_WHEEL_PYTHON is the
+# interpreter whose headers are built with: python3, 3.11 or later. A free-threaded one makes wheels for its own version, others one for
+# all versions. JANSSON_ARCHIVE may name jansson's source archive; else apt fetches Debian's.
 set -eu
 cd "$(dirname "$0")/.."
 here=$(pwd)
@@ -69,12 +69,27 @@ abi=$("$python" -c 'import sys, sysconfig
 free, name = sysconfig.get_config_var("Py_GIL_DISABLED"), f"cp3{sys.version_info.minor}"
 print(f"{name}-{name}t" if free else "cp311-abi3")')
 
+# for_windows: headers and an import library for python3.dll, of the names of the stable interface.
+for_windows() {
+    [ "$abi" = cp311-abi3 ] || fail "windows-x86_64 is built with a Python that has a GIL"
+    headers=$work/include-windows
+    rm -rf "$headers"
+    cp -R "$work/include" "$headers"
+    cp "$work/tree/src/windows/python/pyconfig.h" "$headers/"
+    "$python" -c 'import abi3info
+print("LIBRARY python3.dll", "EXPORTS", *(s.name for s in abi3info.FUNCTIONS), *(s.name + " DATA" for s in abi3info.DATAS), sep="\n")' \
+        >"$work/python3.def"
+    "$zig" dlltool -m i386:x86-64 -d "$work/python3.def" -l "$work/libpython3.a"
+}
+
 # build_wheel TARGET ZIG_TARGET PLATFORM: one wheel.
 build_wheel() {
     folder=$work/$1-$abi
     tag=$abi-$3
     say "$1: $tag"
     rm -rf "$folder"
+    headers=$work/include
+    [ "$1" != windows-x86_64 ] || for_windows
     set -- -DCMAKE_TOOLCHAIN_FILE="$work/tree/cmake/zig.cmake" -DST_ZIG="$zig" -DST_ZIG_TARGET="$2"
     cmake -G Ninja -S "$work/jansson" -B "$folder/jansson" "$@" -DCMAKE_BUILD_TYPE=Release -DCMAKE_POSITION_INDEPENDENT_CODE=ON \
         -DJANSSON_BUILD_DOCS=OFF -DJANSSON_WITHOUT_TESTS=ON -DJANSSON_EXAMPLES=OFF -DCMAKE_INSTALL_PREFIX="$folder/prefix" \
@@ -82,7 +97,8 @@ build_wheel() {
         cmake --build "$folder/jansson" --target install >>"$folder.log" 2>&1 &&
         CMAKE_ARGS="$*" PKG_CONFIG_LIBDIR=$folder/prefix/lib/pkgconfig "$python" -m pip wheel --no-deps --no-index --no-build-isolation \
             -w "$folder/dist" -Cwheel.tags="$tag" -Cbuild-dir="$folder/build" -Ccmake.define.ST_WGPU_INCLUDE="$here/build/wgpu" \
-            -Ccmake.define.Python_INCLUDE_DIR="$work/include" "$work/tree" >>"$folder.log" 2>&1 || {
+            -Ccmake.define.Python_INCLUDE_DIR="$headers" -Ccmake.define.ST_PYTHON_IMPORT_LIBRARY="$work/libpython3.a" \
+            "$work/tree" >>"$folder.log" 2>&1 || {
         cat "$folder.log" >&2
         fail "$tag: not built"
     }
@@ -100,6 +116,10 @@ check_wheel() {
             fail "$wheel: auditwheel does not find it to be $1"
         }
         ;;
+    win_amd64)
+        "$python" tools/check_imports.py "$folder/build/spiraltorch.exe" "$folder/build/python/spiraltorch/_engine.pyd"
+        cp "$folder/build/spiraltorch.exe" "$work/dist/"
+        ;;
     esac
     case $abi in *abi3) abi3audit --strict --assume-minimum-abi3 3.11 "$wheel" || fail "$wheel: abi3audit" ;; esac
     bytes=$(wc -c <"$wheel")
@@ -114,6 +134,7 @@ for target in "$@"; do
     linux-aarch64) zig_target=aarch64-linux-gnu.2.17 platform=manylinux_2_17_aarch64 ;;
     macos-x86_64) zig_target=x86_64-macos.11.0 platform=macosx_11_0_x86_64 ;;
     macos-arm64) zig_target=aarch64-macos.11.0 platform=macosx_11_0_arm64 ;;
+    windows-x86_64) zig_target=x86_64-windows-gnu platform=win_amd64 ;;
     *) fail "$target: no such target; see the first lines of this file" ;;
     esac
     build_wheel "$target" "$zig_target" "$platform"

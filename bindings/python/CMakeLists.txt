@@ -5,6 +5,12 @@ set(module_component Development.Module)
 if(CMAKE_VERSION VERSION_GREATER_EQUAL 3.26)
     set(module_component Development.SABIModule)
 endif()
+if(WIN32 AND CMAKE_CROSSCOMPILING) # tools/build_wheels.sh makes what this machine's Python does not have for Windows
+    unset(module_component)
+    add_library(Python::SABIModule INTERFACE IMPORTED)
+    target_include_directories(Python::SABIModule INTERFACE "${Python_INCLUDE_DIR}")
+    target_link_libraries(Python::SABIModule INTERFACE "${ST_PYTHON_IMPORT_LIBRARY}")
+endif()
 find_package(Python 3.11 REQUIRED COMPONENTS Interpreter ${module_component})
 
 file(GLOB binding_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/src/*.c")

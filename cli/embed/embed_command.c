@@ -94,7 +94,8 @@ static int create_context(const wish *want, st_context **context) {
     const st_context_options options = {.struct_size = sizeof options,
                                         .threads = (int32_t)want->threads,
                                         .wgpu_library = "none",
-                                        .cuda_library = "none", .hip_library = "none"}; /* the CPU's alone */
+                                        .cuda_library = "none",
+                                        .hip_library = "none"}; /* the CPU's alone */
     const st_status status = st_context_create(&options, context);
     return status == ST_OK ? ST_CLI_OK : st_input_fail(name, status);
 }

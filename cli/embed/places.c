@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "folder_of.h"
 #include "options.h"
 #include "spiraltorch/io.h"
 #include "spiraltorch/number.h"
@@ -86,7 +87,12 @@ int st_places_write(const char *command, const char *path, int32_t format, const
     st_names_free(&words);
     if (path == NULL) return ST_CLI_OK; /* main.c looks whether it was written */
     int status = ST_CLI_OK;
-    if (out == NULL || fclose(out) != 0)
+#ifdef _WIN32
+    const int is_whole = out != NULL && st_windows_close_text(out, &text, &size) == 0;
+#else
+    const int is_whole = out != NULL && fclose(out) == 0;
+#endif
+    if (!is_whole)
         status = st_cli_fail(command, "%s: its text is more than memory holds", path);
     else if (st_file_write(NULL, path, text, size) != ST_OK)
         status = st_cli_fail(command, "%s", st_last_message());
@@ -96,12 +102,11 @@ int st_places_write(const char *command, const char *path, int32_t format, const
 
 int st_places_check(const char *command, const char *path) {
     struct stat about;
-    const char *slash = strrchr(path, '/');
     if (stat(path, &about) == 0) {
         if (S_ISDIR(about.st_mode)) return st_cli_fail(command, "%s: is a folder; name a file", path);
         return ST_CLI_OK;
     }
-    char *folder = slash != NULL ? strndup(path, (size_t)(slash - path) + 1) : strdup(".");
+    char *folder = st_cli_folder_of(path);
     if (folder == NULL) return st_cli_fail(command, "out of memory");
     const int is_good = access(folder, W_OK | X_OK) == 0;
     const int cause = errno;

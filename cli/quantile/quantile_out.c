@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "folder_of.h"
 #include "interrupt.h"
 #include "options.h"
 #include "quantile/quantile_file.h"
@@ -216,12 +217,6 @@ static int print_json(st_quantile_out *out) {
 
 /* ---- the whole ------------------------------------------------------------------------------------------------------------ */
 
-/* The folder of PREFIX, where a file for what waits has the room that the results will need. */
-static char *folder_of(const char *prefix) {
-    const char *slash = strrchr(prefix, '/');
-    return slash ? strndup(prefix, slash == prefix ? 1 : (size_t)(slash - prefix)) : strdup(".");
-}
-
 int st_quantile_out_open(st_quantile_out *out, st_input *input, const st_quantile_out_options *options) {
     st_spill *spills[] = {&out->lines, &out->groups, &out->counts, &out->values, &out->rests};
     memset(out, 0, sizeof *out);
@@ -230,7 +225,7 @@ int st_quantile_out_open(st_quantile_out *out, st_input *input, const st_quantil
     out->form = options->prefix ? ST_SINK_FILES : options->json ? ST_SINK_JSON : isatty(STDOUT_FILENO) ? ST_SINK_TABLE : ST_SINK_LINES;
     out->columns = leading(out) + options->count;
     out->widths = calloc((size_t)out->columns + 1, sizeof *out->widths);
-    out->folder = options->prefix ? folder_of(options->prefix) : NULL;
+    out->folder = options->prefix ? st_cli_folder_of(options->prefix) : NULL;
     for (size_t i = 0; i < sizeof spills / sizeof spills[0]; i++) st_spill_start(spills[i], out->folder);
     if (!out->widths || (options->prefix && !out->folder)) return st_cli_fail(input->options.command, "out of memory");
     if (options->prefix) return st_quantile_file_start(out);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* input.c - opens INPUT as what it is, and reads it. */
-#define _GNU_SOURCE 1 /* tee, which looks into a pipe without taking from it */
+#define _GNU_SOURCE /* tee, which looks into a pipe without taking from it */
 #include "rank/input.h"
 
 #include <errno.h>
@@ -93,6 +93,11 @@ static ssize_t peek_pipe(int descriptor, char bytes[LOOK]) {
     }
     close(ends[0]);
     close(ends[1]);
+    return count;
+#elif defined(_WIN32)
+    st_interrupt_wait_begin();
+    const ssize_t count = st_windows_peek(descriptor, bytes, LOOK);
+    st_interrupt_wait_end();
     return count;
 #else
     (void)descriptor;
@@ -512,12 +517,12 @@ static int is_nan(st_dtype dtype, const unsigned char *element) {
     if (dtype == ST_F32) {
         float value;
         memcpy(&value, element, sizeof value);
-        return isnan(value);
+        return isnan(value) != 0;
     }
     if (dtype == ST_F64) {
         double value;
         memcpy(&value, element, sizeof value);
-        return isnan(value);
+        return isnan(value) != 0;
     }
     uint16_t bits;
     if (dtype != ST_F16 && dtype != ST_BF16) {

@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "folder_of.h"
+
 const char st_setup_notes[] =
     "INPUT is a file, or - for standard input, which it also is where nothing is named and something is piped in:\n"
     "  .npy       1 to 8 axes, any order; an archive's as file.npz:name; --dtype bf16 reads 2-byte void or uint16 as bf16\n"
@@ -109,7 +111,7 @@ int st_setup_check(st_setup *setup) {
         return st_cli_usage(setup->command,
                             "-o: the prefix is empty; -o best writes best.values.npy and best.indices.npy");
     }
-    if (setup->prefix && setup->prefix[strlen(setup->prefix) - 1] == '/') {
+    if (setup->prefix && setup->prefix[st_cli_folder_length(setup->prefix)] == '\0') {
         return st_cli_usage(setup->command, "-o: %s is a folder; -o %sbest writes %sbest.values.npy and others",
                             setup->prefix, setup->prefix, setup->prefix);
     }

@@ -9,24 +9,13 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "folder_of.h"
 #include "interrupt.h"
 #include "options.h"
 #include "rank/sink_forms.h"
 
 /* ---- opening --------------------------------------------------------------------------------------------------------
  */
-
-/* The folder of PREFIX, where an unnamed file for what waits has the room that the results will need. */
-static char *folder_of(const char *prefix) {
-    const char *slash = strrchr(prefix, '/');
-    size_t length = slash ? (size_t)(slash - prefix) + (slash == prefix) : 1;
-    char *folder = malloc(length + 1);
-    if (folder) {
-        memcpy(folder, slash ? prefix : ".", length);
-        folder[length] = 0;
-    }
-    return folder;
-}
 
 int st_sink_create(st_sink *sink, const char *what, st_dtype dtype, int32_t dims, const int64_t *shape,
                    st_npy_writer **writer) {
@@ -66,7 +55,7 @@ int st_sink_open(st_sink *sink, const st_sink_options *options) {
     sink->deferred =
         sink->form == ST_SINK_JSON || (sink->form == ST_SINK_FILES && (options->width < 0 || options->rows < 0));
     if (options->prefix) {
-        sink->folder = folder_of(options->prefix);
+        sink->folder = st_cli_folder_of(options->prefix);
         if (!sink->folder) {
             return st_cli_fail(options->command, "out of memory");
         }

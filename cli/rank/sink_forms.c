@@ -14,7 +14,7 @@
 int st_sink_stdout_failed(void) {
     int cause = errno;
     st_cli_output_failed(cause);
-    return cause == EPIPE ? ST_CLI_DONE : ST_CLI_FAILED;
+    return st_cli_is_closed_pipe(cause) ? ST_CLI_DONE : ST_CLI_FAILED;
 }
 
 /* ---- tables and lines -------------------------------------------------------------------------------------------- */

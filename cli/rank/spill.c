@@ -24,8 +24,12 @@ void st_spill_start(st_spill *spill, const char *folder) {
 
 static int open_unnamed(const char *folder) {
     if (!folder) {
-        folder = getenv("TMPDIR");
-        folder = folder && *folder ? folder : "/tmp";
+#ifdef _WIN32
+        const char *named = getenv("TEMP"), *usual = ".";
+#else
+        const char *named = getenv("TMPDIR"), *usual = "/tmp";
+#endif
+        folder = named && *named ? named : usual;
     }
 #if defined(O_TMPFILE)
     /* Never under a name, which a program that is killed would leave behind. */

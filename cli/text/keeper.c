@@ -30,7 +30,7 @@ void st_keeper_rules_start(st_keeper_rules *rules, st_rank_job *job, int64_t hi,
 /* Below 0 where the first number ranks before the second, above 0 where it ranks after it, and 0 where they are equal. */
 static int compare(const st_keeper_rules *rules, double value, uint32_t rest, double other, uint32_t other_rest) {
     if (isnan(value) || isnan(other)) {
-        const int order = isnan(other) - isnan(value); /* -1: the first alone is NaN */
+        const int order = !isnan(value) - !isnan(other); /* -1: the first alone is NaN */
         return rules->is_nan_first ? order : -order;
     }
     const int order = value != other ? (value > other) - (value < other) : (rest > other_rest) - (rest < other_rest);

@@ -9,13 +9,9 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "folder_of.h"
 #include "options.h"
 #include "text/text_forms.h"
-
-static char *folder_of(const char *prefix) {
-    const char *slash = strrchr(prefix, '/');
-    return slash ? strndup(prefix, (size_t)(slash - prefix) + (slash == prefix)) : strdup(".");
-}
 
 static st_spill *spill_of(st_text_out *out, int which) {
     st_spill *const spills[] = {&out->counts.spill, &out->groups.spill, &out->indices.spill, &out->values.spill,
@@ -34,7 +30,7 @@ int st_text_out_open(st_text_out *out, st_input *input, const st_text_out_option
                 : out->is_terminal ? ST_TEXT_AS_TABLE
                                    : ST_TEXT_AS_LINES;
     if (options->prefix) {
-        out->folder = folder_of(options->prefix);
+        out->folder = st_cli_folder_of(options->prefix);
         if (!out->folder) return st_cli_fail(input->options.command, "out of memory");
     }
     for (int i = 0; spill_of(out, i); i++) st_spill_start(spill_of(out, i), out->folder);

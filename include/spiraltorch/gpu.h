@@ -24,17 +24,17 @@ extern "C" {
 
 /*
  * `bytes` bytes (at least 1) of a caller's device memory, from `pointer` on, as memory: of cudaMalloc, hipMalloc, a pool, or managed.
- * device: an id, or NULL for the device that the pointer belongs to. st_memory_destroy forgets the pointer and frees nothing of the caller's, who keeps
- * the memory until all that was begun on it has ended. ST_E_ARGUMENT: a NULL, host memory, another device's, of a CUDA context that the
- * program made for itself, or beyond the end of what was allocated; ST_E_DEVICE; ST_E_MEMORY. Thread-safe.
+ * device: an id, or NULL for the device that the pointer belongs to. st_memory_destroy forgets the pointer and frees nothing of the
+ * caller's, who keeps the memory until all that was begun on it has ended. ST_E_ARGUMENT: a NULL, host memory, another device's, of a CUDA
+ * context that the program made for itself, or beyond the end of what was allocated; ST_E_DEVICE; ST_E_MEMORY. Thread-safe.
  *
  * Kernels touch whole words of 4 bytes, also where elements are smaller. Drivers allocate in multiples of 256.
  */
 ST_API st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory);
 
 /*
- * A memory's address on a CUDA or HIP device, for kernels of the caller's; 0 for memory of other devices and for NULL. What st_memory_upload
- * copied there before is there: this waits for it. Thread-safe.
+ * A memory's address on a CUDA or HIP device, for kernels of the caller's; 0 for memory of other devices and for NULL. What
+ * st_memory_upload copied there before is there: this waits for it. Thread-safe.
  */
 ST_API uint64_t st_gpu_address(const st_memory *memory);
 

@@ -36,7 +36,7 @@ static void *thread_main(void *record) {
     return NULL;
 }
 
-#ifdef __wasi__ /* WebAssembly has no signals */
+#if defined(__wasi__) || defined(_WIN32) /* where no thread takes signals from others */
 
 static int create_thread(struct thread_start *start) { return pthread_create(&start->thread, NULL, thread_main, start); }
 

@@ -5,11 +5,11 @@
 #include "base/plain_floats.h"
 #include "causal/graph.h"
 
-/* Waits go by the clock that nobody sets. macOS cannot give one to a condition, and waits for a span instead. */
+/* Waits go by the clock that nobody sets. macOS and Windows cannot give one to a condition, and wait for a span instead. */
 static void open_condition(pthread_cond_t *condition) {
     pthread_condattr_t attributes;
     pthread_condattr_init(&attributes);
-#if !defined(__APPLE__)
+#if !defined(__APPLE__) && !defined(_WIN32)
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
 #endif
     pthread_cond_init(condition, &attributes);
@@ -18,9 +18,9 @@ static void open_condition(pthread_cond_t *condition) {
 
 static void wait_for(st_worker *worker, int64_t now, int64_t ns) {
     const int64_t second = 1000000000, span = ns < 1000 * second ? ns : 1000 * second;
-#if defined(__APPLE__)
+#if defined(__APPLE__) || defined(_WIN32)
     (void)now;
-    pthread_cond_timedwait_relative_np(&worker->done, &worker->causal->mutex, &(struct timespec){span / second, span % second});
+    pthread_cond_timedwait_relative_np(&worker->done, &worker->causal->mutex, &(struct timespec){span / second, (long)(span % second)});
 #else
     const struct timespec until = {.tv_sec = (time_t)((now + span) / second), .tv_nsec = (long)((now + span) % second)};
     pthread_cond_timedwait(&worker->done, &worker->causal->mutex, &until);

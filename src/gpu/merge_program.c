@@ -45,19 +45,19 @@ st_status st_gpu_compose_merge(const st_gpu_merging *merging, const st_backend_p
                           .input.bytes = bindings->span[ST_GPU_INPUT].bytes,
                           .values.bytes = bindings->span[ST_GPU_VALUES].bytes,
                           .indices.bytes = bindings->span[ST_GPU_INDICES].bytes};
-    step->numbers = (st_gpu_numbers){.rows = (uint32_t)request->rows,
-                                     .groups_x = across,
-                                     .pieces = (uint32_t)pieces,
-                                     .all_pieces = (uint32_t)request->parts,
-                                     .cols = (uint32_t)merging->candidates,
-                                     .k = (uint32_t)request->k,
-                                     .row_stride = (int32_t)request->row_stride,
-                                     .input_base = bases[ST_MERGE_PART_VALUES],
-                                     .lengths_base = bases[ST_MERGE_PART_INDICES],
-                                     .values_base = bases[ST_MERGE_VALUES],
-                                     .indices_base = bases[ST_MERGE_INDICES],
-                                     .extra = {(uint32_t)request->values_block, (uint32_t)request->indices_block,
-                                               (uint32_t)merging->sizes[ST_MERGE_PART_INDICES] / 4}};
+    step->numbers = (st_gpu_numbers){
+        .rows = (uint32_t)request->rows,
+        .groups_x = across,
+        .pieces = (uint32_t)pieces,
+        .all_pieces = (uint32_t)request->parts,
+        .cols = (uint32_t)merging->candidates,
+        .k = (uint32_t)request->k,
+        .row_stride = (int32_t)request->row_stride,
+        .input_base = bases[ST_MERGE_PART_VALUES],
+        .lengths_base = bases[ST_MERGE_PART_INDICES],
+        .values_base = bases[ST_MERGE_VALUES],
+        .indices_base = bases[ST_MERGE_INDICES],
+        .extra = {(uint32_t)request->values_block, (uint32_t)request->indices_block, (uint32_t)merging->sizes[ST_MERGE_PART_INDICES] / 4}};
     const st_order order = st_order_of(request->dtype, request->kind == ST_TOPK, request->nan_rule);
     st_gpu_tell_order(&order, &step->numbers);
     return ST_OK;

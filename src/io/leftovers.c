@@ -22,6 +22,9 @@ enum { FRONT_LENGTH = sizeof FRONT - 1 };
 
 /* What Linux calls this start of the system, without its dashes; containers on one system share it, and locks. */
 static int name_system(char system[SYSTEM + 1]) {
+#ifdef _WIN32
+    return st_windows_name_machine(system), 1;
+#else
     FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
     int length = 0;
     if (file == NULL) return 0;
@@ -30,6 +33,7 @@ static int name_system(char system[SYSTEM + 1]) {
     system[length] = '\0';
     fclose(file);
     return length == SYSTEM;
+#endif
 }
 
 int st_temporary_lock(int file) {

@@ -14,15 +14,21 @@
 #include "io/source.h"
 #include "io/system_error.h"
 
+#ifdef _WIN32
+#define HOME "USERPROFILE" /* which Python takes for ~, too */
+#else
+#define HOME "HOME"
+#endif
+
 static st_status join(const char *file, char path[ST_STATE_PATH_BYTES]) {
-    const char *state = st_path_variable("SPIRALTORCH_HOME"), *home = st_path_variable("HOME");
+    const char *state = st_path_variable("SPIRALTORCH_HOME"), *home = st_path_variable(HOME);
     int length;
     if (state != NULL)
         length = snprintf(path, ST_STATE_PATH_BYTES, "%s%s", state, file);
     else if (home != NULL)
         length = snprintf(path, ST_STATE_PATH_BYTES, "%s/.spiraltorch%s", home, file);
     else
-        return st_fail(ST_E_STATE, "the state folder has no place: neither SPIRALTORCH_HOME nor HOME is set; set one");
+        return st_fail(ST_E_STATE, "the state folder has no place: neither SPIRALTORCH_HOME nor " HOME " is set; set one");
     if (length < 0 || length >= ST_STATE_PATH_BYTES)
         return st_fail(ST_E_ARGUMENT, "the state folder's path has %d bytes or more; set SPIRALTORCH_HOME to a shorter one",
                        ST_STATE_PATH_BYTES);

@@ -13,7 +13,14 @@
 /* strerror is not thread-safe, and the two strerror_r differ: the reasons that a file really gives, by hand. */
 static const char *reason(int error) {
     switch (error) {
+#ifdef _WIN32
+    case EACCES: return "access is denied; it is read-only, or not this user's to change";
+    case ST_E_HELD_OPEN: return "another program holds it open; close it there";
+    case ST_E_DEVICE_NAME: return "Windows keeps CON, NUL, AUX, PRN, COM1, LPT1 and their like for devices; give another name";
+    case ST_E_NAME_SIGNS: return "Windows allows none of < > : \" | ? * in a name";
+#else
     case EACCES: return "permission denied; check the mode of the file and its folders";
+#endif
     case EPERM: return "not permitted by the system";
     case ENOENT: return "no such file or folder";
     case ENOTDIR: return "a part of the path is not a folder";

@@ -42,16 +42,22 @@ static st_status resolve_target(st_whole_file *whole, const char *path, char res
     return ST_OK;
 }
 
+static const char *last_name(const char *path) {
+    const char *slash = strrchr(path, '/'), *last = slash != NULL ? slash + 1 : path;
+#ifdef _WIN32
+    if (strrchr(last, '\\') != NULL) return strrchr(last, '\\') + 1;
+    if (last == path && path[0] != '\0' && path[1] == ':') return path + 2; /* in a drive's own folder */
+#endif
+    return last;
+}
+
 /* Splits off the last name, and opens the folder it is in. */
 static st_status open_folder(const st_host *host, st_whole_file *whole, const char *target) {
-    const char *slash = strrchr(target, '/');
-    const char *last = slash != NULL ? slash + 1 : target;
+    const char *last = last_name(target);
     if (last[0] == '\0' || strcmp(last, ".") == 0 || strcmp(last, "..") == 0)
         return st_fail(ST_E_ARGUMENT, "path: %s ends in a folder; name a file in it", whole->name);
     /* "/name" is in "/", so the slash stays; "name" is in ".". */
-    size_t length = slash != NULL ? (size_t)(slash - target) : 0;
-    if (slash == target) length = 1;
-    const size_t bytes = length + 2;
+    const size_t length = (size_t)(last - target), bytes = length + 2;
     char *folder = st_allocate(host, bytes);
     whole->final_bytes = strlen(last) + 1;
     whole->final_name = st_allocate(host, whole->final_bytes);
@@ -60,8 +66,8 @@ static st_status open_folder(const st_host *host, st_whole_file *whole, const ch
         status = st_fail(ST_E_MEMORY, "no memory for the name of %s", whole->name);
     } else {
         memcpy(whole->final_name, last, whole->final_bytes);
-        memcpy(folder, slash != NULL ? target : ".", slash != NULL ? length : 1);
-        folder[slash != NULL ? length : 1] = '\0';
+        memcpy(folder, length > 0 ? target : ".", length > 0 ? length : 1);
+        folder[length > 0 ? length : 1] = '\0';
         do {
             whole->folder = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         } while (whole->folder < 0 && errno == EINTR);

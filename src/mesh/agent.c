@@ -104,7 +104,8 @@ static st_status open_agent(st_context *context, const st_agent_options *options
     if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for an agent");
     *made = (st_agent){.resources = resources, .context = context, .options = *options, .life = st_fresh_seed() | 1, .tolerance = -1};
     if (context != NULL || options->part == 1) return ST_OK;
-    const st_context_options alone = {.struct_size = sizeof alone, .threads = 1, .wgpu_library = "none", .cuda_library = "none", .hip_library = "none"};
+    const st_context_options alone = {
+        .struct_size = sizeof alone, .threads = 1, .wgpu_library = "none", .cuda_library = "none", .hip_library = "none"};
     const st_status status = st_context_create(&alone, &made->own_context);
     made->context = made->own_context;
     return status;

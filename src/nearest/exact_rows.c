@@ -58,7 +58,8 @@ void st_rows_at(const st_searcher *searcher, const uint32_t *numbers, size_t cou
     const st_part *part = searcher->part;
     const st_nearest_search *search = part->search;
     const int is_moved = origin != NULL || search->is_wide;
-    if (!is_moved && search->request.dtype == ST_F32 && search->request.col_stride == 1) { /* asking for each takes as long as a short row */
+    if (!is_moved && search->request.dtype == ST_F32 &&
+        search->request.col_stride == 1) { /* asking for each takes as long as a short row */
         for (size_t i = 0; i < count; i++) rows[i] = (const float *)(const void *)part->rows + numbers[i] * search->request.row_stride;
         return;
     }

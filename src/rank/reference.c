@@ -63,7 +63,7 @@ static struct number decode(st_dtype dtype, const void *element) {
             number.whole = (int64_t)(raw.u64 & INT64_MAX);
             break;
     }
-    number.is_nan = isnan(number.real);
+    number.is_nan = isnan(number.real) != 0; /* C promises no more of it than "not 0" */
     return number;
 }
 

@@ -8,7 +8,7 @@ import pytest
 from building import ROOT, run
 
 SYSTEM = re.compile(r"#include <((sys|arpa|netinet)/|(cpuid|dirent|dlfcn|fcntl|netdb|poll|pthread|sched|signal|spawn|time|unistd)\.h)")
-OTHERS = re.compile(r"/native/|cli/picture/")  # drivers' libraries, and what draws, are looked for elsewhere
+OTHERS = re.compile(r"/native/|cli/picture/|/windows/")  # drivers' libraries, and what draws, are looked for elsewhere
 
 
 def test_what_asks_the_system():

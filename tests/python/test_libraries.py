@@ -420,7 +420,7 @@ def test_memory_of_a_device_is_refused_before_anything_is_asked_of_it(device, na
     exporter = Exporter(numpy.zeros(3), True, device=device)
     with pytest.raises(st.Error, match=f"x: lies on {name}.*device=.*copy on the host") as caught:
         st.topk(exporter, 1)
-    assert caught.value.status == "ST_E_DEVICE" and exporter.given == 0
+    assert caught.value.status == "ST_E_DEVICE" and exporter.given == (name == "mps:0")  # Metal's is asked whether the host shares it
 
 
 def test_memory_that_a_driver_pinned_is_the_hosts():

@@ -122,8 +122,7 @@ static struct scene open_scene(void) {
     assert_int_equal(cuda.memory_make(&scene.values, sizeof want_values + AHEAD * 4), 0);
     assert_int_equal(cuda.memory_make(&scene.indices, sizeof want + AHEAD * 8), 0);
     assert_fine(st_gpu_wrap(scene.context, NULL, (void *)(uintptr_t)(scene.input + AHEAD * 4), sizeof input, &scene.memories[0]));
-    assert_fine(
-        st_gpu_wrap(scene.context, device, (void *)(uintptr_t)(scene.values + AHEAD * 4), sizeof want_values, &scene.memories[1]));
+    assert_fine(st_gpu_wrap(scene.context, device, (void *)(uintptr_t)(scene.values + AHEAD * 4), sizeof want_values, &scene.memories[1]));
     assert_fine(st_gpu_wrap(scene.context, NULL, (void *)(uintptr_t)(scene.indices + AHEAD * 8), sizeof want, &scene.memories[2]));
     return scene;
 }

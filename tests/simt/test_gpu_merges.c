@@ -103,9 +103,9 @@ static void test_what_is_refused(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_random_merges), cmocka_unit_test_setup_teardown(test_random_merges, begin_hip, end_hip),
-        cmocka_unit_test(test_what_is_refused), cmocka_unit_test(test_a_captured_merge),
-        cmocka_unit_test_setup_teardown(test_a_captured_merge, begin_hip, end_hip)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_merges),
+                                       cmocka_unit_test_setup_teardown(test_random_merges, begin_hip, end_hip),
+                                       cmocka_unit_test(test_what_is_refused), cmocka_unit_test(test_a_captured_merge),
+                                       cmocka_unit_test_setup_teardown(test_a_captured_merge, begin_hip, end_hip)};
     return cmocka_run_group_tests(tests, set_up, NULL);
 }

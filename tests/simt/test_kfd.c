@@ -42,9 +42,8 @@ static int set_up(void **state) {
     (void)state;
     if (mkdtemp(folder) == NULL) return -1;
     write_file("0/properties", "cpu_cores_count 64\nsimd_count 0\ngfx_target_version 0\n");
-    write_file("1/properties",
-               "simd_count 440\nsimd_per_cu 4\nwave_front_size 64\ngfx_target_version 90010\nunique_id 81985529216486895\n"
-               "vendor_id 4098\ndevice_id 29711\n");
+    write_file("1/properties", "simd_count 440\nsimd_per_cu 4\nwave_front_size 64\ngfx_target_version 90010\nunique_id 81985529216486895\n"
+                               "vendor_id 4098\ndevice_id 29711\n");
     write_file("1/mem_banks/0/properties", "heap_type 1\nsize_in_bytes 68702699520\nwidth 4096\nmem_clk_max 1600\n");
     write_file("2/name", "\n");
     write_file("3/properties", "not a number\nsimd_count 64\nsimd_per_cu 2\nwave_front_size 32\ngfx_target_version 110001\nunique_id 0\n");

@@ -8,7 +8,7 @@ ROOT = Path(__file__).resolve().parents[2]
 # Every room that exists, and its floor: whoever builds a room adds it. docs/rooms.md describes them in a table of its own, which a test below compares with this.
 FLOORS = {
     "base": 0,
-    "rank": 1, "io": 1, "causal": 1, "tensor": 1,
+    "windows": 1, "rank": 1, "io": 1, "causal": 1, "tensor": 1,
     "delimited": 2, "device": 2, "spectral": 2, "autograd": 2, "sketch": 2,
     "spiralk": 3, "gpu": 3, "table": 3, "zspace": 3, "bilevel": 3,
     "backends/cpu": 4, "backends/wgpu": 4, "backends/simt": 4,

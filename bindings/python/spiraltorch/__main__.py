@@ -8,10 +8,13 @@ import os
 import pathlib
 import runpy
 import signal
+import subprocess
 import sys
 
 from . import wgpu_native
 from .meaning import as_torch
+
+_NAME = "spiraltorch.exe" if sys.platform == "win32" else "spiraltorch"
 
 
 def _run_file() -> None:
@@ -26,10 +29,10 @@ def _run_file() -> None:
 def _program() -> pathlib.Path | None:
     """That of the build whose python folder this is; or where pip has put it, which need not be on the PATH."""
     package = pathlib.Path(__file__).parent
-    places = [package.parents[1] / "spiraltorch"] if (package.parents[1] / "CMakeCache.txt").is_file() else []
+    places = [package.parents[1] / _NAME] if (package.parents[1] / "CMakeCache.txt").is_file() else []
     for distribution in importlib.metadata.distributions(name="spiraltorch-c"):
-        places += [pathlib.Path(str(each.locate())) for each in distribution.files or () if each.name == "spiraltorch"]
-    places.append(package.parent / "bin/spiraltorch")  # after pip install --target
+        places += [pathlib.Path(str(each.locate())) for each in distribution.files or () if each.name == _NAME]
+    places.append(package.parent / "bin" / _NAME)  # after pip install --target
     return next((each for each in places if each.is_file()), None)
 
 
@@ -37,6 +40,9 @@ def _run_program() -> None:
     program, library = _program(), wgpu_native.path()
     if program is None:
         sys.exit("spiraltorch: this package came without the program; sh quickstart.sh in a clone builds it")
+    if sys.platform == "win32":  # there exec returns to the shell at once; Ctrl-C is the program's to answer
+        signal.signal(signal.SIGINT, lambda number, frame: None)
+        sys.exit(subprocess.call([program, *sys.argv[1:]]))
     if library is not None:
         os.environb[b"ST_WGPU_LIBRARY"] = library
     for ignored in (signal.SIGPIPE, signal.SIGXFSZ):  # by Python, and a program would inherit that

@@ -234,7 +234,8 @@ PyObject *st_py_gpu_prepare_merge(PyObject *module, PyObject *arguments) {
                         read_numbers(widths, "widths", numbers) == 0 && read_numbers(firsts, "offsets", numbers + parts) == 0;
     prepared *made = is_read ? begin(state, device) : NULL;
     PyThreadState *thread = PyEval_SaveThread();
-    const st_status status = made != NULL ? st_gpu_prepare_merge(st_py_context_engine(made->context), device, &request, &made->merge) : ST_OK;
+    const st_status status =
+        made != NULL ? st_gpu_prepare_merge(st_py_context_engine(made->context), device, &request, &made->merge) : ST_OK;
     PyEval_RestoreThread(thread);
     PyMem_Free(numbers);
     return made != NULL ? hand_over(state, made, status) : NULL;

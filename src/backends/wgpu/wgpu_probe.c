@@ -114,10 +114,14 @@ static st_status find(const st_host *host, const void *memory, st_registry *regi
 }
 #else
 static st_status find(const st_host *host, const void *memory, st_registry *registry) {
+#ifdef _WIN32
+    const char *reason = "the wgpu backend is left out on Windows";
+#else
+    const char *reason =
+        "this build has no wgpu backend, for wgpu-native's headers were not there: build with -DST_FETCH_WGPU=ON and a network";
+#endif
     (void)memory;
-    return place_absent(
-        host, "this build has no wgpu backend, for wgpu-native's headers were not there: build with -DST_FETCH_WGPU=ON and a network",
-        registry);
+    return place_absent(host, reason, registry);
 }
 #endif
 

@@ -208,7 +208,8 @@ static st_status open_hip(const st_simt_settings *settings, st_simt_library *lib
                                       "libamdhip64.so",
                                       "/opt/rocm/lib/libamdhip64.so",
                                       NULL};
-    static const char *const compilers[] = {"libhiprtc.so.8", "libhiprtc.so.7", "libhiprtc.so.6", "libhiprtc.so", "/opt/rocm/lib/libhiprtc.so", NULL};
+    static const char *const compilers[] = {
+        "libhiprtc.so.8", "libhiprtc.so.7", "libhiprtc.so.6", "libhiprtc.so", "/opt/rocm/lib/libhiprtc.so", NULL};
     void *handle;
     library->name = "HIP";
     library->is_hip = 1;

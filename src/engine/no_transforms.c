@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * no_transforms.c - modules that only select leave out how transforms are planned, 4 KB by Brotli. The planner names these functions, and
- * calls them for requests of ST_FFT alone, which no export of those modules makes.
+ * no_transforms.c - the browser's modules that only select leave out how transforms are planned, 4 KB by Brotli.
+ * The planner names these functions, and calls them for requests of ST_FFT alone, which no export of those modules makes.
  */
 #include "backends/cpu/transform_model.h"
 #include "device/gpu_transform.h"
 
+#ifdef ST_SMALL
 #define NEVER                                                                                                                              \
     { __builtin_trap(); }
 #define REQUEST const st_rank_request *request
@@ -24,3 +25,4 @@ int32_t st_gpu_transform_candidates(REQUEST, CAPS, st_choice *choices, int32_t c
 void st_gpu_transform_normalise(REQUEST, CAPS, st_choice *choice, st_changes *changes) NEVER;
 void st_gpu_transform_fallback(REQUEST, CAPS, st_choice *choice) NEVER;
 void st_gpu_transform_describe(REQUEST, const st_choice *choice, CAPS, char name[64]) NEVER;
+#endif

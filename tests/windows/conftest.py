@@ -1,0 +1,40 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""What run.sh has built, under wine. ST_TEST_WINDOWS is the program for Windows, SPIRALTORCH the one for Linux."""
+import os
+import subprocess
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+EXE = Path(os.environ["ST_TEST_WINDOWS"])
+
+
+class Windows:
+    """Starts programs in a folder of drive C:, which is `folder` here and `path` there."""
+
+    def __init__(self, folder):
+        self.folder, self.path = folder, "C:\\tests\\" + folder.name
+        self.env = {**os.environ, "SPIRALTORCH_HOME": self.path + "\\state"}
+        self.program = "Z:" + str(EXE).replace("/", "\\")
+
+    def start(self, *words, program=EXE, **options):
+        pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+        return subprocess.Popen(["wine", program, *words], cwd=self.folder, env=self.env, **{**pipes, **options})
+
+    def __call__(self, *words, given=b"", program=EXE):
+        """Status, output and messages."""
+        process = self.start(*words, program=program)
+        out, err = process.communicate(given, timeout=240)
+        return process.returncode, out, err.decode(errors="replace")
+
+    def names(self):
+        return sorted(path.name for path in self.folder.iterdir())
+
+
+@pytest.fixture
+def windows(tmp_path):
+    folder = Path(os.environ["WINEPREFIX"], "drive_c/tests", f"{tmp_path.name}{os.getpid()}")
+    folder.mkdir(parents=True)
+    np.save(folder / "x.npy", np.array([3, 9, 1, 7], np.float32))
+    return Windows(folder)

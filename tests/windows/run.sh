@@ -1,0 +1,38 @@
+#!/bin/sh
+# SPDX-License-Identifier: AGPL-3.0-or-later
+# run.sh [CONFIGURATIONS] - builds the last commit for Windows, and runs under wine rank_check (100 configurations), the program and
+# the wheel. The program is compared with SPIRALTORCH, by default build/release/spiraltorch. ST_WINDOWS_PYTHON names a python.exe with pip;
+# else micromamba, where there is one, gets conda-forge's. The command in ST_TEST_RUNNER, if any, gets the words of the run of pytest.
+set -eu
+cd "$(dirname "$0")/../.."
+here=$(pwd)
+if ! command -v wine >/dev/null; then
+    echo "skipped: there is no wine (Debian: wine wine64)"
+    exit 0
+fi
+work=$here/build/windows
+build=$here/build/wheels/windows-x86_64-cp311-abi3/build
+export WINEPREFIX="$work/wine" WINEDEBUG=-all WINEDLLOVERRIDES='mscoree,mshtml=' LC_ALL=C.UTF-8
+export ZIG_GLOBAL_CACHE_DIR="$here/build/wheels/zig" ZIG_LOCAL_CACHE_DIR="$here/build/wheels/zig"
+mkdir -p "$WINEPREFIX"
+rm -rf "$WINEPREFIX/drive_c/tests" build/wheels/dist/*win_amd64.whl
+
+# Wine's own services would keep open the pipes of the program that starts them.
+trap 'wineserver -k || true' EXIT
+{
+    wineserver -p || true
+    wine cmd /c exit
+    if [ -z "${ST_WINDOWS_PYTHON-}" ] && [ ! -f "$work/python/python.exe" ] && command -v micromamba; then
+        micromamba create -q -y -p "$work/python" -c conda-forge --platform win-64 python=3.11
+    fi
+} >"$work/log" 2>&1 </dev/null &
+
+ST_WHEEL_PYTHON=${ST_PYTHON:-python3} CFLAGS=-Werror sh tools/build_wheels.sh windows-x86_64
+cmake "$build" -DST_BUILD_TESTS=ON >/dev/null
+cmake --build "$build" --target rank_check | tail -n 20
+wait
+
+export ST_TEST_WINDOWS="$here/build/wheels/dist/spiraltorch.exe" ST_TEST_WINDOWS_BUILD="$build" ST_TEST_WINDOWS_CONFIGS="${1:-100}"
+export ST_WINDOWS_PYTHON="${ST_WINDOWS_PYTHON:-$work/python/python.exe}" SPIRALTORCH="${SPIRALTORCH:-$here/build/release/spiraltorch}"
+# shellcheck disable=SC2086 # the runner is words
+${ST_TEST_RUNNER-} "${ST_PYTHON:-python3}" -m pytest -q -ra tests/windows

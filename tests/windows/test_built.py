@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""rank_check, the import tables, and the wheel in a Python for Windows."""
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+ROOT = Path(__file__).resolve().parents[2]
+BUILD, PROGRAM, PYTHON = (Path(os.environ[name]) for name in ("ST_TEST_WINDOWS_BUILD", "ST_TEST_WINDOWS", "ST_WINDOWS_PYTHON"))
+NUMPY = "numpy==1.26.4"  # whose integers have 32 bits; later ones call functions that wine 8 lacks
+
+WITH_NUMPY = """
+import subprocess, sys, numpy as np, spiraltorch as st
+chance = np.random.default_rng(1)
+for kind, most in ((np.int32, 2**31), (np.int_, 2**31), (np.intc, 2**31), (np.int64, 2**63), (np.uint32, 2**32)):
+    x = chance.integers(0 if kind is np.uint32 else -most, most, (5, 3000), kind)
+    values, indices = st.topk(x, 7)
+    assert values.dtype == x.dtype and indices.dtype == np.int64, (values.dtype, indices.dtype)
+    assert (values == np.sort(x)[:, :-8:-1]).all() and (np.take_along_axis(x, indices, 1) == values).all()
+x = chance.normal(size=(30, 1000))
+assert np.allclose(st.fft.rfft(x), np.fft.rfft(x)) and (st.median(x, axis=1) == np.median(x, axis=1)).all()
+command = [sys.executable, "-m", "spiraltorch", "topk", "-k", "2", "-o", "b"]
+assert subprocess.run(command, input=open("x.npy", "rb").read()).returncode == 0  # through a pipe of Windows' own
+assert subprocess.run(command + ["missing.npy"]).returncode == 1
+"""
+
+
+def test_random_configurations(windows):
+    count = os.environ["ST_TEST_WINDOWS_CONFIGS"]
+    status, out, err = windows("--configs", count, program=BUILD / "tests/property/rank_check.exe")
+    assert status == 0 and f"{count} configurations, 0 failures".encode() in out, (out, err)
+
+
+def test_a_dll_that_windows_lacks_is_found(tmp_path):
+    (tmp_path / "other.exe").write_bytes(PROGRAM.read_bytes().replace(b"bcrypt.dll", b"libgcc.dll"))
+    python = next(BUILD.parents[1].glob("tools-*/bin/python"))
+    done = subprocess.run([python, ROOT / "tools/check_imports.py", PROGRAM, tmp_path / "other.exe"], capture_output=True, check=False)
+    assert (done.returncode, done.stderr.decode()) == (1, f"{tmp_path}/other.exe asks for libgcc.dll, which Windows does not have\n")
+
+
+@pytest.mark.skipif(not PYTHON.is_file(), reason="no Python for Windows: set ST_WINDOWS_PYTHON, or install micromamba")
+def test_the_wheel(windows):
+    wheels = BUILD.parents[2] / "windows/wheels"
+    got = subprocess.run([sys.executable, "-m", "pip", "download", "-q", "--platform", "win_amd64", "--python-version", "3.11",
+                          "--only-binary", ":all:", "-d", wheels, NUMPY], capture_output=True, timeout=240, check=False)
+    if got.returncode != 0:
+        pytest.skip("NumPy for Windows cannot be had from PyPI")
+    windows.env["WINEPATH"] = str(PYTHON.parent / "Library/bin")  # where conda keeps OpenSSL and zlib
+    python = windows.folder / "Jörg/Scripts/python.exe"
+    for program, words in ((PYTHON, ["-m", "venv", "Jörg"]),
+                           (python, ["-m", "pip", "install", "-q", "--no-compile", "--no-index", "-f", PROGRAM.parent, "-f", wheels,
+                                     "spiraltorch-c", NUMPY]),
+                           (python, [ROOT / "tests/package/wheel_smoke.py", "jansson: 2.14"]), (python, ["-c", WITH_NUMPY])):
+        status, out, err = windows(*words, program=program)
+        assert status == 0, (words, out, err)
+    assert np.load(windows.folder / "b.values.npy").tolist() == [9, 7]
