@@ -265,7 +265,8 @@ def test_nan_that_is_an_error(driver):
 def test_explanations(driver):
     x = numpy.zeros((6, 300), numpy.float32)
     found = st.explain(There(driver, x), 5)
-    assert found.device == driver.device and found.kernel.startswith(driver.device[:3]) and found.advice == [] and found.as_dict()["rows"] == 6
+    assert found.device == driver.device and found.kernel.startswith(driver.device[:3])
+    assert found.advice == [] and found.as_dict()["rows"] == 6
     assert "fetches each by itself" in st.explain(There(driver, x), 5, dim=0).advice[0]
     assert "x lies in the host's memory" in st.explain(x, 5, device=driver.device).advice[0]
     with pytest.raises(ValueError, match="k: 301"):

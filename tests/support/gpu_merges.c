@@ -47,7 +47,7 @@ static void check_one(st_context *context, const char *device, void (*wait)(void
     static const int32_t part_counts[] = {1, 2, 3, 8}, rules[] = {ST_NAN_GREATEST, ST_NAN_LEAST, ST_NAN_LAST};
     st_random random;
     st_random_seed(&random, (uint64_t)number);
-    int64_t widths[MOST_PARTS], firsts[MOST_PARTS + 1] = {0}, far_firsts[MOST_PARTS], widest = 1;
+    int64_t widths[MOST_PARTS] = {0}, firsts[MOST_PARTS + 1] = {0}, far_firsts[MOST_PARTS], widest = 1;
     st_gpu_merge_request merge = {.struct_size = sizeof merge, .parts = part_counts[number % 4], .widths = widths};
     merge.kind = st_random_chance(&random, 1, 2) ? ST_TOPK : ST_BOTTOMK;
     merge.dtype = (st_dtype)st_random_between(&random, 1, ST_U64);

@@ -19,7 +19,8 @@ def best(path):
     return np.load(f"{path}.values.npy").tolist()
 
 
-@pytest.mark.parametrize("form", ["Größe/日本語/b", "Größe\\日本語\\b", "{here}\\Größe/日本語\\b", "C:Größe\\日本語\\b", "{rooted}\\Größe\\日本語\\b"])
+@pytest.mark.parametrize("form", ["Größe/日本語/b", "Größe\\日本語\\b", "{here}\\Größe/日本語\\b",
+                                  "C:Größe\\日本語\\b", "{rooted}\\Größe\\日本語\\b"])
 def test_scripts_slashes_and_drives(windows, form):
     (windows.folder / "Größe/日本語").mkdir(parents=True)
     prefix = form.format(here=windows.path, rooted=windows.path[2:])

@@ -10,7 +10,21 @@ import spiraltorch as st
 
 from . import _engine
 from .on_cuda import _SIZES, CudaArray
-from .on_gpu import _device_of, _is_available, _is_packed, _is_tensor, _joined, _kept, _lies_there, _make, _place_of, _see, _Seen, _Used, _wait
+from .on_gpu import (
+    _device_of,
+    _is_available,
+    _is_packed,
+    _is_tensor,
+    _joined,
+    _kept,
+    _lies_there,
+    _make,
+    _place_of,
+    _see,
+    _Seen,
+    _Used,
+    _wait,
+)
 
 
 class _Blocks(NamedTuple):
@@ -43,7 +57,8 @@ def _read(parts: list[Any], offsets: Any) -> tuple[list[tuple[Any, Any]], list[t
             raise TypeError(f"parts: number {number} is no pair (values, indices), but {type(pair)}")
         for which, each in enumerate(pair):
             if not _lies_there(each) or _device_of(each) != _device_of(parts[0][0]):
-                raise ValueError(f"parts[{number}][{which}]: is not where parts[0][0] is, {_device_of(parts[0][0])}; bring all to one device")
+                raise ValueError(f"parts[{number}][{which}]: is not where parts[0][0] is, {_device_of(parts[0][0])}; "
+                                 "bring all to one device")
         values, indices = (each.contiguous() if _is_tensor(each) else each for each in pair)
         arrays.append((values, indices))
         seen.append((_see(values, f"parts[{number}][0]"), _see(indices, f"parts[{number}][1]")))
@@ -88,7 +103,8 @@ def _merge(parts: list[Any], k: int, largest: bool, is_sorted: bool, nan: Any, o
         raise ValueError("sorted: on a GPU the result is sorted, whatever the parts are; leave it out")
     arrays, seen, firsts = _read(parts, offsets)
     like, first, widths = arrays[0][0], seen[0][0], tuple(values.shape[-1] for values, _ in seen)
-    rows, size, made = math.prod(first.shape[:-1]), _SIZES[first.dtype], []
+    rows, size = math.prod(first.shape[:-1]), _SIZES[first.dtype]
+    made: list[Any] = []
     for stream in {each.stream for pair in seen for each in pair} - {first.stream}:
         _wait(first.device, stream)
     if nan == "error":
@@ -101,9 +117,11 @@ def _merge(parts: list[Any], k: int, largest: bool, is_sorted: bool, nan: Any, o
         return made[-2], made[-1]
 
     def launch(blocks: list[Any], index_dtype: str, of: tuple[tuple[int, ...], ...], to: tuple[Any, Any], width: int, at: int) -> None:
-        asked = (first.device, largest, first.dtype, index_dtype, nan, rows, width, blocks[0].row_stride, blocks[0].step, blocks[1].step, *of)
+        asked = (first.device, largest, first.dtype, index_dtype, nan, rows, width, blocks[0].row_stride,
+                 blocks[0].step, blocks[1].step, *of)
         before, after = at * rows * width, (at + 1) * rows * width
-        _engine._gpu_run(_kept(_engine._gpu_prepare_merge, *asked), first.stream, *((each.memory, each.size, 0) for each in blocks),
+        values, indices = ((each.memory, each.size, 0) for each in blocks)
+        _engine._gpu_run(_kept(_engine._gpu_prepare_merge, *asked), first.stream, values, indices,
                          (_place_of(to[0]), after * size, before * size), (_place_of(to[1]), after * 8, before * 8), (0, 0, 0))
 
     result, index_dtype = make(1, k), seen[0][1].dtype
