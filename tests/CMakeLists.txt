@@ -4,7 +4,7 @@
 
 file(GLOB support_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/support/*.c")
 if(WIN32) # it has neither fork nor POSIX's sockets
-    list(FILTER support_sources EXCLUDE REGEX "/(guard_pages|redis_server|temporary_file)\\.c$")
+    list(FILTER support_sources EXCLUDE REGEX "/(guard_pages|redis_server)\\.c$")
 endif()
 # The helpers that need cmocka stay out where it is not.
 find_path(CMOCKA_INCLUDE cmocka.h)

@@ -10,15 +10,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
+#ifndef _WIN32
+#include <sys/wait.h>
+#endif
 
 #include <cmocka.h>
 
 void st_temporary_folder(char path[256]) {
+#ifdef _WIN32
+    unsigned number = 0;
+    assert_int_equal(getentropy(&number, sizeof number), 0);
+    snprintf(path, 256, "%s/spiraltorch-test-%06x", getenv("TEMP"), number & 0xffffff);
+    assert_int_equal(mkdir(path, 0700), 0);
+#else
     const char *base = getenv("TMPDIR");
     snprintf(path, 256, "%s/spiraltorch-test-XXXXXX", base != NULL && strlen(base) < 200 ? base : "/tmp");
     assert_non_null(mkdtemp(path));
+#endif
 }
 
 static int is_entry(const struct dirent *entry) {
@@ -69,6 +78,14 @@ char *st_get_file(const char *path, size_t *bytes) {
     return data;
 }
 
+#ifdef _WIN32 /* it has neither fork nor /dev/fd */
+void st_pipe_open(st_test_pipe *test, const void *data, size_t bytes, size_t piece) {
+    (void)test, (void)data, (void)bytes, (void)piece;
+    skip();
+}
+
+void st_pipe_close(st_test_pipe *test) { (void)test; }
+#else
 void st_pipe_open(st_test_pipe *test, const void *data, size_t bytes, size_t piece) {
     int files[2];
     assert_int_equal(pipe(files), 0);
@@ -96,3 +113,4 @@ void st_pipe_close(st_test_pipe *test) {
     int status;
     assert_int_equal(waitpid(test->writer, &status, 0), test->writer);
 }
+#endif

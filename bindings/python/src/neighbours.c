@@ -201,7 +201,7 @@ PyObject *st_py_nearest(PyObject *module, PyObject *arguments, PyObject *words) 
     static char *names[] = {"queries", "database", "k", "metric", "search", "leave_out", NULL};
     st_py_state *state = st_py_state_of(module);
     PyObject *wanted;
-    given from = {NULL};
+    given from = {0};
     search made = {.queries_name = "queries", .database_name = "database"};
     int64_t k;
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOO|O$OO:nearest", names, &from.queries, &from.database, &wanted, &from.metric,
@@ -215,7 +215,7 @@ PyObject *st_py_nearest(PyObject *module, PyObject *arguments, PyObject *words) 
 PyObject *st_py_within(PyObject *module, PyObject *arguments, PyObject *words) {
     static char *names[] = {"queries", "database", "radius", "metric", "search", "leave_out", NULL};
     PyObject *radius;
-    given from = {NULL};
+    given from = {0};
     search made = {.queries_name = "queries", .database_name = "database"};
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOO|O$OO:within", names, &from.queries, &from.database, &radius, &from.metric,
                                      &from.search, &from.leave_out))

@@ -189,7 +189,7 @@ PyObject *st_py_sample(PyObject *module, PyObject *arguments, PyObject *words) {
                             "presence_penalty",
                             NULL};
     PyObject *logits;
-    st_py_sampling_words given = {NULL};
+    st_py_sampling_words given = {0};
     filter_order order = {0, 0};
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "O|OOOOOO$OppOOOOOO:sample", names, &logits, &given.temperature, &given.top_k,
                                      &given.top_p, &given.min_p, &given.seed, &given.step, &given.leave_out, &order.min_p_last,
@@ -216,7 +216,7 @@ PyObject *st_py_candidates(PyObject *module, PyObject *arguments, PyObject *word
                             "presence_penalty",
                             NULL};
     PyObject *logits;
-    st_py_sampling_words given = {NULL};
+    st_py_sampling_words given = {0};
     filter_order order = {0, 0};
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "O|OOOO$OppOOOOOO:candidates", names, &logits, &given.temperature, &given.top_k,
                                      &given.top_p, &given.min_p, &given.leave_out, &order.min_p_last, &order.temperature_last,

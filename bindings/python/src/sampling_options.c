@@ -191,7 +191,7 @@ static int read_biases(PyObject *given, int64_t rows, st_py_sampling *to) {
 
 int st_py_read_sampling(st_py_state *state, const st_py_sampling_words *given, int64_t rows, int64_t cols, st_py_sampling *to) {
     int is_for_each;
-    *to = (st_py_sampling){NULL};
+    *to = (st_py_sampling){0};
     st_sampling *sampling = to->sampling = malloc((size_t)rows * sizeof *sampling + 1);
     st_penalties *penalties = to->penalties = calloc((size_t)rows + 1, sizeof *penalties);
     if (sampling == NULL || penalties == NULL) {
