@@ -15,9 +15,9 @@ static const char *reason(int error) {
     switch (error) {
 #ifdef _WIN32
     case EACCES: return "access is denied; it is read-only, or not this user's to change";
-    case ST_E_HELD_OPEN: return "another program holds it open; close it there";
-    case ST_E_DEVICE_NAME: return "Windows keeps CON, NUL, AUX, PRN, COM1, LPT1 and their like for devices; give another name";
-    case ST_E_NAME_SIGNS: return "Windows allows none of < > : \" | ? * in a name";
+    case ST_E_HELD_OPEN:
+    case ST_E_DEVICE_NAME:
+    case ST_E_NAME_SIGNS: return strerror(error); /* src/windows has words for these */
 #else
     case EACCES: return "permission denied; check the mode of the file and its folders";
 #endif

@@ -94,7 +94,25 @@ static int describe_named(int folder, const char *name, int is_output, struct st
 
 int stat(const char *path, struct stat *about) { return describe_named(ST_HERE, path, 0, about); }
 
-int lstat(const char *path, struct stat *about) { return describe_named(ST_HERE, path, 1, about); }
+/* Whether another program does not let a file be replaced, for a second. */
+static int is_held(const char *path) {
+    wchar_t *wide = st_windows_path(ST_HERE, path, 0);
+    int held = wide != NULL;
+    for (DWORD pause = 1; held && pause <= 512; pause *= 2) {
+        const HANDLE handle = CreateFileW(wide, DELETE, ST_SHARE_ALL, NULL, OPEN_EXISTING, 0, NULL);
+        held = handle == INVALID_HANDLE_VALUE && GetLastError() == ERROR_SHARING_VIOLATION;
+        if (handle != INVALID_HANDLE_VALUE) CloseHandle(handle);
+        if (held) Sleep(pause);
+    }
+    free(wide);
+    return held;
+}
+
+/* A file that is held is refused before the work, and before another output of the same run has been replaced. */
+int lstat(const char *path, struct stat *about) {
+    if (describe_named(ST_HERE, path, 1, about) != 0) return -1;
+    return S_ISREG(about->st_mode) && is_held(path) ? (errno = ST_E_HELD_OPEN, -1) : 0;
+}
 
 int fstatat(int folder, const char *name, struct stat *about, int flags) { return (void)flags, describe_named(folder, name, 0, about); }
 

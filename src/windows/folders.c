@@ -91,6 +91,21 @@ static int rename_as_posix(const wchar_t *from, const wchar_t *to) {
     return is_done;
 }
 
+/* Other file systems let such a file be renamed: it goes aside, and is removed when its last reader has closed it. */
+static int replace_in_two_steps(const wchar_t *from, const wchar_t *to) {
+    wchar_t *aside = calloc(wcslen(from) + sizeof ".old", sizeof *aside);
+    int is_done = aside != NULL && MoveFileExW(to, wcscat(wcscpy(aside, from), L".old"), 0);
+    if (is_done) {
+        is_done = MoveFileExW(from, to, MOVEFILE_WRITE_THROUGH);
+        if (is_done)
+            DeleteFileW(aside);
+        else
+            MoveFileExW(aside, to, 0);
+    }
+    free(aside);
+    return is_done;
+}
+
 /* Virus scanners and indexers hold files for a moment: it is tried for a second. One that is held is refused as if one had no right. */
 static int replace(const wchar_t *from, const wchar_t *to) {
     for (DWORD pause = 1;; pause *= 2) {
@@ -99,7 +114,7 @@ static int replace(const wchar_t *from, const wchar_t *to) {
         const DWORD found = GetFileAttributesW(to);
         if (errno == EACCES && !(found & (FILE_ATTRIBUTE_READONLY | FILE_ATTRIBUTE_DIRECTORY))) errno = ST_E_HELD_OPEN;
         if (errno != ST_E_HELD_OPEN || pause > 512) return -1;
-        if (rename_as_posix(from, to)) return 0;
+        if (rename_as_posix(from, to) || replace_in_two_steps(from, to)) return 0;
         Sleep(pause);
     }
 }

@@ -163,6 +163,7 @@ enum { _SC_PAGESIZE = 1, _SC_PHYS_PAGES, _SC_NPROCESSORS_ONLN };
 #define unsetenv(name) st_windows_setenv(name, "", 1)
 #define getentropy st_windows_getentropy
 #define strndup st_windows_strndup
+#define strerror st_windows_strerror
 #define timegm _mkgmtime
 #define gmtime_r(time, parts) (gmtime_s(parts, time) == 0 ? (parts) : NULL)
 #define pthread_atfork(before, parent, child) ((void)(before), (void)(parent), (void)(child), 0) /* nothing forks */
@@ -171,6 +172,7 @@ long sysconf(int name);
 char *getenv(const char *name);
 int setenv(const char *name, const char *value, int replaces);
 int getentropy(void *bytes, size_t count);
+char *strerror(int number);
 char *strndup(const char *text, size_t most);
 
 /* 16 digits that tell this machine from others which share a folder with it. */

@@ -73,6 +73,7 @@ static int judge(const wchar_t *path, int is_new) {
     const wchar_t *rest = path[0] != 0 && path[1] == ':' ? path + 2 : path, *last = rest + wcslen(rest);
     while (last > rest && last[-1] != '/' && last[-1] != '\\') last--;
     if (is_device(last)) return ST_E_DEVICE_NAME;
+    if (is_new && *last != 0 && last[wcsspn(last, L".")] != 0 && wcschr(L". ", last[wcslen(last) - 1]) != NULL) return ST_E_NAME_SIGNS;
     return wcspbrk(rest, L"<>:\"|?*") == NULL ? 0 : is_new ? ST_E_NAME_SIGNS : ENOENT;
 }
 

@@ -21,7 +21,11 @@ for kind, most in ((np.int32, 2**31), (np.int_, 2**31), (np.intc, 2**31), (np.in
     assert values.dtype == x.dtype and indices.dtype == np.int64, (values.dtype, indices.dtype)
     assert (values == np.sort(x)[:, :-8:-1]).all() and (np.take_along_axis(x, indices, 1) == values).all()
 x = chance.normal(size=(30, 1000))
-assert np.allclose(st.fft.rfft(x), np.fft.rfft(x)) and (st.median(x, axis=1) == np.median(x, axis=1)).all()
+assert np.allclose(st.fft.rfft(x), np.fft.rfft(x)) and np.allclose(st.quantile(x, 0.5, axis=1), np.median(x, axis=1))
+for count in (5000, 3):
+    st.Index(np.ones((count, 64), "f4")).save("ä.index")
+    index = st.Index.load("ä.index")
+    assert len(index) == count
 command = [sys.executable, "-m", "spiraltorch", "topk", "-k", "2", "-o", "b"]
 assert subprocess.run(command, input=open("x.npy", "rb").read()).returncode == 0  # through a pipe of Windows' own
 assert subprocess.run(command + ["missing.npy"]).returncode == 1
@@ -50,10 +54,11 @@ def test_the_wheel(windows):
         pytest.skip("NumPy for Windows cannot be had from PyPI")
     windows.env["WINEPATH"] = str(PYTHON.parent / "Library/bin")  # where conda keeps OpenSSL and zlib
     python = windows.folder / "Jörg/Scripts/python.exe"
-    for program, words in ((PYTHON, ["-m", "venv", "Jörg"]),
-                           (python, ["-m", "pip", "install", "-q", "--no-compile", "--no-index", "-f", PROGRAM.parent, "-f", wheels,
-                                     "spiraltorch-c", NUMPY]),
-                           (python, [ROOT / "tests/package/wheel_smoke.py", "jansson: 2.14"]), (python, ["-c", WITH_NUMPY])):
+    pip = next(PYTHON.parent.glob("Lib/ensurepip/_bundled/pip-*.whl")) / "pip"  # unpacking it would take most of the time
+    for program, words in ((PYTHON, ["-m", "venv", "--without-pip", "Jörg"]),
+                           (python, [f"Z:{pip}", "install", "-q", "--no-compile", "--no-index", "-f", f"Z:{PROGRAM.parent}",
+                                     "-f", f"Z:{wheels}", "spiraltorch-c", NUMPY]),
+                           (python, [f"Z:{ROOT}/tests/package/wheel_smoke.py", "jansson: 2.14"]), (python, ["-c", WITH_NUMPY])):
         status, out, err = windows(*words, program=program)
         assert status == 0, (words, out, err)
     assert np.load(windows.folder / "b.values.npy").tolist() == [9, 7]

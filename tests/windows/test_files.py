@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """What Windows has of its own: paths, files that others hold, the state folder, Ctrl-C."""
 import io
+import os
 import signal
 import time
 
@@ -50,14 +51,27 @@ def test_names_that_no_file_can_have(windows, prefix, reason):
     assert windows.names() == ["x.npy"]
 
 
+def test_a_device_as_input_and_a_dot_at_the_end(windows):
+    assert "for devices" in windows("topk", "-k", "2", "con.csv")[2]
+    assert "at its end" in windows("fft", "x.npy", "-o", "y.npy.")[2]
+
+
+def test_an_output_takes_the_place_of_the_input(windows):
+    assert windows("fft", "x.npy", "-o", "x.npy")[0] == 0
+    assert np.load(windows.folder / "x.npy")[0] == 20 and windows.names() == ["x.npy"]
+
+
 def test_an_output_that_another_program_holds(windows):
-    held = windows.folder / "b.values.npy"
-    holder = windows.start("/c", "pause 2>b.values.npy", program="cmd")
-    wait_for(held.exists)
+    """It is the second of two, and the first is not written either."""
+    held, python = windows.folder / "b.indices.npy", os.environ["ST_WINDOWS_PYTHON"]
+    if not os.path.isfile(python):
+        pytest.skip("no Python for Windows")
     held.write_bytes(b"old")
+    holder = windows.start("-c", "file = open('b.indices.npy'); print(flush=True); input()", program=python)
+    holder.stdout.readline()
     status, _, err = windows("topk", "-k", "2", "x.npy", "-o", "b")
     assert status == 1 and "another program holds it open" in err
-    assert held.read_bytes() == b"old" and windows.names() == ["b.values.npy", "x.npy"]
+    assert held.read_bytes() == b"old" and windows.names() == ["b.indices.npy", "x.npy"]
     holder.communicate(b"\r\n", timeout=60)
     assert windows("topk", "-k", "2", "x.npy", "-o", "b")[0] == 0
     assert best(windows.folder / "b") == [9, 7]

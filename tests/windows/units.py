@@ -30,7 +30,8 @@ def main(cmocka, names):
     compiler = [next(WHEELS.glob("tools-*/lib/*/site-packages/ziglang/zig")), "cc", "-target", "x86_64-windows-gnu", "-s", "-w",
                 f"-I{cmocka}/include"]
     ours = ["-O1", "-ffp-contract=off", "-Iinclude", "-Isrc", "-Itests/support", f"-I{BUILT}/build/windows", "-include",
-            "src/windows/posix.h", "-D_GNU_SOURCE=", "-D_FILE_OFFSET_BITS=64", "-D__USE_MINGW_ANSI_STDIO=1", "-D__USE_MINGW_STRTOX=1"]
+            "src/windows/posix.h", "-D_GNU_SOURCE=", "-D_FILE_OFFSET_BITS=64", "-D__USE_MINGW_ANSI_STDIO=1", "-D__USE_MINGW_STRTOX=1",
+            f'-DST_ROOT="{ROOT}"']
     WORK.mkdir(parents=True, exist_ok=True)
     run(*compiler, "-O2", "-DHAVE_SIGNAL_H", "-DHAVE_MALLOC_H", "-DHAVE_INTTYPES_H", "-c", f"{cmocka}/src/cmocka.c", "-o", WORK / "mocka.o")
     for source in (ROOT / "tests/support").glob("*.c"):  # those that need POSIX stay out, and tests that call them do not link
@@ -46,11 +47,12 @@ def main(cmocka, names):
     listed = re.findall(r"(?m)^test_\w+", (ROOT / "tests/windows/not_on_windows.txt").read_text(encoding="utf-8"))
     wanted = names or sorted(path.stem for path in (ROOT / "tests/unit").glob("test_*.c") if path.stem not in listed)
     subprocess.run("wineserver -p60; wine cmd /c exit", shell=True, env=ENV, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    failed = 0
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        failed = {name: said for name, said in zip(wanted, pool.map(outcome, wanted), strict=True) if said}
-    for name, said in failed.items():
-        print(name, *[line for line in said.splitlines() if re.search("error|ERROR|FAILED|LINE", line)][:12], sep="\n    ")
-    print(f"{len(wanted) - len(failed)} passed, {len(failed)} failed, {len(listed)} skipped")
+        for name, said in zip(wanted, pool.map(outcome, wanted), strict=True):
+            print(name, *[line for line in said.splitlines() if re.search("error|ERROR|FAILED|LINE", line)][:12], sep="\n    ", flush=True)
+            failed += bool(said)
+    print(f"{len(wanted) - failed} passed, {failed} failed, {len(listed)} skipped")
     return bool(failed)
 
 
