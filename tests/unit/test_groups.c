@@ -160,7 +160,7 @@ static void refused(st_status status, st_status wanted, const char *text) {
 static void test_refusals(void **state) {
     (void)state;
     float elements[] = {5, 2, 9, NAN, 7}, values[6];
-    int64_t indices[6], falling[] = {0, 3, 2, 5}, negative[] = {-1, 3, 3, 5}, right[] = {0, 3, 3, 5};
+    int64_t indices[6], falling[] = {0, 3, 2, 5}, negative[] = {-1, 3, 3, 5}, right[6] = {0, 3, 3, 5};
     const double half = 0.5, wrong = 1.5;
     st_rank_request request;
     st_quantile_request quantile;
