@@ -43,7 +43,7 @@ common=$(echo "$library" | grep -vE "$fast|^($(echo "$differing" | tr ' \n' '||'
 # Rooms of which a selection on the CPU needs no more than one file: compiled without SIMD, they would only take time.
 large='^src/(embedding|gpu|io|spectral|tensor|zspace|backends/(simt|wgpu))/|/(transform_model|gpu_transform)\.c$'
 # Search, for the modules with threads and with all: its portable kernels have WebAssembly's registers of four floats.
-search=$(find src/nearest src/index/index_format.c -name '*.c' | sort | grep -vE '_(avx2|avx512|neon)\.c$')
+search=$(find src/nearest src/index/index_format.c src/index/web_search.c -name '*.c' | sort | grep -vE '_(avx2|avx512|neon)\.c$')
 # shellcheck disable=SC2089 # zig gets the quotes as they are
 flags="-std=gnu17 -include web/src/lacking.h -ffp-contract=off -DST_VERSION_TEXT=\"$version\""
 # One libc is compiled for all modules. It may have atomics, which shared memory needs, and uses none; our own sources are compiled for each
@@ -114,7 +114,7 @@ for module in "$@"; do
     spiraltorch-threads)
         # threads.js makes the memory, of this size. threads.c goes first: so its locks are taken, and not those of the libc.
         linking='--import-memory --shared-memory --initial-memory=4194304 --max-memory=4294967296 --export=__stack_pointer'
-        link "$module" "$simd" "-DST_BROWSER -DST_SMALL" "web/src/threads.c web/src/selection.c src/spectral/line.c web/src/search.c $search"
+        link "$module" "$simd" "-DST_BROWSER -DST_SMALL" "web/src/threads.c web/src/selection.c src/spectral/line.c $search"
         linking=
         ;;
     spiraltorch-all)

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* search.c - nearest neighbours, and the files of indexes, as JavaScript calls them. */
+/* web_search.c - nearest neighbours, and the files of indexes, as web/src/search.js calls them. Browsers have no st_index. */
 #include "base/fail.h"
 #include "base/resources.h"
-#include "exports.h"
 #include "index/index_format.h"
 #include "nearest/measured_rows.h"
+
+#ifdef __wasm__
+#define WEB_EXPORT(name) __attribute__((export_name(#name)))
 
 /* What cosine would find out of each row in every search. */
 WEB_EXPORT(measure)
@@ -65,3 +67,4 @@ WEB_EXPORT(index_part) st_status web_index_part(const char *file, uint32_t size,
     words[REMOVED_COUNT] = (uint32_t)part.head.removed;
     return ST_OK;
 }
+#endif
