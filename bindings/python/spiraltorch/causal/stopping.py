@@ -18,13 +18,15 @@ class LeftBehind(BaseException):
     """Raised in a plain stage that nobody waits for any more. ``except Exception`` lets it through."""
 
 
-@functools.lru_cache(maxsize=256)
-def _is_ready_for_it(code: types.CodeType, at: int) -> bool:
+def _look_at(code: types.CodeType, at: int) -> bool:
     """A function with `try` or `with` takes and gives back outside of their bodies. Between two turns of a loop it does neither."""
     instructions = dis.Bytecode(code)
     bodies = getattr(instructions, "exception_entries", ())
     return (not bodies or any(body.start <= at < body.end for body in bodies)
             or any(each.offset == at and "BACKWARD" in each.opname for each in instructions))
+
+
+_is_ready_for_it = functools.lru_cache(maxsize=256)(_look_at)
 
 
 def _is_safe(frame: typing.Optional[types.FrameType], caller: types.CodeType) -> bool:
