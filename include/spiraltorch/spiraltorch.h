@@ -55,6 +55,7 @@
 #include "stream.h"
 #include "table.h"
 #include "tensor.h"
+#include "tensor_dtype.h"
 #include "topos.h"
 #include "tune.h"
 #include "view.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "spiraltorch/dtype.h"
+#include "spiraltorch/tensor_dtype.h"
 
 static const struct {
     st_dtype dtype;
@@ -44,7 +44,24 @@ static void test_no_dtype(void **state) {
     assert_int_equal(st_dtype_from_name(NULL), 0);
 }
 
+static void test_tensor_dtypes(void **state) {
+    (void)state;
+    static const char *const names[][2] = {{"bool", "bool"}, {"c64", "complex64"}, {"c128", "complex128"}};
+    static const int64_t sizes[] = {1, 8, 16};
+    for (st_dtype dtype = ST_BOOL; dtype <= ST_C128; dtype++) {
+        assert_int_equal(st_tensor_dtype_size(dtype), sizes[dtype - ST_BOOL]);
+        assert_string_equal(st_tensor_dtype_name(dtype), names[dtype - ST_BOOL][0]);
+        assert_int_equal(st_tensor_dtype_from_name(names[dtype - ST_BOOL][1]), dtype);
+        assert_int_equal(st_dtype_size(dtype), 0);
+        assert_int_equal(st_dtype_from_name(names[dtype - ST_BOOL][1]), 0);
+    }
+    assert_int_equal(st_tensor_dtype_size(ST_BF16), 2);
+    assert_int_equal(st_tensor_dtype_size(ST_C128 + 1), 0);
+    assert_null(st_tensor_dtype_name(0));
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_dtype), cmocka_unit_test(test_no_dtype)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_dtype), cmocka_unit_test(test_no_dtype),
+                                       cmocka_unit_test(test_tensor_dtypes)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
