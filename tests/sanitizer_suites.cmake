@@ -22,9 +22,7 @@ if(ST_SANITIZE MATCHES "thread")
     return()
 endif()
 
-st_add_cmocka(asan/unit unit EXCEPT "^test_forks$" SIZE ci)
-# Under AddressSanitizer, a child that is forked during a call occasionally hangs. ci runs this program without sanitizers.
-st_add_cmocka(asan/unit unit ONLY "^test_forks$")
+st_add_cmocka(asan/unit unit SIZE ci)
 st_add_cmocka(asan/kernel kernel SIZE ci COST 10)
 st_add_cmocka(asan/property property SIZE ci)
 st_add_rank_check(asan 1500 SHARD 500 SIZE ci COST 30)

@@ -2,6 +2,7 @@
 /* test_forks.c - children of fork that use, destroy and leave what a parent had open, while its other threads were using it. */
 #define _GNU_SOURCE /* fork and alarm under -std=c17 */
 #include <pthread.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -66,22 +67,33 @@ struct record {
     pthread_t thread;
     void (*main)(void *);
     void *argument;
+    atomic_int has_started;
 };
 
 static void *record_main(void *argument) {
-    const struct record *record = argument;
+    struct record *record = argument;
+    atomic_store(&record->has_started, 1);
     record->main(record->argument);
     return NULL;
+}
+
+/* Returns once the thread runs. A starting thread allocates inside AddressSanitizer, so it must not overlap a fork either. */
+static int start_and_wait(struct record *record, void (*main)(void *), void *argument) {
+    *record = (struct record){.main = main, .argument = argument};
+    hold_allocator();
+    const int error = pthread_create(&record->thread, NULL, record_main, record);
+    while (error == 0 && !atomic_load(&record->has_started)) sched_yield();
+    release_allocator();
+    return error;
 }
 
 static int32_t count_start(void *user, void **thread, void (*main)(void *), void *argument) {
     static struct record records[THREADS * (FORKS + 1)];
     (void)user;
     struct record *record = &records[atomic_fetch_add(&started_threads, 1)];
-    *record = (struct record){.main = main, .argument = argument};
     *thread = record;
     atomic_fetch_add(&live_threads, 1);
-    return pthread_create(&record->thread, NULL, record_main, record);
+    return start_and_wait(record, main, argument);
 }
 
 static void count_join(void *user, void *thread) {
@@ -107,10 +119,9 @@ static int answers_right(st_context *context) {
 
 static atomic_int stop, wrong;
 
-static void *call_on_and_on(void *context) {
+static void call_on_and_on(void *context) {
     while (!atomic_load(&stop))
         if (!answers_right(context)) atomic_fetch_add(&wrong, 1);
-    return NULL;
 }
 
 /* ---- children --------------------------------------------------------------------------------------------------------- */
@@ -183,15 +194,15 @@ static void test_forks_during_calls(void **state) {
         .struct_size = sizeof host, .reallocate = count_reallocate, .start_thread = count_start, .join_thread = count_join};
     const st_context_options options = {
         .struct_size = sizeof options, .threads = THREADS, .host = &host, .heuristics = ST_HEURISTICS_NONE, .wgpu_library = "none"};
-    pthread_t callers[CALLERS];
+    struct record callers[CALLERS];
     for (int i = 0; i < ROWS * COLS; i++) input[i] = (float)(COLS - i % COLS * 7 % COLS);
     assert_int_equal(st_context_create(&options, &owned), ST_OK);
     assert_int_equal(atexit(destroy_owned), 0);
     assert_true(answers_right(owned));
-    for (int i = 0; i < CALLERS; i++) assert_int_equal(pthread_create(&callers[i], NULL, call_on_and_on, owned), 0);
+    for (int i = 0; i < CALLERS; i++) assert_int_equal(start_and_wait(&callers[i], call_on_and_on, owned), 0);
     for (int i = 0; i < FORKS; i++) in_a_child(runs[i % kinds]);
     atomic_store(&stop, 1);
-    for (int i = 0; i < CALLERS; i++) pthread_join(callers[i], NULL);
+    for (int i = 0; i < CALLERS; i++) pthread_join(callers[i].thread, NULL);
     assert_int_equal(atomic_load(&wrong), 0);
     assert_int_equal(atomic_load(&started_threads), THREADS - 1);
     destroy_owned();
