@@ -18,6 +18,7 @@ option(ST_WARNINGS_AS_ERRORS "Make every warning an error" OFF)
 set(ST_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them; empty: none")
 set(ST_TABLE_HEADER "" CACHE FILEPATH "A header made by spiraltorch table, for st_choose to ask; empty: none")
 option(ST_COVERAGE "Count the lines that tests reach" OFF)
+option(ST_EMULATE_AVX512 "For tests: run the AVX-512 kernels, slowly, on any CPU with AVX2 (needs GCC)" OFF)
 
 if(ST_BUILD_PYTHON AND NOT ST_BUILD_ML)
     message(FATAL_ERROR "ST_BUILD_PYTHON needs ST_BUILD_ML: set ST_BUILD_ML=ON, or ST_BUILD_PYTHON=OFF")

@@ -5,7 +5,7 @@ set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
 ci_parts="oldest examples mpi dask models package web docs lint syntax nvrtc asan"
-other_parts="isa swiftshader firefox windows macos tsan fuzz arm selection"
+other_parts="isa swiftshader firefox windows macos tsan fuzz arm selection avx512"
 
 usage() {
     cat <<EOF
@@ -72,7 +72,7 @@ run() {
 }
 strict=-DST_WARNINGS_AS_ERRORS=ON # not with GCC's sanitizers, which cause false warnings
 # shellcheck disable=SC2046 # a list of words
-if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/asan|tsan|fuzz|arm|selection//g'); then
+if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/asan|tsan|fuzz|arm|selection|avx512//g'); then
     run release $strict -DST_BUILD_EXAMPLES=ON "-DST_FETCH_WGPU=$([ -f build/wgpu/VERSION ] && echo ON)" "-DST_TEST_PEERS=$peers" \
         "-DST_BUILD_BENCH_PEERS=${peers:+ON}" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON"
 fi
@@ -81,5 +81,6 @@ if wanted tsan; then run tsan -DST_MPI=OFF; fi
 if wanted fuzz; then run fuzz $strict; fi
 if wanted arm; then run aarch64 $strict; fi
 if wanted selection; then run selection $strict -DST_MPI=OFF; fi
+if wanted avx512 && [ "$(uname -m)" = x86_64 ]; then run avx512 -DST_MPI=OFF; fi
 # shellcheck disable=SC2086 # a list of words
 exec "$ST_PYTHON" tools/summarize_tests.py --list build/test_cases.txt $reports

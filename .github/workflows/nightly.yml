@@ -21,6 +21,7 @@ jobs:
           - { name: asan, parts: asan }
           - { name: tsan, parts: tsan }
           - { name: selection, parts: selection }
+          - { name: avx512, parts: avx512 }
           - { name: fuzzers, parts: fuzz }
           - { name: webgpu, parts: wgpu swiftshader }
           - { name: cuda-and-hip, parts: gpu-sim nvrtc }

@@ -4,7 +4,11 @@
 
 #define KERNELS st_weight_avx512
 #define BYTES 64
+#if defined(ST_EMULATED_AVX512)
+#define KEEP_ORDER(v) (void)(v)
+#else
 #define KEEP_ORDER(v) __asm__("" : "+v"(v))
+#endif
 #define MOST(a, b) _mm512_max_ps(a, b)
 #define MULTIPLY_ADD(a, b, c) _mm512_fmadd_ps(a, b, c)
 #define SPLIT(x, n, f)                                                                                                                     \

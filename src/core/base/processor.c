@@ -60,6 +60,9 @@ static uint32_t detect_isas(void) {
     const uint32_t kept = kept_registers();
     if ((kept & KEEPS_YMM) == KEEPS_YMM) isas |= 1u << ST_ISA_AVX2;
     if ((kept & KEEPS_ZMM) == KEEPS_ZMM && (seventh & avx512_bits) == avx512_bits) isas |= 1u << ST_ISA_AVX512;
+#if defined(ST_EMULATED_AVX512)
+    if (isas & 1u << ST_ISA_AVX2) isas |= 1u << ST_ISA_AVX512;
+#endif
     return isas;
 }
 

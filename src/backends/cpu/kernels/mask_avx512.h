@@ -10,9 +10,13 @@
  * By hand, because GCC 12 can spill a byte mask and read four bytes of it back for the count (seen with ThreadSanitizer).
  */
 static inline uint64_t st_mask_bits(__mmask16 mask) {
+#if defined(ST_EMULATED_AVX512)
+    return mask;
+#else
     uint64_t bits;
     __asm__("kmovw %1, %k0" : "=r"(bits) : "k"(mask));
     return bits;
+#endif
 }
 
 static inline size_t st_mask_count(__mmask16 mask) { return (size_t)__builtin_popcountll(st_mask_bits(mask)); }
