@@ -159,7 +159,7 @@ _ELSEWHERE = {"bool": "bool_", "double": "float64", "float": "float32", "long": 
 # Modules, each with a package that it needs.
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", "on_cuda": "math",
             **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft lorentz mesh models nn optim "
-                            "poincare utils zspace".split(), "numpy")}
+                            "poincare return_types utils zspace".split(), "numpy")}
 
 
 def __getattr__(name: str) -> object:
@@ -180,7 +180,21 @@ def __getattr__(name: str) -> object:
         if error.name == needed:
             error.msg = f"spiraltorch.{name} needs {needed}, which is not here"
         raise
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    if not name.startswith("_") and name in _operators(name):
+        return globals().setdefault(name, _operators(name)[name])
+    from ._core.exports import not_implemented
+
+    raise not_implemented(_sys.modules[__name__], name)
+
+
+def _operators(wanted: str = "") -> "dict[str, object]":
+    """Return the functions of the operator table. It is not loaded without NumPy, or when Python is about to import a submodule."""
+    from importlib.util import find_spec
+
+    if (wanted and find_spec(f"{__name__}.{wanted}") is not None) or ("numpy" not in _sys.modules and find_spec("numpy") is None):
+        return {}
+    functions: "dict[str, object]" = _moved.load("_tensor.operators.table").FUNCTIONS
+    return functions
 
 
 def __dir__() -> "list[str]":
@@ -189,7 +203,7 @@ def __dir__() -> "list[str]":
 
     there = {each for each in set(_MODULES.values()) if each in _sys.modules or find_spec(each) is not None}
     return sorted({*globals(), *__all__, *(name for name, needed in _MODULES.items() if needed in there),
-                   *(_LEARNING if "numpy" in there else ())})
+                   *(_LEARNING if "numpy" in there else ()), *_operators()})
 
 
 __all__ = [

@@ -18,3 +18,9 @@ def keep_old_module(module: str, *objects: object) -> None:
     """
     sys.modules.setdefault(module, sys.modules[objects[0].__module__])
     set_module(module, *objects)
+
+
+def not_implemented(module: object, name: str) -> AttributeError:
+    """Return the error for a name that a PyTorch-compatible module lacks."""
+    return AttributeError(f"module {getattr(module, '__name__', '')!r} has no attribute {name!r}; if PyTorch has it, SpiralTorch does not "
+                          "implement it (see docs/ml/operators.md)", name=name, obj=module)

@@ -5,9 +5,11 @@ from __future__ import annotations
 import typing
 
 from .._core.exports import set_module
+from .operators.table import FUNCTIONS
 from .pointwise import maximum, minimum
 from .tensor import Tensor
 
+globals().update(FUNCTIONS)
 add, sub, mul, div, neg = Tensor.add, Tensor.sub, Tensor.mul, Tensor.div, Tensor.neg
 eq, ne, lt, le, gt, ge = Tensor.eq, Tensor.ne, Tensor.lt, Tensor.le, Tensor.gt, Tensor.ge
 mm, bmm, equal, allclose = Tensor.mm, Tensor.bmm, Tensor.equal, Tensor.allclose

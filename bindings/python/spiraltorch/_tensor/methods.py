@@ -11,6 +11,7 @@ from . import deviations, numpy_protocol, views
 from .base import TensorBase
 from .creation import full, tensor
 from .legacy_types import FloatTensor
+from .operators import table
 from .ops import _MAX, _ROWS, _reduce, _run, _sizes, _wrap, where
 from .random import rand, randn
 
@@ -349,3 +350,7 @@ def _take(x: "Tensor", pick: typing.Callable[[typing.Any], typing.Any]) -> "Tens
         return _wrap(pick(x.numpy()), x.dtype)
     places = pick(numpy.arange(x.numel()).reshape(x.shape))
     return _run(_ROWS, x.reshape(-1, 1), _wrap(places, int64)).reshape(places.shape)
+
+
+for _name, _method in table.METHODS.items():
+    setattr(TensorMethods, _name, _method)
