@@ -92,7 +92,7 @@ ST_API void st_quantile_request_init(st_quantile_request *request, int64_t rows,
  * Writes quantile q[i] of row r to values[r * value_row_stride + i * value_stride]. The q[i] are in [0, 1], in any order. values has the
  * dtype st_quantile_dtype(dtype, method). input points to element (0, 0). The arrays must not overlap.
  *
- * The time per row is O(cols log count). Each thread needs memory for one row, plus the selected ranks of a batch of rows. Thread-safe.
+ * The time per row is O(cols log count). Each thread needs memory for up to one row, plus a few MiB for a batch of rows. Thread-safe.
  * Errors:
  * - ST_E_ARGUMENT: names the field.
  * - ST_E_NAN (with ST_QUANTILE_NAN_REFUSED): names the first NaN in row-major order. Outputs are unspecified.

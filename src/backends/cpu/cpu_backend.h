@@ -24,6 +24,10 @@ st_scanner st_cpu_scanner(const st_backend *backend, st_dtype dtype);
 st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, const void *input,
                                   const int64_t *ranks, void *values, const st_backend_services *services);
 
+/* st_cpu_run_quantiles (run_quantiles.h) with this backend's instruction set. */
+st_status st_cpu_quantiles(const st_backend *backend, const st_quantile_request *request, const void *input, const double *q, void *values,
+                           const st_backend_services *services, int *is_done);
+
 /* Ranks groups, which are the rows of a resolved request, by a Choice that splits none; buffers are checked. ST_E_MEMORY. */
 st_status st_cpu_group_rank(const st_backend *backend, const st_rank_request *request, const st_choice *choice, const st_group_rows *groups,
                             const st_rank_buffers *buffers, const st_backend_services *services);

@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "rank/element_number.h"
+#include "rank/integer_interpolation.h"
 
 static const char *const names[] = {"linear",
                                     "lower",
@@ -115,25 +116,6 @@ static double between_infinities(double a, double b, double way) {
     return way == 0.5 ? (double)NAN : way < 0.5 ? a : b;
 }
 
-/* Adds to a sum whose rounding errors are kept apart (Neumaier 1974). */
-static void add(double value, double *sum, double *lost) {
-    const double next = *sum + value;
-    *lost += fabs(*sum) >= fabs(value) ? (*sum - next) + value : (value - next) + *sum;
-    *sum = next;
-}
-
-/* 64-bit integers that a double may not hold: as two halves, which it does, added up with one rounding at the end. */
-static double between_integers(int is_signed, uint64_t a, uint64_t b, double way) {
-    const uint64_t span = b - a; /* not negative, so that it fits without a sign */
-    const double half = 4294967296.0, upper = is_signed ? (double)(int32_t)(uint32_t)(a >> 32) : (double)(a >> 32);
-    const double wide = (double)(span >> 32) * half, part = wide * way;
-    double sum = upper * half, lost = fma(wide, way, -part);
-    add((double)(uint32_t)a, &sum, &lost);
-    add(part, &sum, &lost);
-    add((double)(uint32_t)span * way, &sum, &lost);
-    return sum + lost;
-}
-
 static double between(st_dtype dtype, const void *below, const void *above, double way) {
     static const double exact = 9007199254740992.0; /* 2^53 */
     const double a = st_element_load(dtype, below), b = st_element_load(dtype, above);
@@ -143,7 +125,7 @@ static double between(st_dtype dtype, const void *below, const void *above, doub
         uint64_t first, last;
         memcpy(&first, below, sizeof first);
         memcpy(&last, above, sizeof last);
-        return between_integers(dtype == ST_I64, first, last, way);
+        return st_interpolate_integers(dtype == ST_I64, first, last, way);
     }
     return a == b ? a : between_numbers(a, b, way);
 }

@@ -447,6 +447,11 @@ st_status st_order_statistics_check(const st_order_statistics_request *request, 
     return status == ST_OK ? check_ranks(request, ranks) : status;
 }
 
+st_status st_input_check(const void *input, st_dtype dtype, int64_t rows, int64_t cols, int64_t row_stride, int64_t col_stride) {
+    st_piece piece;
+    return check_input(input, dtype, rows, cols, row_stride, col_stride, &piece);
+}
+
 st_status st_stream_check(const st_stream_options *options) {
     st_status status;
     if (options == NULL) return st_fail(ST_E_ARGUMENT, "options is NULL");

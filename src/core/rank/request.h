@@ -53,4 +53,7 @@ int st_request_extent(const st_rank_request *request, int64_t *low, int64_t *hig
 /* Output elements per row: k, or hi - lo for a window. */
 int64_t st_request_width(const st_rank_request *request);
 
+/* Checks that a validated, nonempty matrix at `input` is aligned and lies inside the address space. ST_E_ARGUMENT. */
+st_status st_input_check(const void *input, st_dtype dtype, int64_t rows, int64_t cols, int64_t row_stride, int64_t col_stride);
+
 #endif

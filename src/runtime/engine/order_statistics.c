@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "cpu/cpu_backend.h"
 #include "engine/context_state.h"
+#include "engine/quantiles.h"
 #include "rank/request.h"
 #include "spiraltorch/rank.h"
 
@@ -117,8 +118,7 @@ static int prefers_windows(const st_order_statistics_request *request, const int
     return window.last == request->count;
 }
 
-/* Whether the CPU's own kernel answers: it is named, or auto may use it. */
-static int is_for_cpu(const st_context *context, const char *device) {
+int st_is_for_cpu(const st_context *context, const char *device) {
     if (device != NULL && strcmp(device, "auto") != 0) return strcmp(device, context->registry.items[CPU].info.id) == 0;
     for (int32_t i = 0; i < context->automatic.count; i++)
         if (context->automatic.devices[i].position == CPU) return 1;
@@ -128,7 +128,7 @@ static int is_for_cpu(const st_context *context, const char *device) {
 /* For a checked request. */
 static st_status find(st_context *context, const st_order_statistics_request *request, const void *input, const int64_t *ranks,
                       void *values) {
-    if (!is_for_cpu(context, request->device) || prefers_windows(request, ranks))
+    if (!st_is_for_cpu(context, request->device) || prefers_windows(request, ranks))
         return rank_by_windows(context, request, input, ranks, values);
     const st_backend_services services = st_services_of(context, request->threads);
     return st_cpu_order_statistics(&context->registry.items[CPU].backend, request, input, ranks, values, &services);

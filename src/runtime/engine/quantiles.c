@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * quantiles.c - computes all quantiles from one list of ranks per row. NaNs rank last, so ignoring them only changes which ranks a row
- * needs.
+ * quantiles.c - quantiles of each row. Most calls on the CPU go to its dedicated kernels (cpu/run_quantiles.h). The general method here
+ * computes all quantiles from one list of ranks per row. NaNs rank last, so ignoring them only changes which ranks a row needs.
  */
 #include <math.h>
 #include <string.h>
@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "cpu/cpu_backend.h"
 #include "engine/quantiles.h"
 #include "rank/element_number.h"
 #include "rank/quantile_points.h"
@@ -212,11 +213,8 @@ static st_status find_rows(struct quantiles *all, const char *input, int64_t mos
     return status;
 }
 
-st_status st_quantiles(st_context *context, const st_quantile_request *request, const void *input, const double *q, void *values) {
-    ST_PLAIN_FLOATS;
-    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
-    const st_status checked = st_quantiles_check(context, request, input, q, values);
-    if (checked != ST_OK || request->rows == 0 || request->count == 0) return checked;
+static st_status from_order_statistics(st_context *context, const st_quantile_request *request, const void *input, const double *q,
+                                       void *values) {
     const int64_t count = request->count, width = 2 * count + 1, fit = MOST_RANKS / width > 1 ? MOST_RANKS / width : 1;
     const int64_t most = fit < request->rows ? fit : request->rows;
     /* All that is kept for a block, in one piece: what has 8 bytes an entry, and then the values. */
@@ -240,11 +238,29 @@ st_status st_quantiles(st_context *context, const st_quantile_request *request, 
     all.ranks = all.numbers + most;
     all.values = (char *)(all.ranks + most * width);
     st_quantile_points_sort(q, count, sorted, order, room);
-    st_stoppable call;
-    st_stoppable_begin(&call, &context->resources.stops);
-    const st_status status = st_stoppable_end(&call, find_rows(&all, input, most));
+    const st_status status = find_rows(&all, input, most);
     st_release(&context->resources.host, memory, bytes);
     return status;
+}
+
+static st_status find(st_context *context, const st_quantile_request *request, const void *input, const double *q, void *values) {
+    const int32_t limit = context->resources.threads, threads = request->threads > 0 && request->threads < limit ? request->threads : limit;
+    const st_backend_services services = st_services_of(context, threads);
+    int is_done = 0;
+    st_status status = st_input_check(input, request->dtype, request->rows, request->cols, request->row_stride, request->col_stride);
+    if (status == ST_OK && st_is_for_cpu(context, request->device))
+        status = st_cpu_quantiles(&context->registry.items[ST_BACKEND_CPU - 1].backend, request, input, q, values, &services, &is_done);
+    return status != ST_OK || is_done ? status : from_order_statistics(context, request, input, q, values);
+}
+
+st_status st_quantiles(st_context *context, const st_quantile_request *request, const void *input, const double *q, void *values) {
+    ST_PLAIN_FLOATS;
+    if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
+    const st_status checked = st_quantiles_check(context, request, input, q, values);
+    if (checked != ST_OK || request->rows == 0 || request->count == 0) return checked;
+    st_stoppable call;
+    st_stoppable_begin(&call, &context->resources.stops);
+    return st_stoppable_end(&call, find(context, request, input, q, values));
 }
 
 st_status st_quantile(st_context *context, st_dtype dtype, const void *input, int64_t rows, int64_t cols, double q, void *values) {

@@ -117,7 +117,6 @@ static void test_rows_of_any_layout(void **state) {
 static void test_nan(void **state) {
     (void)state;
     const float input[3][4] = {{4, 1, 3, 2}, {0, 8, NAN, 6}, {NAN, NAN, NAN, NAN}};
-    /* Up to two quantiles, numbers are counted; from three on the last rank is found beside the others. */
     for (int count = 1; count <= 4; count++) {
         const double q[] = {0.5, 1, 0, 0.5};
         float values[3][4];
@@ -191,6 +190,7 @@ static void test_refused(void **state) {
     assert_int_equal(st_quantiles(NULL, &right, input, q, values), ST_E_ARGUMENT);
     assert_int_equal(st_quantiles(context, NULL, input, q, values), ST_E_ARGUMENT);
     assert_int_equal(st_quantiles(context, &right, NULL, q, values), ST_E_ARGUMENT);
+    assert_int_equal(st_quantiles(context, &right, (const char *)input + 1, q, values), ST_E_ARGUMENT);
     assert_int_equal(st_quantiles(context, &right, input, NULL, values), ST_E_ARGUMENT);
     assert_int_equal(st_quantiles(context, &right, input, q, NULL), ST_E_ARGUMENT);
     request = right;

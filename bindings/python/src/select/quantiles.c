@@ -6,6 +6,9 @@
 /* Ranks that a block of rows may have in all; each quantile may need two, and its row the last. */
 enum { MOST_RANKS = 1 << 19 };
 
+/* For this few quantiles, or rows this short, the library reads strided rows faster than they can be packed. */
+enum { FEW_QUANTILES = 6, SHORT_ROW = 512 };
+
 struct quantiles {
     st_context *engine;
     const st_py_job *work;
@@ -33,6 +36,7 @@ static st_status visit(const st_py_block *block, void *argument) {
 
 st_status st_py_compute_quantiles(st_context *engine, const st_py_job *work, const st_py_rows *rows, char *to) {
     struct quantiles all = {.engine = engine, .work = work, .rows = st_py_rows_count(rows), .to = to};
-    const st_py_cut cut = st_py_cut_of(work, MOST_RANKS / (2 * work->count + 1));
+    st_py_cut cut = st_py_cut_of(work, MOST_RANKS / (2 * work->count + 1));
+    if (work->count <= FEW_QUANTILES || rows->cols <= SHORT_ROW) cut.is_packed = 0;
     return st_py_visit_blocks(rows, work->dtype, &cut, visit, &all);
 }

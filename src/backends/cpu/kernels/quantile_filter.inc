@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* quantile_filter.inc - the kernels of st_filter_kernels. sample_select.c explains the algorithm. `type` is the elements' dtype. */
+#include "cpu/quantile_kernels.h"
+
+INLINE int is_float_lane(st_dtype type) { return type == ST_F32 || type == ST_F64; }
+
+INLINE vec element_of_key(st_dtype type, int64_t key) {
+    const size_t size = lane_size(type);
+    const uint64_t bits = (uint64_t)key;
+    if (is_float_lane(type)) return v_splat(size, key < 0 ? sign_bit(size) | -bits : bits);
+    return v_splat(size, type == signed_lane(size) ? bits : bits ^ sign_bit(size));
+}
+
+INLINE vec keys_of_elements(st_dtype type, vec v) {
+    const size_t size = lane_size(type);
+    const vec sign = v_splat(size, sign_bit(size)), negative = v_less(signed_lane(size), v, v_zero());
+    if (is_float_lane(type)) return v_sub(size, (v & ~sign) ^ negative, negative);
+    return type == signed_lane(size) ? v : v ^ sign;
+}
+
+/* ---- Filtering ---- */
+
+typedef struct filter_state {
+    vec low, high;
+    vec below, inside, nans; /* counts per lane */
+    size_t copied;
+} filter_state;
+
+INLINE void filter_vector(st_dtype type, int copies, vec v, vec valid, filter_state *state, char *to) {
+    const size_t size = lane_size(type);
+    const vec below = v_less(type, v, state->low) & valid, inside = v_at_most(type, v, state->high) & ~below & valid;
+    state->below = v_sub(size, state->below, below);
+    if (is_float_lane(type)) state->nans = v_sub(size, state->nans, v_is_nan(type, v) & valid);
+    if (copies)
+        state->copied += v_compress(size, v, inside, to + state->copied * size);
+    else
+        state->inside = v_sub(size, state->inside, inside);
+}
+
+INLINE st_range_counts filter(st_dtype type, int copies, const char *elements, size_t count, st_key_range range, char *to) {
+    const size_t size = lane_size(type), bytes = count * size, rest = bytes % VECTOR_BYTES;
+    filter_state state = {.low = element_of_key(type, range.low), .high = element_of_key(type, range.high)};
+#pragma GCC unroll 2
+    for (size_t at = 0; at < bytes - rest; at += VECTOR_BYTES) filter_vector(type, copies, v_load(elements + at), ~v_zero(), &state, to);
+    char padded[VECTOR_BYTES] = {0}; /* the last vector overlaps the one before it, if there is one */
+    if (bytes < VECTOR_BYTES) memcpy(padded + VECTOR_BYTES - rest, elements, rest);
+    const vec valid = v_at_most(signed_lane(size), v_splat(size, (VECTOR_BYTES - rest) / size), v_lane_numbers(size));
+    filter_vector(type, copies, v_load(bytes < VECTOR_BYTES ? padded : elements + bytes - VECTOR_BYTES), valid, &state, to);
+    return (st_range_counts){v_sum(size, state.below), copies ? state.copied : v_sum(size, state.inside), v_sum(size, state.nans)};
+}
+
+/* ---- A few elements ---- */
+
+INLINE int64_t largest_lane(size_t size, vec v) {
+    int64_t largest = INT64_MIN;
+    for (size_t i = 0; i < VECTOR_BYTES / size; i++) {
+        const int64_t lane = size == 4 ? ((vec_i32)v)[i] : v[i];
+        largest = lane > largest ? lane : largest;
+    }
+    return largest;
+}
+
+/* Counts the smaller keys for each key, without a branch on the data. The key of rank r is the largest that has at most r. */
+INLINE st_key_range pick(st_dtype type, const char *elements, size_t count, size_t low_rank, size_t high_rank) {
+    enum { GROUP = 128 / VECTOR_BYTES < 4 ? 128 / VECTOR_BYTES : 4, GROUP_BYTES = GROUP * VECTOR_BYTES };
+    const size_t size = lane_size(type), bytes = count * size;
+    const st_dtype key_type = signed_lane(size);
+    const vec smallest = v_splat(size, sign_bit(size));
+    char keys[ST_MAX_PICKED * 8];
+    for (size_t at = 0; at < (bytes + GROUP_BYTES - 1) / GROUP_BYTES * GROUP_BYTES; at += VECTOR_BYTES) {
+        const vec valid = v_less(key_type, v_lane_numbers(size), v_splat(size, count - at / size));
+        v_store(keys + at, v_select(valid, keys_of_elements(type, v_load(elements + (at < bytes ? at : 0))), smallest));
+    }
+    vec low = smallest, high = smallest;
+    for (size_t at = 0; at < bytes; at += GROUP_BYTES) {
+        vec v[GROUP], smaller[GROUP];
+#pragma GCC unroll 4
+        for (int i = 0; i < GROUP; i++) {
+            v[i] = v_load(keys + at + i * VECTOR_BYTES);
+            smaller[i] = v_zero();
+        }
+        for (size_t other = 0; other < bytes; other += size) {
+            const vec key = v_splat(size, load_lane(size, keys + other));
+#pragma GCC unroll 4
+            for (int i = 0; i < GROUP; i++) smaller[i] = v_sub(size, smaller[i], v_less(key_type, key, v[i]));
+        }
+#pragma GCC unroll 4
+        for (int i = 0; i < GROUP; i++) {
+            low = v_max(key_type, low, v_select(v_less(key_type, v_splat(size, low_rank), smaller[i]), smallest, v[i]));
+            high = v_max(key_type, high, v_select(v_less(key_type, v_splat(size, high_rank), smaller[i]), smallest, v[i]));
+        }
+    }
+    return (st_key_range){largest_lane(size, low), largest_lane(size, high)};
+}

@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * vector.h - the operations that the quantile kernels need on one SIMD register, so that all instruction sets share their source.
+ *
+ * Operations take the lane type or size as an argument, which must be a constant after inlining. This file has those that GCC's and Clang's
+ * vector extensions express well. vector_avx512.h, vector_avx2.h and vector_portable.h define VECTOR_BYTES, include it, and add:
+ *
+ *   v_min(type, a, b), v_max     for signed integers, and for doubles that are not NaN. Of two zeros, either may be returned
+ *   v_any(mask)                  whether any bit is set
+ *   v_load_pieces(from, step)    loads the i-th 16 bytes of the register from `from + i * step`
+ *   v_zip(size, a, b, is_high)   interleaves the low or the high halves of each 16 bytes of a and b
+ *   v_compress(size, v, mask, to)  stores the 4- or 8-byte lanes of the mask in order and returns their count. May write a whole register
+ */
+#ifndef ST_CPU_KERNELS_VECTOR_H
+#define ST_CPU_KERNELS_VECTOR_H
+
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include "base/inline.h"
+#include "spiraltorch/dtype.h"
+
+typedef long long vec __attribute__((vector_size(VECTOR_BYTES)));
+typedef int8_t vec_i8 __attribute__((vector_size(VECTOR_BYTES)));
+typedef uint8_t vec_u8 __attribute__((vector_size(VECTOR_BYTES)));
+typedef int16_t vec_i16 __attribute__((vector_size(VECTOR_BYTES)));
+typedef uint16_t vec_u16 __attribute__((vector_size(VECTOR_BYTES)));
+typedef int32_t vec_i32 __attribute__((vector_size(VECTOR_BYTES)));
+typedef uint32_t vec_u32 __attribute__((vector_size(VECTOR_BYTES)));
+typedef uint64_t vec_u64 __attribute__((vector_size(VECTOR_BYTES)));
+typedef float vec_f32 __attribute__((vector_size(VECTOR_BYTES)));
+typedef double vec_f64 __attribute__((vector_size(VECTOR_BYTES)));
+
+/* A lane type is ST_I8, ST_I16, ST_I32, ST_I64, ST_U32, ST_U64, ST_F32 or ST_F64. */
+INLINE size_t lane_size(st_dtype type) {
+    return type == ST_I8 ? 1 : type == ST_I16 ? 2 : type == ST_I32 || type == ST_U32 || type == ST_F32 ? 4 : 8;
+}
+
+INLINE st_dtype signed_lane(size_t size) { return size == 1 ? ST_I8 : size == 2 ? ST_I16 : size == 4 ? ST_I32 : ST_I64; }
+INLINE uint64_t sign_bit(size_t size) { return (uint64_t)1 << (8 * size - 1); }
+
+INLINE vec v_zero(void) { return (vec){0}; }
+
+INLINE vec v_load(const void *from) {
+    vec v;
+    memcpy(&v, from, sizeof v);
+    return v;
+}
+
+INLINE void v_store(void *to, vec v) { memcpy(to, &v, sizeof v); }
+
+/* The low `size` bytes of `bits` in every lane. */
+INLINE vec v_splat(size_t size, uint64_t bits) {
+    if (size == 1) return (vec)((vec_u8){0} + (uint8_t)bits);
+    if (size == 2) return (vec)((vec_u16){0} + (uint16_t)bits);
+    return size == 4 ? (vec)((vec_u32){0} + (uint32_t)bits) : (vec)((vec_u64){0} + bits);
+}
+
+/* Wraps around. Subtracting a mask adds 1 to its lanes. */
+INLINE vec v_sub(size_t size, vec a, vec b) {
+    if (size == 1) return (vec)((vec_u8)a - (vec_u8)b);
+    if (size == 2) return (vec)((vec_u16)a - (vec_u16)b);
+    return size == 4 ? (vec)((vec_u32)a - (vec_u32)b) : (vec)((vec_u64)a - (vec_u64)b);
+}
+
+/* Comparisons return a mask, which has all bits set in the lanes where they hold. They are false for NaN. */
+INLINE vec v_less(st_dtype type, vec a, vec b) {
+    switch (type) {
+        case ST_I8: return (vec)((vec_i8)a < (vec_i8)b);
+        case ST_I16: return (vec)((vec_i16)a < (vec_i16)b);
+        case ST_I32: return (vec)((vec_i32)a < (vec_i32)b);
+        case ST_U32: return (vec)((vec_u32)a < (vec_u32)b);
+        case ST_U64: return (vec)((vec_u64)a < (vec_u64)b);
+        case ST_F32: return (vec)((vec_f32)a < (vec_f32)b);
+        case ST_F64: return (vec)((vec_f64)a < (vec_f64)b);
+        default: return (vec)(a < b);
+    }
+}
+
+INLINE vec v_at_most(st_dtype type, vec a, vec b) {
+    if (type == ST_F32) return (vec)((vec_f32)a <= (vec_f32)b);
+    return type == ST_F64 ? (vec)((vec_f64)a <= (vec_f64)b) : ~v_less(type, b, a);
+}
+
+INLINE vec v_differ(st_dtype type, vec a, vec b) {
+    return type == ST_F32 ? (vec)((vec_f32)a != (vec_f32)b) : (vec)((vec_f64)a != (vec_f64)b);
+}
+
+/* For ST_F32 and ST_F64. */
+INLINE vec v_is_nan(st_dtype type, vec v) { return v_differ(type, v, v); }
+
+INLINE vec v_same_bits(size_t size, vec a, vec b) {
+    if (size == 1) return (vec)((vec_i8)a == (vec_i8)b);
+    if (size == 2) return (vec)((vec_i16)a == (vec_i16)b);
+    return size == 4 ? (vec)((vec_i32)a == (vec_i32)b) : (vec)(a == b);
+}
+
+INLINE vec v_select(vec mask, vec if_set, vec if_clear) { return (mask & if_set) | (~mask & if_clear); }
+
+/* Lane i holds i. For lanes of 4 or 8 bytes. */
+INLINE vec v_lane_numbers(size_t size) {
+    static const uint32_t narrow[16] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15};
+    static const uint64_t wide[8] = {0, 1, 2, 3, 4, 5, 6, 7};
+    return size == 4 ? v_load(narrow) : v_load(wide);
+}
+
+/* The sum of lanes of 4 or 8 bytes, which must fit one lane. */
+INLINE size_t v_sum(size_t size, vec v) {
+    uint64_t sum = 0;
+    for (size_t i = 0; i < VECTOR_BYTES / 8; i++) sum += (uint64_t)v[i];
+    return (size_t)(size == 4 ? (sum & UINT32_MAX) + (sum >> 32) : sum);
+}
+
+/* Loads one lane from memory, zero-extended. */
+INLINE uint64_t load_lane(size_t size, const void *from) {
+    union {
+        uint8_t u8;
+        uint16_t u16;
+        uint32_t u32;
+        uint64_t u64;
+    } lane;
+    memcpy(&lane, from, size);
+    return size == 1 ? lane.u8 : size == 2 ? lane.u16 : size == 4 ? lane.u32 : lane.u64;
+}
+
+#endif

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* run_quantiles.c - quantiles of each row of a matrix: chooses between sorting networks and sampling, and shares the rows among threads. */
+#include "cpu/run_quantiles.h"
+
+#include <stdatomic.h>
+
+#include "base/cancellation.h"
+#include "base/checked.h"
+#include "base/fail.h"
+#include "base/memory.h"
+#include "base/pool.h"
+#include "cpu/network_quantiles.h"
+#include "cpu/quantile_kernels.h"
+#include "cpu/sample_select.h"
+
+/* Elements that make waking another thread worthwhile, and about as many as a thread takes at a time. */
+enum { MIN_SHARED = 1 << 16, ITEM_ELEMENTS = 1 << 15 };
+
+/* Each quantile of a long row takes its own passes, so multiselect is faster for more than these. */
+enum { MAX_SAMPLED_QUANTILES = 6 };
+
+/* The most ranks that a network keeps for all quantiles and NaN counts. */
+enum { MAX_NETWORK_POINTS = 1 << 16 };
+
+/* Long rows that are interleaved in memory are transposed in bands, so that each cache line is read once. */
+enum { BAND_BYTES = 128, MAX_BAND_BYTES = 16 << 20 };
+
+struct job {
+    const st_quantile_request *request;
+    const char *input;
+    char *values;
+    size_t size, result_size;
+    int uses_network;
+    st_network_spec network;
+    st_sampler_spec sampler;
+    size_t item_rows;
+    size_t band_rows, band_stride; /* 0 if rows are read in place */
+    char *scratch;                 /* for each worker: a header, the band, and the network's or the sampler's memory */
+    size_t band_bytes, worker_bytes;
+    atomic_int has_nan, gave_up;
+};
+
+typedef union worker_header {
+    struct {
+        st_network *network; /* NULL until the worker's first item */
+        st_sampler *sampler;
+    };
+    char padding[64];
+} worker_header;
+
+static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
+
+static const char *input_row(const struct job *job, size_t row) {
+    return job->input + (ptrdiff_t)row * (ptrdiff_t)job->request->row_stride * (ptrdiff_t)job->size;
+}
+
+static char *output_row(const struct job *job, size_t row) {
+    return job->values + row * (size_t)job->request->value_row_stride * job->result_size;
+}
+
+/* ---- Items ---- */
+
+static int sample_rows(struct job *job, st_sampler *sampler, char *band, size_t first, size_t rows) {
+    const st_quantile_request *request = job->request;
+    const size_t cols = (size_t)request->cols;
+    int has_nan = 0;
+    if (job->band_rows != 0)
+        st_quantile_kernels_for(job->sampler.isa)
+            ->transpose[st_size_class(job->size)](input_row(job, first), (ptrdiff_t)request->col_stride, cols, rows, band,
+                                                  job->band_stride);
+    for (size_t i = 0; i < rows; i++) {
+        const char *row = job->band_rows != 0 ? band + i * job->band_stride * job->size : input_row(job, first + i);
+        const st_sampler_outcome outcome = st_sampler_run(sampler, row, job->band_rows != 0 ? 1 : (ptrdiff_t)request->col_stride, cols,
+                                                          output_row(job, first + i), (ptrdiff_t)request->value_stride);
+        if (outcome == ST_SAMPLER_GAVE_UP) atomic_store(&job->gave_up, 1);
+        has_nan |= outcome == ST_SAMPLER_DONE_WITH_NAN;
+    }
+    return has_nan;
+}
+
+static void run_item(void *argument, int64_t item, int32_t worker) {
+    struct job *job = argument;
+    const st_quantile_request *request = job->request;
+    worker_header *header = (worker_header *)(void *)(job->scratch + (size_t)worker * job->worker_bytes);
+    char *const band = (char *)(header + 1), *const memory = band + job->band_bytes;
+    const size_t first = (size_t)item * job->item_rows, rows = min_size(job->item_rows, (size_t)request->rows - first);
+    int has_nan;
+    if (job->uses_network) {
+        const st_network_output output = {output_row(job, first), (ptrdiff_t)request->value_row_stride, (ptrdiff_t)request->value_stride};
+        if (header->network == NULL) header->network = st_network_init(&job->network, memory);
+        has_nan = st_network_run_matrix(header->network, input_row(job, first), (ptrdiff_t)request->row_stride,
+                                        (ptrdiff_t)request->col_stride, rows, &output);
+    } else {
+        if (header->sampler == NULL) header->sampler = st_sampler_init(&job->sampler, memory);
+        has_nan = sample_rows(job, header->sampler, band, first, rows);
+    }
+    if (has_nan) atomic_store_explicit(&job->has_nan, 1, memory_order_relaxed);
+}
+
+/* ---- Choosing the algorithm ---- */
+
+/*
+ * Compares costs per row, in cycles as measured with AVX2. A network takes the same time for any number of rows in a vector, and grows as
+ * n log^2 n. Sampling has a large constant per quantile.
+ */
+static int prefers_network(const st_quantile_request *request, size_t size, size_t vector_bytes) {
+    if (request->cols > ST_NETWORK_MAX_COLS || request->cols * request->count > MAX_NETWORK_POINTS) return 0;
+    if (request->count > MAX_SAMPLED_QUANTILES) return 1;
+    const size_t cols = (size_t)request->cols, lanes = vector_bytes >> st_size_class(size);
+    const size_t levels = (size_t)(32 - __builtin_clz((unsigned)(cols - 1) / ST_NETWORK_BLOCK | 1));
+    const size_t per_vector = cols * (6 + levels * levels * (size == 8 ? 3 : 2) / 4);
+    const size_t per_quantile = (size == 8 ? 600 : 450) + cols * (size == 8 ? 2 : 1);
+    const size_t filled = min_size(lanes, (size_t)request->rows), setup = request->rows < (int64_t)lanes ? 16 * cols : 0;
+    return per_vector + setup < filled * per_quantile * (size_t)request->count;
+}
+
+static size_t plan_network(struct job *job, st_isa isa, const double *q) {
+    const st_quantile_request *request = job->request;
+    const size_t cols = (size_t)request->cols;
+    job->network = (st_network_spec){.isa = isa,
+                                     .dtype = request->dtype,
+                                     .method = request->method,
+                                     .cols = cols,
+                                     .min_count = request->nan == ST_QUANTILE_NAN_OMITTED ? 1 : cols,
+                                     .q = q,
+                                     .count = (size_t)request->count,
+                                     .max_rows = (size_t)request->rows};
+    job->item_rows = (ITEM_ELEMENTS / cols / 256 + 1) * 256;
+    return st_network_bytes(&job->network);
+}
+
+static size_t plan_sampler(struct job *job, st_isa isa, const double *q, const st_backend_services *services) {
+    const st_quantile_request *request = job->request;
+    const size_t rows = (size_t)request->rows, cols = (size_t)request->cols;
+    const int shares_rows = request->rows < 2 * (int64_t)services->threads && cols >= 2 * MIN_SHARED;
+    job->sampler = (st_sampler_spec){.isa = isa,
+                                     .dtype = request->dtype,
+                                     .method = request->method,
+                                     .omits_nan = request->nan == ST_QUANTILE_NAN_OMITTED,
+                                     .max_cols = cols,
+                                     .q = q,
+                                     .count = (size_t)request->count,
+                                     .pool = shares_rows ? services->pool : NULL,
+                                     .workers = shares_rows ? services->threads : 1};
+    job->item_rows = ITEM_ELEMENTS / cols + 1;
+    const size_t band_rows = min_size(min_size(rows, BAND_BYTES / job->size), MAX_BAND_BYTES / job->size / cols);
+    if (request->row_stride == 1 && request->col_stride != 1 && band_rows > 1) {
+        job->item_rows = job->band_rows = band_rows;
+        job->band_stride = (((cols * job->size + 63) / 64 | 1) * 64) / job->size; /* an odd number of cache lines */
+        job->band_bytes = band_rows * job->band_stride * job->size;
+    }
+    return st_sampler_bytes(&job->sampler);
+}
+
+st_status st_cpu_run_quantiles(st_isa isa, const st_quantile_request *request, const void *input, const double *q, void *values,
+                               const st_backend_services *services, int *is_done) {
+    struct job job = {.request = request,
+                      .input = input,
+                      .values = values,
+                      .size = (size_t)st_dtype_size(request->dtype),
+                      .result_size = (size_t)st_dtype_size(st_quantile_dtype(request->dtype, request->method))};
+    *is_done = 0;
+    job.uses_network = prefers_network(request, job.size, st_quantile_kernels_for(isa)->vector_bytes);
+    if (!job.uses_network && request->count > MAX_SAMPLED_QUANTILES) return ST_OK;
+    size_t bytes = job.uses_network ? plan_network(&job, isa, q) : plan_sampler(&job, isa, q, services);
+    const size_t items = ((size_t)request->rows - 1) / job.item_rows + 1;
+    const int is_serial = items == 1 || job.sampler.workers > 1 || request->rows <= MIN_SHARED / request->cols;
+    const size_t workers = is_serial ? 1 : min_size(items, (size_t)services->threads);
+    if (!st_add_size(bytes, sizeof(worker_header) + job.band_bytes, &job.worker_bytes) ||
+        !st_multiply_size(job.worker_bytes, workers, &bytes) || !st_add_size(bytes, 64, &bytes))
+        return st_fail(ST_E_MEMORY, "cols is %lld; the scratch memory does not fit in the address space", (long long)request->cols);
+    char *memory = st_allocate(services->host, bytes);
+    if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes of scratch; use fewer threads", bytes);
+    job.scratch = memory + (64 - (uintptr_t)memory % 64) % 64;
+    for (size_t i = 0; i < workers; i++) *(worker_header *)(void *)(job.scratch + i * job.worker_bytes) = (worker_header){.network = NULL};
+    const int is_complete = st_pool_run_stoppable(is_serial ? NULL : services->pool, (int32_t)workers, (int64_t)items, run_item, &job);
+    st_release(services->host, memory, bytes);
+    if (!is_complete || (atomic_load(&job.gave_up) && st_is_stopped())) return st_stopped();
+    *is_done = !atomic_load(&job.gave_up) && !(request->nan == ST_QUANTILE_NAN_REFUSED && atomic_load(&job.has_nan));
+    return ST_OK;
+}

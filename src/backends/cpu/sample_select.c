@@ -1,0 +1,458 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * sample_select.c - selection by sampling, after Floyd and Rivest (1975), with SIMD passes that only read the row.
+ *
+ * Two elements of a random sample, a few standard deviations on either side of the wanted rank, bound a range that very likely contains the
+ * answer. One pass counts the NaNs and the elements below the range, and copies those inside it. The search repeats on the copy, until so
+ * few elements remain that they can all be compared with each other. For the median, rank 500, of 1,001 elements:
+ *
+ *     elements   sample   below   inside   rank among these
+ *        1,001       32     371      305                129
+ *          305       32      80       92                 49
+ *           92       16      31       34                 18     found by comparing all 34
+ *
+ * If the counts show that the rank is outside the range, the side that has it is copied instead. If the sample has many copies of a bound,
+ * that value is only counted: it is either the answer or excluded from the range, so ties never have to be copied. The sample positions are
+ * independent, so trends and periods in the data do not matter. They affect only the running time.
+ */
+#include "cpu/sample_select.h"
+
+#include <math.h>
+#include <stdatomic.h>
+
+#include "cpu/quantile_kernels.h"
+#include "cpu/strided_copy.h"
+#include "rank/element_number.h"
+#include "spiraltorch/quantile.h"
+
+/* Up to SHORT_ROW elements are filtered by one kernel call. More are filtered in chunks, of which a thread takes one item at a time. */
+enum { SHORT_ROW = 1 << 15, CHUNK = 2048, ITEM = 8 * CHUNK, CHUNK_BYTES = CHUNK * 8 + ST_MAX_VECTOR_BYTES };
+
+enum { MAX_SAMPLE = 1 << 14, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
+
+/* Elements that the search reads. Only the caller's row can be strided, narrower than 32 bits, or contain NaN. */
+typedef struct span {
+    const char *elements;
+    ptrdiff_t stride;
+    size_t count;
+    int is_narrow, is_input;
+} span;
+
+/* The unused part of the scratch memory. A vector may be written or read past its end. */
+typedef struct arena {
+    char *next;
+    size_t capacity; /* in elements */
+} arena;
+
+/* A rank to find. For the caller's row, it is known only after the first pass has counted the NaNs. */
+typedef struct target {
+    int is_known;
+    size_t rank;
+    double q;
+} target;
+
+typedef struct found_keys {
+    int64_t key, next; /* of the rank, and of the next one */
+    int has_next;
+} found_keys;
+
+struct st_sampler {
+    st_sampler_spec spec;
+    const st_quantile_kernels *all_kernels;
+    const st_filter_kernels *kernels;
+    st_dtype result;
+    size_t size, lane_size; /* of an element in the row, and in the kernels */
+    size_t max_picked;
+    st_key_range all_keys;
+    char *buffers; /* two chunks for each worker */
+    arena memory;
+    uint64_t random;
+    int attempt;    /* later attempts use wider margins */
+    size_t numbers; /* in the current row; 0 if its quantiles are NaN */
+    int has_nan;
+    struct {
+        double q, weight;
+        size_t numbers;
+        int64_t below, above;
+    } point; /* the last result of st_quantile_place */
+};
+
+static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
+
+static span contiguous(const char *elements, size_t count) { return (span){.elements = elements, .stride = 1, .count = count}; }
+
+/* Keys wrap around, which only a row that changes during the call can cause. */
+static int64_t step_key(int64_t key, int step) { return (int64_t)((uint64_t)key + (uint64_t)step); }
+
+static char *take(const st_sampler *sampler, arena *memory, size_t count) {
+    char *taken = memory->next;
+    count = min_size((count + 15) / 16 * 16, memory->capacity);
+    memory->next += count * sampler->lane_size;
+    memory->capacity -= count;
+    return taken;
+}
+
+/* ---- Passes ---- */
+
+/* Returns up to CHUNK elements from `first` on in the kernels' format: in place if possible, or else in `buffer`. */
+static const char *read_chunk(const st_sampler *sampler, const span *from, size_t first, size_t count, char *buffer) {
+    const size_t size = from->is_narrow ? sampler->size : sampler->lane_size;
+    const char *elements = from->elements + (ptrdiff_t)first * from->stride * (ptrdiff_t)size;
+    if (from->stride != 1 && !from->is_narrow) st_copy_strided(size, elements, from->stride, count, buffer, 1);
+    if (!from->is_narrow) return from->stride == 1 ? elements : buffer;
+    uint16_t gathered[CHUNK];
+    if (from->stride != 1) {
+        st_copy_strided(size, elements, from->stride, count, gathered, 1);
+        elements = (const char *)gathered;
+    }
+    sampler->all_kernels->widen(sampler->spec.dtype, elements, count, (uint32_t *)(void *)buffer);
+    return buffer;
+}
+
+typedef struct long_pass {
+    const st_sampler *sampler;
+    const st_filter_kernels *kernels;
+    const span *from;
+    st_key_range range;
+    const arena *to; /* NULL: only count */
+    _Atomic size_t below, inside, nans;
+} long_pass;
+
+static void filter_item(void *argument, int64_t item, int32_t worker) {
+    long_pass *pass = argument;
+    const st_sampler *sampler = pass->sampler;
+    char *const buffer = sampler->buffers + (size_t)worker * 2 * CHUNK_BYTES, *const kept = buffer + CHUNK_BYTES;
+    const size_t end = min_size(((size_t)item + 1) * ITEM, pass->from->count);
+    size_t below = 0, nans = 0;
+    for (size_t first = (size_t)item * ITEM; first < end; first += CHUNK) {
+        const size_t count = min_size(CHUNK, end - first);
+        const st_range_counts counts =
+            pass->kernels->filter(read_chunk(sampler, pass->from, first, count, buffer), count, pass->range, pass->to ? kept : NULL);
+        const size_t at = atomic_fetch_add_explicit(&pass->inside, counts.inside, memory_order_relaxed);
+        if (pass->to != NULL && at + counts.inside <= pass->to->capacity)
+            memcpy(pass->to->next + at * sampler->lane_size, kept, counts.inside * sampler->lane_size);
+        below += counts.below;
+        nans += counts.nans;
+    }
+    atomic_fetch_add_explicit(&pass->below, below, memory_order_relaxed);
+    atomic_fetch_add_explicit(&pass->nans, nans, memory_order_relaxed);
+}
+
+/* Counts, and copies the elements in the range to `to` if it is not NULL and they fit. Returns 0 if the call was canceled. */
+static int run_pass(const st_sampler *sampler, const st_filter_kernels *kernels, const span *from, st_key_range range, const arena *to,
+                    st_range_counts *counts) {
+    if (from->count <= SHORT_ROW && (to == NULL || from->count <= to->capacity)) {
+        *counts = kernels->filter(from->elements, from->count, range, to == NULL ? NULL : to->next);
+        return 1;
+    }
+    long_pass pass = {.sampler = sampler, .kernels = kernels, .from = from, .range = range, .to = to};
+    const size_t items = (from->count - 1) / ITEM + 1;
+    const int32_t workers = (int32_t)min_size((size_t)sampler->spec.workers, (items + 3) / 4);
+    const int is_done = st_pool_run_stoppable(sampler->spec.pool, workers, (int64_t)items, filter_item, &pass);
+    *counts = (st_range_counts){atomic_load(&pass.below), atomic_load(&pass.inside), atomic_load(&pass.nans)};
+    return is_done;
+}
+
+static void locate(st_sampler *sampler, double q) {
+    if (sampler->point.q == q && sampler->point.numbers == sampler->numbers) return;
+    sampler->point.q = q;
+    sampler->point.numbers = sampler->numbers;
+    st_quantile_place(sampler->spec.method, q, (int64_t)sampler->numbers, &sampler->point.below, &sampler->point.above,
+                      &sampler->point.weight);
+}
+
+/* A pass that also determines the target's rank. Returns 0 if the search ends, as it does for a row whose quantiles are NaN. */
+static int search_pass(st_sampler *sampler, const span *from, st_key_range range, const arena *to, target *wanted,
+                       st_range_counts *counts) {
+    if (!run_pass(sampler, sampler->kernels, from, range, to, counts)) return 0;
+    if (wanted->is_known) return 1;
+    sampler->has_nan = counts->nans > 0;
+    sampler->numbers = sampler->has_nan && !sampler->spec.omits_nan ? 0 : from->count - counts->nans;
+    if (sampler->numbers == 0) return 0;
+    locate(sampler, wanted->q);
+    wanted->rank = (size_t)sampler->point.below;
+    wanted->is_known = 1;
+    return 1;
+}
+
+/* ---- Bounds from a sample ---- */
+
+static int search(st_sampler *sampler, span from, target wanted, arena memory, found_keys *found);
+
+/* Long spans balance the cost of the sample against that of the elements in the range, which gives a multiple of count^(2/3). */
+static size_t sample_size(const st_sampler *sampler, size_t count) {
+    if (count < 256) return 16;
+    if (count < 4096) return 32;
+    if (count < 12288) return sampler->max_picked < ST_MAX_PICKED ? 32 : ST_MAX_PICKED;
+    size_t size = 256;
+    while (size < MAX_SAMPLE && (double)size * (double)size * (double)size * 64 < (double)count * (double)count) size *= 2;
+    return size;
+}
+
+/* Copies one element at a random position in each of `count` equal parts. */
+INLINE void gather_sample(size_t size, st_sampler *sampler, const span *from, size_t count, char *to) {
+    const size_t part = from->count >> __builtin_ctz((unsigned)count), spread = min_size(part, UINT32_MAX);
+    const ptrdiff_t step = from->stride * (ptrdiff_t)size;
+    const char *const elements = from->elements;
+    uint64_t random = sampler->random;
+    for (size_t i = 0; i < count; i++) {
+        random += 0x9e3779b97f4a7c15U;
+        const uint64_t mixed = (random ^ random >> 32) * 0xd6e8feb86659fd93U >> 32;
+        memcpy(to + i * size, elements + (ptrdiff_t)(i * part + (size_t)(mixed * spread >> 32)) * step, size);
+    }
+    sampler->random = random;
+}
+
+/* Takes a sample without NaN from the arena, which has room for twice `count` elements. */
+static span take_sample(st_sampler *sampler, const span *from, size_t count, arena *memory) {
+    char *sample = take(sampler, memory, count);
+    if (from->is_narrow) {
+        if (sampler->size == 1)
+            gather_sample(1, sampler, from, count, memory->next);
+        else
+            gather_sample(2, sampler, from, count, memory->next);
+        sampler->all_kernels->widen(sampler->spec.dtype, memory->next, count, (uint32_t *)(void *)sample);
+    } else if (sampler->lane_size == 4) {
+        gather_sample(4, sampler, from, count, sample);
+    } else {
+        gather_sample(8, sampler, from, count, sample);
+    }
+    if (!from->is_input || !st_is_float(sampler->spec.dtype)) return contiguous(sample, count);
+    count = sampler->kernels->filter(sample, count, sampler->all_keys, memory->next).inside;
+    return contiguous(take(sampler, memory, count), count);
+}
+
+static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t high_rank, arena memory, st_key_range *keys) {
+    if (sample.count <= ST_MAX_PICKED) {
+        *keys = sampler->kernels->pick(sample.elements, sample.count, low_rank, high_rank);
+        return 1;
+    }
+    found_keys low, high;
+    if (!search(sampler, sample, (target){.is_known = 1, .rank = low_rank}, memory, &low)) return 0;
+    if (!search(sampler, sample, (target){.is_known = 1, .rank = high_rank}, memory, &high)) return 0;
+    *keys = (st_key_range){low.key, high.key};
+    return 1;
+}
+
+/* Chooses a range that likely contains the target. *has_ties: the sample has many copies of its ends. */
+static int guess_range(st_sampler *sampler, const span *from, const target *wanted, arena memory, st_key_range *range, int *has_ties) {
+    *range = sampler->all_keys;
+    *has_ties = 0;
+    if (from->count <= sampler->max_picked) return 1;
+    const size_t drawn = sample_size(sampler, from->count);
+    if (memory.capacity < 2 * drawn) return 0;
+    const span sample = take_sample(sampler, from, drawn, &memory);
+    if (sample.count == 0) return 1;
+    /* A miss costs a short span one more pass, but a long one may have to start again. */
+    const double deviations = (from->count > SHORT_ROW ? 3.2 : drawn > ST_MAX_PICKED ? 2.2 : 1.3) + sampler->attempt;
+    const double fraction = wanted->is_known ? ((double)wanted->rank + 0.5) / (double)from->count : wanted->q;
+    const double size = (double)sample.count, center = fraction * size, margin = deviations * sqrt(center * (1 - fraction) + 0.5);
+    const int has_low = center - margin >= 0, has_high = center + margin < size;
+    const size_t low_rank = has_low ? (size_t)(center - margin) : 0, high_rank = has_high ? (size_t)(center + margin) : sample.count - 1;
+    st_key_range keys;
+    if (!keys_at(sampler, sample, low_rank, high_rank, memory, &keys)) return 0;
+    const size_t inside = sampler->kernels->filter(sample.elements, sample.count, keys, NULL).inside, expected = high_rank - low_rank + 1;
+    *has_ties = keys.low == keys.high || inside > expected + expected / 2 || (inside == sample.count && inside > expected);
+    if (has_low || *has_ties) range->low = keys.low;
+    if (has_high || *has_ties) range->high = keys.high;
+    return 1;
+}
+
+/* ---- The search ---- */
+
+static int contains(const st_range_counts *counts, size_t rank) { return rank >= counts->below && rank - counts->below < counts->inside; }
+
+/* The keys on the side of a range where the rank is. */
+static st_key_range side_of(const st_sampler *sampler, st_key_range range, const st_range_counts *counts, size_t rank) {
+    if (rank < counts->below) return (st_key_range){sampler->all_keys.low, step_key(range.low, -1)};
+    return (st_key_range){step_key(range.high, 1), sampler->all_keys.high};
+}
+
+typedef enum progress { ENDED, FOUND, CONTINUES } progress;
+
+/* Counts the copies of each end of the range. Unless one of them is the answer, the new range has the target but neither end. */
+static progress exclude_ends(st_sampler *sampler, const span *from, target *wanted, st_key_range *range, found_keys *found) {
+    const st_key_range ends = *range;
+    *range = sampler->all_keys;
+    for (int64_t key = ends.low;; key = ends.high) {
+        st_range_counts counts;
+        if (!search_pass(sampler, from, (st_key_range){key, key}, NULL, wanted, &counts)) return ENDED;
+        if (contains(&counts, wanted->rank)) {
+            *found = (found_keys){key, key, contains(&counts, wanted->rank + 1)};
+            return FOUND;
+        }
+        if (wanted->rank < counts.below) {
+            range->high = step_key(key, -1);
+            return CONTINUES;
+        }
+        range->low = step_key(key, 1);
+        if (key == ends.high) return CONTINUES;
+    }
+}
+
+/* Returns 0 if it has no answer. */
+static int search(st_sampler *sampler, span from, target wanted, arena memory, found_keys *found) {
+    for (int round = 0; round < MAX_ROUNDS; round++) {
+        if (!from.is_input && from.count <= sampler->max_picked) {
+            const int has_next = wanted.rank + 1 < from.count;
+            const st_key_range keys = sampler->kernels->pick(from.elements, from.count, wanted.rank, wanted.rank + (size_t)has_next);
+            *found = (found_keys){keys.low, keys.high, has_next};
+            return 1;
+        }
+        st_key_range range;
+        st_range_counts counts;
+        int has_ties;
+        if (!guess_range(sampler, &from, &wanted, memory, &range, &has_ties)) return 0;
+        const progress state = has_ties ? exclude_ends(sampler, &from, &wanted, &range, found) : CONTINUES;
+        if (state != CONTINUES) return state == FOUND;
+        if (!search_pass(sampler, &from, range, &memory, &wanted, &counts)) return 0;
+        if (!contains(&counts, wanted.rank) &&
+            !search_pass(sampler, &from, side_of(sampler, range, &counts, wanted.rank), &memory, &wanted, &counts))
+            return 0;
+        if (!contains(&counts, wanted.rank) || counts.inside > memory.capacity) return 0;
+        wanted.rank -= counts.below;
+        from = contiguous(take(sampler, &memory, counts.inside), counts.inside);
+    }
+    return 0;
+}
+
+/* Tries again with new samples if the elements in range overflow the arena. */
+static int search_row(st_sampler *sampler, const span *row, target wanted, arena memory, found_keys *found) {
+    for (sampler->attempt = 0; sampler->attempt < MAX_ATTEMPTS && sampler->numbers != 0; sampler->attempt++)
+        if (search(sampler, *row, wanted, memory, found)) return 1;
+    return 0;
+}
+
+/* ---- From keys to results ---- */
+
+/* Sets *is_negative to the sign of the zero with this rank. Zeros tie, so they rank in the order of the row. */
+static int sign_of_zero(const st_sampler *sampler, const span *row, size_t rank, int *is_negative) {
+    const int is_wide = sampler->lane_size == 8;
+    const st_filter_kernels *as_integers = is_wide ? &sampler->all_kernels->filter_i64 : &sampler->all_kernels->filter_i32;
+    const st_key_range zero = {0, 0}, negative_zero = {is_wide ? INT64_MIN : INT32_MIN, is_wide ? INT64_MIN : INT32_MIN};
+    st_range_counts counts;
+    *is_negative = 0;
+    if (!run_pass(sampler, as_integers, row, negative_zero, NULL, &counts)) return 0;
+    if (counts.inside == 0) return 1;
+    if (!run_pass(sampler, sampler->kernels, row, zero, NULL, &counts)) return 0;
+    char *const zeros = sampler->buffers + CHUNK_BYTES;
+    for (size_t first = 0, place = rank - counts.below; first < row->count; first += CHUNK) {
+        const size_t count = min_size(CHUNK, row->count - first);
+        const size_t met = sampler->kernels->filter(read_chunk(sampler, row, first, count, sampler->buffers), count, zero, zeros).inside;
+        if (place < met) {
+            *is_negative = as_integers->filter(zeros + place * sampler->lane_size, 1, negative_zero, NULL).inside != 0;
+            return 1;
+        }
+        place -= met;
+    }
+    return 0;
+}
+
+static void store_bits(uint64_t bits, size_t size, void *to) {
+    const uint8_t byte = (uint8_t)bits;
+    const uint16_t half = (uint16_t)bits;
+    const uint32_t word = (uint32_t)bits;
+    const void *from = size == 1 ? (const void *)&byte : size == 2 ? (const void *)&half : size == 4 ? (const void *)&word : &bits;
+    st_copy_strided(size, from, 0, 1, to, 0);
+}
+
+/* Stores the row's element that has this key and rank. */
+static int store_element(const st_sampler *sampler, const span *row, int64_t key, size_t rank, void *to) {
+    const st_dtype dtype = sampler->spec.dtype;
+    const uint64_t sign = (uint64_t)1 << (8 * sampler->size - 1);
+    uint64_t bits = (uint64_t)key;
+    if (st_is_float(dtype)) {
+        int is_negative = key < 0;
+        if (key == 0 && !sign_of_zero(sampler, row, rank, &is_negative)) return 0;
+        const uint64_t magnitude = (key < 0 ? -bits : bits) >> (dtype == ST_F16 ? 13 : dtype == ST_BF16 ? 16 : 0);
+        bits = (magnitude & (sign - 1)) | (is_negative ? sign : 0);
+    } else if (dtype == ST_U32 || dtype == ST_U64) {
+        bits ^= sign;
+    }
+    store_bits(bits, sampler->size, to);
+    return 1;
+}
+
+static int find_quantile(st_sampler *sampler, const span *row, double q, arena memory, void *to) {
+    found_keys found, next;
+    uint64_t below, above;
+    if (!search_row(sampler, row, (target){.q = q}, memory, &found)) return 0;
+    const size_t rank = (size_t)sampler->point.below;
+    const int interpolates = sampler->point.above != sampler->point.below;
+    if (!interpolates && sampler->result == sampler->spec.dtype) return store_element(sampler, row, found.key, rank, to);
+    if (!store_element(sampler, row, found.key, rank, &below)) return 0;
+    above = below;
+    if (interpolates) {
+        next.key = found.next;
+        if (!found.has_next && !search_row(sampler, row, (target){.is_known = 1, .rank = rank + 1}, memory, &next)) return 0;
+        if (!store_element(sampler, row, next.key, rank + 1, &above)) return 0;
+    }
+    st_quantile_between(sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
+    return 1;
+}
+
+st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
+                                  ptrdiff_t value_stride) {
+    span row = {.elements = elements, .stride = stride, .count = cols, .is_narrow = sampler->size < 4, .is_input = 1};
+    arena memory = sampler->memory;
+    if (cols <= SHORT_ROW && (row.is_narrow || stride != 1)) {
+        char *copy = take(sampler, &memory, cols);
+        for (size_t first = 0; first < cols; first += CHUNK)
+            read_chunk(sampler, &row, first, min_size(CHUNK, cols - first), copy + first * sampler->lane_size);
+        row = (span){.elements = copy, .stride = 1, .count = cols, .is_input = 1};
+    }
+    sampler->numbers = cols;
+    for (size_t i = 0; i < sampler->spec.count; i++) {
+        char *to = (char *)values + (ptrdiff_t)i * value_stride * st_dtype_size(sampler->result);
+        if (find_quantile(sampler, &row, sampler->spec.q[i], memory, to)) continue;
+        if (sampler->numbers != 0) return ST_SAMPLER_GAVE_UP;
+        st_element_store(sampler->result, to, NAN);
+    }
+    return sampler->has_nan ? ST_SAMPLER_DONE_WITH_NAN : ST_SAMPLER_DONE;
+}
+
+/* ---- Setup ---- */
+
+enum { HEADER_BYTES = (sizeof(st_sampler) + 63) / 64 * 64 };
+
+static size_t lane_size_of(st_dtype dtype) { return st_dtype_size(dtype) == 8 ? 8 : 4; }
+
+/* In elements, a multiple of 16. A short row may be copied, and then lose few elements in each of its first rounds. */
+static size_t arena_capacity(size_t cols) { return (4 * min_size(cols, SHORT_ROW) + cols / 8 + 512) / 16 * 16; }
+
+static size_t buffer_bytes(const st_sampler_spec *spec) { return (size_t)spec->workers * 2 * CHUNK_BYTES; }
+
+size_t st_sampler_bytes(const st_sampler_spec *spec) {
+    if (spec->max_cols > SIZE_MAX / 4) return SIZE_MAX;
+    return HEADER_BYTES + buffer_bytes(spec) + arena_capacity(spec->max_cols) * lane_size_of(spec->dtype) + ST_MAX_VECTOR_BYTES;
+}
+
+static const st_filter_kernels *filter_kernels_of(const st_quantile_kernels *all, st_dtype dtype) {
+    switch (dtype) {
+        case ST_F64: return &all->filter_f64;
+        case ST_I64: return &all->filter_i64;
+        case ST_U64: return &all->filter_u64;
+        case ST_U32: return &all->filter_u32;
+        default: return st_is_float(dtype) ? &all->filter_f32 : &all->filter_i32;
+    }
+}
+
+st_sampler *st_sampler_init(const st_sampler_spec *spec, void *scratch) {
+    const size_t lane_size = lane_size_of(spec->dtype);
+    const int64_t infinity = lane_size == 8 ? 0x7ff0000000000000 : 0x7f800000, largest = lane_size == 8 ? INT64_MAX : INT32_MAX;
+    const st_quantile_kernels *kernels = st_quantile_kernels_for(spec->isa);
+    char *buffers = (char *)scratch + HEADER_BYTES;
+    st_sampler *sampler = scratch;
+    *sampler =
+        (st_sampler){.spec = *spec,
+                     .all_kernels = kernels,
+                     .kernels = filter_kernels_of(kernels, spec->dtype),
+                     .result = st_quantile_dtype(spec->dtype, spec->method),
+                     .size = (size_t)st_dtype_size(spec->dtype),
+                     .lane_size = lane_size,
+                     .max_picked = kernels->vector_bytes / lane_size >= 8 ? ST_MAX_PICKED : ST_MAX_PICKED / 2,
+                     .all_keys = st_is_float(spec->dtype) ? (st_key_range){-infinity, infinity} : (st_key_range){-largest - 1, largest},
+                     .buffers = buffers,
+                     .memory = {buffers + buffer_bytes(spec), arena_capacity(spec->max_cols)}};
+    return sampler;
+}

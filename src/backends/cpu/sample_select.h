@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* sample_select.h - a few quantiles of one row, by filtering it between bounds from a sample. The results have the bits of st_quantiles. */
+#ifndef ST_CPU_SAMPLE_SELECT_H
+#define ST_CPU_SAMPLE_SELECT_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/pool.h"
+#include "base/processor.h"
+#include "spiraltorch/dtype.h"
+
+/* What to compute for each row. All fields must be valid. */
+typedef struct st_sampler_spec {
+    st_isa isa;
+    st_dtype dtype;
+    int32_t method;  /* ST_QUANTILE_* */
+    int omits_nan;   /* otherwise a row with NaN gives NaN */
+    size_t max_cols; /* of any row; at least 1 */
+    const double *q; /* in any order; must outlive the sampler */
+    size_t count;    /* of q; each takes its own passes over the row */
+    st_pool *pool;   /* shares the passes over a long row among `workers` threads; NULL with one worker */
+    int32_t workers;
+} st_sampler_spec;
+
+/* The buffers for one spec. It lives in the caller's scratch memory, and one thread may use it at a time. */
+typedef struct st_sampler st_sampler;
+
+typedef enum st_sampler_outcome {
+    ST_SAMPLER_DONE,
+    ST_SAMPLER_DONE_WITH_NAN, /* the row contains NaN */
+    ST_SAMPLER_GAVE_UP        /* the results are unspecified: the call was canceled, the row changed, or it defeated every sample */
+} st_sampler_outcome;
+
+/* Returns the size of the scratch memory, a multiple of 64, or SIZE_MAX on overflow. A long row needs room for 1/8 of its elements. */
+size_t st_sampler_bytes(const st_sampler_spec *spec);
+
+/* Prepares a sampler in scratch memory that is aligned to 64 bytes. There is nothing to release. */
+st_sampler *st_sampler_init(const st_sampler_spec *spec, void *scratch);
+
+/* Writes quantile i of a row of 1 to max_cols elements to values[i * value_stride]. Strides count elements. */
+st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
+                                  ptrdiff_t value_stride);
+
+#endif
