@@ -17,8 +17,8 @@
 /* Elements that a worker takes at a time, and that it collects into its buffer at a time. */
 enum { ITEM = 16384, CHUNK = 8192 };
 
-/* The sample: runs of RUN neighbours, which a kernel collects fast. */
-enum { RUN = 128, LEAST_SAMPLE = 2048, MOST_SAMPLE = 16384, RUNS_AT_ONCE = 4 };
+/* The sample has single elements. Neighbors would be cheaper to read, but in a time series they are too alike to count separately. */
+enum { LEAST_SAMPLE = 2048, SAMPLE_BITS = 14, MOST_SAMPLE = 1 << SAMPLE_BITS, SAMPLE_ITEM = 512 };
 
 /* Elements of the row for each survivor's place beyond the window's own. */
 enum { SLACK_OF = 8 };
@@ -44,7 +44,7 @@ struct search {
     size_t lo, hi;
     uint64_t low, high;        /* the keys of the present pass */
     _Atomic size_t held;       /* survivors; beyond the capacity, those that found no place */
-    size_t run_count, spacing; /* the sample */
+    size_t spacing;            /* of the sample */
     uint32_t shift, digit;     /* bits of a key below the known digits, and of the digit being counted */
     st_window_end ends[2];
     size_t turn[2][2]; /* of elements equal to low and to high, those from [0] to [1] in the row's order are collected */
@@ -162,37 +162,47 @@ static int collect_range(struct search *search, size_t *before, size_t *between)
 
 /* ---- the sample --------------------------------------------------------------------------------------------------- */
 
-/* Runs lie one in each stretch of `spacing` elements, at a place that no period in the data follows. */
+/* Writes the keys of one element in each stretch of `spacing`, at a place that no period in the data follows. */
 static void sample_item(void *argument, int64_t item, int32_t worker) {
     const struct search *search = argument;
-    const size_t end = ((size_t)item + 1) * RUNS_AT_ONCE, entry = st_cpu_entry_size(search->row->wide);
+    const st_cpu_row *row = search->row;
+    const size_t first = (size_t)item * SAMPLE_ITEM;
     (void)worker;
-    for (size_t run = (size_t)item * RUNS_AT_ONCE; run < (end < search->run_count ? end : search->run_count); run++) {
-        const uint64_t mixed = (run + 1) * 0x9e3779b97f4a7c15u;
-        const size_t from = run * search->spacing + (size_t)((mixed ^ mixed >> 32) % (search->spacing - RUN + 1));
-        collect(search->row, from, RUN, 0, search->row->order.mask, search->scratch + run * RUN * entry);
+    row->kernels->scattered_keys(&row->order, element_at(row, first * search->spacing), row->stride, search->spacing, SAMPLE_ITEM,
+                                 (uint64_t *)(void *)search->scratch + first);
+}
+
+/* Makes distinct words for the selection kernel: the leading bits of each key's distance from the least key, and then its position. */
+static void number_keys(const uint64_t *keys, size_t count, st_narrow *words) {
+    uint64_t least = UINT64_MAX, greatest = 0;
+    for (size_t i = 0; i < count; i++) {
+        least = keys[i] < least ? keys[i] : least;
+        greatest = keys[i] > greatest ? keys[i] : greatest;
     }
+    const int spare = __builtin_clzll((greatest - least) | 1), dropped = spare < SAMPLE_BITS ? SAMPLE_BITS - spare : 0;
+    for (size_t i = 0; i < count; i++) words[i] = (keys[i] - least) >> dropped << SAMPLE_BITS | i;
 }
 
 /*
  * Of a sample of s elements, the number that come before an element whose rank is the fraction p of the row has the standard
  * deviation sqrt(s p (1 - p)); three of them are left. So 3 n sqrt(p (1 - p) / s) elements too many are collected at an
- * end. With each of them as dear as three elements of the sample, the sum of both is least at this s.
+ * end. With each of them as dear as one element of the sample, the sum of both is least at this s.
  */
 static size_t sample_size(const struct search *search) {
     const double length = (double)search->row->length, lo = (double)search->lo / length, hi = (double)search->hi / length;
-    const double spread = sqrt(lo * (1 - lo)) + sqrt(hi * (1 - hi)), size = cbrt(4.5 * length * spread * 4.5 * length * spread);
+    const double spread = sqrt(lo * (1 - lo)) + sqrt(hi * (1 - hi)), size = cbrt(1.5 * length * spread * 1.5 * length * spread);
     return size < LEAST_SAMPLE ? LEAST_SAMPLE : size > MOST_SAMPLE ? MOST_SAMPLE : (size_t)size;
 }
 
 /* Sets low and high so that the window very likely lies between them. */
 static int guess_range(struct search *search) {
     const size_t length = search->row->length;
-    size_t sample = sample_size(search);
-    search->run_count = sample / RUN;
-    search->spacing = length / search->run_count;
-    sample = search->run_count * RUN;
-    if (!pass(search, (search->run_count - 1) / RUNS_AT_ONCE + 1, sample_item)) return 0;
+    const size_t sample = sample_size(search) / SAMPLE_ITEM * SAMPLE_ITEM;
+    uint64_t *keys = (uint64_t *)(void *)search->scratch;
+    st_narrow *words = keys + sample; /* the capacity is more than twice the sample */
+    search->spacing = length / sample;
+    if (!pass(search, sample / SAMPLE_ITEM, sample_item)) return 0;
+    number_keys(keys, sample, words);
     const double share = (double)sample / (double)length;
     const double first = (double)search->lo * share, last = (double)search->hi * share;
     const double below = first - 3 * sqrt(first * (1 - first / (double)sample)) - 2;
@@ -202,12 +212,13 @@ static int guess_range(struct search *search) {
     search->high = search->row->order.mask;
     if (above < (double)sample) {
         kept = (size_t)above + 1;
-        st_cpu_keep(search->row, search->scratch, sample, kept);
-        search->high = key_at(search->row, search->scratch, kept - 1);
+        search->row->kernels->select_narrow(words, sample, kept);
+        search->high = keys[words[kept - 1] % MOST_SAMPLE];
     }
     if (below >= 1) {
-        st_cpu_keep(search->row, search->scratch, kept, (size_t)below);
-        search->low = key_at(search->row, search->scratch, (size_t)below - 1);
+        search->row->kernels->select_narrow(words, kept, (size_t)below);
+        const uint64_t low = keys[words[(size_t)below - 1] % MOST_SAMPLE];
+        search->low = low < search->high ? low : search->high; /* dropped bits may have put them out of order */
     }
     return 1;
 }
