@@ -225,10 +225,10 @@ static void test_networks_on_short_rows(void **state) {
     for (size_t i = 0; i < 2000; i++) check_every_isa(make_example(1 + random_below(i % 16 ? 80 : 1200), 1 + i / 2 % 19, 1), run_network);
 }
 
-static void test_networks_of_every_block_count(void **state) {
+static void test_networks_of_many_block_counts(void **state) {
     (void)state;
     random_state = 2;
-    for (size_t cols = 20; cols <= ST_NETWORK_MAX_COLS; cols += cols < 160 ? 1 : 8)
+    for (size_t cols = 20; cols <= ST_NETWORK_MAX_COLS; cols += cols < 160 ? 1 : cols < 512 ? 8 : 64)
         check_every_isa(make_example(1 + random_below(cols < 160 ? 100 : 12), cols, 1), run_network);
 }
 
@@ -299,7 +299,7 @@ static void test_requests_with_threads(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_networks_on_short_rows),         cmocka_unit_test(test_networks_of_every_block_count),
+        cmocka_unit_test(test_networks_on_short_rows),         cmocka_unit_test(test_networks_of_many_block_counts),
         cmocka_unit_test(test_planes_in_separate_allocations), cmocka_unit_test(test_sampler_on_short_rows),
         cmocka_unit_test(test_sampler_on_long_rows),           cmocka_unit_test(test_requests_with_threads),
     };

@@ -35,6 +35,8 @@ enum { MAX_FROM_HALVES = 2 };
 /* Bytes of a row that one step of the transposition reads. */
 enum { PIECE = 16 };
 
+static const double WEIGHTS_DIFFER = -1;
+
 struct st_network {
     st_network_spec spec;
     const st_quantile_kernels *all_kernels;
@@ -46,6 +48,7 @@ struct st_network {
     size_t pair_count, half_pair_count, split; /* the first half_pair_count pairs sort the columns on either side of split */
     st_lane_point *points;                     /* for each quantile, one per NaN count; only the first until a batch needs more */
     size_t points_per_quantile, points_known;
+    double *shared_weights; /* for each quantile, the one nonzero weight of its points (0.5 for a median), or 0, or WEIGHTS_DIFFER */
     const void **planes, **staged_planes;
     char *staged; /* planes copied from input that the kernels cannot read in place */
     size_t staged_stride;
@@ -80,8 +83,8 @@ static size_t add_sort(st_block_pair *pairs, size_t count, int first, int end) {
     return add_merge(pairs, add_sort(pairs, add_sort(pairs, count, first, middle), middle, end), first, middle, end);
 }
 
-/* Each of the at most 28 layers of a network for 128 blocks uses a block at most once. */
-static size_t max_pairs(size_t blocks) { return 14 * blocks; }
+/* Each of the at most 36 layers of a network for 256 blocks uses a block at most once. */
+static size_t max_pairs(size_t blocks) { return 18 * blocks; }
 
 /* ---- Scratch memory ---- */
 
@@ -114,6 +117,7 @@ static size_t lay_out(st_network *network, const st_network_spec *spec, char *sc
     network->staged_planes = reserve(scratch, &used, cols * sizeof(void *));
     network->pairs = reserve(scratch, &used, max_pairs(height / ST_NETWORK_BLOCK) * sizeof(st_block_pair));
     network->points = reserve(scratch, &used, spec->count * network->points_per_quantile * sizeof(st_lane_point));
+    network->shared_weights = reserve(scratch, &used, spec->count * sizeof(double));
     return used;
 }
 
@@ -131,6 +135,8 @@ static void add_points(st_network *network, size_t end) {
             double weight = 0;
             if (nans < spec->cols) st_quantile_place(spec->method, spec->q[i], (int64_t)(spec->cols - nans), &below, &above, &weight);
             network->points[i * network->points_per_quantile + nans] = (st_lane_point){(uint32_t)below, (uint32_t)above, weight};
+            double *shared = &network->shared_weights[i];
+            if (nans == 0 || weight != 0) *shared = nans == 0 || *shared == 0 || *shared == weight ? weight : WEIGHTS_DIFFER;
         }
     }
     network->points_known = end;
@@ -215,16 +221,22 @@ static void repair_zeros(const st_network *network, const st_lane_point *points,
 
 /* ---- One batch ---- */
 
-/* Turns network->below and network->above into one quantile of each row. */
-static void write_quantile(const st_network *network, int interpolates, size_t rows, char *to, ptrdiff_t row_stride) {
-    const char *results = network->below;
-    if (interpolates || !network->keeps_dtype) {
-        network->all_kernels->interpolate(network->spec.dtype, network->below, network->above, interpolates ? network->weights : NULL, rows,
-                                          row_stride == 1 ? to : network->results);
-        if (row_stride == 1) return;
-        results = network->results;
+/*
+ * Turns network->below and network->above into one quantile of each row. `weight` is that of all rows that interpolate, or 0 if none does,
+ * or WEIGHTS_DIFFER if they are in network->weights.
+ */
+static void write_quantile(const st_network *network, double weight, size_t rows, char *to, ptrdiff_t row_stride) {
+    const st_dtype dtype = network->spec.dtype;
+    char *results = row_stride == 1 ? to : network->results;
+    if (weight == 0 && network->keeps_dtype) {
+        results = network->below;
+    } else if (weight > 0 && weight < 1 && (dtype == ST_F32 || dtype == ST_F64)) {
+        network->all_kernels->interpolate_evenly(dtype, network->below, network->above, weight, rows, results);
+    } else {
+        for (size_t row = 0; row < (weight > 0 ? rows : 0); row++) network->weights[row] = weight;
+        network->all_kernels->interpolate(dtype, network->below, network->above, weight == 0 ? NULL : network->weights, rows, results);
     }
-    st_copy_strided(network->result_size, results, 1, rows, to, row_stride);
+    if (results != to) st_copy_strided(network->result_size, results, 1, rows, to, row_stride);
 }
 
 /* Computes rows [first, first + rows) of the output. The planes must be readable up to a whole number of vectors. */
@@ -241,19 +253,17 @@ static int run_batch(st_network *network, const void *const *planes, size_t offs
     if (by_row) add_points(network, network->points_per_quantile);
     for (size_t i = 0; i < network->spec.count; i++) {
         const st_lane_point *points = network->points + i * network->points_per_quantile;
-        int interpolates = points->above != points->below;
+        const double weight = by_row ? network->shared_weights[i] : points->weight;
         if (by_row) {
-            network->kernels->take_points(batch, points, network->below, network->above, network->weights);
-            interpolates = st_quantile_dtype(ST_I32, network->spec.method) != ST_I32;
+            network->kernels->take_points(batch, points, network->below, network->above,
+                                          weight == WEIGHTS_DIFFER ? network->weights : NULL);
         } else {
             network->kernels->take_rank(batch, split, points->below, network->below);
-            if (interpolates) network->kernels->take_rank(batch, split, points->above, network->above);
-            const double weight = points->weight;
-            for (size_t row = 0; row < (interpolates ? rows : 0); row++) network->weights[row] = weight;
+            if (weight > 0) network->kernels->take_rank(batch, split, points->above, network->above);
         }
         if ((flags & ST_BATCH_HAS_NEGATIVE_ZERO) != 0) repair_zeros(network, points, by_row, rows);
         const ptrdiff_t at = (ptrdiff_t)first * output->row_stride + (ptrdiff_t)i * output->stride;
-        write_quantile(network, interpolates, rows, (char *)output->values + at * (ptrdiff_t)network->result_size, output->row_stride);
+        write_quantile(network, weight, rows, (char *)output->values + at * (ptrdiff_t)network->result_size, output->row_stride);
     }
     return has_nan;
 }

@@ -9,7 +9,7 @@
 #include "base/processor.h"
 #include "spiraltorch/dtype.h"
 
-enum { ST_NETWORK_MAX_COLS = 1024 };
+enum { ST_NETWORK_MAX_COLS = 2048 };
 
 /* What to compute for each row. All fields must be valid. */
 typedef struct st_network_spec {

@@ -51,7 +51,7 @@ typedef struct st_network_kernels {
     void (*merge)(const st_network_batch *batch, const st_block_pair *pairs, size_t count);
     /* Writes each row's element of one rank. Columns [0, split) and [split, cols) are sorted separately; split may be 0. */
     void (*take_rank)(const st_network_batch *batch, size_t split, size_t rank, void *elements);
-    /* For sorted rows of floats: writes the elements and the weight of points[the row's NaN count]. */
+    /* For sorted rows of floats: writes the elements of points[the row's NaN count], and its weight unless `weights` is NULL. */
     void (*take_points)(const st_network_batch *batch, const st_lane_point *points, void *below, void *above, double *weights);
 } st_network_kernels;
 
@@ -72,11 +72,19 @@ typedef struct st_range_counts {
 
 enum { ST_MAX_PICKED = 64 };
 
+typedef struct st_picked {
+    st_key_range keys;
+    size_t inside; /* elements with a key in that range */
+} st_picked;
+
 typedef struct st_filter_kernels {
-    /* Counts fewer than 2^32 elements. Unless `to` is NULL, copies those in the range to it, in order; it has room for count + a vector. */
+    /*
+     * Counts fewer than 2^32 elements. Unless `to` is NULL, copies those in the range to it, in order; it has room for count and a vector.
+     * If `to` is NULL, the range must not be empty.
+     */
     st_range_counts (*filter)(const void *elements, size_t count, st_key_range range, void *to);
     /* Returns the keys at two ranks of 1 to ST_MAX_PICKED elements without NaN. May read up to a vector past their end. */
-    st_key_range (*pick)(const void *elements, size_t count, size_t low_rank, size_t high_rank);
+    st_picked (*pick)(const void *elements, size_t count, size_t low_rank, size_t high_rank);
 } st_filter_kernels;
 
 /* ---- The table ---- */
@@ -97,6 +105,8 @@ typedef struct st_quantile_kernels {
      * both the default NaN, so is the result. weights may be NULL for integers, which are then only converted from `below`.
      */
     void (*interpolate)(st_dtype dtype, const void *below, const void *above, const double *weights, size_t count, void *results);
+    /* The same for float32 and float64 with one weight, which is strictly between 0 and 1. */
+    void (*interpolate_evenly)(st_dtype dtype, const void *below, const void *above, double weight, size_t count, void *results);
 } st_quantile_kernels;
 
 extern const st_quantile_kernels st_quantile_kernels_portable, st_quantile_kernels_neon, st_quantile_kernels_avx2,

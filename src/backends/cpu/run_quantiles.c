@@ -20,7 +20,7 @@ enum { MIN_SHARED = 1 << 16, ITEM_ELEMENTS = 1 << 15 };
 enum { MAX_SAMPLED_QUANTILES = 6 };
 
 /* The most ranks that a network keeps for all quantiles and NaN counts. */
-enum { MAX_NETWORK_POINTS = 1 << 16 };
+enum { MAX_NETWORK_POINTS = 1 << 17 };
 
 /* Long rows that are interleaved in memory are transposed in bands, so that each cache line is read once. */
 enum { BAND_BYTES = 128, MAX_BAND_BYTES = 16 << 20 };
@@ -99,19 +99,26 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
 
 /* ---- Choosing the algorithm ---- */
 
-/*
- * Compares costs per row, in cycles as measured with AVX2. A network takes the same time for any number of rows in a vector, and grows as
- * n log^2 n. Sampling has a large constant per quantile.
- */
+/* A network takes the same time for any number of rows in a vector. Estimates are in nanoseconds, as measured on Zen 3. */
+static size_t network_cost(const st_quantile_request *request, size_t size, size_t lanes) {
+    const size_t cols = (size_t)request->cols, levels = (size_t)(32 - __builtin_clz((unsigned)(cols - 1) / ST_NETWORK_BLOCK | 1));
+    const size_t sorting = cols * (8 + levels * levels) / 5, setup = request->rows < (int64_t)lanes ? 4 * cols : 0;
+    return (size == 8 && request->dtype != ST_F64 ? sorting * 3 / 2 : sorting) + setup;
+}
+
+/* The cost of one row by sampling, or by multiselect for many quantiles. */
+static size_t row_cost(const st_quantile_request *request, size_t size) {
+    const size_t cols = (size_t)request->cols, count = (size_t)request->count;
+    const size_t per_quantile = min_size(300, 100 + 2 * cols) + cols * (size == 4 ? 8 : 13) / 20;
+    return count <= MAX_SAMPLED_QUANTILES ? count * per_quantile : 500 + 4 * cols + 60 * count;
+}
+
 static int prefers_network(const st_quantile_request *request, size_t size, size_t vector_bytes) {
-    if (request->cols > ST_NETWORK_MAX_COLS || request->cols * request->count > MAX_NETWORK_POINTS) return 0;
-    if (request->count > MAX_SAMPLED_QUANTILES) return 1;
-    const size_t cols = (size_t)request->cols, lanes = vector_bytes >> st_size_class(size);
-    const size_t levels = (size_t)(32 - __builtin_clz((unsigned)(cols - 1) / ST_NETWORK_BLOCK | 1));
-    const size_t per_vector = cols * (6 + levels * levels * (size == 8 ? 3 : 2) / 4);
-    const size_t per_quantile = (size == 8 ? 600 : 450) + cols * (size == 8 ? 2 : 1);
-    const size_t filled = min_size(lanes, (size_t)request->rows), setup = request->rows < (int64_t)lanes ? 16 * cols : 0;
-    return per_vector + setup < filled * per_quantile * (size_t)request->count;
+    if (request->cols > ST_NETWORK_MAX_COLS) return 0;
+    const int64_t points = request->count * (request->nan == ST_QUANTILE_NAN_OMITTED ? request->cols : 1);
+    const size_t lanes = vector_bytes >> st_size_class(size);
+    return points <= MAX_NETWORK_POINTS &&
+           network_cost(request, size, lanes) < min_size(lanes, (size_t)request->rows) * row_cost(request, size);
 }
 
 static size_t plan_network(struct job *job, st_isa isa, const double *q) {

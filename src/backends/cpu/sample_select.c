@@ -12,8 +12,8 @@
  *           92       16      31       34                 18     found by comparing all 34
  *
  * If the counts show that the rank is outside the range, the side that has it is copied instead. If the sample has many copies of a bound,
- * that value is only counted: it is either the answer or excluded from the range, so ties never have to be copied. The sample positions are
- * independent, so trends and periods in the data do not matter. They affect only the running time.
+ * that value is only counted: it is either the answer or excluded from the range, so ties never have to be copied. The sample is spread
+ * evenly over the row, so trends in the data do no harm. It affects only the running time.
  */
 #include "cpu/sample_select.h"
 
@@ -28,7 +28,8 @@
 /* Up to SHORT_ROW elements are filtered by one kernel call. More are filtered in chunks, of which a thread takes one item at a time. */
 enum { SHORT_ROW = 1 << 15, CHUNK = 2048, ITEM = 8 * CHUNK, CHUNK_BYTES = CHUNK * 8 + ST_MAX_VECTOR_BYTES };
 
-enum { MAX_SAMPLE = 1 << 14, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
+/* Up to FEW elements are compared with each other. */
+enum { FEW = 48, MAX_SAMPLE = 1 << 14, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
 
 /* Elements that the search reads. Only the caller's row can be strided, narrower than 32 bits, or contain NaN. */
 typedef struct span {
@@ -62,7 +63,6 @@ struct st_sampler {
     const st_filter_kernels *kernels;
     st_dtype result;
     size_t size, lane_size; /* of an element in the row, and in the kernels */
-    size_t max_picked;
     st_key_range all_keys;
     char *buffers; /* two chunks for each worker */
     arena memory;
@@ -180,16 +180,14 @@ static int search_pass(st_sampler *sampler, const span *from, st_key_range range
 static int search(st_sampler *sampler, span from, target wanted, arena memory, found_keys *found);
 
 /* Long spans balance the cost of the sample against that of the elements in the range, which gives a multiple of count^(2/3). */
-static size_t sample_size(const st_sampler *sampler, size_t count) {
-    if (count < 256) return 16;
-    if (count < 4096) return 32;
-    if (count < 12288) return sampler->max_picked < ST_MAX_PICKED ? 32 : ST_MAX_PICKED;
+static size_t sample_size(size_t count) {
+    if (count < 8192) return count < 256 ? 16 : count < 3072 ? 32 : ST_MAX_PICKED;
     size_t size = 256;
     while (size < MAX_SAMPLE && (double)size * (double)size * (double)size * 64 < (double)count * (double)count) size *= 2;
     return size;
 }
 
-/* Copies one element at a random position in each of `count` equal parts. */
+/* Copies one element from each of `count` equal parts. The offsets are multiples of the golden ratio, which follow no period. */
 INLINE void gather_sample(size_t size, st_sampler *sampler, const span *from, size_t count, char *to) {
     const size_t part = from->count >> __builtin_ctz((unsigned)count), spread = min_size(part, UINT32_MAX);
     const ptrdiff_t step = from->stride * (ptrdiff_t)size;
@@ -197,8 +195,7 @@ INLINE void gather_sample(size_t size, st_sampler *sampler, const span *from, si
     uint64_t random = sampler->random;
     for (size_t i = 0; i < count; i++) {
         random += 0x9e3779b97f4a7c15U;
-        const uint64_t mixed = (random ^ random >> 32) * 0xd6e8feb86659fd93U >> 32;
-        memcpy(to + i * size, elements + (ptrdiff_t)(i * part + (size_t)(mixed * spread >> 32)) * step, size);
+        memcpy(to + i * size, elements + (ptrdiff_t)(i * part + (size_t)((random >> 32) * spread >> 32)) * step, size);
     }
     sampler->random = random;
 }
@@ -217,20 +214,23 @@ static span take_sample(st_sampler *sampler, const span *from, size_t count, are
     } else {
         gather_sample(8, sampler, from, count, sample);
     }
-    if (!from->is_input || !st_is_float(sampler->spec.dtype)) return contiguous(sample, count);
+    /* A NaN that propagates ends the search after any pass, so it may spoil the bounds. */
+    if (!from->is_input || !st_is_float(sampler->spec.dtype) || (!sampler->spec.omits_nan && count <= ST_MAX_PICKED))
+        return contiguous(sample, count);
     count = sampler->kernels->filter(sample, count, sampler->all_keys, memory->next).inside;
     return contiguous(take(sampler, memory, count), count);
 }
 
-static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t high_rank, arena memory, st_key_range *keys) {
+static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t high_rank, arena memory, st_picked *picked) {
     if (sample.count <= ST_MAX_PICKED) {
-        *keys = sampler->kernels->pick(sample.elements, sample.count, low_rank, high_rank);
+        *picked = sampler->kernels->pick(sample.elements, sample.count, low_rank, high_rank);
         return 1;
     }
     found_keys low, high;
     if (!search(sampler, sample, (target){.is_known = 1, .rank = low_rank}, memory, &low)) return 0;
     if (!search(sampler, sample, (target){.is_known = 1, .rank = high_rank}, memory, &high)) return 0;
-    *keys = (st_key_range){low.key, high.key};
+    picked->keys = (st_key_range){low.key, high.key};
+    picked->inside = sampler->kernels->filter(sample.elements, sample.count, picked->keys, NULL).inside;
     return 1;
 }
 
@@ -238,20 +238,25 @@ static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t hig
 static int guess_range(st_sampler *sampler, const span *from, const target *wanted, arena memory, st_key_range *range, int *has_ties) {
     *range = sampler->all_keys;
     *has_ties = 0;
-    if (from->count <= sampler->max_picked) return 1;
-    const size_t drawn = sample_size(sampler, from->count);
+    if (from->count <= FEW) return 1;
+    const size_t drawn = sample_size(from->count);
     if (memory.capacity < 2 * drawn) return 0;
     const span sample = take_sample(sampler, from, drawn, &memory);
     if (sample.count == 0) return 1;
     /* A miss costs a short span one more pass, but a long one may have to start again. */
-    const double deviations = (from->count > SHORT_ROW ? 3.2 : drawn > ST_MAX_PICKED ? 2.2 : 1.3) + sampler->attempt;
+    const double deviations = (from->count > SHORT_ROW  ? 3.2
+                               : drawn > ST_MAX_PICKED  ? 2.2
+                               : drawn == ST_MAX_PICKED ? 1.6
+                                                        : 1.3) +
+                              sampler->attempt;
     const double fraction = wanted->is_known ? ((double)wanted->rank + 0.5) / (double)from->count : wanted->q;
     const double size = (double)sample.count, center = fraction * size, margin = deviations * sqrt(center * (1 - fraction) + 0.5);
     const int has_low = center - margin >= 0, has_high = center + margin < size;
     const size_t low_rank = has_low ? (size_t)(center - margin) : 0, high_rank = has_high ? (size_t)(center + margin) : sample.count - 1;
-    st_key_range keys;
-    if (!keys_at(sampler, sample, low_rank, high_rank, memory, &keys)) return 0;
-    const size_t inside = sampler->kernels->filter(sample.elements, sample.count, keys, NULL).inside, expected = high_rank - low_rank + 1;
+    st_picked picked;
+    if (!keys_at(sampler, sample, low_rank, high_rank, memory, &picked)) return 0;
+    const st_key_range keys = picked.keys;
+    const size_t inside = picked.inside, expected = high_rank - low_rank + 1;
     *has_ties = keys.low == keys.high || inside > expected + expected / 2 || (inside == sample.count && inside > expected);
     if (has_low || *has_ties) range->low = keys.low;
     if (has_high || *has_ties) range->high = keys.high;
@@ -293,9 +298,9 @@ static progress exclude_ends(st_sampler *sampler, const span *from, target *want
 /* Returns 0 if it has no answer. */
 static int search(st_sampler *sampler, span from, target wanted, arena memory, found_keys *found) {
     for (int round = 0; round < MAX_ROUNDS; round++) {
-        if (!from.is_input && from.count <= sampler->max_picked) {
+        if (!from.is_input && from.count <= FEW) {
             const int has_next = wanted.rank + 1 < from.count;
-            const st_key_range keys = sampler->kernels->pick(from.elements, from.count, wanted.rank, wanted.rank + (size_t)has_next);
+            const st_key_range keys = sampler->kernels->pick(from.elements, from.count, wanted.rank, wanted.rank + (size_t)has_next).keys;
             *found = (found_keys){keys.low, keys.high, has_next};
             return 1;
         }
@@ -450,7 +455,6 @@ st_sampler *st_sampler_init(const st_sampler_spec *spec, void *scratch) {
                      .result = st_quantile_dtype(spec->dtype, spec->method),
                      .size = (size_t)st_dtype_size(spec->dtype),
                      .lane_size = lane_size,
-                     .max_picked = kernels->vector_bytes / lane_size >= 8 ? ST_MAX_PICKED : ST_MAX_PICKED / 2,
                      .all_keys = st_is_float(spec->dtype) ? (st_key_range){-infinity, infinity} : (st_key_range){-largest - 1, largest},
                      .buffers = buffers,
                      .memory = {buffers + buffer_bytes(spec), arena_capacity(spec->max_cols)}};

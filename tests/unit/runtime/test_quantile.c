@@ -136,6 +136,26 @@ static void test_nan(void **state) {
     }
 }
 
+/* Many quantiles of long rows are computed from order statistics, which treat NaN separately. */
+static void test_nan_with_many_quantiles(void **state) {
+    (void)state;
+    enum { COLS = 4002, COUNT = 9 };
+    static float input[2][COLS];
+    const double q[COUNT] = {0, 0.125, 0.25, 0.375, 0.5, 0.625, 0.75, 0.875, 0.875};
+    float values[2][COUNT];
+    st_quantile_request request;
+    st_context *context = open_context(NULL, 1);
+    for (int i = 0; i < COLS; i++) input[0][i] = input[1][i] = (float)(i * 5 % COLS);
+    for (int i = 0; i < COLS; i++) input[1][i] = input[1][i] == COLS - 1 ? NAN : input[1][i];
+    st_quantile_request_init(&request, 2, COLS, COUNT);
+    assert_int_equal(st_quantiles(context, &request, input, q, values), ST_OK);
+    for (int i = 0; i < COUNT; i++) assert_true(values[0][i] == (float)(q[i] * 4001) && isnan(values[1][i]));
+    request.nan = ST_QUANTILE_NAN_OMITTED;
+    assert_int_equal(st_quantiles(context, &request, input, q, values), ST_OK);
+    for (int i = 0; i < COUNT; i++) assert_true(values[0][i] == (float)(q[i] * 4001) && values[1][i] == (float)(q[i] * 4000));
+    st_context_destroy(context);
+}
+
 /* More rows than are ranked at once: a NaN is named by its row among all. */
 static void test_many_rows(void **state) {
     (void)state;
@@ -232,6 +252,7 @@ int main(void) {
         cmocka_unit_test(test_between),
         cmocka_unit_test(test_rows_of_any_layout),
         cmocka_unit_test(test_nan),
+        cmocka_unit_test(test_nan_with_many_quantiles),
         cmocka_unit_test(test_many_rows),
         cmocka_unit_test(test_refused),
         cmocka_unit_test(test_failing_memory),

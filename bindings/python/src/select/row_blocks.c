@@ -10,10 +10,15 @@
 /* A packed block stays in a cache; longer rows are read where they lie. */
 enum { PACKED_BYTES = 2 << 20, MOST_PACKED_BYTES = 64 << 20 };
 
-static int32_t inner_axis(const st_py_walk *walk, int is_ordered) {
+/* The longest axis needs the fewest calls, but adjacent rows are read much faster once a block of them outweighs its call. */
+static int32_t inner_axis(const st_py_walk *walk, int64_t cols, int is_ordered) {
+    enum { MIN_ADJACENT_ROWS = 16, MIN_BLOCK_ELEMENTS = 512 };
     int32_t inner = walk->dims - 1;
-    for (int32_t i = walk->dims - 1; i >= 0 && !is_ordered; i--)
-        if (walk->shape[i] > walk->shape[inner]) inner = i;
+    for (int32_t i = walk->dims - 1; i >= 0 && !is_ordered; i--) {
+        const int64_t rows = walk->shape[i];
+        if (walk->strides[ST_PY_INPUT][i] == 1 && rows >= MIN_ADJACENT_ROWS && rows * cols >= MIN_BLOCK_ELEMENTS) return i;
+        if (rows > walk->shape[inner]) inner = i;
+    }
     return inner;
 }
 
@@ -35,7 +40,7 @@ st_status st_py_visit_blocks(const st_py_rows *rows, st_dtype dtype, const st_py
     const int64_t size = st_dtype_size(dtype), row_bytes = rows->cols * size;
     st_py_walk walk;
     st_py_walk_of(rows, zeros, zeros, &walk);
-    const int32_t inner = inner_axis(&walk, cut->is_ordered);
+    const int32_t inner = inner_axis(&walk, rows->cols, cut->is_ordered);
     const int64_t along = inner < 0 ? 1 : walk.shape[inner], stride = inner < 0 ? rows->cols : walk.strides[ST_PY_INPUT][inner];
     const int is_packed = cut->is_packed && rows->cols > 1 && rows->col_stride != 1 && row_bytes <= MOST_PACKED_BYTES;
     int64_t most = cut->most_rows < along ? cut->most_rows : along;

@@ -30,6 +30,7 @@ INLINE void transpose_squares(size_t size, const char *from, ptrdiff_t from_stri
 }
 
 INLINE void transpose(size_t size, const char *from, ptrdiff_t from_stride, size_t rows, size_t cols, char *to, size_t to_stride) {
+    enum { PREFETCH_GAP = 2048 };
     const size_t lanes = VECTOR_BYTES / size, side = 16 / size;
     from_stride *= (ptrdiff_t)size;
     to_stride *= size;
@@ -41,8 +42,13 @@ INLINE void transpose(size_t size, const char *from, ptrdiff_t from_stride, size
     }
     for (size_t next_row = 0; next_row < rows; next_row += lanes) { /* the last squares overlap the ones before them */
         const size_t row = next_row + lanes <= rows ? next_row : rows - lanes;
+        /* Short rows are too many streams for the hardware to prefetch. If they are contiguous, this requests them in order. */
+        uintptr_t ahead = (uintptr_t)(from + (ptrdiff_t)row * from_stride) + lanes * (uintptr_t)from_stride + PREFETCH_GAP;
         for (size_t next_col = 0; next_col < cols; next_col += side) {
             const size_t col = next_col + side <= cols ? next_col : cols - side;
+#pragma GCC unroll 16
+            for (size_t i = 0; i < side * VECTOR_BYTES; i += 64) __builtin_prefetch((const void *)(ahead + i), 0, 2);
+            ahead += side * VECTOR_BYTES;
             transpose_squares(size, from + (ptrdiff_t)row * from_stride + col * size, from_stride, to + col * to_stride + row * size,
                               to_stride);
         }
@@ -205,4 +211,48 @@ static void interpolate(st_dtype dtype, const void *below, const void *above, co
         part.results = (char *)results + first * result_size;
         interpolate_chunk(dtype, size, &part);
     }
+}
+
+INLINE double load_float(st_dtype type, const char *from) {
+    float single;
+    if (type == ST_F64) return double_of_bits(load_lane(8, from));
+    memcpy(&single, from, sizeof single);
+    return (double)single;
+}
+
+/* Replaces a result by `below` where the elements are equal or NaN. Returns the lanes whose result is otherwise not finite. */
+INLINE vec keep_equal(st_dtype type, const char *below, const char *above, char *results) {
+    const vec a = v_load(below), result = v_load(results), differ = v_less(type, a, v_load(above));
+    v_store(results, v_select(differ, result, a));
+    const vec difference = type == ST_F32 ? (vec)((vec_f32)result - (vec_f32)result) : (vec)((vec_f64)result - (vec_f64)result);
+    return differ & v_is_nan(type, difference);
+}
+
+/* With one weight, both forms of the formula are the nearer element plus a multiple of the difference. */
+INLINE void interpolate_floats_evenly(st_dtype type, const char *restrict below, const char *restrict above, double weight, size_t count,
+                                      char *restrict results) {
+    const size_t size = lane_size(type), bytes = count * size;
+    const char *const nearer = weight < 0.5 ? below : above;
+    const double factor = weight < 0.5 ? weight : -(1 - weight);
+    for (size_t at = 0; at < bytes; at += size) {
+        const double result = load_float(type, nearer + at) + (load_float(type, above + at) - load_float(type, below + at)) * factor;
+        const float single = (float)result;
+        memcpy(results + at, type == ST_F32 ? (const void *)&single : &result, size);
+    }
+    vec is_special = v_zero();
+    for (size_t at = 0; at + VECTOR_BYTES <= bytes; at += VECTOR_BYTES)
+        is_special |= keep_equal(type, below + at, above + at, results + at);
+    for (size_t at = v_any(is_special) ? 0 : bytes - bytes % VECTOR_BYTES; at < bytes; at += size) {
+        if (!(load_float(type, below + at) < load_float(type, above + at)))
+            memcpy(results + at, below + at, size);
+        else if (!isfinite(load_float(type, results + at)))
+            st_quantile_between(type, below + at, above + at, weight, type, results + at);
+    }
+}
+
+static void interpolate_evenly(st_dtype dtype, const void *below, const void *above, double weight, size_t count, void *results) {
+    if (dtype == ST_F32)
+        interpolate_floats_evenly(ST_F32, below, above, weight, count, results);
+    else
+        interpolate_floats_evenly(ST_F64, below, above, weight, count, results);
 }

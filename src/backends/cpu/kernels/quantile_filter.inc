@@ -22,31 +22,46 @@ INLINE vec keys_of_elements(st_dtype type, vec v) {
 
 typedef struct filter_state {
     vec low, high;
-    vec below, inside, nans; /* counts per lane */
+    vec lower, upper, nans; /* per lane. Floats count what is at least low and at most high; integers, what is beyond them */
     size_t copied;
 } filter_state;
 
-INLINE void filter_vector(st_dtype type, int copies, vec v, vec valid, filter_state *state, char *to) {
+/* `valid` is NULL if all lanes are. */
+INLINE void filter_vector(st_dtype type, int copies, vec v, const vec *valid, filter_state *state, char *to) {
     const size_t size = lane_size(type);
-    const vec below = v_less(type, v, state->low) & valid, inside = v_at_most(type, v, state->high) & ~below & valid;
-    state->below = v_sub(size, state->below, below);
-    if (is_float_lane(type)) state->nans = v_sub(size, state->nans, v_is_nan(type, v) & valid);
-    if (copies)
-        state->copied += v_compress(size, v, inside, to + state->copied * size);
+    const int is_float = is_float_lane(type);
+    const vec lanes = valid == NULL ? ~v_zero() : *valid;
+    const vec lower = (is_float ? v_at_most(type, state->low, v) : v_less(type, v, state->low)) & lanes;
+    const vec upper = (is_float ? v_at_most(type, v, state->high) : v_less(type, state->high, v)) & lanes;
+    state->lower = v_sub(size, state->lower, lower);
+    if (is_float) state->nans = v_sub(size, state->nans, v_is_nan(type, v) & lanes);
+    if (!copies)
+        state->upper = v_sub(size, state->upper, upper);
     else
-        state->inside = v_sub(size, state->inside, inside);
+        state->copied += v_compress(size, v, is_float ? lower & upper : lower | upper | ~lanes, !is_float, to + state->copied * size);
 }
 
 INLINE st_range_counts filter(st_dtype type, int copies, const char *elements, size_t count, st_key_range range, char *to) {
+    enum { LINE = 64, MAX_PREFETCH_BYTES = 8 << 10 };
     const size_t size = lane_size(type), bytes = count * size, rest = bytes % VECTOR_BYTES;
+    /* The next short row usually follows this one, and its sample would otherwise wait for memory. */
+    const uintptr_t ahead = (uintptr_t)elements + (bytes < MAX_PREFETCH_BYTES ? bytes : MAX_PREFETCH_BYTES);
     filter_state state = {.low = element_of_key(type, range.low), .high = element_of_key(type, range.high)};
-#pragma GCC unroll 2
-    for (size_t at = 0; at < bytes - rest; at += VECTOR_BYTES) filter_vector(type, copies, v_load(elements + at), ~v_zero(), &state, to);
+    size_t at = 0;
+    for (; at + LINE <= bytes; at += LINE) {
+        __builtin_prefetch((const void *)(ahead + at), 0, 2);
+#pragma GCC unroll 4
+        for (size_t i = 0; i < LINE; i += VECTOR_BYTES) filter_vector(type, copies, v_load(elements + at + i), NULL, &state, to);
+    }
+    for (; at + VECTOR_BYTES <= bytes; at += VECTOR_BYTES) filter_vector(type, copies, v_load(elements + at), NULL, &state, to);
     char padded[VECTOR_BYTES] = {0}; /* the last vector overlaps the one before it, if there is one */
-    if (bytes < VECTOR_BYTES) memcpy(padded + VECTOR_BYTES - rest, elements, rest);
-    const vec valid = v_at_most(signed_lane(size), v_splat(size, (VECTOR_BYTES - rest) / size), v_lane_numbers(size));
-    filter_vector(type, copies, v_load(bytes < VECTOR_BYTES ? padded : elements + bytes - VECTOR_BYTES), valid, &state, to);
-    return (st_range_counts){v_sum(size, state.below), copies ? state.copied : v_sum(size, state.inside), v_sum(size, state.nans)};
+    if (bytes < VECTOR_BYTES)
+        for (size_t i = 0; i < rest; i += size) memcpy(padded + VECTOR_BYTES - rest + i, elements + i, size);
+    const vec valid = v_less(signed_lane(size), v_splat(size, (VECTOR_BYTES - rest) / size - 1), v_lane_numbers(size));
+    filter_vector(type, copies, v_load(bytes < VECTOR_BYTES ? padded : elements + bytes - VECTOR_BYTES), &valid, &state, to);
+    const size_t nans = v_sum(size, state.nans), lower = v_sum(size, state.lower), upper = v_sum(size, state.upper);
+    const size_t below = is_float_lane(type) ? count - nans - lower : lower, up_to_high = is_float_lane(type) ? upper : count - upper;
+    return (st_range_counts){below, copies ? state.copied : up_to_high - below, nans};
 }
 
 /* ---- A few elements ---- */
@@ -61,7 +76,7 @@ INLINE int64_t largest_lane(size_t size, vec v) {
 }
 
 /* Counts the smaller keys for each key, without a branch on the data. The key of rank r is the largest that has at most r. */
-INLINE st_key_range pick(st_dtype type, const char *elements, size_t count, size_t low_rank, size_t high_rank) {
+INLINE st_picked pick(st_dtype type, const char *elements, size_t count, size_t low_rank, size_t high_rank) {
     enum { GROUP = 128 / VECTOR_BYTES < 4 ? 128 / VECTOR_BYTES : 4, GROUP_BYTES = GROUP * VECTOR_BYTES };
     const size_t size = lane_size(type), bytes = count * size;
     const st_dtype key_type = signed_lane(size);
@@ -90,5 +105,13 @@ INLINE st_key_range pick(st_dtype type, const char *elements, size_t count, size
             high = v_max(key_type, high, v_select(v_less(key_type, v_splat(size, high_rank), smaller[i]), smallest, v[i]));
         }
     }
-    return (st_key_range){largest_lane(size, low), largest_lane(size, high)};
+    const st_key_range range = {largest_lane(size, low), largest_lane(size, high)};
+    vec outside = v_zero();
+    low = v_splat(size, (uint64_t)range.low);
+    high = v_splat(size, (uint64_t)range.high);
+    for (size_t at = 0; at < bytes; at += VECTOR_BYTES) {
+        const vec v = v_load(keys + at), valid = v_less(key_type, v_lane_numbers(size), v_splat(size, count - at / size));
+        outside = v_sub(size, outside, (v_less(key_type, v, low) | v_less(key_type, high, v)) & valid);
+    }
+    return (st_picked){range, count - v_sum(size, outside)};
 }

@@ -23,7 +23,7 @@
     static st_range_counts filter_##name(const void *elements, size_t count, st_key_range range, void *to) {                               \
         return to == NULL ? filter(type, 0, elements, count, range, to) : filter(type, 1, elements, count, range, to);                     \
     }                                                                                                                                      \
-    static st_key_range pick_##name(const void *elements, size_t count, size_t low_rank, size_t high_rank) {                               \
+    static st_picked pick_##name(const void *elements, size_t count, size_t low_rank, size_t high_rank) {                                  \
         return pick(type, elements, count, low_rank, high_rank);                                                                           \
     }
 #define FILTER(name)                                                                                                                       \
@@ -61,4 +61,5 @@ const st_quantile_kernels KERNELS = {.vector_bytes = VECTOR_BYTES,
                                      .filter_f64 = FILTER(f64),
                                      .transpose = {transpose_1, transpose_2, transpose_4, transpose_8},
                                      .widen = widen,
-                                     .interpolate = interpolate};
+                                     .interpolate = interpolate,
+                                     .interpolate_evenly = interpolate_evenly};

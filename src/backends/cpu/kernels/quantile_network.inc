@@ -172,25 +172,55 @@ INLINE void take_rank(st_dtype type, const st_network_batch *shared, size_t spli
     }
 }
 
-INLINE void take_points(st_dtype type, const st_network_batch *shared, const st_lane_point *points, char *below, char *above,
-                        double *weights) {
-    const st_network_batch batch = *shared;
+/* Blends in the keys for each NaN count up to `most`. */
+INLINE void take_by_count(st_dtype type, const st_network_batch *batch, const st_lane_point *points, size_t most, size_t vector, vec *below,
+                          vec *above) {
     const size_t size = lane_size(type);
-    if (!has_floats(type, &batch)) return;
-    for (size_t vector = 0; vector < batch.vectors; vector++) {
-        const char *const tile = batch.tiles + vector * batch.height * VECTOR_BYTES;
+    const char *const tile = batch->tiles + vector * batch->height * VECTOR_BYTES;
+    const vec nans = v_load(batch->nans + vector * VECTOR_BYTES);
+    vec count = v_zero();
+    *below = v_load(tile + (size_t)points[0].below * VECTOR_BYTES);
+    *above = v_load(tile + (size_t)points[0].above * VECTOR_BYTES);
+    for (size_t i = 1; i <= most; i++) {
+        count = v_sub(size, count, ~v_zero());
+        const vec has_count = v_same_bits(size, nans, count);
+        *below = v_select(has_count, v_load(tile + (size_t)points[i].below * VECTOR_BYTES), *below);
+        *above = v_select(has_count, v_load(tile + (size_t)points[i].above * VECTOR_BYTES), *above);
+    }
+}
+
+INLINE void take_by_lane(size_t size, const st_network_batch *batch, const st_lane_point *points, char *below, char *above) {
+    for (size_t vector = 0; vector < batch->vectors; vector++) {
+        const char *const tile = batch->tiles + vector * batch->height * VECTOR_BYTES;
 #pragma GCC unroll 4
         for (size_t lane = 0; lane < VECTOR_BYTES; lane += size) {
             const size_t at = vector * VECTOR_BYTES + lane;
-            const st_lane_point point = points[load_lane(size, batch.nans + at)];
+            const st_lane_point point = points[load_lane(size, batch->nans + at)];
             memcpy(below + at, tile + (size_t)point.below * VECTOR_BYTES + lane, size);
             memcpy(above + at, tile + (size_t)point.above * VECTOR_BYTES + lane, size);
-            *weights++ = point.weight;
         }
     }
+}
+
+INLINE void take_points(st_dtype type, const st_network_batch *shared, const st_lane_point *points, char *below, char *above,
+                        double *weights) {
+    const st_network_batch batch = *shared;
+    const size_t size = lane_size(type), lanes = VECTOR_BYTES / size;
+    if (!has_floats(type, &batch)) return;
+    const size_t most = batch.max_nans; /* rows with more give NaN */
+    if (most > lanes) take_by_lane(size, &batch, points, below, above);
     for (size_t vector = 0; vector < batch.vectors; vector++) {
         const size_t at = vector * VECTOR_BYTES;
-        v_store(below + at, elements_of(type, &batch, vector, v_load(below + at)));
-        v_store(above + at, elements_of(type, &batch, vector, v_load(above + at)));
+        vec low, high;
+        if (most > lanes) {
+            low = v_load(below + at);
+            high = v_load(above + at);
+        } else {
+            take_by_count(type, &batch, points, most, vector, &low, &high);
+        }
+        v_store(below + at, elements_of(type, &batch, vector, low));
+        v_store(above + at, elements_of(type, &batch, vector, high));
     }
+    if (weights != NULL)
+        for (size_t row = 0; row < batch.vectors * lanes; row++) weights[row] = points[load_lane(size, batch.nans + row * size)].weight;
 }

@@ -9,7 +9,9 @@
  *   v_any(mask)                  whether any bit is set
  *   v_load_pieces(from, step)    loads the i-th 16 bytes of the register from `from + i * step`
  *   v_zip(size, a, b, is_high)   interleaves the low or the high halves of each 16 bytes of a and b
- *   v_compress(size, v, mask, to)  stores the 4- or 8-byte lanes of the mask in order and returns their count. May write a whole register
+ *   v_compress(size, v, mask, inverts, to)
+ *                                stores the 4- or 8-byte lanes of the mask, or the others, in order. Returns their count. May write a
+ *                                whole register
  */
 #ifndef ST_CPU_KERNELS_VECTOR_H
 #define ST_CPU_KERNELS_VECTOR_H

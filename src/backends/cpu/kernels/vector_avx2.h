@@ -10,10 +10,8 @@
 #include "cpu/kernels/front_avx2.h"
 #include "cpu/kernels/vector.h"
 
-/* AVX2 has no minimum or maximum of 64-bit integers. Both share one comparison. */
-INLINE vec second_if_less(vec a, vec b, vec first, vec second) {
-    return (vec)_mm256_blendv_pd((__m256d)first, (__m256d)second, (__m256d)_mm256_cmpgt_epi64(b, a));
-}
+/* AVX2 has no minimum or maximum of 64-bit integers. Both share these bits, which exchange a and b in the lanes where b is less. */
+INLINE vec exchange_bits(vec a, vec b) { return _mm256_andnot_si256(_mm256_cmpgt_epi64(b, a), a ^ b); }
 
 INLINE vec v_min(st_dtype type, vec a, vec b) {
     switch (type) {
@@ -21,7 +19,7 @@ INLINE vec v_min(st_dtype type, vec a, vec b) {
         case ST_I16: return _mm256_min_epi16(a, b);
         case ST_I32: return _mm256_min_epi32(a, b);
         case ST_F64: return (vec)_mm256_min_pd((__m256d)a, (__m256d)b);
-        default: return second_if_less(a, b, b, a);
+        default: return a ^ exchange_bits(a, b);
     }
 }
 
@@ -31,7 +29,7 @@ INLINE vec v_max(st_dtype type, vec a, vec b) {
         case ST_I16: return _mm256_max_epi16(a, b);
         case ST_I32: return _mm256_max_epi32(a, b);
         case ST_F64: return (vec)_mm256_max_pd((__m256d)a, (__m256d)b);
-        default: return second_if_less(a, b, a, b);
+        default: return b ^ exchange_bits(a, b);
     }
 }
 
@@ -49,8 +47,9 @@ INLINE vec v_zip(size_t size, vec a, vec b, int is_high) {
     return is_high ? _mm256_unpackhi_epi64(a, b) : _mm256_unpacklo_epi64(a, b);
 }
 
-INLINE size_t v_compress(size_t size, vec v, vec mask, void *to) {
-    const unsigned lanes = (unsigned)(size == 4 ? _mm256_movemask_ps((__m256)mask) : _mm256_movemask_pd((__m256d)mask));
+INLINE size_t v_compress(size_t size, vec v, vec mask, int inverts, void *to) {
+    const unsigned set = (unsigned)(size == 4 ? _mm256_movemask_ps((__m256)mask) : _mm256_movemask_pd((__m256d)mask));
+    const unsigned lanes = inverts ? set ^ (size == 4 ? 0xff : 0xf) : set;
     if (size == 4) {
         const __m256i shifts = _mm256_setr_epi32(0, 3, 6, 9, 12, 15, 18, 21);
         v_store(to, _mm256_permutevar8x32_epi32(v, _mm256_srlv_epi32(_mm256_set1_epi32((int)st_eight_in_front[lanes]), shifts)));

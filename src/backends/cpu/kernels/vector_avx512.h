@@ -45,7 +45,8 @@ INLINE vec v_zip(size_t size, vec a, vec b, int is_high) {
 }
 
 /* Compresses in a register, because Zen 4 takes over 100 cycles to compress to memory. */
-INLINE size_t v_compress(size_t size, vec v, vec mask, void *to) {
+INLINE size_t v_compress(size_t size, vec v, vec mask, int inverts, void *to) {
+    if (inverts) mask = ~mask;
     if (size == 4) {
         const __mmask16 lanes = _mm512_movepi32_mask(mask);
         v_store(to, _mm512_mask_compress_epi32(v, lanes, v));

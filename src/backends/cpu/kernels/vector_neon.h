@@ -43,12 +43,12 @@ INLINE vec v_zip(size_t size, vec a, vec b, int is_high) {
 }
 
 /* A byte shuffle of four words. An 8-byte lane is two words with the same mask. */
-INLINE size_t v_compress(size_t size, vec v, vec mask, void *to) {
+INLINE size_t v_compress(size_t size, vec v, vec mask, int inverts, void *to) {
     enum { A = 0x03020100, B = 0x07060504, C = 0x0b0a0908, D = 0x0f0e0d0c };
     static const uint32_t front[16][4] = {{0}, {A},    {B},    {A, B},    {C},    {A, C},    {B, C},    {A, B, C},
                                           {D}, {A, D}, {B, D}, {A, B, D}, {C, D}, {A, C, D}, {B, C, D}, {A, B, C, D}};
     const uint32x4_t weights = {0x11, 0x12, 0x14, 0x18}; /* the sum has the mask in its low four bits, and the count above */
-    const uint32_t sum = vaddvq_u32((uint32x4_t)mask & weights);
+    const uint32_t sum = vaddvq_u32((uint32x4_t)(inverts ? ~mask : mask) & weights);
     v_store(to, (vec)vqtbl1q_u8((uint8x16_t)v, (uint8x16_t)vld1q_u32(front[sum % 16])));
     return sum / 16 / (size / 4);
 }

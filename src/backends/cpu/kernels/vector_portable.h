@@ -32,8 +32,9 @@ INLINE vec v_zip(size_t size, vec a, vec b, int is_high) {
     return is_high ? SHUFFLE(vec_u64, a, b, 1, 3) : SHUFFLE(vec_u64, a, b, 0, 2);
 }
 
-INLINE size_t v_compress(size_t size, vec v, vec mask, void *to) {
+INLINE size_t v_compress(size_t size, vec v, vec mask, int inverts, void *to) {
     size_t count = 0;
+    if (inverts) mask = ~mask;
     for (size_t at = 0; at < VECTOR_BYTES; at += size) {
         memcpy((char *)to + count * size, (const char *)&v + at, size);
         count += load_lane(size, (const char *)&mask + at) & 1;
