@@ -25,8 +25,8 @@ def test_named_files_exist():
 
 
 def test_the_workflows_run_exactly_the_parts_of_test_sh():
-    defined = words(r'^\w+_parts="([a-z -]+)"', (ROOT / "test.sh").read_text(encoding="utf-8"))
-    named = words(r"\bparts: ([a-z][a-z -]*)", WORKFLOWS) | words(r"sh \./test\.sh ([a-z][a-z -]*)", WORKFLOWS)
+    defined = words(r'^\w+_parts="([a-z0-9 -]+)"', (ROOT / "test.sh").read_text(encoding="utf-8"))
+    named = words(r"\bparts: ([a-z][a-z0-9 -]*)", WORKFLOWS) | words(r"sh \./test\.sh ([a-z][a-z0-9 -]*)", WORKFLOWS)
     assert "unit" in defined and named - SIZES == defined
 
 
