@@ -46,6 +46,7 @@
 #include "quantile.h"
 #include "rank.h"
 #include "ranking_loss.h"
+#include "rolling.h"
 #include "sample.h"
 #include "selection.h"
 #include "shared_values.h"

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* rolling_job.c - strided copies for both rolling algorithms. */
+#include "rolling/rolling_job.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "base/inline.h"
+#include "rank/element_number.h"
+
+INLINE void copy_sized(int64_t size, int64_t count, const char *from, int64_t from_stride, char *to, int64_t to_stride) {
+    for (int64_t i = 0; i < count; i++) memcpy(to + i * to_stride * size, from + i * from_stride * size, (size_t)size);
+}
+
+void st_rolling_copy(int64_t size, int64_t count, const void *from, int64_t from_stride, void *to, int64_t to_stride) {
+    if (from_stride == 1 && to_stride == 1) {
+        memcpy(to, from, (size_t)(count * size));
+        return;
+    }
+    switch (size) {
+        case 1: copy_sized(1, count, from, from_stride, to, to_stride); break;
+        case 2: copy_sized(2, count, from, from_stride, to, to_stride); break;
+        case 4: copy_sized(4, count, from, from_stride, to, to_stride); break;
+        default: copy_sized(8, count, from, from_stride, to, to_stride); break;
+    }
+}
+
+void st_rolling_clear(const st_rolling_job *job, void *to, int64_t stride, int64_t count) {
+    uint64_t nan;
+    st_element_store(job->result, &nan, NAN);
+    st_rolling_copy(job->result_size, count, &nan, 0, to, stride);
+}

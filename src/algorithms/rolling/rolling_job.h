@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* rolling_job.h - a validated call of st_rolling_quantiles, and the two algorithms that run it. */
+#ifndef ST_ROLLING_JOB_H
+#define ST_ROLLING_JOB_H
+
+#include <stddef.h>
+
+#include "base/resources.h"
+#include "spiraltorch/rolling.h"
+
+/* The window of column c is [c - before, c + after], truncated to the row. */
+typedef struct st_rolling_job {
+    const st_resources *resources;
+    st_rolling_request request; /* not empty; threads and min_count are at least 1, and some window has min_count columns */
+    int64_t before, after;      /* each less than cols */
+    int64_t window;             /* before + 1 + after */
+    st_dtype result;
+    int64_t size, result_size; /* of an element, in bytes */
+    const char *input;
+    const double *q;
+    char *values;
+} st_rolling_job;
+
+static inline int64_t st_rolling_min(int64_t a, int64_t b) { return a < b ? a : b; }
+static inline int64_t st_rolling_max(int64_t a, int64_t b) { return a > b ? a : b; }
+static inline int64_t st_rolling_parts(int64_t total, int64_t part) { return (total - 1) / part + 1; }
+
+static inline const char *st_rolling_input(const st_rolling_job *job, int64_t row, int64_t col) {
+    return job->input + (row * job->request.row_stride + col * job->request.col_stride) * job->size;
+}
+
+static inline char *st_rolling_output(const st_rolling_job *job, int64_t quantile, int64_t row, int64_t col) {
+    const st_rolling_request *request = &job->request;
+    return job->values +
+           (quantile * request->value_stride + row * request->value_row_stride + col * request->value_col_stride) * job->result_size;
+}
+
+/* Whether neighboring rows are closer in memory than neighboring columns, as along axis 0 of a C array. */
+static inline int st_rolling_is_transposed(const st_rolling_job *job) {
+    const int64_t down = job->request.row_stride, across = job->request.col_stride;
+    return job->request.rows > 1 && st_rolling_max(down, -down) < st_rolling_max(across, -across);
+}
+
+/* Copies `count` elements of `size` bytes. Strides are in elements. */
+void st_rolling_copy(int64_t size, int64_t count, const void *from, int64_t from_stride, void *to, int64_t to_stride);
+
+/* Writes NaN to `count` results, `stride` elements apart. */
+void st_rolling_clear(const st_rolling_job *job, void *to, int64_t stride, int64_t count);
+
+/* Whether sorting each window is faster than sorting blocks. */
+int st_rolling_is_short(const st_rolling_job *job);
+
+/* Both give the same results. Errors: ST_E_MEMORY, ST_E_STATE. */
+st_status st_rolling_short_windows(const st_rolling_job *job);
+st_status st_rolling_long_windows(const st_rolling_job *job);
+
+#endif

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* slide_kernels.h - moves a window over the ranks of a sorted block, and tracks one order statistic of the window. */
+#ifndef ST_ROLLING_SLIDE_KERNELS_H
+#define ST_ROLLING_SLIDE_KERNELS_H
+
+#include "rolling/rank_set.h"
+
+/*
+ * The elements of a block have the distinct ranks 0 to length - 1, with NaNs last. Positions outside the row all have the rank
+ * length + 1. The set always contains `length` and length + 2, so a search for a target or its successor cannot fail.
+ */
+typedef struct st_slide {
+    st_rank_set set;         /* the ranks in the window */
+    const uint32_t *ranks;   /* by position, from the first position of the next window */
+    size_t window;           /* in positions */
+    size_t numbers;          /* ranks below this belong to non-NaN elements */
+    const uint32_t *targets; /* targets[n]: which member to find in a window of n numbers; less than n, or 0 */
+    size_t cursor, smaller;  /* a rank, and how many members are less than it */
+    size_t count;            /* of the numbers in the window */
+} st_slide;
+
+typedef struct st_slide_output {
+    uint32_t *below;  /* the target's rank */
+    uint32_t *above;  /* the next member's; NULL: not needed */
+    uint32_t *counts; /* the numbers in the window; NULL: all windows have only numbers */
+} st_slide_output;
+
+typedef struct st_slide_kernels {
+    /* Fills the set with all but the last position of the first window. ranks, window, numbers and targets must be set. */
+    void (*begin)(st_slide *slide, uint32_t length, uint64_t *words);
+    /* Processes the next `steps` windows. */
+    void (*advance)(st_slide *slide, size_t steps, const st_slide_output *output);
+} st_slide_kernels;
+
+/* The loops are scalar. The AVX2 build adds the BMI instructions, and serves AVX-512 too; ARM64 has their equivalents by default. */
+extern const st_slide_kernels st_slide_portable, st_slide_avx2;
+
+#endif
