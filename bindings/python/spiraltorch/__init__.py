@@ -40,6 +40,7 @@ from ._engine import (
     quantile,
     rank_window,
     reload,
+    rolling_quantile,
     sample,
     set_num_threads,
     stream_quantile,
@@ -51,7 +52,7 @@ from ._engine import (
     within,
 )
 from .planning import Device, Plan, devices, explain, plan
-from .statistics import median
+from .statistics import median, rolling_median
 from .tuning import Tuning, tune
 
 TYPE_CHECKING = False  # typing's own would have it imported
@@ -241,6 +242,8 @@ __all__ = [
     "quantile",
     "rank_window",
     "reload",
+    "rolling_median",
+    "rolling_quantile",
     "sample",
     "set_num_threads",
     "stream_quantile",

@@ -193,9 +193,13 @@ def merge(
     offsets: Iterable[int] | None = None,
 ) -> TopK[Any]: ...
 def quantile(
-    x: _Exporter | _Buffer | _Viewed, q: Any, dim: int | Sequence[int] | None = None, *, method: _Method = "linear", keepdim: bool = False,
-    nan: _NanUse = "propagate", device: str | None = "auto", axis: int | Sequence[int] | None = ..., keepdims: bool = ...,
-    weights: Any = None,
+    x: _Exporter | _Buffer | _Viewed | Sequence[Any], q: Any, dim: int | Sequence[int] | None = None, *, method: _Method = "linear",
+    keepdim: bool = False, nan: _NanUse = "propagate", device: str | None = "auto", axis: int | Sequence[int] | None = ...,
+    keepdims: bool = ..., weights: Any = None, lengths: Any = None,
+) -> Any: ...
+def rolling_quantile(
+    x: _Exporter | _Buffer | _Viewed, q: Any, window: int, dim: int = -1, *, min_count: int | None = None, center: bool = False,
+    method: _Method = "linear", axis: int = ...,
 ) -> Any: ...
 def as_numpy(x: Any, /) -> Any: ...
 def stream_quantile(

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The median, the quantile that has a name of its own."""
+"""Medians: of whole rows, and of rolling windows."""
 from __future__ import annotations
 
-from ._engine import Value, quantile
+from ._engine import Value, quantile, rolling_quantile
 
-__all__ = ["median"]
+__all__ = ["median", "rolling_median"]
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
@@ -14,13 +14,13 @@ if TYPE_CHECKING:
     from ._engine import _Buffer, _Exporter, _Method, _NanUse, _Viewed
 
 
-def median(x: _Exporter | _Buffer | _Viewed, dim: int | Sequence[int] | None = None, keepdim: bool = False, *,
+def median(x: _Exporter | _Buffer | _Viewed | Sequence[Any], dim: int | Sequence[int] | None = None, keepdim: bool = False, *,
            method: _Method = "lower", nan: _NanUse = "propagate", device: str | None = "auto", axis: Any = ...,
-           keepdims: Any = ..., weights: Any = None) -> Any:
+           keepdims: Any = ..., weights: Any = None, lengths: Any = None) -> Any:
     """The median along an axis, by selection in place of a sort.
 
-    x: as in topk. dim, or axis: the axis, or a tuple of axes; None, as in NumPy and torch, takes all elements. keepdim=True, or
-        keepdims=True, leaves 1 in place of the axis.
+    x, lengths: as in quantile. dim, or axis: the axis, or a tuple of axes; None, as in NumPy and torch, takes all elements.
+        keepdim=True, or keepdims=True, leaves 1 in place of the axis.
     method: of an even number of elements the lower of the two in the middle, as torch has it; "linear", as in NumPy, is
         half-way between the two; and all other methods of quantile.
     nan: a row with NaN gives NaN ("propagate"), is ranked without them ("omit"), or is an "error".
@@ -37,11 +37,32 @@ def median(x: _Exporter | _Buffer | _Viewed, dim: int | Sequence[int] | None = N
     >>> spiraltorch.median(x, dim=1, method="linear").tolist()
     [2.5, 7.5]
     """
-    values = quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims, weights=weights)
-    if isinstance(x, Value) and (method, nan) == ("lower", "propagate") and weights is None:
+    values = quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims, weights=weights,
+                      lengths=lengths)
+    if isinstance(x, Value) and (method, nan) == ("lower", "propagate") and weights is None and lengths is None:
         from ._core import torch_mode
 
         along: Any = dim if axis is ... else axis
         if torch_mode.torch_meaning and hasattr(along, "__index__"):
             return x._median_pair(values, along)  # type: ignore[attr-defined] # a Tensor, whose module needs NumPy
     return values
+
+
+def rolling_median(x: _Exporter | _Buffer | _Viewed, window: int, dim: int = -1, *, min_count: int | None = None, center: bool = False,
+                   method: _Method = "linear", axis: Any = ...) -> Any:
+    """The median of a window that moves along an axis, like pandas' rolling(window).median().
+
+    This is rolling_quantile with q=0.5, which documents the arguments. By default, an even number of elements gives the mean of the
+    middle two, as in pandas; median's default differs.
+
+    Returns an array of x's library and shape. Raises ValueError for an invalid window or min_count, and what topk raises.
+
+    >>> import numpy, spiraltorch
+    >>> x = numpy.array([7., 2., 5., 9., 1.])
+    >>> spiraltorch.rolling_median(x, 3).tolist()
+    [nan, nan, 5.0, 5.0, 5.0]
+    >>> spiraltorch.rolling_median(x, 3, center=True, min_count=1).tolist()
+    [4.5, 5.0, 5.0, 5.0, 5.0]
+    """
+    dim = axis if axis is not ... and dim == -1 else dim
+    return rolling_quantile(x, 0.5, window, dim, min_count=min_count, center=center, method=method, axis=axis)

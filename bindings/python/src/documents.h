@@ -114,11 +114,13 @@
 
 #define ST_PY_DOC_QUANTILE                                                                                                       \
     "quantile(x, q, dim=None, *, method='linear', keepdim=False, nan='propagate', device='auto', axis=..., keepdims=..., "       \
-    "weights=None)\n"                                                                                                            \
+    "weights=None, lengths=None)\n"                                                                                              \
     "--\n\n"                                                                                                                     \
     "Quantiles along an axis, by selection in place of a sort.\n\n"                                                              \
     "x: as in topk. q: a number in 0 to 1, or a sequence or an array of them. dim, or axis: the axis, or a tuple of axes;\n"     \
     "    None, as in NumPy and torch, takes all elements. keepdim=True, or keepdims=True, leaves 1 in place of each.\n"          \
+    "    x may also be a list of equally shaped arrays, which counts as axis 0. Masked elements are omitted.\n"                  \
+    "lengths: as in topk, the number of leading elements to use in each row. An empty row gives NaN.\n"                          \
     "weights: numbers from 0 on, shaped as x or as what is ranked. A quantile is then the least element up to which at\n"        \
     "    least q of the weight lies: the method inverted_cdf, and no other.\n"                                                   \
     "method: NumPy's names: linear, lower, higher, midpoint, nearest, inverted_cdf, averaged_inverted_cdf,\n"                    \
@@ -133,6 +135,20 @@
     "[[1.75, 1.5], [2.5, 4.0]]\n"                                                                                                \
     ">>> spiraltorch.quantile(x, 0.5, dim=1, method='higher').tolist()\n"                                                        \
     "[3.0, 6.0]\n"
+
+#define ST_PY_DOC_ROLLING_QUANTILE                                                                                               \
+    "rolling_quantile(x, q, window, dim=-1, *, min_count=None, center=False, method='linear', axis=...)\n"                       \
+    "--\n\n"                                                                                                                     \
+    "Quantiles of a window that moves along an axis, like pandas' rolling(window).quantile(q).\n\n"                              \
+    "x: as in topk, on the CPU. q, method: as in quantile. Several quantiles share most of the work.\n"                          \
+    "window: the number of elements. A window ends at its element or, with center=True, (window - 1) // 2 elements later.\n"     \
+    "min_count: pandas' min_periods; the default is window. NaN and masked elements are omitted, and a window with fewer\n"      \
+    "    remaining elements gives NaN. If the results are integers, the windows at the ends must have that many.\n\n"            \
+    "Returns an array of x's library and shape, with a leading axis for q if that is a sequence. Each value equals\n"            \
+    "quantile(window, q, nan='omit') bit for bit. Raises ValueError for an invalid window or min_count, and what topk raises.\n\n"\
+    ">>> import numpy, spiraltorch\n"                                                                                            \
+    ">>> spiraltorch.rolling_quantile(numpy.array([7., 2., 5., 9., 1.]), 0.75, 3).tolist()\n"                                    \
+    "[nan, nan, 6.0, 7.0, 7.0]\n"
 
 #define ST_PY_DOC_STREAM_QUANTILE                                                                                                \
     "stream_quantile(chunks, q, *, method='linear', nan='propagate')\n"                                                          \

@@ -18,6 +18,7 @@
 #include "select/gpu_select.h"
 #include "select/merge.h"
 #include "select/ranking.h"
+#include "select/rolling.h"
 #include "select/sketches.h"
 #include "select/statistics.h"
 #include "tensor/tape_lock.h"
@@ -169,6 +170,7 @@ static PyMethodDef functions[] = {
     {"stream_topk", FAST(st_py_stream_topk), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_STREAM_TOPK},
     {"merge", FAST(st_py_merge), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_MERGE},
     {"quantile", FAST(st_py_quantile), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_QUANTILE},
+    {"rolling_quantile", FAST(st_py_rolling_quantile), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_ROLLING_QUANTILE},
     {"stream_quantile", FAST(st_py_stream_quantile), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_STREAM_QUANTILE},
     {"trimmed_mean", FAST(st_py_trimmed_mean), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_TRIMMED_MEAN},
     {"nearest", FAST(st_py_nearest), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_NEAREST},

@@ -30,10 +30,13 @@ def loaded_bias(x):
     return layer.bias.tolist()
 
 
-CALLS = {
+OMITTING = {
     "topk": lambda x: st.topk(x, 1).values,
     "median": lambda x: st.median(x, method="linear"),
     "quantile over axes": lambda x: st.quantile(x, 0.5, axis=(0,)),
+    "trimmed_mean": lambda x: st.trimmed_mean(x, 0.1),
+}
+CALLS = {
     "weights": lambda x: st.quantile(VALUES, 0.5, weights=x),
     "nearest": lambda x: st.nearest(x, np.eye(4), 1).indices,
     "sketch": sketch_median,
@@ -55,15 +58,20 @@ def test_a_masked_element_is_rejected(name):
         CALLS[name](Frame(VALUES, [0, 0, 0, 1]))
 
 
-@pytest.mark.parametrize("name", CALLS)
+@pytest.mark.parametrize("name", OMITTING)
+def test_a_masked_element_is_omitted(name):
+    np.testing.assert_array_equal(OMITTING[name](Frame(VALUES, [0, 0, 0, 1])), OMITTING[name](VALUES[:3]))
+
+
+@pytest.mark.parametrize("name", OMITTING | CALLS)
 def test_an_empty_mask_changes_nothing(name):
-    np.testing.assert_array_equal(CALLS[name](Frame(VALUES, False)), CALLS[name](VALUES))
+    call = (OMITTING | CALLS)[name]
+    np.testing.assert_array_equal(call(Frame(VALUES, False)), call(VALUES))
 
 
-@pytest.mark.parametrize("call", [lambda x: st.topk(x, 1), st.median])
+@pytest.mark.parametrize("call", [lambda x: st.topk(x, 1).values[0], lambda x: st.quantile(x, 1)])
 def test_datetimes(call):
-    with pytest.raises(TypeError, match="masked array"):
-        call(Frame(np.arange(4).astype("M8[s]"), [0, 0, 0, 1]))
+    assert call(Frame(np.arange(4).astype("M8[s]"), [0, 0, 0, 1])) == np.datetime64(2, "s")
 
 
 @pytest.mark.parametrize("call", [st.tensor, st.fft.fft, st.utils.data.default_collate])
@@ -87,8 +95,10 @@ def test_astropy_masked(call):
 def test_astropy():
     nddata = pytest.importorskip("astropy.nddata", reason="astropy is not installed")
     assert st.topk(nddata.CCDData(VALUES, unit="adu"), 1).values.tolist() == [100]
-    with pytest.raises(TypeError, match="masked array"):
-        st.topk(nddata.CCDData(VALUES, unit="adu", mask=VALUES > 50), 1)
+    masked = pytest.importorskip("astropy.utils.masked", reason="astropy is not installed")
+    for x in (nddata.CCDData(VALUES, unit="adu", mask=VALUES > 50), masked.Masked(VALUES, mask=VALUES > 50)):
+        assert st.topk(x, 1).values.tolist() == [3]
+        assert st.median([x, x], 0).tolist() == [1, 2, 3, None]
 
 
 @pytest.mark.filterwarnings("ignore:x. ")

@@ -1,38 +1,18 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The cases of spiraltorch.quantile that need NumPy: several axes, weights and datetimes. Each is reduced to two-dimensional rows."""
+"""The cases of spiraltorch.quantile that need NumPy: several axes, weights, lengths, masks, datetimes and lists of frames."""
 from __future__ import annotations
 
-import math
-import operator
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
 
 from .. import _engine
-from .._core.masks import unmasked_array
-from . import datetimes
+from .._core.masks import has_mask, split_mask, unmasked_array
+from . import datetimes, masked, weighted
+from .frames import Frames, are_frames
+from .rows import axes_of, by_length, lengths_of, reduced_shape, rows_of
 from .two_pass_quantile import places_of
-
-
-def axes_of(dim: Any, axis: Any, ndim: int) -> tuple[int, ...]:
-    """Return the reduced axes, non-negative and ascending, from either dim (PyTorch's name) or axis (NumPy's)."""
-    if dim is not None and axis is not ...:
-        raise TypeError("axis: is another name for dim; give one of them")
-    name, given = ("dim", dim) if axis is ... else ("axis", axis)
-    if given is None:
-        return tuple(range(ndim))
-    numbers = [operator.index(one) for one in (given if isinstance(given, (tuple, list)) else [given])]
-    axes = sorted({one % ndim for one in numbers if -ndim <= one < ndim})
-    if len(axes) < len(numbers) or not axes:
-        raise ValueError(f"{name}: {given}; it names one or more of the axes {-ndim} to {ndim - 1}, each once")
-    return tuple(axes)
-
-
-def _rows(x: Any, axes: tuple[int, ...]) -> Any:
-    """Reshape a NumPy array or a tensor to (rows, reduced elements). Gradients are preserved."""
-    order = [*(one for one in range(x.ndim) if one not in axes), *axes]
-    moved = x.permute(order) if hasattr(x, "permute") else x.transpose(order)
-    return moved.reshape(math.prod(moved.shape[:x.ndim - len(axes)]), math.prod(x.shape[one] for one in axes))
 
 
 def _of_times(rows: Any, q: Any, method: str, nan: Any, device: Any) -> Any:
@@ -72,47 +52,71 @@ def _weights_of(weights: Any, shape: tuple[int, ...], named: Any, axes: tuple[in
         raise ValueError(f"weights: has shape {given.shape}; give that of x, {shape}, or that of what is ranked, {along}")
     if given.size > 0 and not (given.min() >= 0 and given.max() < np.inf):
         raise ValueError("weights: has numbers below 0, infinite ones or NaN")
-    return (_rows(given, axes) if given.shape == shape else given.transpose(np.argsort(order)).reshape(1, -1)).astype("f8")
+    return (rows_of(given, axes) if given.shape == shape else given.transpose(np.argsort(order)).reshape(1, -1)).astype("f8", copy=False)
 
 
-def _by_weights(rows: Any, q: Any, weights: Any, nan: Any, device: Any) -> Any:
-    """Return weighted quantiles, (quantiles, rows): the smallest element whose cumulative weight fraction is at least q."""
-    length = rows.shape[1]
-    values, order = _engine.topk(rows, length, 1, False, device=device)  # NaN comes last
-    is_number = np.asarray(values == values)
-    sums = np.cumsum(np.take_along_axis(weights, np.asarray(order), 1) * is_number, axis=1)
-    is_nan = ~is_number[:, 0 if nan == "omit" else -1]
-    if not (is_nan | ((sums[:, -1] > 0) & (sums[:, -1] < np.inf))).all():
-        raise ValueError("weights: those of a row's numbers add up to 0, or to more than a float holds")
-    shares = sums / np.where(is_nan, 1, sums[:, -1])[:, None]
-    places = np.array([np.count_nonzero((shares < one) | (sums == 0), axis=1) for one in q], "i8").reshape(len(q), len(sums))
-    places[:, is_nan] = length - 1
-    return values[np.arange(len(sums))[None], places]
+def _reducer(q: list[float], method: Any, is_weighted: bool, nan: Any, device: Any) -> Callable[[Any, Any], Any]:
+    """Return a function of 2-D rows and their weights, whose result has the shape (quantiles, rows)."""
+    if is_weighted and method not in (None, "inverted_cdf") and not (method == "lower" and set(q) <= {0.5}):
+        raise ValueError(f"method: {method!r}; weights support only 'inverted_cdf', or the equivalent 'lower' for a median")
+
+    def reduce(rows: Any, weights: Any) -> Any:
+        if is_weighted:
+            return weighted.quantiles(rows, q, weights, nan, device)
+        if datetimes.is_time(rows):
+            return _of_times(rows, q, method or "linear", nan, device)
+        return _engine.quantile(rows, q, 1, method=method or "linear", nan=nan, device=device)
+
+    return reduce
 
 
-def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: Any = False, nan: Any = "propagate", device: Any = "auto",
-             axis: Any = ..., keepdims: Any = ..., weights: Any = None) -> Any:
-    """The fallback of spiraltorch.quantile, which has already validated all arguments except x, the axes and the weights."""
-    _check_labels(x, weights)
+def _of_array(x: Any, q: list[float], dim: Any, axis: Any, method: Any, nan: Any, device: Any, weights: Any, lengths: Any) -> Any:
+    """Return quantiles with the shape (quantiles, rows)."""
+    x, mask = split_mask(x) if has_mask(x) else (x, None)
     if datetimes.is_time(x):
         x = datetimes.array_of(x)
     elif not hasattr(x, "permute"):
         x = _engine.as_numpy(x)
-    shape, points = tuple(x.shape), np.asarray(q, "f8")
-    axes, wanted = axes_of(dim, axis, len(shape)), points.reshape(-1).tolist()
-    rows = _rows(x, axes)
+    shape = tuple(x.shape)
+    axes = axes_of(dim, axis, len(shape))
+    rows, reduce = rows_of(x, axes), _reducer(q, method, weights is not None, nan, device)
     if rows.shape[1] == 0 and rows.shape[0] > 0:
         raise ValueError("x: has no elements to rank")
+    weights = None if weights is None else _weights_of(weights, shape, dim if axis is ... else axis, axes)
+    lengths = None if lengths is None else lengths_of(lengths, shape, axes)
+    if mask is not None:
+        mask = rows_of(mask, axes) if lengths is None else masked.with_lengths(rows_of(mask, axes), lengths)
+        if nan == "error":
+            masked.reject_nan(rows, mask)
+        if weights is None and masked.fits_floats(rows.dtype):
+            return masked.mask_empty_rows(masked.quantiles_by_nan(rows, mask, q, method or "linear", nan, device), mask)
+        return masked.mask_empty_rows(masked.reduce_unmasked(reduce, rows, mask, weights), mask)
     if nan == "error" and rows.shape[1] > 0:
-        _engine.topk(rows, 1, 1, nan=nan)
-    if weights is not None:
-        if method not in (None, "inverted_cdf") and not (method == "lower" and set(wanted) <= {0.5}):
-            raise ValueError(f"method: {method!r}; weights support only 'inverted_cdf', or the equivalent 'lower' for a median")
-        found = _by_weights(rows, wanted, _weights_of(weights, shape, dim if axis is ... else axis, axes), nan, device)
-    elif datetimes.is_time(rows):
-        found = _of_times(rows, wanted, method or "linear", nan, device)
+        _engine.topk(rows, 1, 1, nan=nan, lengths=lengths)
+    if lengths is None:
+        return reduce(rows, weights)
+    found = by_length(reduce, rows, lengths, weights)
+    if "int" in str(found.dtype) and not lengths.all():
+        raise ValueError(f"lengths: row {lengths.argmin()} is empty, and integer results cannot be NaN; use method='linear' or a mask")
+    return found
+
+
+def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: Any = False, nan: Any = "propagate", device: Any = "auto",
+             axis: Any = ..., keepdims: Any = ..., weights: Any = None, lengths: Any = None) -> Any:
+    """The fallback of spiraltorch.quantile, which has already validated all arguments except x, the axes, weights and lengths."""
+    _check_labels(x, weights)
+    points = np.asarray(q, "f8")
+    wanted = points.reshape(-1).tolist()
+    frames = Frames(x) if are_frames(x) else None
+    if frames is None and not hasattr(x, "shape"):
+        x = _engine.as_numpy(x)
+    shape = tuple(x.shape) if frames is None else (len(x), *frames.shape)
+    axes = axes_of(dim, axis, len(shape))
+    # Other arguments are shaped like the whole stack, and the error for NaN names a row of it.
+    if frames is not None and axes == (0,) and lengths is None and np.ndim(weights) <= 1 and nan != "error":
+        found = frames.reduce(lambda block: _of_array(block, wanted, 0, ..., method, nan, device, weights, None)
+                              .reshape((len(wanted), *block.shape[1:])))
     else:
-        found = _engine.quantile(rows, wanted, 1, method=method or "linear", nan=nan, device=device)
-    keeps = keepdim if keepdims is ... else keepdims
-    found = found.reshape((*points.shape, *(1 if one in axes else size for one, size in enumerate(shape) if keeps or one not in axes)))
+        found = _of_array(x if frames is None else frames.stack(), wanted, dim, axis, method, nan, device, weights, lengths)
+    found = found.reshape((*points.shape, *reduced_shape(shape, axes, keepdim if keepdims is ... else keepdims)))
     return found[()] if isinstance(found, np.ndarray) else found

@@ -129,14 +129,21 @@ static int is_bfloat16(const st_py_state *state, const struct descr *descr) {
 }
 
 static int find_dtype(const st_py_state *state, const struct descr *descr, const char *name, st_dtype *dtype) {
-    const uint16_t one = 1;
-    const char foreign = *(const char *)&one == 1 ? '>' : '<';
     *dtype = dtype_of(descr->number);
     if (*dtype == 0 && is_bfloat16(state, descr)) *dtype = ST_BF16;
-    if (*dtype == 0) return st_py_refuse_dtype(name, (PyObject *)descr);
-    if (descr->byteorder != foreign) return 0;
-    PyErr_Format(PyExc_ValueError, "%s: has the byte order of another machine; give %s.astype(%s.dtype.newbyteorder('='))", name, name, name);
-    return -1;
+    return *dtype == 0 ? st_py_refuse_dtype(name, (PyObject *)descr) : 0;
+}
+
+static int is_swapped(const struct descr *descr) {
+    const uint16_t one = 1;
+    return descr->byteorder == (*(const char *)&one == 1 ? '>' : '<');
+}
+
+/* Returns a copy in native byte order. ndarray's own method is called, because a subclass may override it. */
+static PyObject *native_copy(const st_py_state *state, PyObject *object, const char *name, int writable) {
+    if (writable) return PyErr_Format(PyExc_ValueError, "%s: cannot be written to, because its byte order is not native", name);
+    PyObject *native = PyObject_CallMethod((PyObject *)((const struct ndarray *)object)->descr, "newbyteorder", "s", "=");
+    return native == NULL ? NULL : PyObject_CallMethod((PyObject *)state->numpy.type, "astype", "ONssO", object, native, "K", "equiv", Py_False);
 }
 
 int st_py_numpy_import(st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array) {
@@ -150,6 +157,13 @@ int st_py_numpy_import(st_py_state *state, PyObject *object, const char *name, i
     }
     const struct ndarray *given = (const struct ndarray *)object;
     if (find_dtype(state, given->descr, name, &array->dtype) < 0) return -1;
+    if (is_swapped(given->descr)) {
+        PyObject *copy = native_copy(state, object, name, writable);
+        if (copy == NULL) return -1;
+        Py_XDECREF(array->view);
+        array->object = array->view = copy;
+        given = (const struct ndarray *)copy;
+    }
     array->library = ST_PY_NUMPY;
     array->held = (PyObject *)given->descr;
     Py_INCREF(array->held);
@@ -238,8 +252,7 @@ int st_py_numpy_floats(st_py_state *state, PyObject *object, st_py_floats *float
     const struct ndarray *given = (const struct ndarray *)object;
     if (Py_TYPE(object) != state->numpy.type || given->dims > ST_PY_MOST_DIMS) return 0;
     const int number = given->descr->number;
-    const uint16_t one = 1;
-    if (given->descr->byteorder == (*(const char *)&one == 1 ? '>' : '<')) return 0;
+    if (is_swapped(given->descr)) return 0;
     if (number != FLOAT && number != DOUBLE && number != CFLOAT && number != CDOUBLE) return 0;
     floats->is_complex = number == CFLOAT || number == CDOUBLE;
     floats->dtype = number == DOUBLE || number == CDOUBLE ? ST_F64 : ST_F32;

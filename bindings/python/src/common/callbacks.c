@@ -11,19 +11,24 @@ PyObject *st_py_call_in(const char *module, const char *function, PyObject *argu
     return result;
 }
 
-int st_py_was_time(PyObject *x) {
+/* If the current exception is a TypeError and module.predicate(x) is True, clears the exception and returns true. */
+static int was_rejected_as(PyObject *x, const char *module, const char *predicate) {
     PyObject *type, *value, *traceback;
     if (!PyErr_ExceptionMatches(PyExc_TypeError)) return 0;
     PyErr_Fetch(&type, &value, &traceback);
     PyObject *arguments = PyTuple_Pack(1, x);
-    PyObject *answer = arguments == NULL ? NULL : st_py_call_in("spiraltorch._select.datetimes", "is_time", arguments, NULL);
-    const int is_time = answer == Py_True;
+    PyObject *answer = arguments == NULL ? NULL : st_py_call_in(module, predicate, arguments, NULL);
+    const int is_true = answer == Py_True;
     Py_XDECREF(answer);
     Py_XDECREF(arguments);
     PyErr_Restore(type, value, traceback); /* also in place of what asking raised */
-    if (is_time) PyErr_Clear();
-    return is_time;
+    if (is_true) PyErr_Clear();
+    return is_true;
 }
+
+int st_py_was_time(PyObject *x) { return was_rejected_as(x, "spiraltorch._select.datetimes", "is_time"); }
+
+int st_py_was_masked(PyObject *x) { return was_rejected_as(x, "spiraltorch._core.masks", "has_mask"); }
 
 int st_py_warn_of_lazy(PyObject *x, const char *name) {
     if (!PyObject_HasAttrString((PyObject *)Py_TYPE(x), "__dask_graph__")) return 0;

@@ -11,6 +11,9 @@ PyObject *st_py_call_in(const char *module, const char *function, PyObject *argu
 /* Call after x was rejected. If the reason was a datetime or timedelta dtype, clears the exception and returns true. */
 int st_py_was_time(PyObject *x);
 
+/* The same for an object that is or wraps a masked array. */
+int st_py_was_masked(PyObject *x);
+
 /* Warns if x is or wraps a Dask array, because converting it to NumPy computes all of it. Returns 0, or -1 with an exception. */
 int st_py_warn_of_lazy(PyObject *x, const char *name);
 

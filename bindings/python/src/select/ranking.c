@@ -178,6 +178,7 @@ static PyObject *answer(PyObject *module, const question *asked) {
         return pass_on(asked, "spiraltorch.torch", "_pass_on"); /* an operator, which PyTorch sees: what it records is the selection itself */
     }
     if (made.x.torch_view == ST_PY_FOLLOWED) return refuse_gradient(asked);
+    if (failed && !asked->is_explained && st_py_was_masked(asked->x)) return pass_on(asked, "spiraltorch._select.masked", "select");
     if (failed) return made.x.is_on_gpu ? st_py_answer_on_gpu(select_on_gpu, asked) : NULL;
     made.rows.gathered = NULL;
     made.lengths = NULL;

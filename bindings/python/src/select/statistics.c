@@ -133,25 +133,25 @@ int st_py_read_nan_use(PyObject *given, int32_t *nan) { return st_py_read_word(g
 static int is_list(PyObject *given) { return given != NULL && (PyTuple_Check(given) || PyList_Check(given)); }
 
 PyObject *st_py_quantile(PyObject *module, PyObject *arguments, PyObject *words) {
-    static char *names[] = {"x", "q", "dim", "method", "keepdim", "nan", "device", "axis", "keepdims", "weights", NULL};
+    static char *names[] = {"x", "q", "dim", "method", "keepdim", "nan", "device", "axis", "keepdims", "weights", "lengths", NULL};
     st_py_state *state = st_py_state_of(module);
-    PyObject *given, *quantiles, *weights = Py_None, *method = NULL, *nan = NULL, *device = NULL, *result = NULL;
+    PyObject *given, *quantiles, *weights = Py_None, *lengths = Py_None, *method = NULL, *nan = NULL, *device = NULL, *result = NULL;
     place where = {.keeps = 0};
     st_py_array x;
     st_py_job work = {.compute = st_py_compute_quantiles};
     double *q = NULL;
     int64_t lead;
-    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|O$OOOOOOO:quantile", names, &given, &quantiles, &where.dim, &method, &where.keepdim, &nan,
-                                     &device, &where.axis, &where.keepdims, &weights))
+    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|O$OOOOOOOO:quantile", names, &given, &quantiles, &where.dim, &method, &where.keepdim, &nan,
+                                     &device, &where.axis, &where.keepdims, &weights, &lengths))
         return NULL;
-    int is_wider = weights != Py_None || is_list(where.dim) || is_list(where.axis);
+    int is_wider = weights != Py_None || lengths != Py_None || is_list(given) || is_list(where.dim) || is_list(where.axis);
     if (!is_wider && st_py_is_tensor(state, given)) return st_py_call_for_tensors("_quantile", arguments, words);
     if (read_place(&where) < 0 || st_py_read_method(method, &work.method) < 0 || st_py_read_nan_use(nan, &work.nan) < 0 ||
         st_py_read_device(device, &work.device) < 0)
         return NULL;
     const int has_q = st_py_read_quantiles(quantiles, &q, &lead) == 0;
     if (has_q && !is_wider && st_py_array_import(state, given, "x", 0, &x) < 0) {
-        is_wider = st_py_was_time(given);
+        is_wider = st_py_was_time(given) || st_py_was_masked(given);
     } else if (has_q && !is_wider) {
         work.dtype = x.dtype;
         work.result = st_quantile_dtype(x.dtype, work.method);
@@ -210,7 +210,8 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
     if (!(work.cut >= 0 && work.cut < 0.5))
         return PyErr_Format(PyExc_ValueError, "proportiontocut: what is cut at each end must be at least 0 and below 0.5");
     if (st_py_read_nan_use(nan, &work.nan) < 0 || st_py_read_device(device, &work.device) < 0) return NULL;
-    if (st_py_array_import(state, given, "x", 0, &x) < 0) return NULL;
+    if (st_py_array_import(state, given, "x", 0, &x) < 0)
+        return st_py_was_masked(given) ? st_py_call_in("spiraltorch._select.masked", "trimmed_mean", arguments, words) : NULL;
     work.dtype = x.dtype;
     work.result = st_py_is_float(x.dtype) ? x.dtype : ST_F64;
     result = answer(state, &work, &x, &where, -1);

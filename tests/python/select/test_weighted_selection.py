@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Weighted quantiles of long rows, which avoid the sort, have the bits of the definition."""
+import numpy as np
+import pytest
+
+import spiraltorch as st
+from spiraltorch._select import weighted
+
+N = 40_000
+Q = [0.5, 0.001, 0.25, 0.9999]
+DATA = {
+    "normal": lambda random: random.standard_normal(N),
+    "sorted": lambda random: np.arange(N, dtype="f4"),
+    "walk": lambda random: random.standard_normal(N).cumsum().astype("f2"),
+    "two values": lambda random: random.integers(0, 2, N, "u1"),
+    "zeros": lambda random: random.choice([0.0, -0.0, 0.0, -np.inf, np.inf], N),
+    "timestamps": lambda random: 2**62 + random.integers(0, 1000, N),
+    "gaps": lambda random: np.where(random.random(N) < 0.1, np.nan, random.random(N)),
+}
+WEIGHTS = {
+    "uniform": lambda random: random.random(N),
+    "ones": lambda random: np.ones(N),
+    "tenths": lambda random: np.full(N, 0.1),  # the threshold is within rounding error of a cumulative weight
+    "tenths and a zero": lambda random: np.where(np.arange(N) < N - 4, 0.1, 0),
+    "counts": lambda random: random.integers(0, 3, N),
+    "heavy tail": lambda random: random.pareto(0.5, N),
+    "sparse": lambda random: (random.random(N) < 0.001) * 0.3,
+    "tiny": lambda random: random.random(N) * 1e-310,
+}
+
+
+def by_definition(x, q, weights):
+    order = np.argsort(x, kind="stable")[:np.count_nonzero(x == x)]
+    sums = np.cumsum(weights[order], dtype="f8")
+    return x[order[np.searchsorted(sums / sums[-1], q)]]
+
+
+@pytest.mark.parametrize("data", DATA)
+@pytest.mark.parametrize("kind", WEIGHTS)
+def test_long_rows(data, kind):
+    random = np.random.default_rng(1)
+    x, weights = DATA[data](random), WEIGHTS[kind](random)
+    wanted = by_definition(x, Q, weights)
+    assert np.array([st.quantile(x, q, weights=weights, nan="omit") for q in Q]).tobytes() == wanted.tobytes()
+    assert st.quantile(x, Q, weights=weights, nan="omit").tobytes() == wanted.tobytes()
+
+
+@pytest.mark.parametrize("data", ["normal", "sorted", "two values", "gaps"])
+@pytest.mark.parametrize("kind", ["uniform", "tenths", "counts", "heavy tail"])
+def test_ordinary_rows_are_not_sorted(data, kind, monkeypatch):
+    random = np.random.default_rng(2)
+    x, weights = DATA[data](random), WEIGHTS[kind](random)
+    monkeypatch.delattr(weighted, "_by_sorting")
+    assert st.median(x, weights=weights, nan="omit") == by_definition(x, 0.5, weights)
+
+
+def test_rows_take_different_paths():
+    random = np.random.default_rng(3)
+    x, weights = random.standard_normal((N, 3)), random.random((N, 3))
+    weights[:, 1], x[7, 2] = WEIGHTS["tenths and a zero"](random), np.nan
+    wanted = [by_definition(x[:, i], 0.5, weights[:, i]) for i in range(2)]
+    np.testing.assert_array_equal(st.median(x, 0, weights=weights), [*wanted, np.nan])
+    np.testing.assert_array_equal(st.median(st.tensor(x), 0, weights=weights).tolist(), [*wanted, np.nan])
+    with pytest.raises(ValueError, match="add up to 0"):
+        st.median(x, 0, weights=np.zeros(N))
+
+
+@pytest.mark.skipif(int(np.__version__.partition(".")[0]) < 2, reason="weights need NumPy 2")
+@pytest.mark.parametrize("kind", WEIGHTS)
+def test_numpy_agrees(kind):
+    random = np.random.default_rng(4)
+    x, weights = random.standard_normal(N), WEIGHTS[kind](random)
+    assert st.quantile(x, Q, weights=weights).tolist() == np.quantile(x, Q, weights=weights, method="inverted_cdf").tolist()
