@@ -1,0 +1,166 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Times rolling medians, weighted medians, medians of image stacks and sigma clipping on one thread, and prints Markdown tables.
+
+A speedup is the best peer's time divided by SpiralTorch's. Times are the least CPU time of interleaved runs. Every result is checked.
+The peers are NumPy, Bottleneck, SciPy, polars, scikit-learn and astropy.
+
+usage: PYTHONPATH=build/release/python python3 bench/medians.py [rolling] [weighted] [stacks] [clipping]
+"""
+from __future__ import annotations
+
+import argparse
+import importlib
+import importlib.metadata
+import os
+import pathlib
+import runpy
+import statistics
+import sys
+import warnings
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
+
+import numpy as np
+from selection import HOPELESS, OURS, sample
+
+st = importlib.import_module("spiraltorch")
+
+PEERS = ["numpy", "bottleneck", "scipy", "polars", "scikit-learn", "astropy"]
+EXAMPLE = pathlib.Path(__file__).parent.parent / "examples" / "python" / "sigma_clip.py"
+
+
+class Case(NamedTuple):
+    row: str
+    column: str
+    calls: dict[str, Callable[[], Any]]
+    mismatches: float = 0  # the fraction of results that may differ
+
+
+def rolling_case(name: str, x: np.ndarray, window: int) -> Case:
+    bottleneck, ndimage = importlib.import_module("bottleneck"), importlib.import_module("scipy.ndimage")
+    series, has_nan = importlib.import_module("polars").Series(x, nan_to_null=True), np.isnan(x).any()
+    count = 1 if has_nan else window
+    calls = {OURS: lambda: st.rolling_median(x, window, min_count=count)[window:],
+             "bottleneck": lambda: bottleneck.move_median(x, window, count)[window:],
+             "polars": lambda: series.rolling_median(window, min_samples=count)[window:]}
+    if not has_nan:  # which SciPy cannot omit
+        calls["scipy"] = lambda: ndimage.median_filter(x, window, origin=window // 2)[window:]
+    return Case(name, f"window {window}", calls)
+
+
+def rolling() -> Iterator[Case]:
+    random = np.random.default_rng(0)
+    noise = random.standard_normal(200_000)
+    data = {"noise": noise, "random walk": noise.cumsum(), "10 values": random.integers(0, 10, len(noise)), "ascending": np.sort(noise),
+            "10% NaN": np.where(random.random(len(noise)) < 0.1, np.nan, noise)}
+    for dtype in ("float32", "float64"):
+        for name, x in data.items():
+            for window in (5, 21, 101, 1001, 10001):
+                yield rolling_case(f"{name}, {dtype}", x.astype(dtype), window)
+
+
+def weighted_case(name: str, x: np.ndarray, weights: np.ndarray) -> Case:
+    percentile = importlib.import_module("sklearn.utils.stats")._weighted_percentile
+    calls = {OURS: lambda: st.median(x, weights=weights), "scikit-learn": lambda: percentile(x, weights, 50),
+             "numpy": lambda: np.quantile(x, 0.5, weights=weights, method="inverted_cdf")}
+    return Case(name, f"{len(x):,} elements", calls)
+
+
+def weighted() -> Iterator[Case]:
+    random = np.random.default_rng(0)
+    for size in (100_000, 2_000_000):
+        x = random.standard_normal(size)
+        yield weighted_case("uniform weights", x, random.random(size))
+        yield weighted_case("counts", x, random.integers(1, 10, size).astype("f8"))
+        yield weighted_case("Pareto weights", x, random.pareto(1, size))
+        yield weighted_case("all weights 0.1", x, np.full(size, 0.1))
+
+
+def stack_case(name: str, frames: Any) -> Case:
+    bottleneck = importlib.import_module("bottleneck")
+    peers = {"numpy": lambda: np.nanmedian(frames, 0), "bottleneck": lambda: bottleneck.nanmedian(np.asarray(frames), 0)}
+    if np.ma.isMaskedArray(frames):
+        peers = {"numpy": lambda: np.ma.median(frames, 0), "bottleneck": lambda: bottleneck.nanmedian(frames.filled(np.nan), 0)}
+    return Case(name, f"{len(frames)} frames", {OURS: lambda: st.median(frames, 0, method="linear", nan="omit"), **peers})
+
+
+def stacks() -> Iterator[Case]:
+    random = np.random.default_rng(0)
+    for count in (3, 5, 10, 25, 100):
+        x = random.standard_normal((count, 4000 // count, 500))
+        x[random.random(x.shape) < 0.05] = np.nan
+        yield stack_case("float32", x.astype("f4"))
+        yield stack_case("float64", x)
+        yield stack_case("float32, big-endian", x.astype(">f4"))
+        yield stack_case("float32, list", list(x.astype("f4")))
+        yield stack_case("float32, masked", np.ma.array(np.nan_to_num(x.astype("f4")), mask=np.isnan(x)))
+
+
+def clipping_case(example: dict[str, Any], stack: np.ndarray) -> Case:
+    peer = importlib.import_module("astropy.stats").sigma_clip
+    calls = {OURS: lambda: example["sigma_clip"](stack),
+             "astropy": lambda: peer(stack, axis=0, stdfunc="mad_std", maxiters=3, masked=False)}
+    return Case("float32", f"{len(stack)} frames", calls, mismatches=0.02)  # astropy readmits values when its bounds widen
+
+
+def clipping() -> Iterator[Case]:
+    example = runpy.run_path(str(EXAMPLE))
+    for count in (10, 25, 100):
+        yield clipping_case(example, example["simulate"](count, 128)[1])
+
+
+def as_floats(result: Any) -> np.ndarray:
+    return np.ma.filled(result, np.nan) if np.ma.isMaskedArray(result) else np.asarray(result)
+
+
+def measure(case: Case, repeats: int) -> dict[str, float]:
+    ours = as_floats(case.calls[OURS]())
+    for name, call in case.calls.items():
+        if np.mean(~np.isclose(as_floats(call()), ours, rtol=1e-5, atol=1e-6, equal_nan=True)) > case.mismatches:
+            sys.exit(f"{case.row}, {case.column}: {name} has another result")
+    times = {name: sample(call) for name, call in case.calls.items()}
+    for _ in range(repeats - 1):
+        limit = HOPELESS * min(time for name, time in times.items() if name != OURS)
+        times |= {name: min(time, sample(case.calls[name])) for name, time in times.items() if name == OURS or time <= limit}
+    return times
+
+
+def report(title: str, cases: Iterator[Case], repeats: int) -> None:
+    cells: dict[str, dict[str, str]] = {}
+    speedups, winners = [], []
+    for case in cases:
+        times = measure(case, repeats)
+        ours = times.pop(OURS)
+        winners.append(min(times, key=times.__getitem__))
+        speedups.append(times[winners[-1]] / ours)
+        cells.setdefault(case.row, {})[case.column] = f"{speedups[-1]:.1f} ({ours * 1e3:.2g} ms)"
+    columns = list(next(iter(cells.values())))
+    print(f"\n| {title} | {' | '.join(columns)} |\n|{'---|' * (len(columns) + 1)}")
+    for row, values in cells.items():
+        print(f"| {row} | {' | '.join(values.values())} |")
+    print(f"\ngeometric mean {statistics.geometric_mean(speedups):.1f}, minimum {min(speedups):.1f}; best peer:",
+          ", ".join(f"{name} {winners.count(name)} times" for name in sorted(set(winners))), flush=True)
+
+
+def main() -> None:
+    parts = {part.__name__: part for part in (rolling, weighted, stacks, clipping)}
+    parser = argparse.ArgumentParser(allow_abbrev=False, description=(__doc__ or "").rpartition("usage:")[0])
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"any of {', '.join(parts)}; the default is all")
+    parser.add_argument("--repeats", type=int, default=4)
+    given = parser.parse_args()
+    if not set(given.parts) <= set(parts) or given.repeats < 1:
+        parser.error(f"the parts are {', '.join(parts)}, and --repeats must be at least 1")
+    try:
+        print(", ".join([f"{OURS} {st.__version__}", *(f"{name} {importlib.metadata.version(name)}" for name in PEERS)]))
+    except importlib.metadata.PackageNotFoundError:
+        sys.exit(f"a peer is missing: pip install {' '.join(PEERS)}")
+    os.environ["POLARS_MAX_THREADS"] = "1"
+    warnings.simplefilter("ignore")  # the peers warn about NaN
+    st.set_num_threads(1)
+    for name in given.parts or parts:
+        report(name, parts[name](), given.repeats)
+
+
+if __name__ == "__main__":
+    main()
