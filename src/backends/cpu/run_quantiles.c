@@ -109,8 +109,9 @@ static size_t network_cost(const st_quantile_request *request, size_t size, size
 /* The cost of one row by sampling, or by multiselect for many quantiles. */
 static size_t row_cost(const st_quantile_request *request, size_t size) {
     const size_t cols = (size_t)request->cols, count = (size_t)request->count;
-    const size_t per_quantile = min_size(300, 100 + 2 * cols) + cols * (size == 4 ? 8 : 13) / 20;
-    return count <= MAX_SAMPLED_QUANTILES ? count * per_quantile : 500 + 4 * cols + 60 * count;
+    const size_t per_quantile = min_size(220, 70 + 2 * cols) + cols * (size == 4 ? 7 : 12) / 20;
+    const size_t copying = request->col_stride == 1 ? 0 : cols / 2;
+    return copying + (count <= MAX_SAMPLED_QUANTILES ? count * per_quantile : 500 + 4 * cols + 60 * count);
 }
 
 static int prefers_network(const st_quantile_request *request, size_t size, size_t vector_bytes) {

@@ -31,13 +31,21 @@ enum { SHORT_ROW = 1 << 15, CHUNK = 2048, ITEM = 8 * CHUNK, CHUNK_BYTES = CHUNK 
 /* Up to FEW elements are compared with each other. */
 enum { FEW = 48, MAX_SAMPLE = 1 << 14, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
 
-/* Elements that the search reads. Only the caller's row can be strided, narrower than 32 bits, or contain NaN. */
+/*
+ * Elements that the search reads. Its few fields are passed in registers, as are those of the arena: on short rows, copying such structs
+ * through memory took a tenth of the time.
+ */
 typedef struct span {
+    const char *elements; /* NULL: the caller's row. Only that can be strided, narrower than 32 bits, or contain NaN */
+    size_t count;
+} span;
+
+typedef struct input_row {
     const char *elements;
     ptrdiff_t stride;
     size_t count;
-    int is_narrow, is_input;
-} span;
+    int is_narrow;
+} input_row;
 
 /* The unused part of the scratch memory. A vector may be written or read past its end. */
 typedef struct arena {
@@ -45,12 +53,15 @@ typedef struct arena {
     size_t capacity; /* in elements */
 } arena;
 
+static const arena ONLY_COUNT = {NULL, 0};
+
 /* A rank to find. For the caller's row, it is known only after the first pass has counted the NaNs. */
 typedef struct target {
-    int is_known;
-    size_t rank;
+    size_t rank; /* UNKNOWN_RANK until then */
     double q;
 } target;
+
+static const size_t UNKNOWN_RANK = SIZE_MAX;
 
 typedef struct found_keys {
     int64_t key, next; /* of the rank, and of the next one */
@@ -67,6 +78,7 @@ struct st_sampler {
     char *buffers; /* two chunks for each worker */
     arena memory;
     uint64_t random;
+    input_row row;
     int attempt;    /* later attempts use wider margins */
     size_t numbers; /* in the current row; 0 if its quantiles are NaN */
     int has_nan;
@@ -79,7 +91,7 @@ struct st_sampler {
 
 static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
 
-static span contiguous(const char *elements, size_t count) { return (span){.elements = elements, .stride = 1, .count = count}; }
+static span whole_row(const st_sampler *sampler) { return (span){NULL, sampler->row.count}; }
 
 /* Keys wrap around, which only a row that changes during the call can cause. */
 static int64_t step_key(int64_t key, int step) { return (int64_t)((uint64_t)key + (uint64_t)step); }
@@ -94,8 +106,8 @@ static char *take(const st_sampler *sampler, arena *memory, size_t count) {
 
 /* ---- Passes ---- */
 
-/* Returns up to CHUNK elements from `first` on in the kernels' format: in place if possible, or else in `buffer`. */
-static const char *read_chunk(const st_sampler *sampler, const span *from, size_t first, size_t count, char *buffer) {
+/* Returns up to CHUNK elements of a row in the kernels' format: in place if possible, or else in `buffer`. */
+static const char *read_chunk(const st_sampler *sampler, const input_row *from, size_t first, size_t count, char *buffer) {
     const size_t size = from->is_narrow ? sampler->size : sampler->lane_size;
     const char *elements = from->elements + (ptrdiff_t)first * from->stride * (ptrdiff_t)size;
     if (from->stride != 1 && !from->is_narrow) st_copy_strided(size, elements, from->stride, count, buffer, 1);
@@ -112,9 +124,9 @@ static const char *read_chunk(const st_sampler *sampler, const span *from, size_
 typedef struct long_pass {
     const st_sampler *sampler;
     const st_filter_kernels *kernels;
-    const span *from;
+    input_row from;
     st_key_range range;
-    const arena *to; /* NULL: only count */
+    arena to;
     _Atomic size_t below, inside, nans;
 } long_pass;
 
@@ -122,15 +134,15 @@ static void filter_item(void *argument, int64_t item, int32_t worker) {
     long_pass *pass = argument;
     const st_sampler *sampler = pass->sampler;
     char *const buffer = sampler->buffers + (size_t)worker * 2 * CHUNK_BYTES, *const kept = buffer + CHUNK_BYTES;
-    const size_t end = min_size(((size_t)item + 1) * ITEM, pass->from->count);
+    const size_t end = min_size(((size_t)item + 1) * ITEM, pass->from.count);
     size_t below = 0, nans = 0;
     for (size_t first = (size_t)item * ITEM; first < end; first += CHUNK) {
         const size_t count = min_size(CHUNK, end - first);
         const st_range_counts counts =
-            pass->kernels->filter(read_chunk(sampler, pass->from, first, count, buffer), count, pass->range, pass->to ? kept : NULL);
+            pass->kernels->filter(read_chunk(sampler, &pass->from, first, count, buffer), count, pass->range, pass->to.next ? kept : NULL);
         const size_t at = atomic_fetch_add_explicit(&pass->inside, counts.inside, memory_order_relaxed);
-        if (pass->to != NULL && at + counts.inside <= pass->to->capacity)
-            memcpy(pass->to->next + at * sampler->lane_size, kept, counts.inside * sampler->lane_size);
+        if (pass->to.next != NULL && at + counts.inside <= pass->to.capacity)
+            memcpy(pass->to.next + at * sampler->lane_size, kept, counts.inside * sampler->lane_size);
         below += counts.below;
         nans += counts.nans;
     }
@@ -138,19 +150,28 @@ static void filter_item(void *argument, int64_t item, int32_t worker) {
     atomic_fetch_add_explicit(&pass->nans, nans, memory_order_relaxed);
 }
 
-/* Counts, and copies the elements in the range to `to` if it is not NULL and they fit. Returns 0 if the call was canceled. */
-static int run_pass(const st_sampler *sampler, const st_filter_kernels *kernels, const span *from, st_key_range range, const arena *to,
-                    st_range_counts *counts) {
-    if (from->count <= SHORT_ROW && (to == NULL || from->count <= to->capacity)) {
-        *counts = kernels->filter(from->elements, from->count, range, to == NULL ? NULL : to->next);
-        return 1;
-    }
-    long_pass pass = {.sampler = sampler, .kernels = kernels, .from = from, .range = range, .to = to};
-    const size_t items = (from->count - 1) / ITEM + 1;
+static int run_long_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, arena to,
+                         st_range_counts *counts) {
+    const input_row row = from.elements == NULL ? sampler->row : (input_row){from.elements, 1, from.count, 0};
+    long_pass pass = {.sampler = sampler, .kernels = kernels, .from = row, .range = range, .to = to};
+    const size_t items = (from.count - 1) / ITEM + 1;
     const int32_t workers = (int32_t)min_size((size_t)sampler->spec.workers, (items + 3) / 4);
     const int is_done = st_pool_run_stoppable(sampler->spec.pool, workers, (int64_t)items, filter_item, &pass);
     *counts = (st_range_counts){atomic_load(&pass.below), atomic_load(&pass.inside), atomic_load(&pass.nans)};
     return is_done;
+}
+
+/* Counts, and copies the elements in the range to `to` if they fit. Returns 0 if the call was canceled. */
+INLINE int run_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, arena to,
+                    st_range_counts *counts) {
+    if (from.count > SHORT_ROW || (to.next != NULL && from.count > to.capacity))
+        return run_long_pass(sampler, kernels, from, range, to, counts);
+    const st_range_counts found =
+        kernels->filter(from.elements == NULL ? sampler->row.elements : from.elements, from.count, range, to.next);
+    counts->below = found.below;
+    counts->inside = found.inside;
+    counts->nans = found.nans;
+    return 1;
 }
 
 static void locate(st_sampler *sampler, double q) {
@@ -162,16 +183,14 @@ static void locate(st_sampler *sampler, double q) {
 }
 
 /* A pass that also determines the target's rank. Returns 0 if the search ends, as it does for a row whose quantiles are NaN. */
-static int search_pass(st_sampler *sampler, const span *from, st_key_range range, const arena *to, target *wanted,
-                       st_range_counts *counts) {
+INLINE int search_pass(st_sampler *sampler, span from, st_key_range range, arena to, target *wanted, st_range_counts *counts) {
     if (!run_pass(sampler, sampler->kernels, from, range, to, counts)) return 0;
-    if (wanted->is_known) return 1;
+    if (wanted->rank != UNKNOWN_RANK) return 1;
     sampler->has_nan = counts->nans > 0;
-    sampler->numbers = sampler->has_nan && !sampler->spec.omits_nan ? 0 : from->count - counts->nans;
+    sampler->numbers = sampler->has_nan && !sampler->spec.omits_nan ? 0 : from.count - counts->nans;
     if (sampler->numbers == 0) return 0;
     locate(sampler, wanted->q);
     wanted->rank = (size_t)sampler->point.below;
-    wanted->is_known = 1;
     return 1;
 }
 
@@ -188,10 +207,10 @@ static size_t sample_size(size_t count) {
 }
 
 /* Copies one element from each of `count` equal parts. The offsets are multiples of the golden ratio, which follow no period. */
-INLINE void gather_sample(size_t size, st_sampler *sampler, const span *from, size_t count, char *to) {
-    const size_t part = from->count >> __builtin_ctz((unsigned)count), spread = min_size(part, UINT32_MAX);
-    const ptrdiff_t step = from->stride * (ptrdiff_t)size;
-    const char *const elements = from->elements;
+INLINE void gather_sample(size_t size, st_sampler *sampler, span from, size_t count, char *to) {
+    const size_t part = from.count >> __builtin_ctz((unsigned)count), spread = min_size(part, UINT32_MAX);
+    const ptrdiff_t step = (from.elements == NULL ? sampler->row.stride : 1) * (ptrdiff_t)size;
+    const char *const elements = from.elements == NULL ? sampler->row.elements : from.elements;
     uint64_t random = sampler->random;
     for (size_t i = 0; i < count; i++) {
         random += 0x9e3779b97f4a7c15U;
@@ -201,9 +220,9 @@ INLINE void gather_sample(size_t size, st_sampler *sampler, const span *from, si
 }
 
 /* Takes a sample without NaN from the arena, which has room for twice `count` elements. */
-static span take_sample(st_sampler *sampler, const span *from, size_t count, arena *memory) {
+static span take_sample(st_sampler *sampler, span from, size_t count, arena *memory) {
     char *sample = take(sampler, memory, count);
-    if (from->is_narrow) {
+    if (from.elements == NULL && sampler->row.is_narrow) {
         if (sampler->size == 1)
             gather_sample(1, sampler, from, count, memory->next);
         else
@@ -215,10 +234,10 @@ static span take_sample(st_sampler *sampler, const span *from, size_t count, are
         gather_sample(8, sampler, from, count, sample);
     }
     /* A NaN that propagates ends the search after any pass, so it may spoil the bounds. */
-    if (!from->is_input || !st_is_float(sampler->spec.dtype) || (!sampler->spec.omits_nan && count <= ST_MAX_PICKED))
-        return contiguous(sample, count);
+    if (from.elements != NULL || !st_is_float(sampler->spec.dtype) || (!sampler->spec.omits_nan && count <= ST_MAX_PICKED))
+        return (span){sample, count};
     count = sampler->kernels->filter(sample, count, sampler->all_keys, memory->next).inside;
-    return contiguous(take(sampler, memory, count), count);
+    return (span){take(sampler, memory, count), count};
 }
 
 static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t high_rank, arena memory, st_picked *picked) {
@@ -227,29 +246,29 @@ static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t hig
         return 1;
     }
     found_keys low, high;
-    if (!search(sampler, sample, (target){.is_known = 1, .rank = low_rank}, memory, &low)) return 0;
-    if (!search(sampler, sample, (target){.is_known = 1, .rank = high_rank}, memory, &high)) return 0;
+    if (!search(sampler, sample, (target){.rank = low_rank}, memory, &low)) return 0;
+    if (!search(sampler, sample, (target){.rank = high_rank}, memory, &high)) return 0;
     picked->keys = (st_key_range){low.key, high.key};
     picked->inside = sampler->kernels->filter(sample.elements, sample.count, picked->keys, NULL).inside;
     return 1;
 }
 
 /* Chooses a range that likely contains the target. *has_ties: the sample has many copies of its ends. */
-static int guess_range(st_sampler *sampler, const span *from, const target *wanted, arena memory, st_key_range *range, int *has_ties) {
+static int guess_range(st_sampler *sampler, span from, const target *wanted, arena memory, st_key_range *range, int *has_ties) {
     *range = sampler->all_keys;
     *has_ties = 0;
-    if (from->count <= FEW) return 1;
-    const size_t drawn = sample_size(from->count);
+    if (from.count <= FEW) return 1;
+    const size_t drawn = sample_size(from.count);
     if (memory.capacity < 2 * drawn) return 0;
     const span sample = take_sample(sampler, from, drawn, &memory);
     if (sample.count == 0) return 1;
     /* A miss costs a short span one more pass, but a long one may have to start again. */
-    const double deviations = (from->count > SHORT_ROW  ? 3.2
+    const double deviations = (from.count > SHORT_ROW   ? 3.2
                                : drawn > ST_MAX_PICKED  ? 2.2
                                : drawn == ST_MAX_PICKED ? 1.6
                                                         : 1.3) +
                               sampler->attempt;
-    const double fraction = wanted->is_known ? ((double)wanted->rank + 0.5) / (double)from->count : wanted->q;
+    const double fraction = wanted->rank != UNKNOWN_RANK ? ((double)wanted->rank + 0.5) / (double)from.count : wanted->q;
     const double size = (double)sample.count, center = fraction * size, margin = deviations * sqrt(center * (1 - fraction) + 0.5);
     const int has_low = center - margin >= 0, has_high = center + margin < size;
     const size_t low_rank = has_low ? (size_t)(center - margin) : 0, high_rank = has_high ? (size_t)(center + margin) : sample.count - 1;
@@ -276,12 +295,12 @@ static st_key_range side_of(const st_sampler *sampler, st_key_range range, const
 typedef enum progress { ENDED, FOUND, CONTINUES } progress;
 
 /* Counts the copies of each end of the range. Unless one of them is the answer, the new range has the target but neither end. */
-static progress exclude_ends(st_sampler *sampler, const span *from, target *wanted, st_key_range *range, found_keys *found) {
+static progress exclude_ends(st_sampler *sampler, span from, target *wanted, st_key_range *range, found_keys *found) {
     const st_key_range ends = *range;
     *range = sampler->all_keys;
     for (int64_t key = ends.low;; key = ends.high) {
         st_range_counts counts;
-        if (!search_pass(sampler, from, (st_key_range){key, key}, NULL, wanted, &counts)) return ENDED;
+        if (!search_pass(sampler, from, (st_key_range){key, key}, ONLY_COUNT, wanted, &counts)) return ENDED;
         if (contains(&counts, wanted->rank)) {
             *found = (found_keys){key, key, contains(&counts, wanted->rank + 1)};
             return FOUND;
@@ -298,7 +317,7 @@ static progress exclude_ends(st_sampler *sampler, const span *from, target *want
 /* Returns 0 if it has no answer. */
 static int search(st_sampler *sampler, span from, target wanted, arena memory, found_keys *found) {
     for (int round = 0; round < MAX_ROUNDS; round++) {
-        if (!from.is_input && from.count <= FEW) {
+        if (from.elements != NULL && from.count <= FEW) {
             const int has_next = wanted.rank + 1 < from.count;
             const st_key_range keys = sampler->kernels->pick(from.elements, from.count, wanted.rank, wanted.rank + (size_t)has_next).keys;
             *found = (found_keys){keys.low, keys.high, has_next};
@@ -307,39 +326,40 @@ static int search(st_sampler *sampler, span from, target wanted, arena memory, f
         st_key_range range;
         st_range_counts counts;
         int has_ties;
-        if (!guess_range(sampler, &from, &wanted, memory, &range, &has_ties)) return 0;
-        const progress state = has_ties ? exclude_ends(sampler, &from, &wanted, &range, found) : CONTINUES;
+        if (!guess_range(sampler, from, &wanted, memory, &range, &has_ties)) return 0;
+        const progress state = has_ties ? exclude_ends(sampler, from, &wanted, &range, found) : CONTINUES;
         if (state != CONTINUES) return state == FOUND;
-        if (!search_pass(sampler, &from, range, &memory, &wanted, &counts)) return 0;
+        if (!search_pass(sampler, from, range, memory, &wanted, &counts)) return 0;
         if (!contains(&counts, wanted.rank) &&
-            !search_pass(sampler, &from, side_of(sampler, range, &counts, wanted.rank), &memory, &wanted, &counts))
+            !search_pass(sampler, from, side_of(sampler, range, &counts, wanted.rank), memory, &wanted, &counts))
             return 0;
         if (!contains(&counts, wanted.rank) || counts.inside > memory.capacity) return 0;
         wanted.rank -= counts.below;
-        from = contiguous(take(sampler, &memory, counts.inside), counts.inside);
+        from = (span){take(sampler, &memory, counts.inside), counts.inside};
     }
     return 0;
 }
 
 /* Tries again with new samples if the elements in range overflow the arena. */
-static int search_row(st_sampler *sampler, const span *row, target wanted, arena memory, found_keys *found) {
+static int search_row(st_sampler *sampler, target wanted, arena memory, found_keys *found) {
     for (sampler->attempt = 0; sampler->attempt < MAX_ATTEMPTS && sampler->numbers != 0; sampler->attempt++)
-        if (search(sampler, *row, wanted, memory, found)) return 1;
+        if (search(sampler, whole_row(sampler), wanted, memory, found)) return 1;
     return 0;
 }
 
 /* ---- From keys to results ---- */
 
 /* Sets *is_negative to the sign of the zero with this rank. Zeros tie, so they rank in the order of the row. */
-static int sign_of_zero(const st_sampler *sampler, const span *row, size_t rank, int *is_negative) {
+static int sign_of_zero(const st_sampler *sampler, size_t rank, int *is_negative) {
     const int is_wide = sampler->lane_size == 8;
     const st_filter_kernels *as_integers = is_wide ? &sampler->all_kernels->filter_i64 : &sampler->all_kernels->filter_i32;
     const st_key_range zero = {0, 0}, negative_zero = {is_wide ? INT64_MIN : INT32_MIN, is_wide ? INT64_MIN : INT32_MIN};
     st_range_counts counts;
     *is_negative = 0;
-    if (!run_pass(sampler, as_integers, row, negative_zero, NULL, &counts)) return 0;
+    if (!run_pass(sampler, as_integers, whole_row(sampler), negative_zero, ONLY_COUNT, &counts)) return 0;
     if (counts.inside == 0) return 1;
-    if (!run_pass(sampler, sampler->kernels, row, zero, NULL, &counts)) return 0;
+    if (!run_pass(sampler, sampler->kernels, whole_row(sampler), zero, ONLY_COUNT, &counts)) return 0;
+    const input_row *row = &sampler->row;
     char *const zeros = sampler->buffers + CHUNK_BYTES;
     for (size_t first = 0, place = rank - counts.below; first < row->count; first += CHUNK) {
         const size_t count = min_size(CHUNK, row->count - first);
@@ -362,13 +382,13 @@ static void store_bits(uint64_t bits, size_t size, void *to) {
 }
 
 /* Stores the row's element that has this key and rank. */
-static int store_element(const st_sampler *sampler, const span *row, int64_t key, size_t rank, void *to) {
+static int store_element(const st_sampler *sampler, int64_t key, size_t rank, void *to) {
     const st_dtype dtype = sampler->spec.dtype;
     const uint64_t sign = (uint64_t)1 << (8 * sampler->size - 1);
     uint64_t bits = (uint64_t)key;
     if (st_is_float(dtype)) {
         int is_negative = key < 0;
-        if (key == 0 && !sign_of_zero(sampler, row, rank, &is_negative)) return 0;
+        if (key == 0 && !sign_of_zero(sampler, rank, &is_negative)) return 0;
         const uint64_t magnitude = (key < 0 ? -bits : bits) >> (dtype == ST_F16 ? 13 : dtype == ST_BF16 ? 16 : 0);
         bits = (magnitude & (sign - 1)) | (is_negative ? sign : 0);
     } else if (dtype == ST_U32 || dtype == ST_U64) {
@@ -378,19 +398,19 @@ static int store_element(const st_sampler *sampler, const span *row, int64_t key
     return 1;
 }
 
-static int find_quantile(st_sampler *sampler, const span *row, double q, arena memory, void *to) {
+static int find_quantile(st_sampler *sampler, double q, arena memory, void *to) {
     found_keys found, next;
     uint64_t below, above;
-    if (!search_row(sampler, row, (target){.q = q}, memory, &found)) return 0;
+    if (!search_row(sampler, (target){UNKNOWN_RANK, q}, memory, &found)) return 0;
     const size_t rank = (size_t)sampler->point.below;
     const int interpolates = sampler->point.above != sampler->point.below;
-    if (!interpolates && sampler->result == sampler->spec.dtype) return store_element(sampler, row, found.key, rank, to);
-    if (!store_element(sampler, row, found.key, rank, &below)) return 0;
+    if (!interpolates && sampler->result == sampler->spec.dtype) return store_element(sampler, found.key, rank, to);
+    if (!store_element(sampler, found.key, rank, &below)) return 0;
     above = below;
     if (interpolates) {
         next.key = found.next;
-        if (!found.has_next && !search_row(sampler, row, (target){.is_known = 1, .rank = rank + 1}, memory, &next)) return 0;
-        if (!store_element(sampler, row, next.key, rank + 1, &above)) return 0;
+        if (!found.has_next && !search_row(sampler, (target){.rank = rank + 1}, memory, &next)) return 0;
+        if (!store_element(sampler, next.key, rank + 1, &above)) return 0;
     }
     st_quantile_between(sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
     return 1;
@@ -398,18 +418,18 @@ static int find_quantile(st_sampler *sampler, const span *row, double q, arena m
 
 st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
                                   ptrdiff_t value_stride) {
-    span row = {.elements = elements, .stride = stride, .count = cols, .is_narrow = sampler->size < 4, .is_input = 1};
+    sampler->row = (input_row){elements, stride, cols, sampler->size < 4};
     arena memory = sampler->memory;
-    if (cols <= SHORT_ROW && (row.is_narrow || stride != 1)) {
+    if (cols <= SHORT_ROW && (sampler->row.is_narrow || stride != 1)) {
         char *copy = take(sampler, &memory, cols);
         for (size_t first = 0; first < cols; first += CHUNK)
-            read_chunk(sampler, &row, first, min_size(CHUNK, cols - first), copy + first * sampler->lane_size);
-        row = (span){.elements = copy, .stride = 1, .count = cols, .is_input = 1};
+            read_chunk(sampler, &sampler->row, first, min_size(CHUNK, cols - first), copy + first * sampler->lane_size);
+        sampler->row = (input_row){copy, 1, cols, 0};
     }
     sampler->numbers = cols;
     for (size_t i = 0; i < sampler->spec.count; i++) {
         char *to = (char *)values + (ptrdiff_t)i * value_stride * st_dtype_size(sampler->result);
-        if (find_quantile(sampler, &row, sampler->spec.q[i], memory, to)) continue;
+        if (find_quantile(sampler, sampler->spec.q[i], memory, to)) continue;
         if (sampler->numbers != 0) return ST_SAMPLER_GAVE_UP;
         st_element_store(sampler->result, to, NAN);
     }

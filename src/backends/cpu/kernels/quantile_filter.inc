@@ -67,12 +67,11 @@ INLINE st_range_counts filter(st_dtype type, int copies, const char *elements, s
 /* ---- A few elements ---- */
 
 INLINE int64_t largest_lane(size_t size, vec v) {
-    int64_t largest = INT64_MIN;
-    for (size_t i = 0; i < VECTOR_BYTES / size; i++) {
-        const int64_t lane = size == 4 ? ((vec_i32)v)[i] : v[i];
-        largest = lane > largest ? lane : largest;
-    }
-    return largest;
+    int32_t narrow = INT32_MIN;
+    int64_t wide = INT64_MIN;
+    for (size_t i = 0; i < VECTOR_BYTES / 4; i++) narrow = ((vec_i32)v)[i] > narrow ? ((vec_i32)v)[i] : narrow;
+    for (size_t i = 0; i < VECTOR_BYTES / 8; i++) wide = v[i] > wide ? v[i] : wide;
+    return size == 4 ? narrow : wide;
 }
 
 /* Counts the smaller keys for each key, without a branch on the data. The key of rank r is the largest that has at most r. */
