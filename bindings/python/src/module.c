@@ -169,7 +169,7 @@ static PyMethodDef functions[] = {
     {"band_compact", FAST(st_py_band_compact), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_BAND_COMPACT},
     {"stream_topk", FAST(st_py_stream_topk), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_STREAM_TOPK},
     {"merge", FAST(st_py_merge), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_MERGE},
-    {"quantile", FAST(st_py_quantile), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_QUANTILE},
+    {"quantile", FAST(st_py_quantile), METH_FASTCALL | METH_KEYWORDS, ST_PY_DOC_QUANTILE},
     {"rolling_quantile", FAST(st_py_rolling_quantile), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_ROLLING_QUANTILE},
     {"stream_quantile", FAST(st_py_stream_quantile), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_STREAM_QUANTILE},
     {"trimmed_mean", FAST(st_py_trimmed_mean), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_TRIMMED_MEAN},

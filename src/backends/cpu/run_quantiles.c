@@ -181,7 +181,11 @@ st_status st_cpu_run_quantiles(st_isa isa, const st_quantile_request *request, c
     if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes of scratch; use fewer threads", bytes);
     job.scratch = memory + (64 - (uintptr_t)memory % 64) % 64;
     for (size_t i = 0; i < workers; i++) *(worker_header *)(void *)(job.scratch + i * job.worker_bytes) = (worker_header){.network = NULL};
-    const int is_complete = st_pool_run_stoppable(is_serial ? NULL : services->pool, (int32_t)workers, (int64_t)items, run_item, &job);
+    int is_complete = 1;
+    if (items == 1)
+        run_item(&job, 0, 0);
+    else
+        is_complete = st_pool_run_stoppable(is_serial ? NULL : services->pool, (int32_t)workers, (int64_t)items, run_item, &job);
     st_release(services->host, memory, bytes);
     if (!is_complete || (atomic_load(&job.gave_up) && st_is_stopped())) return st_stopped();
     *is_done = !atomic_load(&job.gave_up) && !(request->nan == ST_QUANTILE_NAN_REFUSED && atomic_load(&job.has_nan));

@@ -11,6 +11,18 @@ PyObject *st_py_call_in(const char *module, const char *function, PyObject *argu
     return result;
 }
 
+PyObject *st_py_forward(const char *module, const char *function, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
+    PyObject *positional = PyTuple_New(count), *words = PyDict_New();
+    int failed = positional == NULL || words == NULL;
+    for (Py_ssize_t i = 0; !failed && i < count; i++) failed = PyTuple_SetItem(positional, i, Py_NewRef(arguments[i])) < 0;
+    for (Py_ssize_t i = 0; !failed && keywords != NULL && i < PyTuple_Size(keywords); i++)
+        failed = PyDict_SetItem(words, PyTuple_GetItem(keywords, i), arguments[count + i]) < 0;
+    PyObject *result = failed ? NULL : st_py_call_in(module, function, positional, words);
+    Py_XDECREF(words);
+    Py_XDECREF(positional);
+    return result;
+}
+
 /* If the current exception is a TypeError and module.predicate(x) is True, clears the exception and returns true. */
 static int was_rejected_as(PyObject *x, const char *module, const char *predicate) {
     PyObject *type, *value, *traceback;
@@ -48,5 +60,5 @@ int st_py_is_tensor(const st_py_state *state, PyObject *object) {
 }
 
 PyObject *st_py_call_for_tensors(const char *function, PyObject *arguments, PyObject *words) {
-    return st_py_call_in("spiraltorch._tensor.selection", function, arguments, words);
+    return st_py_call_in(ST_PY_TENSOR_SELECTION, function, arguments, words);
 }

@@ -8,6 +8,9 @@
 /* Calls module.function(*arguments, **words). words may be NULL. */
 PyObject *st_py_call_in(const char *module, const char *function, PyObject *arguments, PyObject *words);
 
+/* The same with the arguments of a vectorcall. keywords may be NULL. */
+PyObject *st_py_forward(const char *module, const char *function, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords);
+
 /* Call after x was rejected. If the reason was a datetime or timedelta dtype, clears the exception and returns true. */
 int st_py_was_time(PyObject *x);
 
@@ -20,5 +23,6 @@ int st_py_warn_of_lazy(PyObject *x, const char *name);
 /* Tests for a spiraltorch.Tensor; and forwards a selection on one to _tensor/selection.py, with the same arguments. */
 int st_py_is_tensor(const st_py_state *state, PyObject *object);
 PyObject *st_py_call_for_tensors(const char *function, PyObject *arguments, PyObject *words);
+#define ST_PY_TENSOR_SELECTION "spiraltorch._tensor.selection"
 
 #endif

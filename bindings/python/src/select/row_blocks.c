@@ -62,7 +62,7 @@ st_status st_py_visit_blocks(const st_py_rows *rows, st_dtype dtype, const st_py
                                        .first = offsets[ST_PY_ORDINAL] + row * step,
                                        .step = step};
             status = visit_block(block, packed, visit, argument);
-            if (status == ST_OK) status = st_py_go_on(&due);
+            if (status == ST_OK && (walk.dims > 1 || most < along)) status = st_py_go_on(&due); /* one block needs no clock */
         }
     } while (status == ST_OK && st_py_walk_next(&walk, inner, at, offsets));
     free(packed);

@@ -3,6 +3,7 @@
 #include "select/statistics.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
@@ -12,13 +13,17 @@
 
 static const char *const nan_words[] = {"propagate", "omit", "error", NULL}; /* in the order of ST_PY_NAN_PROPAGATES */
 
+/* Releasing the GIL would take a tenth of a call with this few elements. */
+enum { FEW_ELEMENTS = 1024 };
+
 static int run(st_py_state *state, const st_py_job *work, const st_py_rows *rows, char *to) {
-    st_py_context *context = st_py_context_enter_for(state, work->device, st_py_rows_count(rows), rows->cols);
-    st_status status;
+    const int64_t count = st_py_rows_count(rows);
+    const int is_small = (work->device == NULL || strcmp(work->device, "auto") == 0) && count * rows->cols <= FEW_ELEMENTS / work->count;
+    st_py_context *context = is_small ? st_py_context_enter_here(state) : st_py_context_enter_for(state, work->device, count, rows->cols);
     if (context == NULL) return -1;
-    Py_BEGIN_ALLOW_THREADS
-    status = work->compute(st_py_context_engine(context), work, rows, to);
-    Py_END_ALLOW_THREADS
+    PyThreadState *thread = is_small ? NULL : PyEval_SaveThread();
+    const st_status status = work->compute(st_py_context_engine(context), work, rows, to);
+    if (thread != NULL) PyEval_RestoreThread(thread);
     if (status != ST_OK) st_py_raise(state, status);
     return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
 }
@@ -132,24 +137,32 @@ int st_py_read_nan_use(PyObject *given, int32_t *nan) { return st_py_read_word(g
 
 static int is_list(PyObject *given) { return given != NULL && (PyTuple_Check(given) || PyList_Check(given)); }
 
-PyObject *st_py_quantile(PyObject *module, PyObject *arguments, PyObject *words) {
-    static char *names[] = {"x", "q", "dim", "method", "keepdim", "nan", "device", "axis", "keepdims", "weights", "lengths", NULL};
+static int is_given(PyObject *value) { return value != NULL && value != Py_None; }
+
+PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
+    enum { X, Q, DIM, METHOD, KEEPDIM, NAN_USE, DEVICE, AXIS, KEEPDIMS, WEIGHTS, LENGTHS, COUNT };
+    static const st_py_signature signature = {.function = "quantile",
+                                              .positional = 3,
+                                              .required = 2,
+                                              .count = COUNT,
+                                              .names = {ST_PY_NAME_x, ST_PY_NAME_q, ST_PY_NAME_dim, ST_PY_NAME_method, ST_PY_NAME_keepdim,
+                                                        ST_PY_NAME_nan, ST_PY_NAME_device, ST_PY_NAME_axis, ST_PY_NAME_keepdims,
+                                                        ST_PY_NAME_weights, ST_PY_NAME_lengths}};
     st_py_state *state = st_py_state_of(module);
-    PyObject *given, *quantiles, *weights = Py_None, *lengths = Py_None, *method = NULL, *nan = NULL, *device = NULL, *result = NULL;
-    place where = {.keeps = 0};
+    PyObject *values[COUNT], *result = NULL;
+    if (st_py_read_arguments(state, &signature, arguments, count, keywords, values) < 0) return NULL;
+    PyObject *given = values[X];
+    place where = {.dim = values[DIM], .axis = values[AXIS], .keepdim = values[KEEPDIM], .keepdims = values[KEEPDIMS]};
     st_py_array x;
     st_py_job work = {.compute = st_py_compute_quantiles};
     double *q = NULL;
     int64_t lead;
-    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|O$OOOOOOOO:quantile", names, &given, &quantiles, &where.dim, &method, &where.keepdim, &nan,
-                                     &device, &where.axis, &where.keepdims, &weights, &lengths))
+    int is_wider = is_given(values[WEIGHTS]) || is_given(values[LENGTHS]) || is_list(given) || is_list(where.dim) || is_list(where.axis);
+    if (!is_wider && st_py_is_tensor(state, given)) return st_py_forward(ST_PY_TENSOR_SELECTION, "_quantile", arguments, count, keywords);
+    if (read_place(&where) < 0 || st_py_read_method(values[METHOD], &work.method) < 0 ||
+        st_py_read_nan_use(values[NAN_USE], &work.nan) < 0 || st_py_read_device(values[DEVICE], &work.device) < 0)
         return NULL;
-    int is_wider = weights != Py_None || lengths != Py_None || is_list(given) || is_list(where.dim) || is_list(where.axis);
-    if (!is_wider && st_py_is_tensor(state, given)) return st_py_call_for_tensors("_quantile", arguments, words);
-    if (read_place(&where) < 0 || st_py_read_method(method, &work.method) < 0 || st_py_read_nan_use(nan, &work.nan) < 0 ||
-        st_py_read_device(device, &work.device) < 0)
-        return NULL;
-    const int has_q = st_py_read_quantiles(quantiles, &q, &lead) == 0;
+    const int has_q = st_py_read_quantiles(values[Q], &q, &lead) == 0;
     if (has_q && !is_wider && st_py_array_import(state, given, "x", 0, &x) < 0) {
         is_wider = st_py_was_time(given) || st_py_was_masked(given);
     } else if (has_q && !is_wider) {
@@ -161,7 +174,7 @@ PyObject *st_py_quantile(PyObject *module, PyObject *arguments, PyObject *words)
         st_py_array_release(&x);
     }
     free(q);
-    return has_q && is_wider ? st_py_call_in("spiraltorch._select.quantile_nd", "quantile", arguments, words) : result;
+    return has_q && is_wider ? st_py_forward("spiraltorch._select.quantile_nd", "quantile", arguments, count, keywords) : result;
 }
 
 PyObject *st_py_as_numpy(PyObject *module, PyObject *given) {

@@ -5,7 +5,7 @@
 
 #include "common/binding.h"
 
-PyObject *st_py_quantile(PyObject *module, PyObject *arguments, PyObject *words);
+PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords);
 /* Between which ranks of so many elements quantiles lie, for spiraltorch.dask, which finds the elements itself. */
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments);
 /* What any call would rank, as an array of NumPy; it refuses what they refuse. */
