@@ -205,6 +205,7 @@ def main() -> None:
         sys.exit(rerun_without_avx512())
     warnings.simplefilter("ignore", RuntimeWarning)  # NumPy warns about rows of NaN or infinities
     spiraltorch.set_num_threads(1)
+    np.empty(30 << 20, "uint8")  # after freeing this, glibc keeps smaller blocks, so page faults do not depend on the earlier cells
     if given.serve:
         serve()
     else:
