@@ -357,41 +357,6 @@ static void check_find_nan(const struct scene *scene) {
         complain(scene, "find_nan");
 }
 
-/* A kernel that leaves some rows to others does so for NaNs alone. */
-static void check_first(const struct scene *scene) {
-    if (scene->kernels->first == NULL || scene->stride != 1 || scene->count < ST_FIRST_BLOCK) return;
-    size_t expected = 0, nans = 0;
-    for (size_t i = 0; i < scene->count; i++) {
-        if (scene->keys[i] < scene->keys[expected]) expected = i;
-        nans += (size_t)st_bits_are_nan(scene->dtype, scene->bits[i]);
-    }
-    uint64_t key = 0;
-    const size_t found = scene->kernels->first(&scene->order, scene->elements, scene->count, &key);
-    if (found == scene->count ? nans == 0 || scene->order.nan_key == 0
-                              : found != expected || key != scene->keys[expected])
-        complain(scene, "first");
-}
-
-/* The best there can be, twice, and between the two a NaN that comes last: the first of them is the answer, not the NaN's block. */
-static void check_first_before_nan(struct scene *scene) {
-    if (scene->dtype != ST_F32) return;
-    const size_t count = 4 * ST_FIRST_BLOCK;
-    open_scene(scene, count, 1);
-    char *elements = (char *)(uintptr_t)scene->elements;
-    const float plain = 1, plus = INFINITY, minus = -INFINITY, nan = NAN;
-    uint32_t plus_bits, minus_bits;
-    memcpy(&plus_bits, &plus, sizeof plus_bits);
-    memcpy(&minus_bits, &minus, sizeof minus_bits);
-    const float *best = st_key_of(&scene->order, plus_bits) < st_key_of(&scene->order, minus_bits) ? &plus : &minus;
-    for (size_t i = 0; i < count; i++) memcpy(elements + i * sizeof plain, &plain, sizeof plain);
-    const size_t first = ST_FIRST_BLOCK + st_random_below(&rng, ST_FIRST_BLOCK), last = 2 * ST_FIRST_BLOCK + 100;
-    memcpy(elements + first * sizeof plain, best, sizeof plain);
-    memcpy(elements + (last - 1 - st_random_below(&rng, 50)) * sizeof plain, &nan, sizeof plain);
-    memcpy(elements + last * sizeof plain, best, sizeof plain);
-    read_keys(scene);
-    check_first(scene);
-}
-
 static void check_all(const struct scene *scene) {
     if (scene->order.bits < 64) { /* 64-bit keys do not fit narrow entries */
         check_collect(scene, NARROW);
@@ -404,7 +369,6 @@ static void check_all(const struct scene *scene) {
     check_bound(scene);
     check_scattered_keys(scene);
     check_find_nan(scene);
-    check_first(scene);
 }
 
 /* Every length to 300 (with a sanitizer, some), then around multiples of the block of 128; strided reads have no blocks, so fewer do. */
@@ -449,7 +413,6 @@ static void check_isa(st_isa isa) {
                     scene.kernels = &table.of_class[st_cpu_class(scene.order.bits)];
                     check_lengths(&scene);
                     check_blocks(&scene);
-                    check_first_before_nan(&scene);
                 }
 }
 

@@ -175,16 +175,18 @@ static int low_bits_decide(const struct scene *scene, const st_wide *sorted, siz
     return 0;
 }
 
-/* Whether keys of 64 bits lie so close together, in all of the rows, that none of their bits may be lost. */
+/* Whether keys of 64 bits, or integers of 32, lie so close together, in all of the rows, that none of their bits may be lost. */
 static int are_close(const struct scene *scene) {
     const st_lane_rows *rows = &scene->rows;
-    const uint64_t reach = (uint64_t)1 << (61 - column_bits(rows->columns)), first = st_key_of(&scene->order, bits_at(scene, 0));
+    const int bits = column_bits(rows->columns);
+    const uint64_t reach = scene->size == 8 ? (uint64_t)1 << (61 - bits) : ((uint64_t)1 << (31 - bits)) - 1;
+    const uint64_t first = st_key_of(&scene->order, bits_at(scene, 0));
     for (size_t r = 0; r < rows->rows; r++) {
         const uint64_t least = scene->sorted[r][0].key, greatest = scene->sorted[r][rows->columns - 1].key;
         if (greatest > first && greatest - first >= reach) return 0;
         if (least < first && first - least > reach) return 0;
     }
-    return scene->size == 8;
+    return scene->size == 8 || (scene->size == 4 && scene->order.negative_zero == 0);
 }
 
 /*

@@ -16,13 +16,14 @@
 #include "base/memory.h"
 #include "base/pool.h"
 #include "cpu/run.h"
+#include "cpu/run_argmax.h"
 #include "cpu/select.h"
 #include "guard_pages.h"
 #include "random_elements.h"
 #include "rank/reference.h"
 #include "sanitized.h"
 
-enum { MOST_ROWS = 7, MOST_COLS = 6000, MOST_LIST = 10, MOST_THREADS = 4 };
+enum { MOST_ROWS = 7, MOST_COLS = 6000, MOST_LIST = 10, MOST_THREADS = 4, MOST_BYTES = MOST_COLS * 3 * 8 * MOST_ROWS };
 
 static st_guarded input_pages, values_pages, indices_pages, workspace_pages;
 static st_random rng;
@@ -95,11 +96,9 @@ static void choose_choice(struct scene *scene) {
                                 .bottomk = (int32_t)st_random_below(&rng, 3)};
 }
 
-/* Strides of either sign, 0, and overlapping ones; the input is laid out so that exactly the bytes they reach exist. */
-static void choose_input(struct scene *scene) {
-    st_rank_request *request = &scene->request;
+/* Strides of either sign, 0, and overlapping ones. */
+static void choose_strides(st_rank_request *request) {
     static const int64_t col_strides[] = {1, 1, 1, 1, 2, 3, -1, -2, 0};
-    const size_t size = (size_t)st_dtype_size(request->dtype);
     request->col_stride = col_strides[st_random_below(&rng, sizeof col_strides / sizeof col_strides[0])];
     const int64_t packed = request->cols * (request->col_stride < 0 ? -request->col_stride : request->col_stride);
     switch (st_random_below(&rng, 5)) {
@@ -109,6 +108,18 @@ static void choose_input(struct scene *scene) {
         case 3: request->row_stride = 1; break;
         default: request->row_stride = packed; break;
     }
+}
+
+typedef void filler(const struct scene *scene, char *elements, size_t count);
+
+static void fill_plainly(const struct scene *scene, char *elements, size_t count) {
+    st_random_fill(&rng, scene->request.dtype, scene->data, elements, count);
+}
+
+/* The input is laid out so that exactly the bytes that the strides reach exist. */
+static void place_input(struct scene *scene, filler *fill) {
+    const st_rank_request *request = &scene->request;
+    const size_t size = (size_t)st_dtype_size(request->dtype);
     const int64_t row_reach = (request->rows - 1) * request->row_stride,
                   col_reach = (request->cols - 1) * request->col_stride;
     const int64_t lowest = (row_reach < 0 ? row_reach : 0) + (col_reach < 0 ? col_reach : 0);
@@ -117,10 +128,16 @@ static void choose_input(struct scene *scene) {
     scene->data = (st_data)st_random_below(&rng, ST_DATA_COUNT);
     st_guarded_seal(&input_pages, 0);
     char *place = st_guarded_place(&input_pages, bytes, st_random_chance(&rng, 1, 2));
-    st_random_fill(&rng, request->dtype, scene->data, place, bytes / size);
+    fill(scene, place, bytes / size);
     st_guarded_seal(&input_pages, 1); /* an execution that writes to its input ends here */
     scene->buffers = (st_rank_buffers){.struct_size = sizeof scene->buffers, .input = place - lowest * (int64_t)size};
     scene->buffers.row_list_count = request->rows;
+}
+
+static void choose_input(struct scene *scene) {
+    st_rank_request *request = &scene->request;
+    choose_strides(request);
+    place_input(scene, fill_plainly);
     if (st_random_chance(&rng, 1, 4)) {
         scene->buffers.row_list_count = st_random_between(&rng, 0, request->cols > 1000 ? 3 : MOST_LIST);
         for (int i = 0; i < MOST_LIST; i++) scene->row_list[i] = st_random_between(&rng, 0, request->rows - 1);
@@ -192,15 +209,21 @@ static st_status check(struct scene *scene, const st_cpu_table *table) {
     return status;
 }
 
-static void test_random_executions(void **state) {
+/* Skips the test if its instruction set is missing. */
+static st_isa fill_table(void **state, st_cpu_table *table) {
     const st_isa isa = (st_isa)(intptr_t)*state;
-    static struct scene scene;
-    st_cpu_table table;
     if (!(processor.isas & (1u << isa))) {
         print_message("skipped: this CPU, or this build, has no %s\n", st_isa_name(isa));
         skip();
     }
-    st_cpu_kernels_fill(processor.isas & ((2u << isa) - 1), &table);
+    st_cpu_kernels_fill(processor.isas & ((2u << isa) - 1), table);
+    return isa;
+}
+
+static void test_random_executions(void **state) {
+    static struct scene scene;
+    st_cpu_table table;
+    const st_isa isa = fill_table(state, &table);
     scene.isa = isa;
     int splits = 0, errors = 0;
     for (int round = 0; round < 2500 / ST_SLOWER; round++) {
@@ -214,6 +237,88 @@ static void test_random_executions(void **state) {
     }
     assert_true(splits > 50 / ST_SLOWER); /* the paths that the rounds are for were taken */
     assert_true(errors > (ST_SLOWER > 1 ? 0 : 20));
+}
+
+/* A number from 1 to 2^bits, with every magnitude equally likely. */
+static int64_t any_magnitude(uint64_t bits) { return st_random_between(&rng, 1, (int64_t)1 << st_random_below(&rng, bits + 1)); }
+
+/* Overwrites a few elements with other data, so that a lone NaN or extreme value can be anywhere. */
+static void fill_with_outliers(const struct scene *scene, char *elements, size_t count) {
+    const st_dtype dtype = scene->request.dtype;
+    fill_plainly(scene, elements, count);
+    for (uint64_t left = st_random_below(&rng, 4); left > 0; left--) {
+        char *element = elements + st_random_below(&rng, count) * (size_t)st_dtype_size(dtype);
+        st_random_fill(&rng, dtype, (st_data)st_random_below(&rng, ST_DATA_COUNT), element, 1);
+    }
+}
+
+/* Rows of every length up to several spans, and adjacent rows up to several tiles. */
+static void test_argmax(void **state) {
+    static struct scene scene;
+    st_cpu_table table;
+    st_rank_request *request = &scene.request;
+    scene.isa = fill_table(state, &table);
+    for (int round = 0; round < 1200 / ST_SLOWER; round++) {
+        choose_request(&scene);
+        choose_choice(&scene);
+        scene.choice.mk = ST_MK_WARP;
+        request->kind = st_random_chance(&rng, 1, 2) ? ST_TOPK : ST_BOTTOMK;
+        request->k = scene.width = 1;
+        request->cols = round % 32 == 0 ? st_random_between(&rng, 1, 70000 / st_dtype_size(request->dtype)) : any_magnitude(11);
+        const int64_t most_rows = 4096 / request->cols + 1, rows = any_magnitude(12);
+        request->rows = rows < most_rows ? rows : most_rows;
+        choose_strides(request);
+        if (st_random_chance(&rng, 1, 3)) {
+            request->row_stride = 1;
+            const int64_t strides[] = {request->rows, request->rows, -request->rows, request->rows + 1};
+            request->col_stride = strides[st_random_below(&rng, 4)];
+        }
+        assert_true(st_cpu_uses_argmax(request, &scene.choice));
+        place_input(&scene, fill_with_outliers);
+        place_outputs(&scene);
+        check(&scene, &table);
+    }
+}
+
+/*
+ * Clusters of elements that differ only in some low bits. If the clusters are far apart, 64-bit keys tie once they are packed with their
+ * indices.
+ */
+static void fill_with_clusters(const struct scene *scene, char *elements, size_t count) {
+    const size_t size = (size_t)st_dtype_size(scene->request.dtype), clusters = (size_t)any_magnitude(8);
+    const uint64_t noise = (uint64_t)any_magnitude(16);
+    fill_with_outliers(scene, elements, count);
+    if (size < 8) return;
+    for (size_t i = count; i-- > 0;) {
+        uint64_t bits;
+        memcpy(&bits, elements + st_random_below(&rng, clusters < count ? clusters : count) * size, size);
+        bits ^= st_random_below(&rng, noise);
+        memcpy(elements + i * size, &bits, size);
+    }
+}
+
+/* Windows that are a large part of the row, so that most of the work is sorting. Half of them have 64-bit elements. */
+static void test_large_windows(void **state) {
+    static const st_dtype wide[] = {ST_F64, ST_I64, ST_U64};
+    static struct scene scene;
+    st_cpu_table table;
+    st_rank_request *request = &scene.request;
+    scene.isa = fill_table(state, &table);
+    for (int round = 0; round < 800 / ST_SLOWER; round++) {
+        choose_request(&scene);
+        choose_choice(&scene);
+        if (st_random_chance(&rng, 1, 2)) request->dtype = wide[st_random_below(&rng, 3)];
+        if (scene.choice.mk == ST_MK_BITONIC) scene.choice.mk = ST_MK_WARP; /* it sorts by itself */
+        request->rows = 1;
+        request->cols = st_random_between(&rng, 10, st_random_chance(&rng, 1, 3) ? 300 : 3000);
+        request->hi = request->k = st_random_chance(&rng, 1, 4) ? request->cols : st_random_between(&rng, 5, request->cols);
+        request->lo = st_random_between(&rng, 0, request->hi - 1);
+        scene.width = request->kind == ST_WINDOW ? request->hi - request->lo : request->k;
+        choose_strides(request);
+        place_input(&scene, st_random_chance(&rng, 1, 2) ? fill_with_clusters : fill_with_outliers);
+        place_outputs(&scene);
+        check(&scene, &table);
+    }
 }
 
 static void test_no_work_touches_nothing(void **state) {
@@ -277,7 +382,7 @@ static int set_up(void **state) {
     expected_values = malloc(output);
     expected_indices = malloc(output);
     if (expected_values == NULL || expected_indices == NULL) return -1;
-    if (st_guarded_open(&input_pages, (size_t)MOST_COLS * 3 * 8 * MOST_ROWS) != 0) return -1;
+    if (st_guarded_open(&input_pages, MOST_BYTES) != 0) return -1;
     if (st_guarded_open(&values_pages, output) != 0 || st_guarded_open(&indices_pages, output) != 0) return -1;
     return st_guarded_open(&workspace_pages, (size_t)12 << 20);
 }
@@ -294,7 +399,10 @@ static int tear_down(void **state) {
     return 0;
 }
 
-#define ISA_TEST(label, isa) {label, test_random_executions, NULL, NULL, (void *)(intptr_t)(isa)}
+#define ONE_TEST(label, test, isa) {label, test, NULL, NULL, (void *)(intptr_t)(isa)}
+#define ISA_TEST(label, isa)                                                                   \
+    ONE_TEST(label, test_random_executions, isa), ONE_TEST(label " argmax", test_argmax, isa), \
+        ONE_TEST(label " large windows", test_large_windows, isa)
 
 int main(void) {
     const struct CMUnitTest tests[] = {ISA_TEST("portable", ST_ISA_PORTABLE),

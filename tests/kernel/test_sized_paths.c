@@ -106,7 +106,7 @@ static void skip_where_slow(void) {
 static void test_few_rows(void **state) {
     (void)state;
     for (int64_t rows = 1; rows <= 19; rows++) {
-        check(request_of(ST_TOPK, rows, 200, 1), &bitonic, "bitonic", ST_DATA_NORMAL, NULL);
+        check(request_of(ST_TOPK, rows, 200, 1), &bitonic, "argmax", ST_DATA_NORMAL, NULL);
         check(request_of(ST_BOTTOMK, rows, 300, 9), &bitonic, "bitonic", ST_DATA_FEW, NULL);
         check(of_type(ST_U8, request_of(ST_MIDK, rows, 372, 1)), &bitonic, "bitonic", ST_DATA_NORMAL, NULL);
         check(of_type(ST_I64, request_of(ST_MIDK, rows, 100, 3)), &bitonic, "bitonic", ST_DATA_NORMAL, NULL);
@@ -119,9 +119,10 @@ static void test_rows_that_differ_in_the_last_bits(void **state) {
     static const st_dtype dtypes[] = {ST_F32, ST_F64, ST_I64, ST_U64};
     for (size_t d = 0; d < sizeof dtypes / sizeof dtypes[0]; d++)
         for (int64_t k = 1; k <= 64; k *= 4) {
-            check(of_type(dtypes[d], request_of(ST_BOTTOMK, 200, 128, k)), &bitonic, "bitonic", ST_DATA_NARROW, NULL);
-            check(of_type(dtypes[d], request_of(ST_TOPK, 77, 100, k)), &bitonic, "bitonic", ST_DATA_NARROW, NULL);
-            check(of_type(dtypes[d], request_of(ST_TOPK, 77, 512, k)), &bitonic, "bitonic", ST_DATA_NARROW, NULL);
+            const char *kernel = k == 1 ? "argmax" : "bitonic";
+            check(of_type(dtypes[d], request_of(ST_BOTTOMK, 200, 128, k)), &bitonic, kernel, ST_DATA_NARROW, NULL);
+            check(of_type(dtypes[d], request_of(ST_TOPK, 77, 100, k)), &bitonic, kernel, ST_DATA_NARROW, NULL);
+            check(of_type(dtypes[d], request_of(ST_TOPK, 77, 512, k)), &bitonic, kernel, ST_DATA_NARROW, NULL);
             check(of_type(dtypes[d], request_of(ST_MIDK, 77, 301, k)), &bitonic, "bitonic", ST_DATA_NARROW, NULL);
         }
 }
@@ -179,7 +180,7 @@ static void test_first_of_a_long_row(void **state) {
             for (int32_t rule = ST_NAN_GREATEST; rule <= ST_NAN_LAST; rule++) {
                 st_rank_request request = request_of(data % 2 ? ST_TOPK : ST_BOTTOMK, 3, cols[i], 1);
                 request.nan_rule = rule;
-                check(request, &lanes, "lanes", (st_data)data, NULL);
+                check(request, &lanes, "argmax", (st_data)data, NULL);
             }
 }
 

@@ -11,6 +11,7 @@
 #include "cpu/kernels.h"
 #include "cpu/model.h"
 #include "cpu/run.h"
+#include "cpu/run_argmax.h"
 #include "cpu/run_quantiles.h"
 #include "cpu/select.h"
 #include "device/caps.h"
@@ -53,7 +54,8 @@ static void cpu_describe(void *self, const st_rank_request *request, const st_ch
         st_transform_describe(request, choice, isa, name);
         return;
     }
-    snprintf(name, 64, "cpu/%s/%s%s", st_isa_name(isa), st_cpu_family_name(st_cpu_family_of(choice)),
+    const char *kernel = st_cpu_uses_argmax(request, choice) ? "argmax" : st_cpu_family_name(st_cpu_family_of(choice));
+    snprintf(name, 64, "cpu/%s/%s%s", st_isa_name(isa), kernel,
              st_cpu_pieces(request, choice) > 1 || st_cpu_searches_by_keys(request, choice) ? "-split" : "");
 }
 

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * families.inc - the kernel families, once per entry type. The includer defines ENTRY, NAME(function), OPERATION(operation)
- * (the entry room's function), SELECT, SORT and SORT_FIRST (the kernel table's where it has one; the last is told how many
- * more entries there is room for), COLLECT and LISTED (kernels of the table), ENTRY_OF(key, index), ENTRY_KEY(entry),
+ * (the entry room's function), SELECT and SORT_FIRST (as in entry_sort.h), COLLECT and LISTED (kernels of the table), ENTRY_KEY(entry),
  * ENTRY_INDEX(entry, mask) and LAST_ENTRY (no entry comes after it).
  *
  * Every family visits a row so that an element seen later has a later index in the order in force: forwards, or backwards
@@ -41,7 +40,7 @@ static size_t NAME(filter)(const st_cpu_row *row, size_t hi, uint64_t high, size
         if (done + count == row->length) break;
         uint64_t last = high;
         if (held > most) {
-            SELECT(row->kernels, entries, held, hi);
+            SELECT(row, entries, held, hi);
             held = hi;
             last = ENTRY_KEY(entries[hi - 1]);
         } else if (held < hi || held - found >= hi) {
@@ -77,7 +76,7 @@ static size_t NAME(blocks)(const st_cpu_row *row, size_t hi, size_t block, size_
                                                      some < listed - from ? some : listed - from, row->first, row->mask, high,
                                                      entries + held);
         if (held <= most) continue;
-        SELECT(row->kernels, entries, held, hi);
+        SELECT(row, entries, held, hi);
         held = hi;
         const uint64_t last = ENTRY_KEY(entries[hi - 1]);
         if (last == 0) break;
@@ -219,14 +218,14 @@ static size_t NAME(radix)(const st_cpu_row *row, size_t lo, size_t hi, ENTRY *en
 
 /* narrow_keep, wide_keep: select.h's st_cpu_keep. */
 static void NAME(keep)(const st_cpu_row *row, ENTRY *entries, size_t count, size_t keep) {
-    SELECT(row->kernels, entries, count, keep);
+    SELECT(row, entries, count, keep);
 }
 
 /* narrow_columns, wide_columns: select.h's st_cpu_columns. */
 static uint64_t *NAME(columns)(const st_cpu_row *row, ENTRY *entries, size_t count, int unsorted) {
     const uint64_t mask = row->mask;
     uint64_t *columns = (uint64_t *)(void *)entries;
-    if (!unsorted && !row->ascending) SORT(row->kernels, entries, count);
+    if (!unsorted && !row->ascending) SORT_FIRST(row, entries, count, count, 0);
     for (size_t i = 0; i < count; i++) columns[i] = ENTRY_INDEX(entries[i], mask);
     if (unsorted)
         row->kernels->sort_narrow(columns, count);
@@ -247,14 +246,9 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
     ENTRY *entries = scratch;
     uint64_t *words = (uint64_t *)(void *)((char *)scratch + layout->words_at);
     size_t count, skipped = 0;
-    if (selection->by_first) {
-        uint64_t key;
-        const size_t at = row->kernels->first(&row->order, row->elements, row->length, &key);
-        if (at < row->length) {
-            entries[0] = ENTRY_OF(key, row->first + at);
-            *window = entries;
-            return 1;
-        }
+    if (selection->by_argmax) {
+        *window = entries;
+        return NAME(collect)(row, best_column(row), 1, 0, row->order.mask, entries);
     }
     switch (shape->family) {
         case ST_CPU_LANES:
@@ -281,11 +275,11 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
     if (hi > count) hi = count;
     if (lo > hi) lo = hi;
     if (row->ascending && lo == 0) {
-        SORT_FIRST(row->kernels, entries, count, hi, layout->entries - count);
+        SORT_FIRST(row, entries, count, hi, layout->entries + layout->spare - count);
     } else {
-        SELECT(row->kernels, entries, count, hi);
-        SELECT(row->kernels, entries, hi, lo);
-        if (row->ascending) SORT_FIRST(row->kernels, entries + lo, hi - lo, hi - lo, layout->entries - hi);
+        SELECT(row, entries, count, hi);
+        SELECT(row, entries, hi, lo);
+        if (row->ascending) SORT_FIRST(row, entries + lo, hi - lo, hi - lo, layout->entries + layout->spare - hi);
     }
     *window = entries + lo;
     return hi - lo;
@@ -297,9 +291,7 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
 #undef COLLECT
 #undef LISTED
 #undef SELECT
-#undef SORT
 #undef SORT_FIRST
-#undef ENTRY_OF
 #undef ENTRY_KEY
 #undef ENTRY_INDEX
 #undef LAST_ENTRY

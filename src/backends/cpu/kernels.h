@@ -57,12 +57,6 @@ static inline size_t st_cpu_sampled(size_t first, size_t width) {
     return first + (size_t)((mixed >> 32) * width >> 32);
 }
 
-/*
- * Least columns of a row for `first`. AVX-512's compares so many with each other before it looks where they are, and four times as
- * many from ST_FIRST_LONG_ROW on.
- */
-enum { ST_FIRST_BLOCK = 256, ST_FIRST_LONG_ROW = 1 << 14 };
-
 typedef struct st_cpu_kernels {
     st_isa isa;
     /* Appends to out, in order, the entries with a key in [low, high]; out has room for count. Returns how many. */
@@ -111,11 +105,6 @@ typedef struct st_cpu_kernels {
     size_t (*promising_blocks)(const st_order *order, const void *elements, size_t block, size_t blocks, size_t hi,
                                uint64_t *high, uint32_t *list, uint64_t *room);
     int lists_fast; /* whether going through its blocks costs little beside reading */
-    /*
-     * The position of the first element of the least key, which is *key; count (and any *key) where it is best found
-     * otherwise. count is from ST_FIRST_BLOCK to INT32_MAX. NULL where there is none such.
-     */
-    size_t (*first)(const st_order *order, const void *elements, size_t count, uint64_t *key);
     /* The position of the first NaN; count where there is none. */
     size_t (*find_nan)(const st_order *order, const void *elements, ptrdiff_t stride, size_t count);
     /*

@@ -11,6 +11,7 @@
 #include "cpu/cpu_backend.h"
 #include "cpu/cpu_fft_model.h"
 #include "cpu/run.h"
+#include "cpu/run_argmax.h"
 #include "cpu/select.h"
 #include "rank/window.h"
 
@@ -52,9 +53,10 @@ struct costs {
     double insert, sift; /* into a heap: once, and for each of its levels */
 };
 
-/* Candidates of 64-bit types are pairs, which no vector code sorts or selects one row at a time. */
+/* Candidates of 64-bit types are pairs, which are packed into single words to be sorted or selected. */
 static struct costs costs_of(const st_rank_request *request, double lanes) {
-    if (st_dtype_size(request->dtype) == 8) return (struct costs){2.8, 2.8, 6, 4, 0.6, 8, 2.5};
+    if (st_dtype_size(request->dtype) == 8)
+        return lanes >= 8 ? (struct costs){0.7, 0.5, 3, 4, 0.9, 8, 2.5} : (struct costs){1.6, 1.5, 6, 4, 2, 8, 2.5};
     if (lanes >= 16) return (struct costs){0.22, 0.16, 0.6, 2.2, st_dtype_size(request->dtype) == 4 ? 0.2 : 1, 8, 2.5};
     if (lanes >= 8) return (struct costs){0.33, 0.26, 0.8, 2.2, 0.8, 8, 2.5};
     return (struct costs){1.1, 1.1, 3, 4, 2, 8, 2.5};
@@ -76,17 +78,15 @@ static double take_ns(struct costs costs, double found, double n) {
 
 /*
  * Short rows in lanes: `together` of them take as long as one, so that the last may leave lanes idle, or, of up to 32 bits, are ranked
- * one by one, each in some four times as long as in a lane. The best element alone is looked for in one row after the other. Lanes of 64
+ * one by one, each in some four times as long as in a lane. Lanes of 64
  * bits are half as many; AVX2 has no minimum of them but that of doubles, which it has as fast.
  */
 static double in_lanes_ns(const st_rank_request *request, double n, double hi, double lanes) {
     const int wide = st_dtype_size(request->dtype) == 8;
     const double together = (lanes >= 16 ? 16 : 8) / (wide ? 2 : 1), rows = (double)request->rows;
-    const int by_row = hi < 2 && !wide && (lanes < 16 || st_dtype_size(request->dtype) == 4);
-    const double first = wide ? 0.27 : by_row && lanes >= 16 ? 0.05 : 0.16, some = wide ? 0.35 : 0.12, level = wide ? 0.03 : 0.017;
-    const double depth = log2_of(hi < 8 ? 8 : hi);
-    const double each = hi < 2 ? first : some + level * depth * depth, slower = lanes >= 16 ? 1 : wide ? 1.2 : 1.6;
-    const double last = by_row ? 0 : fmod(rows, together), as_many = wide ? together : fmin(4 * last, together);
+    const double some = wide ? 0.35 : 0.12, level = wide ? 0.03 : 0.017, depth = log2_of(hi < 8 ? 8 : hi);
+    const double each = some + level * depth * depth, slower = lanes >= 16 ? 1 : wide ? 1.2 : 1.6;
+    const double last = fmod(rows, together), as_many = wide ? together : fmin(4 * last, together);
     return (8 + n * each * slower) * (last > 0 ? rows - last + as_many : rows) / rows;
 }
 
@@ -118,6 +118,8 @@ static double row_ns(const st_rank_request *request, const st_choice *choice, do
     const double scan = n * (double)st_dtype_size(request->dtype) * read_ns(request, caps);
     const double passing = hi >= n ? n : hi * (1 + log(n / hi)); /* elements that beat a running bound, on random data */
     const double writing = window.lo == 0 ? 0.4 * width : PARTED_NS + 1.2 * width, first = n < FIRST ? n : FIRST;
+    /* Rows with lengths take the argmax kernel only in the lanes family, which therefore wins the tie. */
+    if (st_cpu_uses_argmax(request, choice)) return scan + (st_cpu_family_of(choice) == ST_CPU_LANES ? 3 : 4);
     switch (st_cpu_family_of(choice)) {
         case ST_CPU_HEAP: {
             const double insert = costs.insert + costs.sift * log2_of(hi), seen = n < choice->ctile ? n : choice->ctile;
@@ -169,6 +171,11 @@ static struct search_costs search_costs_of(const st_rank_request *request, doubl
     return st_dtype_size(request->dtype) == 8 ? (struct search_costs){40000, 1.1, 6} : (struct search_costs){7000, 0.3, 6};
 }
 
+/* The number of parts that threads can share without splitting a row. */
+static int64_t row_blocks(const st_rank_request *request, const st_choice *choice) {
+    return st_cpu_uses_argmax(request, choice) ? (request->rows - 1) / st_cpu_argmax_block(request) + 1 : request->rows;
+}
+
 double st_cpu_estimate(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
     if (request->kind == ST_FFT) return st_transform_estimate(request, choice, caps);
     const double rows = (double)request->rows, n = (double)request->cols,
@@ -186,10 +193,11 @@ double st_cpu_estimate(const st_rank_request *request, const st_choice *choice, 
     }
     if (pieces > 1) {
         const double piece_hi = hi < n / pieces ? hi : n / pieces;
-        return 200 + rows * (SHARE_NS + row_ns(request, choice, n / pieces, piece_hi, caps) * pieces / at_once +
-                             sort_ns(costs_of(request, caps->lanes), piece_hi * pieces));
+        const double each = row_ns(request, choice, n / pieces, piece_hi, caps) * pieces / at_once;
+        const double merge = sort_ns(costs_of(request, caps->lanes), piece_hi * pieces);
+        return 200 + (double)row_blocks(request, choice) * SHARE_NS + rows * (each + merge);
     }
-    const double rows_at_once = rows < threads ? rows : threads;
+    const double rows_at_once = fmin((double)row_blocks(request, choice), threads);
     return 200 + (rows_at_once > 1 ? SHARE_NS : 0) + rows * row_ns(request, choice, n, hi, caps) / rows_at_once;
 }
 
@@ -246,7 +254,8 @@ void st_cpu_fallback(const st_rank_request *request, const st_device_caps *caps,
         for (int split = 0; split < 2; split++) {
             choice.use_2ce = split;
             choice.wg = split ? request->threads : 1;
-            if (split && (request->threads < 2 || request->rows >= request->threads) && !st_cpu_searches_by_keys(request, &choice)) break;
+            const int is_shared = request->threads < 2 || row_blocks(request, &choice) >= request->threads;
+            if (split && is_shared && !st_cpu_searches_by_keys(request, &choice)) break;
             const double ns = st_cpu_estimate(request, &choice, caps);
             if (split && !best->use_2ce && ns > least - SPLIT_NS) continue;
             if (ns >= least) continue;

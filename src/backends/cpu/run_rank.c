@@ -6,8 +6,10 @@
 #include "base/cancellation.h"
 #include "base/fail.h"
 #include "base/pool.h"
+#include "cpu/entry_sort.h"
 #include "cpu/output.h"
 #include "cpu/run.h"
+#include "cpu/run_argmax.h"
 #include "cpu/run_room.h"
 #include "cpu/select.h"
 #include "cpu/split.h"
@@ -149,7 +151,7 @@ static st_cpu_selection prepare_row(const struct job *job, int64_t position, st_
 static void write_entries(const struct job *job, int64_t position, const st_cpu_row *row, void *entries, size_t at, size_t count) {
     const int unsorted = job->request->order == ST_UNSORTED, by_columns = unsorted || row->mask != 0 || row->wide;
     const uint64_t *columns = by_columns ? st_cpu_columns(row, entries, count, unsorted) : NULL;
-    if (!by_columns && !row->ascending) row->kernels->sort_narrow(entries, count);
+    if (!by_columns && !row->ascending) st_entry_sorter_of(row)->sort_narrow(row, entries, count, count, 0);
     for (size_t done = 0, some; done < count; done += some) {
         if (done > 0 && st_is_stopped()) return;
         some = count - done < ST_MANY_ENTRIES ? count - done : ST_MANY_ENTRIES;
@@ -175,11 +177,11 @@ static void rank_row(const struct job *job, int64_t position, const st_cpu_row *
 
 /*
  * How many rows are worth ranking in lanes. Fewer are ranked sooner one by one, as most lanes would be idle. Windows in the middle need more
- * rows, since lanes keep half of a row sorted for them. Where the best 32-bit element alone is wanted, the kernel goes row by row anyway.
+ * rows, since lanes keep half of a row sorted for them.
  */
 static int64_t least_together(const struct job *job, st_window window) {
     const int64_t lanes = (int64_t)job->kernels->lanes;
-    if (job->size == 8 || (job->size == 4 && window.hi == 1)) return 1;
+    if (job->size == 8) return 1;
     return 1 + lanes / (window.lo > 0 ? 2 : 4);
 }
 
@@ -497,6 +499,9 @@ static st_status run(const st_cpu_table *table, const st_rank_request *request, 
     job.size = job.near_order.bits / 8;
     job.index_size = request->index_dtype == ST_I32 ? sizeof(int32_t) : sizeof(int64_t);
     if (job.width == 0 || buffers->row_list_count == 0) return ST_OK;
+    const int by_argmax = buffers->lengths == NULL && buffers->row_list == NULL && groups == NULL && st_cpu_uses_argmax(request, choice);
+    if (by_argmax && request->nan_rule != ST_NAN_ERROR)
+        return st_cpu_run_argmax(job.kernels->isa, request, choice, buffers, services->pool);
     if (buffers->row_list_count == 1 && groups == NULL && request->nan_rule != ST_NAN_ERROR && !st_two_passes(request, choice)) {
         job.room.wide = st_cpu_is_wide(request);
         job.room.hi = st_window_kept(whole, cols);
@@ -510,6 +515,7 @@ static st_status run(const st_cpu_table *table, const st_rank_request *request, 
     if (request->nan_rule == ST_NAN_ERROR) {
         const st_status status = refuse_nan(&job, services->pool, workers);
         if (status != ST_OK) return status;
+        if (by_argmax) return st_cpu_run_argmax(job.kernels->isa, request, choice, buffers, services->pool);
     }
     if (!job.room.splits && job.together == NULL && buffers->lengths == NULL && groups == NULL)
         job.selection = prepare_row(&job, 0, &job.row);

@@ -4,6 +4,7 @@
 
 #include "base/checked.h"
 #include "cpu/run.h"
+#include "cpu/run_argmax.h"
 #include "device/normalise.h"
 #include "rank/window.h"
 
@@ -101,5 +102,7 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
 }
 
 size_t st_cpu_run_bytes(const st_rank_request *request, const st_choice *choice) {
-    return st_cpu_room_of(request, choice).bytes;
+    const size_t bytes = st_cpu_room_of(request, choice).bytes; /* rows with lengths need these, whatever the kernel */
+    const size_t argmax_bytes = st_cpu_uses_argmax(request, choice) ? st_cpu_argmax_bytes(request, choice) : 0;
+    return bytes > argmax_bytes ? bytes : argmax_bytes;
 }

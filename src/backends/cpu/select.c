@@ -20,6 +20,8 @@
 
 #include "base/cancellation.h"
 #include "base/checked.h"
+#include "cpu/argmax.h"
+#include "cpu/entry_sort.h"
 
 /*
  * Columns of the first block that the filter collects from. The block is short, since its bound may be loose, or be the key of most of the
@@ -102,8 +104,11 @@ static size_t power_of_two(size_t least) {
     return power;
 }
 
+/* Narrow entries sort faster with as many spare ones. These are provided from MIN_SPARED ranks on, and take 8 MiB at most. */
+enum { MIN_SPARED = 128, MAX_SPARE = 1 << 20 };
+
 static st_cpu_layout layout_of(const st_cpu_shape *shape, int wide, size_t length, size_t hi) {
-    st_cpu_layout layout = {0, 0, 0, SIZE_MAX};
+    st_cpu_layout layout = {.bytes = SIZE_MAX};
     size_t buffer;
     switch (shape->family) {
         case ST_CPU_LANES:
@@ -125,8 +130,9 @@ static st_cpu_layout layout_of(const st_cpu_shape *shape, int wide, size_t lengt
             layout.entries = length;
             break;
     }
+    layout.spare = wide || hi < MIN_SPARED ? 0 : layout.entries < MAX_SPARE ? layout.entries : MAX_SPARE;
     size_t word_bytes, bytes;
-    if (!st_multiply_size(layout.entries, st_cpu_entry_size(wide), &layout.words_at) ||
+    if (!st_add_size(layout.entries, layout.spare, &buffer) || !st_multiply_size(buffer, st_cpu_entry_size(wide), &layout.words_at) ||
         !st_multiply_size(layout.words, sizeof(uint64_t), &word_bytes) || !st_add_size(layout.words_at, word_bytes, &bytes))
         return layout;
     layout.bytes = bytes;
@@ -165,12 +171,12 @@ static size_t first_block(const st_cpu_row *row, size_t hi, int bounded) {
     return row->wide && hi <= 16 ? FIRST_BLOCK / 8 : FIRST_BLOCK;
 }
 
-/* Sorts the first of entries that `beyond` more may follow. */
-static void sort_first(const st_cpu_kernels *kernels, st_narrow *entries, size_t count, size_t k, size_t beyond) {
-    if (kernels->sort_first_apart_narrow != NULL && beyond >= count)
-        kernels->sort_first_apart_narrow(entries, count, k, entries + count, kernels->by_buckets);
-    else
-        kernels->sort_first_narrow(entries, count, k);
+/* The column of the row's first element in its order. */
+static size_t best_column(const st_cpu_row *row) {
+    int64_t column = 0;
+    st_argmax(row->kernels->isa, &(st_argmax_rows){.order = &row->order, .elements = row->elements, .col_stride = row->stride, .rows = 1,
+                                                   .columns = row->length, .indices = &column, .index_size = sizeof column});
+    return (size_t)column;
 }
 
 /*
@@ -223,12 +229,10 @@ static uint64_t sampled_bound(const st_cpu_row *row, const st_cpu_selection *sel
 #define ENTRY st_narrow
 #define NAME(function) narrow_##function
 #define OPERATION(operation) st_narrow_##operation
-#define SELECT(kernels, entries, count, k) (kernels)->select_narrow(entries, count, k)
-#define SORT(kernels, entries, count) (kernels)->sort_narrow(entries, count)
-#define SORT_FIRST sort_first
+#define SELECT(row, entries, count, k) (row)->kernels->select_narrow(entries, count, k)
+#define SORT_FIRST(row, entries, count, k, spare) st_entry_sorter_of(row)->sort_narrow(row, entries, count, k, spare)
 #define COLLECT collect_narrow
 #define LISTED listed_narrow
-#define ENTRY_OF(key, index) ((key) << 32 | (uint32_t)(index))
 #define ENTRY_KEY(entry) ((entry) >> 32)
 #define ENTRY_INDEX(entry, mask) (((entry) ^ (mask)) & UINT32_MAX)
 #define LAST_ENTRY UINT64_MAX
@@ -237,12 +241,10 @@ static uint64_t sampled_bound(const st_cpu_row *row, const st_cpu_selection *sel
 #define ENTRY st_wide
 #define NAME(function) wide_##function
 #define OPERATION(operation) st_wide_##operation
-#define SELECT(kernels, entries, count, k) ((void)(kernels), st_wide_select(entries, count, k))
-#define SORT(kernels, entries, count) st_wide_sort(entries, count)
-#define SORT_FIRST(kernels, entries, count, k, beyond) ((void)(kernels), (void)(beyond), st_wide_sort_first(entries, count, k))
+#define SELECT(row, entries, count, k) st_entry_sorter_of(row)->select_wide(row, entries, count, k)
+#define SORT_FIRST(row, entries, count, k, spare) st_entry_sorter_of(row)->sort_wide(row, entries, count, k)
 #define COLLECT collect_wide
 #define LISTED listed_wide
-#define ENTRY_OF(key, index) ((st_wide){key, index})
 #define ENTRY_KEY(entry) ((entry).key)
 #define ENTRY_INDEX(entry, mask) ((entry).index ^ (mask))
 #define LAST_ENTRY ((st_wide){UINT64_MAX, UINT64_MAX})
@@ -274,8 +276,8 @@ st_cpu_selection st_cpu_prepare(const st_cpu_row *row, const st_cpu_shape *shape
     st_cpu_selection selection = {
         .shape = *shape, .lo = lo, .hi = hi, .layout = layout_of(shape, row->wide, row->length, hi)};
     if (shape->family != ST_CPU_LANES) return selection;
-    selection.by_first = hi == 1 && row->kernels->first != NULL && row->stride == 1 && row->mask == 0 &&
-                         row->length >= ST_FIRST_BLOCK && row->length <= INT32_MAX;
+    selection.by_argmax = hi == 1 && row->mask == 0;
+    if (selection.by_argmax) return selection;
     if (row->stride == 1) selection.columns = block_of(row->length, hi, row->order.bits, shape->block, row->kernels->lists_fast);
     if (selection.columns == 0) selection.sample = sample_of(row->length, hi, selection.layout.words);
     selection.picks = st_cpu_picks(row->length, lo, hi);

@@ -49,6 +49,7 @@ st_cpu_shape st_cpu_shape_of(const st_choice *choice);
 /* A row's scratch: entries first, then 64-bit words (least keys, digit counts). */
 typedef struct st_cpu_layout {
     size_t entries;  /* how many */
+    size_t spare;    /* entries after them, for sorting */
     size_t words_at; /* in bytes */
     size_t words;
     size_t bytes; /* SIZE_MAX where it overflows */
@@ -64,7 +65,7 @@ typedef struct st_cpu_selection {
     st_cpu_shape shape;
     size_t lo, hi;
     st_cpu_layout layout;
-    int by_first;   /* one element, which kernels.h's `first` finds */
+    int by_argmax;  /* whether argmax.h's kernel finds the one element */
     size_t columns; /* of the blocks that give the first bound; 0: the sample gives it */
     st_cpu_sample sample;
     size_t picks; /* st_cpu_picks */

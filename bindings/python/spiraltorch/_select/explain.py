@@ -40,7 +40,7 @@ def explanation(x: Any, k: int, dim: int | None, largest: bool, sorted: bool, na
     if found["device"] == "cpu" and 0 < facts["rows"] * facts["cols"] <= _FEW:
         found["advice"] = [_SAY_FEW]
     else:
-        found["advice"] = [*_say_layout(x, dim, found["device"], facts), *_say_options(found, facts, sorted, nan, lengths)]
+        found["advice"] = [*_say_layout(x, dim, found, facts), *_say_options(found, facts, sorted, nan, lengths)]
     if found["predicted_ns"] < _VIEW_NS and hasattr(type(x), "to_numpy") and type(getattr(x, "dtype", None)).__module__.startswith("numpy"):
         found["advice"].append("Accessing the memory of x takes longer than ranking it. For several calls, give x.to_numpy().")
     whole |= {name: facts[name] for name in ("rows", "copy_ns", "read_ns")} | {name: found[name] for name in ("predicted_ns", "advice")}
@@ -93,7 +93,7 @@ def _say_stride(device: str, facts: dict[str, Any]) -> str:
             f"{_time(facts['copy_ns'])} of the predicted time.")
 
 
-def _say_layout(x: Any, dim: int | None, device: str, facts: dict[str, Any]) -> Iterator[str]:
+def _say_layout(x: Any, dim: int | None, found: dict[str, Any], facts: dict[str, Any]) -> Iterator[str]:
     """Describe the cost of the axis and strides, and suggest the copy that avoids it."""
     causes = []
     dims = len(getattr(x, "shape", (0,)))
@@ -101,10 +101,11 @@ def _say_layout(x: Any, dim: int | None, device: str, facts: dict[str, Any]) -> 
     if facts.get("is_copied"):
         causes.append("x is flattened in C order, but is not contiguous: each call copies it first." if dim is None else
                       "The elements of x are not aligned, as in a field of a record: each call copies them first.")
-    if facts["cols"] > 1 and facts["rows"] > 0 and facts["stride"] != facts["size"]:
+    takes_any_stride = "/argmax" in found["kernel"]
+    if facts["cols"] > 1 and facts["rows"] > 0 and facts["stride"] != facts["size"] and not takes_any_stride:
         why = "as x is a view with steps, or with its axes swapped" if is_last else f"as dim {dim} is not the last"
         how = "backwards" if facts["stride"] == -facts["size"] else f"{abs(facts['stride'])} bytes apart"
-        causes.append(f"The elements of a row lie {how}, {why}. {_say_stride(device, facts)}")
+        causes.append(f"The elements of a row lie {how}, {why}. {_say_stride(found['device'], facts)}")
     if facts["rows_in_call"] < facts["rows"] and facts["rows_in_call"] * facts["cols"] < _MUCH:
         causes.append(f"The rows have no common stride: {facts['rows'] // facts['rows_in_call']} calls of the engine rank "
                       f"{facts['rows_in_call']} each.")

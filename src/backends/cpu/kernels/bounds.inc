@@ -188,26 +188,3 @@ static size_t NAME(promising_blocks)(const st_order *order, const void *elements
     const KEY bound = (KEY)range.width;
     return NAME(list_up_to)(minima, blocks, bound, list);
 }
-
-#if LANES_MASKS(BITS)
-/*
- * first_32
- * Blocks are long where the row is: what is done once a block interrupts the reading, and one block is looked through in the
- * end. The last one begins within the one before where the row is not a multiple of them.
- */
-static size_t NAME(first)(const st_order *order, const void *elements, size_t count, uint64_t *key) {
-    const KEY *element = elements;
-    const size_t block = count < ST_FIRST_LONG_ROW ? ST_FIRST_BLOCK : 4 * ST_FIRST_BLOCK;
-    const st_turn turn = st_turn_of(order);
-    KEY least;
-    const size_t from = NAME(best_block)(turn, element, block, count, &least);
-    st_hit_test test;
-    uint64_t hits[WORDS];
-    *key = st_key_of(order, NAME(turned_back)(turn, least));
-    if (from == count || !st_hit_test_of(order, 0, *key, &test)) return count;
-    if (!NAME(find_hits)(&test, element + from, block / WORD, hits)) return count;
-    size_t word = 0;
-    while (hits[word] == 0) word++;
-    return from + word * WORD + (size_t)__builtin_ctzll(hits[word]);
-}
-#endif

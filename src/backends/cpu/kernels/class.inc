@@ -364,9 +364,6 @@ static void NAME(fill)(st_cpu_kernels *kernels, st_isa isa) {
 #if defined(FEW_ROWS) && BITS == 32
                                 .rank_few = NAME(rank_few),
 #endif
-#if LANES_SEEKS_FIRST(BITS)
-                                .first = NAME(first),
-#endif
                                 .find_nan = NAME(find_nan),
 #if BITS < 64
                                 .emit = NAME(emit),

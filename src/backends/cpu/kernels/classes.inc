@@ -26,11 +26,6 @@
 #define LANES_MASKS(bits) 0
 #endif
 
-/* Whether there is a kernels.h `first`. */
-#ifndef LANES_SEEKS_FIRST
-#define LANES_SEEKS_FIRST(bits) 0
-#endif
-
 /* The same loops under the same names in every file: they are static, and FILL is what the file exports. */
 typedef uint8_t __attribute__((may_alias)) key8;
 typedef uint16_t __attribute__((may_alias)) key16;

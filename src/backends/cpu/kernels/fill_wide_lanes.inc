@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * fill_wide_lanes.inc - rows_in_lanes.inc's fill_lanes for elements of 64 bits. These are many bytes: what is made of them is
- * turned while it is in registers, and where one element is wanted, never written.
+ * turned while it is in registers.
  */
 
 /* `count` columns as proxies, as many as there are lanes or the last of the row: a row in each vector. */
@@ -30,37 +30,17 @@ INLINE void fill_columns(const st_lane_rows *job, const KEY *const *rows, struct
     for (size_t at = 0; at < c; at += 16) LANED(begin_runs)(v + at, c - at < 16 ? c - at : 16, job->hi);
 }
 
-INLINE VECTOR fill_least(const st_lane_rows *job, const KEY *const *rows, struct wide_proxies *proxies, VECTOR *v) {
-    VECTOR least[LANES], lost[LANES], block[LANES];
-#pragma GCC unroll 8
-    for (size_t r = 0; r < LANES; r++) least[r] = lost[r] = LAST;
-    for (size_t c = 0; c < job->columns; c += LANES) {
-        if (c + LANES <= job->columns)
-            fill_block(job, rows, proxies, c, LANES, block);
-        else
-            fill_block(job, rows, proxies, c, job->columns - c, block);
-#pragma GCC unroll 8
-        for (size_t r = 0; r < LANES; r++) LANED(keep_one)(&least[r], block[r], &lost[r]);
-    }
-    const VECTOR beyond = LANED(least_of_rows)(least, lost);
-    v[0] = least[0];
-    return beyond;
-}
-
 /* With proxies of this kind. Returns whether any element had one of the bits that it should not have. */
-INLINE int fill_with(const st_lane_rows *job, st_wide_proxies kind, VECTOR *v, VECTOR *beyond) {
+INLINE int fill_with(const st_lane_rows *job, st_wide_proxies kind, VECTOR *v) {
     struct wide_proxies proxies = wide_proxies_of(job->order, kind);
     const KEY *rows[LANES];
     for (size_t r = 0; r < LANES; r++) rows[r] = NAME(row_of_lane)(job, r);
-    if (job->hi == 1)
-        *beyond = fill_least(job, rows, &proxies, v);
-    else
-        fill_columns(job, rows, &proxies, v);
+    fill_columns(job, rows, &proxies, v);
     return (any_of(&proxies) & kind.beyond) != 0;
 }
 
 /* The first columns of the first row say whether it is worth a try to lose nothing. */
-static int NAME(fill_lanes)(const st_lane_rows *job, VECTOR *v, VECTOR *beyond) {
+static int NAME(fill_lanes)(const st_lane_rows *job, VECTOR *v) {
     enum { FIRST = 16 };
     const KEY *row = job->elements;
     const NAME(map) map = NAME(map_of)(job->order);
@@ -68,6 +48,6 @@ static int NAME(fill_lanes)(const st_lane_rows *job, VECTOR *v, VECTOR *beyond) 
     const st_wide_proxies exact = st_exact_proxies(bits, NAME(key)(map, row[0]));
     uint64_t any = 0;
     for (size_t c = 1; c < FIRST && c < job->columns; c++) any |= NAME(key)(map, row[c]) - exact.base;
-    if ((any & exact.beyond) == 0 && !fill_with(job, exact, v, beyond)) return 0;
-    return fill_with(job, st_lossy_proxies(bits), v, beyond);
+    if ((any & exact.beyond) == 0 && !fill_with(job, exact, v)) return 0;
+    return fill_with(job, st_lossy_proxies(bits), v);
 }

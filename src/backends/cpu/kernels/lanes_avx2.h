@@ -24,7 +24,6 @@
 #define LANES_SORT_FIRST st_avx2_sort_first
 #define LANES_SORT_FIRST_APART st_avx2_sort_first_apart
 #define LANES_MINIMA(bits) ((bits) >= 32)
-#define LANES_SEEKS_FIRST(bits) ((bits) == 32)
 #define LANES_LIST_HITS list_hits
 
 static inline __m256i keys_of_8(const uint8_t *keys) { return _mm256_cvtepu8_epi32(_mm_loadl_epi64((const __m128i *)(const void *)keys)); }

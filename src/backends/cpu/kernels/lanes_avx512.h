@@ -22,7 +22,6 @@
 #define LANES_SORT st_avx512_sort
 #define LANES_MINIMA(bits) ((bits) == 32)
 #define LANES_MASKS(bits) ((bits) == 32)
-#define LANES_SEEKS_FIRST(bits) ((bits) == 32)
 #define LANES_LIST_HITS list_hits
 #define LANES_DENSE 4
 #define LANES_SORT_FIRST st_avx512_sort_first

@@ -49,7 +49,7 @@ INLINE void LANED(begin_runs)(VECTOR *v, size_t count, size_t hi) {
 }
 
 /*
- * The hi > 1 least of `columns` vectors, a multiple of the run for hi, which begin_runs has put in order: ascending, in front. Returns
+ * The hi least of `columns` vectors, a multiple of the run for hi, which begin_runs has put in order: ascending, in front. Returns
  * the least proxy beyond them.
  */
 static VECTOR LANED(least_rows)(VECTOR *v, size_t columns, size_t hi) {
@@ -67,24 +67,4 @@ static VECTOR LANED(least_rows)(VECTOR *v, size_t columns, size_t hi) {
 INLINE void LANED(sort_least)(VECTOR *v, size_t columns, size_t hi) {
     for (size_t at = 0; at < columns; at += 16) LANED(begin_runs)(v + at, columns < 16 ? columns : 16, hi);
     LANED(least_rows)(v, columns, hi);
-}
-
-/* The lesser of two in the first; *lost falls to the other. */
-INLINE void LANED(keep_one)(VECTOR *least, VECTOR other, VECTOR *lost) {
-    const VECTOR one = LEAST(*least, other);
-    *lost = LEAST(*lost, OTHER(*least, other, one));
-    *least = one;
-}
-
-/* Of the least of each row's columns, lane by lane, and the least of those dropped: the least of each row, and of its others. */
-INLINE VECTOR LANED(least_of_rows)(VECTOR *least, VECTOR *lost) {
-    TRANSPOSE(least);
-    TRANSPOSE(lost);
-    VECTOR one = least[0], dropped = lost[0];
-    for (size_t i = 1; i < LANES; i++) {
-        LANED(keep_one)(&one, least[i], &dropped);
-        dropped = LEAST(dropped, lost[i]);
-    }
-    least[0] = one;
-    return dropped;
 }

@@ -22,13 +22,15 @@
 struct proxies {
     __m256i negative_fill, high, flip, nan_key, columns; /* flip and nan_key without the bits of the column, as `high` masks */
     int is_float;
+    uint32_t base; /* if left > 0, an integer is first replaced by (integer - base) << left */
+    int left;
 };
 
 static inline struct proxies proxies_of(const st_order *order, uint32_t high) {
     return (struct proxies){_mm256_set1_epi32((int)order->negative_fill), _mm256_set1_epi32((int)high),
                             _mm256_set1_epi32((int)((uint32_t)order->flip & high)),
                             _mm256_set1_epi32((int)((uint32_t)order->nan_key & high)), _mm256_setr_epi32(0, 1, 2, 3, 4, 5, 6, 7),
-                            order->negative_zero != 0};
+                            order->negative_zero != 0, 0, 0};
 }
 
 static inline __m256i blend_lanes(__m256i a, __m256i b, __m256 mask) {
@@ -46,6 +48,8 @@ INLINE __m256i proxies_at(const struct proxies *proxies, const key32 *from, size
         const __m256 number = _mm256_add_ps(_mm256_castsi256_ps(bits), _mm256_setzero_ps());
         nan = _mm256_cmp_ps(number, number, _CMP_UNORD_Q);
         bits = _mm256_castps_si256(number);
+    } else if (proxies->left > 0) {
+        bits = _mm256_sll_epi32(_mm256_sub_epi32(bits, _mm256_set1_epi32((int)proxies->base)), _mm_cvtsi32_si128(proxies->left));
     }
     const __m256i folded = _mm256_xor_si256(bits, _mm256_and_si256(_mm256_srai_epi32(bits, 31), proxies->negative_fill));
     __m256i proxy = _mm256_xor_si256(_mm256_and_si256(folded, proxies->high), _mm256_xor_si256(proxies->flip, columns));
@@ -98,8 +102,6 @@ static inline void widen_lanes(const uint32_t *columns, size_t count, key32 *to)
         to[2 * i + 1] = 0;
     }
 }
-
-#include "cpu/kernels/first_avx2.h"
 
 #include "cpu/kernels/lane_networks.inc"
 #include "cpu/kernels/least_lanes.inc"

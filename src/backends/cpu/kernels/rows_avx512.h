@@ -16,13 +16,15 @@
 struct proxies {
     __m512i negative_fill, high, flip, nan_key, columns; /* flip and nan_key without the bits of the column, as `high` masks */
     int is_float;
+    uint32_t base; /* if left > 0, an integer is first replaced by (integer - base) << left */
+    int left;
 };
 
 static inline struct proxies proxies_of(const st_order *order, uint32_t high) {
     return (struct proxies){_mm512_set1_epi32((int)order->negative_fill), _mm512_set1_epi32((int)high),
                             _mm512_set1_epi32((int)((uint32_t)order->flip & high)),
                             _mm512_set1_epi32((int)((uint32_t)order->nan_key & high)),
-                            _mm512_setr_epi32(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15), order->negative_zero != 0};
+                            _mm512_setr_epi32(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15), order->negative_zero != 0, 0, 0};
 }
 
 INLINE __mmask16 first_lanes(size_t count) { return (__mmask16)(count >= 16 ? 0xffff : (1u << count) - 1); }
@@ -37,6 +39,8 @@ INLINE __m512i proxies_at(const struct proxies *proxies, const key32 *from, size
         const __m512 number = _mm512_add_ps(_mm512_castsi512_ps(bits), _mm512_setzero_ps());
         nan = _mm512_cmp_ps_mask(number, number, _CMP_UNORD_Q);
         bits = _mm512_castps_si512(number);
+    } else if (proxies->left > 0) {
+        bits = _mm512_sll_epi32(_mm512_sub_epi32(bits, _mm512_set1_epi32((int)proxies->base)), _mm_cvtsi32_si128(proxies->left));
     }
     const __m512i folded = _mm512_ternarylogic_epi64(bits, _mm512_srai_epi32(bits, 31), proxies->negative_fill, 0x78); /* a ^ (b & c) */
     __m512i proxy = _mm512_ternarylogic_epi64(folded, proxies->high, _mm512_xor_si512(proxies->flip, columns), 0x6a); /* (a & b) ^ c */
@@ -87,6 +91,4 @@ static inline void widen_lanes(const uint32_t *columns, size_t count, key32 *to)
 }
 
 #include "cpu/kernels/least_lanes.inc"
-
-#include "cpu/kernels/best_avx2.h"
 #endif

@@ -4,12 +4,12 @@
  * defines what lane_networks.inc wants, and on vectors SET1, STORE_COLUMNS (as 32-bit words), AND and EQUAL_LANES (a bit a lane).
  * The one for lanes of 32 bits has the functions proxies_of, proxies_at (of struct proxies), keys_of_8, keys_of_16,
  * proxies_of_keys, pick_lanes and widen_lanes; the one for lanes of 64 bits wide_proxies_of, wide_proxies_at and
- * any_of (of struct wide_proxies). rank_best_32 ranks rows of which one element is wanted.
+ * any_of (of struct wide_proxies).
  *
  * An element is represented by a proxy as wide as a lane: its key, or the top bits of a key that fills the lane, then its column
  * in as many bits as the row's columns need, 9 at most. Proxies order as (key, column) does, but for keys that differ in those
- * low bits alone; rows in which that may have mattered are looked at again. Keys of 64 bits that lie close together keep all
- * their bits (wide_proxies.h).
+ * low bits alone; rows in which that may have mattered are looked at again. Keys of 64 bits (wide_proxies.h) and integers of 32
+ * bits keep all their bits if they lie close together.
  */
 
 /* Lanes are as wide as keys, but no less than 32 bits. */
@@ -87,9 +87,41 @@ INLINE void NAME(fetch_ahead)(const st_lane_rows *job, const KEY *from) {
     __builtin_prefetch((const void *)((uintptr_t)from + LANES * sizeof(KEY) * (uintptr_t)job->row_stride), 0, 2);
 }
 
+#if BITS == 32
+/* The bitwise OR of element - base over all of the rows. */
+INLINE uint32_t NAME(offset_bits)(const st_lane_rows *job, uint32_t base) {
+    const int is_packed = job->row_stride == (ptrdiff_t)job->columns;
+    const size_t runs = is_packed ? 1 : job->rows, length = is_packed ? job->rows * job->columns : job->columns;
+    uint32_t bits = 0;
+    for (size_t r = 0; r < runs; r++) {
+        const KEY *run = NAME(row_of_lane)(job, r);
+        for (size_t c = 0; c < length; c++) bits |= run[c] - base;
+    }
+    return bits;
+}
+
+/* Integers within a narrow range become their offsets in that range, shifted past the column. Other elements lose their low bits. */
+INLINE struct proxies NAME(choose_proxies)(const st_lane_rows *job) {
+    const int left = NAME(column_bits)(job->columns);
+    if (job->order->negative_zero == 0) {
+        const KEY *row = job->elements;
+        const uint32_t descending = job->order->flip & 1 ? UINT32_MAX : 0, sign = (uint32_t)job->order->flip ^ descending;
+        const uint32_t range = (uint32_t)1 << (32 - left), first = row[0] ^ sign, start = first < range / 2 ? 0 : first - range / 2;
+        const uint32_t base = (start < -range ? start : -range) ^ sign;
+        if (row[job->columns - 1] - base < range && NAME(offset_bits)(job, base) < range) {
+            struct proxies exact = proxies_of(&(st_order){.flip = descending}, UINT32_MAX << left);
+            exact.base = base;
+            exact.left = left;
+            return exact;
+        }
+    }
+    return proxies_of(job->order, UINT32_MAX << left);
+}
+#endif
+
 /*
- * fill_lanes turns the rows into proxies: columns of each in v, in the runs that begin_runs makes. Where one is wanted, the least of
- * each row comes to v[0] instead, and the least of its others to *beyond. Returns whether bits that are not in a proxy may decide.
+ * fill_lanes turns the rows into proxies: columns of each in v, in the runs that begin_runs makes. Returns whether bits that are not
+ * in a proxy may decide.
  */
 #if BITS == 64
 #include "cpu/kernels/fill_wide_lanes.inc"
@@ -102,51 +134,37 @@ INLINE void NAME(map_some)(NAME(map) map, const KEY *from, size_t count, KEY *ke
 }
 #endif
 
-static int NAME(fill_lanes)(const st_lane_rows *job, VECTOR *v, VECTOR *beyond) {
+static int NAME(fill_lanes)(const st_lane_rows *job, VECTOR *v) {
     const size_t columns = job->columns;
     const KEY *rows[LANES];
     for (size_t r = 0; r < LANES; r++) rows[r] = NAME(row_of_lane)(job, r);
 #if BITS == 32
-    const struct proxies proxies = proxies_of(job->order, UINT32_MAX << NAME(column_bits)(columns));
+    const struct proxies proxies = NAME(choose_proxies)(job);
+    const int may_tie = proxies.left == 0;
 #define PROXIES(r, column, keys) proxies_at(&proxies, rows[r] + (column), column, columns - (column))
 #else
     const NAME(map) map = NAME(map_of)(job->order);
+    const int may_tie = 0;
     enum { APART = MAPPED + LANES };
     KEY keys[LANES * APART];
 #define PROXIES(r, column, keys) proxies_of_keys(NAME(keys_of)(keys), column, columns - (column))
 #endif
-    if (job->hi > 1) {
-        for (size_t at = 0; at < columns; at += 16) { /* sorting leaves memory time to bring the next rows */
-            size_t c = at;
+    for (size_t at = 0; at < columns; at += 16) { /* sorting leaves memory time to bring the next rows */
+        size_t c = at;
 #if BITS < 32
-            const size_t some = columns - at < MAPPED ? columns - at : MAPPED;
-            for (size_t r = 0; at % MAPPED == 0 && r < LANES; r++) NAME(map_some)(map, rows[r] + at, some, keys + r * APART);
+        const size_t some = columns - at < MAPPED ? columns - at : MAPPED;
+        for (size_t r = 0; at % MAPPED == 0 && r < LANES; r++) NAME(map_some)(map, rows[r] + at, some, keys + r * APART);
 #endif
-            for (; c < columns && c < at + 16; c += LANES) {
-                for (size_t r = 0; r < LANES; r++) {
-                    NAME(fetch_ahead)(job, rows[r] + c);
-                    v[c + r] = PROXIES(r, c, keys + r * APART + c % MAPPED);
-                }
-                TRANSPOSE(v + c);
+        for (; c < columns && c < at + 16; c += LANES) {
+            for (size_t r = 0; r < LANES; r++) {
+                NAME(fetch_ahead)(job, rows[r] + c);
+                v[c + r] = PROXIES(r, c, keys + r * APART + c % MAPPED);
             }
-            LANED(begin_runs)(v + at, c - at, job->hi);
+            TRANSPOSE(v + c);
         }
-        return BITS == 32;
+        LANED(begin_runs)(v + at, c - at, job->hi);
     }
-    VECTOR least[LANES], lost[LANES];
-    for (size_t r = 0; r < LANES; r++) {
-        least[r] = lost[r] = LAST;
-#if BITS < 32
-        NAME(map_some)(map, rows[r], columns, keys); /* there is room for all of one row */
-#endif
-        for (size_t c = 0; c < columns; c += LANES) {
-            NAME(fetch_ahead)(job, rows[r] + c);
-            LANED(keep_one)(&least[r], PROXIES(r, c, keys + c), &lost[r]);
-        }
-    }
-    *beyond = LANED(least_of_rows)(least, lost);
-    v[0] = least[0];
-    return BITS == 32;
+    return may_tie;
 #undef MAPPED
 #undef PROXIES
 }
@@ -154,16 +172,11 @@ static int NAME(fill_lanes)(const st_lane_rows *job, VECTOR *v, VECTOR *beyond) 
 
 static uint32_t NAME(rank_lanes)(const st_lane_rows *job) {
     const size_t rows = job->rows, columns = job->columns, hi = job->hi;
-#if BITS == 32
-    if (hi == 1 && columns >= ST_BEST_COLUMNS && rank_best_32(job)) return 0;
-#endif
-    VECTOR v[ST_LANE_COLUMNS], beyond = LAST;
-    const int may_tie = NAME(fill_lanes)(job, v, &beyond);
-    if (hi > 1) {
-        const size_t run = LANED(run_for)(hi), begun = (columns + 15) / 16 * 16, padded = (columns + run - 1) / run * run;
-        for (size_t c = begun; c < padded; c++) v[c] = LAST;
-        beyond = LANED(least_rows)(v, padded, hi);
-    }
+    VECTOR v[ST_LANE_COLUMNS];
+    const int may_tie = NAME(fill_lanes)(job, v);
+    const size_t run = LANED(run_for)(hi), begun = (columns + 15) / 16 * 16, padded = (columns + run - 1) / run * run;
+    for (size_t c = begun; c < padded; c++) v[c] = LAST;
+    const VECTOR beyond = LANED(least_rows)(v, padded, hi);
 #if BITS >= 32
     const LANE mask = ((LANE)1 << NAME(column_bits)(columns)) - 1;
     const VECTOR keys = SET1(~mask);
@@ -172,8 +185,13 @@ static uint32_t NAME(rank_lanes)(const st_lane_rows *job) {
         if (columns > hi) ties = EQUAL_LANES(AND(v[hi - 1], keys), AND(beyond, keys));
         for (size_t j = 1; j < hi; j++) ties |= EQUAL_LANES(AND(v[j - 1], keys), AND(v[j], keys));
     }
+#if BITS == 32
+    /* Small whole numbers in floats have no low bits to lose. Checking that is faster than settling the ties of several rows. */
+    if ((ties & (ties - 1)) != 0 && (NAME(offset_bits)(job, 0) & mask) == 0) ties = 0;
+#endif
 #else
     const LANE mask = ST_LANE_COLUMNS - 1;
+    (void)beyond;
     (void)may_tie; /* no two proxies are of one column, and none left a bit out */
 #endif
 

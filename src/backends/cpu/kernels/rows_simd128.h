@@ -25,11 +25,18 @@
 struct proxies {
     v128_t negative_fill, high, flip, nan_key; /* flip and nan_key without the bits of the column, as `high` masks */
     int is_float;
+    uint32_t base; /* if left > 0, an integer is first replaced by (integer - base) << left */
+    int left;
 };
 
 static inline struct proxies proxies_of(const st_order *order, uint32_t high) {
-    return (struct proxies){SET1(order->negative_fill), SET1(high), SET1((uint32_t)order->flip & high),
-                            SET1((uint32_t)order->nan_key & high), order->negative_zero != 0};
+    return (struct proxies){SET1(order->negative_fill),
+                            SET1(high),
+                            SET1((uint32_t)order->flip & high),
+                            SET1((uint32_t)order->nan_key & high),
+                            order->negative_zero != 0,
+                            0,
+                            0};
 }
 
 /* Four column indices starting at `column`, and a mask of the lanes past the end of the row. */
@@ -44,6 +51,8 @@ INLINE v128_t proxies_at(const struct proxies *proxies, const key32 *from, size_
     if (proxies->is_float) { /* adding zero makes +0 of both zeros, and leaves every other number as it is */
         bits = wasm_f32x4_add(bits, SET1(0));
         nan = wasm_f32x4_ne(bits, bits);
+    } else if (proxies->left > 0) {
+        bits = wasm_i32x4_shl(wasm_i32x4_sub(bits, SET1(proxies->base)), (uint32_t)proxies->left);
     }
     const v128_t columns = columns_at(column);
     const v128_t folded = wasm_v128_xor(bits, wasm_v128_and(wasm_i32x4_shr(bits, 31), proxies->negative_fill));
@@ -79,13 +88,6 @@ static inline void widen_lanes(const uint32_t *columns, size_t count, key32 *to)
         to[2 * i] = columns[i];
         to[2 * i + 1] = 0;
     }
-}
-
-/* There is no dedicated kernel for k = 1. */
-enum { ST_BEST_COLUMNS = ST_LANE_COLUMNS + 1 };
-static inline int rank_best_32(const st_lane_rows *job) {
-    (void)job;
-    return 0;
 }
 
 #include "cpu/kernels/lane_networks.inc"
