@@ -128,6 +128,8 @@ PyObject *st_py_explain_rows(const st_py_state *state, st_context *engine, const
         if (st_py_gathering_pays(engine, &plan)) {
             each = st_py_gathered_block(request);
             block = each.rows;
+        } else if (st_py_reads_any_stride(&plan)) {
+            times.copy_ns = 0;
         }
     } else if (status == ST_OK && plan.caps.bandwidth > 0) {
         times.read_ns = elements * (double)st_dtype_size(request->dtype) / plan.caps.bandwidth * 1e9;

@@ -10,42 +10,17 @@
 
 /*
  * BLOCK_BYTES: rows enough for all threads, in a cache. MOST_BYTES: a row that is longer is read where it lies. MOST_THREADS: so
- * many read strided rows as fast as one thread copies them. TILE_ROWS: columns of an array are read some cache lines at a time.
+ * many read strided rows as fast as one thread copies them.
  */
-enum { BLOCK_BYTES = 2 << 20, MOST_BYTES = 64 << 20, MOST_THREADS = 8, TILE_ROWS = 64 };
+enum { BLOCK_BYTES = 2 << 20, MOST_BYTES = 64 << 20, MOST_THREADS = 8 };
+
+int st_py_reads_any_stride(const st_plan *plan) { return strstr(plan->kernel, "/argmax") != NULL; }
 
 int st_py_gathering_pays(const st_context *engine, const st_plan *plan) {
     const st_rank_request *request = &plan->request;
+    if (st_py_reads_any_stride(plan)) return 0;
     return request->col_stride != 1 && request->cols > 1 && strcmp(plan->device, "cpu") == 0 && request->nan_rule != ST_NAN_ERROR &&
            st_context_threads(engine) <= MOST_THREADS && request->cols <= MOST_BYTES / st_dtype_size(request->dtype);
-}
-
-#define COPY_TILE(bytes)                                                                             \
-    for (int64_t outer = 0; outer < outer_count; outer++)                                            \
-        for (int64_t inner = 0; inner < inner_count; inner++)                                        \
-            memcpy(to + (outer * to_outer + inner * to_inner) * (bytes), from + (outer * from_outer + inner * from_inner) * (bytes), bytes)
-
-/* Rows to packed memory, the nearer elements of the two axes in the inner loop. */
-static void copy_tile(int64_t size, int64_t rows, int64_t cols, int64_t row_stride, int64_t col_stride, const char *from, char *to) {
-    const int by_column = llabs(row_stride) < llabs(col_stride);
-    const int64_t outer_count = by_column ? cols : rows, inner_count = by_column ? rows : cols;
-    const int64_t from_outer = by_column ? col_stride : row_stride, from_inner = by_column ? row_stride : col_stride;
-    const int64_t to_outer = by_column ? 1 : cols, to_inner = by_column ? cols : 1;
-    switch (size) {
-    case 1: COPY_TILE(1); break;
-    case 2: COPY_TILE(2); break;
-    case 4: COPY_TILE(4); break;
-    default: COPY_TILE(8);
-    }
-}
-
-#undef COPY_TILE
-
-void st_py_pack_rows(st_dtype dtype, int64_t rows, int64_t cols, int64_t row_stride, int64_t col_stride, const char *from, char *to) {
-    const int64_t size = st_dtype_size(dtype);
-    for (int64_t row = 0; row < rows; row += TILE_ROWS)
-        copy_tile(size, rows - row < TILE_ROWS ? rows - row : TILE_ROWS, cols, row_stride, col_stride, from + row * row_stride * size,
-                  to + row * cols * size);
 }
 
 st_rank_request st_py_gathered_block(const st_rank_request *request) {

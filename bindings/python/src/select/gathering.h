@@ -4,9 +4,10 @@
 #define ST_PY_GATHERING_H
 
 #include "common/binding.h"
+#include "select/packing.h"
 
-/* Copies strided rows side by side, reading whole cache lines of columns too. Strides are in elements. */
-void st_py_pack_rows(st_dtype dtype, int64_t rows, int64_t cols, int64_t row_stride, int64_t col_stride, const char *from, char *to);
+/* Whether the plan's kernel is fast on strided rows, as the one for k = 1 is. */
+int st_py_reads_any_stride(const st_plan *plan);
 
 /* 1 where st_py_execute_gathered is faster than running the plan on the rows as they lie. */
 int st_py_gathering_pays(const st_context *engine, const st_plan *plan);
