@@ -20,6 +20,7 @@
 
 #include "base/fail.h"
 #include "base/inline.h"
+#include "base/slow_instructions.h"
 #include "cpu/quantile_kernels.h"
 #include "engine/scratch.h"
 #include "rank/element_number.h"
@@ -44,6 +45,7 @@ struct buffers {
 
 struct blocks {
     const st_rolling_job *job;
+    const st_slide_kernels *kernels;
     int64_t length, step; /* a block's elements, and its windows */
     int64_t per_row, total, batch;
     st_plan plans[2]; /* for a full batch, and for the last */
@@ -66,8 +68,8 @@ struct block {
 
 /* Longer blocks overlap less, but cost more per element to sort and have sparser bit sets. Rows of up to 512 sort fastest. */
 static int64_t preferred_length(int64_t window) {
-    if (window <= 256) return window <= 32 ? 128 : window <= 64 ? 256 : 512;
-    return window <= 1 << 16 ? 4 * window : 2 * window;
+    if (window <= 256) return window <= 48 ? 256 : 512;
+    return window <= 1 << 16 ? 6 * window : 3 * window;
 }
 
 static void cut_rows(struct blocks *all) {
@@ -127,7 +129,7 @@ static st_status plan_sorts(struct blocks *all) {
 /* The most numbers that a window can have. */
 static int64_t max_count(const struct blocks *all) { return st_rolling_min(all->job->window, all->job->request.cols); }
 
-/* Windows with fewer than min_count numbers give NaN. Their targets only keep the cursor near the quantile. */
+/* Windows with fewer than min_count numbers give NaN. Their targets only keep the search near the quantile. */
 static void place_quantiles(const struct blocks *all) {
     const st_rolling_job *job = all->job;
     int64_t at = 0;
@@ -209,8 +211,6 @@ static void evaluate(const struct blocks *all, const struct buffers *buffers, co
 static void slide_block(const struct blocks *all, const struct buffers *buffers, const struct block *block, int64_t numbers,
                         int64_t quantile) {
     const st_rolling_job *job = all->job;
-    const st_slide_kernels *kernels =
-        ST_FOR_ISA(job->resources->isa, &st_slide_portable, &st_slide_portable, &st_slide_avx2, &st_slide_avx2);
     const int64_t table = quantile * (max_count(all) + 1), stride = job->request.value_col_stride;
     const double *ways = all->ways + table;
     int may_interpolate = 0;
@@ -219,7 +219,7 @@ static void slide_block(const struct blocks *all, const struct buffers *buffers,
                       .window = (size_t)job->window,
                       .numbers = (size_t)numbers,
                       .targets = all->targets + table};
-    kernels->begin(&slide, (uint32_t)all->length, buffers->words);
+    all->kernels->begin(&slide, (uint32_t)all->length, buffers->words);
     for (int64_t col = block->first; col < block->end && !st_is_stopped(); col += CHUNK) {
         const int64_t count = st_rolling_min(CHUNK, block->end - col);
         const int is_full = numbers == all->length && col >= job->before && col + count + job->after <= job->request.cols;
@@ -227,7 +227,7 @@ static void slide_block(const struct blocks *all, const struct buffers *buffers,
                                        .above = (is_full ? ways[job->window] > 0 : may_interpolate) ? buffers->above : NULL,
                                        .counts = is_full ? NULL : buffers->counts};
         char *to = st_rolling_output(job, quantile, block->row, col);
-        kernels->advance(&slide, (size_t)count, &found);
+        all->kernels->advance(&slide, (size_t)count, &found);
         evaluate(all, buffers, block, &found, ways, count, stride == 1 ? to : buffers->results);
         if (stride != 1) st_rolling_copy(job->result_size, count, buffers->results, 1, to, stride);
     }
@@ -272,7 +272,8 @@ static void run_batch(void *argument, int64_t item, int32_t worker) {
 
 st_status st_rolling_long_windows(const st_rolling_job *job) {
     st_context *context = st_context_of(job->resources);
-    struct blocks all = {.job = job};
+    const st_isa isa = st_has_slow_pdep() ? ST_ISA_PORTABLE : job->resources->isa;
+    struct blocks all = {.job = job, .kernels = ST_FOR_ISA(isa, &st_slide_portable, &st_slide_portable, &st_slide_avx2, &st_slide_avx2)};
     struct buffers unused;
     cut_rows(&all);
     st_status status = plan_sorts(&all);

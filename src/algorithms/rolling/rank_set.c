@@ -34,8 +34,8 @@ void st_rank_set_toggle_word(const st_rank_set *set, size_t word) {
 static size_t lowest_bit(uint64_t word) { return (size_t)__builtin_ctzll(word); }
 static size_t highest_bit(uint64_t word) { return 63 - (size_t)__builtin_clzll(word); }
 
-/* The least member greater than `at`. The search climbs until a word has a later bit, and then descends. */
-static size_t successor(const st_rank_set *set, size_t at) {
+/* The search climbs until a word has a later bit, and then descends. */
+size_t st_rank_set_successor(const st_rank_set *set, size_t at) {
     int level = 0;
     uint64_t later;
     for (; (later = set->level[level][at / 64] & ~(uint64_t)1 << at % 64) == 0; level++) at /= 64;
@@ -44,18 +44,11 @@ static size_t successor(const st_rank_set *set, size_t at) {
     return at;
 }
 
-static size_t predecessor(const st_rank_set *set, size_t at) {
+size_t st_rank_set_predecessor(const st_rank_set *set, size_t at) {
     int level = 0;
     uint64_t earlier;
     for (; (earlier = set->level[level][at / 64] & ~(~(uint64_t)0 << at % 64)) == 0; level++) at /= 64;
     at = at / 64 * 64 + highest_bit(earlier);
     while (level-- > 0) at = at * 64 + highest_bit(set->level[level][at]);
     return at;
-}
-
-size_t st_rank_set_seek(const st_rank_set *set, size_t from, ptrdiff_t steps) {
-    if (steps >= 0) steps += (ptrdiff_t)(~set->level[0][from / 64] >> from % 64 & 1);
-    for (; steps > 0; steps--) from = successor(set, from);
-    for (; steps < 0; steps++) from = predecessor(set, from);
-    return from;
 }

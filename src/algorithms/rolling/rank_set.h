@@ -25,10 +25,8 @@ void st_rank_set_init(st_rank_set *set, uint32_t max, uint64_t *words);
 /* Updates the upper levels after word number `word` of level 0 became nonzero or zero. */
 void st_rank_set_toggle_word(const st_rank_set *set, size_t word);
 
-/*
- * Counts from the first member that is at least `from`, and returns the member `steps` places later, or earlier if steps is negative. That
- * member must exist.
- */
-size_t st_rank_set_seek(const st_rank_set *set, size_t from, ptrdiff_t steps);
+/* Return the least member greater than `at`, and the greatest member less than `at`. That member must exist. */
+size_t st_rank_set_successor(const st_rank_set *set, size_t at);
+size_t st_rank_set_predecessor(const st_rank_set *set, size_t at);
 
 #endif

@@ -22,7 +22,10 @@ struct tiles {
     size_t network_bytes, worker_bytes; /* a worker has a network, and then room for a strided row of a tile */
 };
 
-int st_rolling_is_short(const st_rolling_job *job) { return job->window <= (job->size == 8 ? 16 : 40); }
+/* The crossovers were measured with AVX2. Narrow dtypes have more lanes. */
+int st_rolling_is_short(const st_rolling_job *job) {
+    return job->window <= (job->size == 8 ? 20 : job->size == 4 ? 28 : job->size == 2 ? 56 : 88);
+}
 
 static st_network_spec spec_of(const st_rolling_job *job, int64_t length, int64_t lanes) {
     return (st_network_spec){.isa = job->resources->isa,

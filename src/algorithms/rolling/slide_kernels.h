@@ -15,7 +15,7 @@ typedef struct st_slide {
     size_t window;           /* in positions */
     size_t numbers;          /* ranks below this belong to non-NaN elements */
     const uint32_t *targets; /* targets[n]: which member to find in a window of n numbers; less than n, or 0 */
-    size_t cursor, smaller;  /* a rank, and how many members are less than it */
+    size_t base, smaller;    /* the first rank of the word where the search starts, and how many members are less */
     size_t count;            /* of the numbers in the window */
 } st_slide;
 
@@ -32,7 +32,7 @@ typedef struct st_slide_kernels {
     void (*advance)(st_slide *slide, size_t steps, const st_slide_output *output);
 } st_slide_kernels;
 
-/* The loops are scalar. The AVX2 build adds the BMI instructions, and serves AVX-512 too; ARM64 has their equivalents by default. */
+/* The loops are scalar. The AVX2 build uses the BMI2 instructions, and serves AVX-512 too. NEON uses the portable build. */
 extern const st_slide_kernels st_slide_portable, st_slide_avx2;
 
 #endif

@@ -2,13 +2,47 @@
 /*
  * slide_kernels.inc - the sliding loop for one instruction set. KERNELS is the table's name.
  *
- * A step inserts one rank and removes one, so the target is almost always the member at the cursor or one of its two neighbors, and in the
- * same word of the set. Which of the three it is cannot be predicted, so it is computed without branches.
+ * A step inserts one rank and removes one, so the target usually stays in the same word of the set. The loop tracks that word and the
+ * number of members before it. Finding the target's bit within the word has no branches, and the next step does not depend on it.
  */
+#if defined(__BMI2__)
+#include <immintrin.h>
+#endif
+
 #include "base/inline.h"
 #include "rolling/slide_kernels.h"
 
 #define RARELY(condition) __builtin_expect(condition, 0)
+
+#if defined(__BMI2__)
+INLINE size_t count_bits(uint64_t word) { return (size_t)__builtin_popcountll(word); }
+
+/* Returns the position of set bit number n, counted from 0. */
+INLINE size_t select_bit(uint64_t word, size_t n) { return (size_t)__builtin_ctzll(_pdep_u64((uint64_t)1 << n, word)); }
+#else
+/* The same with arithmetic on the bytes of a word: S. Vigna, "Broadword implementation of rank/select queries" (2008). */
+static const uint64_t ones = 0x0101010101010101;
+
+/* Byte i of the result counts the set bits in bytes 0 to i. */
+INLINE uint64_t running_counts(uint64_t word) {
+    word -= word >> 1 & 0x55 * ones;
+    word = (word & 0x33 * ones) + (word >> 2 & 0x33 * ones);
+    return ((word + (word >> 4)) & 0x0f * ones) * ones;
+}
+
+/* Returns 8 times the index of the first byte that exceeds n. All bytes are below 128. */
+INLINE size_t first_above(uint64_t bytes, size_t n) { return (size_t)__builtin_ctzll((bytes + (127 - n) * ones) & 0x80 * ones) - 7; }
+
+INLINE size_t count_bits(uint64_t word) { return (size_t)(running_counts(word) >> 56); }
+
+INLINE size_t select_bit(uint64_t word, size_t n) {
+    const uint64_t counts = running_counts(word);
+    const size_t shift = first_above(counts, n);
+    const uint64_t isolated = (word >> shift & 0xff) * ones & 0x8040201008040201; /* byte i keeps bit i of the chosen byte */
+    const uint64_t flags = (isolated + 0x7f * ones) >> 7 & ones;
+    return shift + first_above(flags * ones, n - (size_t)(counts << 8 >> shift & 0xff)) / 8;
+}
+#endif
 
 INLINE void insert(const st_rank_set *set, uint64_t *words, size_t rank) {
     const uint64_t old = words[rank / 64];
@@ -33,7 +67,7 @@ static void begin(st_slide *slide, uint32_t length, uint64_t *words) {
         count += slide->ranks[i] < slide->numbers;
     }
     slide->count = count;
-    slide->cursor = slide->smaller = 0;
+    slide->base = slide->smaller = 0;
 }
 
 INLINE void advance_with(st_slide *slide, size_t steps, const st_slide_output *output, int has_above, int has_counts) {
@@ -42,39 +76,39 @@ INLINE void advance_with(st_slide *slide, size_t steps, const st_slide_output *o
     const uint32_t *leaving = slide->ranks, *entering = leaving + slide->window - 1, *targets = slide->targets;
     uint32_t *below = output->below, *above = output->above, *counts = output->counts;
     const size_t numbers = slide->numbers;
-    size_t cursor = slide->cursor, base = cursor / 64 * 64, smaller = slide->smaller, count = slide->count;
-    size_t target = has_counts ? 0 : targets[slide->window];
+    size_t base = slide->base, smaller = slide->smaller, count = slide->count, target = has_counts ? 0 : targets[slide->window];
     for (size_t i = 0; i < steps; i++) {
         const size_t in = entering[i], out = leaving[i];
         insert(set, words, in);
+        smaller += in < base;
         if (has_counts) {
             count += in < numbers;
             target = targets[count];
             counts[i] = (uint32_t)count;
             count -= out < numbers;
         }
-        const ptrdiff_t move = (ptrdiff_t)(target - smaller - (in < cursor));
         uint64_t word = words[base / 64];
-        const uint64_t from = word & ~(uint64_t)0 << cursor % 64, earlier = word ^ from, later = from & (from - (move > 0));
-        const uint64_t backward = 0 - (uint64_t)(move < 0);
-        if (RARELY((((earlier & backward) | (later & ~backward)) == 0) | ((size_t)(move + 1) > 2))) {
-            cursor = st_rank_set_seek(set, cursor, move);
-            base = cursor / 64 * 64;
+        while (RARELY(target - smaller >= count_bits(word))) {
+            if (target < smaller) {
+                base = words[base / 64 - 1] != 0 ? base - 64 : st_rank_set_predecessor(set, base) / 64 * 64;
+                smaller -= count_bits(words[base / 64]);
+            } else {
+                smaller += count_bits(word);
+                base = words[base / 64 + 1] != 0 ? base + 64 : st_rank_set_successor(set, base + 63) / 64 * 64;
+            }
             word = words[base / 64];
-        } else {
-            const uint64_t next = (uint64_t)__builtin_ctzll(later | (uint64_t)1 << 63), last = 63 ^ (uint64_t)__builtin_clzll(earlier | 1);
-            cursor = base + (size_t)((last & backward) | (next & ~backward));
         }
-        below[i] = (uint32_t)cursor;
+        const size_t bit = select_bit(word, target - smaller);
+        below[i] = (uint32_t)(base + bit);
         if (has_above) {
-            const uint64_t rest = word & ~(uint64_t)1 << cursor % 64;
-            above[i] = (uint32_t)(RARELY(rest == 0) ? st_rank_set_seek(set, cursor, 1) : base + (size_t)__builtin_ctzll(rest));
+            const uint64_t later = word & ~(uint64_t)1 << bit;
+            above[i] = (uint32_t)(RARELY(later == 0) ? st_rank_set_successor(set, base + 63) : base + (size_t)__builtin_ctzll(later));
         }
         erase(set, words, out);
-        smaller = target - (out < cursor);
+        smaller -= out < base;
     }
     slide->ranks += steps;
-    slide->cursor = cursor;
+    slide->base = base;
     slide->smaller = smaller;
     slide->count = count;
 }

@@ -16,6 +16,7 @@
 
 #include "base/cgroups.h"
 #include "base/fail.h"
+#include "base/slow_instructions.h"
 
 static const char *const isa_names[] = {"portable", "neon", "avx2", "avx512"};
 
@@ -71,6 +72,14 @@ static int32_t detect_scatters(uint32_t isas) {
     uint32_t a, b, c, d;
     return !(isas & 1u << ST_ISA_AVX512) || (__get_cpuid_count(7, 0, &a, &b, &c, &d) && (c & bit_AVX512VBMI2) != 0);
 }
+
+/* The families from AMD's Excavator (0x15) to Zen 2 (0x17) and its Hygon derivative (0x18). */
+static int detect_slow_pdep(void) {
+    uint32_t a, b, c, d;
+    if (!__get_cpuid(1, &a, &b, &c, &d)) return 0;
+    const uint32_t family = (a >> 8 & 0xf) + (a >> 20 & 0xff);
+    return family >= 0x15 && family <= 0x18;
+}
 #elif defined(__aarch64__)
 static uint32_t detect_isas(void) { return 1u << ST_ISA_PORTABLE | 1u << ST_ISA_NEON; }
 #else
@@ -114,6 +123,7 @@ static void detect_caches(st_processor *processor) {
 static struct {
     st_processor processor;
     int32_t quota;
+    int has_slow_pdep;
 } lasting;
 static pthread_once_t detected = PTHREAD_ONCE_INIT;
 
@@ -194,6 +204,7 @@ static void detect_lasting(void) {
     processor->scatters = 1;
 #if defined(__x86_64__)
     processor->scatters = detect_scatters(processor->isas);
+    lasting.has_slow_pdep = detect_slow_pdep();
 #endif
     detect_caches(processor);
     detect_name(processor->name, sizeof processor->name);
@@ -204,6 +215,11 @@ void st_processor_detect(st_processor *processor) {
     pthread_once(&detected, detect_lasting);
     *processor = lasting.processor;
     processor->cpus = detect_cpus();
+}
+
+int st_has_slow_pdep(void) {
+    pthread_once(&detected, detect_lasting);
+    return lasting.has_slow_pdep;
 }
 
 st_status st_processor_disable(st_processor *processor, const char *list) {
