@@ -65,3 +65,21 @@ def test_invalid_frames():
     for x in ([], [1, 2], [np.ones(2), [1, 2]]):
         with pytest.raises(TypeError, match="^x: expected an array"):
             st.median(x, 0)
+
+
+def test_labels_must_agree():
+    xr = pytest.importorskip("xarray", reason="xarray is not installed")
+    frame = xr.DataArray([[1, 2], [3, 4]], {"y": [0, 1]}, ("y", "unit"))
+    table = frame.to_pandas().rename(columns={0: "unit"})
+    for same, other in ((frame, frame[::-1]), (table, table[::-1])):
+        assert st.median([same, same], 0).tolist() == [[1, 2], [3, 4]]
+        with pytest.raises(ValueError, match="^x: frame 1 has other labels"):
+            st.median([same, other], 0)
+    with pytest.raises(ValueError, match="^x: frame 1 has dims"):
+        st.median([frame, frame.T], 0)
+
+
+def test_units_must_agree():
+    units = pytest.importorskip("astropy.units", reason="astropy is not installed")
+    with pytest.raises(ValueError, match="^x: frame 1 has unit km, but frame 0 has m"):
+        st.median([np.ones(2) * units.m, np.ones(2) * units.km], 0)

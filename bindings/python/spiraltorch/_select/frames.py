@@ -29,14 +29,30 @@ def _data_and_mask(frame: Any) -> tuple[Any, Any]:
     return datetimes.array_of(frame) if datetimes.is_time(frame) else _engine.as_numpy(frame), None
 
 
+def _labels(frame: Any) -> list[Any]:
+    """Return the indexes of a pandas or xarray object."""
+    if hasattr(frame, "iloc"):
+        return list(frame.axes)
+    return [frame.get_index(dim) for dim in frame.dims] if hasattr(frame, "get_index") else []
+
+
+def _check_alike(first: Any, frame: Any, number: int) -> None:
+    """Frames are combined by position and as plain numbers, so their labels and units must agree."""
+    for name in ("shape", "dims", "unit"):
+        ours, theirs = (getattr(each, name) if hasattr(type(each), name) or name == "shape" else None for each in (frame, first))
+        if ours is not None and theirs is not None and ours != theirs:
+            raise ValueError(f"x: frame {number} has {name} {ours}, but frame 0 has {theirs}")
+    if not all(ours.equals(theirs) for ours, theirs in zip(_labels(frame), _labels(first), strict=False)):
+        raise ValueError(f"x: frame {number} has other labels than frame 0; align the frames first, for example with reindex_like")
+
+
 class Frames:
     """A validated list of frames. Results are tensors if all frames are tensors of one library, and NumPy arrays otherwise."""
 
     def __init__(self, frames: Sequence[Any]) -> None:
         self.shape = tuple(frames[0].shape)
         for i, frame in enumerate(frames):
-            if tuple(frame.shape) != self.shape:
-                raise ValueError(f"x: frame {i} has shape {tuple(frame.shape)}, but frame 0 has {self.shape}")
+            _check_alike(frames[0], frame, i)
         libraries = {tensor_library(frame) for frame in frames}
         self.library: Any = libraries.pop() if len(libraries) == 1 else None
         self.parts = [(frame, None) if self.library else _data_and_mask(frame) for frame in frames]

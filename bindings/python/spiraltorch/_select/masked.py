@@ -41,14 +41,15 @@ def with_lengths(mask: Any, lengths: Any) -> Any:
 
 
 def fits_floats(dtype: Any) -> bool:
+    """Whether NaN can stand for masked elements without rounding the others."""
     return bool(dtype.kind == "f" or (dtype.kind in "iu" and dtype.itemsize <= 4))
 
 
 def _with_nan(data: Any, mask: Any) -> Any:
     """Return a float copy in the same memory order, with NaN in place of masked elements."""
-    floats = data.astype(data.dtype if data.dtype.kind == "f" else "f8")
-    np.copyto(floats, np.nan, where=mask)
-    return floats
+    floats = data.astype("f8") if data.dtype.kind in "iu" else data
+    bits = floats.view(f"i{floats.itemsize}")
+    return (bits | np.negative(mask, dtype="i1")).view(floats.dtype)  # all ones is a NaN; np.where would branch
 
 
 def _as_result(found: Any, dtype: Any, method: Any) -> Any:
@@ -91,8 +92,7 @@ def trimmed_mean(x: Any, proportiontocut: float, dim: Any = None, *, keepdim: An
 def rolling_quantile(x: Any, q: Any, *arguments: Any, method: Any = "linear", **options: Any) -> Any:
     """The implementation of spiraltorch.rolling_quantile for masked arrays. Results that would be NaN are masked."""
     data, mask = split_mask(x)
-    _engine.as_numpy(data)  # rejects unsupported dtypes
-    floats = _with_nan(data, mask) if data.dtype.kind in "fiu" else np.where(mask, data.dtype.type("nan"), data)
+    floats = _with_nan(_engine.as_numpy(data), mask)  # as_numpy rejects unsupported dtypes
     if data.dtype.kind in "iu" and not fits_floats(data.dtype) and (np.abs(floats) >= 2.0**53).any():
         raise ValueError("x: rolling windows of masked integers require magnitudes below 2**53; subtract an offset first")
     found = _engine.rolling_quantile(floats, q, *arguments, method=method, **options)
