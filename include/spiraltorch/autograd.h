@@ -18,9 +18,10 @@
  * st_value_gradient and st_tape_status return the stored error, and st_tape_clear resets it. You need not check intermediate results for
  * NULL.
  *
- * Values are tensors (tensor.h). All floating-point values on a tape have the same dtype, f32 or f64. Labels and indices are i64. Results
- * are bit-identical for any number of threads. Only one thread at a time may use a tape and its values; see model.h for sharing a model.
- * If the shapes stay the same, training allocates no memory from the third step on.
+ * Values are tensors (tensor.h), each with its own dtype (tensor_dtype.h). The operations in this header compute in the tape's dtype, f32
+ * or f64, and take i64 labels and indices; those that only move elements take any dtype. Results are bit-identical for any number of
+ * threads. Only one thread at a time may use a tape and its values; see model.h for sharing a model, and shared_values.h for sharing a
+ * tape. If the shapes stay the same, training allocates no memory from the third step on.
  */
 #ifndef SPIRALTORCH_AUTOGRAD_H
 #define SPIRALTORCH_AUTOGRAD_H
@@ -90,7 +91,7 @@ ST_API st_value *st_tape_number(st_tape *tape, double number);
 
 /*
  * Creates an uninitialized value in memory that the tape owns. Fill it through st_value_read before using it. dtype is 0 for the tape's
- * dtype, or ST_I64. If variable is nonzero, the value requires a gradient.
+ * dtype, or any of tensor_dtype.h except the other one of f32 and f64. If variable is nonzero, the value requires a gradient.
  */
 ST_API st_value *st_tape_space(st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape, int32_t variable);
 

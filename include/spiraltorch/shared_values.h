@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * shared_values.h - views, in-place updates and zero-copy external memory for autograd values (autograd.h), and casts between two tapes.
+ * shared_values.h - views, in-place updates and zero-copy external memory for autograd values (autograd.h), and tapes that threads share.
  *
  * After writing to a value's elements, call st_value_changed. That one call covers all values that share them. Functions that return a
  * value store their errors on the tape, like other operations.
@@ -19,6 +19,18 @@
 #ifdef __cplusplus
 extern "C" {
 #endif
+
+/*
+ * Creates a tape that any number of threads may use at once. It has the options `held` and `any`, and takes f32 and f64 values side by
+ * side; its own dtype, which st_tape_number uses, is f32. The stored error and the training, recording and retaining flags belong to the
+ * calling thread, and are the same for all shared tapes. Threads may read the same values and run backward passes into the same variables,
+ * but must not write elements that another is using. Parameters of models are not protected. Errors: as for st_tape_create.
+ */
+ST_API st_status st_tape_create_shared(st_context *context, st_tape **tape);
+
+/* To use a shared tape in a child process, call this from the three handlers of pthread_atfork. */
+enum { ST_FORK_PREPARE = 0, ST_FORK_PARENT = 1, ST_FORK_CHILD = 2 };
+ST_API void st_tape_at_fork(st_tape *tape, int32_t moment);
 
 /*
  * If views is 1, st_value_permute, st_value_slice and st_value_every return views of x. If it is 0 (the default), they return copies.
@@ -48,9 +60,9 @@ ST_API st_value *st_value_share(st_value *x);
 ST_API st_status st_value_set_elements(st_value *value, st_value *source);
 
 /*
- * Wraps the caller's memory as a value without copying it. `elements` points to the first element, and *view gives nonnegative strides.
- * dtype is the tape's dtype or ST_I64. The caller may write to the memory at any time, without calling st_value_changed. When the tape no
- * longer needs the memory, or immediately on error, the thread that uses the tape calls release(user). release may be NULL.
+ * Wraps the caller's memory as a value without copying it. `elements` points to the first element, and *view gives the strides. dtype is as
+ * for st_tape_space. The caller may write to the memory at any time, without calling st_value_changed. When the tape no longer needs the
+ * memory, or immediately on error, the thread that uses the tape calls release(user). release may be NULL.
  */
 ST_API st_value *st_tape_borrow(st_tape *tape, st_dtype dtype, void *elements, const st_view *view, void (*release)(void *user),
                                 void *user);
@@ -61,7 +73,7 @@ ST_API st_value *st_tape_borrow(st_tape *tape, st_dtype dtype, void *elements, c
  */
 ST_API st_status st_value_view(const st_value *value, st_dtype *dtype, void **elements, st_view *view);
 
-/* Declares that other code may now write to the elements without notice. Errors: ST_E_STATE (st_value_replace has replaced them). */
+/* Declares that other code may now write to the elements without notice. Errors: ST_E_STATE (see st_value_replace), ST_E_MEMORY. */
 ST_API st_status st_value_lend(st_value *value);
 
 /*
@@ -69,6 +81,9 @@ ST_API st_status st_value_lend(st_value *value);
  * *gradient, like the result of an operation. Requires the `held` option. Errors: ST_E_ARGUMENT, ST_E_MEMORY, or the tape's stored error.
  */
 ST_API st_status st_value_share_gradient(st_value *value, st_value **gradient);
+
+/* The same with a copy. Unlike st_value_gradient, it is safe while another thread's backward pass accumulates into the variable. */
+ST_API st_status st_value_copy_gradient(st_value *value, st_value **gradient);
 
 /*
  * A backward pass that is itself recorded, for higher-order gradients (create_graph in PyTorch). `by` is the upstream gradient, or NULL
@@ -78,7 +93,8 @@ ST_API st_status st_value_share_gradient(st_value *value, st_value **gradient);
 ST_API st_status st_value_backward_recorded(st_value *value, st_value *by);
 
 /*
- * Supports recorded in-place operations. `by` is the operation's result, in separate memory, and the caller uses it instead of `value`
+ * Supports in-place operations without writing; see st_value_write (value_views.h) for those that do.
+ * `by` is the operation's result, in separate memory, and the caller uses it instead of `value`
  * from now on. All other values that share the elements of `value` become stale, and using them gives ST_E_STATE.
  * Errors: ST_E_ARGUMENT (the elements belong to a variable, which operations may not modify).
  */

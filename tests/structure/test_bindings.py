@@ -35,15 +35,17 @@ NOT_BOUND = {
         "plans for other hardware and by rules that are tried: the program's work",
     r"st_rank_workspace": "the engine allocates what a call needs",
     r"st_trial_\w+|st_unit_\w+|st_process_memory": "for benchmarks of one's own, which Python has other means for",
-    r"st_complex_tensor_(?!(cols|data|destroy)$)\w+|st_tensor_(?!(view|view_shaped|data|rows|cols|row_stride|destroy|size|dtype|axes|count|elements)$)\w+|st_linear_model_\w+|st_mean_squared_error":
+    r"st_complex_tensor_(?!(cols|data|destroy)$)\w+|st_tensor_(?!(view|view_shaped|data|rows|cols|row_stride|destroy|size|dtype|dtype_size|dtype_from_name|axes|count|elements)$)\w+|st_linear_model_\w+|st_mean_squared_error":
         "matrices of the pure stack, which is for programs without NumPy",
     r"st_fractal_envelope_\w+|st_fractal_fold_coherence|st_palette_colours":
         "a fold without a ring, and one into a new tensor: fold() gives an array; a canvas shows the colours",
-    r"st_(model|layer|parameter)_\w+|st_tape_(input|variable|use)|st_value_(apply|matmul|select|topk)|st_apply_message|st_optimiser_(create|step|forget|set_step|set_rate|save|load)":
+    r"st_(model|layer|parameter)_\w+|st_tape_(input|variable|use)|st_value_(apply|matmul|select|topk)|st_optimiser_(create|step|forget|set_step|set_rate|save|load)":
         "parameters by name, for programs in C: spiraltorch.nn keeps them as attributes",
     r"st_topos_(curvature|tolerance|saturation|max_depth|max_volume|(guard|rewrite)_tensor)|st_wave_encoder_(curvature|temperature)":
         "what zspace.Topos and WaveEncoder were made with, which they have as attributes; arrays are guarded as slices",
     r"st_poincare_midpoint_f32|st_hypergrad_accumulate_complex_wave": "poincare.midpoint works in double; a complex wave is viewed as pairs",
+    r"st_tape_(create|join|options_init)|st_value_(gradient|replace|restore)":
+        "tapes for one thread: tensors are on a shared tape, and use st_value_copy_gradient and st_value_write",
     r"st_hypergrad_step|st_topos_bound_tape": "what optimisers and tapes of C borrow: optim.Hypergrad goes without",
     r"st_pure_\w+": "the pure stack for ctypes: tools/python/pure_bridge.py",
     r"st_learn(ed|ing)_\w+": "looking at what was learned: the program's work, spiraltorch rewrite",

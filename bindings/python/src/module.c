@@ -21,7 +21,6 @@
 #include "select/rolling.h"
 #include "select/sketches.h"
 #include "select/statistics.h"
-#include "tensor/tape_lock.h"
 #include "tensor/values.h"
 
 static struct PyModuleDef definition;
@@ -128,6 +127,7 @@ static int clear(PyObject *module) {
     Py_CLEAR(state->value);
     Py_CLEAR(state->tensor);
     Py_CLEAR(state->optimiser);
+    for (int i = 0; i <= ST_C128; i++) Py_CLEAR(state->kinds[i]);
     Py_CLEAR(state->torch.type);
     Py_CLEAR(state->torch.is_grad_enabled);
     Py_CLEAR(state->torch.is_tracing);
@@ -142,7 +142,7 @@ static int clear(PyObject *module) {
 static void release(void *module) {
     (void)clear(module);
     st_py_state *state = st_py_state_of(module);
-    if (state != NULL) st_py_tapes_close(state);
+    if (state != NULL) st_py_tape_close(state);
     if (state != NULL) st_py_context_close(state);
 }
 
@@ -150,7 +150,6 @@ static PyObject *after_fork(PyObject *module, PyObject *unused) {
     (void)unused;
     st_py_state *state = st_py_state_of(module);
     state->forks++;
-    st_py_tape_after_fork(state);
     st_py_context_close(state);
     Py_RETURN_NONE;
 }
@@ -204,6 +203,7 @@ static PyMethodDef functions[] = {
     {"value", st_py_value_make, METH_VARARGS, "A value of a kind and shape, from a buffer or not set."},
     {"operate", FAST(st_py_operate), METH_FASTCALL, "Runs an operation of autograd.h by its number."},
     {"borrow", st_py_borrow, METH_O, "A value that shares the memory of a buffer, which is given back when nothing needs it."},
+    {"callback", st_py_callback, METH_VARARGS, "Record a node whose backward pass calls a function."},
     {"set_views", st_py_set_views, METH_NOARGS, "Has parts of tensors share their memory from now on."},
     {"limit_gradients", st_py_limit_gradients, METH_VARARGS, "Shortens tensors' gradients to a norm; returns the one that they had."},
     {"is_recording", st_py_is_recording, METH_NOARGS, "Whether this thread's operations are recorded."},

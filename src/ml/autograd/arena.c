@@ -13,6 +13,9 @@
 
 enum { LINE = 64, FIRST_CHUNK = 1 << 20 };
 
+/* Bounds the search in one class, so that many small free blocks do not slow every allocation. */
+enum { MOST_CANDIDATES = 64 };
+
 struct st_block {
     _Alignas(LINE) size_t size;      /* header included */
     st_block *below;                 /* the one before it in its chunk; NULL: it is the first */
@@ -52,8 +55,11 @@ static void pull(st_arena *arena, st_block *block) {
 static st_block *smallest_that_fits(const st_arena *arena, size_t size) {
     for (int class = class_of(size); class < ST_BLOCK_CLASSES; class ++) {
         st_block *best = NULL;
-        for (st_block *block = arena->free[class]; block != NULL; block = block->next_free)
-            if (block->size >= size && (best == NULL || block->size < best->size)) best = block;
+        int left = MOST_CANDIDATES;
+        for (st_block *block = arena->free[class]; block != NULL && left-- > 0; block = block->next_free) {
+            if (block->size == size) return block;
+            if (block->size > size && (best == NULL || block->size < best->size)) best = block;
+        }
         if (best != NULL) return best;
     }
     return NULL;

@@ -152,7 +152,7 @@ static void back_attention(st_value *value) {
         if (*gradients[i] != NULL && !add) memset(*gradients[i], 0, st_count_of(value->inputs[i]) * a.size);
     }
     a.dy = value->gradient.elements;
-    if (tape->mistake != ST_OK || !open_workspaces(tape, &a)) return;
+    if (st_tape_failed(tape) || !open_workspaces(tape, &a)) return;
     st_resources_run(tape->resources, (int64_t)(a.batches * a.heads), backward_through_head, &a);
     st_tape_free(tape, a.workspaces);
 }
@@ -184,7 +184,7 @@ st_value *st_value_attention(st_value *q, st_value *k, st_value *v, int32_t head
     result->sizes[1] = causal;
     attention a = attention_of(result, q, k, v, heads, causal);
     a.y = result->tensor.elements;
-    if (!open_workspaces(tape, &a)) return &tape->mistaken;
+    if (!open_workspaces(tape, &a)) return st_error_value(tape);
     st_resources_run(tape->resources, (int64_t)(a.batches * a.heads), attend_head, &a);
     st_tape_free(tape, a.workspaces);
     return st_finish(result);

@@ -520,5 +520,5 @@ st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t
     result->sizes[1] = padding;
     const st_convolution c = st_convolution_of(tape, x, weight, result, stride, padding);
     return st_convolve(tape, &c, bias != NULL ? bias->tensor.elements : NULL, result->tensor.elements) ? st_finish(result)
-                                                                                                       : &tape->mistaken;
+                                                                                                       : st_error_value(tape);
 }

@@ -13,29 +13,23 @@ typedef struct own_operation {
 
 static const own_operation *own_of(const st_value *value) { return (const own_operation *)(const void *)value->operation; }
 
-/* Stores a failed callback's status and message on the tape. */
-static void note(st_tape *tape, const char *name, st_status status) {
-    char message[ST_MESSAGE_BYTES];
-    st_message_copy(message);
-    st_tape_set_error(tape, name, status, "%s", message[0] != '\0' ? message : st_status_name(status));
-}
-
 static void back_apply(st_value *value) {
     const st_apply *apply = &own_of(value)->apply;
     const st_tensor *inputs[ST_APPLY_INPUTS] = {NULL};
-    st_tensor *gradients[ST_APPLY_INPUTS] = {NULL};
+    st_tensor headers[ST_APPLY_INPUTS], *gradients[ST_APPLY_INPUTS] = {NULL};
     for (int32_t i = 0; i < value->input_count; i++) {
         int add;
         st_value *input = value->inputs[i];
         inputs[i] = &input->tensor;
         void *to = st_gradient_of(value, i, &add);
         if (to == NULL) continue;
-        if (!add) memset(to, 0, st_count_of(input) * value->tape->size);
-        gradients[i] = &input->gradient;
+        if (!add) memset(to, 0, st_bytes_of(input));
+        gradients[i] = &headers[i];
+        st_shape_tensor(gradients[i], inputs[i]->resources, inputs[i]->dtype, inputs[i]->axes, inputs[i]->shape, to);
     }
-    if (value->tape->mistake != ST_OK) return;
+    if (st_tape_failed(value->tape)) return;
     const st_status status = apply->backward(apply->user, value->input_count, inputs, &value->tensor, &value->gradient, gradients);
-    if (status != ST_OK) note(value->tape, apply->name, status);
+    if (status != ST_OK) st_tape_adopt_error(value->tape, apply->name, status);
 }
 
 static st_value *apply_rule(st_value *y, st_value *dy, int32_t input) {
@@ -43,7 +37,9 @@ static st_value *apply_rule(st_value *y, st_value *dy, int32_t input) {
     st_value *inputs[ST_APPLY_INPUTS] = {NULL};
     for (int32_t i = 0; i < y->input_count; i++) inputs[i] = st_input_of(y, i);
     st_value *made = apply->record_backward(apply->user, y->input_count, inputs, y, dy, input);
-    if (made == NULL || (made->tape == y->tape && (st_is_error_value(made) || st_same_shape(made, inputs[input])))) return made;
+    if (made == NULL ||
+        (made->tape != NULL && made->tape->graph == y->tape->graph && (st_is_error_value(made) || st_same_shape(made, inputs[input]))))
+        return made;
     return st_tape_set_error(y->tape, apply->name, ST_E_ARGUMENT, "record_backward gave no value of this tape in the shape of input %d",
                              input);
 }
@@ -78,14 +74,15 @@ st_value *st_value_apply(const st_apply *given, int32_t count, st_value *const *
     if (own == NULL || st_is_error_value(result)) {
         st_tape_free(tape, own);
         if (apply->release != NULL) apply->release(apply->user);
-        return &tape->mistaken;
+        return st_error_value(tape);
     }
-    *own = (own_operation){{apply->name, plain.back, release_apply, apply->record_backward != NULL ? apply_rule : NULL, NULL}, *apply};
+    *own =
+        (own_operation){{apply->name, plain.back, release_apply, apply->record_backward != NULL ? apply_rule : NULL, NULL, NULL}, *apply};
     result->operation = &own->operation;
     const st_tensor *tensors[ST_APPLY_INPUTS];
     for (int32_t i = 0; i < count; i++) tensors[i] = &inputs[i]->tensor;
     const st_status status = apply->forward(apply->user, count, tensors, &result->tensor);
     if (status == ST_OK) return st_finish(result);
-    note(tape, apply->name, status);
-    return &tape->mistaken;
+    st_tape_adopt_error(tape, apply->name, status);
+    return st_error_value(tape);
 }

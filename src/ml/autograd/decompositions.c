@@ -93,7 +93,7 @@ static st_value *next_state(int64_t kind, st_value *x, st_value *before, st_valu
 st_value *st_recurrent_formula(const st_value *y, st_value *const *x) {
     const int64_t steps = y->tensor.shape[0];
     st_value **parts = st_tape_alloc(y->tape, "recurrent", (size_t)steps * sizeof(void *));
-    if (y->tape->mistake != ST_OK) return st_tape_free(y->tape, parts), &y->tape->mistaken;
+    if (st_tape_failed(y->tape)) return st_tape_free(y->tape, parts), st_error_value(y->tape);
     st_value *state = st_value_reshape(x[2], 3, (int64_t[]){1, y->tensor.shape[1], y->tensor.shape[2]});
     st_split(x[0], parts);
     for (int64_t i = 0; i < steps; i++) {
@@ -129,8 +129,8 @@ st_value *st_expert_linear_formula(const st_value *y, st_value *const *x) {
     const st_tensor *weight = &y->inputs[1]->tensor, *given = &y->inputs[0]->tensor;
     const size_t experts = (size_t)weight->shape[0], places = st_count_of(y->inputs[3]);
     st_inverse_index users;
-    if (tape->mistake != ST_OK || !st_inverse_index_find(tape, "expert_linear", places, st_integers_of(y->inputs[3]), experts, &users))
-        return &tape->mistaken;
+    if (st_tape_failed(tape) || !st_inverse_index_find(tape, "expert_linear", places, st_integers_of(y->inputs[3]), experts, &users))
+        return st_error_value(tape);
     st_value **parts = users.count > 0 ? st_tape_alloc(tape, "expert_linear", experts * sizeof(void *)) : NULL, *result = NULL;
     if (parts != NULL) {
         st_value *rows = st_as_rows(x[0], given->rows, given->cols);

@@ -177,7 +177,7 @@ static st_value *binary(st_binary kind, st_value *a, st_value *b) {
     if (!st_broadcast_of(a, b, &p.broadcast)) return st_broadcast_refuse(tape, operation->name, a, b);
     result = st_record(tape, operation, 2, inputs, 0, p.broadcast.axes, p.broadcast.shape);
     const int is_product = kind == ST_TIMES || (kind == ST_OVER && !b->wants_gradient); /* the gradient of a needs only b */
-    result->reads = (int8_t)(is_product ? ST_READS_FACTORS : kind == ST_PLUS || kind == ST_MINUS ? ST_READS_INDICES : ST_READS_ALL);
+    result->reads = is_product ? ST_READS_FACTORS : kind == ST_PLUS || kind == ST_MINUS ? ST_READS_INDICES : ST_READS_ALL;
     if (st_is_error_value(result)) return result;
     result->sizes[0] = kind;
     p.out = result->tensor.elements;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * higher_order.h - backward rules built from tape operations, for higher-order gradients (differentiate.c).
+ * higher_order.h - backward rules built from tape operations, for higher-order gradients (pass.h).
  *
  * A rule takes an operation's result y, its gradient dy and an input number, and returns the gradient of that input. The caller sums over
  * broadcast axes. Rules do not release values. Like other operations, they can be nested, and continue with empty values after an error.
@@ -57,8 +57,8 @@ st_value *st_convolution_by_weight(st_value *image, st_value *dy, const st_value
 
 typedef st_value *st_rule(st_value *y, st_value *dy, int32_t input);
 
-st_rule st_unary_rule, st_binary_rule, st_where_rule;                                                       /* elementwise_rules.c */
-st_rule st_reshape_rule, st_permute_rule, st_slice_rule, st_concatenate_rule, st_rows_rule, st_gather_rule; /* shape_rules.c */
+st_rule st_unary_rule, st_binary_rule, st_where_rule;                                        /* elementwise_rules.c */
+st_rule st_reshape_rule, st_permute_rule, st_concatenate_rule, st_rows_rule, st_gather_rule; /* shape_rules.c */
 st_rule st_sum_rule, st_max_rule;
 st_rule st_matmul_rule, st_linear_rule, st_softmax_rule, st_cross_entropy_rule, st_entropy_rule; /* layer_rules.c */
 st_rule st_likelihood_rule, st_squared_error_rule;

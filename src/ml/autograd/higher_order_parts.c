@@ -11,8 +11,7 @@ st_value *st_input_of(const st_value *y, int32_t input) {
 
 st_value *st_zeros(st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape) {
     st_value *zeros = st_tape_space(tape, dtype, axes, shape, 0);
-    if (!st_is_error_value(zeros) && st_count_of(zeros) > 0)
-        memset(zeros->tensor.elements, 0, st_count_of(zeros) * (size_t)st_dtype_size(zeros->tensor.dtype));
+    if (!st_is_error_value(zeros) && st_count_of(zeros) > 0) memset(zeros->tensor.elements, 0, st_bytes_of(zeros));
     return zeros;
 }
 

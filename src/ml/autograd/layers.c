@@ -37,7 +37,7 @@ static st_value *parameter(const layer *of, const char *what, int32_t initial, d
     char name[2 * ST_NAME_BYTES];
     st_parameter_options options;
     st_value *made = NULL;
-    if (of->tape->mistake != ST_OK) return NULL;
+    if (st_tape_failed(of->tape)) return NULL;
     st_parameter_options_init(&options);
     options.dtype = of->tape->options.dtype;
     options.initial = initial;

@@ -95,7 +95,7 @@ st_value *st_value_cross_entropy(st_value *scores, st_value *labels) {
     if (st_is_error_value(result)) return result;
     result->numbers[0] = counted > 0 ? 1 / (double)counted : 0;
     result->kept = st_tape_alloc(tape, "cross_entropy", st_count_of(scores) * tape->size);
-    if (result->kept == NULL && rows > 0) return &tape->mistaken;
+    if (result->kept == NULL && rows > 0) return st_error_value(tape);
     rows_forward r = {.tape = tape, .cols = cols, .x = scores->tensor.elements, .logs = result->kept};
     st_tape_parallel_for(tape, rows, 3 * (double)cols, take_logs, &r);
     double sum = 0;

@@ -188,7 +188,7 @@ static void back_expert_linear(st_value *value) {
                 st_touch(weight, p.users.rows[user] * (int64_t)p.outputs + (int64_t)row);
             if (p.by_bias != NULL) st_touch(bias, p.users.rows[user]);
         }
-        if (tape->mistake == ST_OK && run_experts(&p, 1, 2, run_back) && by_x != NULL) add_to_x(&p, by_x);
+        if (!st_tape_failed(tape) && run_experts(&p, 1, 2, run_back) && by_x != NULL) add_to_x(&p, by_x);
     }
     close_passing(&p);
 }
@@ -214,11 +214,11 @@ static int fits(st_tape *tape, const st_value *x, const st_value *weight, const 
                           "x is %s and indices %s of %s; they are i64, one or several for each row of x",
                           st_shape_text(axes, x->tensor.shape, first), st_shape_text(indices->tensor.axes, indices->tensor.shape, second),
                           st_dtype_name(indices->tensor.dtype));
-    for (size_t i = 0; tape->mistake == ST_OK && i < st_count_of(indices); i++)
+    for (size_t i = 0; !st_tape_failed(tape) && i < st_count_of(indices); i++)
         if (rows[i] < -1 || rows[i] >= shape[0])
             st_tape_set_error(tape, "expert_linear", ST_E_ARGUMENT, "index %zu is %lld; there are %lld experts", i, (long long)rows[i],
                               (long long)shape[0]);
-    return tape->mistake == ST_OK;
+    return !st_tape_failed(tape);
 }
 
 st_value *st_value_expert_linear(st_value *x, st_value *weight, st_value *bias, st_value *indices) {

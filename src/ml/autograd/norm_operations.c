@@ -146,7 +146,7 @@ static st_value *norm_over_rows(const st_operation *operation, int centred, st_v
     result->sizes[0] = centred;
     result->numbers[0] = epsilon;
     result->kept = st_tape_alloc(tape, operation->name, 2 * x->tensor.rows * tape->size);
-    if (result->kept == NULL) return &tape->mistaken;
+    if (result->kept == NULL) return st_error_value(tape);
     norm n = {.tape = tape,
               .cols = x->tensor.cols,
               .centred = centred,
@@ -277,7 +277,7 @@ static void find_statistics(st_tape *tape, const channels *c, st_value *running_
     const double count = (double)(c->images * c->inner);
     for (size_t channel = 0; channel < c->count; channel++) {
         double mean = number_at(running_mean, channel), variance = number_at(running_variance, channel), own_mean = 0, own_variance = 0;
-        if (tape->options.training) {
+        if (st_tape_is_training(tape)) {
             if (tape->size == sizeof(float))
                 measure_f32(c, channel, &own_mean, &own_variance);
             else
@@ -301,7 +301,7 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias}, *const all[] = {x, running_mean, running_variance, weight, bias};
     if (!st_inputs_ready("batch_norm", 3, 5, all, 0, &tape, &result)) return result;
-    if (x->tensor.axes < 2 || (st_count_of(x) == 0 && tape->options.training))
+    if (x->tensor.axes < 2 || (st_count_of(x) == 0 && st_tape_is_training(tape)))
         return st_tape_set_error(tape, "batch_norm", ST_E_ARGUMENT,
                                  "x has %d axes and %zu elements; it needs images and channels, and in training some elements",
                                  x->tensor.axes, st_count_of(x));
@@ -315,12 +315,12 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
     result = st_record(tape, &batch_norm_operation, 3, inputs, 0, x->tensor.axes, x->tensor.shape);
     if (st_is_error_value(result) || st_count_of(x) == 0) return result;
     double *means = result->kept = st_tape_alloc(tape, "batch_norm", 2 * (size_t)x->tensor.shape[1] * sizeof(double));
-    if (means == NULL) return &tape->mistaken;
-    result->sizes[0] = !tape->options.training;
+    if (means == NULL) return st_error_value(tape);
+    result->sizes[0] = !st_tape_is_training(tape);
     result->numbers[0] = epsilon;
     channels c = channels_of(x, means);
     find_statistics(tape, &c, running_mean, running_variance, momentum, epsilon, means);
-    for (int i = 1; i < 3 && tape->options.training; i++) st_write_back(all[i]);
+    for (int i = 1; i < 3 && st_tape_is_training(tape); i++) st_write_back(all[i]);
     c.weight = weight != NULL ? weight->tensor.elements : NULL;
     c.bias = bias != NULL ? bias->tensor.elements : NULL;
     c.y = result->tensor.elements;
@@ -391,7 +391,7 @@ static st_value *record_dropout(st_value *x, uint64_t draw, uint64_t below, doub
 /* The gradient loses the same elements. */
 static st_value *dropout_rule(st_value *y, st_value *dy, int32_t input) {
     (void)input;
-    if (!st_make_dense(dy)) return &y->tape->mistaken;
+    if (!st_make_dense(dy)) return st_error_value(y->tape);
     return record_dropout(dy, (uint64_t)y->sizes[0], (uint64_t)y->sizes[1], y->numbers[0], y->tape);
 }
 
@@ -402,8 +402,8 @@ static st_value *drop_out(st_value *x, double probability, const uint64_t *draw)
     if (!st_inputs_ready("dropout", 1, 1, &x, 0, &tape, &result)) return result;
     if (!(probability >= 0 && probability <= 1))
         return st_tape_set_error(tape, "dropout", ST_E_ARGUMENT, "a probability of %g; it must be from 0 to 1", probability);
-    if (!tape->options.training || probability == 0) return st_value_reshape(x, x->tensor.axes, x->tensor.shape);
-    return record_dropout(x, draw != NULL ? *draw : ++tape->draws, (uint64_t)(probability * 0x1p32),
+    if (!st_tape_is_training(tape) || probability == 0) return st_value_reshape(x, x->tensor.axes, x->tensor.shape);
+    return record_dropout(x, draw != NULL ? *draw : ++st_call_of(tape)->draws, (uint64_t)(probability * 0x1p32),
                           probability < 1 ? 1 / (1 - probability) : 0, tape);
 }
 

@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/locks.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
 
@@ -114,6 +115,17 @@ st_status st_optimiser_join(st_optimiser *optimiser) {
     return status;
 }
 
+/* The kernels exist for f32 and f64. Integers pass, because they never have a gradient. */
+static st_status check_dtypes(int64_t count, st_value *const *values) {
+    for (int64_t i = 0; i < count; i++) {
+        const st_dtype dtype = values[i]->tensor.dtype;
+        if (st_has_gradient(dtype) && dtype != ST_F32 && dtype != ST_F64)
+            return st_fail(ST_E_ARGUMENT, "values: number %lld has elements of %s; convert it to f32 or f64", (long long)i,
+                           st_tensor_dtype_name(dtype));
+    }
+    return ST_OK;
+}
+
 st_status st_optimiser_create_for(int64_t count, st_value *const *values, const st_optimiser_options *options, st_optimiser **optimiser) {
     ST_PLAIN_FLOATS;
     if (optimiser == NULL) return st_fail(ST_E_ARGUMENT, "optimiser is NULL; give the address of a pointer");
@@ -122,7 +134,8 @@ st_status st_optimiser_create_for(int64_t count, st_value *const *values, const 
     for (int64_t i = 0; i < count; i++)
         if (values[i] == NULL || (values[i]->tape != NULL && (st_is_error_value(values[i]) || !st_value_is_leaf(values[i]))))
             return st_fail(ST_E_ARGUMENT, "values: number %lld was made by an operation; give parameters and variables", (long long)i);
-    st_status status = create(values[0]->tensor.resources, NULL, options, optimiser);
+    st_status status = check_dtypes(count, values);
+    if (status == ST_OK) status = create(values[0]->tensor.resources, NULL, options, optimiser);
     if (*optimiser == NULL) return status;
     for (int64_t i = 0; i < count && status == ST_OK; i++) {
         status = add_value(*optimiser, values[i]);
@@ -242,12 +255,14 @@ static st_value *value_at(const void *first, size_t step, size_t number) {
 static double limit_norm(size_t count, const void *first, size_t step, double largest) {
     double squares = 0;
     for (size_t i = 0; i < count; i++) {
-        const st_value *value = value_at(first, step, i);
+        st_value *value = value_at(first, step, i);
+        ST_LOCK_VALUE(value);
         squares += squares_of(st_real_kernels_for(value->tensor.resources->isa, value->tensor.dtype), value);
     }
     const double norm = sqrt(squares), factor = largest / (norm + 1e-6);
     for (size_t i = 0; !(factor >= 1) && i < count; i++) {
-        const st_value *value = value_at(first, step, i);
+        st_value *value = value_at(first, step, i);
+        ST_LOCK_VALUE(value);
         const st_real_kernels *kernels = st_real_kernels_for(value->tensor.resources->isa, value->tensor.dtype);
         if (value->gradient_state != ST_NO_GRADIENT) shorten(kernels, value, factor);
     }
@@ -261,6 +276,8 @@ st_status st_gradients_limit(int64_t count, st_value *const *values, double larg
     for (int64_t i = 0; i < count; i++)
         if (values[i] == NULL || (values[i]->tape != NULL && st_is_error_value(values[i])))
             return st_fail(ST_E_ARGUMENT, "values: item %lld is not a parameter or variable", (long long)i);
+    const st_status status = check_dtypes(count, values);
+    if (status != ST_OK) return status;
     const double found = limit_norm((size_t)count, values, sizeof(void *), largest_norm);
     if (norm != NULL) *norm = found;
     return ST_OK;
@@ -303,6 +320,7 @@ static st_status step_all(st_optimiser *optimiser, int forget) {
     st_status status = st_optimiser_join(optimiser);
     for (size_t i = 0; i < optimiser->count && status == ST_OK; i++) {
         st_remembered *of = &optimiser->memories[i];
+        ST_LOCK_VALUE(of->value);
         if (of->value->gradient_state != ST_NO_GRADIENT && of->step == NULL && of->mean.elements == NULL)
             status = st_remembered_open(optimiser, of);
     }
@@ -311,9 +329,12 @@ static st_status step_all(st_optimiser *optimiser, int forget) {
         limit_norm(optimiser->count, optimiser->memories, sizeof *optimiser->memories, optimiser->options.largest_norm);
     for (size_t i = 0; i < optimiser->count && status == ST_OK; i++) {
         st_value *value = optimiser->memories[i].value;
+        ST_LOCK_VALUE(value);
         if (value->gradient_state == ST_NO_GRADIENT) continue;
         if (!st_make_dense(value)) return st_tape_status(value->tape);
-        status = step_parameter(optimiser, &optimiser->memories[i]);
+        st_remembered *of = &optimiser->memories[i];
+        if (of->step == NULL && of->mean.elements == NULL) status = st_remembered_open(optimiser, of); /* another thread's first gradient */
+        if (status == ST_OK) status = step_parameter(optimiser, of);
         st_write_back(value);
         st_value_changed(value);
         if (forget) st_gradient_forget(value);
@@ -325,7 +346,7 @@ st_status st_optimiser_step(st_optimiser *optimiser) { return step_all(optimiser
 st_status st_optimiser_step_and_keep(st_optimiser *optimiser) { return step_all(optimiser, 0); }
 
 void st_optimiser_forget(st_optimiser *optimiser) {
-    for (size_t i = 0; optimiser != NULL && i < optimiser->count; i++) st_gradient_forget(optimiser->memories[i].value);
+    for (size_t i = 0; optimiser != NULL && i < optimiser->count; i++) st_value_forget_gradient(optimiser->memories[i].value);
 }
 
 st_status st_optimiser_set_step(st_optimiser *optimiser, st_value *parameter, void *user,

@@ -164,7 +164,7 @@ st_value *st_value_max(st_value *x, int32_t axis) {
     if (result == NULL || st_is_error_value(result) || st_count_of(result) == 0) return result;
     if (by.size == 0) return refuse_empty(tape, "max");
     result->kept = st_tape_alloc(tape, "max", st_count_of(result) * sizeof(int64_t));
-    if (result->kept == NULL) return &tape->mistaken;
+    if (result->kept == NULL) return st_error_value(tape);
     find_largest(tape, &by, &x->tensor, result->kept);
     if (tape->size == sizeof(float))
         fetch_f32(st_count_of(result), x->tensor.elements, result->kept, result->tensor.elements);

@@ -3,61 +3,12 @@
 #include <string.h>
 
 #include "autograd/higher_order.h"
+#include "autograd/region.h"
+#include "autograd/storage.h"
 #include "base/fp_env.h"
 #include "spiraltorch/shared_values.h"
-#include "tensor/strided_matmul_kernels.h"
 
 /* ---- copies ------------------------------------------------------------------------------------------------------------ */
-
-/* A loop over an axis of the copy: its size, and how far apart its elements are in the original and in the copy. */
-typedef struct loop {
-    size_t size, from, to;
-} loop;
-
-static void copy_loops(const st_tape *tape, size_t size, const loop *loops, int32_t count, const char *from, char *to) {
-    /* loops[0] is the innermost: its elements are neighbours in the copy. One of the others may have neighbours in the original. */
-    if (count == 1 || (count == 2 && loops[0].from != 1 && loops[1].from == 1)) {
-        if (loops[0].from == 1) {
-            memcpy(to, from, loops[0].size * size);
-            return;
-        }
-        const st_product_kernels *kernels = st_product_kernels_for(tape->resources->isa);
-        const loop across = count == 2 ? loops[1] : (loop){1, 1, 1};
-        if (size == sizeof(float))
-            kernels->turn_f32(loops[0].size, across.size, (const void *)from, loops[0].from, (void *)to, across.to);
-        else
-            kernels->turn_f64(loops[0].size, across.size, (const void *)from, loops[0].from, (void *)to, across.to);
-        return;
-    }
-    const loop outer = loops[count - 1];
-    for (size_t i = 0; i < outer.size; i++)
-        copy_loops(tape, size, loops, count - 1, from + i * outer.from * size, to + i * outer.to * size);
-}
-
-void st_copy_strided(const st_tape *tape, size_t size, int32_t axes, const int64_t *shape, const int64_t *strides, const void *from,
-                     void *to) {
-    loop loops[ST_TENSOR_AXES + 1] = {{1, 1, 1}};
-    size_t written = 1;
-    int32_t count = 0;
-    for (int32_t axis = axes - 1; axis >= 0; axis--) {
-        const loop next = {(size_t)shape[axis], (size_t)strides[axis], written};
-        written *= next.size;
-        if (next.size == 0) return;
-        if (next.size == 1) continue;
-        if (count > 0 && next.from == loops[count - 1].from * loops[count - 1].size)
-            loops[count - 1].size *= next.size;
-        else
-            loops[count++] = next;
-    }
-    /* The source's contiguous axis comes second, so that the two axes can be transposed in tiles. */
-    for (int32_t i = 2; i < count && loops[0].from != 1; i++)
-        if (loops[i].from == 1) {
-            const loop second = loops[i];
-            memmove(loops + 2, loops + 1, (size_t)(i - 1) * sizeof *loops);
-            loops[1] = second;
-        }
-    copy_loops(tape, size, loops, count > 0 ? count : 1, from, to);
-}
 
 /* The strides of a copy whose axis i is axis order[i] of a tensor of this shape; *sizes are its own. */
 static void permute_strides(int32_t axes, const int64_t *shape, const int32_t *order, int64_t strides[ST_TENSOR_AXES],
@@ -72,13 +23,13 @@ static void permute_strides(int32_t axes, const int64_t *shape, const int32_t *o
 
 /* The elements of x from number `first` on, so far apart along each axis: shared where tapes have views, and else copied. */
 static st_value *take(const st_operation *operation, st_value *x, const int64_t *shape, const int64_t *strides, int64_t first) {
-    if (x->tape->views) return st_record_view(operation, x, x->tensor.axes, shape, strides, first);
-    const size_t size = (size_t)st_dtype_size(x->tensor.dtype);
-    const char *elements = x->gaps != NULL ? x->gaps->elements : x->tensor.elements;
+    if (x->tape->graph->views) return st_record_view(operation, x, x->tensor.axes, shape, strides, first);
+    const size_t size = st_size_of(x);
+    const char *elements = st_elements_of(x);
     st_value *value = st_record(x->tape, operation, 1, &x, x->tensor.dtype, x->tensor.axes, shape);
     value->reads = ST_READS_INDICES;
     if (!st_is_error_value(value) && st_count_of(value) > 0)
-        st_copy_strided(x->tape, size, x->tensor.axes, shape, strides, elements + (size_t)first * size, value->tensor.elements);
+        st_copy_strided(x->tape, size, x->tensor.axes, shape, strides, elements + first * (int64_t)size, value->tensor.elements);
     return value;
 }
 
@@ -91,7 +42,7 @@ st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_strided("reshape", 1, 1, &x, 1, &tape, &result)) return result;
+    if (!st_inputs_any("reshape", 1, 1, &x, &tape, &result)) return result;
     if (axes < 0 || axes > ST_TENSOR_AXES || (given == NULL && axes > 0))
         return st_tape_set_error(tape, "reshape", ST_E_ARGUMENT, "%d axes; tensors have 0 to %d, with a size for each", axes,
                                  ST_TENSOR_AXES);
@@ -123,8 +74,7 @@ st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
     result = st_record(tape, &reshape_operation, 1, &x, x->tensor.dtype, axes, shape);
     result->reads = ST_READS_INDICES;
     if (!st_is_error_value(result))
-        st_copy_strided(tape, (size_t)st_dtype_size(x->tensor.dtype), x->tensor.axes, x->tensor.shape, x->gaps->strides, x->gaps->elements,
-                        result->tensor.elements);
+        st_copy_strided(tape, st_size_of(x), x->tensor.axes, x->tensor.shape, x->gaps->strides, x->gaps->elements, result->tensor.elements);
     return result;
 }
 
@@ -138,13 +88,13 @@ static void back_permute(st_value *value) {
     void *to = st_gradient_of(value, 0, &add);
     if (to == NULL) return;
     for (int32_t axis = 0; axis < axes; axis++) back[value->sizes[axis]] = axis;
-    void *turned = add ? st_tape_alloc(tape, "permute", st_count_of(value) * tape->size) : to;
+    void *turned = add ? st_tape_alloc(tape, "permute", st_bytes_of(value)) : to;
     if (turned == NULL) return;
     int64_t strides[ST_TENSOR_AXES], sizes[ST_TENSOR_AXES];
     permute_strides(axes, value->tensor.shape, back, strides, sizes);
-    st_copy_strided(tape, tape->size, axes, sizes, strides, value->gradient.elements, turned);
+    st_copy_strided(tape, st_size_of(value), axes, sizes, strides, value->gradient.elements, turned);
     if (!add) return;
-    tape->kernels->add_scaled(st_count_of(value), 1, turned, to, 1);
+    st_accumulate(tape, value->tensor.dtype, st_count_of(value), turned, to, 1);
     st_tape_free(tape, turned);
 }
 
@@ -154,7 +104,7 @@ st_value *st_value_permute(st_value *x, int32_t axes, const int32_t *order) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_strided("permute", 1, 1, &x, 1, &tape, &result)) return result;
+    if (!st_inputs_any("permute", 1, 1, &x, &tape, &result)) return result;
     if (axes != x->tensor.axes || (order == NULL && axes > 0))
         return st_tape_set_error(tape, "permute", ST_E_ARGUMENT, "an order of %d axes; the value has %d", axes, x->tensor.axes);
     int64_t shape[ST_TENSOR_AXES], old[ST_TENSOR_AXES], strides[ST_TENSOR_AXES];
@@ -163,7 +113,7 @@ st_value *st_value_permute(st_value *x, int32_t axes, const int32_t *order) {
     st_strides_of(x, old);
     for (int32_t axis = 0; axis < axes; axis++) {
         counted[axis] = st_axis_of(tape, "permute", x, order[axis]);
-        if (counted[axis] < 0) return &tape->mistaken;
+        if (counted[axis] < 0) return st_error_value(tape);
         if (seen >> counted[axis] & 1)
             return st_tape_set_error(tape, "permute", ST_E_ARGUMENT, "axis %d comes twice in the order", order[axis]);
         seen |= 1U << counted[axis];
@@ -189,33 +139,41 @@ static cut cut_at(const st_value *x, int32_t axis) {
 }
 
 /* Copies or adds `length` pieces of each run, from number from_first on, to number to_first on. */
-static void move_pieces(const st_tape *tape, size_t size, cut from_cut, size_t from_first, const char *from, cut to_cut, size_t to_first,
-                        char *to, size_t length, int add) {
+static void move_pieces(const st_value *like, cut from_cut, size_t from_first, const char *from, cut to_cut, size_t to_first, char *to,
+                        size_t length, int add) {
+    const size_t size = st_size_of(like);
     for (size_t i = 0; i < from_cut.outer; i++) {
         const char *source = from + (i * from_cut.size + from_first) * from_cut.inner * size;
         char *target = to + (i * to_cut.size + to_first) * to_cut.inner * size;
-        if (add)
-            tape->kernels->add_scaled(length * to_cut.inner, 1, source, target, 1);
-        else
-            memcpy(target, source, length * to_cut.inner * size);
+        st_accumulate(like->tape, like->tensor.dtype, length * to_cut.inner, source, target, add);
     }
 }
 
 /* From number sizes[1] of the axis on, every sizes[2]-th piece was taken. */
-static void back_slice(st_value *value) {
-    const int32_t axis = (int32_t)value->sizes[0];
-    const size_t first = (size_t)value->sizes[1], step = (size_t)value->sizes[2], size = value->tape->size;
-    const cut whole = cut_at(value->inputs[0], axis), part = cut_at(value, axis);
-    int add;
-    char *to = st_gradient_of(value, 0, &add);
-    if (to == NULL) return;
-    if (!add) memset(to, 0, st_count_of(value->inputs[0]) * size);
-    if (step == 1) move_pieces(value->tape, size, part, 0, value->gradient.elements, whole, first, to, part.size, 1);
-    for (size_t i = 0; i < part.size && step > 1; i++)
-        move_pieces(value->tape, size, part, i, value->gradient.elements, whole, first + i * step, to, 1, 1);
+static st_layout sliced_layout(const st_value *value) {
+    const int64_t axis = value->sizes[0];
+    st_layout layout = st_dense_layout_of(value->inputs[0]);
+    layout.first = value->sizes[1] * layout.strides[axis];
+    layout.shape[axis] = value->tensor.shape[axis];
+    layout.strides[axis] *= value->sizes[2];
+    return layout;
 }
 
-static const st_operation slice_operation = {.name = "slice", .back = back_slice, .rule = st_slice_rule};
+static void back_slice(st_value *value) {
+    const st_region region = {.dtype = value->tensor.dtype, .layout = sliced_layout(value)};
+    int add;
+    void *to = st_gradient_of(value, 0, &add);
+    if (to == NULL) return;
+    if (!add) memset(to, 0, st_bytes_of(value->inputs[0]));
+    st_region_add(value->tape, &region, value->gradient.elements, to);
+}
+
+static st_value *slice_rule(st_value *y, st_value *dy, int32_t input) {
+    const st_region region = {.dtype = y->tensor.dtype, .layout = sliced_layout(y)};
+    return st_spread(dy, &region, y->inputs[input]);
+}
+
+static const st_operation slice_operation = {.name = "slice", .back = back_slice, .rule = slice_rule};
 
 /* `count` pieces of an axis from `first` on, so many apart. */
 static st_value *cut_out(st_value *x, int32_t axis, int64_t first, int64_t count, int64_t step) {
@@ -237,7 +195,7 @@ st_value *st_value_slice(st_value *x, int32_t axis, int64_t first, int64_t last)
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_strided("slice", 1, 1, &x, 1, &tape, &result)) return result;
+    if (!st_inputs_any("slice", 1, 1, &x, &tape, &result)) return result;
     if ((axis = st_axis_of(tape, "slice", x, axis)) < 0) return result;
     const int64_t size = x->tensor.shape[axis];
     if (first >= 0 && first <= last && last <= size) return cut_out(x, axis, first, last - first, 1);
@@ -249,7 +207,7 @@ st_value *st_value_every(st_value *x, int32_t axis, int64_t step) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_strided("every", 1, 1, &x, 1, &tape, &result)) return result;
+    if (!st_inputs_any("every", 1, 1, &x, &tape, &result)) return result;
     if ((axis = st_axis_of(tape, "every", x, axis)) < 0) return result;
     if (step < 1) return st_tape_set_error(tape, "every", ST_E_ARGUMENT, "step is %lld; it must be at least 1", (long long)step);
     const int64_t size = x->tensor.shape[axis];
@@ -264,8 +222,7 @@ static void back_concatenate(st_value *value) {
         const cut part = cut_at(value->inputs[i], axis);
         int add;
         char *to = st_gradient_of(value, i, &add);
-        if (to != NULL)
-            move_pieces(value->tape, value->tape->size, cut_at(value, axis), first, value->gradient.elements, part, 0, to, part.size, add);
+        if (to != NULL) move_pieces(value, cut_at(value, axis), first, value->gradient.elements, part, 0, to, part.size, add);
         first += part.size;
     }
 }
@@ -280,9 +237,7 @@ st_value *st_value_concatenate(int32_t count, st_value *const *values, int32_t a
         st_fail(ST_E_ARGUMENT, "concatenate: %d values; give at least one", count);
         return NULL;
     }
-    if (!st_inputs_ready("concatenate", count, count, values, values[0] != NULL && values[0]->tensor.dtype == ST_I64 ? UINT32_MAX : 0,
-                         &tape, &result))
-        return result;
+    if (!st_inputs_any("concatenate", count, count, values, &tape, &result)) return result;
     if ((axis = st_axis_of(tape, "concatenate", values[0], axis)) < 0) return result;
     int64_t shape[ST_TENSOR_AXES];
     memcpy(shape, values[0]->tensor.shape, sizeof shape);
@@ -297,6 +252,7 @@ st_value *st_value_concatenate(int32_t count, st_value *const *values, int32_t a
                                      "value %d is %s, and the first %s; all axes but number %d, and the dtypes, must be the same", i,
                                      st_shape_text(values[i]->tensor.axes, values[i]->tensor.shape, text),
                                      st_shape_text(values[0]->tensor.axes, values[0]->tensor.shape, first), axis);
+        if (!st_make_dense(values[i])) return result;
         shape[axis] += values[i]->tensor.shape[axis];
     }
     result = st_record(tape, &concatenate_operation, count, values, values[0]->tensor.dtype, values[0]->tensor.axes, shape);
@@ -307,8 +263,7 @@ st_value *st_value_concatenate(int32_t count, st_value *const *values, int32_t a
     for (int32_t i = 0; i < count; i++) {
         const cut part = cut_at(values[i], axis);
         if (st_count_of(values[i]) > 0)
-            move_pieces(tape, (size_t)st_dtype_size(result->tensor.dtype), part, 0, values[i]->tensor.elements, cut_at(result, axis), first,
-                        result->tensor.elements, part.size, 0);
+            move_pieces(result, part, 0, values[i]->tensor.elements, cut_at(result, axis), first, result->tensor.elements, part.size, 0);
         first += part.size;
     }
     return result;

@@ -13,30 +13,7 @@ st_value *st_permute_rule(st_value *y, st_value *dy, int32_t input) {
     return st_value_permute(dy, y->tensor.axes, back);
 }
 
-static st_value *zeros_along(const st_value *y, int32_t axis, int64_t size) {
-    int64_t shape[ST_TENSOR_AXES];
-    memcpy(shape, y->tensor.shape, sizeof shape);
-    shape[axis] = size;
-    return st_zeros(y->tape, 0, y->tensor.axes, shape);
-}
-
 static st_value *places_for(const st_value *y) { return st_zeros(y->tape, ST_I64, 1, (int64_t[]){(int64_t)st_count_of(y)}); }
-
-/* From number sizes[1] of axis sizes[0] on, every sizes[2]-th piece was taken. */
-st_value *st_slice_rule(st_value *y, st_value *dy, int32_t input) {
-    const int32_t axis = (int32_t)y->sizes[0];
-    const int64_t first = y->sizes[1], step = y->sizes[2], taken = y->tensor.shape[axis], whole = y->inputs[input]->tensor.shape[axis];
-    if (step == 1) {
-        st_value *before = zeros_along(y, axis, first), *after = zeros_along(y, axis, whole - first - taken);
-        return st_value_concatenate(3, (st_value *[]){before, dy, after}, axis);
-    }
-    st_value *places = places_for(y);
-    int64_t inner = 1;
-    for (int32_t later = axis + 1; later < y->tensor.axes; later++) inner *= y->tensor.shape[later];
-    for (int64_t i = 0; i < (int64_t)st_count_of(places); i++)
-        st_integers_of(places)[i] = (i / inner / taken * whole + first + i / inner % taken * step) * inner + i % inner;
-    return st_scatter_add(dy, places, y->inputs[input]);
-}
 
 st_value *st_concatenate_rule(st_value *y, st_value *dy, int32_t input) {
     const int32_t axis = (int32_t)y->sizes[0];

@@ -2,29 +2,53 @@
 /*
  * tape.h - the internals of tapes and values, and the helpers for implementing operations.
  *
- * An operation validates its inputs (st_inputs_ready), creates its result (st_record), computes the elements, and saves what its backward
- * pass needs. st_value_backward visits the values in reverse order and calls each operation's `back`, which adds to the gradients of the
- * inputs (st_gradient_of).
+ * An operation validates its inputs (st_inputs_ready or st_inputs_any), creates its result (st_record), computes the elements, and saves
+ * what its backward pass needs. The backward pass (pass.h) visits the values that the loss depends on, newest first.
+ *
+ * Each piece of state has one owner:
+ *
+ *     st_graph     the arena and the clock, which all values of a tape share
+ *     st_tape      a handle on a graph. There is one for f32 and one for f64, with the fused kernels of that dtype
+ *     st_call      the stored error and the recording flags: one per graph, or one per thread on a shared tape
+ *     st_value     a dtype, a layout, the operation that made it, and a leaf's gradient
+ *     st_storage   memory that several values address (storage.h)
+ *     st_pass      the gradients in flight during one backward pass (pass.h)
  */
 #ifndef ST_AUTOGRAD_TAPE_H
 #define ST_AUTOGRAD_TAPE_H
+
+#include <stdatomic.h>
 
 #include "autograd/arena.h"
 #include "autograd/real_kernels.h"
 #include "base/fail.h"
 #include "spiraltorch/autograd.h"
+#include "spiraltorch/tensor_dtype.h"
 #include "tensor/strided_matmul.h"
 #include "tensor/tensor.h"
 
+typedef struct st_graph st_graph;
+typedef struct st_storage st_storage;
+typedef struct st_gaps st_gaps;
+typedef struct st_pass st_pass;
+typedef struct st_node st_node;
+typedef struct st_hook_link st_hook_link;
+
+/* 0, or a token of the thread that holds it (locks.h). */
+typedef _Atomic uint64_t st_lock;
+
+/* A differentiable operation needs `rule`, or `back` and `formula`. With both `back` and `rule`, `back` serves unrecorded passes. */
 typedef struct st_operation {
     const char *name;
-    /* Adds to the gradients of the inputs that require one. NULL if the operation is not differentiable. */
+    /* A kernel that adds to the gradients of the inputs that require one (st_gradient_of). */
     void (*back)(st_value *value);
     /* Frees what `kept` refers to. May be NULL. */
     void (*release)(st_value *value);
-    /* For higher-order gradients, set either a backward rule or a decomposition (higher_order.h). */
+    /* A backward rule or a decomposition, written in tape operations (higher_order.h). */
     st_value *(*rule)(st_value *y, st_value *dy, int32_t input);
     st_value *(*formula)(const st_value *y, st_value *const *x);
+    /* Replaces all of the above for nodes that call user code (callback_operation.c). */
+    void (*step)(st_pass *pass, st_node *node);
 } st_operation;
 
 /* The rows of a sparse gradient that a step has touched. */
@@ -33,95 +57,167 @@ typedef struct st_touched {
     uint8_t *is;          /* one flag per row */
 } st_touched;
 
-/* The layout of a non-contiguous view. The value's tensor is a dense copy, made when an operation first needs it. */
-typedef struct st_gaps {
-    char *elements; /* the first element */
-    int64_t strides[ST_TENSOR_AXES];
-    uint64_t copied; /* the tape's version counter at the last copy */
-} st_gaps;
-
 enum { ST_FEW_INPUTS = 4, ST_KEPT_NUMBERS = 4, ST_KEPT_SIZES = 8 };
 
 /*
- * Which elements an operation's backward pass reads: all inputs and the result; only the integer inputs; or each of the first two inputs
- * if the other requires a gradient.
+ * Which elements an operation's backward pass reads: all inputs and the result; only the integer and bool inputs; each of the first two
+ * inputs if the other requires a gradient; or those named by the flags added to ST_READS_SOME.
  */
-enum { ST_READS_ALL = 0, ST_READS_INDICES, ST_READS_FACTORS };
+enum { ST_READS_ALL = 0, ST_READS_INDICES, ST_READS_FACTORS, ST_READS_SOME = 4, ST_READS_RESULT = 8 };
+#define ST_READS_INPUT(input) (16 << (input)) /* for the first 8 inputs */
 
 /* Whether a gradient is absent, sparse or dense. */
 enum { ST_NO_GRADIENT = 0, ST_SOME_ROWS, ST_WHOLE_GRADIENT };
 
-/* Traversal state for differentiate.c. `reached` and `leads` are true if they equal the current traversal's stamp. */
-typedef struct st_walk_marks {
-    uint64_t reached, leads;
-    st_value *next, *gradient;
-    int is_muted; /* wants_gradient is temporarily cleared */
-} st_walk_marks;
-
 struct st_value {
     st_tensor tensor;              /* must be the first member */
-    st_tape *tape;                 /* NULL: a parameter */
+    st_tape *tape;                 /* for f32 and f64, the handle of that dtype; NULL: a parameter */
     const st_operation *operation; /* NULL: an input, a variable or a parameter */
-    st_value *before, *after;      /* list links, in creation order */
-    int64_t holders;
+    uint64_t number;               /* the clock at its creation */
+    _Atomic int64_t holders;
+    st_value *before, *after; /* the tape's list in creation order; shared tapes keep none */
+    st_value *next_temporary;
+    int8_t is_error, is_temporary;
+
+    /* The operation's record. It is freed when the last of `pins` goes: one is the value's own until is_spent, the others are passes. */
     st_value **inputs, *few[ST_FEW_INPUTS];
     int32_t input_count;
-    int8_t wants_gradient, is_spent; /* is_spent: its graph was freed */
-    int8_t awaits;                   /* retained until the backward pass visits it */
-    int8_t gradient_state;           /* for leaves: ST_..._GRADIENT */
-    int8_t is_clean;                 /* with `touched`: untouched gradient rows are 0 */
-    int8_t reads;                    /* ST_READS_...; an operation may narrow it after st_record */
-    int8_t is_lent;                  /* external code may write to the elements without notice */
-    uint64_t number;                 /* creation order, shared by joined tapes */
-    uint64_t made, changed;          /* the tape's version counter at each event; 0: never changed */
-    uint64_t replaced, replaces;     /* version at an in-place operation through an alias; 0: never */
-    void *owned;                     /* the elements or their dense copy, if the tape owns them */
-    st_value *lender;                /* the base of a view, which is never a view itself; NULL: the caller's memory */
-    st_gaps *gaps;                   /* NULL: contiguous */
-    st_tensor gradient;              /* gradient.elements is NULL if there is none */
-    st_value *shared_gradient;       /* a value that shares the gradient's elements, or NULL */
-    void *kept;                      /* data saved for the backward pass, in the tape's memory */
+    int32_t reads; /* ST_READS_...; an operation may narrow it after st_record */
+    _Atomic int32_t pins;
+    _Atomic int8_t is_spent;
+    int8_t wants_gradient;
+    int8_t has_history; /* the result of a recorded operation that requires a gradient */
+    void *kept;         /* data saved for the backward pass, in the tape's memory */
     double numbers[ST_KEPT_NUMBERS];
     int64_t sizes[ST_KEPT_SIZES];
-    st_touched *touched; /* the rows of a sparse gradient (ST_SOME_ROWS) */
-    st_walk_marks walk;
+
+    /* The elements (storage.h). */
+    void *owned;                     /* memory that the value frees, unless it has a storage */
+    _Atomic(st_storage *) storage;   /* NULL: no other value shares the elements */
+    st_gaps *gaps;                   /* NULL: contiguous */
+    _Atomic uint64_t changed;        /* the clock at the last write that the storage does not know of; 0: never */
+    uint64_t replaces;               /* see st_value_replace */
+    _Atomic int8_t is_saved;         /* a backward pass may read the elements */
+    _Atomic(st_value *) gradient_of; /* the leaf whose shared_gradient this is, or NULL */
+    st_value *next_saved, **saved_link;
+    st_value *successor; /* after st_storage_preserve moved this value to a copy: a view of its former place */
+
+    /* A leaf's gradient. Other values have one only while their `back` runs. On a shared tape, `lock` guards these members. */
+    st_lock lock;
+    st_tensor gradient;        /* gradient.elements is NULL if there is none */
+    st_value *shared_gradient; /* a value that shares the gradient's elements, or NULL */
+    st_touched *touched;       /* the rows of a sparse gradient (ST_SOME_ROWS) */
+    int8_t gradient_state;     /* ST_..._GRADIENT */
+    int8_t is_clean;           /* with `touched`: untouched gradient rows are 0 */
+    int8_t is_diverted;        /* the running kernel writes this leaf's gradient to a buffer of the pass */
+
+    _Atomic(st_hook_link *) hooks;
+    struct {
+        uint64_t stamp;
+        int64_t references;
+        st_value *next;
+    } visit; /* for st_value_visit_callbacks */
 };
+
+/* The part of a call's state that a backward pass or a callback changes temporarily. */
+typedef struct st_call_mode {
+    int32_t recording, training;
+    int32_t retains;  /* keep the graph after a backward pass */
+    int32_t collects; /* new values are temporaries of a rule */
+    st_pass *pass;    /* the running backward pass, or NULL */
+} st_call_mode;
+
+typedef struct st_call {
+    st_status status; /* the stored error */
+    st_call_mode mode;
+    st_value *temporaries;
+    uint64_t draws; /* dropout's random counter */
+    st_value error; /* what operations return after a failure */
+    char message[ST_MESSAGE_BYTES];
+} st_call;
 
 struct st_tape {
+    st_graph *graph;
     const st_resources *resources;
-    st_tape_options options;
-    const st_real_kernels *kernels;
-    size_t size; /* bytes per element */
-    st_arena arena;
-    st_value *first, *last;
-    st_value mistaken; /* the error value, which operations return after a failure */
-    st_status mistake;
-    char message[ST_MESSAGE_BYTES];
-    uint64_t draws;   /* dropout's random counter */
-    uint64_t changes; /* version counter, advanced by st_value_changed */
-    int32_t recording;
-    int32_t views;            /* slices and permutations are views */
-    uint64_t count, *counter; /* value counter: the tape's own, or that of the joined tape */
-    st_tape *peer;            /* the joined tape (cast_operation.c), or NULL */
-    int32_t is_reached;       /* reached by a backward pass that began on the peer */
-    int32_t retains;          /* keep the graph after a backward pass */
-    int32_t takes_replaced;   /* a recorded backward pass reads values from before in-place updates */
+    st_tape_options options;        /* `training` is only the initial value; see st_tape_is_training */
+    const st_real_kernels *kernels; /* for options.dtype */
+    size_t size;                    /* bytes per element of options.dtype */
 };
 
-/* ---- for the backward pass ---- */
+struct st_graph {
+    st_tape tapes[2]; /* f32, f64 */
+    int32_t is_shared;
+    _Atomic int32_t views; /* slices and permutations are views */
+    uint64_t forks;
+    st_lock lock; /* guards the arena and the lists of saved values */
+    st_arena arena;
+    _Atomic uint64_t own_clock, *clock; /* orders creations and writes; joined tapes have one clock */
+    st_tape *peer;                      /* the joined tape (cast_operation.c), or NULL */
+    st_value *first, *last;
+    st_call call; /* unless is_shared */
+};
 
-/* Check that a backward pass can start at a value, or pass through it. The second stores its error on the tape. */
-st_status st_backward_check_root(const st_value *value);
-int st_backward_can_pass(const st_value *value);
+/* ---- tapes ------------------------------------------------------------------------------------------------------------ */
 
-/* Propagates a value's gradient to its inputs. */
-void st_backward_step(st_value *value);
+st_call *st_thread_call(void);
+static inline st_call *st_call_of(const st_tape *tape) { return tape->graph->is_shared ? st_thread_call() : &tape->graph->call; }
+static inline int st_tape_failed(const st_tape *tape) { return st_call_of(tape)->status != ST_OK; }
+static inline int st_tape_is_training(const st_tape *tape) { return st_call_of(tape)->mode.training; }
+static inline uint64_t st_tape_tick(const st_tape *tape) { return atomic_fetch_add(tape->graph->clock, 1) + 1; }
 
-/* Releases a value's inputs. Those with no references left are prepended to *ended, for st_values_end. */
-void st_release_inputs(st_value *value, st_value **ended);
-void st_values_end(st_tape *tape, st_value *ended);
+/* The handle for values of a dtype. Dtypes without fused kernels stay on the given one. */
+static inline st_tape *st_tape_for(st_tape *tape, st_dtype dtype) {
+    return dtype == ST_F32 || dtype == ST_F64 ? &tape->graph->tapes[dtype == ST_F64] : tape;
+}
 
-/* ---- for models ------------------------------------------------------------------------------------------------------- */
+/* Whether a tape takes inputs of a dtype. Unless it is shared, it rejects f32 or f64, whichever is not its own. */
+int st_tape_takes(const st_tape *tape, st_dtype dtype);
+
+/* Stores an error unless the tape already has one, and returns the error value. The message starts with the operation's name. */
+st_value *st_tape_set_error(st_tape *tape, const char *name, st_status status, const char *format, ...)
+    __attribute__((format(printf, 4, 5), cold));
+/* Stores the status that a callback or another function of the library returned, with the thread's last message. */
+st_value *st_tape_adopt_error(st_tape *tape, const char *name, st_status status);
+st_value *st_error_value(st_tape *tape);
+static inline int st_is_error_value(const st_value *value) { return value->is_error; }
+
+/* ---- dtypes, in numbers.c ---------------------------------------------------------------------------------------------- */
+
+static inline int st_is_complex_dtype(st_dtype dtype) { return dtype == ST_C64 || dtype == ST_C128; }
+static inline int st_has_gradient(st_dtype dtype) { return (dtype >= ST_F32 && dtype <= ST_BF16) || st_is_complex_dtype(dtype); }
+static inline st_dtype st_real_dtype(st_dtype dtype) { return dtype == ST_C64 ? ST_F32 : dtype == ST_C128 ? ST_F64 : dtype; }
+
+/* Read one element of any dtype (the real part of a complex one), or write one of a dtype that has a gradient. */
+double st_load_number(st_dtype dtype, const void *element);
+void st_store_number(st_dtype dtype, void *element, double number);
+
+/* Copies `count` contiguous elements of a dtype that has a gradient or, with `add`, adds them to `to`. */
+void st_accumulate(const st_tape *tape, st_dtype dtype, size_t count, const void *from, void *to, int add);
+
+/* ---- the life of a value, in value.c ----------------------------------------------------------------------------------- */
+
+/* Count references unconditionally, whereas st_value_hold and st_value_release ignore temporaries. NULL and parameters are allowed. */
+static inline void st_value_retain(st_value *value) {
+    if (value != NULL && value->tape != NULL && !value->is_error) atomic_fetch_add_explicit(&value->holders, 1, memory_order_relaxed);
+}
+void st_value_drop(st_value *value);
+
+/* A pin keeps a value's inputs and saved data. st_value_pin returns 0 if they are gone. With `spends`, they go with the last pin. */
+int st_value_pin(st_value *value);
+void st_value_unpin(st_value *value, int spends);
+
+/* Between these calls, new values on a tape with the `held` option are temporaries, and st_scope_close releases them. Scopes nest. */
+typedef struct st_scope {
+    st_value *outer;
+    int32_t collected;
+} st_scope;
+st_scope st_scope_open(const st_tape *tape);
+void st_scope_close(const st_tape *tape, st_scope scope);
+
+/* Returns the error that prevents reading a value, or ST_OK. */
+st_status st_value_check(const st_value *value);
+
+/* ---- for models, in gradients.c ---------------------------------------------------------------------------------------- */
 
 /* Initializes a parameter: a value on no tape, whose elements and gradient use host memory. ST_E_MEMORY. */
 st_status st_parameter_open(const st_resources *resources, st_dtype dtype, int32_t axes, const int64_t *shape, int trained,
@@ -135,73 +231,73 @@ void st_gradient_free(st_value *value);
 /* ---- for operations --------------------------------------------------------------------------------------------------- */
 
 /*
- * Validates an operation's inputs: they must be present, on one tape, and of its dtype. Input i may also be i64 if bit i of `indices` is
- * set; the highest bit covers all later inputs. Inputs from number `required` on may be NULL. On success, sets *tape. On failure, stores
- * the error on the tape, and sets *result to the value to return.
+ * Validates an operation's inputs, which may have any dtypes and strides: they must be present and on one tape. Inputs from number
+ * `required` on may be NULL. On success, sets *tape to the handle of the first f32 or f64 input, if there is one. On failure, stores the
+ * error on the tape. *result is always set to the value to return after a failure.
+ */
+int st_inputs_any(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result);
+
+/*
+ * Like st_inputs_any for the fused kernels: makes the inputs contiguous, and checks that they have the dtype of *tape. Input i may also be
+ * i64 if bit i of `indices` is set; the highest bit covers all later inputs.
  */
 int st_inputs_ready(const char *name, int32_t required, int32_t count, st_value *const *inputs, uint32_t indices, st_tape **tape,
                     st_value **result);
 
-/* Like st_inputs_ready, but does not make the inputs contiguous. */
-int st_inputs_strided(const char *name, int32_t required, int32_t count, st_value *const *inputs, uint32_t indices, st_tape **tape,
-                      st_value **result);
-
-/* Stores an error unless the tape already has one, and returns the error value. The message starts with the operation's name. */
-st_value *st_tape_set_error(st_tape *tape, const char *name, st_status status, const char *format, ...)
-    __attribute__((format(printf, 4, 5), cold));
-
 /* Creates an uninitialized result; dtype 0 is the tape's. Trailing NULL inputs are dropped. Returns the error value on failure. */
 st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count, st_value *const *inputs, st_dtype dtype, int32_t axes,
                     const int64_t *shape);
-static inline int st_is_error_value(const st_value *value) { return value == &value->tape->mistaken; }
 
-/* st_new_value appends an empty value to the tape, or stores an error and returns NULL. st_shape_tensor fills in a tensor's header. */
-st_value *st_new_value(st_tape *tape, const char *name);
+/*
+ * The two halves of st_record. st_new_value creates a value that addresses `elements` without owning them, or stores an error and returns
+ * NULL. st_connect makes it the result of an operation, which is recorded if `records` is set; it returns 0 if memory runs out.
+ */
+st_value *st_new_value(st_tape *tape, const char *name, st_dtype dtype, int32_t axes, const int64_t *shape, void *elements);
+int st_connect(st_value *value, const st_operation *operation, int32_t count, st_value *const *inputs, int records);
+
+/* Fills in a tensor's header, or points it at other elements. */
 void st_shape_tensor(st_tensor *tensor, const st_resources *resources, st_dtype dtype, int32_t axes, const int64_t *shape, void *elements);
+static inline void st_point_tensor(st_tensor *tensor, void *elements) {
+    tensor->elements = elements;
+    tensor->data = tensor->dtype == ST_F32 ? elements : NULL;
+}
 
-/* ---- for values that share elements, in value_views.c ----------------------------------------------------------------- */
+/* ---- strided access, in storage.c and layout.c ------------------------------------------------------------------------- */
 
-/* Creates a view of x, which must be on a tape, with the given strides and the offset `first`. */
-st_value *st_record_view(const st_operation *operation, st_value *x, int32_t axes, const int64_t *shape, const int64_t *strides,
-                         int64_t first);
-
-/* The strides of x, and those of a contiguous tensor. */
+/* The first element of x and its strides, which count elements and may be zero or negative; and the strides of a contiguous tensor. */
+char *st_elements_of(const st_value *x);
 void st_strides_of(const st_value *x, int64_t strides[ST_TENSOR_AXES]);
-void st_dense_strides(int32_t axes, const int64_t *shape, int64_t strides[ST_TENSOR_AXES]);
-/* Computes the strides of x after a reshape. Returns 0 if the reshape needs a copy. */
-int st_strides_fit(const st_value *x, int32_t axes, const int64_t *shape, int64_t strides[ST_TENSOR_AXES]);
+void st_dense_strides(int32_t axes, const int64_t *shape, int64_t *strides);
 
-/* Updates the dense copy in value->tensor.elements. Returns 0 if memory runs out, and stores the error on the tape. */
+/* Makes value->tensor.elements contiguous and current, by a copy if necessary. Returns 0 if memory runs out, and stores the error. */
 int st_make_dense(st_value *value);
 /* Call after writing to value->tensor.elements. If that is a dense copy, it is written back to the view. */
 void st_write_back(st_value *value);
-/* Whether a value is stale, because a recorded in-place operation modified an alias of it. */
-static inline int st_is_replaced(const st_value *value) { return (value->lender != NULL ? value->lender : value)->replaced != 0; }
-#define ST_REPLACED                                                                                                                        \
-    "shares its elements with a tensor that a recorded operation changed in place, and has the old ones; take it from that tensor again, " \
-    "or work on a clone"
 
-/* Copies strided elements of `size` bytes to contiguous memory; in shape_operations.c. */
+/* Copies strided elements of `size` bytes to contiguous memory. */
 void st_copy_strided(const st_tape *tape, size_t size, int32_t axes, const int64_t *shape, const int64_t *strides, const void *from,
                      void *to);
+
+/* ---- results, memory and gradients ------------------------------------------------------------------------------------- */
 
 /* Applies the tape's `rewrite` callback to a result, and returns it. */
 st_value *st_finish(st_value *value);
 
 /* Releases the result of a failed operation, and returns the error value. The error must already be on the tape. */
 static inline st_value *st_abandon_result(st_value *result) {
-    st_value *const mistaken = &result->tape->mistaken;
+    st_tape *const tape = result->tape;
     st_value_release(result);
-    return mistaken;
+    return st_error_value(tape);
 }
 
 /* Allocates tape memory for `kept` or for scratch. If memory runs out, it stores the error and returns NULL. */
 void *st_tape_alloc(st_tape *tape, const char *name, size_t size);
+void *st_tape_try_alloc(st_tape *tape, size_t size); /* stores no error */
 void st_tape_free(st_tape *tape, void *memory);
 
 /*
- * Returns an input's gradient buffer, and sets *add if it must be accumulated into. Returns NULL if the input needs no gradient, or if
- * memory runs out, in which case the error is stored on the tape.
+ * For `back`: returns an input's contiguous gradient buffer, and sets *add if it must be accumulated into. Returns NULL if the input
+ * needs no gradient, or if memory runs out, in which case the error is stored on the tape.
  */
 void *st_gradient_for(st_tape *tape, st_value *input, int *add);
 static inline void *st_gradient_of(st_value *value, int32_t input, int *add) {
@@ -212,14 +308,16 @@ static inline void *st_gradient_of(st_value *value, int32_t input, int *add) {
 void *st_gradient_rows(st_tape *tape, st_value *input);
 static inline void st_touch(st_value *input, int64_t row) {
     st_touched *touched = input->touched;
-    if (input->gradient_state != ST_SOME_ROWS || touched->is[row]) return;
+    if (input->gradient_state != ST_SOME_ROWS || input->is_diverted || touched->is[row]) return;
     touched->is[row] = 1;
     touched->rows[touched->count++] = row;
 }
-/* Passes a value's gradient to an input with the same number of elements, adding it to any existing gradient. */
+/* Passes a value's gradient to an input with the same number of bytes, adding it to any existing gradient. */
 void st_gradient_pass(st_value *value, st_value *input);
 
 static inline size_t st_count_of(const st_value *value) { return value->tensor.rows * value->tensor.cols; }
+static inline size_t st_size_of(const st_value *value) { return (size_t)st_tensor_dtype_size(value->tensor.dtype); }
+static inline size_t st_bytes_of(const st_value *value) { return st_count_of(value) * st_size_of(value); }
 static inline int st_same_shape(const st_value *a, const st_value *b) {
     if (a->tensor.axes != b->tensor.axes) return 0;
     for (int32_t axis = 0; axis < a->tensor.axes; axis++)

@@ -69,5 +69,5 @@ st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bia
             memcpy(y + (i * plane + place) * c.size, (const char *)bias->tensor.elements + i % c.channels * c.size, c.size);
     c.dy = x->tensor.elements;
     st_convolve_back(tape, &c, y, bias != NULL);
-    return tape->mistake == ST_OK ? st_finish(result) : &tape->mistaken;
+    return !st_tape_failed(tape) ? st_finish(result) : st_error_value(tape);
 }

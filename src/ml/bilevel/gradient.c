@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "autograd/inverse_index.h"
+#include "autograd/pass.h"
 #include "base/fp_env.h"
 #include "base/struct_compat.h"
 #include "bilevel/problem.h"
@@ -61,11 +62,11 @@ static st_status hand_over(const st_bilevel *problem, const st_hypergradient *su
     int add;
     for (int32_t i = 0; i < problem->learnt; i++) {
         st_value *value = st_bilevel_learnt(problem)[i];
-        if (value->gradient.elements == NULL && st_gradient_for(tape, value, &add) != NULL) st_gradient_forget(value);
+        if (value->gradient.elements == NULL && st_leaf_gradient(tape, value, &add) != NULL) st_gradient_forget(value);
     }
-    for (int32_t i = 0; i < problem->learnt && tape->mistake == ST_OK; i++) {
+    for (int32_t i = 0; i < problem->learnt && !st_tape_failed(tape); i++) {
         st_value *value = st_bilevel_learnt(problem)[i];
-        char *to = st_gradient_for(tape, value, &add);
+        char *to = st_leaf_gradient(tape, value, &add);
         for (size_t j = 0; to != NULL && j < st_count_of(value); j++) tape->kernels->fill(1, *number++, to + j * tape->size, add);
     }
     return st_tape_status(tape);

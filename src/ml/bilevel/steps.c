@@ -24,7 +24,7 @@ static st_status check_models(const st_bilevel *problem, const char *what) {
 }
 
 /* Dropout counts its draws on from here. */
-static void draw_for(const st_bilevel *problem, int64_t step) { problem->tape->draws = (uint64_t)step << 24; }
+static void draw_for(const st_bilevel *problem, int64_t step) { st_call_of(problem->tape)->draws = (uint64_t)step << 24; }
 
 st_status st_bilevel_call(st_bilevel *problem, st_bilevel_loss loss, const char *what, int64_t step, st_value **value) {
     char text[ST_SHAPE_TEXT];
@@ -32,14 +32,14 @@ st_status st_bilevel_call(st_bilevel *problem, st_bilevel_loss loss, const char 
     draw_for(problem, step);
     st_value *made = loss(problem->options.user, tape, problem->weights, problem->hyper, step);
     *value = made = made != NULL && made->tape == NULL ? st_tape_use(tape, made) : made;
-    if (tape->mistake != ST_OK) return st_tape_status(tape);
+    if (st_tape_failed(tape)) return st_tape_status(tape);
     if (made == NULL || made->tape != tape)
         return st_fail(ST_E_ARGUMENT, "options.%s: did not return a value on its tape; put parameters on the tape with st_tape_use", what);
     if (st_count_of(made) != 1 || made->tensor.dtype == ST_I64)
         return st_fail(ST_E_ARGUMENT, "options.%s: gave %s of %s; it must be a single number, such as a mean", what,
                        st_shape_text(made->tensor.axes, made->tensor.shape, text), st_dtype_name(made->tensor.dtype));
     *value = st_value_reshape(made, 0, NULL);
-    return tape->mistake != ST_OK ? st_tape_status(tape) : check_models(problem, what);
+    return st_tape_failed(tape) ? st_tape_status(tape) : check_models(problem, what);
 }
 
 /* problem->next gets the weights after a step of the caller's own. */
@@ -48,7 +48,7 @@ static st_status call_step(st_bilevel *problem, int64_t step) {
     memset(problem->given, 0, problem->weight_count * sizeof(void *));
     draw_for(problem, step);
     st_status status = problem->options.step(problem->options.user, tape, problem->weights, problem->hyper, step, problem->given);
-    if (status == ST_OK) status = tape->mistake != ST_OK ? st_tape_status(tape) : check_models(problem, "step");
+    if (status == ST_OK) status = st_tape_failed(tape) ? st_tape_status(tape) : check_models(problem, "step");
     for (size_t i = 0, trained = 0; i < problem->weight_count && status == ST_OK; i++) {
         const st_value *weight = &problem->weights->parameters[i]->value;
         st_value *next = problem->given[i];

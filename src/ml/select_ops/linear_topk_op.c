@@ -14,11 +14,11 @@
 
 /* The tape's memory as a host's, so that the same step again takes none. */
 static void *reallocate(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
-    st_arena *reserve = user;
-    void *made = new_size > 0 ? st_arena_alloc(reserve, (size_t)new_size) : NULL;
+    st_tape *tape = user;
+    void *made = new_size > 0 ? st_tape_try_alloc(tape, (size_t)new_size) : NULL;
     if (new_size > 0 && made == NULL) return NULL;
     if (pointer != NULL && made != NULL) memcpy(made, pointer, (size_t)(old_size < new_size ? old_size : new_size));
-    st_arena_free(reserve, pointer);
+    st_tape_free(tape, pointer);
     return made;
 }
 
@@ -27,7 +27,7 @@ static int find_f32(const st_value *x, const st_value *weight, const st_value *b
     const size_t count = x->tensor.rows * (size_t)k;
     st_resources resources = *tape->resources;
     st_nearest_request request;
-    resources.host.user = &tape->arena;
+    resources.host.user = tape;
     resources.host.reallocate = reallocate;
     double *sums = st_tape_alloc(tape, "linear_topk", count * sizeof *sums);
     if (sums == NULL) return 0;
@@ -133,7 +133,7 @@ static int fits(st_tape *tape, const st_value *x, const st_value *weight, const 
                           st_shape_text(bias->tensor.axes, bias->tensor.shape, first), weight->tensor.rows);
     else if (k < 0 || k > (int64_t)weight->tensor.rows)
         st_tape_set_error(tape, "linear_topk", ST_E_ARGUMENT, "k is %lld; weight has %zu outputs", (long long)k, weight->tensor.rows);
-    return tape->mistake == ST_OK;
+    return !st_tape_failed(tape);
 }
 
 st_value *st_value_linear_topk(st_value *x, st_value *weight, st_value *bias, int64_t k, st_value **indices) {

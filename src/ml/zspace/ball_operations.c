@@ -59,7 +59,7 @@ static void back_map(st_value *value) {
         to[i] = st_gradient_of(value, i, &add);
         if (to[i] != NULL && !add) memset(to[i], 0, st_count_of(value->inputs[i]) * size);
     }
-    if (value->tape->mistake != ST_OK ||
+    if (st_tape_failed(value->tape) ||
         st_ball_of(value->numbers[0], size == 4 ? ST_BALL_MARGIN_F32 : ST_BALL_MARGIN_F64(cols), &ball) != ST_OK)
         return;
     for (size_t row = 0; row < rows; row++) {

@@ -100,7 +100,7 @@ static padded_lists pad_lists(const st_value *y) {
     const int64_t shape[] = {count, width};
     const padded_lists all = {st_zeros(y->tape, ST_I64, 2, (int64_t[]){count, 1}), st_zeros(y->tape, ST_I64, 2, shape),
                               st_zeros(y->tape, 0, 2, shape), st_zeros(y->tape, 0, 2, shape)};
-    for (int64_t i = 0; i < count && y->tape->mistake == ST_OK; i++) {
+    for (int64_t i = 0; i < count && !st_tape_failed(y->tape); i++) {
         const int64_t others = starts[i + 1] - starts[i] - 1, counted = positives[i] > 0 && positives[i] < others ? others : 0;
         st_integers_of(all.anchors)[i] = rows[starts[i]];
         for (int64_t j = 0, at = i * width; j < width; j++, at++) {
@@ -149,7 +149,8 @@ st_value *st_value_ranking_loss(st_tape *tape, st_value *points, double curvatur
     st_ranking_lists lists;
     double sum = 0;
     if (tape == NULL) return st_fail(ST_E_ARGUMENT, "ranking_loss: tape is NULL; create one with st_tape_create"), NULL;
-    if (tape->mistake != ST_OK) return &tape->mistaken;
+    if (st_tape_failed(tape)) return st_error_value(tape);
+    if (points != NULL && points->tape != NULL && points->tape->graph == tape->graph) tape = points->tape;
     if (points == NULL || (points->tape != NULL && (points->tape != tape || st_is_error_value(points))) || points->tensor.axes != 2 ||
         points->tensor.cols == 0 || points->tensor.dtype != tape->options.dtype)
         return st_tape_set_error(tape, "ranking_loss", ST_E_ARGUMENT,
@@ -172,7 +173,7 @@ st_value *st_value_ranking_loss(st_tape *tape, st_value *points, double curvatur
     if (rows != NULL && work != NULL) status = grade(tape, &points->tensor, curvature, &lists, work, rows + count, &sum);
     if (status != ST_OK) fail(tape, status);
     st_tape_free(tape, work);
-    if (tape->mistake != ST_OK) return st_abandon_result(result);
+    if (st_tape_failed(tape)) return st_abandon_result(result);
     result->sizes[0] = (int64_t)count;
     result->sizes[1] = lists.count;
     result->numbers[1] = curvature;

@@ -255,10 +255,10 @@ static void test_held_values_end_with_their_holders(void **state) {
         st_value_release(y);
         y = next;
     }
-    const size_t most = tape->arena.used;
+    const size_t most = tape->graph->arena.used;
     st_value *sum = st_value_sum(y, ST_ALL_AXES);
     assert_int_equal(st_value_backward(sum), ST_OK);
-    assert_true(tape->arena.used < most / 100); /* what was gone through was let go */
+    assert_true(tape->graph->arena.used < most / 100); /* what was gone through was let go */
     assert_int_equal(st_value_gradient(x, &gradient), ST_OK);
     assert_true(fabs((double)st_tensor_data(gradient)[7] - pow(0.9999, 10000)) < 1e-4);
     assert_int_equal(st_value_backward(sum), ST_E_STATE);
@@ -268,7 +268,7 @@ static void test_held_values_end_with_their_holders(void **state) {
     st_value *const all[] = {x, y, sum, again};
     for (int i = 0; i < 4; i++) st_value_release(all[i]);
     st_tape_clear(tape);
-    assert_null(tape->first);
+    assert_null(tape->graph->first);
     st_tape_destroy(tape);
     st_tensor_destroy(one);
 }

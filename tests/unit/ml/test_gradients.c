@@ -234,6 +234,22 @@ static st_value *apply(st_tape *t, st_value **x) {
     return st_value_apply(&own, 1, x, 0, 2, (int64_t[]){3, 4});
 }
 
+static st_value *expand(st_tape *t, st_value **x) { return (void)t, st_value_expand(x[0], 4, (int64_t[]){2, -1, 5, 4}); }
+static st_value *flip(st_tape *t, st_value **x) { return (void)t, st_value_flip(x[0], 2, (int32_t[]){0, -1}); }
+static st_value *diagonal(st_tape *t, st_value **x) { return (void)t, st_value_diagonal(st_value_flip(x[0], 1, (int32_t[]){2}), -1, 2, 0); }
+static st_value *unfold(st_tape *t, st_value **x) { return (void)t, st_value_unfold(x[0], 1, 3, 2); }
+static st_value *as_strided(st_tape *t, st_value **x) {
+    const st_view view = {.struct_size = sizeof view, .dimensions = 2, .base = 5, .extents = {3, 4}, .strides = {-2, 1}};
+    return (void)t, st_value_as_strided(st_value_flip(st_value_scale(x[0], 2), 1, (int32_t[]){0}), &view);
+}
+static st_value *reinterpret(st_tape *t, st_value **x) {
+    st_dtype real;
+    (void)t;
+    st_value_view(x[0], &real, NULL, NULL);
+    st_value *numbers = st_value_reinterpret(st_value_scale(x[0], 2), real == ST_F32 ? ST_C64 : ST_C128);
+    return st_value_reinterpret(st_value_expand(st_value_flip(numbers, 1, (int32_t[]){1}), 3, (int64_t[]){2, 3, 4}), real);
+}
+
 static const operation operations[] = {
     {"add", add, {{3, 2, 3, 4}, {2, 3, 1}}, 2, 0},
     {"add numbers", add, {{0}, {2, 3, 5}}, 2, 0},
@@ -268,6 +284,12 @@ static const operation operations[] = {
     {"permute", permute, {{3, 9, 3, 17}}, 1, 0},
     {"permute more", permute_more, {{4, 2, 3, 4, 5}}, 1, 0},
     {"slice", slice, {{3, 2, 4, 3}}, 1, 0},
+    {"expand", expand, {{3, 3, 1, 4}}, 1, 0},
+    {"flip", flip, {{3, 2, 3, 4}}, 1, 0},
+    {"diagonal", diagonal, {{3, 4, 2, 5}}, 1, 0},
+    {"unfold", unfold, {{2, 2, 8}}, 1, 0},
+    {"as_strided", as_strided, {{2, 3, 4}}, 1, 0},
+    {"reinterpret", reinterpret, {{3, 3, 4, 2}}, 1, 0},
     {"every", every, {{4, 2, 3, 7, 2}}, 1, 0},
     {"concatenate", concatenate, {{2, 2, 1}, {2, 2, 3}, {2, 2, 0}, {2, 2, 2}, {2, 2, 1}}, 5, 0},
     {"rows", rows, {{2, 5, 3}}, 1, 0},

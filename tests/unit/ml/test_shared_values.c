@@ -148,7 +148,7 @@ static void test_the_callers_memory(void **state) {
         memory[3] = 7;
         assert_true(read_floats(x)[1] == 7);
         memory[3] = 3;
-        view.strides[0] = -1;
+        view.extents[0] = -1;
         int refused = 0;
         assert_non_null(st_tape_borrow(tape, ST_F32, memory, &view, count_release, &refused));
         assert_true(refused == 1 && released == 0 && st_tape_status(tape) == ST_E_ARGUMENT);

@@ -6,7 +6,7 @@ from __future__ import annotations
 import typing
 
 from .._core import torch_mode
-from .._core.dtypes import float32, float64, numpy
+from .._core.dtypes import float32, float64
 from . import indexing, ops
 from .backward import backward
 from .methods import TensorMethods
@@ -19,7 +19,6 @@ class GradMethods(TensorMethods):
     """The direct base class of Tensor, with its autograd and indexing methods. At run time, self is always a Tensor."""
 
     _has_grad_graphs = False  # whether backward(create_graph=True) has ever run
-    _gradient_of: typing.Optional["Tensor"] = None  # for a differentiable gradient: the tensor that it belongs to
 
     @property
     def grad(self: "Tensor") -> typing.Optional["Tensor"]:
@@ -29,7 +28,6 @@ class GradMethods(TensorMethods):
         ``create_graph=True``, it shares the gradient's memory.
         """
         if GradMethods._has_grad_graphs and (shared := self._share_gradient()) is not None and shared.requires_grad:
-            typing.cast("Tensor", shared)._gradient_of = self
             return typing.cast("Tensor", shared)
         return typing.cast("typing.Optional[Tensor]", self._share_gradient() if torch_mode.torch_meaning else self._gradient())
 
@@ -89,18 +87,8 @@ class GradMethods(TensorMethods):
         if self.is_leaf:
             self.requires_grad = False
         else:
-            self._rebind(ops._wrap(self.numpy(), self.dtype))
+            self._become(self._share() if torch_mode.torch_meaning else ops._wrap(self.numpy(), self.dtype))
         return self
-
-    def _rebind(self: "Tensor", result: "Tensor") -> None:
-        """Become `result`, after a tracked in-place write. If this tensor is a gradient, its owner gets the new gradient too."""
-        owner = self._gradient_of
-        present = typing.cast("typing.Optional[Tensor]", None if owner is None else owner._share_gradient())
-        if owner is not None and present is not None and numpy.may_share_memory(present._elements(), self._elements()):
-            owner._forget_gradient()
-            owner.backward(result, create_graph=result.requires_grad)
-            result = typing.cast("Tensor", owner._share_gradient())
-        self._replace_by(result)
 
     def clone(self: "Tensor") -> "Tensor":
         """Return a copy. Gradients flow through it to this tensor."""

@@ -118,7 +118,7 @@ def read(x: "Tensor", index: typing.Any) -> "Tensor":
 
 
 def write(x: "Tensor", index: typing.Any, value: typing.Any) -> None:
-    """Implement ``x[index] = value``. After as_torch(), a write that autograd must track rebinds x to a new value instead."""
+    """Implement ``x[index] = value``. After as_torch(), autograd records the write if it must."""
     if torch_mode.torch_meaning and x._kind == "int64" and isinstance(value, Tensor):
         value = value.data  # integers have no gradient, and PyTorch drops it silently
     recorded = is_grad_enabled() and (x.requires_grad or (isinstance(value, Tensor) and value.requires_grad))
@@ -147,12 +147,7 @@ def _put(array: typing.Any, cut: _Index, places: typing.Optional[_Index], number
 
 
 def _write_tracked(x: "Tensor", cut: _Index, places: typing.Optional[_Index], value: typing.Any) -> None:
-    """Rebind x to a tensor that has `value` at the indexed positions and x's own elements elsewhere."""
-    if isinstance(value, Tensor):
-        x._rejoin(value)  # which x[0] += 1 has changed before
-    given = ops._cast(value, x.dtype)
-    sources = numpy.full(x.shape, -1)
-    _put(sources, cut, places, numpy.arange(given.numel()).reshape(given.shape))
-    if given.numel() == 0 or (sources < 0).all():
-        return
-    views.rebind(x, views.scattered(x, sources, given))
+    """Write `value` to the indexed positions of x, and record the write."""
+    target = _basic_index(x, cut) if cut else x
+    numbers = None if places is None else ops._wrap(numpy.asarray(numpy.arange(target.numel()).reshape(target.shape)[places]))
+    views.write(target, ops._cast(value, x.dtype), numbers)

@@ -44,7 +44,6 @@ class Tensor(GradMethods):
     """
 
     _is_parameter = False
-    _steps: typing.Tuple["views.Step", ...] = ()  # that led to this view
     _successor: typing.Optional["Tensor"] = None  # the tensor that replaced this one when its module changed dtype
 
     def __len__(self) -> int:

@@ -67,15 +67,18 @@ typedef struct st_py_state {
     uint32_t generation;    /* how often the context was replaced; caches of plans are keyed by it */
     int32_t threads;        /* as set_num_threads had it; 0: the default */
     PyTypeObject *value, *tensor, *optimiser; /* values.c; tensor NULL: nobody asked for spiraltorch.Tensor yet */
-    st_tape *tapes[2];                        /* in f32, in f64; NULL: not needed yet */
+    PyObject *kinds[ST_C128 + 1];             /* NumPy's names of the dtypes; NULL: not needed yet */
+    /* The tape and the calls on it; see tape_calls.c. */
+    st_tape *tape; /* NULL: not needed yet */
     st_py_context *tape_context;
-    int64_t live_values;
-    int32_t has_views;          /* since as_torch(): parts of tensors share their memory */
-    struct st_py_loan *returned; /* tensor_sharing.c */
-    PyThread_type_lock turn; /* tape_lock.c; NULL: nobody needed it yet */
-    atomic_int is_calculating;
-    int32_t calculated_long; /* since the last way back */
-    int32_t tape_forks; /* forks when the tapes of before were left; their values are no longer touched */
+    struct st_py_state *next_with_tape;
+    int64_t live_values, lent_objects;
+    uint64_t writes;                       /* recorded in-place writes so far */
+    _Atomic(struct st_py_loan *) returned; /* loans that the tape no longer needs */
+    struct st_py_loan *retired;            /* loans that end when long_calls is 0 */
+    int32_t is_returning;
+    int32_t has_views;                  /* since as_torch(): parts of tensors share their memory */
+    int32_t long_calls, has_long_calls; /* calls that have released the GIL: now, and ever */
     int32_t forks;          /* that led to this process */
 } st_py_state;
 

@@ -5,8 +5,9 @@
 
 #include "common/binding.h"
 
-/* Get and set whether autograd records this thread's operations. The setter returns the previous value. */
+/* Get and set whether autograd records this thread's operations. The setters return the previous value. */
 int st_py_records(void);
+int st_py_swap_records(int records);
 PyObject *st_py_is_recording(PyObject *module, PyObject *unused);
 PyObject *st_py_set_recording(PyObject *module, PyObject *recording);
 

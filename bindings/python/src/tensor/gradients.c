@@ -1,42 +1,91 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* gradients.c - the bindings for spiraltorch.autograd: gradients as tape values, which allows higher-order gradients. */
-#include "tensor/tape_lock.h"
+/* gradients.c - the gradients of tensors, and the backward passes behind spiraltorch.autograd. */
 #include "tensor/value_object.h"
-#include "tensor/values.h"
 
-/* The value of a tensor, or NULL for None. -1 with an exception. */
-static int read_by(const st_py_state *state, PyObject *object, st_value **by) {
-    *by = object == Py_None ? NULL : st_py_value_of(state, object);
-    return object == Py_None || *by != NULL ? 0 : (PyErr_Format(PyExc_TypeError, "gradient: expected a tensor"), -1);
+/* ---- a leaf's gradient ------------------------------------------------------------------------------------------------ */
+
+static PyObject *gradient_by(st_status (*get)(st_value *value, st_value **gradient), PyObject *self) {
+    st_py_value *object = st_py_own(self);
+    st_value *gradient;
+    if (st_py_check(object->state, get(object->value, &gradient)) < 0) return NULL;
+    return gradient != NULL ? st_py_wrap(object->state, gradient) : Py_NewRef(Py_None);
 }
 
-static PyThreadState *begin_way(st_py_state *state, int records, int retains) {
-    for (int i = 0; i < 2; i++) {
-        st_tape_set_recording(state->tapes[i], records);
-        st_tape_set_retaining(state->tapes[i], retains);
-    }
-    return st_py_tape_lock(state, state->calculated_long); /* as what it goes back through was */
+PyObject *st_py_value_copy_gradient(PyObject *self, PyObject *unused) { return (void)unused, gradient_by(st_value_copy_gradient, self); }
+PyObject *st_py_value_share_gradient(PyObject *self, PyObject *unused) { return (void)unused, gradient_by(st_value_share_gradient, self); }
+
+PyObject *st_py_value_forget_gradient(PyObject *self, PyObject *unused) {
+    (void)unused;
+    st_value_forget_gradient(st_py_own(self)->value);
+    st_py_return_loans(st_py_own(self)->state);
+    Py_RETURN_NONE;
 }
 
-static void end_way(st_py_state *state, PyThreadState *saved, st_status status) {
-    for (int i = 0; i < 2 && status != ST_OK; i++) st_tape_clear(state->tapes[i]); /* held values stay */
-    st_py_tape_unlock(state, saved);
+PyObject *st_py_value_set_gradient(PyObject *self, PyObject *gradient) {
+    const st_py_value *object = st_py_own(self);
+    const st_tensor *given;
+    const st_value *source = st_py_value_of(object->state, gradient);
+    if (source == NULL) return PyErr_Occurred() ? NULL : PyErr_Format(PyExc_TypeError, "grad: expected a tensor or None");
+    st_status status = st_value_read(source, &given);
+    if (status == ST_OK) status = st_value_set_gradient(object->value, given);
+    return st_py_check(object->state, status) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
-/* Each gradient gets its object, or is let go. */
-static PyObject *wrap_all(st_py_state *state, PyObject *inputs, st_value *const *gradients) {
-    PyObject *all = PyTuple_New(PyTuple_Size(inputs));
-    for (Py_ssize_t i = 0; i < PyTuple_Size(inputs); i++) {
-        PyObject *one = Py_None;
+/* ---- backward passes -------------------------------------------------------------------------------------------------- */
+
+/* Callbacks may rebind any tensor, so a pass holds its root and its upstream gradient (`by`, which may be NULL) itself. */
+typedef struct backward_call {
+    st_py_call call;
+    st_value *root, *by;
+} backward_call;
+
+static int begin_pass(backward_call *pass, PyObject *self, PyObject *gradient, int records, int retains) {
+    st_py_state *state = st_py_own(self)->state;
+    pass->by = NULL;
+    if ((pass->root = st_py_current(st_py_own(self))) == NULL) return -1;
+    if (gradient != Py_None && (pass->by = st_py_value_argument(state, gradient, "gradient")) == NULL) return -1;
+    st_value_hold(pass->root);
+    st_value_hold(pass->by);
+    /* The size of a graph is unknown, but it is small in a program that has had only short operations. The tape exists, so this succeeds.
+     */
+    st_py_begin(&pass->call, state, 0, NULL, state->has_long_calls ? INT64_MAX : 0);
+    st_tape_set_recording(pass->call.tape, records);
+    st_tape_set_retaining(pass->call.tape, retains);
+    return 0;
+}
+
+static int end_pass(backward_call *pass, st_status status) {
+    st_value_release(pass->root);
+    st_value_release(pass->by);
+    return st_py_end_with(&pass->call, status);
+}
+
+PyObject *st_py_value_backward(PyObject *self, PyObject *arguments) {
+    backward_call pass;
+    PyObject *gradient;
+    const st_tensor *given = NULL;
+    int retains;
+    if (!PyArg_ParseTuple(arguments, "Op:_backward", &gradient, &retains) || begin_pass(&pass, self, gradient, 0, retains) < 0) return NULL;
+    st_status status = pass.by != NULL ? st_value_read(pass.by, &given) : ST_OK;
+    if (status == ST_OK) status = given != NULL ? st_value_backward_from(pass.root, given) : st_value_backward(pass.root);
+    return end_pass(&pass, status) < 0 ? NULL : Py_NewRef(Py_None);
+}
+
+PyObject *st_py_value_backward_recorded(PyObject *self, PyObject *gradient) {
+    backward_call pass;
+    if (begin_pass(&pass, self, gradient, 1, 1) < 0) return NULL;
+    return end_pass(&pass, st_value_backward_recorded(pass.root, pass.by)) < 0 ? NULL : Py_NewRef(Py_None);
+}
+
+/* Wraps each gradient, or releases it after a failure. */
+static PyObject *wrap_all(st_py_state *state, Py_ssize_t count, st_value *const *gradients) {
+    PyObject *all = PyTuple_New(count);
+    for (Py_ssize_t i = 0; i < count; i++) {
         if (all == NULL) {
-            st_py_tape_wait(state);
             st_value_release(gradients[i]);
             continue;
         }
-        if (gradients[i] == NULL)
-            Py_INCREF(one);
-        else
-            one = st_py_wrap(state, ST_OK, st_py_own(PyTuple_GetItem(inputs, i))->tape, gradients[i]);
+        PyObject *one = gradients[i] != NULL ? st_py_wrap(state, gradients[i]) : Py_NewRef(Py_None);
         if (one == NULL || PyTuple_SetItem(all, i, one) < 0) Py_CLEAR(all);
     }
     return all;
@@ -44,32 +93,20 @@ static PyObject *wrap_all(st_py_state *state, PyObject *inputs, st_value *const 
 
 PyObject *st_py_value_differentiate(PyObject *self, PyObject *arguments) {
     st_py_state *state = st_py_own(self)->state;
-    PyObject *gradient, *inputs;
-    st_value *by;
+    backward_call pass;
+    PyObject *gradient, *inputs, *made = NULL;
     int records, retains;
     if (!PyArg_ParseTuple(arguments, "OO!pp:_differentiate", &gradient, &PyTuple_Type, &inputs, &records, &retains)) return NULL;
     const Py_ssize_t count = PyTuple_Size(inputs);
-    if (read_by(state, gradient, &by) < 0) return NULL;
     st_value **values = count <= INT32_MAX ? PyMem_Calloc(2 * (size_t)count + 1, sizeof(void *)) : NULL;
     if (values == NULL) return PyErr_NoMemory();
-    for (Py_ssize_t i = 0; i < count; i++) values[i] = st_py_value_of(state, PyTuple_GetItem(inputs, i));
-    st_py_tape_wait(state);
-    PyThreadState *saved = begin_way(state, records, retains);
-    const st_status status = st_value_differentiate(st_py_own(self)->value, by, (int32_t)count, values, values + count);
-    end_way(state, saved, status);
-    PyObject *made = status == ST_OK ? wrap_all(state, inputs, values + count) : st_py_raise(state, status);
+    Py_ssize_t held = 0;
+    while (held < count && (values[held] = st_py_value_argument(state, PyTuple_GetItem(inputs, held), "inputs")) != NULL)
+        st_value_hold(values[held++]);
+    if (held == count && begin_pass(&pass, self, gradient, records, retains) == 0 &&
+        end_pass(&pass, st_value_differentiate(pass.root, pass.by, (int32_t)count, values, values + count)) == 0)
+        made = wrap_all(state, count, values + count);
+    while (held > 0) st_value_release(values[--held]);
     PyMem_Free(values);
     return made;
-}
-
-PyObject *st_py_value_backward_recorded(PyObject *self, PyObject *gradient) {
-    st_py_state *state = st_py_own(self)->state;
-    st_value *by;
-    if (read_by(state, gradient, &by) < 0) return NULL;
-    st_py_tape_wait(state);
-    PyThreadState *saved = begin_way(state, 1, 1);
-    const st_status status = st_value_backward_recorded(st_py_own(self)->value, by);
-    end_way(state, saved, status);
-    if (status != ST_OK) return st_py_raise(state, status);
-    Py_RETURN_NONE;
 }

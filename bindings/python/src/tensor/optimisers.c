@@ -1,14 +1,29 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* optimisers.c - the optimizer type behind spiraltorch.optim. It updates the tape values that Python tensors own. */
-#include "tensor/tape_lock.h"
+#include <string.h>
+
+#include "tensor/value_object.h"
 #include "tensor/values.h"
 
 typedef struct optimiser_object {
     PyObject head;
     st_optimiser *optimiser;
     st_py_state *state;
-    int32_t forks, is_long; /* long: a step takes long enough to release the GIL */
+    int64_t elements;        /* of all its tensors */
+    PyThread_type_lock lock; /* a step releases the GIL, so threads that share the optimizer take turns */
+    int32_t forks;           /* the fork count of the process that created the lock */
 } optimiser_object;
+
+static int lock(optimiser_object *optimiser) {
+    if (optimiser->forks != optimiser->state->forks) optimiser->lock = NULL; /* a thread of the parent may have held it */
+    optimiser->forks = optimiser->state->forks;
+    if (optimiser->lock == NULL && (optimiser->lock = PyThread_allocate_lock()) == NULL) return PyErr_NoMemory(), -1;
+    if (PyThread_acquire_lock(optimiser->lock, NOWAIT_LOCK)) return 0;
+    PyThreadState *saved = PyEval_SaveThread();
+    PyThread_acquire_lock(optimiser->lock, WAIT_LOCK);
+    PyEval_RestoreThread(saved);
+    return 0;
+}
 
 /* (kind, rate, momentum, memory, epsilon, weight_decay, nesterov); 0 with an exception. */
 static int read_options(PyObject *given, st_optimiser_options *options) {
@@ -48,7 +63,6 @@ PyObject *st_py_limit_gradients(PyObject *module, PyObject *arguments) {
     if (!PyArg_ParseTuple(arguments, "O!d:limit_gradients", &PyTuple_Type, &tensors, &largest)) return NULL;
     st_value **values = values_of(state, tensors);
     if (values == NULL) return NULL;
-    st_py_tape_wait(state);
     const st_status status = st_gradients_limit(PyTuple_Size(tensors), values, largest, &norm);
     PyMem_Free(values);
     return status == ST_OK ? PyFloat_FromDouble(norm) : st_py_raise(state, status);
@@ -68,8 +82,7 @@ static PyObject *optimiser_new(PyTypeObject *type, PyObject *arguments, PyObject
     if (made != NULL) {
         made->state = state;
         made->forks = state->forks;
-        made->is_long = st_py_is_long(state, tensors);
-        st_py_tape_wait(state);
+        for (Py_ssize_t i = 0; i < PyTuple_Size(tensors); i++) made->elements += st_py_own(PyTuple_GetItem(tensors, i))->count;
         const st_status status = st_optimiser_create_for(PyTuple_Size(tensors), values, &options, &made->optimiser);
         if (status != ST_OK) {
             Py_CLEAR(made);
@@ -85,11 +98,12 @@ static PyObject *optimiser_new(PyTypeObject *type, PyObject *arguments, PyObject
 static void optimiser_dealloc(PyObject *self) {
     PyTypeObject *type = Py_TYPE(self);
     optimiser_object *optimiser = (optimiser_object *)self;
-    if (optimiser->optimiser != NULL && optimiser->forks >= optimiser->state->tape_forks) {
-        st_py_tape_wait(optimiser->state);
+    if (optimiser->optimiser != NULL) {
         st_optimiser_destroy(optimiser->optimiser);
         optimiser->state->live_values--;
+        st_py_return_loans(optimiser->state);
     }
+    if (optimiser->lock != NULL && optimiser->forks == optimiser->state->forks) PyThread_free_lock(optimiser->lock);
     freefunc release = (freefunc)PyType_GetSlot(type, Py_tp_free);
     release(self);
     Py_DECREF(type);
@@ -97,54 +111,72 @@ static void optimiser_dealloc(PyObject *self) {
 
 /* step(options) */
 static PyObject *optimiser_step(PyObject *self, PyObject *given) {
-    const optimiser_object *optimiser = (optimiser_object *)self;
+    optimiser_object *optimiser = (optimiser_object *)self;
     st_optimiser_options options;
+    st_py_call call;
     if (!PyTuple_Check(given)) return PyErr_Format(PyExc_TypeError, "step: expected a tuple of options");
-    if (!read_options(given, &options)) return NULL;
-    st_py_tape_wait(optimiser->state);
+    if (!read_options(given, &options) || lock(optimiser) < 0) return NULL;
+    st_py_begin(&call, optimiser->state, 0, NULL, optimiser->elements); /* the tape exists, so this succeeds */
     st_status status = st_optimiser_set_options(optimiser->optimiser, &options);
-    if (status == ST_OK) {
-        PyThreadState *saved = st_py_tape_lock(optimiser->state, optimiser->is_long);
-        status = st_optimiser_step_and_keep(optimiser->optimiser);
-        st_py_tape_unlock(optimiser->state, saved);
-    }
-    if (status != ST_OK) return st_py_raise(optimiser->state, status);
-    Py_RETURN_NONE;
+    if (status == ST_OK) status = st_optimiser_step_and_keep(optimiser->optimiser);
+    PyThread_release_lock(optimiser->lock);
+    return st_py_end_with(&call, status) < 0 ? NULL : Py_NewRef(Py_None);
+}
+
+/* Returns a copy of a tensor as a value, or NULL for NULL. A failure is stored on the tape. */
+static st_value *copy_of(st_tape *tape, const st_tensor *from) {
+    int64_t shape[ST_TENSOR_AXES];
+    void *to;
+    if (from == NULL) return NULL;
+    for (int32_t axis = 0; axis < st_tensor_axes(from); axis++) shape[axis] = st_tensor_size(from, axis);
+    st_value *copy = st_tape_space(tape, st_tensor_dtype(from), st_tensor_axes(from), shape, 0);
+    if (st_value_view(copy, NULL, &to, NULL) == ST_OK && st_tensor_count(from) > 0)
+        memcpy(to, st_tensor_elements(from), (size_t)(st_tensor_count(from) * st_dtype_size(st_tensor_dtype(from))));
+    return copy;
 }
 
 /* get_state(index): steps, mean and square, as st_optimiser_get_state has them; copies, or None. */
 static PyObject *optimiser_get_state(PyObject *self, PyObject *index) {
-    const optimiser_object *optimiser = (optimiser_object *)self;
+    optimiser_object *optimiser = (optimiser_object *)self;
+    st_py_state *state = optimiser->state;
     const long long number = PyLong_AsLongLong(index);
-    PyObject *copies[2] = {NULL, NULL};
+    const st_tensor *tensors[2];
+    st_value *copies[2] = {NULL, NULL};
+    PyObject *objects[2] = {NULL, NULL};
     int64_t steps = 0;
-    if (number == -1 && PyErr_Occurred()) return NULL;
-    for (int i = 0; i < 2; i++) { /* asked anew for each: making an object may run anything */
-        const st_tensor *tensors[2];
-        st_py_tape_wait(optimiser->state);
-        const st_status status = st_optimiser_get_state(optimiser->optimiser, number, &steps, &tensors[0], &tensors[1]);
-        copies[i] = status == ST_OK ? st_py_value_copy(optimiser->state, tensors[i]) : st_py_raise(optimiser->state, status);
-        if (copies[i] != NULL) continue;
-        Py_XDECREF(copies[0]);
+    if ((number == -1 && PyErr_Occurred()) || lock(optimiser) < 0) return NULL;
+    const st_status status = st_optimiser_get_state(optimiser->optimiser, number, &steps, &tensors[0], &tensors[1]);
+    for (int i = 0; i < 2 && status == ST_OK; i++) copies[i] = copy_of(state->tape, tensors[i]);
+    PyThread_release_lock(optimiser->lock);
+    if (st_py_check(state, status != ST_OK ? status : st_tape_status(state->tape)) < 0) {
+        for (int i = 0; i < 2; i++) st_value_release(copies[i]);
         return NULL;
     }
-    return Py_BuildValue("LNN", (long long)steps, copies[0], copies[1]);
+    for (int i = 0; i < 2; i++) objects[i] = copies[i] != NULL ? st_py_wrap(state, copies[i]) : Py_NewRef(Py_None);
+    return Py_BuildValue("LNN", (long long)steps, objects[0], objects[1]);
+}
+
+/* Sets *tensor to the contiguous elements of a tensor, or to NULL for None. */
+static int read_state(st_py_state *state, PyObject *object, const st_tensor **tensor) {
+    const st_value *value = st_py_value_of(state, object);
+    *tensor = NULL;
+    if (value != NULL) return st_py_check(state, st_value_read(value, tensor));
+    if (object != Py_None && !PyErr_Occurred()) PyErr_Format(PyExc_TypeError, "expected a tensor or None, got %R", Py_TYPE(object));
+    return object == Py_None ? 0 : -1;
 }
 
 /* set_state(index, steps, mean, square) */
 static PyObject *optimiser_set_state(PyObject *self, PyObject *arguments) {
-    const optimiser_object *optimiser = (optimiser_object *)self;
+    optimiser_object *optimiser = (optimiser_object *)self;
+    st_py_state *state = optimiser->state;
     long long index, steps;
     PyObject *first, *second;
-    int failed;
-    if (!PyArg_ParseTuple(arguments, "LLOO:set_state", &index, &steps, &first, &second)) return NULL;
-    const st_tensor *mean = st_py_tensor_of(optimiser->state, first, &failed);
-    const st_tensor *square = failed ? NULL : st_py_tensor_of(optimiser->state, second, &failed);
-    if (failed) return NULL;
-    st_py_tape_wait(optimiser->state);
-    const st_status status = st_optimiser_set_state(optimiser->optimiser, index, steps, mean, square);
-    if (status != ST_OK) return st_py_raise(optimiser->state, status);
-    Py_RETURN_NONE;
+    const st_tensor *mean, *square;
+    if (!PyArg_ParseTuple(arguments, "LLOO:set_state", &index, &steps, &first, &second) || lock(optimiser) < 0) return NULL;
+    const int failed = read_state(state, first, &mean) < 0 || read_state(state, second, &square) < 0 ||
+                       st_py_check(state, st_optimiser_set_state(optimiser->optimiser, index, steps, mean, square)) < 0;
+    PyThread_release_lock(optimiser->lock);
+    return failed ? NULL : Py_NewRef(Py_None);
 }
 
 PyTypeObject *st_py_optimiser_type(PyObject *module) {

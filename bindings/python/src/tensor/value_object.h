@@ -1,5 +1,13 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* value_object.h - the Python object that owns a tape value. Shared by values.c, value_type.c and tensor_sharing.c. */
+/*
+ * value_object.h - the Python object that owns a tape value, and how the binding runs an operation on such objects:
+ *
+ *     st_value *x = st_py_value_of(state, object);
+ *     if (x == NULL || st_py_begin(&call, state, 1, &x, st_py_own(object)->count) < 0) ...
+ *     return st_py_finish(&call, st_value_exp(x));
+ *
+ * All tensors are on one shared tape (shared_values.h). The GIL guards the objects, and the tape guards itself.
+ */
 #ifndef ST_PY_VALUE_OBJECT_H
 #define ST_PY_VALUE_OBJECT_H
 
@@ -7,52 +15,151 @@
 
 typedef struct st_py_value {
     PyObject head;
-    st_value *value;
-    PyObject *keeper; /* owns the memory of exported buffers (tensor_sharing.c), or NULL */
-    st_tape *tape;
+    st_value *value; /* may be outdated by an in-place write; see st_py_value_of */
     st_py_state *state;
-    /* Cached metadata, valid until the value gets other elements. Querying the value itself would need the tape lock. */
+    PyObject *keeper; /* owns the memory of exported buffers (tensor_sharing.c), or NULL */
+    PyObject *hooks;  /* the callable that `value` has as a hook, borrowed, or NULL */
+    /* Views and writes (tensor_views.c). */
+    struct st_py_value *base; /* for a view: the tensor that it was derived from, which has no base itself */
+    uint64_t generation;      /* how often `value` was replaced; for a view, the base's count when it was derived */
+    uint64_t checked;         /* state->writes when `value` was last known to be current */
+    /* Cached metadata. */
     void *elements;
     int64_t count;
     st_dtype dtype;
     int32_t axes;
-    int32_t forks;                                           /* the fork count of the process that created it */
     Py_ssize_t sizes[ST_TENSOR_AXES], steps[ST_TENSOR_AXES]; /* for the buffer protocol, steps in bytes */
 } st_py_value;
 
 static inline st_py_value *st_py_own(PyObject *object) { return (st_py_value *)object; }
 
-/* Returns the tape for a dtype, or NULL with an exception. Integers use the f32 tape. */
-st_tape *st_py_tape_for(st_py_state *state, st_dtype dtype);
+/* ---- calls, in tape_calls.c -------------------------------------------------------------------------------------------- */
 
-/* Returns the status of an operation, and clears any error from the tape. Call it in the same turn as the operation. */
-st_status st_py_settle(st_tape *tape, const st_value *value);
+/* Returns the tape, which is created on first use, or NULL with an exception. */
+st_tape *st_py_tape(st_py_state *state);
+
+typedef struct st_py_call {
+    st_py_state *state;
+    st_tape *tape;
+    int32_t is_long, count;
+    st_value *const *values;
+} st_py_call;
+
+/*
+ * Begins a computation on `count` values, which may be NULL, in this thread's grad mode. `work` is about the number of elements. If it is
+ * large, the call holds the values and releases the GIL, so no Python code may run until st_py_end or st_py_finish.
+ */
+int st_py_begin(st_py_call *call, st_py_state *state, int32_t count, st_value *const *values, int64_t work);
+
+/* End a computation, with the result of an operation or with a status. On failure, they release the result and raise. */
+int st_py_end(st_py_call *call, st_value *result);
+int st_py_end_with(st_py_call *call, st_status status);
+
+/* st_py_end, then st_py_wrap. */
+PyObject *st_py_finish(st_py_call *call, st_value *result);
+
+/* Raises for a status other than ST_OK, and clears this thread's stored error. */
+int st_py_check(st_py_state *state, st_status status);
+
+/* Bracket Python code that the tape calls during a computation of this thread. */
+int st_py_enter_python(void);
+void st_py_leave_python(int entered);
+
+/* A reference that the tape owns, to an object or to its buffer. The tape may drop it without the GIL, so the release is deferred. */
+typedef struct st_py_loan {
+    struct st_py_loan *next;
+    st_py_state *state;
+    PyObject *object; /* NULL: `buffer` is in use */
+    Py_buffer buffer;
+} st_py_loan;
+
+/* Creates a loan of an object, which may be NULL. Returns NULL with an exception. */
+st_py_loan *st_py_loan_create(st_py_state *state, PyObject *object);
+/* Queues a loan for release. Needs no GIL. */
+void st_py_loan_end(void *loan);
+/* Releases the queued loans, which may run any Python code. */
+void st_py_return_loans(st_py_state *state);
+/* Keeps an object alive until no computation runs without the GIL. */
+int st_py_retire(st_py_state *state, PyObject *object);
+
+/* ---- objects, in value_type.c ------------------------------------------------------------------------------------------ */
+
+/* Takes ownership of a value, and wraps it in a spiraltorch.Tensor, or in a Value if that type is not registered yet. */
+PyObject *st_py_wrap(st_py_state *state, st_value *value);
+PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_value *value);
 
 /* Refreshes the cached metadata. */
 void st_py_describe(st_py_value *value);
 
-/* Takes ownership of a tape value, and wraps it in a spiraltorch.Tensor, or in a Value if that type is not registered yet. */
-PyObject *st_py_wrap(st_py_state *state, st_status status, st_tape *tape, st_value *value);
-PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_tape *tape, st_value *value);
+/* Returns the dtype of a name such as "float32", or 0 with an exception. */
+st_dtype st_py_dtype_of(PyObject *name);
 
-/* Returns contiguous elements, valid until the value changes, or NULL with an exception. The caller must have the turn. */
-const st_tensor *st_py_dense(const st_py_value *value);
+/* Reads a tuple of at most ST_TENSOR_AXES integers. */
+int st_py_read_sizes(PyObject *sizes, const char *name, int32_t *count, int64_t numbers[ST_TENSOR_AXES]);
 
-/* Makes the keeper of the value's memory the owner of a buffer (see tensor_sharing.c). Returns 0, or -1 with an exception. */
+/* ---- views and writes, in tensor_views.c ------------------------------------------------------------------------------- */
+
+st_value *st_py_refresh(st_py_value *object);
+
+/* Returns a tensor's value, derived again if a recorded write outdated it, or NULL with an exception. Borrowed until Python code runs. */
+static inline st_value *st_py_current(st_py_value *object) {
+    return object->checked == object->state->writes ? object->value : st_py_refresh(object);
+}
+
+/* The same for any object. Returns NULL without an exception if it is no tensor. */
+static inline st_value *st_py_value_of(const st_py_state *state, PyObject *object) {
+    return Py_IS_TYPE(object, state->tensor) || PyObject_TypeCheck(object, state->value) ? st_py_current(st_py_own(object)) : NULL;
+}
+
+/* Like st_py_value_of, but raises TypeError, which names the argument, if the object is no tensor. */
+st_value *st_py_value_argument(const st_py_state *state, PyObject *object, const char *name);
+
+/* Links `result` to the base of `source` if it is a view of it, so that recorded writes reach both. Returns result, which may be NULL. */
+PyObject *st_py_link_view(PyObject *result, PyObject *source);
+
+/*
+ * Whether an in-place operation must go through st_py_assign instead of writing to the memory of `target`: 1 or 0. Raises RuntimeError if
+ * autograd forbids the write.
+ */
+int st_py_write_is_recorded(st_py_state *state, PyObject *target, int source_requires_grad);
+
+/* Stores the result of an operation, with the dtype of `target`, in target. Takes the caller's reference to result. */
+int st_py_assign(st_py_state *state, PyObject *target, st_value *result);
+
+/* ---- the methods of Value in other files; value_type.c documents them -------------------------------------------------- */
+
+/* tensor_views.c */
+PyObject *st_py_value_expand(PyObject *self, PyObject *shape);
+PyObject *st_py_value_flip(PyObject *self, PyObject *axes);
+PyObject *st_py_value_diagonal(PyObject *self, PyObject *arguments);
+PyObject *st_py_value_unfold(PyObject *self, PyObject *arguments);
+PyObject *st_py_value_as_strided(PyObject *self, PyObject *arguments);
+PyObject *st_py_value_reinterpret(PyObject *self, PyObject *kind);
+PyObject *st_py_value_store(PyObject *self, PyObject *const *arguments, Py_ssize_t count);
+PyObject *st_py_value_assign(PyObject *self, PyObject *result);
+PyObject *st_py_value_become(PyObject *self, PyObject *other);
+PyObject *st_py_value_unshare(PyObject *self, PyObject *unused);
+PyObject *st_py_value_overlaps(PyObject *self, void *unused);
+
+/* tensor_sharing.c. st_py_lend makes the keeper of the value's memory the owner of a buffer. */
 int st_py_lend(st_py_value *value, Py_buffer *view);
 PyObject *st_py_value_share(PyObject *self, PyObject *unused);
 PyObject *st_py_value_set_elements(PyObject *self, PyObject *other);
 PyObject *st_py_value_cast(PyObject *self, PyObject *kind);
-PyObject *st_py_value_share_gradient(PyObject *self, PyObject *unused);
-PyObject *st_py_value_replace_by(PyObject *self, PyObject *other);
-PyObject *st_py_value_rejoin(PyObject *self, PyObject *other);
 PyObject *st_py_value_memory(PyObject *self, PyObject *unused);
 
-/* gradients.c: _differentiate(gradient or None, inputs, create_graph, retain_graph); _backward_recorded(gradient or None). */
-PyObject *st_py_value_differentiate(PyObject *self, PyObject *arguments);
+/* gradients.c */
+PyObject *st_py_value_copy_gradient(PyObject *self, PyObject *unused);
+PyObject *st_py_value_share_gradient(PyObject *self, PyObject *unused);
+PyObject *st_py_value_forget_gradient(PyObject *self, PyObject *unused);
+PyObject *st_py_value_set_gradient(PyObject *self, PyObject *gradient);
+PyObject *st_py_value_backward(PyObject *self, PyObject *arguments);
 PyObject *st_py_value_backward_recorded(PyObject *self, PyObject *gradient);
+PyObject *st_py_value_differentiate(PyObject *self, PyObject *arguments);
 
-/* Releases borrowed arrays that no tape needs any longer. The caller must have the turn, and may lose it during the call. */
-void st_py_return_loans(st_py_state *state);
+/* gradient_callbacks.c */
+PyObject *st_py_value_output(PyObject *self, PyObject *arguments);
+PyObject *st_py_value_hooks(PyObject *self, PyObject *factory);
+int st_py_visit_callbacks(st_py_value *value, visitproc visit, void *argument);
 
 #endif

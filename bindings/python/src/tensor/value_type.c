@@ -2,85 +2,96 @@
 /* value_type.c - Value, the base type of spiraltorch.Tensor: its metadata, gradient and memory. Tensor adds the operations. */
 #include <string.h>
 
-#include "tensor/tape_lock.h"
 #include "tensor/value_object.h"
 #include "tensor/values.h"
 
-st_status st_py_settle(st_tape *tape, const st_value *value) {
-    const st_status status = value == NULL ? ST_E_ARGUMENT : st_tape_status(tape);
-    if (status != ST_OK) st_tape_clear(tape); /* held values stay */
-    return status;
+/* NumPy's name and the buffer protocol's format of each dtype. That protocol lacks bfloat16. */
+static const struct {
+    const char *name, *format;
+} dtypes[] = {
+    [ST_F32] = {"float32", "f"}, [ST_F64] = {"float64", "d"},    [ST_F16] = {"float16", "e"},      [ST_BF16] = {"bfloat16", "H"},
+    [ST_I8] = {"int8", "b"},     [ST_U8] = {"uint8", "B"},       [ST_I16] = {"int16", "h"},        [ST_U16] = {"uint16", "H"},
+    [ST_I32] = {"int32", "i"},   [ST_U32] = {"uint32", "I"},     [ST_I64] = {"int64", "q"},        [ST_U64] = {"uint64", "Q"},
+    [ST_BOOL] = {"bool", "?"},   [ST_C64] = {"complex64", "Zf"}, [ST_C128] = {"complex128", "Zd"},
+};
+
+/* ---- arguments -------------------------------------------------------------------------------------------------------- */
+
+st_dtype st_py_dtype_of(PyObject *name) {
+    const char *text = PyUnicode_AsUTF8AndSize(name, NULL);
+    const st_dtype dtype = text != NULL ? st_tensor_dtype_from_name(text) : 0;
+    if (dtype == 0 && text != NULL) PyErr_Format(PyExc_TypeError, "dtype: %R is not a dtype of tensors", name);
+    return dtype;
 }
+
+int st_py_read_sizes(PyObject *sizes, const char *name, int32_t *count, int64_t numbers[ST_TENSOR_AXES]) {
+    if (!PyTuple_Check(sizes)) return PyErr_Format(PyExc_TypeError, "%s: expected a tuple of integers, got %R", name, Py_TYPE(sizes)), -1;
+    const Py_ssize_t length = PyTuple_Size(sizes);
+    if (length > ST_TENSOR_AXES)
+        return PyErr_Format(PyExc_ValueError, "%s: has %zd axes; tensors have up to %d", name, length, ST_TENSOR_AXES), -1;
+    for (Py_ssize_t i = 0; i < length; i++) {
+        numbers[i] = PyLong_AsLongLong(PyTuple_GetItem(sizes, i));
+        if (numbers[i] == -1 && PyErr_Occurred()) return -1;
+    }
+    *count = (int32_t)length;
+    return 0;
+}
+
+/* ---- the life of an object -------------------------------------------------------------------------------------------- */
 
 void st_py_describe(st_py_value *value) {
     st_view view;
     st_value_view(value->value, &value->dtype, &value->elements, &view);
+    const int64_t size = st_tensor_dtype_size(value->dtype);
     value->axes = view.dimensions;
     value->count = 1;
     for (int32_t axis = 0; axis < value->axes; axis++) {
         value->count *= view.extents[axis];
         value->sizes[axis] = (Py_ssize_t)view.extents[axis];
-        value->steps[axis] = (Py_ssize_t)(view.strides[axis] * st_dtype_size(value->dtype));
+        value->steps[axis] = (Py_ssize_t)(view.strides[axis] * size);
     }
 }
 
-PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_tape *tape, st_value *value) {
+PyObject *st_py_wrap_as(PyTypeObject *type, st_py_state *state, st_value *value) {
     st_py_value *made = (st_py_value *)PyType_GenericAlloc(type, 0);
     if (made == NULL) {
-        st_py_tape_wait(state);
         st_value_release(value);
         return NULL;
     }
     made->value = value;
-    made->tape = tape;
     made->state = state;
-    made->forks = state->forks;
     state->live_values++;
     st_py_describe(made);
     return (PyObject *)made;
 }
 
-PyObject *st_py_wrap(st_py_state *state, st_status status, st_tape *tape, st_value *value) {
-    if (status != ST_OK) return st_py_raise(state, status);
-    return st_py_wrap_as(state->tensor != NULL ? state->tensor : state->value, state, tape, value);
+PyObject *st_py_wrap(st_py_state *state, st_value *value) {
+    return st_py_wrap_as(state->tensor != NULL ? state->tensor : state->value, state, value);
+}
+
+static int value_traverse(PyObject *self, visitproc visit, void *arg) {
+    Py_VISIT(Py_TYPE(self));
+    Py_VISIT((PyObject *)st_py_own(self)->base);
+    return st_py_visit_callbacks(st_py_own(self), visit, arg);
 }
 
 static void value_dealloc(PyObject *self) {
     PyTypeObject *type = Py_TYPE(self);
     st_py_value *value = st_py_own(self);
-    if (value->value != NULL && value->forks >= value->state->tape_forks) {
-        st_py_tape_wait(value->state);
-        if (st_value_is_leaf(value->value)) st_value_forget_gradient(value->value); /* a recorded one would hold it for ever */
+    PyObject_GC_UnTrack(self);
+    if (value->value != NULL) {
+        if (st_value_is_leaf(value->value)) st_value_forget_gradient(value->value); /* a recorded gradient would keep its leaf alive */
         st_value_release(value->value);
         value->state->live_values--;
         st_py_return_loans(value->state);
     }
+    Py_XDECREF((PyObject *)value->base);
     Py_XDECREF(value->keeper);
-    freefunc release = (freefunc)PyType_GetSlot(type, Py_tp_free);
-    release(self);
+    PyObject_GC_Del(self);
     Py_DECREF(type);
 }
 
-st_value *st_py_value_of(const st_py_state *state, PyObject *object) {
-    return PyObject_TypeCheck(object, state->value) ? st_py_own(object)->value : NULL;
-}
-
-const st_tensor *st_py_tensor_of(const st_py_state *state, PyObject *object, int *status) {
-    *status = 0;
-    if (object == Py_None) return NULL;
-    const int is_one = PyObject_TypeCheck(object, state->value);
-    const st_tensor *tensor = is_one ? st_py_dense(st_py_own(object)) : NULL;
-    *status = tensor == NULL ? -1 : 0;
-    if (!is_one) PyErr_Format(PyExc_TypeError, "expected a tensor or None, got %R", Py_TYPE(object));
-    return tensor;
-}
-
-const st_tensor *st_py_dense(const st_py_value *value) {
-    const st_tensor *tensor;
-    const st_status status = st_value_read(value->value, &tensor);
-    if (status != ST_OK) st_py_raise(value->state, status);
-    return tensor;
-}
+/* ---- memory ----------------------------------------------------------------------------------------------------------- */
 
 /* Tensors of bool are kept as whole numbers, which NumPy would take for indices, where it asks __array__ otherwise. */
 static int is_bool(PyObject *self) {
@@ -93,31 +104,35 @@ static int is_bool(PyObject *self) {
 
 /* Whether elements are not one behind the other. */
 static int has_gaps(const st_py_value *value) {
-    Py_ssize_t next = (Py_ssize_t)st_dtype_size(value->dtype);
+    Py_ssize_t next = (Py_ssize_t)st_tensor_dtype_size(value->dtype);
     for (int32_t axis = value->axes - 1; axis >= 0 && value->count > 0; next *= value->sizes[axis--])
         if (value->sizes[axis] > 1 && value->steps[axis] != next) return 1;
     return 0;
 }
 
 static int value_getbuffer(PyObject *self, Py_buffer *view, int flags) {
-    static char nothing[8];
+    static _Alignas(16) char nothing[16];
     st_py_value *value = st_py_own(self);
     const int wants_dense = (flags & PyBUF_STRIDES) != PyBUF_STRIDES ||
                             (flags & ((PyBUF_C_CONTIGUOUS | PyBUF_F_CONTIGUOUS | PyBUF_ANY_CONTIGUOUS) & ~PyBUF_STRIDES)) != 0;
     memset(view, 0, sizeof *view);
     if (value->dtype == ST_I64 && is_bool(self))
         return PyErr_Format(PyExc_BufferError, "a tensor of bool shares no memory; give x.numpy()"), -1;
+    if (value->dtype == ST_BF16 && !Py_IS_TYPE(self, value->state->value))
+        return PyErr_Format(PyExc_BufferError, "buffers have no format for bfloat16; give x.float()"), -1;
     if (wants_dense && has_gaps(value)) return PyErr_Format(PyExc_BufferError, "a non-contiguous view; give x.contiguous()"), -1;
     if (st_py_lend(value, view) < 0) return -1;
     view->buf = value->count > 0 ? value->elements : nothing;
-    view->itemsize = (Py_ssize_t)st_dtype_size(value->dtype);
+    view->itemsize = (Py_ssize_t)st_tensor_dtype_size(value->dtype);
     view->len = (Py_ssize_t)value->count * view->itemsize;
-    view->format = (flags & PyBUF_FORMAT) == PyBUF_FORMAT ? (value->dtype == ST_F32 ? "f" : value->dtype == ST_F64 ? "d" : "q") : NULL;
+    view->format = (flags & PyBUF_FORMAT) == PyBUF_FORMAT ? (char *)(uintptr_t)dtypes[value->dtype].format : NULL;
     view->ndim = (flags & PyBUF_ND) == PyBUF_ND ? value->axes : 1;
     view->shape = (flags & PyBUF_ND) == PyBUF_ND ? st_py_own(view->obj)->sizes : NULL;
     view->strides = (flags & PyBUF_STRIDES) == PyBUF_STRIDES ? st_py_own(view->obj)->steps : NULL;
     return 0;
 }
+
+/* ---- attributes ------------------------------------------------------------------------------------------------------- */
 
 static PyObject *value_shape(PyObject *self, void *unused) {
     const st_py_value *value = st_py_own(self);
@@ -134,7 +149,7 @@ static PyObject *value_strides(PyObject *self, void *unused) {
     PyObject *strides = PyTuple_New(value->axes);
     (void)unused;
     for (int32_t axis = 0; strides != NULL && axis < value->axes; axis++)
-        PyTuple_SetItem(strides, axis, PyLong_FromSsize_t(value->steps[axis] / (Py_ssize_t)st_dtype_size(value->dtype)));
+        PyTuple_SetItem(strides, axis, PyLong_FromSsize_t(value->steps[axis] / (Py_ssize_t)st_tensor_dtype_size(value->dtype)));
     return strides;
 }
 
@@ -144,128 +159,116 @@ static PyObject *value_is_dense(PyObject *self, void *unused) {
 }
 
 static PyObject *value_kind(PyObject *self, void *unused) {
-    const st_dtype dtype = st_py_own(self)->dtype;
+    const st_py_value *value = st_py_own(self);
+    PyObject **kind = &value->state->kinds[value->dtype];
     (void)unused;
-    return PyUnicode_FromString(dtype == ST_F32 ? "float32" : dtype == ST_F64 ? "float64" : "int64");
+    if (*kind == NULL) *kind = PyUnicode_InternFromString(dtypes[value->dtype].name);
+    return Py_XNewRef(*kind);
+}
+
+static PyObject *value_code(PyObject *self, void *unused) { return (void)unused, PyLong_FromLong(st_py_own(self)->dtype); }
+
+static PyObject *value_base(PyObject *self, void *unused) {
+    (void)unused;
+    return Py_NewRef(st_py_own(self)->base != NULL ? (PyObject *)st_py_own(self)->base : Py_None);
+}
+
+static PyObject *value_storage_offset(PyObject *self, void *unused) {
+    const st_py_value *value = st_py_own(self);
+    st_storage_info info = {.struct_size = sizeof info};
+    (void)unused;
+    st_value_storage(value->value, &info);
+    return PyLong_FromLongLong((int64_t)((uintptr_t)value->elements - (uintptr_t)info.first) / st_tensor_dtype_size(value->dtype));
+}
+
+static PyObject *value_version(PyObject *self, void *unused) {
+    st_storage_info info = {.struct_size = sizeof info};
+    (void)unused;
+    st_value_storage(st_py_own(self)->value, &info);
+    return PyLong_FromUnsignedLongLong(info.version);
 }
 
 static PyObject *value_wants(PyObject *self, void *unused) {
+    const st_value *value = st_py_current(st_py_own(self));
     (void)unused;
-    return PyBool_FromLong(st_value_wants_gradient(st_py_own(self)->value));
+    return value == NULL ? NULL : PyBool_FromLong(st_value_wants_gradient(value));
 }
 
 static int value_set_wants(PyObject *self, PyObject *wanted, void *unused) {
+    st_py_value *object = st_py_own(self);
     const int flag = wanted != NULL ? PyObject_IsTrue(wanted) : 0;
+    st_value *value = flag >= 0 ? st_py_current(object) : NULL;
     (void)unused;
-    if (flag < 0) return -1;
-    st_py_tape_wait(st_py_own(self)->state);
-    const st_status status = st_value_want_gradient(st_py_own(self)->value, flag);
-    return status == ST_OK ? 0 : (st_py_raise(st_py_own(self)->state, status), -1);
+    if (value == NULL || st_py_check(object->state, st_value_want_gradient(value, flag)) < 0) return -1;
+    if (flag) Py_CLEAR(object->base); /* a variable is never derived again */
+    return 0;
 }
 
 static PyObject *value_is_leaf(PyObject *self, void *unused) {
+    const st_value *value = st_py_current(st_py_own(self));
     (void)unused;
-    st_py_tape_wait(st_py_own(self)->state);
-    return PyBool_FromLong(st_value_is_leaf(st_py_own(self)->value));
+    return value == NULL ? NULL : PyBool_FromLong(st_value_is_leaf(value));
 }
 
-PyObject *st_py_value_copy(st_py_state *state, const st_tensor *from) {
-    const st_tensor *to;
-    int64_t shape[ST_TENSOR_AXES];
-    if (from == NULL) Py_RETURN_NONE;
-    st_tape *tape = st_py_tape_for(state, st_tensor_dtype(from));
-    if (tape == NULL) return NULL;
-    for (int32_t axis = 0; axis < st_tensor_axes(from); axis++) shape[axis] = st_tensor_size(from, axis);
-    st_value *copy = st_tape_space(tape, 0, st_tensor_axes(from), shape, 0);
-    if (st_value_read(copy, &to) == ST_OK && st_tensor_count(to) > 0)
-        memcpy(st_tensor_elements(to), st_tensor_elements(from), (size_t)(st_tensor_count(to) * st_dtype_size(st_tensor_dtype(to))));
-    return st_py_wrap(state, st_py_settle(tape, copy), tape, copy);
-}
-
-static PyObject *value_gradient(PyObject *self, PyObject *unused) {
-    const st_py_value *value = st_py_own(self);
-    const st_tensor *gradient = NULL;
-    (void)unused;
-    st_py_tape_wait(value->state);
-    const st_status status = st_value_gradient(value->value, &gradient);
-    return status == ST_OK ? st_py_value_copy(value->state, gradient) : st_py_raise(value->state, status);
-}
-
-static PyObject *value_forget(PyObject *self, PyObject *unused) {
-    (void)unused;
-    st_py_tape_wait(st_py_own(self)->state);
-    st_value_forget_gradient(st_py_own(self)->value);
-    Py_RETURN_NONE;
-}
+/* ---- methods ---------------------------------------------------------------------------------------------------------- */
 
 static PyObject *value_changed(PyObject *self, PyObject *unused) {
+    st_value *value = st_py_current(st_py_own(self));
     (void)unused;
-    st_py_tape_wait(st_py_own(self)->state);
-    st_value_changed(st_py_own(self)->value);
-    Py_RETURN_NONE;
-}
-
-static PyObject *value_set_gradient(PyObject *self, PyObject *gradient) {
-    const st_py_value *value = st_py_own(self);
-    if (!PyObject_TypeCheck(gradient, value->state->value)) return PyErr_Format(PyExc_TypeError, "grad: expected a tensor or None");
-    st_py_tape_wait(value->state);
-    const st_tensor *given = st_py_dense(st_py_own(gradient));
-    if (given == NULL) return NULL;
-    const st_status status = st_value_set_gradient(value->value, given);
-    if (status == ST_OK) Py_RETURN_NONE;
-    st_py_raise(value->state, status);
-    for (int i = 0; i < 2; i++) st_tape_clear(value->state->tapes[i]); /* held values stay */
-    return NULL;
-}
-
-/* _backward(gradient or None, retain_graph) */
-static PyObject *value_backward(PyObject *self, PyObject *arguments) {
-    const st_py_value *value = st_py_own(self);
-    st_py_state *state = value->state;
-    PyObject *gradient;
-    int retains;
-    if (!PyArg_ParseTuple(arguments, "Op:_backward", &gradient, &retains)) return NULL;
-    if (gradient != Py_None && !PyObject_TypeCheck(gradient, state->value))
-        return PyErr_Format(PyExc_TypeError, "gradient: expected a tensor");
-    st_py_tape_wait(state);
-    const st_tensor *given = gradient == Py_None ? NULL : st_py_dense(st_py_own(gradient));
-    if (given == NULL && gradient != Py_None) return NULL;
-    const int is_long = state->calculated_long; /* as what it goes back through was */
-    state->calculated_long = 0;
-    for (int i = 0; i < 2; i++) st_tape_set_retaining(state->tapes[i], retains);
-    PyThreadState *saved = st_py_tape_lock(state, is_long);
-    const st_status status = given == NULL ? st_value_backward(value->value) : st_value_backward_from(value->value, given);
-    for (int i = 0; i < 2 && status != ST_OK; i++) st_tape_clear(state->tapes[i]); /* held values stay */
-    st_py_tape_unlock(state, saved);
-    if (status != ST_OK) return st_py_raise(state, status);
-    Py_RETURN_NONE;
+    st_value_changed(value);
+    return value == NULL ? NULL : Py_NewRef(Py_None);
 }
 
 static PyObject *value_item(PyObject *self, PyObject *unused) {
+    st_py_value *object = st_py_own(self);
+    const st_value *value = st_py_current(object);
+    const void *element = object->elements;
     double number;
-    const st_py_value *value = st_py_own(self);
     (void)unused;
-    st_py_tape_wait(value->state);
-    const st_status status = st_value_number(value->value, &number);
-    if (status != ST_OK) return st_py_raise(value->state, status);
-    if (value->dtype == ST_I64) return PyLong_FromLongLong(*(const int64_t *)value->elements);
-    return PyFloat_FromDouble(number);
+    if (value == NULL) return NULL;
+    if (object->count == 1 && object->dtype == ST_C64)
+        return PyComplex_FromDoubles((double)((const float *)element)[0], (double)((const float *)element)[1]);
+    if (object->count == 1 && object->dtype == ST_C128)
+        return PyComplex_FromDoubles(((const double *)element)[0], ((const double *)element)[1]);
+    if (st_py_check(object->state, st_value_number(value, &number)) < 0) return NULL;
+    switch (object->dtype) {
+        case ST_F32:
+        case ST_F64:
+        case ST_F16:
+        case ST_BF16: return PyFloat_FromDouble(number);
+        case ST_BOOL: return PyBool_FromLong(number != 0);
+        case ST_I64: return PyLong_FromLongLong(*(const int64_t *)element);
+        case ST_U64: return PyLong_FromUnsignedLongLong(*(const uint64_t *)element);
+        default: return PyLong_FromLongLong((long long)number);
+    }
 }
 
 PyTypeObject *st_py_value_type(PyObject *module) {
     static PyMethodDef methods[] = {
-        {"_gradient", value_gradient, METH_NOARGS, "Return a copy of the gradient, or None."},
-        {"_forget_gradient", value_forget, METH_NOARGS, "Forgets the gradient."},
+        {"_gradient", st_py_value_copy_gradient, METH_NOARGS, "Return a copy of the gradient, or None."},
+        {"_forget_gradient", st_py_value_forget_gradient, METH_NOARGS, "Forgets the gradient."},
         {"_changed", value_changed, METH_NOARGS, "Call after modifying the elements in place."},
-        {"_set_gradient", value_set_gradient, METH_O, "Set the gradient to a copy of the argument."},
+        {"_set_gradient", st_py_value_set_gradient, METH_O, "Set the gradient to a copy of the argument."},
         {"_share", st_py_value_share, METH_NOARGS, "Return the same elements, detached from the computation graph."},
         {"_set_elements", st_py_value_set_elements, METH_O, "Share another tensor's elements. Returns False if that is not possible."},
         {"_cast", st_py_value_cast, METH_O, "Convert float32 to float64, or float64 to float32."},
         {"_share_gradient", st_py_value_share_gradient, METH_NOARGS, "Return the gradient without a copy, or None."},
-        {"_replace_by", st_py_value_replace_by, METH_O, "Replace this value with the result of a recorded operation on it."},
-        {"_rejoin", st_py_value_rejoin, METH_O, "Call before writing a modified view back to this tensor."},
-        {"_memory", st_py_value_memory, METH_NOARGS, "Return a memoryview of the elements. Booleans appear as integers."},
-        {"_backward", value_backward, METH_VARARGS, "Backpropagate from a scalar, or from the given output gradient."},
+        {"_memory", st_py_value_memory, METH_NOARGS, "Return a memoryview of the elements. bfloat16 appears as uint16."},
+        {"_expand", st_py_value_expand, METH_O, "Return a view that is broadcast to a shape."},
+        {"_flip", st_py_value_flip, METH_O, "Return a view in which a tuple of axes is reversed."},
+        {"_diagonal", st_py_value_diagonal, METH_VARARGS, "Return a view of a diagonal, given its offset and two axes."},
+        {"_unfold", st_py_value_unfold, METH_VARARGS, "Return a view of sliding windows, given an axis, a size and a step."},
+        {"_as_strided", st_py_value_as_strided, METH_VARARGS, "Return a view of the storage, given a shape, strides and an offset."},
+        {"_reinterpret", st_py_value_reinterpret, METH_O, "Return a view of the same bytes as the named dtype."},
+        {"_store", (PyCFunction)(void (*)(void))st_py_value_store, METH_FASTCALL,
+         "Write a tensor of the same dtype to the elements with the given flat indices, or to all for None."},
+        {"_store_result", st_py_value_assign, METH_O,
+         "Store a temporary result in this tensor, whose memory it may replace, and return this tensor."},
+        {"_become", st_py_value_become, METH_O, "Take the memory and the graph of a temporary tensor."},
+        {"_unshare", st_py_value_unshare, METH_NOARGS, "Move to a contiguous copy that no other tensor shares."},
+        {"_output", st_py_value_output, METH_VARARGS, "For a callback node: return a view of a tensor as the output with a number."},
+        {"_hooks", st_py_value_hooks, METH_O, "Return the callable that receives this tensor's gradients; the argument creates it."},
+        {"_backward", st_py_value_backward, METH_VARARGS, "Backpropagate from a scalar, or from the given output gradient."},
         {"_backward_recorded", st_py_value_backward_recorded, METH_O, "Backpropagate, and record the graph for higher-order gradients."},
         {"_differentiate", st_py_value_differentiate, METH_VARARGS,
          "Return the gradients with respect to the inputs; None for unused ones."},
@@ -276,17 +279,23 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_strides", value_strides, NULL, "The stride of each dimension.", NULL},
         {"_is_dense", value_is_dense, NULL, "Whether the elements are contiguous.", NULL},
         {"_kind", value_kind, NULL, "NumPy's name of the elements' dtype.", NULL},
+        {"_code", value_code, NULL, "The st_dtype of the elements.", NULL},
+        {"_base", value_base, NULL, "The tensor that this one is a view of, or None.", NULL},
+        {"_storage_offset", value_storage_offset, NULL, "The offset of the first element in its storage.", NULL},
+        {"_overlaps", st_py_value_overlaps, NULL, "Whether an axis has a stride of 0, so that elements share memory.", NULL},
+        {"_version", value_version, NULL, "A number that increases with each in-place write to the storage.", NULL},
         {"requires_grad", value_wants, value_set_wants, "Whether autograd computes a gradient for this tensor.", NULL},
         {"is_leaf", value_is_leaf, NULL, "Whether the tensor is a leaf, not the result of a recorded operation.", NULL},
         {NULL, NULL, NULL, NULL, NULL}};
     static PyType_Slot slots[] = {{Py_tp_dealloc, (void *)value_dealloc},
+                                  {Py_tp_traverse, (void *)value_traverse},
                                   {Py_tp_methods, methods},
                                   {Py_tp_getset, attributes},
                                   {Py_bf_getbuffer, (void *)value_getbuffer},
                                   {Py_tp_doc, "The native base class of spiraltorch.Tensor."},
                                   {0, NULL}};
     static PyType_Spec spec = {"spiraltorch._engine.Value", sizeof(st_py_value), 0,
-                               Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE | Py_TPFLAGS_DISALLOW_INSTANTIATION, slots};
+                               Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE | Py_TPFLAGS_HAVE_GC | Py_TPFLAGS_DISALLOW_INSTANTIATION, slots};
     return (PyTypeObject *)PyType_FromModuleAndSpec(module, &spec, NULL);
 }
 

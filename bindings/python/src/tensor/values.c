@@ -1,74 +1,29 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/*
- * values.c - tensor values owned by Python objects, on two autograd tapes: one for f32 and one for f64. Long computations release the GIL,
- * so all code that uses a tape first waits for its turn (tape_lock.h).
- */
+/* values.c - creates tensors, and runs the operations of autograd.h by opcode. */
 #include "tensor/values.h"
 
 #include <string.h>
 
-#include "common/grad_mode.h"
-#include "tensor/tape_lock.h"
 #include "tensor/value_object.h"
 
-/* ---- tapes ------------------------------------------------------------------------------------------------------------ */
-
-st_tape *st_py_tape_for(st_py_state *state, st_dtype dtype) {
-    const int number = dtype == ST_F64;
-    if (state->tapes[number] != NULL) return state->tapes[number];
-    if (state->tape_context == NULL && (state->tape_context = st_py_context_enter_here(state)) == NULL)
-        return NULL; /* for as long as there are tapes */
-    st_tape_options options;
-    st_tape_options_init(&options);
-    options.dtype = number ? ST_F64 : ST_F32;
-    options.held = options.any = 1;
-    const st_status status = st_tape_create(st_py_context_engine(state->tape_context), &options, &state->tapes[number]);
-    if (status != ST_OK) return st_py_raise(state, status), NULL;
-    st_tape_set_views(state->tapes[number], state->has_views);
-    if (state->tapes[!number] != NULL) st_tape_join(state->tapes[0], state->tapes[1]); /* which are alike */
-    return state->tapes[number];
-}
-
-void st_py_tapes_close(st_py_state *state) {
-    for (int i = 0; i < 2 && state->live_values == 0; i++) {
-        st_tape_destroy(state->tapes[i]);
-        state->tapes[i] = NULL;
-    }
-    st_py_return_loans(state);
-}
-
 /* ---- making ----------------------------------------------------------------------------------------------------------- */
-
-static int read_sizes(PyObject *sizes, int32_t *axes, int64_t shape[ST_TENSOR_AXES]) {
-    const Py_ssize_t count = PyTuple_Size(sizes);
-    if (count > ST_TENSOR_AXES)
-        return PyErr_Format(PyExc_ValueError, "shape: has %zd axes; tensors have up to %d", count, ST_TENSOR_AXES), -1;
-    for (Py_ssize_t i = 0; i < count; i++) {
-        shape[i] = PyLong_AsLongLong(PyTuple_GetItem(sizes, i));
-        if (shape[i] == -1 && PyErr_Occurred()) return -1;
-    }
-    *axes = (int32_t)count;
-    return 0;
-}
 
 /* value(kind, shape, data or None, requires_grad): data is a buffer of as many bytes. */
 PyObject *st_py_value_make(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
-    const char *kind;
-    PyObject *sizes, *data;
-    int wants, axes;
+    st_py_call call;
+    PyObject *kind, *sizes, *data;
+    int wants;
+    int32_t axes;
     int64_t shape[ST_TENSOR_AXES];
-    if (!PyArg_ParseTuple(arguments, "sO!Op:value", &kind, &PyTuple_Type, &sizes, &data, &wants) || read_sizes(sizes, &axes, shape) < 0)
+    if (!PyArg_ParseTuple(arguments, "OOOp:value", &kind, &sizes, &data, &wants) || st_py_read_sizes(sizes, "shape", &axes, shape) < 0)
         return NULL;
-    const st_dtype dtype = st_dtype_from_name(kind);
-    st_py_tape_wait(state);
-    st_tape *tape = st_py_tape_for(state, dtype);
-    if (tape == NULL) return NULL;
-    st_value *value = st_tape_space(tape, dtype, axes, shape, wants);
-    PyObject *made = st_py_wrap(state, st_py_settle(tape, value), tape, value);
+    const st_dtype dtype = st_py_dtype_of(kind);
+    if (dtype == 0 || st_py_begin(&call, state, 0, NULL, 0) < 0) return NULL;
+    PyObject *made = st_py_finish(&call, st_tape_space(call.tape, dtype, axes, shape, wants));
     if (made == NULL || data == Py_None) return made;
     Py_buffer view;
-    const Py_ssize_t bytes = (Py_ssize_t)(st_py_own(made)->count * st_dtype_size(dtype));
+    const Py_ssize_t bytes = (Py_ssize_t)(st_py_own(made)->count * st_tensor_dtype_size(dtype));
     if (PyObject_GetBuffer(data, &view, PyBUF_C_CONTIGUOUS) < 0) {
         Py_DECREF(made);
         return NULL;
@@ -90,7 +45,8 @@ enum { MOST_INPUTS = 1024, MOST_NUMBERS = 16 };
 typedef struct call {
     st_value *x[MOST_INPUTS];
     int32_t inputs, integers;
-    int is_whole; /* no tensor among the inputs has floats */
+    st_dtype numbers; /* the dtype for plain numbers: that of the f32 or f64 inputs, or else i64 */
+    int64_t elements; /* of all inputs */
     int64_t i[MOST_NUMBERS];
     double d[4];
     st_tape *tape;
@@ -194,86 +150,69 @@ static st_value *run(const call *c, int64_t operation, st_value **second) {
     }
 }
 
-/* Tensors, None, and plain numbers, which are given to the tape later: bring_over. */
-static int read_inputs(st_py_state *state, PyObject *tensors, call *c, st_tape **tape) {
+/* Reads tensors, None, and plain numbers, which make_numbers turns into values later. */
+static int read_inputs(st_py_state *state, PyObject *tensors, call *c) {
     const Py_ssize_t count = PyTuple_Size(tensors);
     int is_double = 0, is_single = 0;
     if (count < 1 || count > MOST_INPUTS)
         return PyErr_Format(PyExc_ValueError, "%zd tensors; an operation takes 1 to %d", count, MOST_INPUTS), -1;
+    c->elements = 0;
     for (Py_ssize_t i = 0; i < count; i++) {
         PyObject *item = PyTuple_GetItem(tensors, i);
-        c->x[i] = NULL;
-        if (item == Py_None) continue;
-        if (PyFloat_Check(item) || PyLong_Check(item)) {
+        c->x[i] = st_py_value_of(state, item);
+        if (c->x[i] != NULL) {
+            is_double |= st_py_own(item)->dtype == ST_F64;
+            is_single |= st_py_own(item)->dtype == ST_F32;
+            c->elements += st_py_own(item)->count < INT32_MAX ? st_py_own(item)->count : INT32_MAX;
+        } else if (PyFloat_Check(item) || PyLong_Check(item)) {
             if (PyFloat_AsDouble(item) == -1 && PyErr_Occurred()) return -1; /* too large */
-            continue;
+        } else if (item != Py_None) {
+            if (!PyErr_Occurred()) PyErr_Format(PyExc_TypeError, "expected a tensor, got %R", Py_TYPE(item));
+            return -1;
         }
-        if (!PyObject_TypeCheck(item, state->value)) return PyErr_Format(PyExc_TypeError, "expected a tensor, got %R", Py_TYPE(item)), -1;
-        c->x[i] = st_py_own(item)->value;
-        is_double |= st_py_own(item)->dtype == ST_F64;
-        is_single |= st_py_own(item)->dtype == ST_F32;
     }
     if (is_double && is_single)
         return PyErr_Format(PyExc_ValueError, "tensors of float64 and float32, as layers have, do not go together; give x.float()"), -1;
     c->inputs = (int32_t)count;
-    c->is_whole = !is_double && !is_single;
-    *tape = st_py_tape_for(state, is_double ? ST_F64 : ST_F32);
-    return *tape == NULL ? -1 : 0;
+    c->numbers = is_double ? ST_F64 : is_single ? ST_F32 : ST_I64;
+    return 0;
 }
 
-/* A plain number: with whole numbers alone it is one, too. */
-static st_value *bring_number(st_tape *tape, PyObject *item, int is_whole) {
+static st_value *make_number(st_tape *tape, PyObject *item, st_dtype dtype) {
     int overflow;
-    const st_tensor *to;
-    if (!is_whole || PyFloat_Check(item)) return st_tape_number(tape, PyFloat_AsDouble(item));
-    const int64_t number = PyLong_AsLongLongAndOverflow(item, &overflow);
-    st_value *value = st_tape_space(tape, ST_I64, 0, NULL, 0);
-    if (st_value_read(value, &to) == ST_OK)
-        *(int64_t *)st_tensor_elements(to) = overflow == 0 ? number : overflow < 0 ? INT64_MIN : INT64_MAX;
+    void *element;
+    if (dtype == ST_F32 || (dtype == ST_I64 && PyFloat_Check(item))) return st_tape_number(tape, PyFloat_AsDouble(item));
+    st_value *value = st_tape_space(tape, dtype, 0, NULL, 0);
+    if (st_value_view(value, NULL, &element, NULL) != ST_OK) return value;
+    if (dtype == ST_F64) {
+        *(double *)element = PyFloat_AsDouble(item);
+    } else {
+        const int64_t number = PyLong_AsLongLongAndOverflow(item, &overflow);
+        *(int64_t *)element = overflow == 0 ? number : overflow < 0 ? INT64_MIN : INT64_MAX;
+    }
     return value;
 }
 
-static st_value *bring_copy(st_tape *tape, const st_value *value) {
-    const st_tensor *from, *to;
-    int64_t shape[ST_TENSOR_AXES];
-    if (st_value_read(value, &from) != ST_OK) return NULL;
-    for (int32_t axis = 0; axis < st_tensor_axes(from); axis++) shape[axis] = st_tensor_size(from, axis);
-    st_value *copy = st_tape_space(tape, ST_I64, st_tensor_axes(from), shape, 0);
-    if (st_value_read(copy, &to) == ST_OK && st_tensor_count(to) > 0)
-        memcpy(st_tensor_elements(to), st_tensor_elements(from), (size_t)st_tensor_count(to) * sizeof(int64_t));
-    return copy;
-}
-
-/* What lies on no tape, or, having whole numbers, on the other one. Returns which inputs are new, to be released. */
-static uint64_t bring_over(call *c, st_tape *tape, PyObject *tensors) {
-    uint64_t brought = 0;
+/* Returns which inputs are new, and must be released. */
+static uint64_t make_numbers(call *c, PyObject *tensors) {
+    uint64_t made = 0;
     for (int32_t i = 0; i < c->inputs && i < 64; i++) {
-        PyObject *item = PyTuple_GetItem(tensors, i);
-        const int is_number = c->x[i] == NULL && item != Py_None;
-        if (!is_number && (item == Py_None || st_py_own(item)->tape == tape || st_py_own(item)->dtype != ST_I64)) continue;
-        c->x[i] = is_number ? bring_number(tape, item, c->is_whole) : bring_copy(tape, st_py_own(item)->value);
-        brought |= (uint64_t)1 << i; /* a mistake's value, too, can be released */
+        PyObject *item = c->x[i] == NULL ? PyTuple_GetItem(tensors, i) : Py_None;
+        if (item == Py_None) continue;
+        c->x[i] = make_number(c->tape, item, c->numbers);
+        made |= (uint64_t)1 << i;
     }
-    return brought;
+    return made;
 }
 
-/* Elements of all inputs from which on releasing the GIL costs less than it gives to others. */
-enum { WORTH_RELEASING = 1 << 15 };
-
-int st_py_is_long(const st_py_state *state, PyObject *tensors) {
-    int64_t elements = 0;
-    for (Py_ssize_t i = 0; i < PyTuple_Size(tensors); i++) {
-        PyObject *item = PyTuple_GetItem(tensors, i);
-        if (PyObject_TypeCheck(item, state->value)) elements += st_py_own(item)->count;
-    }
-    return elements >= WORTH_RELEASING;
-}
+/* Reshape, permute, slice and every. */
+static int may_be_view(int64_t operation) { return (operation >= 15 && operation <= 17) || operation == 80; }
 
 /* operate(operation, tensors, integers, numbers, training): a tensor, or two. */
 PyObject *st_py_operate(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
     st_py_state *state = st_py_state_of(module);
     call c;
-    st_tape *tape;
+    st_py_call running;
     if (count != 5 || !PyTuple_Check(arguments[1]) || !PyTuple_Check(arguments[2]) || !PyTuple_Check(arguments[3]))
         return PyErr_Format(PyExc_TypeError, "operate: expected an operation, three tuples and a flag");
     for (int i = 0; i < 8; i++) c.x[i] = NULL;
@@ -286,24 +225,18 @@ PyObject *st_py_operate(PyObject *module, PyObject *const *arguments, Py_ssize_t
     for (Py_ssize_t i = 0; i < integers; i++) c.i[i] = PyLong_AsLongLong(PyTuple_GetItem(arguments[2], i));
     for (Py_ssize_t i = 0; i < numbers; i++) c.d[i] = PyFloat_AsDouble(PyTuple_GetItem(arguments[3], i));
     c.integers = (int32_t)integers;
-    st_py_tape_wait(state);
-    st_py_return_loans(state);
-    if (PyErr_Occurred() || read_inputs(state, arguments[1], &c, &tape) < 0) return NULL;
-    c.tape = tape;
-    st_tape_set_training(tape, arguments[4] == Py_True);
-    st_tape_set_recording(tape, st_py_records());
-    const uint64_t brought = bring_over(&c, tape, arguments[1]);
-    const int is_long = st_py_is_long(state, arguments[1]);
-    state->calculated_long |= is_long;
-    PyThreadState *saved = st_py_tape_lock(state, is_long);
+    if (PyErr_Occurred() || (c.tape = st_py_tape(state)) == NULL || read_inputs(state, arguments[1], &c) < 0) return NULL;
+    const int is_view = may_be_view(operation) && c.x[0] != NULL;
+    const uint64_t made_numbers = make_numbers(&c, arguments[1]);
+    st_tape_set_training(c.tape, arguments[4] == Py_True);
+    st_py_begin(&running, state, c.inputs, c.x, is_view && state->has_views && operation != 15 ? 0 : c.elements); /* the tape exists */
     st_value *second = NULL, *result = run(&c, operation, &second);
-    for (int32_t i = 0; i < 64; i++)
-        if (brought >> i & 1) st_value_release(c.x[i]);
-    const st_status status = st_py_settle(tape, result);
-    st_py_tape_unlock(state, saved);
-    PyObject *made = st_py_wrap(state, status, tape, result);
-    if (second == NULL || status != ST_OK) return made; /* a mistake has no second result */
-    PyObject *other = st_py_wrap(state, ST_OK, tape, second);
+    for (int32_t i = 0; i < 64 && made_numbers >> i != 0; i++)
+        if (made_numbers >> i & 1) st_value_release(c.x[i]);
+    if (st_py_end(&running, result) < 0) return NULL; /* a failed operation has no second result */
+    PyObject *made = st_py_wrap(state, result);
+    if (second == NULL) return is_view ? st_py_link_view(made, PyTuple_GetItem(arguments[1], 0)) : made;
+    PyObject *other = st_py_wrap(state, second);
     PyObject *both = made == NULL || other == NULL ? NULL : PyTuple_Pack(2, made, other);
     Py_XDECREF(other);
     Py_XDECREF(made);

@@ -1,0 +1,375 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* storage.c - values that share memory with other values or with the caller. See storage.h. */
+#include "autograd/storage.h"
+
+#include <string.h>
+
+#include "autograd/layout.h"
+#include "autograd/locks.h"
+#include "spiraltorch/shared_values.h"
+#include "spiraltorch/value_views.h"
+
+/* ---- the list of saved values ----------------------------------------------------------------------------------------- */
+
+static void link_saved(st_value *value, st_storage *storage) {
+    st_graph *graph = value->tape->graph;
+    const int is_taken = st_lock_take(graph, &graph->lock);
+    if (value->saved_link == NULL) {
+        value->next_saved = storage->saved;
+        if (storage->saved != NULL) storage->saved->saved_link = &value->next_saved;
+        value->saved_link = &storage->saved;
+        storage->saved = value;
+    }
+    st_lock_leave(&graph->lock, is_taken);
+}
+
+static void unlink_saved(st_value *value) {
+    st_graph *graph = value->tape->graph;
+    if (!value->is_saved) return;
+    const int is_taken = st_lock_take(graph, &graph->lock);
+    if (value->saved_link != NULL) {
+        *value->saved_link = value->next_saved;
+        if (value->next_saved != NULL) value->next_saved->saved_link = value->saved_link;
+        value->saved_link = NULL;
+    }
+    st_lock_leave(&graph->lock, is_taken);
+}
+
+/* This sets the flag and then reads the storage, and st_storage_of does the reverse, so one of two racing threads links the value. */
+void st_mark_saved(st_value *value) {
+    if (value == NULL || value->tape == NULL || value->is_saved) return;
+    value->is_saved = 1;
+    st_storage *storage = value->storage;
+    if (storage != NULL) link_saved(value, storage);
+}
+
+/* ---- storages --------------------------------------------------------------------------------------------------------- */
+
+st_storage *st_storage_of(st_value *value) {
+    st_storage *storage = value->storage;
+    if (storage != NULL) return storage;
+    st_storage *made = st_tape_alloc(value->tape, "view", sizeof *made);
+    if (made == NULL) return NULL;
+    *made = (st_storage){.holders = 1, .first = value->tensor.elements, .bytes = st_bytes_of(value), .owned = value->owned, .owner = value};
+    if (!atomic_compare_exchange_strong(&value->storage, &storage, made)) {
+        st_tape_free(value->tape, made);
+        return storage;
+    }
+    if (value->is_saved) link_saved(value, made);
+    return made;
+}
+
+static void drop_storage(st_tape *tape, st_storage *storage) {
+    if (atomic_fetch_sub_explicit(&storage->holders, 1, memory_order_acq_rel) > 1) return;
+    if (storage->release != NULL) storage->release(storage->user);
+    st_tape_free(tape, storage->owned);
+    st_tape_free(tape, storage);
+}
+
+/* Ends a value's ties to its storage, except for its reference. */
+static void leave_storage(st_value *value, st_storage *storage) {
+    unlink_saved(value);
+    if (storage->owner == value) storage->owner = NULL;
+}
+
+void st_elements_free(st_value *value) {
+    st_storage *storage = value->storage;
+    if (value->gaps != NULL) st_tape_free(value->tape, value->gaps->dense);
+    st_tape_free(value->tape, value->gaps);
+    if (storage == NULL) {
+        st_tape_free(value->tape, value->owned);
+        return;
+    }
+    leave_storage(value, storage);
+    drop_storage(value->tape, storage);
+}
+
+void st_value_changed(st_value *value) {
+    if (value == NULL || value->tape == NULL || st_is_error_value(value)) return;
+    st_storage *storage = value->storage;
+    atomic_store(storage != NULL ? &storage->changed : &value->changed, st_tape_tick(value->tape));
+}
+
+/* ---- strided access --------------------------------------------------------------------------------------------------- */
+
+char *st_elements_of(const st_value *x) { return x->gaps != NULL ? x->gaps->elements : x->tensor.elements; }
+
+void st_strides_of(const st_value *x, int64_t strides[ST_TENSOR_AXES]) {
+    if (x->gaps != NULL)
+        memcpy(strides, x->gaps->strides, sizeof x->gaps->strides);
+    else
+        st_dense_strides(x->tensor.axes, x->tensor.shape, strides);
+}
+
+static int update_dense_copy(st_value *value, st_gaps *gaps) {
+    const st_storage *storage = value->storage;
+    const uint64_t version = storage->changed;
+    const int seems_current = gaps->dense != NULL && gaps->copied == version;
+    if (seems_current && !storage->is_lent) return 1;
+    /* Other threads may be reading the copy, so it is written only if the lent elements have in fact changed. */
+    const int compares = seems_current && value->tape->graph->is_shared;
+    const size_t bytes = st_bytes_of(value);
+    void *copy = gaps->dense == NULL || compares ? st_tape_alloc(value->tape, "view", bytes) : gaps->dense;
+    if (copy == NULL) return 0;
+    st_copy_strided(value->tape, st_size_of(value), value->tensor.axes, value->tensor.shape, gaps->strides, gaps->elements, copy);
+    if (compares) {
+        if (memcmp(gaps->dense, copy, bytes) != 0) memcpy(gaps->dense, copy, bytes);
+        st_tape_free(value->tape, copy);
+    } else if (gaps->dense == NULL) {
+        st_point_tensor(&value->tensor, copy);
+        gaps->dense = copy;
+    }
+    gaps->copied = version;
+    return 1;
+}
+
+int st_make_dense(st_value *value) {
+    st_gaps *gaps = value->gaps;
+    if (gaps == NULL) return 1;
+    const int is_taken = st_lock_take(value->tape->graph, &gaps->lock), is_made = update_dense_copy(value, gaps);
+    st_lock_leave(&gaps->lock, is_taken);
+    return is_made;
+}
+
+void st_write_back(st_value *value) {
+    const st_gaps *gaps = value->gaps;
+    if (gaps == NULL) return;
+    st_move_strided(value->tape, st_size_of(value), value->tensor.axes, value->tensor.shape, gaps->dense, NULL, gaps->elements,
+                    gaps->strides);
+    st_value_changed(value);
+}
+
+/* ---- views ------------------------------------------------------------------------------------------------------------ */
+
+static st_value *view_of(st_tape *tape, const char *name, st_storage *storage, st_dtype dtype, int32_t axes, const int64_t *shape,
+                         const int64_t *strides, char *elements) {
+    st_value *value = st_new_value(tape, name, dtype, axes, shape, elements);
+    if (value == NULL) return st_error_value(tape);
+    value->reads = ST_READS_SOME;
+    atomic_fetch_add_explicit(&storage->holders, 1, memory_order_relaxed);
+    atomic_init(&value->storage, storage);
+    if (st_count_of(value) < 2 || st_is_dense(axes, shape, strides)) return value;
+    value->gaps = st_tape_alloc(tape, name, sizeof *value->gaps);
+    if (value->gaps == NULL) return st_abandon_result(value);
+    *value->gaps = (st_gaps){.elements = elements};
+    memcpy(value->gaps->strides, strides, (size_t)axes * sizeof *strides);
+    st_point_tensor(&value->tensor, NULL); /* until st_make_dense */
+    return value;
+}
+
+st_value *st_alias(const char *name, st_value *x, st_dtype dtype, int32_t axes, const int64_t *shape, const int64_t *strides,
+                   int64_t first) {
+    st_storage *storage = st_storage_of(x);
+    char *elements = st_elements_of(x);
+    if (storage == NULL) return st_error_value(x->tape);
+    if (elements != NULL && first != 0) elements += first * st_tensor_dtype_size(dtype);
+    return view_of(x->tape, name, storage, dtype, axes, shape, strides, elements);
+}
+
+st_value *st_same_elements(const char *name, st_value *x) {
+    int64_t strides[ST_TENSOR_AXES];
+    st_strides_of(x, strides);
+    return st_alias(name, x, x->tensor.dtype, x->tensor.axes, x->tensor.shape, strides, 0);
+}
+
+st_value *st_record_view(const st_operation *operation, st_value *x, int32_t axes, const int64_t *shape, const int64_t *strides,
+                         int64_t first) {
+    st_value *value = st_alias(operation->name, x, x->tensor.dtype, axes, shape, strides, first);
+    if (!st_is_error_value(value)) st_connect(value, operation, 1, &x, st_call_of(x->tape)->mode.recording);
+    return value;
+}
+
+st_value *st_value_share(st_value *x) {
+    st_tape *tape;
+    st_value *result;
+    return st_inputs_any("share", 1, 1, &x, &tape, &result) ? st_same_elements("share", x) : result;
+}
+
+st_status st_value_view(const st_value *value, st_dtype *dtype, void **elements, st_view *view) {
+    if (value == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is NULL, or the result of a failed operation");
+    if (dtype != NULL) *dtype = value->tensor.dtype;
+    if (elements != NULL) *elements = st_elements_of(value);
+    if (view == NULL) return ST_OK;
+    st_view_init(view, value->tensor.axes, value->tensor.shape);
+    if (value->gaps != NULL) st_strides_of(value, view->strides);
+    return ST_OK;
+}
+
+st_status st_value_storage(const st_value *value, st_storage_info *info) {
+    if (value == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is NULL, or the result of a failed operation");
+    if (info == NULL || info->struct_size != sizeof *info) return st_fail(ST_E_ARGUMENT, "info is NULL, or its struct_size is not set");
+    const st_value *place = value->successor != NULL ? value->successor : value;
+    const st_storage *storage = place->storage;
+    const int is_foreign = (storage != NULL ? storage->owned : place->owned) == NULL && st_count_of(place) > 0;
+    info->first = storage != NULL ? storage->first : place->tensor.elements;
+    info->bytes = (int64_t)(storage != NULL ? storage->bytes : st_bytes_of(place));
+    info->version = st_version_of(place);
+    info->is_shared = is_foreign || value->gradient_of != NULL || (storage != NULL && storage->holders > 1);
+    info->is_superseded = value->successor != NULL;
+    return ST_OK;
+}
+
+/* ---- preserving saved values ------------------------------------------------------------------------------------------ */
+
+/* Returns a reference to a saved value that is no variable, or NULL. A value that another thread is freeing has no holders. */
+static st_value *next_to_preserve(st_graph *graph, const st_storage *storage) {
+    const int is_taken = st_lock_take(graph, &graph->lock);
+    st_value *value = storage->saved;
+    for (; value != NULL; value = value->next_saved) {
+        int64_t holders = value->wants_gradient && !value->has_history ? 0 : value->holders;
+        while (holders > 0 && !atomic_compare_exchange_weak(&value->holders, &holders, holders + 1)) continue;
+        if (holders > 0) break;
+    }
+    st_lock_leave(&graph->lock, is_taken);
+    return value;
+}
+
+static int move_to_copy(st_value *value) {
+    st_tape *tape = value->tape;
+    if (!st_make_dense(value)) return 0;
+    st_value *successor = st_same_elements("write", value);
+    if (st_is_error_value(successor)) return 0;
+    if (successor->is_temporary) st_value_retain(successor);
+    void *copy = value->gaps != NULL ? value->gaps->dense : st_tape_alloc(tape, "write", st_bytes_of(value));
+    if (st_tape_failed(tape)) {
+        st_value_drop(successor);
+        return 0;
+    }
+    if (value->gaps != NULL)
+        value->gaps->dense = NULL;
+    else if (copy != NULL)
+        memcpy(copy, value->tensor.elements, st_bytes_of(value));
+    value->changed = st_version_of(value);
+    st_elements_free(value);
+    value->storage = NULL;
+    value->gaps = NULL;
+    value->owned = copy;
+    st_point_tensor(&value->tensor, copy);
+    if (value->successor == NULL)
+        value->successor = successor;
+    else
+        st_value_drop(successor); /* the storage was that of an earlier copy */
+    return 1;
+}
+
+int st_storage_preserve(st_tape *tape, st_storage *storage) {
+    int is_moved = 1;
+    for (st_value *value; is_moved && (value = next_to_preserve(tape->graph, storage)) != NULL; st_value_drop(value))
+        is_moved = move_to_copy(value);
+    return is_moved;
+}
+
+/* ---- other elements --------------------------------------------------------------------------------------------------- */
+
+static st_status check_source(const st_value *value, const st_value *source) {
+    if (value == NULL || source == NULL || value->tape == NULL || source->tape == NULL || value->tape->graph != source->tape->graph ||
+        !value->tape->options.held || st_is_error_value(value) || st_is_error_value(source))
+        return st_fail(ST_E_ARGUMENT, "value and source are not on one tape with the option `held`");
+    if (value->tensor.dtype != source->tensor.dtype || !st_same_shape(value, source))
+        return st_fail(ST_E_ARGUMENT, "source has another dtype or shape than value");
+    if (st_is_replaced(value) || st_is_replaced(source)) return st_fail(ST_E_STATE, "value, or source, " ST_REPLACED);
+    if (value->gradient_of != NULL)
+        return st_fail(ST_E_STATE, "value is a gradient, whose storage cannot be replaced; write to it instead");
+    return st_tape_status(value->tape);
+}
+
+st_status st_value_set_elements(st_value *value, st_value *source) {
+    const st_status status = check_source(value, source);
+    if (status != ST_OK) return status;
+    /* Swaps the value's elements with those of a new view of source. Releasing the view then frees the old ones. */
+    st_value *view = st_same_elements("set_elements", source);
+    if (st_is_error_value(view) || !st_make_dense(view)) {
+        st_value_release(view);
+        return st_tape_status(value->tape);
+    }
+    st_storage *storage = value->storage;
+    st_gaps *gaps = value->gaps;
+    if (storage != NULL) leave_storage(value, storage);
+    st_point_tensor(&value->tensor, view->tensor.elements);
+    value->storage = view->storage;
+    value->gaps = view->gaps;
+    value->changed = st_tape_tick(value->tape);
+    view->storage = storage;
+    view->gaps = gaps;
+    view->owned = value->owned;
+    value->owned = NULL;
+    if (value->is_saved) link_saved(value, value->storage);
+    st_value_drop(value->successor);
+    value->successor = NULL;
+    st_value_release(view);
+    return ST_OK;
+}
+
+/* ---- the caller's memory ---------------------------------------------------------------------------------------------- */
+
+/* Describes memory that is to be borrowed as a storage. Returns what is wrong with it, or NULL. */
+static const char *describe_loan(const st_tape *tape, st_dtype dtype, char *elements, const st_view *view, st_storage *storage) {
+    const int64_t size = st_tensor_dtype_size(dtype);
+    int64_t count = 0, span[2] = {0, -1};
+    if (!st_tape_takes(tape, dtype)) return "dtype is not one that this tape takes";
+    if (view == NULL || view->struct_size != sizeof *view) return "view: begin with st_view_init";
+    if (view->dimensions < 0 || view->dimensions > ST_TENSOR_AXES) return "view has more axes than a tensor can";
+    if ((uintptr_t)elements % (uintptr_t)size != 0) return "elements are not aligned to their size";
+    st_layout layout = {.axes = view->dimensions};
+    memcpy(layout.shape, view->extents, sizeof view->extents);
+    memcpy(layout.strides, view->strides, sizeof view->strides);
+    if (st_shape_check("view", view->dimensions, view->extents, size, &count) != ST_OK ||
+        (count > 0 && (elements == NULL || !st_layout_span(&layout, span) || span[1] > INT64_MAX / 64 || span[0] < INT64_MIN / 64)))
+        return "view has sizes that cannot fit in memory";
+    storage->first = count > 0 ? elements + span[0] * size : elements;
+    storage->bytes = (size_t)((span[1] - span[0] + 1) * size);
+    return NULL;
+}
+
+st_value *st_tape_borrow(st_tape *tape, st_dtype dtype, void *elements, const st_view *view, void (*release)(void *user), void *user) {
+    st_storage loan = {.holders = 1, .release = release, .user = user, .is_lent = 1}, *storage = NULL;
+    const char *fault = tape != NULL ? describe_loan(tape, dtype, elements, view, &loan) : NULL;
+    if (fault != NULL) st_tape_set_error(tape, "borrow", ST_E_ARGUMENT, "%s", fault);
+    if (tape != NULL && !st_tape_failed(tape)) storage = st_tape_alloc(tape, "borrow", sizeof *storage);
+    if (storage == NULL) {
+        if (release != NULL) release(user);
+        return tape != NULL ? st_error_value(tape) : NULL;
+    }
+    *storage = loan;
+    st_value *value = view_of(tape, "borrow", storage, dtype, view->dimensions, view->extents, view->strides, elements);
+    drop_storage(tape, storage);
+    return value;
+}
+
+/* Returns the storage of a value that a public function was given, or NULL and an error in *status. */
+static st_storage *checked_storage(st_value *value, st_status *status) {
+    const st_status before = st_call_of(value->tape)->status;
+    st_storage *storage = st_storage_of(value);
+    *status = storage != NULL ? ST_OK : st_fail(ST_E_MEMORY, "no memory to share the elements of a value");
+    st_call_of(value->tape)->status = before;
+    return storage;
+}
+
+st_status st_value_lend(st_value *value) {
+    st_status status;
+    if (value == NULL || value->tape == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is not on a tape");
+    if (st_is_replaced(value)) return st_fail(ST_E_STATE, "value " ST_REPLACED);
+    st_storage *storage = checked_storage(value, &status);
+    if (storage != NULL && !storage->is_lent) storage->is_lent = 1;
+    return status;
+}
+
+/* ---- replacing a value with one in other memory ----------------------------------------------------------------------- */
+
+st_status st_value_replace(st_value *value, st_value *by) {
+    st_status status;
+    if (value == NULL || by == NULL || value->tape == NULL || by->tape == NULL || st_is_error_value(value) || st_is_error_value(by))
+        return st_fail(ST_E_ARGUMENT, "value, or what replaces it, is not on a tape");
+    st_storage *storage = checked_storage(value, &status);
+    if (storage == NULL) return status;
+    const st_value *owner = storage->owner;
+    if (owner != NULL && owner->wants_gradient && !owner->has_history)
+        return st_fail(ST_E_ARGUMENT, "value shares the elements of a variable, which no recorded operation can change in place");
+    storage->replaced = by->replaces = st_tape_tick(value->tape);
+    return ST_OK;
+}
+
+void st_value_restore(st_value *x, const st_value *by) {
+    st_storage *storage = x != NULL && by != NULL ? x->storage : NULL;
+    if (storage != NULL && storage->replaced == by->replaces) storage->replaced = 0;
+}

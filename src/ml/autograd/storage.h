@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * storage.h - memory that several values address.
+ *
+ * A value owns its elements alone until it gets a view. It then hands them to a storage, which lives as long as any value addresses it.
+ * If x is 3 x 4 with the elements 0 to 11, x[:, 1:3] is
+ *
+ *     0 [1  2]  3
+ *     4 [5  6]  7      first element: 1, strides: 4 and 1
+ *     8 [9 10] 11      dense copy: 1 2 5 6 9 10
+ *
+ * The fused kernels see only contiguous data: st_make_dense makes the dense copy on first use, and refreshes it after the storage changes.
+ *
+ * Operations reach elements only through st_elements_of and st_make_dense, and announce writes only through st_value_changed. A second
+ * place for the elements, such as a device's buffer, therefore belongs in st_storage, with those three deciding which copy is current.
+ */
+#ifndef ST_AUTOGRAD_STORAGE_H
+#define ST_AUTOGRAD_STORAGE_H
+
+#include "autograd/tape.h"
+
+struct st_storage {
+    _Atomic int64_t holders;
+    char *first; /* the lowest address */
+    size_t bytes;
+    void *owned;                 /* tape memory to free, or NULL */
+    void (*release)(void *user); /* returns borrowed memory; may be NULL */
+    void *user;
+    _Atomic uint64_t changed;  /* the clock at the last write; 0: never */
+    _Atomic int is_lent;       /* external code may write to the elements without notice */
+    st_value *saved;           /* the values whose elements a backward pass may read, under the graph's lock */
+    _Atomic(st_value *) owner; /* the value that the storage was made for, while it lives */
+    uint64_t replaced;         /* see st_value_replace */
+};
+
+/* The layout of a non-contiguous view. */
+struct st_gaps {
+    char *elements; /* the first element */
+    int64_t strides[ST_TENSOR_AXES];
+    st_lock lock;
+    void *dense;     /* the dense copy, or NULL */
+    uint64_t copied; /* the storage's `changed` at that copy */
+};
+
+/* Returns a value's storage, which is created on first use. If memory runs out, it stores the error and returns NULL. */
+st_storage *st_storage_of(st_value *value);
+
+/* Frees a value's elements, or drops its reference to their storage. */
+void st_elements_free(st_value *value);
+
+/* Creates a view of x with no gradient. `first` is the offset from the first element of x; it and the strides count elements of dtype. */
+st_value *st_alias(const char *name, st_value *x, st_dtype dtype, int32_t axes, const int64_t *shape, const int64_t *strides,
+                   int64_t first);
+st_value *st_same_elements(const char *name, st_value *x);
+
+/* Like st_alias, for the result of an operation on x. */
+st_value *st_record_view(const st_operation *operation, st_value *x, int32_t axes, const int64_t *shape, const int64_t *strides,
+                         int64_t first);
+
+/* Notes that a backward pass may read a value's elements. NULL and parameters are allowed. */
+void st_mark_saved(st_value *value);
+
+/* Moves each saved value of a storage, except variables, to a copy of its elements. Returns 0 if memory runs out, and stores the error. */
+int st_storage_preserve(st_tape *tape, st_storage *storage);
+
+/* The clock at the last write to a value's elements; 0: never. */
+static inline uint64_t st_version_of(const st_value *value) {
+    const st_storage *storage = value->storage;
+    const uint64_t own = value->changed, shared = storage != NULL ? storage->changed : 0;
+    return own > shared ? own : shared;
+}
+
+/* Whether st_value_replace made a value stale. */
+static inline int st_is_replaced(const st_value *value) {
+    const st_storage *storage = value->storage;
+    return storage != NULL && storage->replaced != 0;
+}
+#define ST_REPLACED                                                                                                                        \
+    "shares its elements with a tensor that a recorded operation changed in place, and has the old ones; take it from that tensor again, " \
+    "or work on a clone"
+
+#endif

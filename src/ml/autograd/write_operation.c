@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * write_operation.c - in-place writes, which autograd may record.
+ *
+ * A recorded write changes the memory, but not the meaning of any value in the graph. Before it, each value of that storage that a
+ * backward pass may read moves to a copy of its own elements (st_storage_preserve). That happens once per value, so it costs no more than
+ * the operation that saved it. The write's result is a new value on the same memory, which takes the place of the base:
+ *
+ *     p = out[0]         p is a view of out
+ *     q = p * p          the product saves p
+ *     out[1] = q         p moves to a copy of one row; out' = write(out, q); the caller derives p' from out' (st_value_rebase)
+ *
+ * The backward pass hands the written region of the gradient to the source, zeroes it, and passes the same buffer on to the old base.
+ */
+#include <string.h>
+
+#include "autograd/locks.h"
+#include "autograd/region.h"
+#include "autograd/storage.h"
+#include "spiraltorch/value_views.h"
+
+static void back_write(st_value *value) {
+    int add;
+    void *to = st_gradient_of(value, 1, &add);
+    if (to != NULL) st_region_take(value->tape, value->kept, value->gradient.elements, to, add);
+    st_region_clear(value->tape, value->kept, value->gradient.elements);
+    st_gradient_pass(value, value->inputs[0]);
+}
+
+static st_value *write_rule(st_value *y, st_value *dy, int32_t input) {
+    return input == 0 ? st_cleared(dy, y->kept) : st_collect(dy, y->kept, y->inputs[1]);
+}
+
+static const st_operation write_operation = {.name = "write", .back = back_write, .rule = write_rule};
+
+/* What a write needs. All of it is acquired before the first element changes. */
+typedef struct writing {
+    st_tape *tape;
+    st_value *target, *source; /* the target as an alias, which st_storage_preserve leaves in place; the source broadcast */
+    int64_t count, *offsets;   /* the places in the target, or NULL for all */
+    void *staged;              /* a contiguous copy of the source, or NULL */
+} writing;
+
+static int check_write(st_tape *tape, const st_value *base, const st_value *target, const st_value *places, const st_value *source) {
+    const char *fault = NULL;
+    if (base->tape == NULL || target->tape == NULL || source->tape == NULL || !tape->options.held)
+        fault = "base, target and source must be on a tape with the option `held`";
+    else if (base->successor != NULL || target->successor != NULL)
+        fault = "an earlier write superseded base or target; call st_value_rebase";
+    else if (target != base && (base->storage == NULL || base->storage != target->storage ||
+                                st_real_dtype(base->tensor.dtype) != st_real_dtype(target->tensor.dtype)))
+        fault = "target is not a view of base";
+    else if (source->tensor.dtype != target->tensor.dtype)
+        fault = "source must have the dtype of target";
+    else if (places != NULL && places->tensor.dtype != ST_I64)
+        fault = "places must be i64";
+    if (fault != NULL) st_tape_set_error(tape, "write", ST_E_ARGUMENT, "%s", fault);
+    return fault == NULL;
+}
+
+static int find_offsets(writing *w, st_value *places) {
+    const st_layout layout = st_layout_of(w->target);
+    const int64_t elements = (int64_t)st_count_of(w->target);
+    if (!st_make_dense(places) || (w->offsets = st_tape_alloc(w->tape, "write", (size_t)(w->count + 1) * sizeof(int64_t))) == NULL)
+        return 0;
+    const int64_t *indices = places->tensor.elements;
+    for (int64_t i = 0; i < w->count; i++) {
+        if (indices[i] < 0 || indices[i] >= elements) {
+            st_tape_set_error(w->tape, "write", ST_E_ARGUMENT, "place %lld is out of range; the target has %lld elements",
+                              (long long)indices[i], (long long)elements);
+            return 0;
+        }
+        w->offsets[i] = w->target->gaps == NULL ? indices[i] : st_layout_offset(&layout, indices[i]);
+    }
+    return 1;
+}
+
+/* The first address of a nonempty value's memory, and the one after the last. Borrowed storages may overlap each other. */
+static void find_bounds(const st_value *value, uintptr_t bounds[2]) {
+    const st_layout layout = st_layout_of(value);
+    int64_t span[2];
+    st_layout_span(&layout, span);
+    for (int i = 0; i < 2; i++) bounds[i] = (uintptr_t)st_elements_of(value) + (uintptr_t)((span[i] + i) * (int64_t)st_size_of(value));
+}
+
+static int stage_source(writing *w) {
+    uintptr_t from[2], to[2];
+    if (w->count == 0) return 1;
+    find_bounds(w->source, from);
+    find_bounds(w->target, to);
+    if ((from[1] <= to[0] || to[1] <= from[0]) && (w->offsets == NULL || w->source->gaps == NULL)) return 1;
+    const st_layout layout = st_layout_of(w->source);
+    if ((w->staged = st_tape_alloc(w->tape, "write", st_bytes_of(w->source))) == NULL) return 0;
+    st_copy_strided(w->tape, st_size_of(w->source), layout.axes, layout.shape, layout.strides, st_elements_of(w->source), w->staged);
+    return 1;
+}
+
+static void copy_elements(const writing *w) {
+    const st_layout from = st_layout_of(w->source), to = st_layout_of(w->target);
+    const char *source = w->staged != NULL ? w->staged : st_elements_of(w->source);
+    char *target = st_elements_of(w->target);
+    const int64_t size = (int64_t)st_size_of(w->target);
+    if (w->offsets == NULL)
+        st_move_strided(w->tape, (size_t)size, to.axes, to.shape, source, w->staged != NULL ? NULL : from.strides, target, to.strides);
+    for (int64_t i = 0; w->offsets != NULL && i < w->count; i++) memcpy(target + w->offsets[i] * size, source + i * size, (size_t)size);
+    st_value_changed(w->target);
+}
+
+/* A write to a leaf's gradient makes the result its gradient. The memory stays the same. */
+static void pass_on_gradient(st_value *base, st_value *result) {
+    st_value *leaf = base->gradient_of;
+    if (leaf == NULL) return;
+    ST_LOCK_VALUE(leaf);
+    if (leaf->shared_gradient != base) return;
+    st_gradient_free(leaf);
+    st_value_retain(result);
+    result->gradient_of = leaf;
+    leaf->shared_gradient = result;
+    leaf->gradient = result->tensor;
+}
+
+static st_value *record_write(const writing *w, st_value *base) {
+    if (base->wants_gradient && !base->has_history)
+        return st_tape_set_error(w->tape, "write", ST_E_ARGUMENT, "base is a variable, which no recorded operation can change in place");
+    st_value *result = st_same_elements("write", base);
+    if (st_is_error_value(result)) return result;
+    result->kept = st_region_between(base, w->target, w->offsets, w->count, 1);
+    if (result->kept == NULL || !st_storage_preserve(w->tape, result->storage)) return st_abandon_result(result);
+    st_connect(result, &write_operation, 2, (st_value *[]){base, w->source}, 1);
+    pass_on_gradient(base, result);
+    return result;
+}
+
+st_value *st_value_write(st_value *base, st_value *target, st_value *source, st_value *places) {
+    st_tape *tape;
+    st_value *result;
+    if (!st_inputs_any("write", 3, 4, (st_value *[]){base, target, source, places}, &tape, &result) ||
+        !check_write(tape, base, target, places, source))
+        return result;
+    const st_value *like = places != NULL ? places : target;
+    const int is_broadcast = !st_same_shape(source, like);
+    writing w = {.tape = tape,
+                 .target = st_same_elements("write", target),
+                 .source = is_broadcast ? st_value_expand(source, like->tensor.axes, like->tensor.shape) : source,
+                 .count = (int64_t)st_count_of(like)};
+    if (!st_tape_failed(tape) && (places == NULL || find_offsets(&w, places)) && stage_source(&w)) {
+        const int is_recorded = st_call_of(tape)->mode.recording && (base->wants_gradient || source->wants_gradient);
+        if (!is_recorded) st_value_hold(base);
+        result = is_recorded ? record_write(&w, base) : base;
+        if (!st_is_error_value(result)) copy_elements(&w);
+    }
+    st_tape_free(tape, w.staged);
+    st_tape_free(tape, w.offsets);
+    st_value_release(w.target);
+    if (is_broadcast) st_value_release(w.source);
+    return result;
+}
