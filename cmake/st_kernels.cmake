@@ -56,6 +56,12 @@ foreach(source IN LISTS library_sources)
     elseif(source MATCHES "_kernels_[a-z0-9]+\\.c$")
         # Loops that take roots or choose between two values become vector code where nobody asks for errno or traps.
         set(flags ${kernel_level} ${kernel_checks} -fno-math-errno -fno-trapping-math)
+        if(source MATCHES "/ml/primitives/")
+            list(APPEND flags -fwrapv) # integer tensors wrap around
+            if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
+                list(APPEND flags -fno-tree-pre) # it turns chains of selects into branches that no longer vectorize
+            endif()
+        endif()
     else()
         continue()
     endif()

@@ -32,7 +32,10 @@ def grow(folder, names):
 
 
 def constants(code):
-    return sorted(set(re.findall(r"\b(ST_[A-Z0-9_]+)\b", " ".join(re.findall(r"\benum \{(.*?)\}", code, re.S)))))
+    """The enumerators. Those of the elementwise operators come from their list, whose length may grow."""
+    code = re.sub(r"enum \{ ST_ELEMENTWISE_LIST.*", "", code)
+    listed = {"ST_MAP_" + name for name in re.findall(r"^ +X\((\w+), \d,", code, re.M)}
+    return sorted(listed | set(re.findall(r"\b(ST_[A-Z0-9_]+)\b", " ".join(re.findall(r"\benum \{(.*?)\}", code, re.S)))))
 
 
 def measured(include, folder):

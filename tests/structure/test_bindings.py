@@ -35,7 +35,7 @@ NOT_BOUND = {
         "plans for other hardware and by rules that are tried: the program's work",
     r"st_rank_workspace": "the engine allocates what a call needs",
     r"st_trial_\w+|st_unit_\w+|st_process_memory": "for benchmarks of one's own, which Python has other means for",
-    r"st_complex_tensor_(?!(cols|data|destroy)$)\w+|st_tensor_(?!(view|view_shaped|data|rows|cols|row_stride|destroy|size|dtype|dtype_size|dtype_from_name|axes|count|elements)$)\w+|st_linear_model_\w+|st_mean_squared_error":
+    r"st_complex_tensor_(?!(cols|data|destroy)$)\w+|st_tensor_(?!(view|view_shaped|data|rows|cols|row_stride|destroy|size|dtype|dtype_size|dtype_from_name|dtype_name|axes|count|elements)$)\w+|st_linear_model_\w+|st_mean_squared_error":
         "matrices of the pure stack, which is for programs without NumPy",
     r"st_fractal_envelope_\w+|st_fractal_fold_coherence|st_palette_colours":
         "a fold without a ring, and one into a new tensor: fold() gives an array; a canvas shows the colours",

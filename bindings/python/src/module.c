@@ -21,6 +21,7 @@
 #include "select/rolling.h"
 #include "select/sketches.h"
 #include "select/statistics.h"
+#include "tensor/primitives.h"
 #include "tensor/values.h"
 
 static struct PyModuleDef definition;
@@ -80,6 +81,7 @@ static int execute(PyObject *module) {
         PyModule_AddFunctions(module, st_py_fractal_functions) < 0 || PyModule_AddFunctions(module, st_py_index_functions) < 0 ||
         PyModule_AddFunctions(module, st_py_sketch_functions) < 0 || PyModule_AddFunctions(module, st_py_agent_functions) < 0 || PyModule_AddFunctions(module, st_py_stage_functions) < 0)
         return -1;
+    if (st_py_add_primitives(module) < 0) return -1;
     return PyModule_AddStringConstant(module, "__version__", st_version());
 }
 

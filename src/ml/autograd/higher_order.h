@@ -47,9 +47,6 @@ st_value *st_rows_or_zeros(st_value *table, const st_value *indices);
 /* The transpose of gather: adds each element of x at its index, into zeros shaped like `like`. An index of -1 is skipped. */
 st_value *st_scatter_add(st_value *x, st_value *places, const st_value *like);
 
-/* The standard normal CDF, in elementwise_operations.c. */
-st_value *st_normal_cdf(st_value *x);
-
 /* The weight gradient of conv2d, from its input and output gradient; in convolution_gradients.c. */
 st_value *st_convolution_by_weight(st_value *image, st_value *dy, const st_value *weight, int64_t stride, int64_t padding);
 
@@ -57,7 +54,6 @@ st_value *st_convolution_by_weight(st_value *image, st_value *dy, const st_value
 
 typedef st_value *st_rule(st_value *y, st_value *dy, int32_t input);
 
-st_rule st_unary_rule, st_binary_rule, st_where_rule;                                        /* elementwise_rules.c */
 st_rule st_reshape_rule, st_permute_rule, st_concatenate_rule, st_rows_rule, st_gather_rule; /* shape_rules.c */
 st_rule st_sum_rule, st_max_rule;
 st_rule st_matmul_rule, st_linear_rule, st_softmax_rule, st_cross_entropy_rule, st_entropy_rule; /* layer_rules.c */

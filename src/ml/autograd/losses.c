@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "autograd/higher_order.h"
-#include "autograd/real_functions.h"
+#include "primitives/real_functions.h"
 #include "base/fp_env.h"
 
 static double number_of(const st_tape *tape, const void *element) {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * real_kernels.h - kernel tables for autograd operations, one per instruction set and dtype (f32, f64). Pointers refer to that dtype.
+ * real_kernels.h - kernel tables for the fused autograd operations, one per instruction set and dtype (f32, f64). Pointers refer to that dtype.
  *
- * If `add` is set, a kernel accumulates into its output. A step is 1, or 0 to broadcast a single element.
+ * If `add` is set, a kernel accumulates into its output.
  */
 #ifndef ST_AUTOGRAD_REAL_KERNELS_H
 #define ST_AUTOGRAD_REAL_KERNELS_H
@@ -12,27 +12,6 @@
 
 #include "base/processor.h"
 #include "spiraltorch/dtype.h"
-
-typedef enum st_unary {
-    ST_SCALED,
-    ST_EXP,
-    ST_LOG,
-    ST_SQRT,
-    ST_TANH,
-    ST_SIGMOID,
-    ST_RELU,
-    ST_GELU,
-    ST_SILU,
-    ST_ABSOLUTE,
-    ST_CLAMPED,
-    ST_SINE,
-    ST_COSINE,
-    ST_GELU_TANH,
-    ST_NORMAL, /* the standard normal CDF */
-    ST_UNARIES
-} st_unary;
-typedef enum st_binary { ST_PLUS, ST_MINUS, ST_TIMES, ST_OVER, ST_LARGER, ST_SMALLER, ST_POWER, ST_BINARIES } st_binary;
-typedef enum st_comparison { ST_IS_LESS, ST_IS_LESS_OR_EQUAL, ST_IS_EQUAL } st_comparison;
 
 /* The scalars of an Adam step, including bias correction. */
 typedef struct st_adam {
@@ -49,23 +28,6 @@ typedef struct st_weighted {
 } st_weighted;
 
 typedef struct st_real_kernels {
-    /* numbers has two scalar arguments: the factor of ST_SCALED, or the bounds of ST_CLAMPED. */
-    void (*unary[ST_UNARIES])(size_t count, const double *numbers, const void *x, void *y);
-    /* dx from dy, x and y. */
-    void (*unary_back[ST_UNARIES])(size_t count, const double *numbers, const void *x, const void *y, const void *dy, void *dx, int add);
-
-    void (*binary[ST_BINARIES])(size_t count, const void *a, size_t a_step, const void *b, size_t b_step, void *out);
-    /* The gradient of a (side 0) or b (side 1). If to_step is 0, its sum is added to *to, regardless of `add`. */
-    void (*binary_back[ST_BINARIES])(int side, size_t count, const void *a, size_t a_step, const void *b, size_t b_step, const void *dy,
-                                     void *to, size_t to_step, int add);
-
-    /* 1 where the comparison is true, else 0. With is_whole, a and b are int64_t. */
-    void (*compare)(st_comparison how, int is_whole, size_t count, const void *a, size_t a_step, const void *b, size_t b_step, int64_t *to);
-    /* 1 where x is not 0, else 0. With is_whole, x is int64_t. */
-    void (*truths)(size_t count, const void *x, int is_whole, uint8_t *to);
-    /* a where `chosen` is 1, b where it is 0. */
-    void (*choose)(size_t count, const uint8_t *chosen, const void *a, size_t a_step, const void *b, size_t b_step, void *to);
-
     void (*fill)(size_t count, double number, void *to, int add);
     void (*add_scaled)(size_t count, double factor, const void *from, void *to, int add); /* to (+)= factor * from */
     void (*shrink)(size_t count, double factor, void *numbers);

@@ -6,140 +6,7 @@
  *   KERNELS    the name of the kernel table
  * Reductions use LANES partial sums, with element i going to sum i mod LANES, so all instruction sets add in the same order.
  */
-enum { F(LANES) = 64 / (int)sizeof(REAL) };
-
-/* ---- one input -------------------------------------------------------------------------------------------------------- */
-
-/* VALUE computes y from x. BACK computes dx from x, y and dy. Both may use the scalar arguments `first` and `second`. */
-#define DEFINE_UNARY(NAME, VALUE, BACK)                                                                                                    \
-    static void F(NAME)(size_t count, const double *given, const void *from, void *to) {                                                   \
-        const REAL first = (REAL)given[0], second = (REAL)given[1], *restrict in = from;                                                   \
-        REAL *restrict out = to;                                                                                                           \
-        (void)first, (void)second;                                                                                                         \
-        for (size_t i = 0; i < count; i++) {                                                                                               \
-            const REAL x = in[i];                                                                                                          \
-            out[i] = VALUE;                                                                                                                \
-        }                                                                                                                                  \
-    }                                                                                                                                      \
-    static void F(NAME##_back)(size_t count, const double *given, const void *of_x, const void *of_y, const void *of_dy, void *to,         \
-                               int add) {                                                                                                  \
-        const REAL first = (REAL)given[0], second = (REAL)given[1], *restrict xs = of_x, *restrict ys = of_y, *restrict dys = of_dy;       \
-        REAL *restrict out = to;                                                                                                           \
-        (void)first, (void)second;                                                                                                         \
-        if (add)                                                                                                                           \
-            for (size_t i = 0; i < count; i++) {                                                                                           \
-                const REAL x = xs[i], y = ys[i], dy = dys[i];                                                                              \
-                (void)x, (void)y;                                                                                                          \
-                out[i] += BACK;                                                                                                            \
-            }                                                                                                                              \
-        else                                                                                                                               \
-            for (size_t i = 0; i < count; i++) {                                                                                           \
-                const REAL x = xs[i], y = ys[i], dy = dys[i];                                                                              \
-                (void)x, (void)y;                                                                                                          \
-                out[i] = BACK;                                                                                                             \
-            }                                                                                                                              \
-    }
-
-static inline REAL F(gelu_slope)(REAL x) {
-    REAL density;
-    const REAL share = F(normal)(x, &density);
-    return share + x * density;
-}
-static inline REAL F(gelu_of)(REAL x) {
-    REAL density;
-    return x * F(normal)(x, &density);
-}
-static inline REAL F(density_of)(REAL x) {
-    REAL density;
-    F(normal)(x, &density);
-    return density;
-}
-/* (1 + tanh(u)) / 2 is sigmoid(2 u); 1.5957... is 2 sqrt(2 / pi). */
-static inline REAL F(gelu_tanh_share)(REAL x) { return F(sigmoid)((REAL)1.5957691216057308 * x * (1 + (REAL)0.044715 * x * x)); }
-static inline REAL F(gelu_tanh_slope)(REAL x) {
-    const REAL share = F(gelu_tanh_share)(x);
-    return share + share * (1 - share) * (REAL)1.5957691216057308 * x * (1 + (REAL)(3 * 0.044715) * x * x);
-}
-static inline REAL F(silu_slope)(REAL x) {
-    const REAL share = F(sigmoid)(x);
-    return share * (1 + x * (1 - share));
-}
-static inline REAL F(clamp)(REAL x, REAL least, REAL most) {
-    const REAL above = x < least ? least : x;
-    return above > most ? most : above;
-}
-
-DEFINE_UNARY(scaled, first *x, dy *first)
-DEFINE_UNARY(exponential, F(exp)(x), dy *y)
-DEFINE_UNARY(logarithm, F(log)(x), dy / x)
-DEFINE_UNARY(root, F(sqrt)(x), dy / (2 * y))
-DEFINE_UNARY(hyperbolic, F(tanh)(x), dy *(1 - y * y))
-DEFINE_UNARY(logistic, F(sigmoid)(x), dy *(y *(1 - y)))
-/* An element that was cut off gets 0 from an infinite gradient, too, where a slope of 0 would make it NaN. */
-DEFINE_UNARY(rectified, x > 0 ? x : x != x ? x : 0, y > 0 ? dy : (REAL)0)
-DEFINE_UNARY(gelu, F(gelu_of)(x), dy *F(gelu_slope)(x))
-DEFINE_UNARY(gelu_tanh, x *F(gelu_tanh_share)(x), dy *F(gelu_tanh_slope)(x))
-DEFINE_UNARY(normal_share, F(normal)(x, &(REAL){0}), dy *F(density_of)(x))
-DEFINE_UNARY(silu, x *F(sigmoid)(x), dy *F(silu_slope)(x))
-DEFINE_UNARY(absolute, F(fabs)(x), dy *(x > 0 ? (REAL)1 : x < 0 ? (REAL)-1 : (REAL)0))
-DEFINE_UNARY(clamped, F(clamp)(x, first, second), ((x >= first) & (x <= second)) ? dy : (REAL)0)
-
-/* ---- two inputs ------------------------------------------------------------------------------------------------------- */
-
-/* VALUE computes the result from x and y, the elements of a and b. BY_A and BY_B compute their gradients from x, y and dy. */
-#define DEFINE_BINARY(NAME, VALUE, BY_A, BY_B)                                                                                             \
-    INLINE void F(NAME##_steps)(size_t count, const REAL *a, const size_t a_step, const REAL *b, const size_t b_step,                      \
-                                REAL *restrict out) {                                                                                      \
-        for (size_t i = 0; i < count; i++) {                                                                                               \
-            const REAL x = a[i * a_step], y = b[i * b_step];                                                                               \
-            out[i] = VALUE;                                                                                                                \
-        }                                                                                                                                  \
-    }                                                                                                                                      \
-    static void F(NAME)(size_t count, const void *a, size_t a_step, const void *b, size_t b_step, void *out) {                             \
-        if (a_step && b_step)                                                                                                              \
-            F(NAME##_steps)(count, a, 1, b, 1, out);                                                                                       \
-        else if (a_step)                                                                                                                   \
-            F(NAME##_steps)(count, a, 1, b, 0, out);                                                                                       \
-        else                                                                                                                               \
-            F(NAME##_steps)(count, a, 0, b, b_step, out);                                                                                  \
-    }                                                                                                                                      \
-    INLINE REAL F(NAME##_gradient)(const int side, REAL x, REAL y, REAL dy) {                                                              \
-        (void)x, (void)y;                                                                                                                  \
-        return side == 0 ? (REAL)(BY_A) : (REAL)(BY_B);                                                                                    \
-    }                                                                                                                                      \
-    INLINE void F(NAME##_sides)(const int side, size_t count, const REAL *a, const size_t a_step, const REAL *b, const size_t b_step,      \
-                                const REAL *dy, REAL *restrict to, size_t to_step, int add) {                                              \
-        if (to_step == 0) {                                                                                                                \
-            REAL sums[F(LANES)] = {0}, total = 0;                                                                                          \
-            for (size_t i = 0; i < count; i++) sums[i % F(LANES)] += F(NAME##_gradient)(side, a[i * a_step], b[i * b_step], dy[i]);        \
-            for (int i = 0; i < F(LANES); i++) total += sums[i];                                                                           \
-            *to += total;                                                                                                                  \
-        } else if (add) {                                                                                                                  \
-            for (size_t i = 0; i < count; i++) to[i] += F(NAME##_gradient)(side, a[i * a_step], b[i * b_step], dy[i]);                     \
-        } else {                                                                                                                           \
-            for (size_t i = 0; i < count; i++) to[i] = F(NAME##_gradient)(side, a[i * a_step], b[i * b_step], dy[i]);                      \
-        }                                                                                                                                  \
-    }                                                                                                                                      \
-    static void F(NAME##_back)(int side, size_t count, const void *a, size_t a_step, const void *b, size_t b_step, const void *dy,         \
-                               void *to, size_t to_step, int add) {                                                                        \
-        if (side == 0 && b_step == 0 && a_step == 1) /* constant steps let the compiler vectorize */                                       \
-            F(NAME##_sides)(0, count, a, 1, b, 0, dy, to, to_step, add);                                                                   \
-        else if (side == 0)                                                                                                                \
-            F(NAME##_sides)(0, count, a, a_step, b, b_step, dy, to, to_step, add);                                                         \
-        else                                                                                                                               \
-            F(NAME##_sides)(1, count, a, a_step, b, b_step, dy, to, to_step, add);                                                         \
-    }
-
-static inline REAL F(share_of_larger)(REAL own, REAL other) { return own < other ? (REAL)0 : own == other ? (REAL)0.5 : (REAL)1; }
-
-DEFINE_BINARY(plus, x + y, dy, dy)
-DEFINE_BINARY(minus, x - y, dy, -dy)
-DEFINE_BINARY(times, x *y, dy *y, dy *x)
-DEFINE_BINARY(over, x / y, dy / y, -dy *(x / y / y)) /* y * y would overflow or underflow long before the result does */
-DEFINE_BINARY(larger, x > y || x != x ? x : y, dy *F(share_of_larger)(x, y), dy *F(share_of_larger)(y, x))
-
-#include "autograd/real_comparisons.inc"
-#include "autograd/real_powers.inc"
+enum { F(LANES) = 64 / (int)sizeof(REAL), F(BLOCK) = 256 };
 
 /* ---- sums ------------------------------------------------------------------------------------------------------------- */
 
@@ -493,16 +360,6 @@ static void F(adadelta)(size_t count, double given_rate, double given_memory, do
 }
 
 const st_real_kernels KERNELS = {
-    .unary = {F(scaled), F(exponential), F(logarithm), F(root), F(hyperbolic), F(logistic), F(rectified), F(gelu), F(silu), F(absolute),
-              F(clamped), F(wave), F(wave_ahead), F(gelu_tanh), F(normal_share)},
-    .unary_back = {F(scaled_back), F(exponential_back), F(logarithm_back), F(root_back), F(hyperbolic_back), F(logistic_back),
-                   F(rectified_back), F(gelu_back), F(silu_back), F(absolute_back), F(clamped_back), F(wave_back), F(wave_ahead_back),
-                   F(gelu_tanh_back), F(normal_share_back)},
-    .binary = {F(plus), F(minus), F(times), F(over), F(larger), F(smaller), F(power)},
-    .binary_back = {F(plus_back), F(minus_back), F(times_back), F(over_back), F(larger_back), F(smaller_back), F(power_back)},
-    .compare = F(compare),
-    .truths = F(truths),
-    .choose = F(choose),
     .fill = F(fill),
     .add_scaled = F(add_scaled),
     .shrink = F(shrink),
@@ -524,6 +381,3 @@ const st_real_kernels KERNELS = {
     .adam = F(adam),
     .adadelta = F(adadelta),
 };
-
-#undef DEFINE_UNARY
-#undef DEFINE_BINARY

@@ -3,7 +3,7 @@
 #if defined(__x86_64__)
 #include "autograd/real_kernels.h"
 
-#include "autograd/real_functions.h"
+#include "primitives/real_functions.h"
 #include "base/inline.h"
 
 #define REAL float

@@ -2,7 +2,7 @@
 /* real_kernels_portable.c - the inner loops of operations, for any processor. */
 #include "autograd/real_kernels.h"
 
-#include "autograd/real_functions.h"
+#include "primitives/real_functions.h"
 #include "base/inline.h"
 
 #define REAL float

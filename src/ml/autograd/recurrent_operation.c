@@ -11,6 +11,7 @@
 
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
+#include "primitives/typed_kernels.h"
 
 typedef struct layer_kind {
     size_t gates, parts, kept; /* in multiples of `size` per row: the gates, the state, and the saved activations */
@@ -36,6 +37,11 @@ typedef struct one_step {
 } one_step;
 
 /* ---- functions of a row ----------------------------------------------------------------------------------------------- */
+
+static void activate(const one_step *s, int32_t op, size_t count, const void *x, void *y) {
+    const void *const operands[ST_KERNEL_OPERANDS] = {x};
+    st_typed_kernels_for(s->tape->resources->isa, s->tape->options.dtype)->map[op](count, operands, y);
+}
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): a type cannot stand in parentheses. */
 #define DEFINE_ROWS(NAME, REAL)                                                                                                            \
@@ -83,8 +89,6 @@ typedef struct one_step {
         for (size_t i = 0; i < n; i++) by_sums[i] = (dy[i] + carried[i]) * (is_tanh ? 1 - after[i] * after[i] : (REAL)(after[i] > 0));     \
     }                                                                                                                                      \
     static void step_row_##NAME(const one_step *s, size_t row) {                                                                           \
-        static const double none[2] = {0};                                                                                                 \
-        void (*const *unary)(size_t, const double *, const void *, void *) = s->tape->kernels->unary;                                      \
         const size_t n = s->size;                                                                                                          \
         const REAL *x = (const REAL *)(const void *)s->x + row * s->gates,                                                                 \
                    *before = (const REAL *)(const void *)s->before + row * s->width;                                                       \
@@ -92,20 +96,20 @@ typedef struct one_step {
         REAL *kept = (REAL *)(void *)s->kept + row * s->kept_width;                                                                        \
         add_rows_##NAME(s->kind == ST_RECURRENT_GRU ? 2 * n : s->gates, x, sums);                                                          \
         if (s->kind == ST_RECURRENT_LSTM) {                                                                                                \
-            unary[ST_SIGMOID](2 * n, none, sums, kept);                                                                                    \
-            unary[ST_TANH](n, none, sums + 2 * n, kept + 2 * n);                                                                           \
-            unary[ST_SIGMOID](n, none, sums + 3 * n, kept + 3 * n);                                                                        \
+            activate(s, ST_MAP_SIGMOID, 2 * n, sums, kept);                                                                                \
+            activate(s, ST_MAP_TANH, n, sums + 2 * n, kept + 2 * n);                                                                       \
+            activate(s, ST_MAP_SIGMOID, n, sums + 3 * n, kept + 3 * n);                                                                    \
             remember_##NAME(n, kept, before, after);                                                                                       \
-            unary[ST_TANH](n, none, after + n, kept + 4 * n);                                                                              \
+            activate(s, ST_MAP_TANH, n, after + n, kept + 4 * n);                                                                          \
             let_out_##NAME(n, kept, after);                                                                                                \
         } else if (s->kind == ST_RECURRENT_GRU) {                                                                                          \
-            unary[ST_SIGMOID](2 * n, none, sums, kept);                                                                                    \
+            activate(s, ST_MAP_SIGMOID, 2 * n, sums, kept);                                                                                \
             memcpy(kept + 3 * n, sums + 2 * n, n * sizeof(REAL));                                                                          \
             reset_##NAME(n, x, kept, sums);                                                                                                \
-            unary[ST_TANH](n, none, sums + 2 * n, kept + 2 * n);                                                                           \
+            activate(s, ST_MAP_TANH, n, sums + 2 * n, kept + 2 * n);                                                                       \
             update_##NAME(n, kept, before, after);                                                                                         \
         } else {                                                                                                                           \
-            unary[s->kind == ST_RECURRENT_TANH ? ST_TANH : ST_RELU](n, none, sums, after);                                                 \
+            activate(s, s->kind == ST_RECURRENT_TANH ? ST_MAP_TANH : ST_MAP_RELU, n, sums, after);                                         \
         }                                                                                                                                  \
     }                                                                                                                                      \
     static void back_row_##NAME(const one_step *s, size_t row) {                                                                           \

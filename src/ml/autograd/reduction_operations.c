@@ -2,7 +2,7 @@
 /* reduction_operations.c - sums, means and maxima over one axis or all. */
 #include <string.h>
 
-#include "autograd/higher_order.h"
+#include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 
 /* An axis cuts a value into `outer` runs of `size` pieces of `inner` numbers, and each run becomes one piece. */
@@ -39,28 +39,7 @@ static st_value *begin(const st_operation *operation, st_value *x, int32_t axis,
 
 /* numbers[0] is the divisor: 1 for a sum, the number of terms for a mean. */
 static void back_sum(st_value *value) {
-    const st_real_kernels *kernels = value->tape->kernels;
-    const size_t size = value->tape->size;
-    const cut by = cut_by(value->inputs[0], value->sizes[0]);
-    const char *dy = value->gradient.elements;
-    const double divisor = value->numbers[0];
-    const float single_divisor = (float)divisor;
-    const void *typed_divisor = size == sizeof(float) ? (const void *)&single_divisor : (const void *)&divisor;
-    int add;
-    char *to = st_gradient_of(value, 0, &add);
-    for (size_t i = 0; to != NULL && i < by.outer; i++, dy += by.inner * size)
-        if (by.inner == 1) {
-            const double number = size == sizeof(float) ? (double)*(const float *)(const void *)dy : *(const double *)(const void *)dy;
-            kernels->fill(by.size, number / divisor, to + i * by.size * size, add);
-        } else {
-            for (size_t piece = 0; piece < by.size; piece++) {
-                char *dx = to + (i * by.size + piece) * by.inner * size;
-                if (divisor == 1)
-                    kernels->add_scaled(by.inner, 1, dy, dx, add);
-                else
-                    kernels->binary_back[ST_OVER](0, by.inner, dy, 1, typed_divisor, 0, dy, dx, 1, add);
-            }
-        }
+    st_spread_gradient(value, value->sizes[0] == ST_ALL_AXES ? -1 : 1 << value->sizes[0], (int64_t)value->numbers[0]);
 }
 
 static const st_operation sum_operation = {.name = "sum", .back = back_sum, .rule = st_sum_rule},

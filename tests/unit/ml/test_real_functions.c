@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "autograd/real_functions.h"
+#include "primitives/real_functions.h"
 
 enum { STEP = 997 }; /* between the bits of two numbers that are looked at */
 
@@ -37,6 +37,23 @@ static void test_errors_are_those_stated(void **state) {
     assert_true(of_exp <= 1);
     assert_true(of_log <= 2);
     assert_true(of_tanh <= 3);
+}
+
+static double atan_of(double x) { return atan2(x, -3); }
+static float atan_f32_of(float x) { return atan2_f32(x, -3); }
+static float plain_atan_f32(float x) { return atan2_f32(x, 1); }
+
+static void test_derived_functions(void **state) {
+    (void)state;
+    assert_true(worst(expm1_f32, expm1, -100, 88.7f) <= 4);
+    assert_true(worst(log1p_f32, log1p, -0.9999999f, 3.4e38f) <= 4);
+    assert_true(worst(plain_atan_f32, atan, -3.4e38f, 3.4e38f) <= 4);
+    assert_true(worst(atan_f32_of, atan_of, -3.4e38f, 3.4e38f) <= 4);
+    assert_true(worst(log2_f32, log2, 1e-45f, 3.4e38f) <= 0.51);
+    assert_true(worst(log10_f32, log10, 1e-45f, 3.4e38f) <= 0.51);
+    assert_true(worst(erf_f32, erf, -3.4e38f, 3.4e38f) <= 7);
+    for (uint32_t bits = STEP; bits < 0x7f800000u - STEP; bits += 64 * STEP)
+        assert_true(fmod_f32(of_bits(bits), -0.7f) == fmodf(of_bits(bits), -0.7f));
 }
 
 static void test_sines(void **state) {
@@ -99,6 +116,6 @@ static void test_ends(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_errors_are_those_stated), cmocka_unit_test(test_sines),
                                        cmocka_unit_test(test_powers), cmocka_unit_test(test_the_normal_distribution),
-                                       cmocka_unit_test(test_ends)};
+                                       cmocka_unit_test(test_ends), cmocka_unit_test(test_derived_functions)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

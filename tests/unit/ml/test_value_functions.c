@@ -10,7 +10,6 @@
 
 #include <cmocka.h>
 
-#include "autograd/real_kernels.h"
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
 
@@ -196,75 +195,7 @@ static void test_argmax(void **state) {
         }
 }
 
-/* ---- instruction sets ------------------------------------------------------------------------------------------------- */
-
-enum { NUMBERS = 700 };
-
-static void agree(const char *what, int kind, st_isa isa, st_dtype dtype, const void *first, const void *second) {
-    for (int i = 0; i < NUMBERS; i++) {
-        const size_t size = (size_t)st_dtype_size(dtype);
-        const char *a = (const char *)first + (size_t)i * size, *b = (const char *)second + (size_t)i * size;
-        const double one = dtype == ST_F32 ? (double)*(const float *)(const void *)a : *(const double *)(const void *)a;
-        const double other = dtype == ST_F32 ? (double)*(const float *)(const void *)b : *(const double *)(const void *)b;
-        if (memcmp(a, b, size) != 0 && !(isnan(one) && isnan(other)))
-            fail_msg("%s %d, %s, %s: element %d is %a, and portably %a", what, kind, st_isa_name(isa), st_dtype_name(dtype), i, other, one);
-    }
-}
-
-/* Numbers of all sizes: the exponents of some are drawn, too. */
-static void fill(st_random *random, st_dtype dtype, void *to) {
-    for (int i = 0; i < NUMBERS; i++) {
-        const uint64_t bits = st_random_next(random);
-        double number = (double)(int64_t)bits * 0x1p-61;
-        if (i % 3 == 0) number = ldexp(number, (int)(st_random_next(random) % 120) - 60);
-        if (i % 31 == 0) number = (double)(int64_t)(bits % 9) - 4;
-        if (dtype == ST_F32)
-            ((float *)to)[i] = (float)number;
-        else
-            ((double *)to)[i] = number;
-    }
-}
-
-static void test_instruction_sets_agree(void **state) {
-    (void)state;
-    static double x[NUMBERS], y[NUMBERS], dy[NUMBERS], out[2][NUMBERS];
-    st_processor processor;
-    st_random random;
-    st_processor_detect(&processor);
-    st_random_seed(&random, 3);
-    for (int round = 0; round < 16; round++)
-        for (int isa = ST_ISA_PORTABLE + 1; isa <= ST_ISA_AVX512; isa++) {
-            const st_dtype dtype = round % 2 ? ST_F32 : ST_F64;
-            const size_t a_step = round % 8 != 2, b_step = round % 4 != 0;
-            const double numbers[] = {-0.5, 1.5};
-            const st_real_kernels *const kernels[] = {st_real_kernels_for(ST_ISA_PORTABLE, dtype), st_real_kernels_for((st_isa)isa, dtype)};
-            if (!(processor.isas >> isa & 1)) continue;
-            fill(&random, dtype, x);
-            fill(&random, dtype, y);
-            fill(&random, dtype, dy);
-            for (int kind = 0; kind < ST_UNARIES; kind++) {
-                for (int i = 0; i < 2; i++) kernels[i]->unary[kind](NUMBERS, numbers, x, out[i]);
-                agree("unary", kind, (st_isa)isa, dtype, out[0], out[1]);
-                memcpy(y, out[0], sizeof y);
-                for (int i = 0; i < 2; i++) kernels[i]->unary_back[kind](NUMBERS, numbers, x, y, dy, out[i], 0);
-                agree("the way back of unary", kind, (st_isa)isa, dtype, out[0], out[1]);
-            }
-            fill(&random, dtype, y);
-            for (int kind = 0; kind < ST_BINARIES; kind++) {
-                for (int i = 0; i < 2; i++) kernels[i]->binary[kind](NUMBERS, x, a_step, y, b_step, out[i]);
-                agree("binary", kind, (st_isa)isa, dtype, out[0], out[1]);
-                for (int side = 0; side < 2; side++) {
-                    const size_t step = side == 0 ? a_step : b_step;
-                    memset(out, 0, sizeof out);
-                    for (int i = 0; i < 2; i++) kernels[i]->binary_back[kind](side, NUMBERS, x, a_step, y, b_step, dy, out[i], step, 1);
-                    agree("the way back of binary", kind, (st_isa)isa, dtype, out[0], out[1]);
-                }
-            }
-        }
-}
-
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_corners), cmocka_unit_test(test_comparisons), cmocka_unit_test(test_argmax),
-                                       cmocka_unit_test(test_instruction_sets_agree)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_corners), cmocka_unit_test(test_comparisons), cmocka_unit_test(test_argmax)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

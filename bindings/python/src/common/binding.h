@@ -65,6 +65,7 @@ typedef struct st_py_state {
     st_py_context *context; /* NULL until the first call, and in a child after fork */
     int64_t ranked;         /* elements, by calls that a GPU might have served, until they are enough to look for one */
     uint32_t generation;    /* how often the context was replaced; caches of plans are keyed by it */
+    st_dtype default_float; /* of Python floats in tensor arithmetic; 0: f32 */
     int32_t threads;        /* as set_num_threads had it; 0: the default */
     PyTypeObject *value, *tensor, *optimiser; /* values.c; tensor NULL: nobody asked for spiraltorch.Tensor yet */
     PyObject *kinds[ST_C128 + 1];             /* NumPy's names of the dtypes; NULL: not needed yet */

@@ -1,34 +1,36 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * real_functions.h - exp, log, tanh, pow, sine and the normal CDF. The f32 versions have no branches or calls, so loops over them
+ * real_functions.h - elementary functions and the normal CDF. The f32 versions have no branches or calls, so loops over them
  * vectorize. The f64 versions call libm. NaN propagates. test_real_functions.c checks the error bounds stated here.
  */
-#ifndef ST_AUTOGRAD_REAL_FUNCTIONS_H
-#define ST_AUTOGRAD_REAL_FUNCTIONS_H
+#ifndef ST_PRIMITIVES_REAL_FUNCTIONS_H
+#define ST_PRIMITIVES_REAL_FUNCTIONS_H
 
 #include <math.h>
 #include <stdint.h>
 #include <string.h>
 
-static inline uint32_t bits_of(float x) {
+#include "base/inline.h"
+
+INLINE uint32_t bits_of(float x) {
     uint32_t bits;
     memcpy(&bits, &x, sizeof bits);
     return bits;
 }
 
-static inline float of_bits(uint32_t bits) {
+INLINE float of_bits(uint32_t bits) {
     float x;
     memcpy(&x, &bits, sizeof x);
     return x;
 }
 
-static inline uint64_t long_bits_of(double x) {
+INLINE uint64_t long_bits_of(double x) {
     uint64_t bits;
     memcpy(&bits, &x, sizeof bits);
     return bits;
 }
 
-static inline double of_long_bits(uint64_t bits) {
+INLINE double of_long_bits(uint64_t bits) {
     double x;
     memcpy(&x, &bits, sizeof x);
     return x;
@@ -42,7 +44,7 @@ static inline double of_long_bits(uint64_t bits) {
  * Accurate to 1 ulp for normal results. exp(x) = 2^n exp(r) with |r| <= ln 2 / 2. The first omitted term of the series is r^8 / 8! <
  * 2^-27. The scaling by 2^n takes two steps, because n ranges from -150 to 129.
  */
-static inline float exp_f32(float x) {
+INLINE float exp_f32(float x) {
     const float whole = 0x1.8p23f; /* adding and subtracting this rounds to an integer */
     const float within = x < -104 ? -104 : x > 89 ? 89 : x;
     const float shifted = within * 0x1.715476p0f + whole, n = shifted - whole;
@@ -57,7 +59,7 @@ static inline float exp_f32(float x) {
  * Accurate to 2 ulp. x = 2^n (1 + f), with 1 + f in [sqrt(1/2), sqrt(2)). With s = f / (2 + f), |s| <= 0.1716, log(1 + f) is 2 atanh(s).
  * The first omitted term is 2 s^11 / 11, a relative error below 2^-27.
  */
-static inline float log_f32(float x) {
+INLINE float log_f32(float x) {
     const uint32_t root_half = 0x3f3504f3;
     const float lifted = x < 0x1p-126f ? x * 0x1p25f : x;
     const uint32_t above = bits_of(lifted) - root_half;
@@ -70,7 +72,7 @@ static inline float log_f32(float x) {
 }
 
 /* Accurate to 3 ulp. Uses 1 - 2 / (exp(2 x) + 1), and the series up to x^19 near 0 to avoid cancellation. */
-static inline float tanh_f32(float x) {
+INLINE float tanh_f32(float x) {
     const float square = x * x;
     const float last = 6404582.0f / 10854718875.0f + square * (-443861162.0f / 1856156927625.0f);
     const float tail = -1382.0f / 155925 + square * (21844.0f / 6081075 + square * (-929569.0f / 638512875.0f + square * last));
@@ -80,19 +82,55 @@ static inline float tanh_f32(float x) {
     return square < 0.3f ? near : far;
 }
 
-static inline float sigmoid_f32(float x) { return 1 / (1 + exp_f32(-x)); }
+INLINE float sigmoid_f32(float x) { return 1 / (1 + exp_f32(-x)); }
 
 /*
  * The standard normal CDF, accurate to 2e-7; *density receives its derivative. Uses formula 7.1.26 of Abramowitz and Stegun, Handbook of
  * Mathematical Functions, for erfc(|x| / sqrt(2)), and the series up to x^11 near 0 to avoid cancellation.
  */
-static inline float normal_f32(float x, float *density) {
+INLINE float normal_f32(float x, float *density) {
     const float away = fabsf(x) * 0x1.6a09e6p-1f, t = 1 / (1 + 0.3275911f * away), bell = exp_f32(-away * away), square = x * x;
     const float rest = t * (0.254829592f + t * (-0.284496736f + t * (1.421413741f + t * (-1.453152027f + t * 1.061405429f)))) * bell / 2;
     const float tail = -1.0f / 336 + square * (1.0f / 3456 + square * (-1.0f / 42240));
     const float near = 0.5f + 0.39894228f * x * (1 + square * (-1.0f / 6 + square * (1.0f / 40 + square * tail)));
     *density = bell * 0.39894228f; /* 1 / sqrt(2 pi) */
     return square < 0.6f ? near : x < 0 ? rest : 1 - rest;
+}
+
+/* Accurate to 4 ulp. Uses the series up to x^8 near 0 to avoid cancellation. */
+INLINE float expm1_f32(float x) {
+    const float tail = 1.0f / 24 + x * (1.0f / 120 + x * (1.0f / 720 + x * (1.0f / 5040 + x * (1.0f / 40320))));
+    const float near = x + x * x * (1.0f / 2 + x * (1.0f / 6 + x * tail)), far = exp_f32(x) - 1;
+    return fabsf(x) < 0.5f ? near : far;
+}
+
+/* Accurate to 4 ulp. Corrects log(1 + x) to first order for the rounding error of the sum. */
+INLINE float log1p_f32(float x) {
+    const float sum = 1 + x, correction = (x - (sum - 1)) / sum;
+    return log_f32(sum) + (correction == correction ? correction : 0);
+}
+
+/* Accurate to 7 ulp. Uses the same formula as normal_f32, and the series up to x^13 near 0. */
+INLINE float erf_f32(float x) {
+    const float t = 1 / (1 + 0.3275911f * fabsf(x)), q = x * x;
+    const float rest = t * (0.254829592f + t * (-0.284496736f + t * (1.421413741f + t * (-1.453152027f + t * 1.061405429f))));
+    const float tail = -1.0f / 42 + q * (1.0f / 216 + q * (-1.0f / 1320 + q * (1.0f / 9360)));
+    const float near = 1.12837917f * x * (1 + q * (-1.0f / 3 + q * (1.0f / 10 + q * tail))), far = copysignf(1 - rest * exp_f32(-q), x);
+    return q < 0.4f ? near : far;
+}
+
+/*
+ * Accurate to 4 ulp. Symmetries reduce the ratio to t in [0, 1], and atan(t) = pi / 4 + atan((t - 1) / (t + 1)) reduces it to
+ * |r| <= tan(pi / 8). The series stops at r^17.
+ */
+INLINE float atan2_f32(float y, float x) {
+    const float across = fabsf(x), up = fabsf(y), low = up < across ? up : across, high = up < across ? across : up;
+    const float ratio = low / high, equal = high == 0 ? 0.0f : 1.0f, t = up == across ? equal : ratio;
+    const float shifted = (t - 1) / (t + 1), r = t > 0.41421356f ? shifted : t, q = r * r;
+    const float tail = 1.0f / 9 + q * (-1.0f / 11 + q * (1.0f / 13 + q * (-1.0f / 15 + q * (1.0f / 17))));
+    const float octant = (t > 0.41421356f ? 0.785398163f : 0.0f) + (r + r * q * (-1.0f / 3 + q * (1.0f / 5 + q * (-1.0f / 7 + q * tail))));
+    const float quadrant = up > across ? 1.57079633f - octant : octant;
+    return copysignf(copysignf(1, x) < 0 ? 3.14159265f - quadrant : quadrant, y);
 }
 
 /* ---- f32 functions computed in double precision for accuracy ---- */
@@ -103,7 +141,7 @@ static inline float normal_f32(float x, float *density) {
  * log2(x) of a positive float, with a relative error below 2^-39. Same method as log_f32, with terms up to s^13. The exponent is converted
  * by placing it in the low bits of a double.
  */
-static inline double log2_of(double x) {
+INLINE double log2_of(double x) {
     const uint64_t root_half = 0x3fe6a09e667f3bcd, mantissa = 0xfffffffffffff, bias = (uint64_t)1024 << 52;
     const uint64_t above = long_bits_of(x) - root_half;
     const double n = of_long_bits((above + bias) >> 52 | 0x4330000000000000) - (0x1p52 + 1024);
@@ -112,8 +150,27 @@ static inline double log2_of(double x) {
     return n + 0x1.71547652b82fep1 * (s + s * tail); /* 2 / ln 2 */
 }
 
+INLINE float scaled_log2_f32(float x, double scale) {
+    const float result = (float)(log2_of((double)x) * scale);
+    return x > 0 ? (x <= 0x1.fffffep127f ? result : x) : x == 0 ? -INFINITY : NAN;
+}
+INLINE float log2_f32(float x) { return scaled_log2_f32(x, 1); }
+INLINE float log10_f32(float x) { return scaled_log2_f32(x, 0.3010299956639812); }
+
+INLINE float hypot_f32(float x, float y) {
+    const float result = (float)sqrt((double)x * (double)x + (double)y * (double)y);
+    return (fabsf(x) == INFINITY) | (fabsf(y) == INFINITY) ? INFINITY : result;
+}
+
+/* Exact. Double precision suffices for quotients below 2^26; the rest go to libm, which is much slower. */
+INLINE float fmod_f32(float x, float y) {
+    const double quotient = (double)x / (double)y;
+    if (!(fabs(quotient) < 0x1p26) || fabsf(y) == INFINITY) return fmodf(x, y);
+    return copysignf((float)((double)x - (double)(int32_t)quotient * (double)y), x);
+}
+
 /* 2^x for x from -1000 to 1000, with a relative error below 2^-37. Same method as exp_f32, with terms up to r^9. */
-static inline double exp2_of(double x) {
+INLINE double exp2_of(double x) {
     const double shifted = x + WHOLE, r = (x - (shifted - WHOLE)) * 0x1.62e42fefa39efp-1;
     const double tail = 1.0 / 120 + r * (1.0 / 720 + r * (1.0 / 5040 + r * (1.0 / 40320 + r * (1.0 / 362880))));
     return (1 + r * (1 + r * (1.0 / 2 + r * (1.0 / 6 + r * (1.0 / 24 + r * tail))))) *
@@ -124,7 +181,7 @@ static inline double exp2_of(double x) {
  * pow with C's semantics, accurate to 0.51 ulp: 2^(y log2 |x|), negated if x is negative and y is odd. The exponents 1, 2 and 3 are
  * bit-identical to plain products, so a loop with a constant y can be specialized.
  */
-static inline float pow_f32(float x, float y) {
+INLINE float pow_f32(float x, float y) {
     /* Each select is between doubles and has one condition, so that compilers vectorize it. */
     const double base = (double)x, power = (double)y, size = fabs(base);
     const double found = size == 0 ? -INFINITY : size < INFINITY ? log2_of(size) : size, wanted = power * found;
@@ -142,7 +199,7 @@ static inline float pow_f32(float x, float y) {
  * sin(x + quarters pi / 2), accurate to 0.51 ulp for |x| < 2^26. The range reduction is x = n pi / 2 + r, |r| <= pi / 4. pi / 2 is split
  * into three parts. The first two have 26 bits, so their products with n are exact. For larger x (is_far_f32), use far_sine.
  */
-static inline float sine_f32(float x, int quarters) {
+INLINE float sine_f32(float x, int quarters) {
     const double shifted = (double)x * 0x1.45f306dc9c883p-1 + WHOLE, n = shifted - WHOLE;
     const double r = (((double)x - n * 0x1.921fb5p0) - n * 0x1.110b46p-26) - n * 0x1.1a62633145c07p-54, q = r * r;
     const double sine = 1.0 / 120 + q * (-1.0 / 5040 + q * (1.0 / 362880 + q * (-1.0 / 39916800)));
@@ -152,27 +209,34 @@ static inline float sine_f32(float x, int quarters) {
     return (float)(turn & 2 ? -size : size);
 }
 
-static inline double far_sine(double x, int quarters) {
+INLINE double far_sine(double x, int quarters) {
     const double size = quarters & 1 ? cos(x) : sin(x);
     return quarters & 2 ? -size : size;
 }
 
-static inline int is_far_f32(float x) { return fabsf(x) >= 0x1p26f; }
-static inline int is_far_f64(double x) { return (void)x, 0; }
+INLINE int is_far_f32(float x) { return fabsf(x) >= 0x1p26f; }
 
-static inline double pow_f64(double x, double y) { return y == 1 ? x : y == 2 ? x * x : y == 3 ? x * x * x : pow(x, y); }
-static inline double sine_f64(double x, int quarters) { return far_sine(x, quarters); }
-static inline double exp_f64(double x) { return exp(x); }
-static inline double log_f64(double x) { return log(x); }
-static inline double tanh_f64(double x) { return tanh(x); }
-static inline double sigmoid_f64(double x) { return 1 / (1 + exp(-x)); }
-static inline double normal_f64(double x, double *density) {
+INLINE double pow_f64(double x, double y) { return y == 1 ? x : y == 2 ? x * x : y == 3 ? x * x * x : pow(x, y); }
+INLINE double sine_f64(double x, int quarters) { return far_sine(x, quarters); }
+INLINE double exp_f64(double x) { return exp(x); }
+INLINE double log_f64(double x) { return log(x); }
+INLINE double expm1_f64(double x) { return expm1(x); }
+INLINE double log1p_f64(double x) { return log1p(x); }
+INLINE double log2_f64(double x) { return log2(x); }
+INLINE double log10_f64(double x) { return log10(x); }
+INLINE double erf_f64(double x) { return erf(x); }
+INLINE double atan2_f64(double y, double x) { return atan2(y, x); }
+INLINE double hypot_f64(double x, double y) { return hypot(x, y); }
+INLINE double fmod_f64(double x, double y) { return fmod(x, y); }
+INLINE double tanh_f64(double x) { return tanh(x); }
+INLINE double sigmoid_f64(double x) { return 1 / (1 + exp(-x)); }
+INLINE double normal_f64(double x, double *density) {
     *density = exp(-x * x / 2) * 0.3989422804014327;
     return erfc(-x * 0.7071067811865476) / 2;
 }
-static inline float sqrt_f32(float x) { return sqrtf(x); }
-static inline double sqrt_f64(double x) { return sqrt(x); }
-static inline float fabs_f32(float x) { return fabsf(x); }
-static inline double fabs_f64(double x) { return fabs(x); }
+INLINE float sqrt_f32(float x) { return sqrtf(x); }
+INLINE double sqrt_f64(double x) { return sqrt(x); }
+INLINE float fabs_f32(float x) { return fabsf(x); }
+INLINE double fabs_f64(double x) { return fabs(x); }
 
 #endif

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * take_operations.c - take and put, each of which is the gradient of the other. The inputs of take are x and the indices; those of put are
+ * x, the source and the indices. A result keeps the axis in sizes[0], `along` in sizes[1], and the kind of a put in sizes[2].
+ */
+#include <string.h>
+
+#include "autograd/primitive_support.h"
+#include "base/fp_env.h"
+#include "primitives/cursor.h"
+
+enum { MOST_INPUTS = 2 + ST_TENSOR_AXES };
+
+/* ---- validation ---- */
+
+/* Appends the indices to inputs[0 .. before), and validates all but their shapes and elements. Sets *checked with a nonnegative axis. */
+static int check_inputs(const char *name, int32_t before, st_value **inputs, const st_indexing *given, st_indexing *checked, st_tape **tape,
+                        st_value **result) {
+    if (!st_inputs_any(name, 1, before, inputs, tape, result)) return 0;
+    if (given == NULL || given->struct_size != sizeof *given || given->indices == NULL)
+        return st_tape_set_error(*tape, name, ST_E_ARGUMENT, "indexing needs its struct_size and indices"), 0;
+    *checked = *given;
+    if ((checked->axis = st_axis_of(*tape, name, inputs[0], given->axis)) < 0) return 0;
+    const int32_t most = given->along ? 1 : inputs[0]->tensor.axes - checked->axis;
+    if (given->count < 1 || given->count > most)
+        return st_tape_set_error(*tape, name, ST_E_ARGUMENT, "got %d indices; expected 1 to %d", given->count, most), 0;
+    for (int32_t i = 0; i < given->count; i++) {
+        const st_value *index = inputs[before + i] = given->indices[i];
+        if (index == NULL || (!st_is_error_value(index) && st_category_of(index->tensor.dtype) != ST_CATEGORY_INTEGER))
+            return st_tape_set_error(*tape, name, ST_E_ARGUMENT, "index %d must be a value with an integer dtype", i), 0;
+    }
+    return st_inputs_any(name, 1, before + given->count, inputs, tape, result);
+}
+
+static int frame_along(st_tape *tape, const char *name, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed) {
+    const st_ndarray *index = &indexed->index;
+    int fits = index->axes == x->axes;
+    for (int32_t axis = 0; fits && axis < x->axes; axis++) {
+        fits = axis == indexing->axis || index->shape[axis] <= x->shape[axis];
+        indexed->frame.shape[axis] = index->shape[axis];
+    }
+    indexed->frame.strides[indexing->axis] = 0;
+    if (fits) return 1;
+    char own[ST_SHAPE_TEXT], indexed_shape[ST_SHAPE_TEXT];
+    st_tape_set_error(tape, name, ST_E_ARGUMENT,
+                      "an index of shape %s does not fit %s: it needs as many axes, and only axis %d may be longer",
+                      st_shape_text(index->axes, index->shape, own), st_shape_text(x->axes, x->shape, indexed_shape), indexing->axis);
+    return 0;
+}
+
+/* Replaces the indexed axes by the broadcast shape of the indices, which is left in indexed->index. */
+static int frame_broadcast(st_tape *tape, const char *name, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed) {
+    st_ndarray *frame = &indexed->frame, *index = &indexed->index, other;
+    for (int32_t i = 1; i < indexing->count; i++) {
+        st_strided_of(indexing->indices[i], &other);
+        if (!st_broadcast_shapes(&index->axes, index->shape, other.axes, other.shape))
+            return st_broadcast_error(tape, name, index->axes, index->shape, &other), 0;
+    }
+    const int32_t axes = x->axes - indexing->count + index->axes;
+    if (axes > ST_TENSOR_AXES)
+        return st_tape_set_error(tape, name, ST_E_ARGUMENT, "the result would have %d axes; tensors have up to %d", axes, ST_TENSOR_AXES),
+               0;
+    frame->axes = indexing->axis;
+    for (int32_t axis = 0; axis < index->axes; axis++) st_strided_append_axis(frame, index->shape[axis], 0);
+    for (int32_t axis = indexing->axis + indexing->count; axis < x->axes; axis++)
+        st_strided_append_axis(frame, x->shape[axis], x->strides[axis]);
+    return 1;
+}
+
+static int check_ranges(st_tape *tape, const char *name, const st_ndarray *x, const st_indexing *indexing) {
+    for (int32_t i = 0, axis = indexing->axis; i < indexing->count; i++, axis++) {
+        st_ndarray index;
+        int64_t bad;
+        st_strided_of(indexing->indices[i], &index);
+        if (st_strided_check_index(tape->resources, &index, indexing->along ? 0 : -x->shape[axis], x->shape[axis], &bad)) continue;
+        st_tape_set_error(tape, name, ST_E_RANGE, "index %lld is out of range for axis %d of size %lld", (long long)bad, axis,
+                          (long long)x->shape[axis]);
+        return 0;
+    }
+    return 1;
+}
+
+/*
+ * Describes the indexed elements of x. One i64 index is used in place. Other indices are combined into offsets in *scratch, which the
+ * caller frees. Returns 0 after storing an error.
+ */
+static int resolve(st_tape *tape, const char *name, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed, void **scratch) {
+    st_ndarray *index = &indexed->index, each;
+    int64_t count;
+    *scratch = NULL;
+    indexed->frame = *x;
+    indexed->size = x->shape[indexing->axis];
+    indexed->stride = x->strides[indexing->axis];
+    st_strided_of(indexing->indices[0], index);
+    if (!(indexing->along ? frame_along : frame_broadcast)(tape, name, x, indexing, indexed)) return 0;
+    if (st_shape_check("indexed elements", indexed->frame.axes, indexed->frame.shape, 1, &count) != ST_OK ||
+        st_shape_check("indices", index->axes, index->shape, sizeof(int64_t), &count) != ST_OK)
+        return st_tape_adopt_error(tape, name, ST_E_ARGUMENT), 0;
+    if (count > 0 && !check_ranges(tape, name, x, indexing)) return 0;
+
+    if (count > 0 && (indexing->count > 1 || index->dtype != ST_I64 || st_strided_may_overlap(index, x))) {
+        if ((*scratch = st_tape_alloc(tape, name, (size_t)count * sizeof(int64_t))) == NULL) return 0;
+        st_strided_contiguous(index, memset(*scratch, 0, (size_t)count * sizeof(int64_t)), ST_I64, index->axes, index->shape);
+        for (int32_t i = 0, axis = indexing->axis; i < indexing->count; i++, axis++) {
+            st_strided_of(indexing->indices[i], &each);
+            st_strided_add_offsets(tape->resources, &each, x->shape[axis], x->strides[axis], index);
+        }
+        indexed->size = 0;
+        indexed->stride = 1;
+    }
+    for (int32_t axis = indexing->axis + indexing->count; !indexing->along && axis < x->axes; axis++) st_strided_append_axis(index, 1, 0);
+    return 1;
+}
+
+static void save_indexing(st_value *result, const st_indexing *indexing) {
+    result->reads = ST_READS_INDICES;
+    result->sizes[0] = indexing->axis;
+    result->sizes[1] = indexing->along;
+}
+
+static st_indexing saved_indexing(const st_value *y, int32_t before) {
+    return (st_indexing){.struct_size = sizeof(st_indexing),
+                         .axis = (int32_t)y->sizes[0],
+                         .count = y->input_count - before,
+                         .along = (int32_t)y->sizes[1],
+                         .indices = y->inputs + before};
+}
+
+/* ---- take ---- */
+
+/* The gradient of a matrix from which whole rows were taken stays sparse, so that the rest is not even cleared. */
+static void *gradient_of_rows(st_value *value) {
+    st_value *table = value->inputs[0];
+    void *memory = st_gradient_rows(value->tape, table);
+    const int64_t count = (int64_t)st_count_of(value->inputs[1]), rows = table->tensor.shape[0];
+    if (memory == NULL || table->touched == NULL || count == 0) return memory;
+    st_ndarray index;
+    st_cursor cursor;
+    st_strided_of(value->inputs[1], &index);
+    st_cursor_open(&cursor, value->tape->resources->isa, &index, index.axes, index.shape, 0);
+    for (int64_t i = 0, buffer; i < count; i++) {
+        const int64_t row = *(const int64_t *)st_cursor_read(&cursor, 1, 0, ST_I64, &buffer);
+        if (row >= -rows && row < rows) st_touch(table, row < 0 ? row + rows : row); /* shared memory may have changed */
+    }
+    return memory;
+}
+
+static void back_take(st_value *value) {
+    const st_value *x = value->inputs[0];
+    const st_indexing indexing = saved_indexing(value, 1);
+    const int takes_rows = x->tensor.axes == 2 && indexing.axis == 0 && indexing.count == 1 && !indexing.along;
+    int add = 1;
+    void *scratch, *memory = takes_rows ? gradient_of_rows(value) : st_gradient_of(value, 0, &add);
+    if (memory == NULL) return;
+    if (!add) memset(memory, 0, st_bytes_of(x));
+    st_ndarray to, from;
+    st_indexed indexed;
+    st_strided_contiguous(&to, memory, x->tensor.dtype, x->tensor.axes, x->tensor.shape);
+    st_strided_contiguous(&from, value->gradient.elements, x->tensor.dtype, value->tensor.axes, value->tensor.shape);
+    if (resolve(value->tape, "take", &to, &indexing, &indexed, &scratch))
+        st_strided_put(value->tape->resources, ST_REDUCE_SUM, &indexed, &from);
+    st_tape_free(value->tape, scratch);
+}
+
+static st_value *take_rule(st_value *y, st_value *dy, int32_t input) {
+    const st_tensor *x = &y->inputs[input]->tensor;
+    const st_indexing indexing = saved_indexing(y, 1);
+    return st_value_put(st_zeros(y->tape, x->dtype, x->axes, x->shape), &indexing, &(st_operand){.value = dy}, ST_REDUCE_SUM);
+}
+
+static const st_operation take_operation = {.name = "take", .back = back_take, .rule = take_rule};
+
+st_value *st_value_take(st_value *x, const st_indexing *indexing) {
+    ST_PLAIN_FLOATS;
+    st_tape *tape;
+    st_value *result, *inputs[MOST_INPUTS] = {x};
+    st_indexing checked;
+    st_ndarray from;
+    st_indexed indexed;
+    void *scratch;
+    if (!check_inputs("take", 1, inputs, indexing, &checked, &tape, &result)) return result;
+    st_strided_of(x, &from);
+    if (!resolve(tape, "take", &from, &checked, &indexed, &scratch)) return result;
+    result = st_record(tape, &take_operation, 1 + checked.count, inputs, from.dtype, indexed.frame.axes, indexed.frame.shape);
+    if (!st_is_error_value(result)) {
+        save_indexing(result, &checked);
+        st_strided_take(tape->resources, &indexed, result->tensor.elements);
+    }
+    st_tape_free(tape, scratch);
+    return st_is_error_value(result) ? result : st_finish(result);
+}
+
+/* ---- put ---- */
+
+/* The elements that equal the maximum or minimum share its gradient evenly. */
+static st_value *extreme_put_rule(st_value *y, st_value *dy, int32_t input, const st_indexing *indexing) {
+    st_value *own_wins = st_map2(ST_MAP_EQ, st_input_of(y, 0), y);
+    st_value *source_wins = st_map2(ST_MAP_EQ, st_input_of(y, 1), st_value_take(y, indexing));
+    st_value *ties = st_value_put(st_value_convert(own_wins, ST_I64), indexing, &(st_operand){.value = source_wins}, ST_REDUCE_SUM);
+    st_value *share = st_map2(ST_MAP_DIV, dy, ties);
+    return input == 0 ? st_masked(own_wins, share) : st_masked(source_wins, st_value_take(share, indexing));
+}
+
+static st_value *put_rule(st_value *y, st_value *dy, int32_t input) {
+    const st_indexing indexing = saved_indexing(y, 2);
+    const int64_t kind = y->sizes[2];
+    if (kind == ST_REDUCE_PROD) return st_tape_set_error(y->tape, "put", ST_E_UNSUPPORTED, "a product has no gradient; detach the inputs");
+    if (kind == ST_REDUCE_MAX || kind == ST_REDUCE_MIN) return extreme_put_rule(y, dy, input, &indexing);
+    if (input == 1) return st_value_take(dy, &indexing);
+    return kind == ST_REDUCE_SUM ? dy : st_value_put(dy, &indexing, &(st_operand){.dtype = ST_I64}, ST_REDUCE_SET);
+}
+
+static const st_operation put_operation = {.name = "put", .rule = put_rule};
+
+/* Returns the source as a value of x's dtype that does not overlap `target`. */
+static st_value *source_value(st_tape *tape, const st_operand *source, const st_value *target) {
+    const st_dtype dtype = target->tensor.dtype;
+    if (source->value == NULL) {
+        st_value *number = st_tape_space(tape, dtype, 0, NULL, 0);
+        st_value_map_into(number, ST_MAP_COPY, 1, source, 0);
+        return number;
+    }
+    st_ndarray from, to;
+    st_strided_of(source->value, &from);
+    st_strided_of(target, &to);
+    return from.dtype != dtype || st_strided_may_overlap(&from, &to) ? st_value_convert(source->value, dtype) : source->value;
+}
+
+static int check_put(st_tape *tape, const st_operand *source, int32_t kind, st_dtype dtype) {
+    if (source == NULL)
+        st_tape_set_error(tape, "put", ST_E_ARGUMENT, "source is NULL; give an operand");
+    else if (kind != ST_REDUCE_SET && (kind < ST_REDUCE_SUM || kind > ST_REDUCE_MIN))
+        st_tape_set_error(tape, "put", ST_E_ARGUMENT, "kind is %d; use ST_REDUCE_SET, _SUM, _PROD, _MAX or _MIN", kind);
+    else if (kind != ST_REDUCE_SET && (st_is_storage_only(dtype) || (kind > ST_REDUCE_PROD && st_is_complex_dtype(dtype))))
+        st_tape_set_error(tape, "put", ST_E_ARGUMENT, "dtype %s is not supported; convert it", st_tensor_dtype_name(dtype));
+    return !st_tape_failed(tape);
+}
+
+static void put_elements(st_tape *tape, st_value *target, const st_indexing *indexing, const st_value *source, int32_t kind) {
+    st_ndarray to, from;
+    st_indexed indexed;
+    void *scratch;
+    st_strided_of(target, &to);
+    st_strided_of(source, &from);
+    if (resolve(tape, "put", &to, indexing, &indexed, &scratch) &&
+        st_broadcasts_to(tape, "put", &from, indexed.frame.axes, indexed.frame.shape))
+        st_strided_put(tape->resources, kind, &indexed, &from);
+    st_tape_free(tape, scratch);
+}
+
+static st_value *put_into_copy(st_tape *tape, st_value *const *inputs, const st_indexing *indexing, int32_t kind) {
+    st_ndarray from, to;
+    st_strided_of(inputs[0], &from);
+    st_value *result = st_record(tape, &put_operation, 2 + indexing->count, inputs, from.dtype, from.axes, from.shape);
+    if (st_is_error_value(result)) return result;
+    save_indexing(result, indexing);
+    if (kind == ST_REDUCE_MAX || kind == ST_REDUCE_MIN) result->reads = ST_READS_ALL;
+    result->sizes[2] = kind;
+    st_strided_of(result, &to);
+    st_strided_copy(tape->resources, &from, &to);
+    put_elements(tape, result, indexing, inputs[1], kind);
+    return st_tape_failed(tape) ? st_abandon_result(result) : st_finish(result);
+}
+
+/* In place, the result is x. */
+static st_value *put(st_value *x, const st_indexing *indexing, const st_operand *source, int32_t kind, int is_in_place) {
+    ST_PLAIN_FLOATS;
+    st_tape *tape;
+    st_value *result, *inputs[MOST_INPUTS] = {x, source != NULL ? source->value : NULL};
+    st_indexing checked;
+    if (!check_inputs("put", 2, inputs, indexing, &checked, &tape, &result) || !check_put(tape, source, kind, x->tensor.dtype))
+        return result;
+    inputs[1] = source_value(tape, source, x);
+    if (!st_tape_failed(tape) && is_in_place) {
+        put_elements(tape, x, &checked, inputs[1], kind);
+        if (!st_tape_failed(tape)) st_value_changed(result = x);
+    } else if (!st_tape_failed(tape)) {
+        result = put_into_copy(tape, inputs, &checked, kind);
+    }
+    st_release_intermediate(inputs[1], source->value);
+    return result;
+}
+
+st_value *st_value_put(st_value *x, const st_indexing *indexing, const st_operand *source, int32_t kind) {
+    return put(x, indexing, source, kind, 0);
+}
+
+st_status st_value_put_into(st_value *x, const st_indexing *indexing, const st_operand *source, int32_t kind) {
+    if (x == NULL || x->tape == NULL) return st_fail(ST_E_ARGUMENT, "put: x must be a value on a tape");
+    put(x, indexing, source, kind, 1);
+    return st_tape_status(x->tape);
+}

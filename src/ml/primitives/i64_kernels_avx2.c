@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* i64_kernels_avx2.c - the i64 kernels of the primitives, for x86-64 with AVX2. */
+#if defined(__x86_64__)
+#define IS_I64
+#define KERNELS st_i64_kernels_avx2
+#include "primitives/typed_kernels.inc"
+#endif

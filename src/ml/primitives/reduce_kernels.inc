@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* reduce_kernels.inc - accumulation and reduction of blocks of the type T. WIDE is its accumulator type. */
+
+enum { PARTIAL_SUMS = 64 / sizeof(T) };
+
+static void add_block(size_t count, const void *restrict from, void *restrict to) {
+    for (size_t i = 0; i < count; i++) ((T *)to)[i] = ADD(((T *)to)[i], ((const T *)from)[i]);
+}
+
+static void add_partial(size_t count, size_t first, const void *restrict from, void *restrict to) {
+    const T *x = from;
+    T *sums = to;
+    size_t i = 0;
+    for (; i < count && (first + i) % PARTIAL_SUMS != 0; i++) sums[(first + i) % PARTIAL_SUMS] += x[i];
+    for (; i + PARTIAL_SUMS <= count; i += PARTIAL_SUMS)
+        for (size_t lane = 0; lane < PARTIAL_SUMS; lane++) sums[lane] += x[i + lane];
+    for (size_t lane = 0; i < count; i++, lane++) sums[lane] += x[i];
+}
+
+static void add_total(const void *sums, void *to) {
+    T total = 0;
+    for (size_t lane = 0; lane < PARTIAL_SUMS; lane++) total += ((const T *)sums)[lane];
+    *(T *)to += total;
+}
+
+INLINE WIDE wide_sum(WIDE total, WIDE x) { return total + x; }
+INLINE WIDE wide_product(WIDE total, WIDE x) { return total * x; }
+
+#define REDUCTION(NAME, TOTAL, FOLD)                                                                                                       \
+    static void NAME##_row(size_t count, const void *restrict from, void *restrict to) {                                                   \
+        const T *x = from;                                                                                                                 \
+        TOTAL lanes[ST_LANES];                                                                                                             \
+        size_t i = 0;                                                                                                                      \
+        memcpy(lanes, to, sizeof lanes);                                                                                                   \
+        for (; i + ST_LANES <= count; i += ST_LANES) {                                                                                     \
+            KEEP_LOOP for (size_t lane = 0; lane < ST_LANES; lane++) lanes[lane] = FOLD(lanes[lane], (TOTAL)x[i + lane]);                  \
+        }                                                                                                                                  \
+        memcpy(to, lanes, sizeof lanes);                                                                                                   \
+        for (TOTAL *lane = to; i < count; i++, lane++) *lane = FOLD(*lane, (TOTAL)x[i]);                                                   \
+    }                                                                                                                                      \
+    static void NAME##_lanes(size_t count, const void *from, void *to) {                                                                   \
+        const TOTAL *lanes = from;                                                                                                         \
+        TOTAL total = lanes[0];                                                                                                            \
+        for (size_t lane = 1; lane < count; lane++) total = FOLD(total, lanes[lane]);                                                      \
+        *(TOTAL *)to = total;                                                                                                              \
+    }                                                                                                                                      \
+    static void NAME##_columns(size_t count, const void *restrict from, void *restrict to) {                                               \
+        for (size_t i = 0; i < count; i++) ((TOTAL *)to)[i] = FOLD(((TOTAL *)to)[i], (TOTAL)((const T *)from)[i]);                         \
+    }
+#define REDUCTION_SLOTS(KIND, NAME)                                                                                                        \
+    .reduce_row[KIND] = NAME##_row, .reduce_lanes[KIND] = NAME##_lanes, .reduce_columns[KIND] = NAME##_columns,
+
+#define KEEP_LOOP
+REDUCTION(sum, WIDE, wide_sum)
+REDUCTION(product, WIDE, wide_product)
+#undef KEEP_LOOP
+
+#if !defined(IS_COMPLEX)
+/* GCC vectorizes selects only in a loop that it has not unrolled yet. */
+#define KEEP_LOOP _Pragma("GCC unroll 1")
+REDUCTION(largest, T, MAXIMUM)
+REDUCTION(smallest, T, MINIMUM)
+
+INLINE int is_larger(T x, T best) { return (x > best) | (is_nan(x) & !is_nan(best)); }
+INLINE int is_smaller(T x, T best) { return (x < best) | (is_nan(x) & !is_nan(best)); }
+
+/* Reduces a row in pieces with SIMD, and then searches only the piece that has the extreme. */
+enum { SEARCH_PIECE = 256 };
+#define SEARCH(NAME, BEATS)                                                                                                                \
+    static void NAME##_in_row(size_t count, const void *from, int64_t position, void *best, int64_t *index) {                              \
+        const T *x = from, *found = position == 0 ? x : NULL;                                                                              \
+        T extreme = position == 0 ? x[0] : *(T *)best, lanes[ST_LANES], candidate;                                                         \
+        for (size_t at = 0; at < count; at += SEARCH_PIECE) {                                                                              \
+            for (size_t lane = 0; lane < ST_LANES; lane++) lanes[lane] = extreme;                                                          \
+            NAME##_row(count - at < SEARCH_PIECE ? count - at : SEARCH_PIECE, x + at, lanes);                                              \
+            int improves = 0;                                                                                                              \
+            KEEP_LOOP for (size_t lane = 0; lane < ST_LANES; lane++) improves |= BEATS(lanes[lane], extreme);                              \
+            if (!improves) continue;                                                                                                       \
+            NAME##_lanes(ST_LANES, lanes, &candidate);                                                                                     \
+            extreme = candidate;                                                                                                           \
+            found = x + at;                                                                                                                \
+        }                                                                                                                                  \
+        if (found == NULL) return;                                                                                                         \
+        while (*found != extreme && !is_nan(*found)) found++;                                                                              \
+        *(T *)best = extreme;                                                                                                              \
+        *index = position + (found - x);                                                                                                   \
+    }                                                                                                                                      \
+    static void NAME##_in_columns(size_t count, const void *restrict from, int64_t position, void *restrict to, int64_t *restrict index) { \
+        const T *x = from;                                                                                                                 \
+        T *best = to;                                                                                                                      \
+        if (position == 0) {                                                                                                               \
+            memcpy(best, x, count * sizeof(T));                                                                                            \
+            memset(index, 0, count * sizeof *index);                                                                                       \
+        }                                                                                                                                  \
+        for (size_t i = 0; i < count; i++) index[i] += (position - index[i]) & -(int64_t)BEATS(x[i], best[i]);                             \
+        NAME##_columns(count, x, best);                                                                                                    \
+    }
+SEARCH(largest, is_larger)
+SEARCH(smallest, is_smaller)
+#endif
+
+#if defined(IS_F32)
+static int has_far_angle(size_t count, const void *from) {
+    int found = 0;
+    for (size_t i = 0; i < count; i++) found |= is_far_f32(((const float *)from)[i]);
+    return found;
+}
+#endif
