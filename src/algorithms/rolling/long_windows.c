@@ -187,6 +187,17 @@ static void gather(const struct blocks *all, const struct block *block, const ui
     }
 }
 
+/* Writes NaN for the windows with too few numbers. A count changes by at most one per window, so a surplus lets the scan skip ahead. */
+static void clear_incomplete(const st_rolling_job *job, const uint32_t *counts, int64_t windows, char *to) {
+    const int64_t min_count = job->request.min_count;
+    for (int64_t i = 0; i < windows;) {
+        const int64_t start = i;
+        while (i < windows && counts[i] < min_count) i += min_count - counts[i];
+        if (i > start) st_rolling_clear(job, to + start * job->result_size, 1, st_rolling_min(i, windows) - start);
+        if (i < windows) i += counts[i] - min_count + 1;
+    }
+}
+
 /* Turns the ranks that the sliding loop found into `count` contiguous results. */
 static void evaluate(const struct blocks *all, const struct buffers *buffers, const struct block *block, const st_slide_output *found,
                      const double *ways, int64_t count, char *to) {
@@ -194,18 +205,15 @@ static void evaluate(const struct blocks *all, const struct buffers *buffers, co
     if (found->above == NULL && job->result == job->request.dtype) {
         gather(all, block, found->below, count, to);
     } else {
-        for (int64_t i = 0; i < count; i++) buffers->ways[i] = ways[found->counts == NULL ? job->window : found->counts[i]];
+        const double full = found->counts == NULL ? ways[job->window] : 0;
+        for (int64_t i = 0; i < count; i++) buffers->ways[i] = found->counts == NULL ? full : ways[found->counts[i]];
         gather(all, block, found->below, count, buffers->low);
         if (found->above != NULL) gather(all, block, found->above, count, buffers->high);
         st_quantile_kernels_for(job->resources->isa)
             ->interpolate(job->request.dtype, buffers->low, found->above != NULL ? buffers->high : buffers->low, buffers->ways,
                           (size_t)count, to);
     }
-    for (int64_t i = 0; found->counts != NULL && i < count; i++) {
-        const int64_t start = i;
-        while (i < count && found->counts[i] < job->request.min_count) i++;
-        if (i > start) st_rolling_clear(job, to + start * job->result_size, 1, i - start);
-    }
+    if (found->counts != NULL) clear_incomplete(job, found->counts, count, to);
 }
 
 static void slide_block(const struct blocks *all, const struct buffers *buffers, const struct block *block, int64_t numbers,
