@@ -79,7 +79,8 @@ def weighted() -> Iterator[Case]:
 
 def stack_case(name: str, frames: Any) -> Case:
     bottleneck = importlib.import_module("bottleneck")
-    peers = {"numpy": lambda: np.nanmedian(frames, 0), "bottleneck": lambda: bottleneck.nanmedian(np.asarray(frames), 0)}
+    native = frames[0].dtype.newbyteorder("=")  # Bottleneck is fast only for one array in native byte order
+    peers = {"numpy": lambda: np.nanmedian(frames, 0), "bottleneck": lambda: bottleneck.nanmedian(np.asarray(frames, native.name), 0)}
     if np.ma.isMaskedArray(frames):
         peers = {"numpy": lambda: np.ma.median(frames, 0), "bottleneck": lambda: bottleneck.nanmedian(frames.filled(np.nan), 0)}
     return Case(name, f"{len(frames)} frames", {OURS: lambda: st.median(frames, 0, method="linear", nan="omit"), **peers})

@@ -9,6 +9,7 @@
     "x: an array of 1 to 8 axes, of NumPy, torch, a library with DLPack, a buffer, or what NumPy can view, such as a\n"          \
     "    Series of pandas; float16, bfloat16, float32, float64, or an integer of 8 to 64 bits; any strides. It is read\n"        \
     "    where it lies, and rows whose elements do not lie side by side by way of a block of at most some MiB.\n"                \
+    "    Masked elements are omitted; if a row has fewer than k others, the rest of its values are masked, with index -1.\n"     \
     "k: how many, at most the length of the axis. dim, or axis: the axis; None takes x as one row, in C order.\n"                \
     "largest=False: the smallest. sorted=False: the same elements by ascending index.\n"                                         \
     "nan: where NaN ranks: 'greatest' (as torch), 'least', 'last' (after all numbers, as NumPy) or 'error'.\n"                   \

@@ -36,7 +36,7 @@ typedef struct st_py_array {
 
 /*
  * Looks at an array: NumPy's, torch's, anything with __dlpack__, with the buffer protocol, or that NumPy can view. No element is
- * copied, but those of NumPy and of buffers that are not aligned. `name` is what messages call it. writable 1: refuses memory
+ * copied, unless it is unaligned or not in native byte order. `name` is what messages call it. writable 1: refuses memory
  * that is read-only or would be copied. TypeError: no array, or a dtype that is not ranked; ValueError: too many axes, or not
  * aligned; Error: on a device that is not the host's.
  */
