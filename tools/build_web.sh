@@ -54,7 +54,7 @@ linking=
 
 # Jansson parses tuning tables. Its configuration is written here instead of by its configure script.
 jansson=$work/jansson/src
-tools/get_jansson.sh "$work/jansson"
+tools/get_library.sh jansson "$work/jansson"
 sed 's/@json_inline@/inline/; s/@json_have_localeconv@/0/; s/@[a-z_]*@/1/' "$jansson/jansson_config.h.in" >"$work/config.new"
 cmp -s "$work/config.new" "$jansson/jansson_config.h" || cp "$work/config.new" "$jansson/jansson_config.h"
 jansson_flags='-include web/src/posix_stubs.h -DHAVE_STDINT_H -DHAVE_UNISTD_H -DHAVE_SYS_TIME_H -DHAVE_GETTIMEOFDAY -DINITIAL_HASHTABLE_ORDER=3'

@@ -5,7 +5,7 @@
 #     tools/build_wheels.sh [TARGET...]     without a TARGET: linux-x86_64 linux-aarch64
 # TARGETs: linux-x86_64 linux-aarch64 macos-x86_64 macos-arm64 windows-x86_64; the last gives spiraltorch.exe too. ST_WHEEL_PYTHON is the
 # interpreter whose headers are built with: python3, 3.11 or later. A free-threaded one makes wheels for its own version, others one for
-# all versions. JANSSON_ARCHIVE may name jansson's source archive; else apt fetches Debian's.
+# all versions. JANSSON_ARCHIVE and HIREDIS_ARCHIVE may name the source archives of those libraries; else apt fetches Debian's.
 set -eu
 cd "$(dirname "$0")/.."
 . tools/cache.sh
@@ -35,8 +35,9 @@ python=$tools/bin/python
 zig=$("$python" -c 'import ziglang, os; print(os.path.join(os.path.dirname(ziglang.__file__), "zig"))')
 export PATH
 
-# ---- jansson, as an archive inside the module -----------------------------------------------------------------------
-tools/get_jansson.sh "$work/jansson"
+# ---- jansson and hiredis, as archives inside the module -------------------------------------------------------------
+tools/get_library.sh jansson "$work/jansson"
+tools/get_library.sh hiredis "$work/hiredis"
 
 # ---- headers: those of wgpu-native, and Python's with 64-bit Linux's pyconfig.h, wherever this system keeps it ---------
 say "$(tools/get_wgpu.sh | sed 's/^/wgpu-native: /')"
@@ -81,6 +82,21 @@ print("LIBRARY python3.dll", "EXPORTS", *(s.name for s in abi3info.FUNCTIONS), *
     "$zig" dlltool -m i386:x86-64 -d "$work/python3.def" -l "$work/libpython3.a"
 }
 
+# build_libraries TARGET CMAKE_OPTION...: installs the bundled libraries and their licenses in $folder/prefix. Windows gets no hiredis,
+# because the Redis client uses POSIX sockets.
+build_libraries() {
+    system=${1%%-*}
+    shift
+    set -- -G Ninja "$@" -DCMAKE_BUILD_TYPE=Release -DCMAKE_POSITION_INDEPENDENT_CODE=ON -DCMAKE_INSTALL_PREFIX="$folder/prefix"
+    cmake -S "$work/jansson" -B "$folder/jansson" "$@" -DJANSSON_BUILD_DOCS=OFF -DJANSSON_WITHOUT_TESTS=ON -DJANSSON_EXAMPLES=OFF \
+        -DCMAKE_INSTALL_LIBDIR=lib -DCMAKE_POLICY_VERSION_MINIMUM=3.5 &&
+        cmake --build "$folder/jansson" --target install &&
+        install -D -m 644 "$work/jansson/LICENSE" "$folder/prefix/licenses/jansson/LICENSE" || return
+    [ "$system" != windows ] || return 0
+    cmake -S "$work/tree/cmake/hiredis" -B "$folder/hiredis" "$@" -DHIREDIS_SOURCE="$work/hiredis" &&
+        cmake --build "$folder/hiredis" --target install
+}
+
 # build_wheel TARGET ZIG_TARGET PLATFORM: one wheel.
 build_wheel() {
     folder=$work/$1-$abi
@@ -90,17 +106,14 @@ build_wheel() {
     headers=$work/include
     [ "$1" != windows-x86_64 ] || for_windows
     set -- -DCMAKE_TOOLCHAIN_FILE="$work/tree/cmake/zig.cmake" -DST_ZIG="$zig" -DST_ZIG_TARGET="$2"
-    cmake -G Ninja -S "$work/jansson" -B "$folder/jansson" "$@" -DCMAKE_BUILD_TYPE=Release -DCMAKE_POSITION_INDEPENDENT_CODE=ON \
-        -DJANSSON_BUILD_DOCS=OFF -DJANSSON_WITHOUT_TESTS=ON -DJANSSON_EXAMPLES=OFF -DCMAKE_INSTALL_PREFIX="$folder/prefix" \
-        -DCMAKE_INSTALL_LIBDIR=lib -DCMAKE_POLICY_VERSION_MINIMUM=3.5 >"$folder.log" 2>&1 &&
-        cmake --build "$folder/jansson" --target install >>"$folder.log" 2>&1 &&
+    if ! { build_libraries "$target" "$@" >"$folder.log" 2>&1 &&
         CMAKE_ARGS="$*" PKG_CONFIG_LIBDIR=$folder/prefix/lib/pkgconfig "$python" -m pip wheel --no-deps --no-index --no-build-isolation \
             -w "$folder/dist" -Cwheel.tags="$tag" -Cbuild-dir="$folder/build" -Ccmake.define.ST_WGPU_INCLUDE="$here/build/wgpu" \
             -Ccmake.define.Python_INCLUDE_DIR="$headers" -Ccmake.define.ST_PYTHON_IMPORT_LIBRARY="$work/libpython3.a" \
-            "$work/tree" >>"$folder.log" 2>&1 || {
+            -Ccmake.define.ST_BUNDLED_LICENSES="$folder/prefix/licenses" "$work/tree" >>"$folder.log" 2>&1; }; then
         cat "$folder.log" >&2
         fail "$tag: not built"
-    }
+    fi
     wheel=$folder/dist/spiraltorch_c-$version-$tag.whl
     [ -f "$wheel" ] || fail "$tag: no such wheel was made"
 }
@@ -120,6 +133,7 @@ check_wheel() {
         cp "$folder/build/spiraltorch.exe" "$work/dist/"
         ;;
     esac
+    [ "$1" = win_amd64 ] || grep -q 'hiredis: [0-9]' "$folder"/build/python/spiraltorch/_engine*.so || fail "$wheel: has no hiredis"
     case $abi in *abi3) abi3audit --strict --assume-minimum-abi3 3.11 "$wheel" || fail "$wheel: abi3audit" ;; esac
     bytes=$(wc -c <"$wheel")
     [ "$bytes" -lt 6000000 ] || fail "$wheel has $bytes bytes"

@@ -76,6 +76,9 @@ endif()
 install(TARGETS spiraltorch_python LIBRARY DESTINATION spiraltorch COMPONENT python EXCLUDE_FROM_ALL)
 if(SKBUILD) # pip puts a wheel's scripts beside its Python
     install(TARGETS spiraltorch RUNTIME DESTINATION "${SKBUILD_SCRIPTS_DIR}" COMPONENT python EXCLUDE_FROM_ALL)
+    if(ST_BUNDLED_LICENSES) # of the libraries that tools/build_wheels.sh links statically
+        install(DIRECTORY "${ST_BUNDLED_LICENSES}/" DESTINATION "${SKBUILD_METADATA_DIR}/licenses" COMPONENT python EXCLUDE_FROM_ALL)
+    endif()
 else() # scikit-build-core takes the files from the source tree itself
     foreach(file IN LISTS package_files)
         get_filename_component(folder "${file}" DIRECTORY)
