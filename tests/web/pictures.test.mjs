@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { before, test } from 'node:test';
-import { FractalCanvas, init, palettes } from '../../build/web/package/canvas.js';
+import init, { FractalCanvas, palettes } from '../../build/web/package/canvas.js';
 import { Hierarchy, readPairs } from '../../build/web/package/hierarchy.js';
 import { Disk } from '../../web/mammals/disk.js';
 
@@ -29,6 +29,16 @@ test('a thousand frames keep their memory and their place', () => {
     assert.deepEqual(Array.from(fractal.refresh().subarray(0, 4)), [255, 255, 255, 255]);
     fractal.free();
     assert.throws(() => fractal.refresh(), /freed/);
+});
+
+test('an empty ring renders as a transparent canvas', () => {
+    globalThis.ImageData ??= class { constructor(data, width, height) { Object.assign(this, { data, width, height }); } };
+    const frames = [], canvas = { getContext: () => ({ putImageData: (image) => frames.push(Array.from(image.data)) }) };
+    const fractal = new FractalCanvas(64, 2, 1, { palette: 'grey' });
+    fractal.render(canvas);
+    fractal.push(Float32Array.of(0, 1));
+    fractal.render(canvas);
+    assert.deepEqual(frames, [[0, 0, 0, 0, 0, 0, 0, 0], [0, 0, 0, 255, 255, 255, 255, 255]]);
 });
 
 test('what a picture refuses is named', () => {

@@ -3,6 +3,7 @@ import type { GpuDevice, LoadOptions } from './spiraltorch.js';
 
 /** Loads the WebAssembly module. Call it once, before creating a FractalCanvas or Hierarchy. */
 export function init(options?: { wasm?: LoadOptions['wasm'] }): Promise<void>;
+export default init;
 
 /** Returns the names of the available palettes. */
 export function palettes(): string[];
@@ -22,8 +23,9 @@ export class FractalCanvas {
     push(relation: Float32Array, options?: { coherence?: number; tension?: number; depth?: number }): void;
     /** Sets the values that map to the first and last color. By default, each frame uses its own minimum and maximum. */
     range(low: number, high: number): void;
-    /** Renders a frame and returns width x height RGBA pixels. The buffer is reused for every frame. */
+    /** Renders a frame and returns width x height RGBA pixels. The buffer is reused for every frame. Throws if nothing was pushed. */
     refresh(): Uint8ClampedArray;
+    /** Renders onto a canvas. Before the first push, the frame is transparent. */
     render(canvas: HTMLCanvasElement | OffscreenCanvas): void;
     /** Renders into an rgba8unorm GPUTexture that is at least as large as the canvas. */
     upload(device: GpuDevice, texture: object): void;

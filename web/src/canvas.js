@@ -11,6 +11,8 @@ export async function init(options) {
     instance ??= await Instance.create(await compile(wasm));
 }
 
+export default init;
+
 /** The names of palettes. */
 export function palettes() {
     const names = [];
@@ -73,8 +75,13 @@ export class FractalCanvas {
 
     /** Folds the ring and draws it: width x height pixels of red, green, blue and alpha, always in the same place. */
     refresh() {
-        const handle = this.#canvas, { exports } = instance;
-        instance.check(exports.canvas_refresh(handle));
+        return this.#draw(false);
+    }
+
+    /** An empty ring leaves the pixels as they were created: transparent. */
+    #draw(mayBeEmpty) {
+        const handle = this.#canvas, { exports } = instance, status = exports.canvas_refresh(handle);
+        if (!(mayBeEmpty && instance.isStatus(status, 'ST_E_STATE'))) instance.check(status);
         if (this.#image?.buffer !== instance.memory.buffer) {
             this.#image = instance.view(Uint8ClampedArray, exports.canvas_pixels(handle), this.#size[0] * this.#size[1] * 4);
             this.#frame = undefined;
@@ -82,9 +89,9 @@ export class FractalCanvas {
         return this.#image;
     }
 
-    /** Draws onto a canvas element, or an OffscreenCanvas. */
+    /** Draws onto a canvas element, or an OffscreenCanvas. An empty ring gives a transparent picture. */
     render(canvas) {
-        const pixels = this.refresh();
+        const pixels = this.#draw(true);
         this.#frame ??= new ImageData(pixels, ...this.#size);
         canvas.getContext('2d').putImageData(this.#frame, 0, 0);
     }
@@ -92,7 +99,7 @@ export class FractalCanvas {
     /** Draws into a texture of WebGPU, of format rgba8unorm and at least this size. */
     upload(device, texture) {
         const [width, height] = this.#size;
-        device.queue.writeTexture({ texture }, this.refresh(), { bytesPerRow: width * 4 }, [width, height]);
+        device.queue.writeTexture({ texture }, this.#draw(true), { bytesPerRow: width * 4 }, [width, height]);
     }
 
     free() {

@@ -174,6 +174,10 @@ export class Instance {
         if (status !== 0) throw this.failure(status);
     }
 
+    isStatus(status, name) {
+        return names[-status] === name;
+    }
+
     /** What a call that gave nothing, for want of memory or for its arguments, left as its message. */
     failure(status) {
         const message = this.text(this.exports.message());

@@ -339,6 +339,10 @@ class FractalScheduler:
             raise ValueError(f"depth: {depth}; it is at least 0, and has 32 bits")
         _engine.fractal_push(self._held, elements(relation, "relation", "float32"), coherence, tension, depth)
 
+    async def push_async(self, relation: typing.Any, coherence: float = 1.0, tension: float = 0.0, depth: int = 0) -> None:
+        """Awaitable form of push. A full buffer evicts its oldest patch, so this never suspends, and works in any event loop."""
+        self.push(relation, coherence, tension, depth)
+
     def push_file(self, path: typing.Union[str, "os.PathLike[str]"]) -> int:
         """Push all patches of a float32 .npy file, and return their number. Each row has coherence, tension, depth, then the relation."""
         return _engine.fractal_push_file(self._held, path)

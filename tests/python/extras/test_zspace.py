@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """The learning stack in hyperbolic space: geometry beside formulas, kinds of arrays, texts, tapes, solver, rankings, patches."""
+import asyncio
 import doctest
 import gc
 import importlib
@@ -162,3 +163,16 @@ def test_patches_stream_from_files(tmp_path):
     assert canvas.draw().shape == (2, 3, 4) and (canvas.draw()[..., 3] == 255).all()
     with pytest.raises(st.Error, match="missing.npy"):
         zspace.FractalScheduler(4, 2, 2).push_file(tmp_path / "missing.npy")
+
+
+def test_push_async_evicts_the_oldest_patch():
+    async def produce(ring):
+        for depth in range(5):
+            await ring.push_async([[float(depth)]], 0.9, 0.7, depth)
+
+    ring = zspace.FractalScheduler(2, 1, 1)
+    asyncio.run(produce(ring))
+    assert ring.counts() == (5, 0, 3, 2)
+    assert [ring.pop().depth for _ in range(2)] == [3, 4]
+    with pytest.raises(ValueError, match="depth"):
+        asyncio.run(ring.push_async([[0.0]], depth=-1))
