@@ -21,7 +21,7 @@
 /* The log is written at most once a second, and a busy lock is tried again as often. */
 static const int64_t pause_ns = 1000000000;
 
-/* Candidates that the model takes for so much slower than what runs are not tried. */
+/* Of the candidates that are predicted to be this much slower than the runner, only one per selection kernel family is tried. */
 static const double hopeless = 2;
 
 /* The first trial of a transform makes two of them, and compares what they give: so many times what one run takes. */
@@ -130,10 +130,11 @@ static int is_known(const teacher *self, const st_contest *contest, const st_cha
     return is_fft && made->predicted_ns == st_predict(device_at(self, contest->position), &plan->caps, &plan->request, &contest->runner);
 }
 
-static void add(const teacher *self, st_contest *contest, const st_bucket *bucket, const st_choice *choice, int32_t withdraws) {
+static void add(const teacher *self, st_contest *contest, const st_bucket *bucket, const st_choice *choice, int32_t withdraws,
+                int32_t role) {
     const st_registered *device = device_at(self, contest->position);
     const st_plan *plan = &contest->plan;
-    st_challenger made = {.choice = *choice, .withdraws = withdraws};
+    st_challenger made = {.choice = *choice, .withdraws = withdraws, .role = role};
     const uint32_t fixed = fixed_fields(self, contest, withdraws);
     for (int32_t field = 0; field < ST_FIELDS; field++)
         if (fixed >> field & 1) st_choice_set(&made.choice, field, st_choice_get(&plan->choice, field));
@@ -147,6 +148,7 @@ static void add(const teacher *self, st_contest *contest, const st_bucket *bucke
     if (arm != NULL) {
         const st_evidence_rules any = {.least_pairs = INT64_MAX, .challengers = 1};
         made.evidence = arm->evidence;
+        made.is_counted = arm->evidence.pairs > 0;
         /* By these kernels its answers were right, and of a transform no caller gets them: a short program saves the time. */
         made.is_checked = contest->kind == ST_FFT;
         if (st_evidence_judge(&arm->evidence, &any) == ST_EVIDENCE_DROP) return;
@@ -161,36 +163,61 @@ static void add_proposals(const teacher *self, st_contest *contest, const st_buc
         for (int32_t j = 0; j < self->decision.proposal_count; j++)
             if (!(taken >> j & 1) && (best < 0 || self->decision.proposals[j].score > self->decision.proposals[best].score)) best = j;
         taken |= 1u << best;
-        add(self, contest, bucket, &self->decision.proposals[best].choice, 0);
+        add(self, contest, bucket, &self->decision.proposals[best].choice, 0, ST_CHALLENGER_FAMILY);
     }
 }
 
 static void add_hearsay(const teacher *self, st_contest *contest, const st_bucket *bucket) {
     st_choice choices[ST_HEARSAY];
     const int32_t count = st_peer_recommendations_for(self->learner, contest, choices);
-    for (int32_t i = 0; i < count; i++) add(self, contest, bucket, &choices[i], 0);
+    for (int32_t i = 0; i < count; i++) add(self, contest, bucket, &choices[i], 0, ST_CHALLENGER_FAMILY);
 }
 
-/* The backend's candidates by predicted time, as far as they have a chance. */
-static void add_candidates(teacher *self, st_contest *contest, const st_bucket *bucket) {
+/* Whether the runner or a challenger uses the same kernel as a Choice. */
+static int has_family(const teacher *self, const st_contest *contest, const st_choice *choice) {
+    const st_backend *backend = &device_at(self, contest->position)->backend;
+    const st_plan *plan = &contest->plan;
+    char name[64], other[64];
+    backend->describe(backend->self, &plan->request, choice, &plan->caps, name);
+    for (int32_t i = -1; i < contest->count; i++) {
+        backend->describe(backend->self, &plan->request, i < 0 ? &contest->runner : &contest->challengers[i].choice, &plan->caps, other);
+        if (strncmp(name, other, sizeof name) == 0) return 1;
+    }
+    return 0;
+}
+
+/* Lists the backend's candidates in order of predicted time, and returns their number. */
+static int32_t sort_candidates(teacher *self, const st_contest *contest, double ns[ST_BACKEND_CANDIDATES]) {
     const st_registered *device = device_at(self, contest->position);
     const st_plan *plan = &contest->plan;
-    const double runner_ns = st_predict(device, &plan->caps, &plan->request, &contest->runner);
     int32_t count = device->backend.candidates(device->backend.self, &plan->request, &plan->caps, self->candidates, ST_BACKEND_CANDIDATES);
     if (count > ST_BACKEND_CANDIDATES) count = ST_BACKEND_CANDIDATES;
-    while (contest->count < ST_CHALLENGERS && count > 0) {
-        int32_t best = -1;
-        double least = runner_ns > 0 ? hopeless * runner_ns : 1e300;
-        for (int32_t i = 0; i < count; i++) {
-            const double ns = st_predict(device, &plan->caps, &plan->request, &self->candidates[i]);
-            if (ns > least) continue;
-            least = ns;
-            best = i;
+    for (int32_t i = 0; i < count; i++) {
+        const st_choice choice = self->candidates[i];
+        const double predicted = st_predict(device, &plan->caps, &plan->request, &choice);
+        int32_t at = i;
+        for (; at > 0 && ns[at - 1] > predicted; at--) {
+            ns[at] = ns[at - 1];
+            self->candidates[at] = self->candidates[at - 1];
         }
-        if (best < 0) return;
-        add(self, contest, bucket, &self->candidates[best], 0);
-        self->candidates[best] = self->candidates[--count];
+        ns[at] = predicted;
+        self->candidates[at] = choice;
     }
+    return count;
+}
+
+/* Adds one candidate of each kernel family, and then the variations. The cost model does not know the data, so no family is ruled out. */
+static void add_candidates(teacher *self, st_contest *contest, const st_bucket *bucket) {
+    const st_plan *plan = &contest->plan;
+    const double runner_ns = st_predict(device_at(self, contest->position), &plan->caps, &plan->request, &contest->runner);
+    double ns[ST_BACKEND_CANDIDATES];
+    const int32_t count = sort_candidates(self, contest, ns);
+    int32_t likely = 0;
+    while (likely < count && (runner_ns <= 0 || ns[likely] <= hopeless * runner_ns)) likely++;
+    for (int32_t i = 0; i < (contest->kind == ST_FFT ? likely : count); i++)
+        if (!has_family(self, contest, &self->candidates[i]))
+            add(self, contest, bucket, &self->candidates[i], 0, i < likely ? ST_CHALLENGER_FAMILY : ST_CHALLENGER_LONG_SHOT);
+    for (int32_t i = 0; i < likely; i++) add(self, contest, bucket, &self->candidates[i], 0, ST_CHALLENGER_VARIATION);
 }
 
 /*
@@ -209,9 +236,9 @@ static void find_challengers(teacher *self, st_contest *contest) {
     sources.wishes = &self->learner->wishes; /* as the contest's plan was made */
     if (st_decide(device, &contest->plan.caps, &contest->plan.request, &sources, NULL, &plan, &self->decision) != ST_OK) return;
     if (!is_same(&contest->runner, &contest->plan.choice))
-        add(self, contest, &bucket, &contest->plan.choice, 1);
+        add(self, contest, &bucket, &contest->plan.choice, 1, ST_CHALLENGER_FAMILY);
     else if (!is_same(&plan.choice, &contest->plan.choice))
-        add(self, contest, &bucket, &plan.choice, 1);
+        add(self, contest, &bucket, &plan.choice, 1, ST_CHALLENGER_FAMILY);
     add_proposals(self, contest, &bucket);
     add_hearsay(self, contest, &bucket);
     add_candidates(self, contest, &bucket);
@@ -301,7 +328,7 @@ static int work(teacher *self) {
         memcpy(contest->challengers, copy.challengers, sizeof copy.challengers);
         contest->count = copy.count;
         contest->tried = copy.tried;
-        contest->at = -1;
+        contest->at = 0;
         contest->state = ST_CONTEST_ON;
         st_contest_go_on(learner, contest);
     }

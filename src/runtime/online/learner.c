@@ -13,6 +13,7 @@
 #include "base/fork_detection.h"
 #include "base/memory.h"
 #include "online/learner_state.h"
+#include "online/trial_order.h"
 #include "rank/request.h"
 #include "tuner/random_bits.h"
 
@@ -85,13 +86,21 @@ static void ask_thread(st_learner *learner, st_contest *contest) {
     pthread_cond_signal(&learner->wake);
 }
 
-void st_contest_go_on(st_learner *learner, st_contest *contest) {
-    if (++contest->at < contest->count) {
-        contest->tried += contest->challengers[contest->at].evidence.pairs == 0; /* else the log has counted it */
-        return;
-    }
+static void rest(const st_learner *learner, st_contest *contest) {
     contest->state = ST_CONTEST_RESTING;
     contest->resume_ns = st_clock_ns() + learner->setup.rules.limits.cooldown * 1000000000;
+}
+
+void st_contest_go_on(st_learner *learner, st_contest *contest) {
+    const int32_t next = st_next_challenger(contest, learner->setup.rules.least_gain);
+    if (next < 0) {
+        rest(learner, contest);
+        return;
+    }
+    st_challenger *challenger = &contest->challengers[next];
+    contest->at = next;
+    contest->tried += !challenger->is_counted;
+    challenger->is_counted = 1;
 }
 
 /* ---- before a call ---------------------------------------------------------------------------------------------------- */
@@ -142,7 +151,7 @@ static int is_second(st_learner *learner, const st_plan *plan, const st_contest 
     if (pair->contest != (uint32_t)(contest - learner->contests) || !is_same_request(&pair->request, &plan->request)) return 0;
     take_part(learner, turn, role_of_pair(contest), contest);
     turn->number = pair->number;
-    run_by(turn, contest, pair->challenger_first ? &contest->runner : &contest->challengers[contest->at].choice);
+    run_by(turn, contest, pair->challenger_first ? &contest->runner : &pair->challenger);
     return 1;
 }
 
@@ -242,8 +251,7 @@ static void adopt(st_learner *learner, st_contest *contest) {
     contest->won = winner->evidence;
     contest->writes = winner->withdraws ? ST_WRITE_WITHDRAWAL : ST_WRITE_RULE;
     atomic_fetch_add(&learner->replaced, is_replaced(contest) - was_replaced);
-    contest->at = contest->count; /* the others wait until the cooldown is over */
-    st_contest_go_on(learner, contest);
+    rest(learner, contest); /* the others wait until the cooldown is over */
     pthread_cond_signal(&learner->wake);
 }
 
@@ -254,8 +262,12 @@ static void judge(st_learner *learner, st_contest *contest, double runner_ns, do
     st_evidence_add(&challenger->evidence, runner_ns, challenger_ns);
     challenger->extra_ns = lost_by(contest, runner_ns, runner_ns * exp(-st_evidence_gain(&challenger->evidence)));
     const int verdict = st_evidence_judge(&challenger->evidence, &needed);
-    if (verdict == ST_EVIDENCE_ADOPT) adopt(learner, contest);
-    if (verdict == ST_EVIDENCE_DROP) st_contest_go_on(learner, contest);
+    challenger->best_gain = fmax(challenger->best_gain, log(runner_ns / challenger_ns));
+    challenger->is_out = verdict == ST_EVIDENCE_DROP;
+    if (verdict == ST_EVIDENCE_ADOPT)
+        adopt(learner, contest);
+    else
+        st_contest_go_on(learner, contest);
 }
 
 static void end_of_pair(st_learner *learner, const st_turn *turn, double ns) {
@@ -309,7 +321,9 @@ void st_learner_checked(st_learner *learner, const st_turn *turn, double runner_
     if (contest->state == ST_CONTEST_ON && is_same(&challenger->choice, &turn->challenger)) {
         challenger->is_checked = 1;
         challenger->extra_ns = lost_by(contest, runner_ns, challenger_ns);
-        if (outcome != ST_CHECK_SAME || challenger_ns > far_slower * runner_ns) st_contest_go_on(learner, contest);
+        challenger->is_out = outcome != ST_CHECK_SAME || challenger_ns > far_slower * runner_ns;
+        if (runner_ns > 0 && challenger_ns > 0) challenger->best_gain = log(runner_ns / challenger_ns);
+        st_contest_go_on(learner, contest);
     }
     pthread_mutex_unlock(&learner->mutex);
 }

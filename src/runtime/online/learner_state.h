@@ -9,11 +9,21 @@
 #include "online/learner.h"
 #include "online/observation.h"
 
-enum { ST_CONTESTS = 128, ST_CHALLENGERS = 12, ST_PAIRS_KEPT = 64 };
+enum { ST_CONTESTS = 128, ST_CHALLENGERS = 16, ST_PAIRS_KEPT = 64 };
+
+/*
+ * Why a challenger is tried. FAMILY: the planner or another machine proposes it, or it is the first of its kernel family. LONG_SHOT: it is
+ * the first of a family that is predicted to be slow. VARIATION: its family is already represented.
+ */
+enum { ST_CHALLENGER_FAMILY = 0, ST_CHALLENGER_LONG_SHOT, ST_CHALLENGER_VARIATION };
 
 typedef struct st_challenger {
     st_choice choice;
     double predicted_ns; /* from the cost model; 0: unknown */
+    int32_t role;        /* ST_CHALLENGER_* */
+    int32_t is_counted;  /* in the contest's `tried` */
+    int32_t is_out;      /* it has lost, or failed its check */
+    double best_gain;    /* the largest ln(runner's time / its time) in its check and pairs */
     int32_t is_checked;  /* its results were verified */
     int32_t withdraws;   /* it is the plan without the learned rule; a win removes the rule */
     double extra_ns;     /* expected extra time per run, relative to the runner */
@@ -36,7 +46,7 @@ typedef struct st_contest {
     double runner_ns;                               /* of its last run */
     int64_t resume_ns;                              /* by st_clock_ns */
     int64_t tried;                                  /* challengers so far */
-    int32_t at, count;
+    int32_t at, count;                              /* the challenger on trial, and how many there are */
     st_challenger challengers[ST_CHALLENGERS];
     int32_t writes;  /* ST_WRITE_* */
     st_evidence won; /* of the runner, when it was adopted */
@@ -82,7 +92,7 @@ struct st_learner {
 /* The learner's thread. */
 void st_learner_main(void *learner);
 
-/* Moves a contest to its next challenger, or lets it rest. */
+/* Puts the most promising challenger on trial, or lets the contest rest if none is left. */
 void st_contest_go_on(st_learner *learner, st_contest *contest);
 
 #endif

@@ -11,6 +11,10 @@ static const double clip = 1.4;
 static const double surely_slower = 20;
 enum { PATIENCE = 50 };
 
+/* It goes sooner if it has lost every pair, and by much in total: for example 3 pairs by a factor of 1.4, or 5 by 1.22. */
+static const double clear_loss = -1;
+enum { CLEAR_LOSS_PAIRS = 3 };
+
 /* A challenger stays where the chance that it is no faster is below 1 in 100, over all that were tried. */
 static const double surely_faster = 100;
 
@@ -52,5 +56,6 @@ int st_evidence_judge(const st_evidence *evidence, const st_evidence_rules *rule
         st_evidence_gain(evidence) >= rules->least_gain)
         return ST_EVIDENCE_ADOPT;
     if (pairs >= PATIENCE && bet < 1) return ST_EVIDENCE_DROP;
+    if (pairs >= CLEAR_LOSS_PAIRS && wins == 0 && evidence->gains <= clear_loss) return ST_EVIDENCE_DROP;
     return st_evidence_has_lost(evidence) ? ST_EVIDENCE_DROP : ST_EVIDENCE_OPEN;
 }

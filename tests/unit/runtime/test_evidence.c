@@ -128,16 +128,18 @@ static void test_faster_plans_are_adopted(void **state) {
     }
 }
 
+static int pairs_until_dropped(double challenger_ns) {
+    st_evidence evidence = {0};
+    while (st_evidence_judge(&evidence, &usual) == ST_EVIDENCE_OPEN) st_evidence_add(&evidence, 100, challenger_ns);
+    assert_int_equal(st_evidence_judge(&evidence, &usual), ST_EVIDENCE_DROP);
+    return (int)evidence.pairs;
+}
+
 static void test_slower_plans_are_dropped(void **state) {
     (void)state;
-    st_evidence evidence = {0};
-    int pairs = 0;
-    while (st_evidence_judge(&evidence, &usual) == ST_EVIDENCE_OPEN) {
-        st_evidence_add(&evidence, 100, 130);
-        pairs++;
-    }
-    assert_int_equal(st_evidence_judge(&evidence, &usual), ST_EVIDENCE_DROP);
-    assert_int_equal(pairs, 7); /* (2^8 - 1) / 8 > 20 */
+    assert_int_equal(pairs_until_dropped(110), 7); /* (2^8 - 1) / 8 > 20 */
+    assert_int_equal(pairs_until_dropped(130), 4); /* 1.3^4 > e */
+    assert_int_equal(pairs_until_dropped(1000), 3);
 }
 
 static void test_what_does_not_count(void **state) {

@@ -21,7 +21,9 @@
 #include "online/learner_state.h"
 #include "online/observation.h"
 #include "spiraltorch/learn.h"
+#include "spiraltorch/plan.h"
 #include "temporary_file.h"
+#include "tuner/random_bits.h"
 
 static char folder[256];
 
@@ -131,6 +133,68 @@ static void what_wins_is_run(void **state) {
     here.calls = here.fast_ones = 0;
     for (int i = 0; i < 1000; i++) call(context->learner, &here);
     assert_int_equal(here.fast_ones, 1000);
+}
+
+/* A machine on which time depends on the kernel family: the plan's takes 100 us, `fast` two thirds of that, and the others 150 us. */
+typedef struct families {
+    st_context *context;
+    const st_plan *plan;
+    char fast[64];
+    uint64_t random;
+} families;
+
+static st_plan plan_with(const families *here, const st_choice *choice) {
+    st_plan plan;
+    assert_int_equal(st_plan_with_choice(here->context, &here->plan->request, "cpu", choice, &plan), ST_OK);
+    return plan;
+}
+
+/* With 10% of noise, and 1 call in 50 interrupted. */
+static double noisy_time_of(families *here, const st_choice *choice) {
+    const st_plan plan = plan_with(here, choice);
+    const double ns = strcmp(plan.kernel, here->plan->kernel) == 0 ? 1e5 : strcmp(plan.kernel, here->fast) == 0 ? 1e5 / 1.5 : 1.5e5;
+    const uint64_t bits = st_random_bits(&here->random);
+    return ns * (1 + 1e-4 * (double)(bits % 1000)) * ((bits >> 32) % 50 == 0 ? 2 : 1);
+}
+
+/* Returns the number of calls until the fast family is adopted. Each of the other families is the fast one in some run. */
+static int64_t calls_until_adoption(st_context *context, int32_t run) {
+    const st_plan plan = plan_of(context, 4096);
+    st_plan_family listed[16];
+    families here = {.context = context, .plan = &plan, .random = (uint64_t)run};
+    machine opening = {.plan = &plan, .slow_ns = 1e5};
+    st_learner *learner = context->learner;
+    int32_t count = 0, others = 0;
+    assert_int_equal(st_plan_families(context, &plan.request, NULL, listed, 16, &count), ST_OK);
+    for (int32_t i = 0; i < count; i++)
+        if (strcmp(listed[i].kernel, plan.kernel) != 0) listed[others++] = listed[i];
+    if (others < 2) return INT64_MAX;
+    memcpy(here.fast, listed[run % others].kernel, sizeof here.fast);
+    while (opening.calls < 40) call(learner, &opening); /* the first calls open the contest; the thread's delay is not counted */
+    wait_for_thread(learner);
+    const st_contest *contest = open_contest(learner, &opening);
+    int64_t calls = opening.calls, taking_part = opening.taking_part;
+    for (; calls < 20000 && contest->state == ST_CONTEST_ON; calls++) {
+        st_turn turn;
+        st_learner_begin(learner, &plan, 0, &turn);
+        const double ns = noisy_time_of(&here, turn.has_choice ? &turn.choice : &plan.choice);
+        taking_part += turn.role != ST_TURN_PLAIN;
+        st_learner_end(learner, &turn, ns);
+        if (turn.role == ST_TURN_CHECK) st_learner_checked(learner, &turn, ns, noisy_time_of(&here, &turn.challenger), ST_CHECK_SAME);
+    }
+    assert_true(taking_part * 10 <= calls);
+    assert_true(learner->lost_ns <= (double)learner->all_ns / 50 + 3e5);
+    return strcmp(plan_with(&here, &contest->runner).kernel, here.fast) == 0 ? calls : INT64_MAX;
+}
+
+static void a_faster_family_is_found_within_1000_calls(void **state) {
+    int in_time = 0;
+    for (int32_t run = 0; run < 20; run++) {
+        assert_int_equal(set_up(state), 0);
+        in_time += calls_until_adoption(*state, run) <= 1000;
+        tear_down(state);
+    }
+    assert_in_range(in_time, 19, 20);
 }
 
 static void plans_that_are_as_good_stay(void **state) {
@@ -277,6 +341,7 @@ static void history_has_the_rule_that_was_withdrawn(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_wins_is_run, set_up, tear_down),
+        cmocka_unit_test(a_faster_family_is_found_within_1000_calls),
         cmocka_unit_test_setup_teardown(plans_that_are_as_good_stay, set_up, tear_down),
         cmocka_unit_test_setup_teardown(requests_in_turns, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failed_call_ends_its_pair, set_up, tear_down),

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* trial_order.c - ranks challengers by what is known about them. */
+#include "online/trial_order.h"
+
+/* Gains, as ln(runner's time / challenger's time): 1.22 times as fast, and 1.5 times as slow. */
+static const double clear_lead = 0.2, clear_lag = -0.4;
+
+/* Pairs before a challenger that is not ahead has to wait. One pair is not enough, because an interrupted call can lose it. */
+enum { SAMPLE_PAIRS = 3 };
+
+/* In order of priority. */
+enum stage { LEADING, NEW_FAMILY, SECOND_CHANCE, NEW_LONG_SHOT, AHEAD, UNSAMPLED, UNDECIDED };
+
+static enum stage stage_of(const st_challenger *challenger, double least_gain) {
+    const st_evidence *evidence = &challenger->evidence;
+    const double gain = 2 * evidence->wins > evidence->pairs ? st_evidence_gain(evidence) : 0;
+    const int is_new = evidence->pairs == 0 && (!challenger->is_checked || challenger->best_gain > clear_lag);
+    const int is_sampled = evidence->pairs >= SAMPLE_PAIRS;
+    if (gain >= clear_lead && gain >= least_gain) return LEADING;
+    if (challenger->role == ST_CHALLENGER_FAMILY && is_new) return NEW_FAMILY;
+    if (challenger->role != ST_CHALLENGER_VARIATION && !is_sampled && challenger->best_gain > 0) return SECOND_CHANCE;
+    if (challenger->role == ST_CHALLENGER_LONG_SHOT && is_new) return NEW_LONG_SHOT;
+    if (gain > 0 && gain >= least_gain) return AHEAD;
+    return is_sampled ? UNDECIDED : UNSAMPLED;
+}
+
+/* Within a stage, the larger value goes first. Ties keep the order of the list. */
+static double promise_of(const st_challenger *challenger, enum stage stage) {
+    return stage == LEADING || stage == AHEAD ? st_evidence_gain(&challenger->evidence)
+           : stage == SECOND_CHANCE           ? challenger->best_gain
+                                              : 0;
+}
+
+int32_t st_next_challenger(const st_contest *contest, double least_gain) {
+    int32_t best = -1;
+    enum stage best_stage = UNDECIDED;
+    for (int32_t i = 0; i < contest->count; i++) {
+        const st_challenger *challenger = &contest->challengers[i];
+        if (challenger->is_out) continue;
+        const enum stage stage = stage_of(challenger, least_gain);
+        if (best < 0 || stage < best_stage ||
+            (stage == best_stage && promise_of(challenger, stage) > promise_of(&contest->challengers[best], stage))) {
+            best = i;
+            best_stage = stage;
+        }
+    }
+    return best;
+}

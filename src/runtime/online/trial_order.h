@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * trial_order.h - decides which challenger gets the next trial.
+ *
+ * Large gains come from switching to another kernel family, and a few pairs reveal them. Variations of one kernel differ little, and take
+ * dozens of pairs to tell apart. So every family is sampled before any variation, and trials concentrate on a challenger as soon as it
+ * leads clearly. The sequential test stays valid under any such order, because each challenger's e-value uses only its own pairs.
+ */
+#ifndef ST_ONLINE_TRIAL_ORDER_H
+#define ST_ONLINE_TRIAL_ORDER_H
+
+#include "online/learner_state.h"
+
+/* Returns the index of the challenger to try next, or -1 if all are out. least_gain is the smallest gain worth adopting. */
+int32_t st_next_challenger(const st_contest *contest, double least_gain);
+
+#endif
