@@ -119,6 +119,13 @@ ST_API st_status st_text_next(st_text_reader *reader, st_text_block *block);
 /* Closes at any point. NULL is allowed. */
 ST_API void st_text_close(st_text_reader *reader);
 
+/*
+ * Reads the beginning of a text file, up to `capacity` bytes; "-" is standard input. UTF-16 is converted to UTF-8, including its byte
+ * order mark. No NUL is appended. *length is the number of bytes written; if it equals capacity, the file may be longer.
+ * Errors: ST_E_ARGUMENT, ST_E_IO, ST_E_FORMAT (UTF-16 that ends within a character), ST_E_MEMORY. Thread-safe.
+ */
+ST_API st_status st_file_read_text(const st_host *host, const char *path, char *text, uint64_t capacity, uint64_t *length);
+
 /* ---- writing ------------------------------------------------------------------------------------------------------- */
 
 /*

@@ -190,7 +190,7 @@ def test_fmt_of_the_first_program_means_the_same():
 def test_files_that_cannot_be_had(tmp_path):
     for part in (["check"], ["eval", *shape()], ["fmt"], ["fmt", "-i"]):
         assert "none.kdsl: cannot open" in run("kdsl", *part, tmp_path / "none.kdsl", check=1).err
-        assert "cannot read" in run("kdsl", *part, tmp_path, check=1).err
+        assert "is a directory" in run("kdsl", *part, tmp_path, check=1).err
     if os.geteuid() != 0:
         folder = tmp_path / "closed"
         folder.mkdir()

@@ -173,3 +173,14 @@ int32_t st_npy_begins(const void *bytes, int64_t count) {
     st_decompressor_close(unpacker);
     return status == ST_OK && made == sizeof first && memcmp(first, st_npy_magic, sizeof first) == 0;
 }
+
+st_status st_source_read_text(const st_host *host, st_source *source, size_t most, void **text, size_t *size, size_t *count) {
+    unsigned char bytes[LOOK_BYTES];
+    size_t seen = 0;
+    *text = NULL;
+    *size = *count = 0;
+    st_status status = look(host, source, bytes, &seen);
+    const int utf16 = status == ST_OK ? utf16_kind(bytes, seen) : 0;
+    if (utf16 != 0) status = st_source_from_utf16(host, utf16 == 2, source);
+    return status == ST_OK ? st_source_read_up_to(host, source, most, text, size, count) : status;
+}

@@ -11,7 +11,7 @@
 #include "base/environment.h"
 #include "base/fail.h"
 #include "base/show_text.h"
-#include "io/source.h"
+#include "io/open_data.h"
 #include "io/system_error.h"
 
 #ifdef _WIN32
@@ -50,7 +50,7 @@ st_status st_state_read(const st_host *host, const char *file, size_t most, char
     if (status != ST_OK) return status;
     if (access(path, F_OK) != 0 && (errno == ENOENT || errno == ENOTDIR)) return ST_OK;
     if ((status = st_source_open_file(path, &source)) != ST_OK) return status;
-    status = st_source_read_up_to(host, &source, most, bytes, size, count);
+    status = st_source_read_text(host, &source, most, bytes, size, count);
     st_source_close(&source);
     return status;
 }

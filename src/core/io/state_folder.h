@@ -18,7 +18,8 @@ st_status st_state_path(const char *file, char path[ST_STATE_PATH_BYTES]);
 
 /*
  * The first `most` bytes of a file in the state folder, whose path is left in `path`: *count of the *size bytes at *bytes, which
- * st_release gets whatever the answer. *bytes stays NULL where there is no such file. ST_E_IO, ST_E_MEMORY, and as st_state_path.
+ * st_release gets whatever the answer. *bytes stays NULL where there is no such file. UTF-16 is converted to UTF-8.
+ * ST_E_IO, ST_E_FORMAT, ST_E_MEMORY, and as st_state_path.
  */
 st_status st_state_read(const st_host *host, const char *file, size_t most, char path[ST_STATE_PATH_BYTES], void **bytes,
                         size_t *size, size_t *count);

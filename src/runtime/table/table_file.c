@@ -9,7 +9,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "io/lock_file.h"
-#include "io/source.h"
+#include "io/open_data.h"
 #include "io/state_folder.h"
 #include "io/system_error.h"
 #include "spiraltorch/io.h"
@@ -36,7 +36,7 @@ st_status st_table_read_file_by(const st_host *host, const st_json_parser *parse
     st_status status = st_host_resolve(host, &resolved);
     if (status != ST_OK) return status;
     if ((status = st_source_open(path, &source)) != ST_OK) return status;
-    status = st_source_read_up_to(&resolved, &source, READ, &bytes, &size, &count);
+    status = st_source_read_text(&resolved, &source, READ, &bytes, &size, &count);
     if (status == ST_OK) status = st_table_parse(&resolved, parser, bytes, count, source.name, 0, table, problem);
     st_release(&resolved, bytes, size);
     st_source_close(&source);
