@@ -16,7 +16,7 @@ option(ST_BUILD_PYTHON "Build the Python package (needs Python's headers)" OFF)
 option(ST_BUILD_BENCH_PEERS "Build the benchmark's C++ peers (needs a C++ compiler)" OFF)
 option(ST_WARNINGS_AS_ERRORS "Make every warning an error" OFF)
 set(ST_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them; empty: none")
-set(ST_TABLE_HEADER "" CACHE FILEPATH "A header made by spiraltorch table, for st_choose to ask; empty: none")
+set(ST_TABLE_HEADER "" CACHE FILEPATH "A header made by spiraltorch table, for the planner and st_choose to consult; empty: none")
 option(ST_COVERAGE "Count the lines that tests reach" OFF)
 option(ST_EMULATE_AVX512 "For tests: run the AVX-512 kernels, slowly, on any CPU with AVX2 (needs GCC)" OFF)
 

@@ -13,6 +13,7 @@
 
 void st_tables_load(st_tables *tables, const st_host *host, const st_json_parser *parser) {
     const st_status status = st_table_load_installed(host, parser, &tables->table, NULL);
+    tables->has_built_in = 1;
     /* Without a state folder there can be no table in it. */
     if (status == ST_OK || status == ST_E_STATE) return;
     snprintf(tables->note, sizeof tables->note, "the installed table is not used: %.450s", st_last_message());
@@ -21,7 +22,9 @@ void st_tables_load(st_tables *tables, const st_host *host, const st_json_parser
 
 st_status st_tables_see(st_tables *tables, const st_registry *registry, int32_t position) {
     const st_device_identity identity = st_identity_of(&registry->items[position]);
-    return st_table_view_open(tables->table, &identity, &tables->views[position]);
+    const st_status status = st_table_view_open(tables->table, &identity, &tables->views[position]);
+    tables->views[position].has_built_in = tables->has_built_in;
+    return status;
 }
 
 void st_tables_close(st_tables *tables) {

@@ -9,6 +9,7 @@
 /* views[position] is for the device at that position of the registry, and finds nothing where no table is. */
 typedef struct st_tables {
     st_table *table; /* NULL: none is installed, or it cannot be read */
+    int32_t has_built_in; /* 0: the context uses no tables, or only the one from st_context_set_table */
     char note[512];  /* why the installed table is not used; "" where it is, or where none is installed */
     st_table_view views[ST_REGISTRY_MOST];
 } st_tables;

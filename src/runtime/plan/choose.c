@@ -1,30 +1,76 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* choose.c - a Choice from four numbers: by the table that was built in, else by the conservative chooser. */
+#include "plan/choose.h"
+
 #include <stddef.h>
+#include <string.h>
 
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "device/choice_fields.h"
 #include "device/gpu_model.h"
 #include "device/gpu_rules.h"
 #include "rank/request.h"
-#include "spiraltorch/table.h"
+#include "table/table.h"
 
 #ifdef ST_TABLE_HEADER
+#define st_table_find built_in_number /* table/table.h has another function of this name */
 #include ST_TABLE_HEADER
 
-static int built_in(int32_t kind, int64_t rows, int64_t cols, int64_t k, int32_t sg, st_choice *choice) {
+/* Gets the Choice of an entry by its number, and returns that number; 0 stands for no entry. */
+static int32_t take(int32_t number, st_choice *choice) {
     st_table_choice found;
-    const int32_t entry =
-        kind == ST_TOPK ? st_table_choose(rows, cols, k, sg, &found) : st_table_choose_midk(rows, cols, k, sg, &found);
-    if (entry == 0) return 0;
+    if (st_table_take(number, &found) == 0) return 0;
     *choice = (st_choice){found.mk,    found.mkd,  found.use_2ce, found.wg,        found.kl,    found.ch,      found.tile,
                           found.ctile, found.midk, found.bottomk, found.tile_cols, found.radix, found.segments};
-    return 1;
+    return number;
+}
+
+static int32_t built_in(int32_t kind, int64_t rows, int64_t cols, int64_t k, int32_t sg, st_choice *choice) {
+    return take(kind == ST_MIDK ? st_table_find_midk(rows, cols, k, sg) : built_in_number(rows, cols, k, sg), choice);
 }
 #else
-static int built_in(int32_t kind, int64_t rows, int64_t cols, int64_t k, int32_t sg, st_choice *choice) {
+static int32_t built_in(int32_t kind, int64_t rows, int64_t cols, int64_t k, int32_t sg, st_choice *choice) {
     (void)kind, (void)rows, (void)cols, (void)k, (void)sg, (void)choice;
     return 0;
+}
+#endif
+
+#ifdef st_table_entries
+static int applies(const st_table_key *key, const st_rank_request *request, const char *backend, const st_device_caps *caps) {
+    const int64_t k = st_request_width(request);
+    return request->cols >= key->cols_min && request->cols <= key->cols_max && k >= key->k_min && k <= key->k_max &&
+           key->sg == caps->subgroup && (key->kind == 0 || key->kind == request->kind) &&
+           (key->bits == 0 || key->bits == 8 * st_dtype_size(request->dtype)) && (key->threads == 0 || key->threads == request->threads) &&
+           (key->backend[0] == '\0' ? st_is_gpu(caps->backend) : strcmp(key->backend, backend) == 0);
+}
+
+/* The same order of preference as in an installed table. A linear search is fast enough, because plans are cached. */
+int st_built_in_find(const st_rank_request *resolved, const char *backend, const st_device_caps *caps, st_table_entry *entry) {
+    const int64_t rows = resolved->rows < 1 ? 1 : resolved->rows > ST_TABLE_MOST_ROWS ? ST_TABLE_MOST_ROWS : resolved->rows;
+    int32_t best = 0;
+    if (resolved->kind == ST_FFT && resolved->col_stride != 1) return 0; /* FFTs are measured on contiguous data */
+    for (int32_t number = 1; number <= st_table_entries; number++) {
+        const st_table_key *key = st_table_key_of(number), *held = st_table_key_of(best);
+        if (!applies(key, resolved, backend, caps)) continue;
+        const int nearer = best == 0 ? -1 : st_rows_nearer(rows, key->rows, held->rows);
+        if (nearer < 0 || (nearer == 0 && (key->dtype == resolved->dtype || held->dtype != resolved->dtype))) best = number;
+    }
+    const st_table_key *key = st_table_key_of(best);
+    *entry = (st_table_entry){.number = best, .decided = (uint32_t)key->decided, .gain = key->gain_millionths * 1e-6};
+    return take(best, &entry->choice) != 0;
+}
+#else
+/* Headers of 0.2.0 and earlier cover only 32-bit selections, name no backend, and write a field that an entry omits as 0. */
+int st_built_in_find(const st_rank_request *resolved, const char *backend, const st_device_caps *caps, st_table_entry *entry) {
+    st_choice choice;
+    (void)backend;
+    if (!st_is_gpu(caps->backend) || resolved->kind > ST_BOTTOMK || st_dtype_size(resolved->dtype) != 4) return 0;
+    const int32_t number = built_in(resolved->kind, resolved->rows, resolved->cols, resolved->k, caps->subgroup, &choice);
+    if (number == 0) return 0;
+    *entry = (st_table_entry){.number = number, .decided = 1u << ST_FIELD_MK, .choice = choice};
+    for (int32_t field = 0; field < ST_FIELDS; field++) entry->decided |= (uint32_t)(st_choice_get(&choice, field) != 0) << field;
+    return 1;
 }
 #endif
 

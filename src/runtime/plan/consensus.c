@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "device/choice_fields.h"
+#include "plan/choose.h"
 #include "plan/consensus_inputs.h"
 #include "plan/fallback.h"
 #include "plan/learned_rule_lookup.h"
@@ -38,7 +39,8 @@ static const char *place_of(const struct scene *scene, int32_t text) {
 }
 
 static void mark_entry(const struct scene *scene, const st_table_entry *entry, st_proposal *proposal) {
-    mark(proposal, scene->sources->table->table->name, entry->number, 1);
+    const int is_built_in = scene->is_built_in && entry == scene->found.measured;
+    mark(proposal, is_built_in ? "built-in table" : scene->sources->table->table->name, entry->number, 1);
 }
 
 /* A program's value as a field can hold it; normalisation brings it into the bounds, and reports that. */
@@ -453,6 +455,7 @@ st_status st_consensus(const st_registered *device, const st_device_caps *caps, 
                        const st_sources *sources, st_choice *choice, int32_t *source, st_decision *decision) {
     st_choice fallback;
     st_table_result found;
+    st_table_entry built_in;
     st_rule_text learned;
     const st_rule_text *texts[TEXTS] = {&learned};
     st_status status = st_hear_learned(device, caps, resolved, sources, &learned);
@@ -464,6 +467,9 @@ st_status st_consensus(const st_registered *device, const st_device_caps *caps, 
     const int has_better = found.measured != NULL || learned.program != NULL;
     const st_shared_wish shared = has_better ? (st_shared_wish){.weight = 0} : st_hear_others(device, caps, resolved, sources);
     if (shared.weight > 0) found.hint = NULL; /* it is of another device */
+    if (found.measured == NULL && shared.weight <= 0 && sources->table->has_built_in &&
+        st_built_in_find(resolved, device->info.backend, caps, &built_in))
+        found.measured = &built_in;
     for (int32_t i = 0; i < sources->rules->count; i++)
         if (sources->rules->texts[i].kinds >> resolved->kind & 1) texts[text_count++] = &sources->rules->texts[i];
     const int alone = text_count == 0 && found.measured == NULL && found.hint == NULL && shared.weight <= 0;
@@ -486,6 +492,7 @@ st_status st_consensus(const st_registered *device, const st_device_caps *caps, 
     scene->request = resolved;
     scene->sources = sources;
     scene->found = found;
+    scene->is_built_in = found.measured == &built_in;
     scene->shared = shared;
     scene->fallback = fallback;
     scene->fallback_ns = st_predict(device, caps, resolved, &fallback);

@@ -22,6 +22,7 @@ struct scene {
     char *rest;   /* free space after the programs' workspaces */
     size_t rest_bytes;
     st_table_result found;
+    int32_t is_built_in;      /* found.measured is from the table that was compiled into the library */
     st_shared_wish shared;    /* hint from other machines; none if its weight is 0 */
     st_choice fallback, base; /* the default Choice, before and after the hard rules */
     double fallback_ns, base_ns;

@@ -84,6 +84,7 @@ typedef struct st_table_view {
     st_device_identity identity;
     uint8_t *standings;
     int32_t measured, hints; /* sources that count as measured, and that do not */
+    int32_t has_built_in;    /* 1: the table that was compiled into the library fills its gaps */
 } st_table_view;
 
 /* Opens a view; table NULL gives one that finds nothing. The table must outlive it. ST_E_MEMORY. */

@@ -203,6 +203,31 @@ static void put_choose(st_text_page *page, const char *prefix, const char *suffi
                      prefix, suffix, prefix, prefix, prefix, suffix);
 }
 
+/* The lookup keys of all entries. The planner needs them, because PREFIX_choose cannot tell kinds, dtypes, threads or backends apart. */
+static void put_keys(const struct writer *writer, const char *prefix) {
+    st_text_page *page = writer->page;
+    st_text_page_put(page,
+                     "\n/* What each entry applies to, by its number; for builds of the library with ST_TABLE_HEADER. */\n"
+                     "#define %s_entries %d\n\ntypedef struct %s_key {\n    const char *backend;\n"
+                     "    int32_t kind, dtype, bits, sg, threads, decided, gain_millionths;\n"
+                     "    int64_t rows, cols_min, cols_max, k_min, k_max;\n} %s_key;\n",
+                     prefix, writer->table->count, prefix, prefix);
+    st_text_page_put(page,
+                     "\nstatic inline const %s_key *%s_key_of(int32_t entry) {\n    static const %s_key keys[] = {\n"
+                     "        {\"\", 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0},\n",
+                     prefix, prefix, prefix);
+    for (int32_t i = 0; i < writer->table->count; i++) {
+        const st_table_entry *entry = &writer->table->entries[i];
+        st_text_page_put(page, "        {\"");
+        for (const char *at = entry->backend; *at != '\0'; at++) /* untrusted text */
+            st_text_page_put(page, *at >= 'a' && *at <= 'z' ? "%c" : "\\%03o", (unsigned char)*at);
+        st_text_page_put(page, "\", %d, %d, %d, %d, %d, %u, %ld, %" PRId64 ", %" PRId64 ", %" PRId64 ", %" PRId64 ", %" PRId64 "},\n",
+                         entry->kind, entry->dtype, entry->bits, entry->sg, entry->threads, entry->decided, lround(entry->gain * 1e6),
+                         entry->rows, entry->cols_min, entry->cols_max, entry->k_min, entry->k_max);
+    }
+    st_text_page_put(page, "    };\n    return &keys[entry];\n}\n");
+}
+
 static st_status check_prefix(const char *prefix) {
     static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_", digits[] = "0123456789";
     const size_t length = strnlen(prefix, MOST_PREFIX + 1);
@@ -234,6 +259,7 @@ static st_status write_header(struct writer *writer, const char *prefix, const s
     put_find(writer, prefix, "_midk", ST_MIDK);
     put_choose(writer->page, prefix, "");
     put_choose(writer->page, prefix, "_midk");
+    put_keys(writer, prefix);
     st_text_page_put(writer->page, "\n#endif\n");
     if (goes_on(writer)) return ST_OK;
     return st_fail(ST_E_UNSUPPORTED, "%s: its entries overlap too much for a header; leave out those that others stand in for",

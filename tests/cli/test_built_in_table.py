@@ -1,0 +1,102 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""A table that is compiled into the library with ST_TABLE_HEADER takes part in plans."""
+import json
+import os
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+from cli_program import PROGRAM, SANITIZER, run
+
+ROOT = Path(__file__).resolve().parents[2]
+HEURISTICS_NONE = 2
+GPU = {"rows": 1024, "cols_min": 65536, "cols_max": 262143, "k_max": 4096, "sg": True, "mk": 1, "tile": 2048}
+CPU = [{"rows": 1024, "cols_min": 100, "cols_max": 999, "k_max": 99, "sg": sg, "backend": "cpu", "kind": "bottomk", "dtype": "f64",
+        "threads": threads, "mk": mk, "n": 9, "gain": 0.25} for sg in (True, False) for threads, mk in ((1, 3), (2, 0))]
+EXPLAIN = r"""
+#include <spiraltorch/spiraltorch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+int main(int argc, char **argv) { /* cpu|gpu KIND DTYPE COLS K THREADS HEURISTICS */
+    static char text[16384];
+    const st_context_options options = {.struct_size = sizeof options, .threads = atoi(argv[6]), .heuristics = atoi(argv[7])};
+    const st_device_caps caps = st_caps_wgpu(32, 1, 256);
+    const int is_gpu = argc == 8 && strcmp(argv[1], "gpu") == 0;
+    st_context *context;
+    st_rank_request request;
+    uint64_t length;
+    st_rank_request_init(&request, strcmp(argv[2], "topk") == 0 ? ST_TOPK : ST_BOTTOMK, 1024, atoi(argv[4]), atoi(argv[5]));
+    request.dtype = st_dtype_from_name(argv[3]);
+    if (st_context_create(&options, &context) != ST_OK) return 1;
+    if (st_plan_explain(context, &request, is_gpu ? NULL : "cpu", is_gpu ? &caps : NULL, 1, text, sizeof text, &length) != ST_OK) return 1;
+    st_context_destroy(context);
+    return puts(text) < 0;
+}
+"""
+pytestmark = pytest.mark.skipif(SANITIZER is not None or "jansson: no" in run("version", check=0).out,
+                                reason="needs Jansson, and a library that links without a sanitizer")
+
+
+def build(folder, old=False):
+    """Link a program with choose.c compiled as ST_TABLE_HEADER has it compiled. Return a function that explains a plan."""
+    (folder / "table.json").write_text(json.dumps([GPU] if old else [{**GPU, "dtype": "f32"}, *CPU]))
+    header = folder / "built_in.h"
+    run("table", folder / "table.json", "--header", header, check=0)
+    if old:  # earlier releases wrote no keys
+        header.write_text(re.sub(r"/\* What each entry applies to.*(?=#endif)", "", header.read_text(), flags=re.S))
+        assert "st_table_entries" not in header.read_text()
+    (folder / "explain.c").write_text(EXPLAIN)
+    groups = [f"-I{ROOT}/src/{group}" for group in ("core", "backends", "runtime")]
+    libraries = ["-ljansson", *["-lhiredis"] * ("hiredis: no" not in run("version", check=0).out), "-lm", "-ldl", "-pthread"]
+    subprocess.run(["gcc", "-std=gnu17", "-Wall", "-Wextra", "-Werror", f'-DST_TABLE_HEADER="{header}"', f"-I{ROOT}/include", *groups,
+                    folder / "explain.c", ROOT / "src/runtime/plan/choose.c", Path(PROGRAM).parent / "libspiraltorch.a", *libraries,
+                    "-o", folder / "explain"], check=True, timeout=120)
+
+    def explain(*request, threads=1, heuristics=0, **variables):
+        done = subprocess.run([folder / "explain", *map(str, (*request, threads, heuristics))], capture_output=True, check=True, timeout=60,
+                              env={**os.environ, "SPIRALTORCH_HOME": str(folder / "none"), **variables})
+        plan = json.loads(done.stdout)
+        return plan, next((source for source in plan["sources"] if source["name"] == "table"), None)
+
+    return explain
+
+
+@pytest.fixture(scope="module")
+def explain(tmp_path_factory):
+    return build(tmp_path_factory.mktemp("built_in"))
+
+
+def check_gpu_entry(explain):
+    plan, table = explain("gpu", "topk", "f32", 65536, 1024)
+    assert (plan["source"], plan["choice"]["mk"], plan["choice"]["tile"]) == ("table", 1, 2048)
+    assert table["rules"] == ["built-in table entry 1"]
+    assert explain("gpu", "topk", "f32", 65535, 1024)[1] is None
+    assert explain("cpu", "topk", "f32", 65536, 1024)[1] is None
+
+
+def test_an_entry_without_a_backend_is_for_gpus(explain):
+    check_gpu_entry(explain)
+
+
+def test_a_header_of_an_earlier_release_is_for_gpus(tmp_path):
+    check_gpu_entry(build(tmp_path, old=True))
+
+
+def test_an_entry_that_names_its_backend(explain):
+    for threads, mk in ((1, 3), (2, 0)):
+        plan, table = explain("cpu", "bottomk", "i64", 500, 10, threads=threads)
+        assert (plan["source"], plan["choice"]["mk"]) == ("table", mk)
+        assert mk != 3 or table["score"] == pytest.approx(0.25 + 0.1)  # its gain and the table weight
+    for other in (("cpu", "topk", "f64"), ("cpu", "bottomk", "f32"), ("gpu", "bottomk", "f64")):
+        assert explain(*other, 500, 10)[1] is None
+
+
+def test_rules_and_an_installed_table_come_first(explain, tmp_path):
+    request = ("gpu", "topk", "f32", 65536, 1024)
+    assert explain(*request, SPIRAL_HEUR_K="tile: 512")[0]["choice"]["tile"] == 512
+    assert explain(*request, heuristics=HEURISTICS_NONE)[1] is None
+    (tmp_path / "tuner.json").write_text(json.dumps([{**GPU, "cols_max": 70000, "tile": 1024, "trusted": True}]))
+    assert explain(*request, SPIRALTORCH_HOME=str(tmp_path))[1]["rules"][0].endswith("tuner.json entry 1")
+    assert explain("gpu", "topk", "f32", 70001, 1024, SPIRALTORCH_HOME=str(tmp_path))[1]["rules"] == ["built-in table entry 1"]
