@@ -13,9 +13,9 @@
 
 /* ---- data shapes (bench_data.c) ---------------------------------------------------------------------------------- */
 
-enum { ST_BENCH_SHAPES = 7 };
+enum { ST_BENCH_SHAPES = 7, ST_BENCH_FILE = -1 };
 
-/* "normal", "asc", "desc", "equal", "few", "neginf", "narrow"; NULL for any other number. */
+/* "normal", "asc", "desc", "equal", "few", "neginf", "narrow"; "file" for ST_BENCH_FILE; NULL for any other number. */
 const char *st_bench_data_name(int32_t data);
 
 /* Fills rows x cols contiguous elements; the same arguments always give the same bits. */
@@ -104,6 +104,7 @@ typedef struct st_bench_lab {
     st_context *context;
     st_context *ruled; /* plans by the file of --rules; NULL: there is none */
     const char *device;
+    const void *file; /* the elements of FILE, for cases whose data is ST_BENCH_FILE */
     st_bench_crew *crew;
     uint64_t random; /* state of the order of contenders */
     int64_t reps;
@@ -188,7 +189,7 @@ typedef struct st_bench_input {
 } st_bench_input;
 
 /* Makes the data of a case. Returns 0, or 1 (an error, already printed). */
-int st_bench_prepare(st_bench_input *input, const st_bench_case *point);
+int st_bench_prepare(const st_bench_lab *lab, st_bench_input *input, const st_bench_case *point);
 void st_bench_release(st_bench_input *input);
 
 /* ---- the two forms: a matrix (bench_matrix.c) and regret (bench_regret.c) ---------------------------------------- */

@@ -8,6 +8,7 @@
 #include "bench/bench_fft.h"
 #include "bench/bench_worker.h"
 #include "commands.h"
+#include "io/array_file.h"
 #include "support/program_text.h"
 
 static const char about[] =
@@ -16,7 +17,8 @@ static const char about[] =
     "case take turns, in a fresh random order in each repetition; each number is a median over the\n"
     "repetitions. Before the first sample the library's own output is checked against the data, and\n"
     "every other one against the library's: a wrong one is an error. A worker's peer that is wrong is\n"
-    "left out, the others are measured, and the exit status is 1.\n";
+    "left out, the others are measured, and the exit status is 1. With a .npy FILE, it times that array\n"
+    "instead of generated data.\n";
 
 static const char notes[] =
     "read_ns is the read limit: one pass that only reads the same bytes with as many threads (fewer where\n"
@@ -48,6 +50,7 @@ static const char notes[] =
 
 static const char examples[] =
     "  spiraltorch bench --shapes 8x65536,1x1048576 -k 8,64\n"
+    "  spiraltorch bench data.npy -k 8\n"
     "  spiraltorch bench --shapes 1x1048576 -k 64 --kinds topk,midk --dtypes f32,bf16 --data normal,few --against qsort --json\n"
     "  spiraltorch bench --shapes 8x65536 -k 64 --threads 1 --against numpy,torch --worker 'python3 bench/peers/worker.py'\n"
     "  spiraltorch bench --shapes 8x65536 -k 64 --rules rules.kdsl\n"
@@ -60,6 +63,7 @@ static const char *const sources[] = {"fallback", "table", "rules", NULL};
 
 typedef struct settings {
     st_bench_lists lists;
+    st_array_file file;
     const char *against, *device, *worker, *rules;
     int64_t reps, give_up, patience, seed;
     int32_t regret, with, json;
@@ -72,6 +76,7 @@ static int read_settings(int argc, char **argv, settings *chosen) {
          .about = "rows x columns of the data, such as 8x65536,1x1048576"},
         {.name = "k", .letter = 'k', .kind = ST_OPTION_TEXT, .value = "K,...", .target = &chosen->lists.k,
          .about = "elements kept of each row"},
+        st_array_file_axis_option(&chosen->file),
         {.name = "kinds", .kind = ST_OPTION_TEXT, .value = "KIND,...", .target = &chosen->lists.kinds,
          .about = "topk, midk, bottomk (topk; all with --regret); or fft alone: transforms\nof rows x columns complex numbers, beside FFTW where it is found"},
         {.name = "dtypes", .kind = ST_OPTION_TEXT, .value = "DTYPE,...", .target = &chosen->lists.dtypes,
@@ -106,10 +111,10 @@ static int read_settings(int argc, char **argv, settings *chosen) {
          .given = &chosen->seed_given, .about = "which points are drawn (1)"},
         {.name = "json", .kind = ST_OPTION_FLAG, .target = &chosen->json, .about = "print one JSON value"},
     };
-    const st_command command = {.name = "bench", .usage = "--shapes RxC,... -k K,... [options] | --regret [options]",
+    const st_command command = {.name = "bench", .usage = "--shapes RxC,... -k K,... [options] | FILE -k K,... [options] | --regret [options]",
                                 .about = about, .notes = notes, .examples = examples, .options = options,
-                                .option_count = (int32_t)(sizeof options / sizeof options[0])};
-    return st_options_read(&command, argc, argv, NULL);
+                                .option_count = (int32_t)(sizeof options / sizeof options[0]), .operand = "FILE", .operands_high = 1};
+    return st_options_read(&command, argc, argv, &chosen->file.path);
 }
 
 /* Transforms select nothing, and have their own peers. */
@@ -125,6 +130,29 @@ static int settle_transforms(settings *chosen) {
     chosen->worker = "";
     chosen->lists.k = "1"; /* for the matrix, which has one anyway */
     return option ? st_cli_usage("bench", "%s: not with --kinds fft; leave it out", option) : 0;
+}
+
+/* Takes the shape, dtype and data from FILE, if there is one. */
+static int take_file(settings *chosen) {
+    st_array_file *file = &chosen->file;
+    const char *const option = chosen->lists.shapes       ? "--shapes"
+                               : chosen->lists.data       ? "--data"
+                               : chosen->points_given     ? "--points"
+                               : is_of_transforms(chosen) ? "--kinds fft"
+                                                          : NULL;
+    if (file->path && option) {
+        return st_cli_usage("bench", "%s: does not go with a FILE, here '%s'; leave one of them out", option, file->path);
+    }
+    const int status = st_array_file_read("bench", "--dtypes", chosen->lists.dtypes, 1, file);
+    if (status != ST_CLI_OK || !file->path) {
+        return status;
+    }
+    if (file->is_moved) {
+        fprintf(stderr, "spiraltorch bench: the times are for a copy of %s in which that axis is contiguous\n", file->path);
+    }
+    chosen->lists.shapes = file->shape;
+    chosen->lists.dtypes = st_dtype_name(file->dtype);
+    return ST_CLI_OK;
 }
 
 /* Which options go together, and the defaults. */
@@ -278,7 +306,7 @@ static int open_rules(const char *path, const st_context_options *options, st_co
 static int run(const settings *chosen) {
     st_bench_lists lists = chosen->lists;
     st_progress progress = {.active = 0};
-    st_bench_lab lab = {.device = chosen->device, .random = 1, .reps = chosen->reps, .progress = &progress,
+    st_bench_lab lab = {.device = chosen->device, .file = chosen->file.elements, .random = 1, .reps = chosen->reps, .progress = &progress,
                         .give_up = (double)chosen->give_up};
     static const int32_t heuristics[] = {ST_HEURISTICS_NONE, ST_HEURISTICS_TABLE, ST_HEURISTICS_ALL};
     st_context_options options = {.struct_size = sizeof options};
@@ -302,6 +330,9 @@ static int run(const settings *chosen) {
         lists.threads = lists.threads ? lists.threads : all_threads;
         status = st_bench_span(&lists, &cases, &matrix.count);
     }
+    for (int64_t i = 0; status == 0 && lab.file && i < matrix.count; i++) {
+        cases[i].data = ST_BENCH_FILE;
+    }
     if (status == 0) {
         matrix.cases = cases;
         lab.memory = st_process_memory();
@@ -324,6 +355,9 @@ int st_cli_bench(int argc, char **argv) {
     if (status != ST_CLI_OK) {
         return status;
     }
-    status = settle(&chosen);
-    return status != 0 ? status : run(&chosen);
+    status = take_file(&chosen);
+    status = status != 0 ? status : settle(&chosen);
+    status = status != 0 ? status : run(&chosen);
+    free(chosen.file.elements);
+    return status;
 }

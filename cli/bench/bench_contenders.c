@@ -227,7 +227,7 @@ void st_bench_release(st_bench_input *input) {
     input->elements = NULL;
 }
 
-int st_bench_prepare(st_bench_input *input, const st_bench_case *point) {
+int st_bench_prepare(const st_bench_lab *lab, st_bench_input *input, const st_bench_case *point) {
     const st_bench_case *last = &input->point;
     if (input->elements && last->rows == point->rows && last->cols == point->cols && last->dtype == point->dtype &&
         last->data == point->data) {
@@ -251,6 +251,10 @@ int st_bench_prepare(st_bench_input *input, const st_bench_case *point) {
     if (!input->elements) {
         return failed(point, "not enough memory for its data; use a smaller shape");
     }
-    st_bench_fill(point->data, point->dtype, point->rows, point->cols, input->elements);
+    if (point->data == ST_BENCH_FILE) {
+        memcpy(input->elements, lab->file, (size_t)bytes);
+    } else {
+        st_bench_fill(point->data, point->dtype, point->rows, point->cols, input->elements);
+    }
     return 0;
 }

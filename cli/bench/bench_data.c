@@ -9,7 +9,7 @@ enum { NORMAL, ASC, DESC, EQUAL, FEW, NEGINF, NARROW };
 
 const char *st_bench_data_name(int32_t data) {
     static const char *const names[ST_BENCH_SHAPES] = {"normal", "asc", "desc", "equal", "few", "neginf", "narrow"};
-    return data >= 0 && data < ST_BENCH_SHAPES ? names[data] : NULL;
+    return data >= 0 && data < ST_BENCH_SHAPES ? names[data] : data == ST_BENCH_FILE ? "file" : NULL;
 }
 
 uint64_t st_bench_random(uint64_t *state) {

@@ -103,7 +103,7 @@ int st_bench_run_matrix(st_bench_lab *lab, const st_bench_matrix *matrix, const 
             findings = calloc((size_t)lineup.count, sizeof *findings);
             result = !numbers || !findings ? st_cli_fail("bench", "--reps: not enough memory; use fewer")
                      : is_fft              ? st_bench_measure_transforms(lab, point, &lineup, &samples, findings)
-                                           : st_bench_prepare(&input, point);
+                                           : st_bench_prepare(lab, &input, point);
             if (result == 0 && !is_fft) {
                 result = st_bench_measure(lab, point, &input, lineup.list, lineup.count, &samples, findings);
             }

@@ -111,7 +111,7 @@ int st_bench_run_regret(st_bench_lab *lab, const st_bench_matrix *matrix, st_ben
             numbers = calloc(2 * count + (size_t)lab->reps, sizeof *numbers);
             st_bench_samples samples = {numbers, numbers ? numbers + count : NULL};
             findings = calloc((size_t)lineup.count, sizeof *findings);
-            result = numbers && findings ? st_bench_prepare(&input, point)
+            result = numbers && findings ? st_bench_prepare(lab, &input, point)
                                          : st_cli_fail("bench", "--reps: not enough memory; use fewer");
             if (result == 0) {
                 result = st_bench_measure(lab, point, &input, lineup.list, lineup.count, &samples, findings);

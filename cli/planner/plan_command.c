@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "support/caps_option.h"
+#include "support/choice_json.h"
 #include "commands.h"
+#include "io/array_file.h"
 #include "io/input.h"
 #include "support/options.h"
 #include "planner/plan_shaders.h"
@@ -89,15 +91,7 @@ static int print_families_json(const st_plan_family *families, int32_t count) {
         st_json_begin_object(&json);
         st_json_member_string(&json, "kernel", families[i].kernel);
         st_json_member_number(&json, "predicted_ns", families[i].predicted_ns);
-        st_json_key(&json, "choice");
-        st_json_begin_object(&json);
-        for (int32_t j = 0; j < st_choice_field_count(); j++) {
-            const st_choice_field *field = st_choice_field_at(j);
-            int32_t value = 0;
-            memcpy(&value, (const char *)&families[i].choice + field->offset, sizeof value);
-            st_json_member_integer(&json, field->name, value);
-        }
-        st_json_end_object(&json);
+        st_choice_json(&json, "choice", &families[i].choice);
         st_json_end_object(&json);
     }
     st_json_end_array(&json);
@@ -211,6 +205,23 @@ static int check(const wish *want) {
     return ST_CLI_OK;
 }
 
+/* Takes the shape and dtype from FILE, if there is one. */
+static int take_file(st_array_file *file, wish *want) {
+    if (file->path && (want->has_rows || want->has_cols || want->identity)) {
+        return st_cli_usage("plan", "--%s: does not go with a FILE; leave one of them out",
+                            want->has_rows ? "rows" : want->has_cols ? "cols" : "identity");
+    }
+    const int status = st_array_file_read("plan", "--dtype", want->dtype, 0, file);
+    if (status != ST_CLI_OK || !file->path) {
+        return status;
+    }
+    want->has_kind = want->has_rows = want->has_cols = 1;
+    want->rows = file->rows;
+    want->cols = file->cols;
+    want->dtype = st_dtype_name(file->dtype);
+    return ST_CLI_OK;
+}
+
 static int answer(const wish *want, st_context *context, const st_rank_request *request, const st_plan_place *place) {
     if (want->identity) {
         return print_identity(context, request, place);
@@ -227,12 +238,14 @@ static int answer(const wish *want, st_context *context, const st_rank_request *
 
 int st_cli_plan(int argc, char **argv) {
     wish want = {0};
+    st_array_file file = {.path = NULL};
     const st_option options[] = {
         {"kind", 0, ST_OPTION_WORD, "KIND", "topk, midk, bottomk, window, or fft: transforms of R lines", &want.kind, 0, 0, st_setup_kinds(),
          &want.has_kind},
         {"rows", 0, ST_OPTION_NUMBER, "R", "rows of the input", &want.rows, 0, INT64_MAX, NULL, &want.has_rows},
         {"cols", 0, ST_OPTION_NUMBER, "C", "elements of a row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
         {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
+        st_array_file_axis_option(&file),
         {"lo", 0, ST_OPTION_NUMBER, "LO", "window: first rank", &want.lo, 0, INT64_MAX, NULL, &want.has_lo},
         {"hi", 0, ST_OPTION_NUMBER, "HI", "window: the rank after the last", &want.hi, 0, INT64_MAX, NULL,
          &want.has_hi},
@@ -259,10 +272,12 @@ int st_cli_plan(int argc, char **argv) {
     };
     const st_command command = {
         .name = "plan",
-        .usage = "--kind KIND --rows R --cols C -k K [options]",
+        .usage = "--kind KIND --rows R --cols C -k K [options] | FILE -k K [options]",
         .about = "Prints the kernel that would run for a request, and the choice behind it; with --explain also each\n"
-                 "source's proposal, what was adjusted to the device, and the time the device model expects.\n",
+                 "source's proposal, what was adjusted to the device, and the time the device model expects.\n"
+                 "With a .npy FILE, the request has that array's shape and dtype, and --kind defaults to topk.\n",
         .examples = "  spiraltorch plan --kind topk --rows 8 --cols 65536 -k 64\n"
+                    "  spiraltorch plan data.npy -k 8 --explain\n"
                     "  spiraltorch plan --kind bottomk --rows 1000 --cols 60000 -k 10 --explain\n"
                     "  spiraltorch plan --kind window --rows 1 --cols 1000000 --lo 100 --hi 200 --descending --json\n"
                     "  spiraltorch plan --kind topk --rows 8 --cols 65536 -k 64 --caps wgpu:32,sg,256,smem=32768\n"
@@ -271,8 +286,11 @@ int st_cli_plan(int argc, char **argv) {
                     "  spiraltorch plan --kind fft --rows 1024 --cols 16384 --caps wgpu:32,sg,256 --wgsl\n",
         .options = options,
         .option_count = (int32_t)(sizeof options / sizeof options[0]),
+        .operand = "FILE",
+        .operands_high = 1,
     };
-    int status = st_options_read(&command, argc, argv, NULL);
+    int status = st_options_read(&command, argc, argv, &file.path);
+    status = status == ST_CLI_OK ? take_file(&file, &want) : status;
     if (status != ST_CLI_OK) {
         return status;
     }

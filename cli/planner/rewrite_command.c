@@ -11,6 +11,7 @@
 #include "io/input.h"
 #include "io/sink_forms.h"
 #include "spiraltorch/spiraltorch.h"
+#include "support/choice_json.h"
 #include "support/options.h"
 
 static const char name[] = "rewrite";
@@ -88,20 +89,6 @@ static void write_where(st_json_writer *json, const st_learned_for *where) {
     st_json_member_string(json, "device", where->device);
 }
 
-static void write_choice(st_json_writer *json, const char *key, const st_choice *choice) {
-    st_json_key(json, key);
-    st_json_begin_object(json);
-    for (int32_t i = 0; i < st_choice_field_count(); i++) {
-        const st_choice_field *field = st_choice_field_at(i);
-        int32_t value;
-        memcpy(&value, (const char *)choice + field->offset, sizeof value);
-        st_json_member_integer(json, field->name, value);
-    }
-    st_json_end_object(json);
-}
-
-/* ---- what is shown --------------------------------------------------------------------------------------------------- */
-
 static void show_rule(void *user, const st_learned_rule *rule) {
     page *to = user;
     char where[256], day[24];
@@ -129,8 +116,8 @@ static void write_trials(st_json_writer *json, const st_trials *trials) {
     static const char *const outcomes[] = {"open", "won", "lost"};
     st_json_begin_object(json);
     write_where(json, &trials->where);
-    write_choice(json, "incumbent", &trials->incumbent);
-    write_choice(json, "challenger", &trials->challenger);
+    st_choice_json(json, "incumbent", &trials->incumbent);
+    st_choice_json(json, "challenger", &trials->challenger);
     st_json_member_integer(json, "pairs", trials->pairs);
     st_json_member_integer(json, "wins", trials->wins);
     st_json_member_number(json, "gain", trials->gain);
@@ -199,7 +186,7 @@ static void show_time(void *user, const st_shared_time *time) {
     if (to->json != NULL) {
         st_json_begin_object(to->json);
         write_where(to->json, &time->where);
-        write_choice(to->json, "choice", &time->choice);
+        st_choice_json(to->json, "choice", &time->choice);
         st_json_member_integer(to->json, "runs", time->runs);
         st_json_member_number(to->json, "element_ns", time->element_ns);
         st_json_member_number(to->json, "weight", time->weight);

@@ -8,15 +8,18 @@
 #include <unistd.h>
 
 #include "bench/bench.h"
-#include "bench/lists.h"
 #include "commands.h"
 #include "io/sink_forms.h"
+#include "planner/tune_gains.h"
+#include "planner/tune_lists.h"
 #include "support/clock.h"
 
 static const char about[] =
     "Measures which plans are fastest on this machine, and writes a table that says so: for every kind,\n"
     "dtype and number of threads, bands of rows, columns and k. The grid begins coarse, so that a short\n"
-    "budget covers everything as well, and grows finer where neighbours chose differently.\n";
+    "budget covers everything as well, and grows finer where neighbours chose differently.\n"
+    "With a .npy FILE and -k, it measures that array instead, which takes a few seconds. Every run ends\n"
+    "with a table of the time per call before (with today's rules and table) and after tuning.\n";
 
 static const char notes[] =
     "Each cell of the grid is a race. First every candidate's answer is compared with that of the fallback,\n"
@@ -27,12 +30,14 @@ static const char notes[] =
     "source tree has the method.\n\n"
     "Measure on a quiet machine. What was measured is kept every 20 seconds, and on Ctrl-C, in a file\n"
     "beside the table, its name with .state; --resume goes on from there, also after a whole run, to spend\n"
-    "another budget on a finer grid. With --install all findings are kept beside the installed table, which\n"
-    "is made anew from them: what one run measures adds to what others did. Each file is written whole or\n"
-    "not at all. A table is only believed where device, instruction set and kernels are those it was\n"
-    "measured with; spiraltorch table looks at tables, merges, installs and removes them.\n";
+    "another budget on a finer grid, or says that nothing is left. A run on a FILE keeps no such file.\n"
+    "With --install all findings are kept beside the installed table, which is made anew from them: what\n"
+    "one run measures adds to what others did. Each file is written whole or not at all. A table is only\n"
+    "believed where device, instruction set and kernels are those it was measured with; spiraltorch table\n"
+    "looks at tables, merges, installs and removes them.\n";
 
 static const char examples[] =
+    "  spiraltorch tune data.npy -k 8 --install\n"
     "  spiraltorch tune --install\n"
     "  spiraltorch tune --budget 60 --kinds topk --dtypes f32 --threads 1\n"
     "  spiraltorch tune --shapes 1x1000000,64x4096 -k 10,100 --out mine.json\n"
@@ -44,29 +49,29 @@ static const char examples[] =
  */
 static const double LEAST_CELL_SECONDS = 0.05, MOST_CELL_SECONDS = 2;
 
-/* A cell's input and outputs: the grid stays with what a few caches hold; a shape from the command line may take more. */
-enum { GRID_BYTES = 128 << 20, MOST_BYTES = 256 << 20, KEEP_SECONDS = 20, MOST_ENTRIES = 64, MOST_SERIES = 16 };
+enum { KEEP_SECONDS = 20, BUDGET_SECONDS = 600, FILE_BUDGET_SECONDS = 4 };
 
-typedef struct settings {
-    const char *shapes, *k, *kinds, *dtypes, *threads, *device, *out;
-    int64_t budget, seed;
-    int32_t resume, install, replace, json;
-} settings;
+/* Rows of the closing table. With a FILE, every cell has one. */
+enum { SHOWN_CELLS = 10 };
+
+/* Starts the signature of a checkpoint whose run had nothing left to measure. Any other run may replace such a checkpoint. */
+static const char finished_mark[] = "finished ";
 
 static int read_settings(int argc, char **argv, settings *chosen) {
     const st_option options[] = {
         {.name = "budget", .kind = ST_OPTION_NUMBER, .value = "SECONDS", .target = &chosen->budget, .low = 1, .high = 604800,
-         .about = "how long to measure (600)"},
+         .about = "how long to measure (600; 4 with a FILE)"},
         {.name = "shapes", .kind = ST_OPTION_TEXT, .value = "RxC,...", .target = &chosen->shapes,
          .about = "these rows x columns alone, such as 8x65536,1x1048576 (a grid)"},
         {.name = "k", .letter = 'k', .kind = ST_OPTION_TEXT, .value = "K,...", .target = &chosen->k,
          .about = "these numbers of elements kept of each row alone (a grid)"},
+        st_array_file_axis_option(&chosen->file),
         {.name = "kinds", .kind = ST_OPTION_TEXT, .value = "KIND,...", .target = &chosen->kinds,
-         .about = "topk, midk, bottomk (these three), and fft, whose shapes are lines x\nnumbers, of f32 and f64"},
+         .about = "topk, midk, bottomk (these three; topk with a FILE), and fft, whose\nshapes are lines x numbers, of f32 and f64"},
         {.name = "dtypes", .kind = ST_OPTION_TEXT, .value = "DTYPE,...", .target = &chosen->dtypes,
          .about = "f32, f64, f16, bf16, i8, u8, ... u64 (f32,f64,f16,u8: one of each width,\nwhich stands for the others)"},
         {.name = "threads", .kind = ST_OPTION_TEXT, .value = "N,...", .target = &chosen->threads,
-         .about = "threads of one call (1 and all this process may use);\nthey do not matter on a GPU"},
+         .about = "threads of one call (1 and all this process may use; all with a\nFILE); they do not matter on a GPU"},
         {.name = "device", .kind = ST_OPTION_TEXT, .value = "ID", .target = &chosen->device,
          .about = "where plans run, such as cpu (auto)"},
         {.name = "out", .kind = ST_OPTION_TEXT, .value = "FILE", .target = &chosen->out, .about = "the table (tuner.json)"},
@@ -78,120 +83,14 @@ static int read_settings(int argc, char **argv, settings *chosen) {
          .about = "go on from FILE.state, which needs the same lists, device and kernels"},
         {.name = "seed", .kind = ST_OPTION_NUMBER, .value = "N", .target = &chosen->seed, .low = 0, .high = INT64_MAX,
          .about = "of the order in which candidates take turns (1)"},
+        {.name = "picture", .kind = ST_OPTION_TEXT, .value = "FILE", .target = &chosen->picture,
+         .about = "plot the times before and after, as PNG"},
         {.name = "json", .kind = ST_OPTION_FLAG, .target = &chosen->json, .about = "print one JSON object at the end"},
     };
-    const st_command command = {.name = "tune", .usage = "[options]", .about = about, .notes = notes, .examples = examples,
-                                .options = options, .option_count = (int32_t)(sizeof options / sizeof options[0])};
-    return st_options_read(&command, argc, argv, NULL);
-}
-
-/* ---- the survey that the lists ask for ------------------------------------------------------------------------------ */
-
-typedef struct plan_lists {
-    st_survey_options options;
-    int32_t kinds[MOST_SERIES], threads[MOST_SERIES];
-    st_dtype dtypes[MOST_SERIES];
-    int64_t shapes[2 * MOST_ENTRIES], k[MOST_ENTRIES];
-} plan_lists;
-
-static int read_narrow(const char *option, int what, const char *text, int32_t *numbers, int32_t *count) {
-    st_list list;
-    int status = st_list_read("tune", option, what, text, &list);
-    if (status == ST_CLI_OK && list.count > MOST_SERIES) {
-        status = st_cli_usage("tune", "%s: %lld entries are too many; give up to %d", option, (long long)list.count, (int)MOST_SERIES);
-    }
-    for (int64_t i = 0; status == ST_CLI_OK && i < list.count; i++) {
-        numbers[(*count)++] = (int32_t)list.entries[i].first;
-    }
-    free(list.entries);
-    return status;
-}
-
-static int read_wide(const char *option, int what, const char *text, int64_t *numbers, int32_t *count) {
-    st_list list;
-    int status = st_list_read("tune", option, what, text, &list);
-    if (status == ST_CLI_OK && list.count > MOST_ENTRIES) {
-        status = st_cli_usage("tune", "%s: %lld entries are too many; give up to %d", option, (long long)list.count, (int)MOST_ENTRIES);
-    }
-    for (int64_t i = 0; status == ST_CLI_OK && i < list.count; i++) {
-        if (what == ST_LIST_SHAPES) {
-            numbers[2 * i] = list.entries[i].first;
-            numbers[2 * i + 1] = list.entries[i].second;
-        } else {
-            numbers[i] = list.entries[i].first;
-        }
-        *count = (int32_t)i + 1;
-    }
-    free(list.entries);
-    return status;
-}
-
-/* Bytes of a cell's input and two sets of outputs; 0 where their number overflows. */
-static int64_t cell_bytes(const st_survey_cell *cell) {
-    const int64_t size = st_dtype_size(cell->dtype);
-    const int64_t arrays = cell->kind == ST_FFT ? 6 : 1; /* a transform's three, of complex numbers */
-    int64_t input, outputs;
-    if (__builtin_mul_overflow(cell->rows, cell->cols, &input) || __builtin_mul_overflow(input, size * arrays, &input) ||
-        __builtin_mul_overflow(cell->rows, cell->k, &outputs) || __builtin_mul_overflow(outputs, 2 * (size + 8), &outputs) ||
-        __builtin_add_overflow(input, outputs, &input)) {
-        return 0;
-    }
-    return input;
-}
-
-/* Shapes from the command line are refused where they do not fit; the grid leaves such cells out by itself. */
-static int check_shapes(const plan_lists *lists) {
-    int32_t kind = ST_TOPK;
-    for (int32_t i = 0; i < lists->options.kind_count; i++) {
-        kind = lists->kinds[i] == ST_FFT ? ST_FFT : kind;
-    }
-    for (int32_t i = 0; i < lists->options.shape_count; i++) {
-        for (int32_t d = 0; d < lists->options.dtype_count; d++) {
-            st_survey_cell cell = {kind, lists->dtypes[d], 1, lists->shapes[2 * i], lists->shapes[2 * i + 1], 1};
-            for (int32_t j = 0; j < lists->options.k_count; j++) {
-                cell.k = lists->k[j] > cell.k && lists->k[j] <= cell.cols ? lists->k[j] : cell.k;
-            }
-            const int64_t bytes = cell_bytes(&cell);
-            if (bytes == 0 || bytes > MOST_BYTES) {
-                return st_cli_usage("tune", "--shapes: %lldx%lld of %s takes more than %d MiB with its outputs; a smaller shape of "
-                                    "the same columns tells as much", (long long)cell.rows, (long long)cell.cols,
-                                    st_dtype_name(cell.dtype), (int)(MOST_BYTES >> 20));
-            }
-        }
-    }
-    return ST_CLI_OK;
-}
-
-/* threads NULL: they do not matter. */
-static int read_lists(const settings *chosen, const char *threads, plan_lists *lists) {
-    st_survey_options *options = &lists->options;
-    *options = (st_survey_options){.struct_size = sizeof *options, .most_bytes = GRID_BYTES, .kinds = lists->kinds,
-                                   .dtypes = lists->dtypes, .threads = lists->threads, .shapes = lists->shapes, .k = lists->k};
-    int status = read_narrow("--kinds", ST_LIST_TUNED_KINDS, chosen->kinds ? chosen->kinds : "topk,midk,bottomk", lists->kinds,
-                             &options->kind_count);
-    if (status == ST_CLI_OK) {
-        status = read_narrow("--dtypes", ST_LIST_DTYPES, chosen->dtypes ? chosen->dtypes : "f32,f64,f16,u8", lists->dtypes,
-                             &options->dtype_count);
-    }
-    if (status == ST_CLI_OK && threads) {
-        status = read_narrow("--threads", ST_LIST_THREADS, threads, lists->threads, &options->thread_count);
-    } else if (status == ST_CLI_OK) {
-        options->thread_count = 1; /* one series, for any number of them */
-    }
-    if (status == ST_CLI_OK && chosen->k) {
-        status = read_wide("-k", ST_LIST_K, chosen->k, lists->k, &options->k_count);
-    }
-    if (status == ST_CLI_OK && chosen->shapes) {
-        status = read_wide("--shapes", ST_LIST_SHAPES, chosen->shapes, lists->shapes, &options->shape_count);
-    }
-    int selects = 0;
-    for (int32_t i = 0; i < options->kind_count; i++) {
-        selects |= lists->kinds[i] != ST_FFT;
-    }
-    if (status == ST_CLI_OK && chosen->k && !selects) {
-        return st_cli_usage("tune", "-k: transforms select nothing; leave it out");
-    }
-    return status == ST_CLI_OK ? check_shapes(lists) : status;
+    const st_command command = {.name = "tune", .usage = "[options] | FILE -k K,... [options]", .about = about, .notes = notes, .examples = examples,
+                                .options = options, .option_count = (int32_t)(sizeof options / sizeof options[0]),
+                                .operand = "FILE", .operands_high = 1};
+    return st_options_read(&command, argc, argv, &chosen->file.path);
 }
 
 /* ---- the run -------------------------------------------------------------------------------------------------------- */
@@ -207,6 +106,8 @@ typedef struct survey_run {
     char signature[2048], *state; /* the file beside the table */
     double start, kept;
     int finished; /* nothing is left to measure */
+    int64_t resumed; /* cells from the checkpoint */
+    st_tune_gains gains;
     int is_installed;
     st_survey_installed installed;
     int64_t overruled;         /* cells whose plan rules decide otherwise */
@@ -225,8 +126,13 @@ static void sign(survey_run *run, const char *threads) {
 }
 
 static int keep(survey_run *run) {
+    char signature[sizeof finished_mark + sizeof run->signature];
     run->kept = seconds(run);
-    return st_survey_save(run->survey, run->state, run->signature) == ST_OK ? 0 : st_cli_fail("tune", "%s", st_last_message());
+    if (run->chosen->file.path) {
+        return 0;
+    }
+    snprintf(signature, sizeof signature, "%s%s", run->finished ? finished_mark : "", run->signature);
+    return st_survey_save(run->survey, run->state, signature) == ST_OK ? 0 : st_cli_fail("tune", "%s", st_last_message());
 }
 
 static void show_progress(survey_run *run) {
@@ -263,7 +169,12 @@ static int32_t is_interrupted(void *user) {
 static int open_tuner(survey_run *run, double limit_ns) {
     const st_tuner_options options = {sizeof options, !run->chosen->shapes, run->chosen->device, (uint64_t)run->chosen->seed, limit_ns, run,
                                       is_interrupted, tell_wrong};
-    return st_tuner_create(run->context, &options, &run->tuner) == ST_OK ? 0 : st_cli_fail("tune", "%s", st_last_message());
+    const st_array_file *file = &run->chosen->file;
+    st_status status = st_tuner_create(run->context, &options, &run->tuner);
+    if (status == ST_OK && file->path) {
+        status = st_tuner_set_data(run->tuner, file->dtype, file->rows, file->cols, file->elements);
+    }
+    return status == ST_OK ? 0 : st_cli_fail("tune", "%s", st_last_message());
 }
 
 static int measure_cell(survey_run *run, st_survey_finding *finding) {
@@ -277,7 +188,7 @@ static int measure_cell(survey_run *run, st_survey_finding *finding) {
 static int measure_all(survey_run *run) {
     int status = 0;
     st_progress_restart(run->progress, 0, "tuning", NULL, 1000 * run->chosen->budget);
-    while (status == 0 && seconds(run) < (double)run->chosen->budget) {
+    while (status == 0 && (run->chosen->file.path || seconds(run) < (double)run->chosen->budget)) { /* a FILE gets every k */
         st_survey_finding finding;
         int32_t more = 0;
         if (st_survey_next(run->survey, &run->cell, &more) != ST_OK) {
@@ -342,6 +253,7 @@ static int print_json(const survey_run *run, const summary *found) {
         st_json_member_integer(&writer, "installed_cells", run->installed.findings);
         st_json_member_integer(&writer, "overruled_cells", run->overruled);
     }
+    st_tune_gains_json(&run->gains, &writer);
     st_json_end_object(&writer);
     if (st_json_finish(&writer) == ST_OK) {
         fputc('\n', stdout);
@@ -353,13 +265,31 @@ static int report(const survey_run *run, const summary *found) {
     if (run->chosen->json) {
         return print_json(run, found);
     }
-    printf("%s: %lld entries from %lld cells, measured in %.0f s\n", run->chosen->out, (long long)found->entries,
-           (long long)found->cells, found->seconds);
-    printf("another plan than the fallback was faster in %lld cells; over all cells that is a factor of %.3f\n",
-           (long long)found->changed, exp(found->gain));
+    const st_array_file *file = &run->chosen->file;
+    if (run->finished && run->resumed == found->cells) {
+        printf("nothing is left to measure: the run that --resume continues had finished\n");
+    }
+    if (file->path) {
+        printf("tuned on %s in %.1f s, and wrote %s\n", file->path, found->seconds, run->chosen->out);
+    } else {
+        printf("%s: %lld entries from %lld cells, measured in %.0f s\n", run->chosen->out, (long long)found->entries,
+               (long long)found->cells, found->seconds);
+        printf("another plan than the fallback was faster in %lld cells; over all cells that is a factor of %.3f\n",
+               (long long)found->changed, exp(found->gain));
+    }
+    if (file->is_moved) {
+        printf("the times are for a copy of %s in which that axis is contiguous\n", file->path);
+    }
     if (run->is_installed) {
         printf("installed: contexts that are made from now on choose by %lld entries, made from the %lld cells of all runs here\n",
                (long long)run->installed.entries, (long long)run->installed.findings);
+    }
+    if (file->path) {
+        printf("%s applies to all data of this shape and nearby shapes, not only to %s\n",
+               run->is_installed ? "an installed entry" : "--install makes calls use the winner; an installed entry", file->path);
+    }
+    if (!run->is_installed && st_tune_gains_blame_rules(&run->gains)) {
+        printf("rules select a slower plan, and can override a table; spiraltorch plan --explain names them\n");
     }
     if (run->overruled > 0) {
         char name[160];
@@ -375,7 +305,7 @@ static int report(const survey_run *run, const summary *found) {
     } else if (!run->finished) {
         printf("a finer grid is possible; --resume goes on\n");
     }
-    return 0;
+    return st_tune_gains_print(&run->gains, found->cells);
 }
 
 /* Whether rules make another plan than the installed table. Fields that have no effect change no time. */
@@ -427,7 +357,7 @@ static int conclude(survey_run *run, int status) {
     }
     const int kept = keep(run);
     if (status != 0 || kept != 0) {
-        if (status == ST_CLI_INTERRUPTED && kept == 0) {
+        if (status == ST_CLI_INTERRUPTED && kept == 0 && !run->chosen->file.path) {
             fprintf(stderr, "spiraltorch tune: %lld cells are kept in %s; go on with --resume\n", (long long)found.cells, run->state);
         }
         return status != 0 ? status : kept;
@@ -436,11 +366,15 @@ static int conclude(survey_run *run, int status) {
     if (st_survey_table(run->survey, &run->device, &model, run->chosen->out, &found.entries) != ST_OK) {
         return st_cli_fail("tune", "%s", st_last_message());
     }
+    status = st_tune_gains_measure(run->tuner, run->survey, run->chosen->file.path ? (int32_t)found.cells : SHOWN_CELLS, &run->gains);
+    if (status != 0) {
+        return status;
+    }
     if (run->chosen->install && st_tuner_wrong(run->tuner) == 0) {
         status = install(run, &model);
     }
-    if (run->finished && status == 0) {
-        (void)unlink(run->state); /* there is nothing to go on with */
+    if (run->chosen->picture && status == 0) {
+        status = st_tune_gains_plot(&run->gains, run->chosen->picture);
     }
     const int reported = report(run, &found);
     status = status != 0 ? status : reported;
@@ -468,23 +402,31 @@ enum { NOBODYS, OWN, ANOTHERS };
 /* The signature's last part, which says what is measured. */
 static const char *lists_of(const char *signature) { return strstr(signature, "|kinds "); }
 
-static int owner_of(const survey_run *run, const char *path) {
-    char line[sizeof run->signature + 128] = "", version[64], kernels[32]; /* the first line ends with the signature */
+/* Reads a checkpoint's first line, which ends with the signature; "" if there is none. Returns whether its run had finished. */
+static int read_heading(const char *path, char *line, int capacity) {
     FILE *file = fopen(path, "r");
-    if (!file) {
-        return NOBODYS;
+    if (!file || !fgets(line, capacity, file)) {
+        line[0] = '\0';
     }
-    const int has_line = fgets(line, sizeof line, file) != NULL;
-    fclose(file);
+    if (file) {
+        fclose(file);
+    }
     line[strcspn(line, "\n")] = '\0';
-    const char *lists = has_line ? lists_of(line) : NULL;
+    const char *mark = strstr(line, finished_mark);
+    return mark && mark < line + strcspn(line, "|");
+}
+
+static int owner_of(const survey_run *run, const char *path) {
+    char line[sizeof run->signature + 128], version[64], kernels[32];
+    const int is_finished = read_heading(path, line, sizeof line);
+    const char *lists = lists_of(line);
     if (lists && strcmp(lists, lists_of(run->signature)) == 0) {
         return OWN;
     }
     /* The Python package's are of another form, with these in it, too. */
     snprintf(version, sizeof version, " %s|", st_version());
     snprintf(kernels, sizeof kernels, "|%s|", run->device.kernel_hash);
-    return strstr(line, version) && strstr(line, kernels) ? ANOTHERS : NOBODYS;
+    return !is_finished && strstr(line, version) && strstr(line, kernels) ? ANOTHERS : NOBODYS;
 }
 
 /*
@@ -528,7 +470,15 @@ static int open_survey(survey_run *run, const plan_lists *lists) {
     if (access(run->state, F_OK) != 0 && errno == ENOENT) {
         return st_cli_fail("tune", "--resume: there is no %s to go on from; leave --resume out", run->state);
     }
-    return st_survey_load(run->survey, run->state, run->signature) == ST_OK ? 0 : st_cli_fail("tune", "--resume: %s", st_last_message());
+    char signature[sizeof finished_mark + sizeof run->signature];
+    int64_t coarse;
+    const int is_finished = read_heading(run->state, signature, sizeof signature);
+    snprintf(signature, sizeof signature, "%s%s", is_finished ? finished_mark : "", run->signature);
+    if (st_survey_load(run->survey, run->state, signature) != ST_OK) {
+        return st_cli_fail("tune", "--resume: %s", st_last_message());
+    }
+    st_survey_counts(run->survey, &run->resumed, &coarse);
+    return 0;
 }
 
 /* 0 where this build cannot read a table; the last message then says why. */
@@ -566,10 +516,10 @@ static int tune(const settings *chosen) {
     }
     if (status == 0) {
         const int threads = (int)st_context_threads(run.context);
-        snprintf(all_threads, sizeof all_threads, threads > 1 ? "1,%d" : "%d", threads);
+        snprintf(all_threads, sizeof all_threads, threads > 1 && !chosen->file.path ? "1,%d" : "%d", threads);
         const char *threads_list = chosen->threads ? chosen->threads : is_cpu ? all_threads : NULL;
         sign(&run, threads_list);
-        status = read_lists(chosen, threads_list, &lists);
+        status = st_tune_read_lists(chosen, threads_list, &lists);
         status = status == ST_CLI_OK ? open_survey(&run, &lists) : status;
     }
     if (status == 0) {
@@ -585,15 +535,40 @@ static int tune(const settings *chosen) {
     st_tuner_destroy(run.tuner);
     st_survey_destroy(run.survey);
     st_context_destroy(run.context);
+    free(run.gains.list);
     free(run.state);
     return status;
 }
 
+/* Takes the shape, dtype and data from FILE, if there is one, and sets the defaults that depend on it. */
+static int take_file(settings *chosen) {
+    st_array_file *file = &chosen->file;
+    if (file->path && (chosen->shapes || chosen->resume)) {
+        return st_cli_usage("tune", "--%s: does not go with a FILE, here '%s'; leave one of them out", chosen->shapes ? "shapes" : "resume",
+                            file->path);
+    }
+    if (file->path && !chosen->k) {
+        return st_cli_usage("tune", "-k: missing; give how many elements of each row of '%s' are kept, such as -k 8", file->path);
+    }
+    chosen->budget = chosen->budget ? chosen->budget : file->path ? FILE_BUDGET_SECONDS : BUDGET_SECONDS;
+    const int status = st_array_file_read("tune", "--dtypes", chosen->dtypes, 1, file);
+    if (status == ST_CLI_OK && file->path) {
+        chosen->shapes = file->shape;
+        chosen->dtypes = st_dtype_name(file->dtype);
+        chosen->kinds = chosen->kinds ? chosen->kinds : "topk";
+    }
+    return status;
+}
+
 int st_cli_tune(int argc, char **argv) {
-    settings chosen = {.budget = 600, .seed = 1, .out = "tuner.json"};
-    const int status = read_settings(argc, argv, &chosen);
+    settings chosen = {.seed = 1, .out = "tuner.json"};
+    int status = read_settings(argc, argv, &chosen);
     if (status == ST_CLI_OK && chosen.replace && !chosen.install) {
         return st_cli_usage("tune", "--replace: says how to install; add --install");
     }
-    return status == ST_CLI_OK ? tune(&chosen) : status;
+    status = status == ST_CLI_OK && chosen.picture ? st_tune_gains_check_plot(chosen.picture) : status;
+    status = status == ST_CLI_OK ? take_file(&chosen) : status;
+    status = status == ST_CLI_OK ? tune(&chosen) : status;
+    free(chosen.file.elements);
+    return status;
 }

@@ -69,7 +69,7 @@ ST_API void st_trial_close(st_trial *trial);
 
 /* ---- a survey's cells ------------------------------------------------------------------------------------------------ */
 
-/* Measures the cells of a survey on one device, on normally distributed data. One thread at a time. */
+/* Measures the cells of a survey on one device, on normally distributed data or the caller's. One thread at a time. */
 typedef struct st_tuner st_tuner;
 
 /* The callbacks may be NULL; they are called in the thread that measures. */
@@ -96,6 +96,40 @@ ST_API void st_tuner_destroy(st_tuner *tuner);
  * rows, cols and dtype share their data: measure them one after the other. ST_E_ARGUMENT; ST_E_MEMORY; ST_E_DEVICE.
  */
 ST_API st_status st_tuner_measure(st_tuner *tuner, const st_survey_cell *cell, st_survey_finding *finding, int32_t *stopped);
+
+/*
+ * Makes the tuner measure on rows x cols contiguous elements instead of generated data. They are not copied, and must stay unchanged until
+ * the tuner is destroyed. From then on, an FFT or a cell of another shape or dtype is an error. Errors: ST_E_ARGUMENT.
+ */
+ST_API st_status st_tuner_set_data(st_tuner *tuner, st_dtype dtype, int64_t rows, int64_t cols, const void *elements);
+
+/*
+ * What tuning gains for a cell. DEFAULT, CURRENT: the winner is the plan that calls already use, which is the fallback or another one.
+ * FASTER: the winner is faster beyond doubt. UNCLEAR: it is another plan, but not measurably faster.
+ */
+enum { ST_GAIN_DEFAULT = 0, ST_GAIN_CURRENT = 1, ST_GAIN_FASTER = 2, ST_GAIN_UNCLEAR = 3 };
+
+/* "Before" is the plan that the context makes now, with its rules and tables. "After" is the winner of the cell's race. */
+typedef struct st_tuner_gain {
+    st_survey_cell cell;
+    int32_t verdict; /* ST_GAIN_* */
+    int32_t source;  /* ST_SOURCE_* of the plan before */
+    char kernel_before[64], kernel_after[64];
+    st_choice before, after;
+    double before_ns, after_ns; /* per call */
+    double speedup, low, high;  /* before_ns / after_ns, and its 99% confidence interval */
+} st_tuner_gain;
+
+/*
+ * Picks the `capacity` cells of a survey that promise the largest gains, and times both plans of each in fresh, interleaved pairs. Writes
+ * the results to gains, and their number to *count. If the `stops` callback ends the work, *stopped is 1 and *count may be smaller.
+ * Errors: ST_E_ARGUMENT, ST_E_MEMORY, ST_E_DEVICE.
+ */
+ST_API st_status st_tuner_gains(st_tuner *tuner, const st_survey *survey, st_tuner_gain *gains, int32_t capacity, int32_t *count,
+                                int32_t *stopped);
+
+/* Formats gains as a table for people to read. text, capacity and length work as in st_plan_explain. Thread-safe. */
+ST_API st_status st_tuner_gains_text(const st_tuner_gain *gains, int32_t count, char *text, uint64_t capacity, uint64_t *length);
 
 /* Candidates whose answers were wrong so far. */
 ST_API int64_t st_tuner_wrong(const st_tuner *tuner);

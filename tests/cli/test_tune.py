@@ -36,7 +36,8 @@ def test_a_table_of_what_was_asked(tmp_path, home):
     entries = table(tmp_path)
     assert said["entries"] == len(entries) and said["cells"] == 8 and said["wrong"] == 0
     assert said["finished"] is True and said["installed"] is False
-    assert os.listdir(tmp_path / "out") == ["tuner.json"]  # nothing is left to go on with
+    assert sorted(os.listdir(tmp_path / "out")) == ["tuner.json", "tuner.json.state"]
+    assert len(said["gains"]) == 8
     assert sum("n" in entry for entry in entries) >= 4
     for entry in entries:
         assert FIELDS <= set(entry) and entry["schema"] == 1 and entry["dtype"] == "f32" and entry["threads"] == 1
@@ -51,6 +52,24 @@ def test_a_table_of_what_was_asked(tmp_path, home):
                 assert sum(e["kind"] == kind and e["rows"] == rows and e["cols_min"] <= cols <= e["cols_max"] and
                            e["k_min"] <= k <= e["k_max"] for e in entries) == 1
     assert "tuner.json" in tune(tmp_path, home, *SMALL).out
+
+
+def test_resuming_a_finished_run(tmp_path, home):
+    tune(tmp_path, home, *SMALL)
+    before = table(tmp_path)
+    said = tune(tmp_path, home, *SMALL, "--resume").out
+    assert said.startswith("nothing is left to measure") and "gain (99% interval)" in said and table(tmp_path) == before
+    assert "belongs to another run" in tune(tmp_path, home, *SMALL, "-k", 3, "--resume", check=1).err
+    assert "nothing is left" not in tune(tmp_path, home, *SMALL, "-k", 3).out
+    assert sorted(os.listdir(tmp_path / "out")) == ["tuner.json", "tuner.json.state"]  # a finished checkpoint is replaced
+
+
+def test_a_long_run_shows_its_largest_gains(tmp_path, home):
+    slowed = {**home, "SPIRAL_HEUR_K": "mk: sel(k == 7, bitonic, keep)"}
+    said = tune(tmp_path, slowed, "tune", "--shapes", "1x50000", "-k", "1,2,3,4,5,6,7,8,9,10,11,12", "--dtypes", "f32", "--kinds", "topk",
+                "--threads", 1).out.splitlines()
+    assert said[-12] == "the 10 of 12 cells with the largest gains:"
+    assert any(line.startswith("topk f32 1x50000 k 7, 1 thread") and "bitonic -> " in line for line in said[-10:])
 
 
 def test_who_cannot_install_learns_it_first(tmp_path):
@@ -190,12 +209,12 @@ def test_an_interrupt_keeps_what_was_measured(tmp_path, home):
     if state.exists():  # a fast machine is through by now
         content = state.read_bytes()
         run("tune", *SMALL[1:], "--out", out, check=0, env=home)
-        assert state.read_bytes() == content and len(os.listdir(tmp_path / "out")) == 2
+        assert state.read_bytes() == content and len(os.listdir(tmp_path / "out")) == 3
         others = ["--kinds", "bottomk", "--dtypes", "u8", "--threads", "1", "--budget", "1", "--json", "--out", out]
         before = json.loads(run("tune", *others, check=0, env=home).out)
         after = json.loads(run("tune", *others, "--resume", check=0, env=home).out)
         assert after["cells"] > before["cells"]
-        assert state.read_bytes() == content and len(os.listdir(tmp_path / "out")) == 3
+        assert state.read_bytes() == content and len(os.listdir(tmp_path / "out")) == 4
 
     if state.exists():
         content = bytearray(state.read_bytes())

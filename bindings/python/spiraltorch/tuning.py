@@ -9,14 +9,30 @@ import zlib
 
 from . import _engine
 
-__all__ = ["Tuning", "tune"]
+__all__ = ["Gain", "Tuning", "tune"]
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
     from collections.abc import Sequence
-    from typing import Literal, NamedTuple
+    from typing import Any, Literal, NamedTuple
 
-    class Tuning(NamedTuple):
+    class Gain(NamedTuple):
+        kind: str
+        dtype: str
+        rows: int
+        cols: int
+        k: int
+        threads: int
+        verdict: str
+        kernel_before: str
+        kernel_after: str
+        before_ns: float
+        after_ns: float
+        speedup: float
+        low: float
+        high: float
+
+    class _Summary(NamedTuple):
         out: str
         entries: int
         cells: int
@@ -31,14 +47,38 @@ if TYPE_CHECKING:
 else:
     from collections import namedtuple
 
-    Tuning = namedtuple("Tuning", "out entries cells coarse changed wrong gain seconds finished installed", module="spiraltorch")
-    Tuning.__doc__ = """What tune() answers.
+    Gain = namedtuple("Gain", "kind dtype rows cols k threads verdict kernel_before kernel_after before_ns after_ns speedup low high")
+    Gain.__doc__ = """The time per call of one request, before tuning (with the current rules and table) and after.
+
+    verdict: "faster"; "default" or "current" if that plan was already the fastest; "unclear" if the gain could be noise.
+    speedup: before_ns / after_ns. low, high: its 99% confidence interval.
+    """
+    _Summary = namedtuple("Tuning", "out entries cells coarse changed wrong gain seconds finished installed")
+
+
+class Tuning(_Summary):
+    """What tune() answers.
 
     out, entries: the table, and its entries. cells, coarse: what was measured, and what the coarse grid has. changed: cells
     where another plan was faster than the fallback, the engine's without rules and table; gain: the factor over all cells.
     wrong: candidates whose answer was not the fallback's; none is in the table. finished: nothing finer is left to measure.
+
+    Two more attributes are not part of the tuple. gains: a Gain for each row of the closing table. report: that table as text.
     """
 
+    __module__ = "spiraltorch"
+    gains: tuple[Gain, ...] = ()
+    report: str = ""
+
+
+# The defaults of tune(). They are compared by identity, because data changes the ones that the caller did not pass.
+_KINDS: Sequence[Literal["topk", "midk", "bottomk", "fft"]] = ("topk", "midk", "bottomk")
+_DTYPES = ("float32", "float64", "float16", "uint8")
+_BUDGET = 600.0
+
+_DATA_BUDGET = 4.0
+_SHOWN_CELLS = 10
+_FINISHED = "finished "  # starts the signature of a checkpoint with nothing left to measure, which any other run may replace
 KEEP_SECONDS = 20
 
 
@@ -65,12 +105,16 @@ class Bar:
 
 
 def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None = None, *,
-         kinds: Sequence[Literal["topk", "midk", "bottomk", "fft"]] = ("topk", "midk", "bottomk"),
-         dtypes: Sequence[str] = ("float32", "float64", "float16", "uint8"), threads: Sequence[int] | None = None,
-         device: str | None = "auto", budget: float = 600.0, out: str | os.PathLike[str] = "tuner.json", install: bool = False,
-         resume: bool = False, seed: int = 1, progress: bool | None = None, replace: bool = False) -> Tuning:
+         kinds: Sequence[Literal["topk", "midk", "bottomk", "fft"]] = _KINDS,
+         dtypes: Sequence[str] = _DTYPES, threads: Sequence[int] | None = None,
+         device: str | None = "auto", budget: float = _BUDGET, out: str | os.PathLike[str] = "tuner.json", install: bool = False,
+         resume: bool = False, seed: int = 1, progress: bool | None = None, replace: bool = False,
+         data: Any = None, axis: int | None = None, verbose: bool | None = None) -> Tuning:
     """Measures which plans are fastest here, and writes a table that says so.
 
+    data: an array in host memory to measure on, along `axis` (the last by default), instead of generated data. It needs k, and
+        replaces shapes and dtypes. The defaults then are "topk", the current number of threads, and a budget of 4 seconds. An
+        installed result applies to all data of that shape and nearby shapes.
     shapes: pairs of rows and columns; k: how many are kept of a row; None is a grid that begins coarse, and grows finer where
         neighbours chose differently. kinds, dtypes: what is measured (float32 stands for all dtypes of its width, and so on).
         "fft" measures transforms of rows lines of cols complex numbers, whose parts are float32 or float64; k is not read for them.
@@ -79,6 +123,7 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
         what earlier calls found; with replace=True by this call's findings alone. resume=True: goes on from what an earlier
         call kept beside out, with the same lists, device and kernels.
     progress: True or False; None shows a bar on a terminal.
+    verbose: whether to print the times before and after tuning. None prints them if data is given, or on a terminal.
 
     Returns a Tuning. Ctrl-C raises KeyboardInterrupt, and what was measured is kept for resume. ValueError and TypeError name
     the argument; Error: the device, a file, or nothing could be measured. Measure on a quiet machine.
@@ -91,6 +136,17 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     (1, 0, True)
     """
     start = kept = time.monotonic()
+    matrix, is_moved = None, False
+    if data is not None:
+        _check_with_data(shapes, k, kinds, dtypes, resume)
+        matrix, dtype, is_moved = _as_matrix(data, -1 if axis is None else axis)
+        shapes, dtypes = [matrix.shape], [dtype]
+        kinds = ["topk"] if kinds is _KINDS else kinds
+        budget = _DATA_BUDGET if budget is _BUDGET else budget
+        if threads is None and _engine.Survey(["topk"], dtypes, None, shapes, [1], device, 1.0, seed).device[0] == "cpu":
+            threads = [_engine.get_num_threads()]
+    elif axis is not None:
+        raise ValueError("axis: needs data; pass an array, or leave axis out")
     budget = float(budget)
     if not budget > 0:
         raise ValueError("budget: give seconds above 0")
@@ -102,12 +158,22 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     signature = "|".join([_engine.__version__, *survey.device, lists]).replace("\n", " ")
     table = os.fspath(out)
     state = _state_beside(table, survey.device[-1], lists, resume)
+    if matrix is not None:
+        survey.set_data(matrix, dtypes[0], *matrix.shape)
+        if k is not None and max(k) > matrix.shape[1]:
+            raise ValueError(f"k: {max(k)} is more than the {matrix.shape[1]} elements along the axis of data")
     if resume:
-        survey.load(state, signature)
+        survey.load(state, _FINISHED * _is_finished(_heading(state)) + signature)
+    resumed = survey.counts()["cells"]
+
+    def keep(finished: bool = False) -> None:
+        if matrix is None:
+            survey.save(state, _FINISHED * finished + signature)
+
     bar = Bar(progress)
     finished = False
     try:
-        while not finished and time.monotonic() - start < budget:
+        while not finished and (matrix is not None or time.monotonic() - start < budget):  # data gets every k
             cell = survey.step()
             finished = cell is None
             if cell is not None:
@@ -115,10 +181,10 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
                 bar.draw(_part(survey, start, budget, shapes, k), name.format(**cell))
             if time.monotonic() - kept > KEEP_SECONDS:
                 kept = time.monotonic()
-                survey.save(state, signature)
+                keep()
     except KeyboardInterrupt:
         if survey.counts()["cells"] > 0 or not os.path.exists(state):
-            survey.save(state, signature)
+            keep()
         raise
     finally:
         bar.hide()
@@ -126,27 +192,79 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     if found["cells"] == 0:
         raise _nothing_measured()
     entries = survey.table(table)
-    if not finished:
-        survey.save(state, signature)
+    keep(finished)
+    gains, report = survey.gains(_SHOWN_CELLS if matrix is None else found["cells"])
     installed = bool(install) and found["wrong"] == 0
     if installed:
         survey.install(replace)
         _engine.reload()
-    if finished and os.path.exists(state):
-        os.remove(state)
-    return Tuning(out=table, entries=entries, seconds=time.monotonic() - start, finished=finished, installed=installed, **found)
+    result = Tuning(out=table, entries=entries, seconds=time.monotonic() - start, finished=finished, installed=installed, **found)
+    notes = []
+    if finished and resumed == result.cells:
+        notes.append("nothing is left to measure: the run that resume=True continues had finished")
+    if matrix is not None:
+        notes += ["the times are for a copy of data in which that axis is contiguous"] * is_moved
+        notes.append(f"{'' if installed else 'install=True makes calls use the winner; '}an installed entry applies to all data of this "
+                     "shape and nearby shapes")
+    if len(gains) < result.cells:
+        notes.append(f"the {len(gains)} of {result.cells} cells with the largest gains:")
+    result.gains, result.report = tuple(Gain(*gain) for gain in gains), "\n".join([*notes, report.rstrip()])
+    if verbose or (verbose is None and (matrix is not None or (sys.stdout is not None and sys.stdout.isatty()))):
+        print(result.report)
+    return result
+
+
+def _check_with_data(shapes: object, k: Sequence[int] | None, kinds: Sequence[str], dtypes: Sequence[str], resume: bool) -> None:
+    for name, is_given in (("shapes", shapes is not None), ("dtypes", dtypes is not _DTYPES), ("resume", resume)):
+        if is_given:
+            raise ValueError(f"{name}: does not go with data; leave one of them out")
+    if "fft" in kinds:
+        raise ValueError("kinds: the time of an FFT does not depend on the data; pass shapes instead")
+    if k is None or not hasattr(k, "__len__") or len(k) == 0:
+        raise ValueError("k: with data, give a list of how many elements of each row are kept, such as k=[8]")
+
+
+def _as_matrix(data: Any, axis: int) -> tuple[Any, str, bool]:
+    """Return data as a NumPy matrix of contiguous rows along axis, the name of its dtype, and whether that took a copy."""
+    import numpy
+
+    if isinstance(data, numpy.ma.MaskedArray):
+        raise TypeError("data: masked arrays are not supported; pass data.filled(value)")
+    if getattr(data, "requires_grad", False) is True:
+        data = data.detach()
+    is_bfloat16 = str(getattr(data, "dtype", "")) == "torch.bfloat16"  # NumPy has no such dtype, so its bits are passed
+    array = numpy.asarray(data.view(sys.modules["torch"].int16) if is_bfloat16 else data)
+    if array.ndim == 0 or array.size == 0:
+        raise ValueError(f"data: has shape {array.shape}; it needs at least one axis and one element")
+    if not -array.ndim <= axis < array.ndim:
+        raise ValueError(f"axis: {axis} is out of range for data of {array.ndim} axes")
+    dtype = "bfloat16" if is_bfloat16 else array.dtype.name
+    if array.dtype.kind not in "fiu" and dtype != "bfloat16":
+        raise TypeError(f"data: has dtype {dtype}; pass floats or integers")
+    moved = numpy.moveaxis(array, axis, -1)
+    matrix = numpy.require(moved, moved.dtype.newbyteorder("="), "CA").reshape(-1, moved.shape[-1])
+    return matrix.view("uint16") if dtype == "bfloat16" else matrix, dtype, not moved.flags.c_contiguous
+
+
+def _heading(state: str) -> str:
+    """Return the first line of a checkpoint, which ends with its signature, or "" if there is none."""
+    try:
+        with open(state, encoding="utf-8", errors="replace") as file:
+            return file.readline().rstrip("\n")
+    except OSError:
+        return ""
+
+
+def _is_finished(heading: str) -> bool:
+    return _FINISHED in heading.partition("|")[0]
 
 
 def _state_beside(table: str, kernels: str, lists: str, resume: bool) -> str:
     """table + ".state"; or, where a run over other lists that can go on has that, one with the hash of these lists in its name."""
     state = table + ".state"
     aside = f"{table}.{zlib.crc32(lists.encode()):08x}.state"
-    try:
-        with open(state, encoding="utf-8", errors="replace") as file:
-            first = file.readline().rstrip("\n")
-    except OSError:
-        first = ""
-    others = f" {_engine.__version__}|" in first and f"|{kernels}|" in first
+    first = _heading(state)
+    others = f" {_engine.__version__}|" in first and f"|{kernels}|" in first and not _is_finished(first)
     return aside if not first.endswith("|" + lists) and (os.path.exists(aside) or (others and not resume)) else state
 
 

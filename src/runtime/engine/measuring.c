@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* measuring.c - one cell of a survey: its data, its candidates, their answers compared, and the race between them. */
+#include "engine/measuring.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -14,7 +16,6 @@
 #include "plan/fallback.h"
 #include "rank/reference.h"
 #include "rank/request.h"
-#include "spiraltorch/measure.h"
 
 /* Rows that differ from each other, and at least so many elements of them: what follows repeats these. */
 enum { DISTINCT_ROWS = 64, DISTINCT_ELEMENTS = 1 << 20 };
@@ -22,19 +23,11 @@ enum { DISTINCT_ROWS = 64, DISTINCT_ELEMENTS = 1 << 20 };
 /* Runs that a race has at least: two samples of some ten candidates, and a final. */
 enum { LEAST_RUNS = 50 };
 
+/* The context's own plan takes part in a race unless it is predicted to be more than this many times as slow as the fallback. */
+enum { CURRENT_PLAN_SLOWDOWN = 5 };
+
 /* Elements that are sorted in a few milliseconds. */
 enum { SMALL_CELL = 1 << 16 };
-
-struct st_tuner {
-    st_context *context;
-    st_tuner_options options;
-    char device[64];
-    void *input; /* of the last cell */
-    size_t input_bytes;
-    int64_t rows, cols;
-    st_dtype dtype;
-    int64_t wrong;
-};
 
 /* An answer's values, and after them its indices. */
 struct answer {
@@ -90,13 +83,33 @@ int64_t st_tuner_wrong(const st_tuner *tuner) { return tuner == NULL ? 0 : tuner
 
 /* ---- data and plans ------------------------------------------------------------------------------------------------------ */
 
-static st_status prepare_input(st_tuner *tuner, const st_survey_cell *cell) {
-    if (tuner->input != NULL && tuner->rows == cell->rows && tuner->cols == cell->cols && tuner->dtype == cell->dtype) return ST_OK;
+static int has_callers_data(const st_tuner *tuner) { return tuner->data != NULL && tuner->input == NULL; }
+
+st_status st_tuner_set_data(st_tuner *tuner, st_dtype dtype, int64_t rows, int64_t cols, const void *elements) {
+    ST_PLAIN_FLOATS;
+    if (tuner == NULL || elements == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", tuner == NULL ? "tuner" : "elements");
+    if (st_dtype_size(dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is no dtype", dtype);
+    if (rows < 1 || cols < 1) return st_fail(ST_E_ARGUMENT, "%s is less than 1", rows < 1 ? "rows" : "cols");
+    st_release(&tuner->context->resources.host, tuner->input, tuner->input_bytes);
+    tuner->input = NULL;
+    tuner->input_bytes = 0;
+    tuner->data = elements;
+    tuner->rows = rows;
+    tuner->cols = cols;
+    tuner->dtype = dtype;
+    return ST_OK;
+}
+
+st_status st_tuner_prepare_data(st_tuner *tuner, const st_survey_cell *cell) {
+    if (tuner->data != NULL && tuner->rows == cell->rows && tuner->cols == cell->cols && tuner->dtype == cell->dtype) return ST_OK;
+    if (has_callers_data(tuner))
+        return st_fail(ST_E_ARGUMENT, "cell has another shape or dtype than the tuner's data, which is %lld x %lld of %s",
+                       (long long)tuner->rows, (long long)tuner->cols, st_dtype_name(tuner->dtype));
     const st_host *host = &tuner->context->resources.host;
     st_release(host, tuner->input, tuner->input_bytes);
     const size_t row_bytes = (size_t)cell->cols * (size_t)st_dtype_size(cell->dtype);
     tuner->input_bytes = (size_t)cell->rows * row_bytes;
-    tuner->input = st_allocate(host, tuner->input_bytes);
+    tuner->data = tuner->input = st_allocate(host, tuner->input_bytes);
     if (tuner->input == NULL) return st_fail(ST_E_MEMORY, "no memory for the data of %lld x %lld", (long long)cell->rows, (long long)cell->cols);
     int64_t distinct = (DISTINCT_ELEMENTS - 1) / cell->cols + 1;
     distinct = distinct < DISTINCT_ROWS ? DISTINCT_ROWS : distinct;
@@ -113,7 +126,7 @@ static st_status prepare_input(st_tuner *tuner, const st_survey_cell *cell) {
     return status;
 }
 
-static void make_request(const st_survey_cell *cell, st_rank_request *request) {
+void st_cell_request(const st_survey_cell *cell, st_rank_request *request) {
     st_rank_request_init(request, cell->kind, cell->rows, cell->cols, cell->k);
     request->dtype = cell->dtype;
     request->threads = cell->threads;
@@ -125,8 +138,7 @@ static void add_plan(struct contest *contest, const st_plan *plan) {
     if (contest->count < ST_RACE_MOST) contest->plans[contest->count++] = *plan;
 }
 
-/* The plan that is made without rules and without a table: so gains of all runs are gains over the same. */
-static st_status plan_fallback(const st_tuner *tuner, const st_rank_request *request, st_plan *plan) {
+st_status st_tuner_plan_fallback(const st_tuner *tuner, const st_rank_request *request, st_plan *plan) {
     st_target target;
     st_choice choice;
     const st_status status = st_target_find(tuner->context, request, tuner->device, NULL, &target);
@@ -141,10 +153,14 @@ static st_status gather(struct contest *contest) {
     st_choice choices[ST_RACE_MOST];
     int32_t count = 0;
     st_plan plan;
-    make_request(contest->cell, &request);
-    st_status status = plan_fallback(tuner, &request, &plan);
+    st_cell_request(contest->cell, &request);
+    st_status status = st_tuner_plan_fallback(tuner, &request, &plan);
     if (status != ST_OK) return status;
     add_plan(contest, &plan);
+    /* Rules or a table may have picked a good plan that is not among the candidates. */
+    if (st_plan_request(tuner->context, &request, tuner->device, NULL, &plan) == ST_OK &&
+        plan.predicted_ns <= CURRENT_PLAN_SLOWDOWN * contest->plans[0].predicted_ns)
+        add_plan(contest, &plan);
     status = st_rank_candidates(tuner->context, &request, tuner->device, choices, ST_RACE_MOST, &count);
     if (status == ST_E_CAPACITY) {
         count = ST_RACE_MOST;
@@ -163,7 +179,7 @@ double st_tuner_predict(void *tuner, const st_survey_cell *cell, const st_choice
     st_rank_request request;
     st_plan plan;
     if (tuner == NULL || cell == NULL) return 0;
-    make_request(cell, &request);
+    st_cell_request(cell, &request);
     return st_plan_with_choice(asked->context, &request, asked->device, choice, &plan) == ST_OK ? plan.predicted_ns : 0;
 }
 
@@ -217,7 +233,7 @@ static st_status compare_with_reference(struct contest *contest, const struct an
     st_status status = open_answer(contest, &right);
     if (status != ST_OK) return status;
     const st_rank_request *request = &contest->plans[0].request;
-    const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = contest->tuner->input, .values = right.memory, .indices = right.indices};
+    const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = contest->tuner->data, .values = right.memory, .indices = right.indices};
     st_rank_request resolved;
     st_rank_buffers checked;
     status = st_request_check(request, contest->tuner->context->resources.threads, &resolved);
@@ -230,10 +246,7 @@ static st_status compare_with_reference(struct contest *contest, const struct an
 
 /* ---- the race's calls ----------------------------------------------------------------------------------------------------- */
 
-static int is_stopped(struct contest *contest) {
-    const st_tuner_options *options = &contest->tuner->options;
-    return options->stops != NULL && options->stops(options->user) != 0;
-}
+int st_tuner_is_stopped(const st_tuner *tuner) { return tuner->options.stops != NULL && tuner->options.stops(tuner->options.user) != 0; }
 
 static int32_t give_up(struct contest *contest, st_status status) {
     contest->failure = status;
@@ -284,7 +297,7 @@ static int32_t check(void *user, int32_t candidate, double *ns) {
     struct contest *contest = user;
     const struct answer *answer = candidate == 0 ? &contest->expected : &contest->found;
     const st_plan *plan = &contest->plans[candidate];
-    if (is_stopped(contest)) return ST_RACE_STOP;
+    if (st_tuner_is_stopped(contest->tuner)) return ST_RACE_STOP;
     if (contest->transforms != NULL) return check_transform(contest, candidate, ns);
     st_status status = st_trial_run(contest->trial, plan, 1, ns);
     if (status == ST_OK && plan->caps.backend != ST_BACKEND_CPU) status = st_trial_run(contest->trial, plan, 1, ns);
@@ -296,7 +309,7 @@ static int32_t check(void *user, int32_t candidate, double *ns) {
 
 static int32_t measure(void *user, int32_t candidate, int64_t repetitions, double *ns) {
     struct contest *contest = user;
-    if (is_stopped(contest)) return ST_RACE_STOP;
+    if (st_tuner_is_stopped(contest->tuner)) return ST_RACE_STOP;
     const st_plan *plan = &contest->plans[candidate];
     const st_status status = contest->transforms != NULL ? st_transform_trial_run(contest->transforms, &plan->choice, repetitions, ns)
                                                          : st_trial_run(contest->trial, plan, repetitions, ns);
@@ -350,9 +363,9 @@ static st_status enter(struct contest *contest, st_survey_finding *finding, int3
         status = st_transform_trial_open(tuner->context, tuner->device, contest->cell, &contest->transforms);
         return status == ST_OK ? race(contest, finding, stopped) : status;
     }
-    if (status == ST_OK) status = prepare_input(tuner, contest->cell);
+    if (status == ST_OK) status = st_tuner_prepare_data(tuner, contest->cell);
     if (status == ST_OK) status = open_answers(contest);
-    if (status == ST_OK) status = st_trial_open(tuner->context, &contest->plans[0], tuner->input, &contest->trial);
+    if (status == ST_OK) status = st_trial_open(tuner->context, &contest->plans[0], tuner->data, &contest->trial);
     return status == ST_OK ? race(contest, finding, stopped) : status;
 }
 
@@ -363,6 +376,7 @@ st_status st_tuner_measure(st_tuner *tuner, const st_survey_cell *cell, st_surve
     *finding = (st_survey_finding){.struct_size = sizeof *finding, .cell = *cell};
     *stopped = 0;
     if (cell->rows < 1 || (cell->k < 1 && cell->kind != ST_FFT)) return st_fail(ST_E_ARGUMENT, "cell.%s is less than 1", cell->rows < 1 ? "rows" : "k");
+    if (cell->kind == ST_FFT && has_callers_data(tuner)) return st_fail(ST_E_ARGUMENT, "cell.kind is ST_FFT; the tuner's data is for selections");
     const st_host *host = &tuner->context->resources.host;
     struct contest *contest = st_allocate_zeroed(host, sizeof *contest);
     if (contest == NULL) return st_fail(ST_E_MEMORY, "no memory for a cell");

@@ -12,8 +12,7 @@
 #include "plan/effects.h"
 #include "rank/request.h"
 
-/* "843 ns", "12.5 us", "3.2 ms", "1.7 s". */
-static void format_time(double ns, char text[32]) {
+void st_time_text(double ns, char text[32]) {
     static const char *const units[] = {"us", "ms", "s"};
     if (ns < 1000) {
         snprintf(text, 32, "%lld ns", (long long)ns);
@@ -191,7 +190,7 @@ void st_explain_text(const st_registered *device, const st_plan *plan, const st_
              device->info.name[0] == '\0' ? "" : ", ", device->info.name);
     put_text(page, "  device", line, 1);
     put_caps(page, &plan->caps);
-    format_time(plan->predicted_ns, text);
+    st_time_text(plan->predicted_ns, text);
     st_text_page_put(page, "%-*s%s, predicted %s, source %s\n", INDENT, "  kernel", plan->kernel, text, st_source_name(plan->source));
     int room = LINES - 4 - lines_below(&decision->changes);
     for (int32_t i = 0; i < decision->proposal_count; i++) {

@@ -10,4 +10,7 @@
 void st_explain_text(const st_registered *device, const st_plan *plan, const st_decision *decision, st_text_page *page);
 st_status st_explain_json(const st_plan *plan, const st_decision *decision, st_text_page *page);
 
+/* "843 ns", "12.5 us", "3.2 ms", "1.7 s". */
+void st_time_text(double ns, char text[32]);
+
 #endif

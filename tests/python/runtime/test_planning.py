@@ -147,8 +147,11 @@ def test_tuning_writes_a_table(tmp_path, capsys):
     found = st.tune([(4, 512), (16, 64)], [8], **SMALL, budget=60, out=out, progress=True)
     assert found.cells == 2 and found.finished and found.wrong == 0 and found.entries >= 1 and not found.installed
     table = json.loads(out.read_text())
-    assert len(table) == found.entries and not os.path.exists(f"{out}.state")
-    assert "tuning" in capsys.readouterr().err
+    assert len(table) == found.entries and len(found.gains) == 2
+    printed = capsys.readouterr()
+    assert "tuning" in printed.err and printed.out == ""
+    again = st.tune([(4, 512), (16, 64)], [8], **SMALL, budget=60, out=out, resume=True)
+    assert again.finished and again.cells == 2 and again.report.startswith("nothing is left to measure")
 
 
 def test_tuning_transforms(tmp_path):
@@ -188,7 +191,7 @@ def test_tuning_goes_on_where_it_stopped(tmp_path):
     others = {**SMALL, "kinds": ["bottomk"], "budget": 0.5, "out": out}
     first = st.tune(**others)
     assert not first.finished and st.tune(**others, resume=True).cells >= first.cells
-    assert pathlib.Path(out + ".state").read_bytes() == kept and len(os.listdir(tmp_path)) == 3
+    assert pathlib.Path(out + ".state").read_bytes() == kept and len(os.listdir(tmp_path)) == 4
 
 
 def test_tuning_installs(tmp_path):

@@ -217,9 +217,12 @@ static uint64_t clerk_workspace(void *self, const st_plan *plan, const st_backen
     return 0;
 }
 
+static const void *last_input;
+
 static st_status clerk_run(void *self, const st_plan *plan, const st_rank_buffers *buffers, const st_backend_services *services) {
     const struct clerk *clerk = self;
     (void)services;
+    last_input = buffers->input;
     if (clerk->refusing >> plan->choice.wg & 1) return st_backend_fail(ST_E_UNSUPPORTED, "not today");
     const st_status status = st_rank(clerk->behind, &plan->request, buffers);
     int64_t *indices = buffers->indices;
@@ -390,6 +393,46 @@ static void rules_do_not_pick_the_incumbent(void **state) {
     st_context_destroy(context);
 }
 
+static void the_callers_data_is_measured(void **state) {
+    (void)state;
+    static const float data[ROWS * COLS] = {3, 1, 4};
+    const st_tuner_options options = {.struct_size = sizeof options, .device = "clerk:0", .limit_ns = 1e5};
+    st_survey_cell cell = {ST_TOPK, ST_F32, 1, ROWS, COLS, K};
+    st_context *context = context_of(NULL);
+    struct clerk clerk = {.behind = context_of(NULL)};
+    st_survey_finding finding;
+    st_tuner *tuner;
+    int32_t stopped;
+    employ(context, &clerk);
+    assert_int_equal(st_tuner_create(context, &options, &tuner), ST_OK);
+    assert_int_equal(st_tuner_measure(tuner, &cell, &finding, &stopped), ST_OK);
+    refused(st_tuner_set_data(tuner, ST_F32, 0, COLS, data), ST_E_ARGUMENT, "rows");
+    assert_int_equal(st_tuner_set_data(tuner, ST_F32, ROWS, COLS, data), ST_OK);
+    assert_int_equal(st_tuner_measure(tuner, &cell, &finding, &stopped), ST_OK);
+    assert_true(finding.n > 0 && last_input == data);
+    cell.cols--;
+    refused(st_tuner_measure(tuner, &cell, &finding, &stopped), ST_E_ARGUMENT, "5 x 300 of f32");
+    st_tuner_destroy(tuner);
+    st_context_destroy(context);
+    st_context_destroy(clerk.behind);
+}
+
+static void gains_as_a_table(void **state) {
+    (void)state;
+    const st_survey_cell cell = {ST_TOPK, ST_F32, 1, 1, 4096, 8};
+    const st_tuner_gain gains[] = {
+        {cell, ST_GAIN_FASTER, ST_SOURCE_DSL, "a", "b", {0}, {0}, 3e6, 1500, 2000, 1900.5, 2100},
+        {cell, ST_GAIN_UNCLEAR, ST_SOURCE_FALLBACK, "a", "a", {.kl = 1}, {.kl = 2}, 101, 100, 1.01, 0.99, 1.03},
+        {{ST_FFT, ST_F64, 0, 2, 64, 0}, ST_GAIN_DEFAULT, ST_SOURCE_FALLBACK, "c", "c", {0}, {0}, 900, 900, 1, 1, 1}};
+    char text[512];
+    uint64_t length;
+    assert_int_equal(st_tuner_gains_text(gains, 3, text, sizeof text, &length), ST_OK);
+    assert_string_equal(text, "request                        before   after  kernel        gain (99% interval)\n"
+                              "topk f32 1x4096 k 8, 1 thread  3.0 ms  1.5 us  a -> b        2000.00x (1900.50 to 2100.00)\n"
+                              "topk f32 1x4096 k 8, 1 thread  101 ns  100 ns  a, kl 1 -> 2  1.01x (0.99 to 1.03), no clear gain\n"
+                              "fft f64 2x64                   900 ns  900 ns  c             the default is already the fastest\n");
+}
+
 static void failing_hosts(void **state) {
     (void)state;
     for (int64_t fail_at = 1;; fail_at++) {
@@ -424,6 +467,8 @@ int main(void) {
         cmocka_unit_test(a_wrong_plan_of_the_engine_ends_the_race),
         cmocka_unit_test(cells_that_are_not_raced),
         cmocka_unit_test(rules_do_not_pick_the_incumbent),
+        cmocka_unit_test(the_callers_data_is_measured),
+        cmocka_unit_test(gains_as_a_table),
         cmocka_unit_test(failing_hosts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

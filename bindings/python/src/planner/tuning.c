@@ -17,6 +17,7 @@ typedef struct survey {
     st_survey *survey;
     st_survey_device found;
     st_tuner *tuner;
+    Py_buffer data;  /* what the tuner measures on; obj is NULL if it generates its own */
     int is_busy;     /* one thread measures */
     int interrupted; /* by a signal whose handler raised an exception in that thread */
 } survey;
@@ -26,6 +27,7 @@ static void survey_dealloc(PyObject *self) {
     survey *made = (survey *)self;
     st_tuner_destroy(made->tuner);
     st_survey_destroy(made->survey);
+    if (made->data.obj != NULL) PyBuffer_Release(&made->data);
     if (made->context != NULL && st_py_context_leave(made->context) < 0) PyErr_WriteUnraisable(self);
     PyObject_Free(self);
     Py_DECREF(type);
@@ -228,6 +230,78 @@ static PyObject *survey_counts(PyObject *self, PyObject *unused) {
                          "wrong", (long long)st_tuner_wrong(made->tuner), "gain", exp(gain));
 }
 
+static PyObject *survey_set_data(PyObject *self, PyObject *arguments) {
+    survey *made = (survey *)self;
+    st_py_state *state = st_py_state_of_type(Py_TYPE(self));
+    PyObject *data, *name;
+    long long rows, cols;
+    st_dtype dtype;
+    Py_buffer view;
+    if (!PyArg_ParseTuple(arguments, "OOLL", &data, &name, &rows, &cols) || st_py_read_dtype(name, "data", &dtype) < 0) return NULL;
+    if (PyObject_GetBuffer(data, &view, PyBUF_C_CONTIGUOUS) < 0) return NULL;
+    if (rows < 1 || cols < 1 || view.len / st_dtype_size(dtype) / rows != cols) {
+        PyErr_Format(PyExc_ValueError, "data: does not have %lld x %lld elements", rows, cols);
+    } else if (begin(made, state) == 0) {
+        const st_status status = st_tuner_set_data(made->tuner, dtype, rows, cols, view.buf);
+        if (status != ST_OK) st_py_raise(state, status);
+    }
+    if (PyErr_Occurred()) {
+        PyBuffer_Release(&view);
+        return NULL;
+    }
+    if (made->data.obj != NULL) PyBuffer_Release(&made->data);
+    made->data = view;
+    Py_RETURN_NONE;
+}
+
+/* The fields of spiraltorch.tuning.Gain for each cell, and the table as text. */
+static PyObject *gains_tuple(const st_py_state *state, const st_tuner_gain *gains, int32_t count) {
+    static const char *const verdicts[] = {"default", "current", "faster", "unclear"};
+    PyObject *list = PyList_New(0), *result = NULL;
+    for (int32_t i = 0; list != NULL && i < count; i++) {
+        const st_tuner_gain *gain = &gains[i];
+        const st_survey_cell *cell = &gain->cell;
+        PyObject *item = Py_BuildValue("(ssLLLisssddddd)", st_kind_name(cell->kind), st_py_dtype_name(cell->dtype), (long long)cell->rows,
+                                       (long long)cell->cols, (long long)cell->k, cell->threads, verdicts[gain->verdict], gain->kernel_before,
+                                       gain->kernel_after, gain->before_ns, gain->after_ns, gain->speedup, gain->low, gain->high);
+        if (item == NULL || PyList_Append(list, item) < 0) Py_CLEAR(list);
+        Py_XDECREF(item);
+    }
+    if (list == NULL) return NULL;
+    uint64_t length = 0;
+    (void)st_tuner_gains_text(gains, count, NULL, 0, &length);
+    char *text = malloc((size_t)length + 1);
+    if (text == NULL) {
+        PyErr_NoMemory();
+    } else {
+        const st_status status = st_tuner_gains_text(gains, count, text, length + 1, &length);
+        result = status == ST_OK ? Py_BuildValue("(Os)", list, text) : st_py_raise(state, status);
+    }
+    free(text);
+    Py_DECREF(list);
+    return result;
+}
+
+static PyObject *survey_gains(PyObject *self, PyObject *arguments) {
+    survey *made = (survey *)self;
+    st_py_state *state = st_py_state_of_type(Py_TYPE(self));
+    int most;
+    int32_t count = 0, stopped = 0;
+    st_status status;
+    if (!PyArg_ParseTuple(arguments, "i", &most) || begin(made, state) < 0) return NULL;
+    st_tuner_gain *gains = calloc(most > 0 ? (size_t)most : 1, sizeof *gains);
+    if (gains == NULL) return PyErr_NoMemory();
+    made->is_busy = 1;
+    Py_BEGIN_ALLOW_THREADS
+    status = st_tuner_gains(made->tuner, made->survey, gains, most, &count, &stopped);
+    Py_END_ALLOW_THREADS
+    made->is_busy = 0;
+    PyObject *result = made->interrupted ? NULL : status == ST_OK ? gains_tuple(state, gains, count) : st_py_raise(state, status);
+    made->interrupted = 0;
+    free(gains);
+    return result;
+}
+
 /* A path as the file system's bytes, owned. */
 static PyObject *path_bytes(PyObject *path) {
     PyObject *bytes = NULL;
@@ -286,6 +360,8 @@ static PyObject *survey_device(PyObject *self, void *unused) {
 PyTypeObject *st_py_survey_type(PyObject *module) {
     static PyMethodDef methods[] = {
         {"step", survey_step, METH_NOARGS, "Measures the next cell; a dict of what was found, or None where none is left."},
+        {"set_data", survey_set_data, METH_VARARGS, "Measure on a contiguous buffer of this dtype and shape instead of generated data."},
+        {"gains", survey_gains, METH_VARARGS, "Time the most promising cells before and after tuning. Returns a list and a table."},
         {"counts", survey_counts, METH_NOARGS, "What was measured so far, a dict."},
         {"save", survey_save, METH_VARARGS, "Keeps what was measured in a file, under a line that says what it belongs to."},
         {"load", survey_load, METH_VARARGS, "Reads what was kept under the same line."},

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* tune_gains.c - measures and prints the times before and after tuning. */
+#include "planner/tune_gains.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "support/choice_json.h"
+#include "support/options.h"
+
+int st_tune_gains_measure(st_tuner *tuner, const st_survey *survey, int32_t most, st_tune_gains *gains) {
+    int32_t stopped = 0;
+    gains->list = calloc((size_t)most, sizeof *gains->list);
+    if (gains->list == NULL) return st_cli_fail("tune", "not enough memory");
+    if (st_tuner_gains(tuner, survey, gains->list, most, &gains->count, &stopped) != ST_OK)
+        return st_cli_fail("tune", "%s", st_last_message());
+    return stopped ? ST_CLI_INTERRUPTED : ST_CLI_OK;
+}
+
+int st_tune_gains_blame_rules(const st_tune_gains *gains) {
+    for (int32_t i = 0; i < gains->count; i++) {
+        const st_tuner_gain *gain = &gains->list[i];
+        if (gain->verdict == ST_GAIN_FASTER && (gain->source == ST_SOURCE_DSL || gain->source == ST_SOURCE_SOFTLOGIC)) return 1;
+    }
+    return 0;
+}
+
+int st_tune_gains_print(const st_tune_gains *gains, int64_t cells) {
+    uint64_t length = 0;
+    (void)st_tuner_gains_text(gains->list, gains->count, NULL, 0, &length);
+    char *text = malloc((size_t)length + 1);
+    if (text == NULL) return st_cli_fail("tune", "not enough memory");
+    const st_status status = st_tuner_gains_text(gains->list, gains->count, text, length + 1, &length);
+    if (status == ST_OK && gains->count < cells) printf("\nthe %d of %lld cells with the largest gains:", gains->count, (long long)cells);
+    if (status == ST_OK) printf("\n%s", text);
+    free(text);
+    return status == ST_OK ? ST_CLI_OK : st_cli_fail("tune", "%s", st_last_message());
+}
+
+static void write_side(st_json_writer *json, const char *name, const char *kernel, const st_choice *choice, double ns) {
+    st_json_key(json, name);
+    st_json_begin_object(json);
+    st_json_member_string(json, "kernel", kernel);
+    st_json_member_number(json, "ns", ns);
+    st_choice_json(json, "choice", choice);
+    st_json_end_object(json);
+}
+
+void st_tune_gains_json(const st_tune_gains *gains, st_json_writer *json) {
+    static const char *const verdicts[] = {"default", "current", "faster", "unclear"};
+    st_json_key(json, "gains");
+    st_json_begin_array(json);
+    for (int32_t i = 0; i < gains->count; i++) {
+        const st_tuner_gain *gain = &gains->list[i];
+        st_json_begin_object(json);
+        st_json_member_string(json, "kind", st_kind_name(gain->cell.kind));
+        st_json_member_string(json, "dtype", st_dtype_name(gain->cell.dtype));
+        st_json_member_integer(json, "rows", gain->cell.rows);
+        st_json_member_integer(json, "cols", gain->cell.cols);
+        st_json_member_integer(json, "k", gain->cell.k);
+        st_json_member_integer(json, "threads", gain->cell.threads);
+        st_json_member_string(json, "verdict", verdicts[gain->verdict]);
+        write_side(json, "before", gain->kernel_before, &gain->before, gain->before_ns);
+        write_side(json, "after", gain->kernel_after, &gain->after, gain->after_ns);
+        st_json_member_number(json, "speedup", gain->speedup);
+        st_json_member_number(json, "low", gain->low);
+        st_json_member_number(json, "high", gain->high);
+        st_json_end_object(json);
+    }
+    st_json_end_array(json);
+}

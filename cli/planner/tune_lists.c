@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* tune_lists.c - turns the comma-separated lists of `spiraltorch tune` into the options of a survey. */
+#include "planner/tune_lists.h"
+
+#include <stdlib.h>
+
+#include "bench/lists.h"
+#include "spiraltorch/rank.h"
+
+/* A cell's input and outputs: the grid stays with what a few caches hold; a shape from the command line may take more. */
+enum { GRID_BYTES = 128 << 20, MOST_BYTES = 256 << 20 };
+
+static int read_narrow(const char *option, int what, const char *text, int32_t *numbers, int32_t *count) {
+    st_list list;
+    int status = st_list_read("tune", option, what, text, &list);
+    if (status == ST_CLI_OK && list.count > MOST_SERIES) {
+        status = st_cli_usage("tune", "%s: %lld entries are too many; give up to %d", option, (long long)list.count, (int)MOST_SERIES);
+    }
+    for (int64_t i = 0; status == ST_CLI_OK && i < list.count; i++) {
+        numbers[(*count)++] = (int32_t)list.entries[i].first;
+    }
+    free(list.entries);
+    return status;
+}
+
+static int read_wide(const char *option, int what, const char *text, int64_t *numbers, int32_t *count) {
+    st_list list;
+    int status = st_list_read("tune", option, what, text, &list);
+    if (status == ST_CLI_OK && list.count > MOST_ENTRIES) {
+        status = st_cli_usage("tune", "%s: %lld entries are too many; give up to %d", option, (long long)list.count, (int)MOST_ENTRIES);
+    }
+    for (int64_t i = 0; status == ST_CLI_OK && i < list.count; i++) {
+        if (what == ST_LIST_SHAPES) {
+            numbers[2 * i] = list.entries[i].first;
+            numbers[2 * i + 1] = list.entries[i].second;
+        } else {
+            numbers[i] = list.entries[i].first;
+        }
+        *count = (int32_t)i + 1;
+    }
+    free(list.entries);
+    return status;
+}
+
+/* Bytes of a cell's input and two sets of outputs; 0 where their number overflows. */
+static int64_t cell_bytes(const st_survey_cell *cell) {
+    const int64_t size = st_dtype_size(cell->dtype);
+    const int64_t arrays = cell->kind == ST_FFT ? 6 : 1; /* a transform's three, of complex numbers */
+    int64_t input, outputs;
+    if (__builtin_mul_overflow(cell->rows, cell->cols, &input) || __builtin_mul_overflow(input, size * arrays, &input) ||
+        __builtin_mul_overflow(cell->rows, cell->k, &outputs) || __builtin_mul_overflow(outputs, 2 * (size + 8), &outputs) ||
+        __builtin_add_overflow(input, outputs, &input)) {
+        return 0;
+    }
+    return input;
+}
+
+/* Shapes from the command line are refused where they do not fit; the grid leaves such cells out by itself. */
+static int check_shapes(const plan_lists *lists) {
+    int32_t kind = ST_TOPK;
+    for (int32_t i = 0; i < lists->options.kind_count; i++) {
+        kind = lists->kinds[i] == ST_FFT ? ST_FFT : kind;
+    }
+    for (int32_t i = 0; i < lists->options.shape_count; i++) {
+        for (int32_t d = 0; d < lists->options.dtype_count; d++) {
+            st_survey_cell cell = {kind, lists->dtypes[d], 1, lists->shapes[2 * i], lists->shapes[2 * i + 1], 1};
+            for (int32_t j = 0; j < lists->options.k_count; j++) {
+                cell.k = lists->k[j] > cell.k && lists->k[j] <= cell.cols ? lists->k[j] : cell.k;
+            }
+            const int64_t bytes = cell_bytes(&cell);
+            if (bytes == 0 || bytes > MOST_BYTES) {
+                return st_cli_usage("tune", "--shapes: %lldx%lld of %s takes more than %d MiB with its outputs; a smaller shape of "
+                                    "the same columns tells as much", (long long)cell.rows, (long long)cell.cols,
+                                    st_dtype_name(cell.dtype), (int)(MOST_BYTES >> 20));
+            }
+        }
+    }
+    return ST_CLI_OK;
+}
+
+static int check_file(const st_array_file *file, const plan_lists *lists) {
+    for (int32_t i = 0; i < lists->options.kind_count; i++) {
+        if (lists->kinds[i] == ST_FFT) {
+            return st_cli_usage("tune", "--kinds: the time of an FFT does not depend on the data; give --shapes instead of a FILE");
+        }
+    }
+    for (int32_t i = 0; i < lists->options.k_count; i++) {
+        if (lists->k[i] > file->cols) {
+            return st_cli_usage("tune", "-k: %lld is more than the %lld elements along the axis of %s", (long long)lists->k[i],
+                                (long long)file->cols, file->path);
+        }
+    }
+    return ST_CLI_OK;
+}
+
+int st_tune_read_lists(const settings *chosen, const char *threads, plan_lists *lists) {
+    st_survey_options *options = &lists->options;
+    *options = (st_survey_options){.struct_size = sizeof *options, .most_bytes = GRID_BYTES, .kinds = lists->kinds,
+                                   .dtypes = lists->dtypes, .threads = lists->threads, .shapes = lists->shapes, .k = lists->k};
+    int status = read_narrow("--kinds", ST_LIST_TUNED_KINDS, chosen->kinds ? chosen->kinds : "topk,midk,bottomk", lists->kinds,
+                             &options->kind_count);
+    if (status == ST_CLI_OK) {
+        status = read_narrow("--dtypes", ST_LIST_DTYPES, chosen->dtypes ? chosen->dtypes : "f32,f64,f16,u8", lists->dtypes,
+                             &options->dtype_count);
+    }
+    if (status == ST_CLI_OK && threads) {
+        status = read_narrow("--threads", ST_LIST_THREADS, threads, lists->threads, &options->thread_count);
+    } else if (status == ST_CLI_OK) {
+        options->thread_count = 1; /* one series, for any number of them */
+    }
+    if (status == ST_CLI_OK && chosen->k) {
+        status = read_wide("-k", ST_LIST_K, chosen->k, lists->k, &options->k_count);
+    }
+    if (status == ST_CLI_OK && chosen->shapes) {
+        status = read_wide("--shapes", ST_LIST_SHAPES, chosen->shapes, lists->shapes, &options->shape_count);
+    }
+    int selects = 0;
+    for (int32_t i = 0; i < options->kind_count; i++) {
+        selects |= lists->kinds[i] != ST_FFT;
+    }
+    if (status == ST_CLI_OK && chosen->k && !selects) {
+        return st_cli_usage("tune", "-k: transforms select nothing; leave it out");
+    }
+    if (status != ST_CLI_OK) {
+        return status;
+    }
+    return chosen->file.path ? check_file(&chosen->file, lists) : check_shapes(lists);
+}

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * tuning_gains.c - measures what tuning gains over the plans that a context makes now.
+ *
+ * A race compares candidates with the fallback, and its winner's time is biased low, because it was picked for being low. So the winner
+ * and the current plan are timed again, in fresh pairs of alternating order.
+ */
+#include <math.h>
+#include <string.h>
+
+#include "base/fail.h"
+#include "base/fp_env.h"
+#include "engine/fft_trial.h"
+#include "engine/measuring.h"
+#include "tuner/tuner_statistics.h"
+#include "tuner/tuner_survey.h"
+
+enum { BEFORE, AFTER, SIDES };
+enum { LEAST_PAIRS = 6, MOST_PAIRS = 32, MOST_RUNS = 1 << 16 };
+
+/* A sample lasts at least sample_ns. After LEAST_PAIRS, a cell gets no more pairs once it has taken cell_ns. */
+static const double sample_ns = 100e3, cell_ns = 0.25e9;
+
+/* As in a race, code placement alone can explain a smaller gain. */
+static const double least_speedup = 1.01;
+
+struct duel {
+    st_plan plans[SIDES];
+    st_trial *trial;
+    st_transform_trial *transforms; /* replaces the trial for an FFT */
+};
+
+static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
+
+static st_status make_plans(const st_tuner *tuner, const st_survey_cell *cell, const st_choice *winner, st_plan plans[SIDES]) {
+    st_rank_request request;
+    st_cell_request(cell, &request);
+    const st_status status = st_plan_request(tuner->context, &request, tuner->device, NULL, &plans[BEFORE]);
+    return status == ST_OK ? st_plan_with_choice(tuner->context, &request, tuner->device, winner, &plans[AFTER]) : status;
+}
+
+/* Estimates ln(time before / time after). A plan that the finding does not list was slower than all that it does. */
+static double expected_gain(const st_survey_finding *finding, const st_plan plans[SIDES]) {
+    if (is_same(&plans[BEFORE].choice, &plans[AFTER].choice)) return -1;
+    const double behind = st_survey_behind(finding, &plans[BEFORE].choice);
+    if (behind >= 0) return behind;
+    const double worst = finding->rival_count > 0 ? finding->rivals[finding->rival_count - 1].behind : 0;
+    const int has_model = plans[BEFORE].predicted_ns > 0 && plans[AFTER].predicted_ns > 0;
+    return fmax(fmax(worst, 0), has_model ? log(plans[BEFORE].predicted_ns / plans[AFTER].predicted_ns) : 0);
+}
+
+/* Fills gains with the most promising cells, in descending order. Until they are timed, `speedup` holds the expected log gain. */
+static st_status pick_cells(const st_tuner *tuner, const st_survey *survey, st_tuner_gain *gains, int32_t capacity, int32_t *count) {
+    for (int64_t i = 0; i < survey->count; i++) {
+        const st_survey_finding *finding = &survey->findings[i];
+        st_plan plans[SIDES];
+        const st_status status = make_plans(tuner, &finding->cell, &finding->choice, plans);
+        if (status != ST_OK) return status;
+        const double expected = expected_gain(finding, plans), ns = exp(finding->mean_log_ns);
+        int32_t at = *count < capacity ? (*count)++ : capacity;
+        for (; at > 0 && gains[at - 1].speedup < expected; at--)
+            if (at < capacity) gains[at] = gains[at - 1];
+        if (at < capacity)
+            gains[at] = (st_tuner_gain){.cell = finding->cell, .after = finding->choice, .after_ns = ns, .speedup = expected};
+    }
+    return ST_OK;
+}
+
+/* Writes the time of all runs, which is at least 1 ns. */
+static st_status run(const struct duel *duel, int side, int64_t runs, double *ns) {
+    const st_plan *plan = &duel->plans[side];
+    const st_status status = duel->transforms != NULL ? st_transform_trial_run(duel->transforms, &plan->choice, runs, ns)
+                                                      : st_trial_run(duel->trial, plan, runs, ns);
+    *ns = fmax(*ns, 1);
+    return status;
+}
+
+/* The first run warms caches up, and on a GPU compiles the kernel. The second sizes the samples. */
+static st_status count_runs(const struct duel *duel, int side, int64_t *runs) {
+    double ns = 0;
+    st_status status = run(duel, side, 1, &ns);
+    if (status == ST_OK) status = run(duel, side, 1, &ns);
+    *runs = (int64_t)fmin(ceil(sample_ns / ns), MOST_RUNS);
+    return status;
+}
+
+static st_status time_pairs(const st_tuner *tuner, const struct duel *duel, st_tuner_gain *gain, int32_t *stopped) {
+    double after[MOST_PAIRS], differences[MOST_PAIRS], spent = 0;
+    int64_t runs[SIDES] = {1, 1};
+    int32_t pairs = 0;
+    st_status status = ST_OK;
+    for (int side = 0; side < SIDES && status == ST_OK; side++) status = count_runs(duel, side, &runs[side]);
+    for (; status == ST_OK && pairs < MOST_PAIRS && (pairs < LEAST_PAIRS || spent < cell_ns); pairs++) {
+        double logs[SIDES] = {0, 0};
+        *stopped = st_tuner_is_stopped(tuner);
+        if (*stopped) return ST_OK;
+        for (int turn = 0; turn < SIDES && status == ST_OK; turn++) {
+            const int side = (pairs + turn) % SIDES;
+            double ns = 0;
+            status = run(duel, side, runs[side], &ns);
+            logs[side] = log(ns / (double)runs[side]);
+            spent += ns;
+        }
+        after[pairs] = logs[AFTER];
+        differences[pairs] = logs[BEFORE] - logs[AFTER];
+    }
+    if (status != ST_OK) return status;
+    const st_trimmed difference = st_trimmed_of(differences, pairs);
+    gain->speedup = exp(difference.mean);
+    gain->low = exp(difference.mean - difference.reach);
+    gain->high = exp(difference.mean + difference.reach);
+    gain->after_ns = exp(st_trimmed_of(after, pairs).mean);
+    gain->before_ns = gain->after_ns * gain->speedup;
+    gain->verdict = gain->low > 1 && gain->speedup > least_speedup ? ST_GAIN_FASTER : ST_GAIN_UNCLEAR;
+    return ST_OK;
+}
+
+/* If the winner is the current plan, the race has already timed it. */
+static st_status keep_current(const st_tuner *tuner, st_tuner_gain *gain) {
+    st_rank_request request;
+    st_plan fallback;
+    st_cell_request(&gain->cell, &request);
+    const st_status status = st_tuner_plan_fallback(tuner, &request, &fallback);
+    gain->verdict = status == ST_OK && is_same(&fallback.choice, &gain->before) ? ST_GAIN_DEFAULT : ST_GAIN_CURRENT;
+    gain->before_ns = gain->after_ns;
+    gain->speedup = gain->low = gain->high = 1;
+    return status;
+}
+
+static st_status compare(st_tuner *tuner, st_tuner_gain *gain, int32_t *stopped) {
+    struct duel duel = {.trial = NULL};
+    st_status status = make_plans(tuner, &gain->cell, &gain->after, duel.plans);
+    if (status != ST_OK) return status;
+    gain->source = duel.plans[BEFORE].source;
+    gain->before = duel.plans[BEFORE].choice;
+    gain->after = duel.plans[AFTER].choice;
+    memcpy(gain->kernel_before, duel.plans[BEFORE].kernel, sizeof gain->kernel_before);
+    memcpy(gain->kernel_after, duel.plans[AFTER].kernel, sizeof gain->kernel_after);
+    if (is_same(&gain->before, &gain->after)) return keep_current(tuner, gain);
+    if (gain->cell.kind == ST_FFT) {
+        status = st_transform_trial_open(tuner->context, tuner->device, &gain->cell, &duel.transforms);
+    } else {
+        status = st_tuner_prepare_data(tuner, &gain->cell);
+        if (status == ST_OK) status = st_trial_open(tuner->context, &duel.plans[AFTER], tuner->data, &duel.trial);
+    }
+    if (status == ST_OK) status = time_pairs(tuner, &duel, gain, stopped);
+    st_trial_close(duel.trial);
+    st_transform_trial_close(duel.transforms);
+    return status;
+}
+
+st_status st_tuner_gains(st_tuner *tuner, const st_survey *survey, st_tuner_gain *gains, int32_t capacity, int32_t *count,
+                         int32_t *stopped) {
+    ST_PLAIN_FLOATS;
+    int32_t picked = 0;
+    if (tuner == NULL || survey == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", tuner == NULL ? "tuner" : "survey");
+    if (gains == NULL || count == NULL || stopped == NULL)
+        return st_fail(ST_E_ARGUMENT, "%s is NULL", gains == NULL ? "gains" : count == NULL ? "count" : "stopped");
+    if (capacity < 1) return st_fail(ST_E_ARGUMENT, "capacity is %d; it must be at least 1", capacity);
+    *count = *stopped = 0;
+    st_status status = pick_cells(tuner, survey, gains, capacity, &picked);
+    for (int32_t i = 0; i < picked && status == ST_OK && !*stopped; i++) {
+        gains[*count] = gains[i];
+        status = compare(tuner, &gains[*count], stopped);
+        *count += status == ST_OK && !*stopped;
+        if (status == ST_E_UNSUPPORTED) status = ST_OK; /* rules ask for a plan that this device cannot run, so there is no time before */
+    }
+    return status;
+}
