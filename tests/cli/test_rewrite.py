@@ -69,6 +69,15 @@ def test_a_log_becomes_rules_that_plans_follow(tmp_path, home):
     assert "no active learned rule" in error("rewrite", "--undo", 2, env=home, status=2)
 
 
+def test_a_variation_of_the_fallback_overrides_a_misleading_rule(tmp_path, home):
+    fallback = answer(*PLAN, env={**home, "SPIRAL_HEUR_SOFT": "0"})["choice"]
+    winner = {**fallback, "ctile": 4096}
+    observed = {**json.loads(pair(device_key(home), 900000, 300000)), "incumbent": answer(*PLAN, env=home)["choice"], "challenger": winner}
+    (tmp_path / "other.ndjson").write_text((json.dumps(observed) + "\n") * 9)
+    run("rewrite", "--apply", tmp_path / "other.ndjson", env=home, check=0)
+    assert answer(*PLAN, env=home)["choice"] == winner != fallback
+
+
 @pytest.mark.parametrize("threads, field, misled, better", [(1, "radix", 2, 4), (2, "segments", 64, 4)])
 def test_transforms_learn_and_selections_do_not_hear_it(tmp_path, threads, field, misled, better):
     home = {"SPIRALTORCH_HOME": str(tmp_path)}

@@ -48,6 +48,10 @@ st_status st_rule_weigh(const st_registered *device, const st_device_caps *caps,
     line->fields = differing(winner, is_same(winner, &fallback) ? loser : &fallback);
     line->weight = MOST_WEIGHT;
     st_status status = picks(device, caps, sources, requests, request_count, line, &failed);
+    if (status == ST_OK && failed < request_count) { /* other rules may move a field in which the winner agrees with the fallback */
+        line->fields |= differing(winner, loser);
+        status = picks(device, caps, sources, requests, request_count, line, &failed);
+    }
     if (status != ST_OK) return status;
     if (failed < request_count)
         return st_fail(ST_E_RANGE, "no rule can select the winning plan for %lld x %lld: a hard or heavily weighted rule overrides it",

@@ -8,6 +8,9 @@ static const double clear_lead = 0.2, clear_lag = -0.4;
 /* Pairs before a challenger that is not ahead has to wait. One pair is not enough, because an interrupted call can lose it. */
 enum { SAMPLE_PAIRS = 3 };
 
+/* The same for a family that has once been clearly ahead. */
+enum { PROMISING_PAIRS = 8 };
+
 /* In order of priority. */
 enum stage { LEADING, NEW_FAMILY, SECOND_CHANCE, NEW_LONG_SHOT, AHEAD, UNSAMPLED, UNDECIDED };
 
@@ -16,9 +19,11 @@ static enum stage stage_of(const st_challenger *challenger, double least_gain) {
     const double gain = 2 * evidence->wins > evidence->pairs ? st_evidence_gain(evidence) : 0;
     const int is_new = evidence->pairs == 0 && (!challenger->is_checked || challenger->best_gain > clear_lag);
     const int is_sampled = evidence->pairs >= SAMPLE_PAIRS;
+    const int has_promise =
+        challenger->best_gain >= clear_lead ? evidence->pairs < PROMISING_PAIRS : challenger->best_gain > 0 && !is_sampled;
     if (gain >= clear_lead && gain >= least_gain) return LEADING;
     if (challenger->role == ST_CHALLENGER_FAMILY && is_new) return NEW_FAMILY;
-    if (challenger->role != ST_CHALLENGER_VARIATION && !is_sampled && challenger->best_gain > 0) return SECOND_CHANCE;
+    if (challenger->role != ST_CHALLENGER_VARIATION && has_promise) return SECOND_CHANCE;
     if (challenger->role == ST_CHALLENGER_LONG_SHOT && is_new) return NEW_LONG_SHOT;
     if (gain > 0 && gain >= least_gain) return AHEAD;
     return is_sampled ? UNDECIDED : UNSAMPLED;
