@@ -248,16 +248,17 @@ static int lay_out(int argc, char **argv) {
 
 /* ---- the command ------------------------------------------------------------------------------------------------- */
 
-static const char *const parts[] = {"check", "eval", "fmt", NULL};
+static const char *const parts[] = {"check", "eval", "fit", "fmt", NULL};
 
 int st_cli_kdsl(int argc, char **argv) {
-    static int (*const runs[])(int, char **) = {check, st_kdsl_eval, lay_out};
+    static int (*const runs[])(int, char **) = {check, st_kdsl_eval, st_kdsl_fit, lay_out};
     const st_command command = {
         .name = "kdsl",
-        .usage = "check|eval|fmt [options] FILE",
+        .usage = "check|eval|fit|fmt [options] FILE",
         .about = "Works with programs of SpiralK, the language of rules that say which choice suits which request:\n"
                  "  check     is it a program; if not, where and why\n"
                  "  eval      what it says of one request\n"
+                 "  fit       learns the weights of its soft rules from tuning results\n"
                  "  fmt       lays it out\n"
                  "FILE may be - for standard input. Each explains itself: spiraltorch kdsl eval --help\n",
         .notes = st_kdsl_notes,
@@ -267,7 +268,7 @@ int st_cli_kdsl(int argc, char **argv) {
     };
     const char *part = argc > 1 ? argv[1] : NULL;
     if (!part) {
-        return st_cli_usage("kdsl", "check, eval or fmt: missing; usage: spiraltorch kdsl %s", command.usage);
+        return st_cli_usage("kdsl", "check, eval, fit or fmt: missing; usage: spiraltorch kdsl %s", command.usage);
     }
     if (part[0] == '-') {
         /* Nothing but --help can stand here: everything else belongs to a part. */
@@ -284,7 +285,7 @@ int st_cli_kdsl(int argc, char **argv) {
     }
     const char *nearest = st_options_nearest(part, parts);
     if (nearest) {
-        return st_cli_usage("kdsl", "'%s' is not one of check, eval, fmt; did you mean '%s'?", part, nearest);
+        return st_cli_usage("kdsl", "'%s' is not one of check, eval, fit, fmt; did you mean '%s'?", part, nearest);
     }
-    return st_cli_usage("kdsl", "'%s' is not one of check, eval, fmt", part);
+    return st_cli_usage("kdsl", "'%s' is not one of check, eval, fit, fmt", part);
 }

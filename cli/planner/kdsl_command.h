@@ -24,4 +24,7 @@ void st_kdsl_warn_json(st_json_writer *json, const st_spiralk *program);
 /* kdsl eval; argv[0] is "eval". */
 int st_kdsl_eval(int argc, char **argv);
 
+/* kdsl fit; argv[0] is "fit". */
+int st_kdsl_fit(int argc, char **argv);
+
 #endif

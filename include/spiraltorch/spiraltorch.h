@@ -50,6 +50,7 @@
 #include "rank.h"
 #include "ranking_loss.h"
 #include "rolling.h"
+#include "rule_fit.h"
 #include "sample.h"
 #include "selection.h"
 #include "shared_values.h"

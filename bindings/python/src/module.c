@@ -198,6 +198,7 @@ static PyMethodDef functions[] = {
     {"kdsl_check", st_py_kdsl_check, METH_O, "Counts the statements of a program."},
     {"kdsl_format", st_py_kdsl_format, METH_O, "Lays out a program."},
     {"kdsl_eval", FAST(st_py_kdsl_eval), METH_VARARGS | METH_KEYWORDS, "What a program says of a request: a dict and a list."},
+    {"kdsl_fit", st_py_kdsl_fit, METH_VARARGS, "Fit the weights of a program's soft rules to tuning results."},
     {"check_install", st_py_check_install, METH_O, "Raises where no table can be installed, or, unless it is replaced, the present one not be read."},
     {"install_table", st_py_install_table, METH_O, "Installs the table of a file for contexts made from now on."},
     {"fourier", FAST(st_py_fourier), METH_FASTCALL, "What spiraltorch.fft calls; NotImplemented: x is to be converted first."},

@@ -57,6 +57,8 @@
 #define ST_LAST_st_race_result measurements
 #define ST_LAST_st_rank_buffers workspace_size
 #define ST_LAST_st_ranking_lists rows
+#define ST_LAST_st_rule_fit length
+#define ST_LAST_st_rule_fit_options show
 #define ST_LAST_st_rules_cost rules
 #define ST_LAST_st_sketch_info nans
 #define ST_LAST_st_solving residual

@@ -11,6 +11,9 @@
 #include "io/whole_file.h"
 #include "spiraltorch/tune.h"
 
+/* Starts the first line of a survey's checkpoint. The signature follows. */
+#define ST_CHECKPOINT_HEADING "spiraltorch tune 1 "
+
 /* The longest line, and the longest file that is read. */
 enum { ST_MOST_LINE = 8192, ST_MOST_FINDING_BYTES = 256 << 20 };
 

@@ -12,6 +12,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "base/show_text.h"
+#include "io/source.h"
 #include "io/state_folder.h"
 #include "table/table_text.h"
 #include "tuner/result_lines.h"
@@ -176,16 +177,12 @@ static st_status read_line(st_finding_store *store, const char *line, size_t len
     return append(store, *device, &finding);
 }
 
-st_status st_finding_store_read_text(st_finding_store *store, const char *text, size_t bytes, const char *name) {
-    size_t at = 0, length = 0;
-    int32_t device = -1;
-    const char *line = st_line_at(text, bytes, &at, &length);
-    if (line == NULL || length != sizeof heading - 1 || memcmp(line, heading, length) != 0) {
-        return bad_line(name, 1, "is not a header that this version supports");
-    }
+/* Reads the lines from offset `at`, which follows the first one. `device` is the index of the device until a line names one, or -1. */
+static st_status read_lines(st_finding_store *store, const char *text, size_t bytes, size_t at, int32_t device, const char *name) {
+    size_t length = 0;
     for (int64_t number = 2; at < bytes; number++) {
         const char *what = NULL;
-        line = st_line_at(text, bytes, &at, &length);
+        const char *line = st_line_at(text, bytes, &at, &length);
         if (line == NULL) {
             return bad_line(name, number, "is cut or changed");
         }
@@ -204,6 +201,62 @@ st_status st_finding_store_read_text(st_finding_store *store, const char *text, 
         }
     }
     return bad_line(name, 2, "is missing");
+}
+
+st_status st_finding_store_read_text(st_finding_store *store, const char *text, size_t bytes, const char *name) {
+    size_t at = 0, length = 0;
+    const char *line = st_line_at(text, bytes, &at, &length);
+    if (line == NULL || length != sizeof heading - 1 || memcmp(line, heading, length) != 0) {
+        return bad_line(name, 1, "is not a header that this version supports");
+    }
+    return read_lines(store, text, bytes, at, -1, name);
+}
+
+/* Whether a checkpoint's signature has `part` between two bars. The CLI and the Python package order their parts differently. */
+static int has_part(const char *signature, size_t length, const char *part) {
+    char wanted[160];
+    const size_t bytes = (size_t)snprintf(wanted, sizeof wanted, "|%s|", part);
+    for (size_t at = 0; at + bytes <= length; at++) {
+        if (memcmp(signature + at, wanted, bytes) == 0) {
+            return 1;
+        }
+    }
+    return 0;
+}
+
+static st_status read_either(st_finding_store *store, const char *text, size_t bytes, const st_survey_device *device, const char *name) {
+    size_t at = 0, length = 0;
+    int32_t position = -1;
+    const char *line = st_line_at(text, bytes, &at, &length);
+    if (line == NULL) {
+        return st_fail(ST_E_FORMAT, "%s: has no tuning results; give a tuner.findings or a tuner.json.state", name);
+    }
+    if (length < strlen(ST_CHECKPOINT_HEADING) || memcmp(line, ST_CHECKPOINT_HEADING, strlen(ST_CHECKPOINT_HEADING)) != 0) {
+        return st_finding_store_read_text(store, text, bytes, name);
+    }
+    if (!has_part(line, length, device->device) || !has_part(line, length, device->kernel_hash)) {
+        return st_fail(ST_E_STATE, "%s: was measured on another device or with other kernels; tune again", name);
+    }
+    const st_status status = add_device(store, device, &position);
+    return status == ST_OK ? read_lines(store, text, bytes, at, position, name) : status;
+}
+
+st_status st_finding_store_read_file(const st_host *host, const char *path, const st_survey_device *device, st_finding_store *store) {
+    st_source source;
+    void *text = NULL;
+    size_t size = 0, count = 0;
+    *store = (st_finding_store){.host = *host};
+    st_status status = st_source_open(path, &source);
+    if (status != ST_OK) {
+        return status;
+    }
+    status = st_source_read_up_to(host, &source, (size_t)ST_MOST_FINDING_BYTES, &text, &size, &count);
+    if (status == ST_OK) {
+        status = read_either(store, text != NULL ? text : "", count, device, source.name);
+    }
+    st_release(host, text, size);
+    st_source_close(&source);
+    return status;
 }
 
 st_status st_finding_store_read(const st_host *host, st_finding_store *store) {

@@ -32,6 +32,12 @@ st_status st_finding_store_read_text(st_finding_store *store, const char *text, 
 st_status st_finding_store_read(const st_host *host, st_finding_store *store);
 
 /*
+ * Reads a store from any path, or a survey's checkpoint, whose results must have been measured on `device` (ST_E_STATE). Clear the store
+ * even on failure. Other errors as above.
+ */
+st_status st_finding_store_read_file(const st_host *host, const char *path, const st_survey_device *device, st_finding_store *store);
+
+/*
  * Adds a result. It replaces an earlier one for the same grid point, unless it is too noisy to detect that one's gain. Errors: ST_E_MEMORY.
  */
 st_status st_finding_store_add(st_finding_store *store, const st_survey_device *device, const st_survey_finding *finding);

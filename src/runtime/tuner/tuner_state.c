@@ -17,7 +17,7 @@
 #include "tuner/result_lines.h"
 #include "tuner/tuner_survey.h"
 
-static const char heading[] = "spiraltorch tune 1 ";
+static const char heading[] = ST_CHECKPOINT_HEADING;
 
 /* ---- writing -------------------------------------------------------------------------------------------------------- */
 

@@ -176,3 +176,47 @@ PyObject *st_py_kdsl_eval(PyObject *module, PyObject *arguments, PyObject *words
     st_spiralk_free(program);
     return result;
 }
+
+/* ---- fit ----------------------------------------------------------------------------------------------------------------- */
+
+/* Called without the GIL. Appends to the list at *user, which becomes NULL on failure. */
+static void collect_rule(void *user, const st_fitted_rule *rule) {
+    PyObject **list = user;
+    const PyGILState_STATE gil = PyGILState_Ensure();
+    PyObject *item = *list == NULL ? NULL : Py_BuildValue("(iddz)", rule->line, rule->before, rule->after, rule->kept);
+    if (item == NULL || PyList_Append(*list, item) < 0) Py_CLEAR(*list);
+    Py_XDECREF(item);
+    PyGILState_Release(gil);
+}
+
+/* kdsl_fit(text, findings, device): the fields of spiraltorch.kdsl.Fit. */
+PyObject *st_py_kdsl_fit(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *text, *findings, *device, *rules = NULL, *result = NULL;
+    Py_ssize_t length;
+    st_rule_fit_options options = {.struct_size = sizeof options, .user = &rules, .show = collect_rule};
+    st_rule_fit fit = {.struct_size = sizeof fit};
+    st_status status;
+    if (!PyArg_ParseTuple(arguments, "OOO:fit", &text, &findings, &device) || st_py_read_device(device, &options.device) < 0) return NULL;
+    const char *bytes = text_of(text, &length);
+    if (bytes == NULL || (findings != Py_None && !PyArg_Parse(findings, "y", &options.findings))) return NULL;
+    st_py_context *context = st_py_context_enter_for(state, options.device, 0, 0);
+    if (context == NULL) return NULL;
+    char *out = malloc(ST_SPIRALK_BYTES);
+    rules = out == NULL ? PyErr_NoMemory() : PyList_New(0);
+    if (rules != NULL) {
+        Py_BEGIN_ALLOW_THREADS
+        status = st_spiralk_fit(st_py_context_engine(context), bytes, (uint64_t)length, &options, out, ST_SPIRALK_BYTES, &fit);
+        Py_END_ALLOW_THREADS
+        if (status != ST_OK) st_py_raise(state, status);
+        else if (rules != NULL)
+            result = Py_BuildValue("(NNLL(dL)(dL)(dL)O)", PyUnicode_DecodeUTF8(out, (Py_ssize_t)fit.length, "strict"), PyBool_FromLong(fit.improved),
+                                   (long long)fit.training, (long long)fit.held_out, fit.before.regret, (long long)fit.before.unmeasured,
+                                   fit.after.regret, (long long)fit.after.unmeasured, fit.without_rules.regret,
+                                   (long long)fit.without_rules.unmeasured, rules);
+    }
+    Py_XDECREF(rules);
+    free(out);
+    if (st_py_context_leave(context) < 0) Py_CLEAR(result);
+    return result;
+}

@@ -16,6 +16,7 @@ PyObject *st_py_devices(PyObject *module, PyObject *unused);
 PyObject *st_py_kdsl_check(PyObject *module, PyObject *text);
 PyObject *st_py_kdsl_format(PyObject *module, PyObject *text);
 PyObject *st_py_kdsl_eval(PyObject *module, PyObject *arguments, PyObject *words);
+PyObject *st_py_kdsl_fit(PyObject *module, PyObject *arguments);
 
 /* Caps from a dict such as {"backend": "wgpu", "lanes": 32, "subgroup": True, "max_workgroup": 256, "shared_mem": 32768}. */
 int st_py_read_caps(PyObject *given, st_device_caps *caps);

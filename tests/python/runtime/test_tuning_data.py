@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""st.tune on the caller's array, and st.kdsl.fit on what st.tune measured."""
+import pickle
+
+import numpy as np
+import pytest
+
+import spiraltorch as st
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def slow_rule(monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setenv("SPIRAL_HEUR_K", "mk: bitonic")
+        st.reload()
+        yield
+    st.reload()
+
+
+def test_a_slow_rule_shows_as_a_gain(slow_rule, capsys):
+    found = st.tune(data=np.random.default_rng(0).normal(size=1 << 17).astype("float32"), k=[8])
+    (gain,) = found.gains
+    assert gain[:7] == ("topk", "float32", 1, 1 << 17, 8, st.get_num_threads(), "faster") and "bitonic" in gain.kernel_before
+    assert 1 < gain.low <= gain.speedup <= gain.high and gain.speedup == pytest.approx(gain.before_ns / gain.after_ns)
+    assert capsys.readouterr().out == found.report + "\n"
+    assert "applies to all data of this shape" in found.report and f"{gain.speedup:.2f}x" in found.report
+    copy = pickle.loads(pickle.dumps(found))
+    assert len(found) == 10 and (copy, copy.gains) == (found, found.gains)
+
+
+@pytest.mark.parametrize(("dtype", "axis", "shape"), [(">f8", 0, (35, 3)), ("float16", 1, (21, 5)), ("uint8", None, (15, 7))])
+def test_axes_and_dtypes(dtype, axis, shape, capsys):
+    found = st.tune(data=np.arange(105).reshape(3, 5, 7).astype(dtype), k=[2], axis=axis, kinds=["midk"], verbose=False)
+    assert found.gains[0][:4] == ("midk", np.dtype(dtype).name, *shape) and found.wrong == 0
+    assert ("contiguous" in found.report) == (axis is not None) and capsys.readouterr().out == ""
+
+
+@pytest.mark.parametrize(("words", "error", "match"), [
+    ({"k": None}, ValueError, "^k: with data"), ({"k": [2, 99]}, ValueError, "^k: 99 is more than the 9"),
+    ({"shapes": [(1, 9)]}, ValueError, "^shapes: "), ({"dtypes": ["float32"]}, ValueError, "^dtypes: "),
+    ({"resume": True}, ValueError, "^resume: "), ({"kinds": ["fft"]}, ValueError, "^kinds: "), ({"axis": 1}, ValueError, "^axis: 1"),
+    ({"data": None, "axis": 0}, ValueError, "^axis: needs data"), ({"data": np.zeros((0, 9))}, ValueError, "^data: has shape"),
+    ({"data": np.array(["a"])}, TypeError, "^data: has dtype"), ({"data": np.ma.zeros(9)}, TypeError, "^data: masked"),
+])
+def test_errors(words, error, match):
+    with pytest.raises(error, match=match):
+        st.tune(**{"data": np.zeros(9), "k": [2], **words})
+
+
+def test_fit_lowers_a_harmful_weight():
+    st.tune([(1, 20000 + 1000 * i) for i in range(8)], [4], kinds=["topk"], dtypes=["float32"], threads=[1])
+    found = st.kdsl.fit("soft(mk, bitonic, 9, 1)  # far too slow", "tuner.json.state", device="cpu")
+    assert found.improved and (found.training, found.held_out) == (6, 2) and found.after.regret < found.before.regret
+    assert found.program == f"soft(mk, bitonic, {found.rules[0].after:g}, 1)  # far too slow" and found.rules[0].after < 9
+    with pytest.raises(st.Error) as caught:
+        st.kdsl.fit("\nsoft(mj, 1, 1, 1)", "tuner.json.state")
+    assert (caught.value.line, caught.value.column) == (2, 6)
