@@ -44,7 +44,7 @@ def main() -> None:
     whole, queries = (read_set(name)[0].numpy().reshape(-1, 784) for name in ("train", "t10k"))
     thumbnails, truth = small(whole), numpy.asarray(st.nearest(queries[:QUERIES], whole, K).indices)
     st.set_num_threads(1)  # the callers are the threads, and a call that is left behind would keep the pool
-    graph = causal.Graph("query", threads=2)
+    graph = causal.Graph("query", threads=2, parallel=True)
 
     @graph.stage(must=True)
     def found(query: Array) -> Array:

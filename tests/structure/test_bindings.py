@@ -55,7 +55,8 @@ NOT_BOUND = {
     r"st_nearest_metric_from_name": "one metric's number; the extension goes through all names",
     r"st_bilevel_\w+": "for models of C: spiraltorch.bilevel has the same methods for tensors and modules",
     r"st_mesh_\w+|st_agent_(create_for|step)": "a simulated network, and models of C: spiraltorch.mesh has sockets, and adds changes",
-    r"st_causal_(run|time_left|extend)": "spiraltorch.causal runs stages itself, in Python's threads and event loops",
+    r"st_causal_(run|plan_run|time_left|extend|observe)": "spiraltorch.causal runs stages itself, in Python's threads and event loops",
+    r"st_causal_(decide|finish)": "scheduling without a plan: spiraltorch.causal uses st_causal_plan_advance",
     r"st_version_number": "Python has the version as text, in __version__",
     r"st_caps_(recommended|preferred|prefers)_\w+": "hints for those who write backends",
 }

@@ -10,8 +10,7 @@
 #include "base/memory.h"
 #include "base/struct_compat.h"
 
-/* Times that are kept of a stage, and of what follows an optional one: enough to tell one in a thousand. */
-enum { OWN_TIMES = 64, REST_TIMES = 2000, MOST_THREADS = 1024 };
+enum { MOST_THREADS = 1024 };
 
 static const int64_t most_bytes = (int64_t)(SIZE_MAX / 256); /* so that those of all stages can be added up */
 
@@ -24,9 +23,11 @@ void st_causal_options_init(st_causal_options *options) {
 }
 
 static size_t graph_bytes(int32_t threads) { return sizeof(st_causal) + (size_t)threads * sizeof(st_worker); }
-static size_t stage_bytes(int32_t must) { return sizeof(st_stage) + 2 * sizeof(float) * (must ? OWN_TIMES : OWN_TIMES + REST_TIMES); }
+static size_t stage_bytes(int32_t must) {
+    return sizeof(st_stage) + 2 * sizeof(float) * (must ? ST_OWN_TIMES : ST_OWN_TIMES + ST_REST_TIMES);
+}
 
-st_status st_causal_create(st_context *context, const st_causal_options *options, st_causal **causal) {
+static st_status create(st_context *context, const st_causal_options *options, int is_parallel, st_causal **causal) {
     ST_PLAIN_FLOATS;
     st_causal_options own;
     if (causal == NULL) return st_fail(ST_E_ARGUMENT, "causal is NULL; give the address of a pointer");
@@ -45,11 +46,20 @@ st_status st_causal_create(st_context *context, const st_causal_options *options
     if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for a graph");
     made->resources = resources;
     made->options = own;
+    made->is_parallel = is_parallel;
     made->run_bytes = st_run_aligned(sizeof(st_run)) + st_run_aligned((size_t)own.input_bytes);
     atomic_init(&made->process, 2 * st_forks());
     pthread_mutex_init(&made->mutex, NULL);
     *causal = made;
     return ST_OK;
+}
+
+st_status st_causal_create(st_context *context, const st_causal_options *options, st_causal **causal) {
+    return create(context, options, 0, causal);
+}
+
+st_status st_causal_create_parallel(st_context *context, const st_causal_options *options, st_causal **causal) {
+    return create(context, options, 1, causal);
 }
 
 /* A child has none of the threads. Where one held the mutex, times may be half written. */
@@ -60,6 +70,8 @@ static void take_over(st_causal *causal) {
     else
         st_graph_unlock(causal);
     for (; causal->started > 0; causal->started--) st_forget_thread(&causal->resources->host, causal->workers[causal->started - 1].thread);
+    causal->queue = NULL;
+    causal->blocked = 0;
     for (int32_t i = 0; i < causal->count; i++) {
         causal->stages[i]->behind = 0;
         if (was_held) st_times_forget(&causal->stages[i]->own), st_times_forget(&causal->stages[i]->rest);
@@ -116,7 +128,7 @@ static st_status check_stage(const st_causal *causal, const st_causal_stage *sta
     for (int32_t i = 0; i < causal->count; i++)
         if (strcmp(name, causal->stages[i]->name) == 0) return st_fail(ST_E_ARGUMENT, "%s: the name is taken; give another", name);
     if (causal->has_run) return st_fail(ST_E_STATE, "%s: stages are added before the first run; make a new graph", name);
-    if (causal->count == ST_CAUSAL_STAGES || (!stage->must && causal->optional_count == ST_CAUSAL_OPTIONAL))
+    if (causal->count == ST_CAUSAL_STAGES || (!stage->must && __builtin_popcountll(causal->optional) == ST_CAUSAL_OPTIONAL))
         return st_fail(ST_E_ARGUMENT, "%s: a graph has at most %d stages, and %d optional ones; merge some", name, ST_CAUSAL_STAGES,
                        ST_CAUSAL_OPTIONAL);
     if (stage->expected_ns < 0) return st_fail(ST_E_ARGUMENT, "%s: its expected time is below 0", name);
@@ -126,23 +138,36 @@ static st_status check_stage(const st_causal *causal, const st_causal_stage *sta
     return status != ST_OK ? status : check_inputs(causal, stage);
 }
 
+/* Derives the edges of the new last stage from its inputs. */
+static void connect_stage(st_causal *causal, st_stage *stage) {
+    for (int32_t i = 0; i < stage->given.input_count; i++) {
+        const int32_t input = stage->inputs[i];
+        if (input == ST_CAUSAL_INPUT) continue;
+        stage->waits |= st_bit(input);
+        if (i < stage->given.needed && !causal->stages[input]->given.must) stage->needs |= st_bit(input);
+    }
+    if (!causal->is_parallel) stage->waits = st_bit(causal->count) >> 1;
+    for (int32_t i = 0; i < causal->count; i++)
+        if ((st_bit(i) | causal->stages[i]->needed_by) & stage->needs) causal->stages[i]->needed_by |= st_bit(causal->count);
+}
+
 static st_status append(st_causal *causal, const st_causal_stage *given) {
     st_stage *stage = st_allocate_zeroed(&causal->resources->host, stage_bytes(given->must));
     if (stage == NULL) return st_fail(ST_E_MEMORY, "%s: no memory for it", given->name);
     stage->given = *given;
     stage->given.name = memcpy(stage->name, given->name, strlen(given->name));
     stage->given.inputs = stage->inputs;
-    for (int32_t i = 0; i < given->input_count; i++) {
-        const int32_t input = stage->inputs[i] = given->inputs[i];
-        if (i < given->needed && input >= 0 && !causal->stages[input]->given.must) stage->needs |= UINT64_C(1) << input;
-    }
+    for (int32_t i = 0; i < given->input_count; i++) stage->inputs[i] = given->inputs[i];
+    connect_stage(causal, stage);
     stage->seen.effect = given->effect;
-    stage->own = (st_times){.sorted = stage->numbers, .room = OWN_TIMES};
-    if (!given->must) stage->rest = (st_times){.sorted = stage->numbers + (size_t)2 * OWN_TIMES, .room = REST_TIMES};
-    stage->output_at = causal->run_bytes;
+    stage->max_abandoned = !causal->is_parallel ? 1 : causal->options.threads < 4 ? 2 : causal->options.threads / 2;
+    stage->own = (st_times){.sorted = stage->numbers, .room = ST_OWN_TIMES};
+    if (!given->must) stage->rest = (st_times){.sorted = stage->numbers + (size_t)2 * ST_OWN_TIMES, .room = ST_REST_TIMES};
+    stage->call_at = causal->run_bytes;
+    stage->output_at = stage->call_at + st_run_aligned(sizeof(st_causal_call));
     stage->inputs_at = stage->output_at + st_run_aligned((size_t)given->output_bytes);
     causal->run_bytes = stage->inputs_at + st_run_aligned((size_t)given->input_count * sizeof(void *));
-    causal->optional_count += !given->must;
+    if (!given->must) causal->optional |= st_bit(causal->count);
     causal->lacks_a_function |= given->run == NULL;
     causal->stages[causal->count++] = stage;
     return ST_OK;
@@ -173,6 +198,22 @@ st_status st_causal_adapt(st_causal *causal, int32_t number, double effect) {
     if (status != ST_OK) return status;
     st_graph_lock(causal);
     causal->stages[number]->seen.effect = effect;
+    causal->revision++;
+    st_graph_unlock(causal);
+    return ST_OK;
+}
+
+st_status st_causal_set_max_abandoned(st_causal *causal, int32_t number, int32_t count) {
+    ST_PLAIN_FLOATS;
+    const st_status status = st_graph_check_number(causal, number);
+    if (status != ST_OK) return status;
+    st_stage *stage = causal->stages[number];
+    if (stage->given.must)
+        return st_fail(ST_E_ARGUMENT, "%s: is required, so it is never abandoned and takes no max_abandoned", stage->name);
+    if (count < 1) return st_fail(ST_E_ARGUMENT, "%s: max_abandoned is %d; give 1 or more", stage->name, count);
+    st_graph_lock(causal);
+    stage->max_abandoned = count;
+    st_graph_update_blocked(causal, number);
     st_graph_unlock(causal);
     return ST_OK;
 }
@@ -187,6 +228,7 @@ st_status st_causal_look(st_causal *causal, int32_t number, st_causal_seen *seen
     st_stage *stage = causal->stages[number];
     stage->seen.median_ns = (int64_t)st_times_median(&stage->own, 0);
     stage->seen.slow_ns = stage->own.count > 0 ? (int64_t)stage->own.sorted[stage->own.count - 1] : 0;
+    stage->seen.influence = st_graph_influence(causal, number);
     ST_SIZED_WRITE(st_causal_seen, seen, &stage->seen);
     st_graph_unlock(causal);
     return ST_OK;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * graph.h - internal state of a causal graph. graph.c builds it. stage_admission.c admits stages and records their latencies, without
- * reading a clock. workers.c runs optional stages on threads, and run.c executes a run. One mutex guards everything that changes after the
- * first run.
+ * graph.h - internal state of a causal graph and of its runs. One mutex guards everything that changes after the first run.
+ *
+ * graph.c builds the graph, and learning.c keeps its statistics. A plan (plan.h) turns them into a schedule (schedule.h), which makes all
+ * decisions. run.c carries them out with the threads of workers.c; only these two read a clock.
  */
 #ifndef ST_CAUSAL_GRAPH_H
 #define ST_CAUSAL_GRAPH_H
@@ -13,48 +14,58 @@
 
 #include "base/fail.h"
 #include "base/resources.h"
-#include "causal/latency_window.h"
-#include "spiraltorch/causal.h"
+#include "causal/schedule.h"
+
+enum { ST_STAGE_NAME_BYTES = 128 };
 
 typedef struct st_stage {
     st_causal_stage given; /* points to the next two fields */
-    char name[128];
+    char name[ST_STAGE_NAME_BYTES];
     int32_t inputs[ST_CAUSAL_STAGES];
-    uint64_t needs;              /* optional stages that it depends on; it is skipped without them */
-    size_t output_at, inputs_at; /* offsets in a run's memory */
+    uint64_t waits, needs;                /* as in st_step */
+    uint64_t needed_by;                   /* the optional stages that need it, directly or through others */
+    size_t call_at, output_at, inputs_at; /* offsets in a run's memory */
     st_causal_seen seen;
-    st_times own, rest; /* latencies of this stage and, if it is optional, of the required stages after it */
-    uint64_t failures;  /* one bit per recent output */
-    int32_t outputs;    /* how many of these bits are valid */
-    int32_t behind;     /* abandoned calls that are still running */
-    int64_t last_run;   /* the last run that timed it */
-    float numbers[];    /* storage for own and rest */
+    st_times own, rest;            /* latencies of this stage and, if it is optional, of the required stages after it */
+    uint64_t failures;             /* one bit per recent output; the newest is the lowest */
+    int32_t outputs;               /* how many of these bits are valid */
+    int32_t behind, max_abandoned; /* abandoned calls that are still running, and their limit */
+    int64_t last_run;              /* the last run that timed it */
+    float numbers[];               /* storage for own and rest */
 } st_stage;
 
 typedef struct st_run st_run;
 
 struct st_causal_call {
     st_run *run;
+    st_causal_call *next; /* in the queue for a thread */
+    int64_t began, ended; /* by the clock */
+    int64_t reserve;      /* it is abandoned this long before the deadline */
     int32_t number;
-    int64_t began, kept; /* kept: it is abandoned this long before the deadline */
     _Atomic int is_left, has_asked;
-    int is_done;
     st_status status;
 };
 
-/* One allocation with the input and all outputs. The last user frees it: the caller, or an abandoned stage. */
+/* One allocation with the input, and each stage's call and output. The last user frees it: the caller, or an abandoned stage. */
 struct st_run {
     st_causal *causal;
-    _Atomic int64_t deadline;
+    int64_t start;            /* by the clock */
+    _Atomic int64_t deadline; /* from the start; a copy of the plan's, for reading without the lock */
     _Atomic int32_t holders;
     uint64_t begun; /* stages whose outputs must be released */
-    st_causal_call calls[ST_CAUSAL_OPTIONAL];
+    /* Abandoned stages must not use the rest, which ends with the caller's part of the run. */
+    st_causal_plan *plan;
+    uint64_t queued, done;  /* calls that wait for a thread, and calls that have returned but that the plan has not been told about */
+    pthread_cond_t changed; /* signaled when `done` grows */
+    int has_condition;
+    st_status status; /* of the first required stage that failed */
+    char *message;
 };
 
 typedef struct st_worker {
     st_causal *causal;
     void *thread;
-    pthread_cond_t wake, done;
+    pthread_cond_t wake;
     st_causal_call *call; /* NULL while idle */
 } st_worker;
 
@@ -62,42 +73,69 @@ struct st_causal {
     const st_resources *resources;
     st_causal_options options;
     st_stage *stages[ST_CAUSAL_STAGES];
-    int32_t count, optional_count, lacks_a_function;
+    int32_t count, is_parallel, lacks_a_function;
+    uint64_t optional, blocked; /* blocked: stages that have reached max_abandoned */
     size_t run_bytes;
     _Atomic uint32_t process; /* 2 * st_forks() of the process that owns the threads; odd while a child takes over */
     pthread_mutex_t mutex;
-    int64_t runs;
+    int64_t runs, revision; /* revision counts the calls of st_causal_adapt */
     int has_run, is_ending;
+    st_causal_call *queue, **queue_end; /* first in, first out; queue_end is valid only if the queue is not empty */
     int32_t started;
     st_worker workers[];
 };
 
-/* The cap on durations, so that a sum of two never overflows. */
-#define ST_LONGEST_NS (INT64_MAX / 4)
-
 static inline size_t st_run_aligned(size_t bytes) {
     return (bytes + _Alignof(max_align_t) - 1) / _Alignof(max_align_t) * _Alignof(max_align_t);
 }
-static inline void *st_run_at(st_run *run, size_t place) { return (char *)run + place; }
+static inline void *st_run_at(st_run *run, size_t offset) { return (char *)run + offset; }
 
 /* graph.c. In a forked child, locking first takes over the graph. */
 void st_graph_lock(st_causal *causal);
 static inline void st_graph_unlock(st_causal *causal) { pthread_mutex_unlock(&causal->mutex); }
 st_status st_graph_check_number(const st_causal *causal, int32_t number);
 
-/* stage_admission.c: unchecked versions of the public functions. The caller holds the lock. */
-int64_t st_graph_decide(st_causal *causal, int32_t number, uint64_t used, int64_t left_ns);
-void st_graph_record(st_causal *causal, int32_t number, st_causal_outcome outcome, int64_t ns, const char *message);
-void st_graph_finish(st_causal *causal, const int64_t *ns);
+/* ---- learning.c. The caller holds the lock. ---- */
 
-/*
- * workers.c. With the lock held, runs the call on a worker, and waits until it ends or is abandoned. Returns 0 if no thread is available.
- */
-int st_workers_attempt(st_causal *causal, st_causal_call *call);
+/* Returns a schedule with the graph's present estimates and no decisions. It points to the graph's names and latency windows. */
+st_schedule st_graph_schedule(st_causal *causal, int64_t ceiling_ns, st_step *steps);
+
+/* Updates a schedule's effects, influences and threshold. */
+void st_graph_weigh(const st_causal *causal, st_schedule *schedule);
+
+double st_graph_influence(const st_causal *causal, int32_t number);
+
+/* The least budget for which a stage keeps waiting for a thread. */
+int64_t st_graph_min_budget(const st_causal *causal, int32_t number);
+
+void st_graph_update_blocked(st_causal *causal, int32_t number);
+
+/* st_causal_record without checks. A NULL message keeps the stage's last one. */
+void st_graph_record(st_causal *causal, int32_t number, st_causal_outcome outcome, int64_t ns, const char *message);
+
+/* Learns the duration of the required work from a schedule that has ended without error. */
+void st_graph_finish(st_causal *causal, const st_schedule *schedule);
+
+/* ---- workers.c. The caller holds the lock, except for st_workers_end. ---- */
+
+/* Gives the call to an idle thread, or else queues it if may_wait. Returns 0 if it did neither. */
+int st_workers_submit(st_causal *causal, st_causal_call *call, int may_wait);
+
+/* Removes a call from the queue. */
+void st_workers_withdraw(st_causal *causal, st_causal_call *call);
+
+/* Waits until a submitted call of the run returns, or for at most ns from `now`. */
+void st_workers_wait(st_run *run, int64_t now, int64_t ns);
+
 void st_workers_end(st_causal *causal);
 
-/* run.c */
+/* ---- run.c ---- */
+
 st_status st_run_stage(st_causal_call *call);
+
+/* Marks a call as done, and saves this thread's message if it failed. The caller holds the lock. */
+void st_run_note_result(st_causal_call *call, st_status status);
+
 void st_run_let_go(st_run *run);
 
 #endif

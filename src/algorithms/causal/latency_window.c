@@ -4,16 +4,12 @@
 
 #include <string.h>
 
+/* A binary search without branches, which latencies would make unpredictable. */
 int32_t st_times_within(const st_times *times, double ns) {
-    int32_t low = 0, high = times->count;
-    while (low < high) {
-        const int32_t middle = (low + high) / 2;
-        if (times->sorted[middle] <= ns)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    if (times->count == 0) return 0;
+    int32_t low = 0;
+    for (int32_t size = times->count; size > 1; size -= size / 2) low += times->sorted[low + size / 2] <= ns ? size / 2 : 0;
+    return low + (times->sorted[low] <= ns);
 }
 
 void st_times_add(st_times *times, int64_t ns) {
@@ -26,5 +22,5 @@ void st_times_add(st_times *times, int64_t ns) {
         memmove(sorted + place + 1, sorted + place, (size_t)(gap - place) * sizeof *sorted);
     sorted[place] = *oldest = time;
     times->count += times->count < times->room;
-    times->next = (times->next + 1) % times->room;
+    times->next = times->next + 1 < times->room ? times->next + 1 : 0;
 }

@@ -5,6 +5,9 @@
 
 #include <stdint.h>
 
+/* Window sizes for a stage's own latency, and for the required work after an optional stage, which needs the 99.9th percentile. */
+enum { ST_OWN_TIMES = 64, ST_REST_TIMES = 2000 };
+
 typedef struct st_times {
     float *sorted; /* nanoseconds: `room` values in ascending order, then `room` in arrival order */
     int32_t room, count, next;

@@ -1,24 +1,26 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* run.c - executes one run of the stages, and manages its memory. */
+/* run.c - executes a plan: starts the stages that it admits, abandons those that overrun, and manages the run's memory. */
 #define _GNU_SOURCE /* clock.h */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/struct_compat.h"
-#include "causal/graph.h"
+#include "causal/plan.h"
 
-/* What the caller's thread alone knows of a run. */
-typedef struct progress {
+/* The part of a run that only the calling thread uses. */
+typedef struct driver {
     st_run *run;
-    st_causal_report report;
-    int32_t calls;
-    int64_t mark; /* from when the next stage that must run counts */
-    int64_t ns[ST_CAUSAL_STAGES];
-} progress;
+    const st_schedule *schedule;
+    int64_t now;       /* the last reading of the clock */
+    uint64_t to_start; /* admitted by the plan */
+    uint64_t own;      /* required stages for this thread to run */
+} driver;
 
 static void *input_of(st_run *run) { return st_run_at(run, st_run_aligned(sizeof *run)); }
+static st_causal_call *call_of(st_run *run, int32_t number) { return st_run_at(run, run->causal->stages[number]->call_at); }
 
 st_status st_run_stage(st_causal_call *call) {
     const st_stage *stage = call->run->causal->stages[call->number];
@@ -29,6 +31,18 @@ st_status st_run_stage(st_causal_call *call) {
         stage->given.run(stage->given.user, call, st_run_at(call->run, stage->inputs_at), st_run_at(call->run, stage->output_at));
     if (status == ST_OK) return had_message ? st_message_set(ST_OK, before) : ST_OK;
     return st_last_message()[0] != '\0' ? status : st_fail(status, "%s: failed with %s", stage->name, st_status_name(status));
+}
+
+void st_run_note_result(st_causal_call *call, st_status status) {
+    st_run *run = call->run;
+    st_stage *stage = run->causal->stages[call->number];
+    call->status = status;
+    run->done |= st_bit(call->number);
+    if (status == ST_OK) return;
+    snprintf(stage->seen.message, sizeof stage->seen.message, "%s", st_last_message());
+    if (!stage->given.must || run->status != ST_OK) return;
+    run->status = status;
+    st_message_copy(run->message);
 }
 
 void st_run_let_go(st_run *run) {
@@ -42,23 +56,18 @@ void st_run_let_go(st_run *run) {
     st_release(&causal->resources->host, run, causal->run_bytes);
 }
 
+/* When the call is abandoned, by the clock. */
+static int64_t due_time(const st_causal_call *call) { return call->run->start + atomic_load(&call->run->deadline) - call->reserve; }
+
 int64_t st_causal_time_left(st_causal_call *call) {
     ST_PLAIN_FLOATS;
     if (call == NULL || atomic_load(&call->is_left)) return 0;
     atomic_store_explicit(&call->has_asked, 1, memory_order_relaxed);
-    const int64_t left = atomic_load(&call->run->deadline) - call->kept - st_clock_ns();
+    const int64_t left = due_time(call) - st_clock_ns();
     return left > 0 ? left : 0;
 }
 
-static int64_t later(int64_t time, int64_t ns) { return ns < ST_LONGEST_NS - time ? time + ns : ST_LONGEST_NS; }
-
-void st_causal_extend(st_causal_call *call, int64_t more_ns) {
-    ST_PLAIN_FLOATS;
-    if (call == NULL || more_ns <= 0) return;
-    st_graph_lock(call->run->causal); /* it is left behind before this, or after */
-    if (!atomic_load(&call->is_left)) atomic_store(&call->run->deadline, later(atomic_load(&call->run->deadline), more_ns));
-    st_graph_unlock(call->run->causal);
-}
+/* ---- driving a plan. The lock is held, except while this thread waits or runs a stage. ---- */
 
 static void point_to_inputs(st_run *run, const st_stage *stage, uint64_t used) {
     const void **inputs = st_run_at(run, stage->inputs_at);
@@ -68,95 +77,179 @@ static void point_to_inputs(st_run *run, const st_stage *stage, uint64_t used) {
     }
 }
 
-static st_status run_here(progress *so_far, int32_t number) {
-    st_causal *causal = so_far->run->causal;
-    st_causal_call call = {.run = so_far->run, .number = number, .began = st_clock_ns()};
-    const st_status status = st_run_stage(&call);
-    const int64_t now = st_clock_ns();
-    so_far->run->begun |= UINT64_C(1) << number;
-    *(status == ST_OK ? &so_far->report.used : &so_far->report.failed) |= UINT64_C(1) << number;
-    so_far->ns[number] = now - so_far->mark;
-    so_far->mark = now;
-    st_graph_lock(causal);
-    st_graph_record(causal, number, status == ST_OK ? ST_CAUSAL_USED : ST_CAUSAL_FAILED, now - call.began,
-                    status == ST_OK ? NULL : st_last_message());
-    st_graph_unlock(causal);
-    return status;
+/* Tells the plan that a call has ended. `ended` is by the clock. */
+static void report_end(driver *self, const st_causal_call *call, st_causal_outcome outcome, int64_t ended) {
+    st_run *run = self->run;
+    const int64_t began = outcome == ST_CAUSAL_NO_THREAD ? ended : call->began;
+    st_event event = {ST_EVENT_END, (int16_t)outcome, call->number, ended - began, began - run->start, .now = self->now - run->start};
+    if (outcome != ST_CAUSAL_NO_THREAD) run->begun |= st_bit(call->number);
+    self->to_start |= st_graph_plan_step(run->plan, &event, NULL);
 }
 
-static void run_if_worth_it(progress *so_far, int32_t number) {
-    st_run *run = so_far->run;
-    st_causal_call *call = &run->calls[so_far->calls++];
-    st_graph_lock(run->causal);
+static void start_stage(driver *self, int32_t number) {
+    st_run *run = self->run;
+    st_causal *causal = run->causal;
+    st_causal_call *call = call_of(run, number);
+    self->to_start &= ~st_bit(number);
     call->run = run;
     call->number = number;
-    call->began = st_clock_ns();
-    const int64_t left = atomic_load(&run->deadline) - call->began,
-                  allowed = st_graph_decide(run->causal, number, so_far->report.used, left);
-    call->kept = left - allowed;
-    if (allowed > 0 && st_workers_attempt(run->causal, call)) {
-        st_causal_report *report = &so_far->report;
-        run->begun |= UINT64_C(1) << number;
-        *(!call->is_done ? &report->left_behind : call->status == ST_OK ? &report->used : &report->failed) |= UINT64_C(1) << number;
-        /* What this thread woke too late by counts among what must run, and is kept free in later runs. */
-        const int64_t now = st_clock_ns(), due = atomic_load(&run->deadline) - call->kept;
-        so_far->mark = now < due ? now : due;
+    call->began = self->now;
+    call->reserve = self->schedule->steps[number].reserve;
+    point_to_inputs(run, causal->stages[number], self->schedule->used);
+    if (causal->optional & st_bit(number)) {
+        if (!st_workers_submit(causal, call, causal->is_parallel)) report_end(self, call, ST_CAUSAL_NO_THREAD, self->now);
+    } else if (self->schedule->running == st_bit(number) || !st_workers_submit(causal, call, 0)) {
+        self->own |= st_bit(number);
     }
-    st_graph_unlock(run->causal);
 }
 
-static st_status check_run(const st_causal *causal, int64_t ceiling_ns, const void *input, const void *output,
-                           const st_causal_report *report) {
+static void collect_stage(driver *self, int32_t number) {
+    const st_causal_call *call = call_of(self->run, number);
+    self->run->done &= ~st_bit(number);
+    /* Serial stages pay for the handover one after another, so it counts as part of their latency. */
+    report_end(self, call, call->status == ST_OK ? ST_CAUSAL_USED : ST_CAUSAL_FAILED,
+               self->schedule->is_parallel ? call->ended : self->now);
+}
+
+static void run_own_stage(driver *self, int32_t number) {
+    st_causal *causal = self->run->causal;
+    st_causal_call *call = call_of(self->run, number);
+    self->own &= ~st_bit(number);
+    call->began = self->now;
+    st_graph_unlock(causal);
+    const st_status status = st_run_stage(call);
+    if (causal->is_parallel) call->ended = st_clock_ns();
+    st_graph_lock(causal);
+    self->now = st_clock_ns();
+    st_run_note_result(call, status);
+}
+
+/* When to stop waiting for an optional stage, by the clock. After a required stage has failed, no output is needed any more. */
+static int64_t give_up_time(const driver *self, int32_t number) {
+    st_run *run = self->run;
+    if (run->status != ST_OK) return self->now;
+    return due_time(call_of(run, number)) - (run->queued & st_bit(number) ? st_graph_min_budget(run->causal, number) : 0);
+}
+
+static void give_up(driver *self, int32_t number) {
+    st_run *run = self->run;
+    st_causal_call *call = call_of(run, number);
+    if (run->queued & st_bit(number)) {
+        st_workers_withdraw(run->causal, call);
+        report_end(self, call, ST_CAUSAL_NO_THREAD, self->now);
+        return;
+    }
+    atomic_store(&call->is_left, 1);
+    atomic_fetch_add(&run->holders, 1);
+    report_end(self, call, ST_CAUSAL_LEFT_BEHIND, self->now);
+}
+
+/* Gives up one optional stage that is overdue. If there is none, runs a required stage or waits for a worker. */
+static void pass_time(driver *self) {
+    int64_t wait = INT64_MAX;
+    for (uint64_t rest = self->schedule->running & self->schedule->optional; rest != 0; rest &= rest - 1) {
+        const int64_t left = give_up_time(self, st_lowest(rest)) - self->now;
+        if (left <= 0) {
+            give_up(self, st_lowest(rest));
+            return;
+        }
+        if (left < wait) wait = left;
+    }
+    if (self->own != 0) {
+        run_own_stage(self, st_lowest(self->own));
+        return;
+    }
+    st_workers_wait(self->run, self->now, wait);
+    self->now = st_clock_ns();
+}
+
+static void drive(st_run *run, st_causal_plan *plan, int64_t now) {
+    driver self = {.run = run, .schedule = &plan->schedule, .now = now};
+    run->plan = plan;
+    plan->run = run;
+    atomic_init(&run->deadline, plan->schedule.deadline);
+    self.to_start = st_graph_plan_step(plan, &(st_event){.kind = ST_EVENT_BEGIN, .now = now - run->start}, NULL);
+    while (plan->schedule.running != 0) {
+        if (self.to_start != 0)
+            start_stage(&self, st_lowest(self.to_start));
+        else if (run->done != 0)
+            collect_stage(&self, st_lowest(run->done));
+        else
+            pass_time(&self);
+    }
+    plan->run = NULL;
+    if (run->has_condition) pthread_cond_destroy(&run->changed);
+}
+
+/* ---- the public entry points ---- */
+
+static st_status check_run(const st_causal *causal, const void *input, const void *output, const st_causal_report *report) {
     if (causal->count == 0 || !causal->stages[causal->count - 1]->given.must)
         return st_fail(ST_E_ARGUMENT, "the last stage gives the answer, so it cannot be optional; add a required stage");
     for (int32_t i = 0; i < causal->count && causal->lacks_a_function; i++)
         if (causal->stages[i]->given.run == NULL) return st_fail(ST_E_ARGUMENT, "%s: its `run` is NULL", causal->stages[i]->name);
-    if (ceiling_ns < 0) return st_fail(ST_E_ARGUMENT, "ceiling_ns: %lld; give 0 or more", (long long)ceiling_ns);
     if (input == NULL && causal->options.input_bytes > 0) return st_fail(ST_E_ARGUMENT, "input is NULL, and input_bytes is not 0");
     if (output == NULL && causal->stages[causal->count - 1]->given.output_bytes > 0) return st_fail(ST_E_ARGUMENT, "output is NULL");
     return report != NULL ? ST_SIZED_CHECK(st_causal_report, report, "report") : ST_OK;
 }
 
-static st_status go_through(progress *so_far, void *output) {
-    st_causal *causal = so_far->run->causal;
-    st_status status = ST_OK;
-    for (int32_t i = 0; i < causal->count && status == ST_OK; i++) {
-        point_to_inputs(so_far->run, causal->stages[i], so_far->report.used);
-        if (causal->stages[i]->given.must)
-            status = run_here(so_far, i);
-        else
-            run_if_worth_it(so_far, i);
+/* Runs `compiled`, or a plan without a record if that is NULL. Returns the run's status, and fills in the report's masks. */
+static st_status run_plan(st_run *run, st_causal_plan *compiled, int64_t ceiling_ns, st_causal_report *report) {
+    st_step steps[ST_CAUSAL_STAGES];
+    st_causal_plan unrecorded, *plan = compiled != NULL ? compiled : &unrecorded;
+    char message[ST_MESSAGE_BYTES];
+    st_graph_lock(run->causal);
+    if (compiled == NULL) unrecorded = st_graph_plan(run->causal, ceiling_ns, steps);
+    const st_status status = st_graph_plan_check_unused(plan);
+    if (status == ST_OK) {
+        run->message = message;
+        drive(run, plan, st_clock_ns());
+        *report = (st_causal_report){.used = plan->schedule.used, .left_behind = plan->schedule.abandoned, .failed = plan->schedule.failed};
     }
-    if (status != ST_OK) return status;
-    const st_stage *last = causal->stages[causal->count - 1];
-    if (output != NULL) memcpy(output, st_run_at(so_far->run, last->output_at), (size_t)last->given.output_bytes);
-    so_far->run->begun &= ~(UINT64_C(1) << (causal->count - 1));
-    st_graph_lock(causal);
-    st_graph_finish(causal, so_far->ns);
-    st_graph_unlock(causal);
-    return ST_OK;
+    run->plan = NULL;
+    run->message = NULL;
+    st_graph_unlock(run->causal);
+    return run->status != ST_OK ? st_message_set(run->status, message) : status;
 }
 
-st_status st_causal_run(st_causal *causal, int64_t ceiling_ns, const void *input, void *output, st_causal_report *report) {
-    ST_PLAIN_FLOATS;
+static st_status execute(st_causal *causal, st_causal_plan *compiled, int64_t ceiling_ns, const void *input, void *output,
+                         st_causal_report *report) {
     const int64_t start = st_clock_ns();
-    if (causal == NULL) return st_fail(ST_E_ARGUMENT, "causal is NULL");
-    st_status status = check_run(causal, ceiling_ns, input, output, report);
+    st_status status = check_run(causal, input, output, report);
     st_run *run = status == ST_OK ? st_allocate_zeroed(&causal->resources->host, causal->run_bytes) : NULL;
     if (run == NULL) {
         if (input != NULL && causal->options.release != NULL) causal->options.release(causal->options.user, (void *)(uintptr_t)input);
         return status != ST_OK ? status : st_fail(ST_E_MEMORY, "no memory for a run of %zu bytes", causal->run_bytes);
     }
     run->causal = causal;
-    atomic_init(&run->deadline, later(start, ceiling_ns));
+    run->start = start;
     atomic_init(&run->holders, 1);
     if (input != NULL) memcpy(input_of(run), input, (size_t)causal->options.input_bytes);
-    progress so_far = {.run = run, .mark = start};
-    status = go_through(&so_far, output);
+    st_causal_report own = {.struct_size = sizeof own};
+    status = run_plan(run, compiled, ceiling_ns, &own);
+    if (status == ST_OK) {
+        const st_stage *last = causal->stages[causal->count - 1];
+        if (output != NULL) memcpy(output, st_run_at(run, last->output_at), (size_t)last->given.output_bytes);
+        run->begun &= ~st_bit(causal->count - 1);
+    }
     const int64_t deadline = atomic_load(&run->deadline);
     st_run_let_go(run);
-    so_far.report.ns = st_clock_ns() - start;
-    so_far.report.late = start + so_far.report.ns > deadline;
-    if (report != NULL) ST_SIZED_WRITE(st_causal_report, report, &so_far.report);
+    if (report == NULL) return status;
+    own.ns = st_clock_ns() - start;
+    own.late = own.ns > deadline || deadline == 0;
+    ST_SIZED_WRITE(st_causal_report, report, &own);
     return status;
+}
+
+st_status st_causal_run(st_causal *causal, int64_t ceiling_ns, const void *input, void *output, st_causal_report *report) {
+    ST_PLAIN_FLOATS;
+    if (causal == NULL) return st_fail(ST_E_ARGUMENT, "causal is NULL");
+    return execute(causal, NULL, ceiling_ns, input, output, report);
+}
+
+st_status st_causal_plan_run(st_causal_plan *plan, const void *input, void *output, st_causal_report *report) {
+    ST_PLAIN_FLOATS;
+    if (plan == NULL) return st_fail(ST_E_ARGUMENT, "plan is NULL");
+    if (plan->causal == NULL) return st_fail(ST_E_STATE, "a replayed plan cannot run; compile one from a graph");
+    return execute(plan->causal, plan, 0, input, output, report);
 }

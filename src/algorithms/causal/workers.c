@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* workers.c - worker threads for optional stages. They start on first use, and sleep between calls. */
+/* workers.c - worker threads for stages, and the queue of calls that wait for one. Threads start on first use, and sleep between calls. */
 #define _GNU_SOURCE /* clock.h */
 #include "base/clock.h"
 #include "base/fp_env.h"
@@ -16,38 +16,51 @@ static void open_condition(pthread_cond_t *condition) {
     pthread_condattr_destroy(&attributes);
 }
 
-static void wait_for(st_worker *worker, int64_t now, int64_t ns) {
+void st_workers_wait(st_run *run, int64_t now, int64_t ns) {
     const int64_t second = 1000000000, span = ns < 1000 * second ? ns : 1000 * second;
 #if defined(__APPLE__) || defined(_WIN32)
     (void)now;
-    pthread_cond_timedwait_relative_np(&worker->done, &worker->causal->mutex, &(struct timespec){span / second, (long)(span % second)});
+    pthread_cond_timedwait_relative_np(&run->changed, &run->causal->mutex, &(struct timespec){span / second, (long)(span % second)});
 #else
     const struct timespec until = {.tv_sec = (time_t)((now + span) / second), .tv_nsec = (long)((now + span) % second)};
-    pthread_cond_timedwait(&worker->done, &worker->causal->mutex, &until);
+    pthread_cond_timedwait(&run->changed, &run->causal->mutex, &until);
 #endif
 }
 
-/* Under the lock, which it gives up meanwhile. */
-static void serve(st_worker *worker, st_causal_call *call) {
-    st_causal *causal = worker->causal;
-    char message[ST_MESSAGE_BYTES] = "";
+/* Runs a call. The lock is held on entry and on return, and released meanwhile. */
+static void serve(st_causal *causal, st_causal_call *call) {
+    st_run *run = call->run;
     st_graph_unlock(causal);
     const st_status status = st_run_stage(call);
-    const int64_t ns = st_clock_ns() - call->began;
-    if (status != ST_OK) st_message_copy(message);
+    const int64_t now = st_clock_ns();
     st_graph_lock(causal);
     if (!atomic_load(&call->is_left)) {
-        if (status != ST_OK)
-            st_graph_record(causal, call->number, ST_CAUSAL_FAILED, ns, message[0] != 0 ? message : st_status_name(status));
-        call->status = status;
-        call->is_done = 1;
-        pthread_cond_broadcast(&worker->done); /* the caller before may not have woken yet */
+        call->ended = now;
+        st_run_note_result(call, status);
+        pthread_cond_signal(&run->changed);
         return;
     }
-    st_graph_record(causal, call->number, atomic_load(&call->has_asked) ? ST_CAUSAL_GAVE_UP : ST_CAUSAL_RETURNED, ns, NULL);
+    st_graph_record(causal, call->number, atomic_load(&call->has_asked) ? ST_CAUSAL_GAVE_UP : ST_CAUSAL_RETURNED, now - call->began, NULL);
     st_graph_unlock(causal);
-    st_run_let_go(call->run);
+    st_run_let_go(run);
     st_graph_lock(causal);
+}
+
+void st_workers_withdraw(st_causal *causal, st_causal_call *call) {
+    st_causal_call **link = &causal->queue;
+    while (*link != call) link = &(*link)->next;
+    *link = call->next;
+    if (*link == NULL) causal->queue_end = link;
+    call->run->queued &= ~st_bit(call->number);
+}
+
+/* Returns the call that has waited longest, or NULL. Its latency counts from now. */
+static st_causal_call *dequeue(st_causal *causal) {
+    st_causal_call *call = causal->queue;
+    if (call == NULL) return NULL;
+    st_workers_withdraw(causal, call);
+    call->began = st_clock_ns();
+    return call;
 }
 
 static void work(void *argument) {
@@ -61,15 +74,10 @@ static void work(void *argument) {
             continue;
         }
         st_message_set(ST_OK, ""); /* so that a stage that fails without a word does not get an earlier one's */
-        serve(worker, worker->call);
-        worker->call = NULL;
+        serve(causal, worker->call);
+        worker->call = dequeue(causal);
     }
     st_graph_unlock(causal);
-}
-
-static void close_conditions(st_worker *worker) {
-    pthread_cond_destroy(&worker->wake);
-    pthread_cond_destroy(&worker->done);
 }
 
 static st_worker *find_worker(st_causal *causal) {
@@ -79,29 +87,26 @@ static st_worker *find_worker(st_causal *causal) {
     if (causal->started == causal->options.threads) return NULL;
     st_worker *worker = &causal->workers[causal->started];
     *worker = (st_worker){.causal = causal};
-    open_condition(&worker->wake);
-    open_condition(&worker->done);
-    if (host->start_thread(host->user, &worker->thread, work, worker) != 0) return close_conditions(worker), NULL;
+    pthread_cond_init(&worker->wake, NULL);
+    if (host->start_thread(host->user, &worker->thread, work, worker) != 0) return pthread_cond_destroy(&worker->wake), NULL;
     causal->started++;
     return worker;
 }
 
-int st_workers_attempt(st_causal *causal, st_causal_call *call) {
+int st_workers_submit(st_causal *causal, st_causal_call *call, int may_wait) {
+    st_run *run = call->run;
     st_worker *worker = find_worker(causal);
-    if (worker == NULL) return 0;
-    worker->call = call;
-    pthread_cond_signal(&worker->wake);
-    while (!call->is_done) {
-        const int64_t now = st_clock_ns(), left = atomic_load(&call->run->deadline) - call->kept - now;
-        if (left <= 0) {
-            atomic_store(&call->is_left, 1);
-            atomic_fetch_add(&call->run->holders, 1);
-            st_graph_record(causal, call->number, ST_CAUSAL_LEFT_BEHIND, 0, NULL);
-            return 1;
-        }
-        wait_for(worker, now, left);
+    if (worker == NULL && (!may_wait || causal->started == 0)) return 0;
+    if (!run->has_condition) open_condition(&run->changed);
+    run->has_condition = 1;
+    if (worker != NULL) {
+        worker->call = call;
+        pthread_cond_signal(&worker->wake);
+        return 1;
     }
-    if (call->status == ST_OK) st_graph_record(causal, call->number, ST_CAUSAL_USED, st_clock_ns() - call->began, NULL);
+    *(causal->queue == NULL ? &causal->queue : causal->queue_end) = call;
+    causal->queue_end = &call->next;
+    run->queued |= st_bit(call->number);
     return 1;
 }
 
@@ -113,6 +118,6 @@ void st_workers_end(st_causal *causal) {
     st_graph_unlock(causal);
     for (int32_t i = 0; i < causal->started; i++) {
         host->join_thread(host->user, causal->workers[i].thread);
-        close_conditions(&causal->workers[i]);
+        pthread_cond_destroy(&causal->workers[i].wake);
     }
 }

@@ -42,7 +42,8 @@ def test_examples_hold():
 def test_arguments_threads_and_context(ask):
     graph = causal.Graph("a", "b", skip_threshold=0.01)
     graph.stage(name="never", effect=0.001)(lambda a: 1 / 0)
-    graph.stage(name="needs", effect=1)(lambda never: 1 / 0)
+    graph.stage(name="slow", effect=1, expected=1000)(lambda a: 1 / 0)
+    graph.stage(name="needs", effect=1)(lambda slow: 1 / 0)
     graph.stage(name="copes", effect=1)(lambda b, never=5, other=7: (b + never + other, WHO.get(), threading.get_ident()))
 
     @graph.stage(effect=1)
@@ -107,9 +108,9 @@ def test_exceptions_reach_nothing_but_the_stage():
     for _ in range(100):
         graph = graph_with(busy)
         assert graph(random.choice([0, 1e-4]), ceiling=0.006).value in ("done", 0, 1e-4)
-        assert graph._workers.pool.submit(sum, range(10000)).result() == 49995000
+        assert graph._executor.workers.pool.submit(sum, range(10000)).result() == 49995000
         graph.close()
-        assert graph._workers.free._value == 8
+        assert graph._executor.workers.calls == 0
 
 
 def test_time_left_and_more_of_it(ask):
@@ -164,6 +165,7 @@ def test_intervals_hold_the_true_effect():
     (lambda later: 0, {}, "new: its argument 'later' is not there yet"), (lambda: 0, {"name": "x"}, "x: the name is taken"),
     (lambda: 0, {"effect": -1}, "new: its effect"), (lambda: 0, {"effect": float("nan")}, "new: its effect"),
     (lambda: 0, {"otherwise": "maybe"}, "always has a value: x"), (lambda: 0, {"expected": -1}, "expected"),
+    (lambda: 0, {"max_abandoned": 0}, "max_abandoned: 0"), (lambda: 0, {"max_abandoned": 2, "must": True}, "never abandoned"),
 ])
 def test_refusals(function, options, text):
     graph = causal.Graph("x")
@@ -205,7 +207,7 @@ def test_a_closed_loop_keeps_no_stage_out():
         await asyncio.sleep(x)
         return "better"
 
-    graph, loop = graph_with(waiting), asyncio.new_event_loop()
+    graph, loop = graph_with(waiting, max_abandoned=1), asyncio.new_event_loop()
     assert loop.run_until_complete(graph.start(100, ceiling=0.2)).left_behind == ("better",)
     loop.close()
     assert graph(0, ceiling=10).value == "better"

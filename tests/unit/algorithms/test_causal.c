@@ -58,7 +58,7 @@ static tally simulate(st_causal *graph, uint64_t *random, int requests, double s
         CHECK(st_causal_finish(graph, ns));
         sums.on_time += left >= 0;
         sums.effect += left >= 0 ? load_effect_of(used) : 0;
-        sums.possible += load_possible(times);
+        sums.possible += load_possible(times, 0);
         sums.reranked += (double)(used >> LOAD_RERANK & 1);
     }
     return (tally){sums.on_time / requests, sums.effect / sums.possible, 1, sums.reranked / requests};
@@ -82,6 +82,16 @@ static void test_a_service_in_simulated_time(void **state) {
     st_causal_destroy(graph);
 }
 
+/* For stages with one input each: a stage's effect, plus the influence of each dependent that reaches the threshold. */
+static double influence_of(const st_causal_stage *stages, int32_t count, int32_t number, double threshold) {
+    double sum = stages[number].effect;
+    for (int32_t i = number + 1; i < count; i++) {
+        const double influence = stages[i].inputs[0] == number ? influence_of(stages, count, i, threshold) : 0;
+        sum += influence >= threshold ? influence : 0;
+    }
+    return sum;
+}
+
 static void test_the_chosen_set_is_the_best(void **state) {
     uint64_t random = 2;
     (void)state;
@@ -103,13 +113,15 @@ static void test_the_chosen_set_is_the_best(void **state) {
         }
         CHECK(st_causal_finish(graph, (int64_t[ST_CAUSAL_OPTIONAL]){0}));
         double best = 0, found = 0;
+        uint64_t below = 0;
+        for (int32_t i = 0; i < count; i++) below |= (uint64_t)(influence_of(stages, count, i, 3) < 3) << i;
         for (uint64_t set = 0; set < UINT64_C(1) << count; set++) {
             double effect = 0;
             int64_t time = 0;
             for (int32_t i = 0; i < count; i++) {
                 if (!(set >> i & 1)) continue;
                 effect += stages[i].effect;
-                time += stages[i].effect < 3 || (inputs[i] >= 0 && !(set >> inputs[i] & 1)) ? 2 * ceiling : stages[i].expected_ns;
+                time += below >> i & 1 || (inputs[i] >= 0 && !(set >> inputs[i] & 1)) ? 2 * ceiling : stages[i].expected_ns;
             }
             if (time <= ceiling) best = fmax(best, effect);
         }
@@ -335,7 +347,7 @@ static void test_an_old_message_is_not_a_stage_s(void **state) {
     (void)state;
     CHECK(st_causal_create(NULL, NULL, &graph));
     CHECK(st_causal_add(graph, &stage, NULL));
-    assert_refused(st_causal_run(graph, -1, NULL, NULL, NULL), ST_E_ARGUMENT, "ceiling_ns");
+    assert_refused(st_causal_adapt(graph, 1, 0), ST_E_ARGUMENT, "number: 1");
     assert_refused(st_causal_run(graph, ms, NULL, NULL, NULL), ST_E_STATE, "silent: failed with");
     st_causal_destroy(graph);
 }

@@ -2,7 +2,7 @@
 """Deadline-aware pipelines: a graph of stages that skips the least valuable optional stages to answer on time.
 
 >>> import time, spiraltorch as st
->>> search = st.causal.Graph("query")
+>>> search = st.causal.Graph("query", parallel=True)
 >>> @search.stage(must=True)
 ... def found(query):
 ...     return [query, query.upper()]
@@ -18,9 +18,10 @@ from __future__ import annotations
 from .. import _moved
 from .effects import Effect
 from .graph import Graph, Seen
+from .plans import Plan, Step, current_plan, replay
 from .runs import Answer, extend, time_left
 from .stopping import LeftBehind
 
-__all__ = ["Answer", "Effect", "Graph", "LeftBehind", "Seen", "extend", "time_left"]
+__all__ = ["Answer", "Effect", "Graph", "LeftBehind", "Plan", "Seen", "Step", "current_plan", "extend", "replay", "time_left"]
 
 _moved.bind_old_submodules(__name__)

@@ -34,6 +34,16 @@ class Stage(typing.NamedTuple):
         return not self.must and self.otherwise is None
 
 
+def sources(names: typing.Iterable[str], earlier: typing.Mapping[str, Stage]) -> int:
+    """Return the mask of the stages that may supply these values, including those that stand in through `otherwise`."""
+    mask = 0
+    for name in names:
+        while name in earlier:
+            mask |= 1 << earlier[name].number
+            name = earlier[name].otherwise or ""
+    return mask
+
+
 def describe(function: typing.Any, name: str, must: bool, otherwise: typing.Optional[str], stops: bool, inputs: typing.Sequence[str],
              earlier: typing.Mapping[str, Stage]) -> Stage:
     """Build a Stage from a function's signature. Raises ValueError if it does not fit the graph."""

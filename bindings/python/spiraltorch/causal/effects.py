@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import math
 import statistics
-import time
 import typing
 
 from ._stages import Stage, Values
 from ._workers import begin_in_loop
-from .runs import Call, Run
+from .runs import Call, PlanState, nanoseconds, within_outer_stage
 
 __all__ = ["Effect"]
 
@@ -49,7 +48,7 @@ class Trial:
             stage.leave_out(values)
             if stage.name in without or any(name not in values for name in stage.needs):
                 continue
-            call = Call(Run(None, values, self.ceiling), stage, time.monotonic_ns(), 0)
+            call = Call(PlanState(None, within_outer_stage(nanoseconds(self.ceiling, "ceiling"))), stage, stage.arguments_from(values))
             try:
                 values[stage.name] = begin_in_loop(call).result() if stage.is_async else call.plainly()
             except Exception as error:

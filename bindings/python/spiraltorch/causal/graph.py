@@ -2,23 +2,22 @@
 """The Graph class: adding stages, running them from a thread or an event loop, and per-stage statistics."""
 from __future__ import annotations
 
-import concurrent.futures
-import contextlib
 import numbers
-import os
 import typing
 
 from .. import _engine
-from ._stages import Stage, Values, describe
-from ._workers import Workers, begin_in_loop
+from ._executor import Executor
+from ._stages import Stage, describe, sources
+from ._tables import milliseconds, table
 from .effects import Compare, Effect, Trial, summed_up
-from .runs import Answer, Call, Run, nanoseconds
+from .plans import Plan
+from .runs import Answer, PlanState, nanoseconds, signed_nanoseconds, within_outer_stage
 
 __all__ = ["Graph", "Seen"]
 
 _Function = typing.TypeVar("_Function", bound=typing.Callable[..., typing.Any])
 _WAKING_NS = 1_500_000  # event loops wake by whole milliseconds
-_MOST_STAGES = 63  # and one for handing the answer over
+_MAX_ABANDONED_TASKS = 64  # a canceled task holds no thread, and normally ends at once
 
 
 class Seen(typing.NamedTuple):
@@ -41,50 +40,46 @@ class Seen(typing.NamedTuple):
     message: str
 
 
-@contextlib.contextmanager
-def _noting_failure(call: Call) -> typing.Iterator[None]:
-    try:
-        yield
-    except Exception as error:
-        call.run.fail(call, error)
-        raise
-
-
 class Graph:
-    """A pipeline of stages that run in the order they were added. The last stage gives the answer.
+    """A pipeline of stages. The last stage gives the answer.
 
     Any number of threads and asyncio tasks may run a graph at once.
 
     inputs: the names of the arguments of a run.
-    skip_threshold: optional stages with a smaller effect never run.
-    threads: the maximum number of synchronous optional stages in progress across all runs, including abandoned ones. Further stages are
-        skipped.
+    skip_threshold: optional stages with less influence are skipped. A stage's influence is its effect plus the effects of the optional
+        stages that need it, each weighted by its recent success rate.
+    threads: the maximum number of synchronous optional stages in progress across all runs, including abandoned ones. A parallel graph has
+        as many again for required stages.
+    parallel: start each stage as soon as its inputs are ready, and let it wait for a thread while the deadline allows. If False, stages
+        run one at a time in the order they were added, and an optional stage that finds no free thread is skipped.
     """
 
-    def __init__(self, *inputs: str, skip_threshold: float = 0.0, threads: int = 8) -> None:
+    def __init__(self, *inputs: str, skip_threshold: float = 0.0, threads: int = 8, parallel: bool = False) -> None:
         if not all(isinstance(each, str) and each.isidentifier() for each in inputs) or len({*inputs, "ceiling"}) <= len(inputs):
             raise ValueError(f'inputs: {inputs!r}; give different names of arguments, such as Graph("query", "user"), and not "ceiling"')
-        self._core = _engine.causal_create(threads, skip_threshold, _WAKING_NS)
-        self._inputs, self._threads, self._threshold, self._workers = inputs, threads, skip_threshold, Workers(threads)
-        self._stages: typing.Dict[str, Stage] = {}
+        self._core = _engine.causal_create(threads, skip_threshold, _WAKING_NS, parallel)
+        self._executor = Executor(self._core, inputs, threads, bool(parallel))
+        self._inputs, self._threshold, self._stages = inputs, skip_threshold, self._executor.pipeline.by_name
         self._effects: typing.Dict[str, Effect] = {}
-        self._runs = self._late = 0
-        self._has_run = self._is_closed = False
+        self._is_sealed = False
 
     def stage(self, *misplaced: typing.NoReturn, must: bool = False, effect: float = 0.0, otherwise: typing.Optional[str] = None,
-              expected: float = 0.0, name: typing.Optional[str] = None, stops: bool = True) -> typing.Callable[[_Function], _Function]:
+              expected: float = 0.0, name: typing.Optional[str] = None, stops: bool = True,
+              max_abandoned: typing.Optional[int] = None) -> typing.Callable[[_Function], _Function]:
         """Return a decorator that adds a function, synchronous or `async def`, as a stage. The function is returned unchanged.
 
         The function's parameters name inputs and earlier stages, whose values it must not modify. If an earlier stage was skipped, the
         parameter gets that stage's `otherwise` value, or else its own default. With neither, an optional stage is skipped too, and a
         required stage gets None.
 
-        must: the stage is required. It runs on the caller's thread, even after the deadline.
+        must: the stage is required, and runs even after the deadline. In a serial graph it runs on the caller's thread.
         effect: how much the answer loses without the stage, in any additive unit.
         otherwise: the input or earlier stage whose value is used if this stage is skipped.
         expected: the estimated latency in seconds, used for the first run.
         name: the stage's name; by default, the function's.
         stops: raise LeftBehind in a synchronous stage when it is abandoned. If False, it runs to completion.
+        max_abandoned: skip the stage while this many abandoned calls of it are still running. The default is 64 for an `async def` stage.
+            For a synchronous one it is 1 in a serial graph, and half of `threads` (at least 2) in a parallel graph.
 
         Raises ValueError for an unknown parameter, a duplicate name, or more than 12 optional stages.
         """
@@ -92,28 +87,26 @@ class Graph:
             raise TypeError("stage: write @graph.stage(must=True), or @graph.stage(effect=...), with parentheses")
         if not isinstance(effect, numbers.Real):
             raise TypeError(f"effect: {effect!r}; give a number")
+        if max_abandoned is not None and must:
+            raise ValueError("max_abandoned: a required stage is never abandoned; omit it")
+        if max_abandoned is not None and (not isinstance(max_abandoned, numbers.Integral) or max_abandoned < 1):
+            raise ValueError(f"max_abandoned: {max_abandoned!r}; give an integer, 1 or more")
 
         def add(function: _Function) -> _Function:
             called = name or getattr(function, "__name__", None)
             if not called or not isinstance(called, str):
                 raise ValueError(f"name: {function!r} has no name; give one as a string")
             stage = describe(function, called, must, otherwise, stops, self._inputs, self._stages)
-            if self._has_run:
+            if self._is_sealed:
                 raise ValueError(f"{called}: stages are added before the first run; make a new graph")
-            if stage.number == _MOST_STAGES:
-                raise ValueError(f"{called}: a graph takes up to {_MOST_STAGES} stages; join some")
-            needs = sum(1 << self._stages[each].number for each in stage.needs)
-            _engine.causal_add(self._core, called, must, effect, nanoseconds(expected, "expected"), needs)
+            limit = max_abandoned or (_MAX_ABANDONED_TASKS if stage.is_async and not must else 0)  # 0: the C library's default
+            _engine.causal_add(self._core, called, must, effect, nanoseconds(expected, "expected"), sources(stage.needs, self._stages),
+                               sources(stage.arguments, self._stages), min(limit, 2**31 - 1))
+            self._executor.pipeline.stages.append(stage)
             self._stages[called] = stage
             return function
 
         return add
-
-    def _values(self, given: typing.Sequence[typing.Any], named: Values) -> Values:
-        values = {**dict(zip(self._inputs, given, strict=False)), **named}
-        if len(given) + len(named) != len(self._inputs) or values.keys() != set(self._inputs):
-            raise TypeError(f"the graph takes ({', '.join((*self._inputs, 'ceiling=seconds'))}), each once")
-        return values
 
     def _last(self) -> str:
         last = next(reversed(self._stages.values()), None)
@@ -121,66 +114,34 @@ class Graph:
             raise ValueError(f"{last.name if last else 'the last stage'} gives the answer: add it with must=True, or with an otherwise")
         return last.name
 
-    def _begin(self, given: typing.Sequence[typing.Any], named: Values, ceiling: float) -> Run:
-        run = Run(self._core, self._values(given, named), ceiling)
-        if self._is_closed:
-            raise ValueError("the graph is closed")
-        if not self._has_run:
+    def _plan(self, ceiling: int, is_recorded: bool) -> PlanState:
+        if not self._is_sealed:
             self._last()
-            with contextlib.suppress(ValueError):  # another thread's first run has added it
-                _engine.causal_add(self._core, "(the answer)", True, 0.0, 0, 0)
-            self._has_run = True
-        if self._workers.process != os.getpid():
-            self._workers = Workers(self._threads)
-        return run
-
-    def _end(self, run: Run) -> Answer:
-        answer = run.answer(self._last())
-        self._runs += 1
-        self._late += answer.late
-        return answer
+            self._is_sealed = True
+        return PlanState(_engine.causal_plan(self._core, ceiling, is_recorded), ceiling)
 
     def __call__(self, /, *inputs: typing.Any, ceiling: float, **named: typing.Any) -> Answer:
-        """Run the graph with a deadline of `ceiling` seconds, and return an Answer. Exceptions of required stages propagate."""
-        run = self._begin(inputs, named, ceiling)
-        for call in run.calls(self._stages.values()):
-            if call.stage.must:
-                with _noting_failure(call):
-                    run.use(call, begin_in_loop(call).result() if call.stage.is_async else call.plainly())
-            elif (future := begin_in_loop(call) if call.stage.is_async else self._workers.begin(call)) is not None:
-                try:
-                    while not future.done() and (left := call.seconds_left()) > 0:
-                        with contextlib.suppress(concurrent.futures.TimeoutError, concurrent.futures.CancelledError):
-                            future.exception(left)
-                finally:
-                    run.take(call, future)
-        return self._end(run)
+        """Run the graph with a deadline of `ceiling` seconds, and return an Answer. Exceptions of required stages propagate.
+
+        With a ceiling of 0 or less, only the required stages run, and the answer is late.
+        """
+        values = self._executor.values(inputs, named)
+        return self._executor.run(self._plan(within_outer_stage(signed_nanoseconds(ceiling, "ceiling")), False), values)
 
     async def start(self, /, *inputs: typing.Any, ceiling: float, **named: typing.Any) -> Answer:
         """Run the graph in the current event loop with a deadline of `ceiling` seconds, and return an Answer.
 
-        `async def` stages run in that loop. A synchronous required stage blocks it.
+        `async def` stages run in that loop. In a serial graph, a synchronous required stage blocks it.
         """
-        import asyncio
+        values = self._executor.values(inputs, named)
+        return await self._executor.start(self._plan(within_outer_stage(signed_nanoseconds(ceiling, "ceiling")), False), values)
 
-        run = self._begin(inputs, named, ceiling)
-        for call in run.calls(self._stages.values()):
-            if call.stage.must:
-                with _noting_failure(call):
-                    run.use(call, await call.awaited() if call.stage.is_async else call.plainly())
-                continue
-            future: typing.Any = asyncio.ensure_future(call.awaited()) if call.stage.is_async else self._workers.begin(call)
-            if future is None:
-                continue
-            awaited = asyncio.wrap_future(future)
-            try:
-                while not future.done() and (left := call.seconds_left()) > 0:
-                    await asyncio.wait([awaited], timeout=left)
-            finally:
-                run.take(call, future)
-                if not awaited.cancel() and not awaited.cancelled():
-                    awaited.exception()  # else the loop would log that nobody has looked at it
-        return self._end(run)
+    def compile(self, ceiling: float) -> Plan:
+        """Return the Plan of one run with a deadline of `ceiling` seconds, based on what the graph has learned so far.
+
+        No stages can be added afterward.
+        """
+        return Plan(self._plan(signed_nanoseconds(ceiling, "ceiling"), True), self._executor)
 
     def measure(self, queries: typing.Iterable[typing.Any], compare: Compare, *, ceiling: float = 10.0) -> typing.Dict[str, Effect]:
         """Measure and set the effect of each optional stage, by running every query with and without it.
@@ -197,7 +158,8 @@ class Graph:
         stages, errors, count = list(self._stages.values()), {}, 0
         found: typing.Dict[str, typing.List[float]] = {stage.name: [] for stage in stages if not stage.must}
         for query in queries:
-            trial, count = Trial(stages, self._values((query,) if len(self._inputs) == 1 else query, {}), ceiling), count + 1
+            values = self._executor.values((query,) if len(self._inputs) == 1 else query, {})
+            trial, count = Trial(stages, values, ceiling), count + 1
             errors.update(trial.errors)
             for name, differences in found.items():
                 if (difference := trial.difference(self._stages[name], compare)) is not None:
@@ -226,25 +188,33 @@ class Graph:
     def look(self, name: str) -> Seen:
         """Return the statistics of a stage over all runs so far. Raises KeyError for an unknown stage."""
         seen = _engine.causal_look(self._core, self._number(name))
-        return Seen(*seen[:-1], seen[-1].decode(errors="ignore"))
+        return Seen(*seen[:7], seen[7].decode(errors="ignore"))
 
     def _row(self, stage: Stage) -> typing.List[str]:
         seen, measured = self.look(stage.name), self._effects.get(stage.name)
         effect = "must" if stage.must else f"{seen.effect:.3g}" + (f" ({measured.low:.3g} to {measured.high:.3g})" if measured else "")
         counts = (seen.used, max(seen.runs - seen.used - seen.left_behind - seen.failed, 0), seen.left_behind, seen.failed)
-        note = "below skip_threshold" if not stage.must and seen.effect < self._threshold else repr(seen.message)[1:-1]
-        return [stage.name, effect, *(f"{1000 * each:.3g}" if each < 1 else f"{1000 * each:.0f}" for each in (seen.median, seen.slowest)),
-                *map(str, counts), note]
+        is_below = not stage.must and _engine.causal_look(self._core, stage.number)[8] < self._threshold
+        note = "; ".join(filter(None, ["below skip_threshold" if is_below else "", repr(seen.message)[1:-1]]))
+        return [stage.name, effect, milliseconds(seen.median), milliseconds(seen.slowest), *map(str, counts), note]
 
     def __str__(self) -> str:
         rows = [["stage", "effect", "median ms", "slowest ms", "used", "not begun", "late", "failed", "last message"],
                 *map(self._row, self._stages.values())]
-        widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-        lines = ["  ".join([row[0].ljust(widths[0]), *map(str.rjust, row[1:-1], widths[1:]), row[-1]]).rstrip() for row in rows]
-        return "\n".join([*lines, f"{self._runs} answers, {self._late} of them late"])
+        return f"{table(rows)}\n{self._executor.answers} answers, {self._executor.late_answers} of them late"
+
+    def to_mermaid(self) -> str:
+        """Return the graph as a Mermaid flowchart. Optional stages are rounded. A stage can do without an input whose edge is dashed."""
+        return _engine.causal_mermaid(self._core).decode()
+
+    def to_dot(self) -> str:
+        """Return the same diagram as `to_mermaid` in Graphviz's DOT language."""
+        return _engine.causal_dot(self._core).decode()
 
     def close(self) -> None:
         """Wait for abandoned synchronous stages to end, as happens at interpreter exit. Later runs raise ValueError."""
-        self._is_closed = True
-        if self._workers.process == os.getpid():
-            self._workers.pool.shutdown()
+        self._executor.close()
+
+    async def aclose(self) -> None:
+        """Like `close`, but without blocking the event loop. It also waits for the cleanup of canceled `async def` stages."""
+        await self._executor.aclose()

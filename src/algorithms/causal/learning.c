@@ -1,0 +1,239 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* learning.c - learns latencies and success rates from runs, and turns them into the estimates of a schedule. Callers supply all times. */
+#include <math.h>
+#include <stdio.h>
+
+#include "base/fp_env.h"
+#include "causal/graph.h"
+
+/* A failing stage is probed at least once in 2^5 runs, and is fully restored by 8 successes in a row. */
+enum { LONGEST_PROBE_INTERVAL_LOG2 = 5, RESTORING_SUCCESSES = 8 };
+
+static int64_t bounded(int64_t ns) { return st_ns_between(ns, 0, ST_LONGEST_STAGE_NS); }
+
+/* ---- latency ---- */
+
+/* For how many runs a stage's latencies are trusted without a new one. One slow first call must not keep it out for long. */
+static int64_t trusted_runs(const st_stage *stage) { return stage->own.count < 50 ? 4 * (int64_t)stage->own.count + 4 : 200; }
+
+/* The median. Beyond the trusted runs it halves repeatedly, so that a stage that was slow is tried again. */
+static double estimated_latency(const st_causal *causal, const st_stage *stage) {
+    const double median = st_times_median(&stage->own, (double)bounded(stage->given.expected_ns));
+    const int64_t age = causal->runs - stage->last_run, trusted = trusted_runs(stage);
+    return age > trusted ? median * exp2(1 - (double)age / (double)trusted) : median;
+}
+
+/*
+ * The 90th percentile, up to twice the estimate. Under sustained overload every call leaves the queue at the last moment, so a smaller
+ * budget would spend the threads on calls that end up abandoned.
+ */
+int64_t st_graph_min_budget(const st_causal *causal, int32_t number) {
+    const st_stage *stage = causal->stages[number];
+    const double latency = estimated_latency(causal, stage);
+    return (int64_t)(stage->own.count > 0 ? fmin(stage->own.sorted[stage->own.count * 9 / 10], 2 * latency) : latency);
+}
+
+/* ---- influence ---- */
+
+/* Never 0, so that a stage that failed for a while can win the knapsack again. */
+static double success_rate(const st_stage *stage) {
+    return stage->failures == 0 ? 1 : (double)(stage->outputs + 1 - __builtin_popcountll(stage->failures)) / (stage->outputs + 1);
+}
+
+/* The interval between probes doubles with each recent failure. A successful probe is repeated at once. */
+static int is_probe_due(const st_causal *causal, const st_stage *stage) {
+    if (!(stage->failures & 1)) return stage->failures != 0;
+    const int doublings = __builtin_popcountll(stage->failures) - 1;
+    return causal->runs - stage->last_run >= INT64_C(1)
+                                                 << (doublings < LONGEST_PROBE_INTERVAL_LOG2 ? doublings : LONGEST_PROBE_INTERVAL_LOG2);
+}
+
+/*
+ * Writes the influence of each optional stage, and returns the stages below the threshold. A dependent counts once, however many paths lead
+ * to it, and only if it can run itself. The failures of the stages in `probed` are disregarded.
+ */
+static uint64_t aggregate(const st_causal *causal, uint64_t probed, double *influences) {
+    double worths[ST_CAUSAL_STAGES];
+    uint64_t below = 0, excluded = 0;
+    for (uint64_t open = causal->optional; open != 0; open &= ~st_bit(st_highest(open))) {
+        const int32_t number = st_highest(open);
+        const st_stage *stage = causal->stages[number];
+        const double rate = probed & st_bit(number) ? 1 : success_rate(stage);
+        double sum = stage->seen.effect;
+        for (uint64_t rest = stage->needed_by & ~excluded; rest != 0; rest &= rest - 1) sum += worths[st_lowest(rest)];
+        worths[number] = rate * stage->seen.effect;
+        influences[number] = rate * sum;
+        if (influences[number] >= causal->options.skip_threshold) continue;
+        below |= st_bit(number);
+        excluded |= st_bit(number) | stage->needed_by;
+    }
+    return below;
+}
+
+double st_graph_influence(const st_causal *causal, int32_t number) {
+    double influences[ST_CAUSAL_STAGES] = {0};
+    aggregate(causal, 0, influences);
+    return influences[number];
+}
+
+void st_graph_weigh(const st_causal *causal, st_schedule *schedule) {
+    double influences[ST_CAUSAL_STAGES];
+    uint64_t probed = 0;
+    schedule->below_threshold = aggregate(causal, 0, influences);
+    for (uint64_t rest = causal->optional; rest != 0; rest &= rest - 1) {
+        const int32_t number = st_lowest(rest);
+        const st_stage *stage = causal->stages[number];
+        st_step *step = &schedule->steps[number];
+        step->effect = stage->seen.effect;
+        step->success_rate = success_rate(stage);
+        step->influence = influences[number];
+        if (is_probe_due(causal, stage)) probed |= st_bit(number);
+    }
+    if (probed != 0 && schedule->below_threshold != 0) schedule->below_threshold = aggregate(causal, probed, influences);
+}
+
+/* ---- schedules ---- */
+
+static void guess_required_work(const st_causal *causal, st_schedule *schedule) {
+    double expected[ST_CAUSAL_STAGES] = {0}, after[ST_CAUSAL_STAGES];
+    for (int32_t i = 0; i < causal->count; i++) expected[i] = (double)bounded(causal->stages[i]->given.expected_ns);
+    st_schedule_required_paths(schedule, expected, after);
+    for (int32_t i = 0; i < causal->count; i++) schedule->steps[i].rest_guess = after[i];
+}
+
+st_schedule st_graph_schedule(st_causal *causal, int64_t ceiling_ns, st_step *steps) {
+    st_schedule schedule = {.steps = steps,
+                            .count = causal->count,
+                            .is_parallel = causal->is_parallel,
+                            .waking = st_ns_between(causal->options.waking_ns, 0, ST_LONGEST_NS),
+                            .deadline = st_ns_between(ceiling_ns, -ST_LONGEST_NS, ST_LONGEST_NS),
+                            .optional = causal->optional,
+                            .blocked = causal->blocked};
+    causal->has_run = 1;
+    for (int32_t i = 0; i < causal->count; i++) {
+        const st_stage *stage = causal->stages[i];
+        st_step *step = &steps[i];
+        step->name = stage->name;
+        step->waits = stage->waits;
+        step->needs = stage->needs;
+        step->latency = estimated_latency(causal, stage);
+        step->rest = &stage->rest;
+        step->effect = step->success_rate = step->influence = step->rest_guess = step->rest_delay = 0;
+    }
+    if (causal->optional == 0) return schedule;
+    st_graph_weigh(causal, &schedule);
+    if (steps[st_lowest(causal->optional)].rest->count == 0) guess_required_work(causal, &schedule);
+    return schedule;
+}
+
+/* ---- learning ---- */
+
+void st_graph_update_blocked(st_causal *causal, int32_t number) {
+    const st_stage *stage = causal->stages[number];
+    causal->blocked = stage->behind >= stage->max_abandoned ? causal->blocked | st_bit(number) : causal->blocked & ~st_bit(number);
+}
+
+static void learn_time(const st_causal *causal, st_stage *stage, int64_t ns) {
+    const int was_away = causal->runs - stage->last_run > trusted_runs(stage);
+    if (was_away && (double)ns < ST_LEAST_SHARE * st_times_median(&stage->own, 0)) st_times_forget(&stage->own); /* it is fast again */
+    st_times_add(&stage->own, bounded(ns));
+    stage->last_run = causal->runs;
+}
+
+static void learn_success(st_causal *causal, int32_t number, int has_failed) {
+    st_stage *stage = causal->stages[number];
+    stage->failures = stage->failures << 1 | (uint64_t)has_failed;
+    stage->outputs += stage->outputs < 64;
+    const int has_recovered = stage->failures != 0 && st_lowest(stage->failures) >= RESTORING_SUCCESSES;
+    if (has_recovered && st_graph_influence(causal, number) < causal->options.skip_threshold) {
+        stage->failures = 0;
+        stage->outputs = RESTORING_SUCCESSES;
+    }
+}
+
+void st_graph_record(st_causal *causal, int32_t number, st_causal_outcome outcome, int64_t ns, const char *message) {
+    st_stage *stage = causal->stages[number];
+    causal->has_run = 1;
+    if (outcome != ST_CAUSAL_LEFT_BEHIND) learn_time(causal, stage, bounded(ns) * (outcome == ST_CAUSAL_GAVE_UP ? 2 : 1));
+    if (outcome >= ST_CAUSAL_LEFT_BEHIND) {
+        stage->seen.left_behind += outcome == ST_CAUSAL_LEFT_BEHIND;
+        stage->behind += outcome == ST_CAUSAL_LEFT_BEHIND ? 1 : -(stage->behind > 0);
+        st_graph_update_blocked(causal, number);
+        return;
+    }
+    const int has_failed = outcome == ST_CAUSAL_FAILED;
+    stage->seen.runs += stage->given.must != 0;
+    stage->seen.used += !has_failed;
+    stage->seen.failed += has_failed;
+    learn_success(causal, number, has_failed);
+    if (has_failed && message != NULL) snprintf(stage->seen.message, sizeof stage->seen.message, "%s", message);
+}
+
+/* Required stage i took ns[i], and `extra` passed after the last stage was due. */
+static void learn_required_work(st_causal *causal, const st_schedule *schedule, const double *ns, int64_t extra) {
+    double after[ST_CAUSAL_STAGES];
+    st_schedule_required_paths(schedule, ns, after);
+    for (uint64_t rest = causal->optional; rest != 0; rest &= rest - 1)
+        st_times_add(&causal->stages[st_lowest(rest)]->rest, (int64_t)after[st_lowest(rest)] + extra);
+    causal->runs++;
+}
+
+void st_graph_finish(st_causal *causal, const st_schedule *schedule) {
+    double ns[ST_CAUSAL_STAGES];
+    int64_t last = 0;
+    for (int32_t i = 0; i < schedule->count; i++) {
+        const st_step *step = &schedule->steps[i];
+        ns[i] = (double)bounded(step->released - step->ready);
+        if (step->released > last) last = step->released;
+    }
+    learn_required_work(causal, schedule, ns, bounded(schedule->now - last));
+}
+
+/* ---- the interface without a plan ---- */
+
+st_status st_causal_decide(st_causal *causal, int32_t number, uint64_t used, int64_t left_ns, int64_t *allowed_ns) {
+    ST_PLAIN_FLOATS;
+    const st_status status = st_graph_check_number(causal, number);
+    if (status != ST_OK) return status;
+    if (allowed_ns == NULL) return st_fail(ST_E_ARGUMENT, "allowed_ns is NULL");
+    if (causal->stages[number]->given.must)
+        return st_fail(ST_E_ARGUMENT, "%s: is required, so there is nothing to decide", causal->stages[number]->name);
+    if (causal->is_parallel) return st_fail(ST_E_STATE, "the graph is parallel; use st_causal_begin and st_causal_plan_advance");
+    st_step steps[ST_CAUSAL_STAGES];
+    st_graph_lock(causal);
+    st_schedule schedule = st_graph_schedule(causal, left_ns, steps);
+    schedule.decided = st_bit(number) - 1;
+    schedule.used = used;
+    if (st_admit_serial(&schedule, number, allowed_ns) != ST_CAUSAL_FATE_USED) *allowed_ns = 0;
+    causal->stages[number]->seen.runs++;
+    st_graph_unlock(causal);
+    return ST_OK;
+}
+
+st_status st_causal_record(st_causal *causal, int32_t number, st_causal_outcome outcome, int64_t ns, const char *message) {
+    ST_PLAIN_FLOATS;
+    const st_status status = st_graph_check_number(causal, number);
+    if (status != ST_OK) return status;
+    if ((unsigned)outcome > ST_CAUSAL_GAVE_UP)
+        return st_fail(ST_E_ARGUMENT, "outcome: %d; give ST_CAUSAL_USED to ST_CAUSAL_GAVE_UP", (int)outcome);
+    st_graph_lock(causal);
+    st_graph_record(causal, number, outcome, ns, message != NULL ? message : "");
+    st_graph_unlock(causal);
+    return ST_OK;
+}
+
+st_status st_causal_finish(st_causal *causal, const int64_t *ns) {
+    ST_PLAIN_FLOATS;
+    if (causal == NULL || ns == NULL) return st_fail(ST_E_ARGUMENT, "causal or ns is NULL");
+    st_step steps[ST_CAUSAL_STAGES];
+    double required[ST_CAUSAL_STAGES] = {0};
+    st_graph_lock(causal);
+    const st_schedule schedule = {.steps = steps, .count = causal->count, .optional = causal->optional};
+    for (int32_t i = 0; i < causal->count; i++) {
+        steps[i].waits = causal->stages[i]->waits;
+        if (causal->stages[i]->given.must) required[i] = (double)bounded(ns[i]);
+    }
+    learn_required_work(causal, &schedule, required, 0);
+    st_graph_unlock(causal);
+    return ST_OK;
+}
