@@ -46,4 +46,28 @@
 #define CONVERSION_KERNELS(DTYPE, TYPE, LOAD, STORE) CONVERSION(load_##DTYPE, TYPE, T, LOAD) CONVERSION(store_##DTYPE, T, TYPE, STORE)
 CONVERSIONS(CONVERSION_KERNELS)
 
+#if defined(IS_F32) && defined(__F16C__)
+#include <immintrin.h>
+
+/* Compilers do not recognize the portable code as these instructions. It converts the last few elements. */
+static void load_halves(size_t count, const void *from, void *to) {
+    const uint16_t *halves = from;
+    float *singles = to;
+    size_t i = 0;
+    for (; i + 8 <= count; i += 8) _mm256_storeu_ps(singles + i, _mm256_cvtph_ps(_mm_loadu_si128((const void *)(halves + i))));
+    load_ST_F16(count - i, halves + i, singles + i);
+}
+
+static void store_halves(size_t count, const void *from, void *to) {
+    const float *singles = from;
+    uint16_t *halves = to;
+    size_t i = 0;
+    for (; i + 8 <= count; i += 8)
+        _mm_storeu_si128((void *)(halves + i), _mm256_cvtps_ph(_mm256_loadu_ps(singles + i), _MM_FROUND_TO_NEAREST_INT));
+    store_ST_F16(count - i, singles + i, halves + i);
+}
+#define load_ST_F16 load_halves
+#define store_ST_F16 store_halves
+#endif
+
 #define CONVERSION_SLOTS(DTYPE, ...) .load[DTYPE] = load_##DTYPE, .store[DTYPE] = store_##DTYPE,

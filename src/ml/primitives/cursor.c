@@ -104,7 +104,7 @@ static const char *gather(st_cursor *cursor, int64_t count, char *buffer) {
     return buffer;
 }
 
-const void *st_cursor_read(st_cursor *cursor, int64_t count, st_dtype through, st_dtype type, void *buffer) {
+const void *st_cursor_gather(st_cursor *cursor, int64_t count, st_dtype through, st_dtype type, void *buffer) {
     if (through == cursor->dtype || through == type) through = 0;
     if (through == 0 && (cursor->dtype == type || (cursor->dtype == ST_BOOL && type == ST_U8))) return gather(cursor, count, buffer);
     const int64_t size = st_tensor_dtype_size(type);

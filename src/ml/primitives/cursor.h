@@ -58,7 +58,13 @@ static inline int st_cursor_is_direct(const st_cursor *cursor, int64_t count, st
  * Returns the next `count` elements as `type`, and advances. If `through` is not 0, they are converted to that dtype first. `buffer` must
  * have room for them unless they are read in place.
  */
-const void *st_cursor_read(st_cursor *cursor, int64_t count, st_dtype through, st_dtype type, void *buffer);
+const void *st_cursor_gather(st_cursor *cursor, int64_t count, st_dtype through, st_dtype type, void *buffer);
+static inline const void *st_cursor_read(st_cursor *cursor, int64_t count, st_dtype through, st_dtype type, void *buffer) {
+    if (through != 0 || !st_cursor_is_direct(cursor, count, type)) return st_cursor_gather(cursor, count, through, type, buffer);
+    const char *elements = cursor->at;
+    st_cursor_advance(cursor, count);
+    return elements;
+}
 
 /* Converts and stores `count` elements of `type`, and advances. */
 void st_cursor_write(st_cursor *cursor, int64_t count, st_dtype type, const void *from);

@@ -18,7 +18,7 @@ INLINE float float_of_f16(uint16_t bits) {
     const uint32_t size = bits & 0x7fffu, sign = (bits & 0x8000u) << 16;
     const uint32_t normal = (size << 13) + (size >= 0x7c00 ? 224u << 23 : 112u << 23);
     const uint32_t subnormal = bits_of((float)(int32_t)size * 0x1p-24f);
-    return of_bits(sign | (size < 0x400 ? subnormal : normal));
+    return of_bits(sign | (size < 0x400 ? subnormal : normal) | (size > 0x7c00 ? 0x400000u : 0)); /* NaN becomes quiet, as with F16C */
 }
 
 /* Rounds to nearest even. Adding 0.5 rounds a subnormal result, because floats near 0.5 are 2^-24 apart. */
@@ -26,7 +26,7 @@ INLINE uint16_t f16_of_float(float x) {
     const uint32_t size = bits_of(x) & 0x7fffffff, sign = bits_of(x) >> 16 & 0x8000;
     const uint32_t normal = (size - (112u << 23) + 0xfff + (size >> 13 & 1)) >> 13;
     const uint32_t subnormal = bits_of(of_bits(size) + 0.5f) - bits_of(0.5f);
-    const uint32_t finite = size < 113u << 23 ? subnormal : normal, special = size > 0x7f800000 ? 0x7e00 : 0x7c00;
+    const uint32_t finite = size < 113u << 23 ? subnormal : normal, special = size > 0x7f800000 ? 0x7e00 | (size >> 13 & 0x3ff) : 0x7c00;
     return (uint16_t)(sign | (size >= 143u << 23 ? special : finite));
 }
 

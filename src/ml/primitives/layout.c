@@ -26,6 +26,13 @@ void st_strided_move_last(st_ndarray *array, int32_t axis) {
     array->strides[axis] = stride;
 }
 
+int32_t st_strided_slowest_axis(const st_ndarray *array, int32_t end) {
+    int32_t slowest = 0;
+    for (int32_t axis = 1; axis < end; axis++)
+        if (llabs(array->strides[axis]) > llabs(array->strides[slowest])) slowest = axis;
+    return slowest;
+}
+
 int st_broadcast_shapes(int32_t *axes, int64_t *shape, int32_t other_axes, const int64_t *other) {
     for (int32_t back = 1; back <= *axes && back <= other_axes; back++) {
         const int64_t a = shape[*axes - back], b = other[other_axes - back];

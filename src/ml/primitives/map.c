@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* map.c - runs an elementwise kernel over strided arrays, block by block. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "primitives/cursor.h"
@@ -14,6 +15,7 @@ typedef struct map_job {
     const st_typed_kernels *kernels;
     st_map_kernel *kernel; /* NULL: the result is the gradient g itself */
     int64_t size;          /* bytes per element of the compute type */
+    st_dtype result_type;  /* the compute type, or bool where that is the same in memory */
     int is_in_place, is_periodic;
 } map_job;
 
@@ -78,6 +80,7 @@ static void map_piece(void *argument, int64_t first, int64_t end) {
             moving[moving_count++] = i;
     }
 
+    const int may_write_directly = job->kernel != NULL && !call->add && !job->is_in_place && out.dtype == job->result_type;
     for (int64_t count; first < end; first += count) {
         count = st_least(end - first, out.length >= LONG_ROW ? st_least(out.left, block) : block);
         for (int j = 0; j < moving_count; j++)
@@ -87,8 +90,7 @@ static void map_piece(void *argument, int64_t first, int64_t end) {
             operands[i] = st_cursor_read(&cursors[i], count, call->through[i], call->type, buffers[i].bytes);
         }
 
-        const int is_direct = job->kernel != NULL && !call->add && !job->is_in_place && out.dtype == call->type &&
-                              st_cursor_is_direct(&out, count, call->type);
+        const int is_direct = may_write_directly && st_cursor_is_direct(&out, count, out.dtype);
         void *to = is_direct ? out.at : results.bytes;
         if (job->is_periodic && operands[0] != NULL && job->kernels->has_far_angle((size_t)count, operands[0]))
             run_with_far_angles(job, count, operands, to);
@@ -105,6 +107,110 @@ static void map_piece(void *argument, int64_t first, int64_t end) {
     }
 }
 
+/* ---- the order of traversal ---- */
+
+/*
+ * Below LARGE elements, any order stays in the cache. An operand whose elements are FAR_STEP bytes apart along the last axis is read in
+ * strips of STRIP columns, so that each cache line is used up before it is evicted. Copies turn rows of up to TINY_ROW into columns.
+ */
+enum { LARGE = 1 << 12, FAR_STEP = 256, STRIP = 64, TINY_ROW = 4 };
+
+/* A call whose arrays all have its shape, so that their axes can be reordered together. The last array is the output. */
+typedef struct aligned_call {
+    st_map_call call;
+    st_ndarray arrays[ST_KERNEL_OPERANDS + 1];
+    int32_t count;
+} aligned_call;
+
+static const st_ndarray *add_aligned(aligned_call *aligned, const st_map_call *call, const st_ndarray *array) {
+    st_ndarray *copy = &aligned->arrays[aligned->count++];
+    *copy = (st_ndarray){.data = array->data, .dtype = array->dtype};
+    for (int32_t axis = 0, own = array->axes - call->axes; axis < call->axes; axis++, own++)
+        if (call->shape[axis] != 1)
+            st_strided_append_axis(copy, call->shape[axis], own < 0 || array->shape[own] == 1 ? 0 : array->strides[own]);
+    return copy;
+}
+
+static void move_last(aligned_call *aligned, int32_t axis) {
+    for (int32_t i = 0; i < aligned->count; i++) st_strided_move_last(&aligned->arrays[i], axis);
+}
+
+/* Drops the axes of size 1, and orders the others as they are in the output's memory. */
+static void align(aligned_call *aligned, const st_map_call *call) {
+    aligned->call = *call;
+    aligned->count = 0;
+    for (int i = 0; i < ST_KERNEL_OPERANDS; i++)
+        if (call->operands[i] != NULL) aligned->call.operands[i] = add_aligned(aligned, call, call->operands[i]);
+    const st_ndarray *out = aligned->call.out = add_aligned(aligned, call, call->out);
+    aligned->call.axes = out->axes;
+    aligned->call.shape = out->shape;
+    for (int32_t unsorted = out->axes; unsorted > 0; unsorted--) move_last(aligned, st_strided_slowest_axis(out, unsorted));
+}
+
+static int has_transposed_operand(const aligned_call *aligned) {
+    const int32_t last = aligned->call.axes - 1;
+    for (int32_t i = 0; last > 0 && aligned->call.shape[last] > 2 * STRIP && i < aligned->count; i++)
+        if (llabs(aligned->arrays[i].strides[last]) * st_tensor_dtype_size(aligned->arrays[i].dtype) >= FAR_STEP) return 1;
+    return 0;
+}
+
+static int has_tiny_rows(const aligned_call *aligned) {
+    const int32_t last = aligned->call.axes - 1;
+    const int64_t *shape = aligned->call.shape;
+    for (int32_t i = 0; last > 0 && shape[last] <= TINY_ROW && shape[last - 1] > TINY_ROW && i < aligned->count; i++)
+        if (aligned->arrays[i].strides[last - 1] != shape[last] * aligned->arrays[i].strides[last]) return 1;
+    return 0;
+}
+
+typedef void piece_function(void *argument, int64_t first, int64_t end);
+
+typedef struct strips_job {
+    const map_job *job;
+    const aligned_call *whole;
+    piece_function *piece;
+} strips_job;
+
+static void run_strips(void *argument, int64_t first, int64_t end) {
+    const strips_job *strips = argument;
+    const int32_t last = strips->whole->call.axes - 1;
+    aligned_call strip;
+    map_job job = *strips->job;
+    job.call = &strip.call;
+    for (int64_t start = first * STRIP; start < end * STRIP; start += STRIP) {
+        align(&strip, &strips->whole->call);
+        for (st_ndarray *array = strip.arrays; array < strip.arrays + strip.count; array++) {
+            array->data += start * array->strides[last] * st_tensor_dtype_size(array->dtype);
+            array->shape[last] = st_least(array->shape[last] - start, STRIP);
+        }
+        strips->piece(&job, 0, st_strided_count(strip.call.out));
+    }
+}
+
+/* Runs `piece` over all elements of a job. If output elements repeat, one thread goes through them in row-major order. */
+static void traverse(const st_resources *resources, const map_job *given, piece_function *piece, double cost, int is_copy) {
+    const st_map_call *call = given->call;
+    map_job job = *given;
+    int64_t count = 1;
+    for (int32_t axis = 0; axis < call->axes; axis++) count *= call->shape[axis];
+    if (count < LARGE || count != st_strided_count(call->out) || st_strided_may_repeat(call->out)) {
+        if (count > 0) piece(&job, 0, count);
+        return;
+    }
+    aligned_call aligned;
+    align(&aligned, call);
+    job.call = &aligned.call;
+    const int32_t last = aligned.call.axes - 1;
+    if (has_transposed_operand(&aligned)) {
+        const int64_t strips = (aligned.call.shape[last] + STRIP - 1) / STRIP;
+        st_run_in_pieces(resources, strips, 2 * (double)count / (double)strips, run_strips, &(strips_job){&job, &aligned, piece});
+        return;
+    }
+    if (is_copy && has_tiny_rows(&aligned)) move_last(&aligned, last - 1);
+    st_run_in_pieces(resources, count, cost, piece, &job);
+}
+
+/* ---- calls ---- */
+
 void st_strided_map(const st_resources *resources, const st_map_call *call) {
     const st_map_class class_of = st_map_entries[call->op].class_of;
     map_job job = {.call = call,
@@ -115,26 +221,18 @@ void st_strided_map(const st_resources *resources, const st_map_call *call) {
     if (call->derivative == ST_FORWARD || st_map_reads(call->op, call->derivative) != 1u << ST_OPERAND_G)
         job.kernel = kernel_of(job.kernels, call);
     for (int i = 0; i < ST_KERNEL_OPERANDS; i++) job.is_in_place |= call->operands[i] != NULL && call->operands[i]->data == call->out->data;
-    int64_t count = 1;
-    for (int32_t axis = 0; axis < call->axes; axis++) count *= call->shape[axis];
+    job.result_type = class_of >= ST_CLASS_TEST && call->type == ST_U8 ? ST_BOOL : call->type;
     const int is_costly = (class_of >= ST_CLASS_REAL && class_of <= ST_CLASS_PERIODIC) || call->op == ST_MAP_POW;
-    if (count == st_strided_count(call->out))
-        st_run_in_pieces(resources, count, is_costly ? 3 : 0.75, map_piece, &job);
-    else if (count > 0)
-        map_piece(&job, 0, count); /* one thread sums a broadcast gradient, in order */
+    traverse(resources, &job, map_piece, is_costly ? 3 : 0.75, 0);
 }
 
-typedef struct copy_job {
-    st_isa isa;
-    const st_ndarray *from, *to;
-} copy_job;
-
 static void copy_piece(void *argument, int64_t first, int64_t end) {
-    const copy_job *job = argument;
+    const map_job *job = argument;
+    const st_map_call *call = job->call;
     st_cursor from, to;
     st_stack_block buffer;
-    st_cursor_open(&from, job->isa, job->from, job->to->axes, job->to->shape, first);
-    st_cursor_open(&to, job->isa, job->to, job->to->axes, job->to->shape, first);
+    st_cursor_open(&from, job->isa, call->operands[0], call->axes, call->shape, first);
+    st_cursor_open(&to, job->isa, call->out, call->axes, call->shape, first);
     for (int64_t count; first < end; first += count) {
         count = st_least(end - first, to.left);
         if (from.dtype == to.dtype) {
@@ -154,12 +252,8 @@ static void copy_piece(void *argument, int64_t first, int64_t end) {
 }
 
 void st_strided_copy(const st_resources *resources, const st_ndarray *from, const st_ndarray *to) {
-    copy_job job = {.isa = resources->isa, .from = from, .to = to};
-    const int64_t count = st_strided_count(to);
-    if (!st_strided_may_repeat(to))
-        st_run_in_pieces(resources, count, 0.5, copy_piece, &job);
-    else if (count > 0)
-        copy_piece(&job, 0, count); /* the last write to an element wins */
+    const st_map_call call = {.axes = to->axes, .shape = to->shape, .operands = {from}, .out = to};
+    traverse(resources, &(map_job){.call = &call, .isa = resources->isa}, copy_piece, 0.5, 1);
 }
 
 void st_strided_arange(const st_resources *resources, st_dtype type, const void *start, const void *step, const st_ndarray *out) {

@@ -59,9 +59,9 @@ static void reduce_row(const reduce_job *job, st_cursor *x, void *total, int64_t
         if (job->finds_index)
             job->kernels->find_in_row[job->fold == ST_REDUCE_MIN]((size_t)count, elements, at, total, index);
         else
-            job->kernels->reduce_row[job->fold]((size_t)count, elements, lanes);
+            job->kernels->reduce_block[job->fold]((size_t)count, elements, lanes);
     }
-    if (!job->finds_index) job->kernels->reduce_lanes[job->fold](ST_LANES, lanes, total);
+    if (!job->finds_index) job->kernels->reduce_rows[job->fold](1, 0, buffer.bytes, lanes, total);
 }
 
 static void by_rows(void *argument, int64_t first, int64_t end) {
@@ -71,7 +71,13 @@ static void by_rows(void *argument, int64_t first, int64_t end) {
     if (job->terms > 0) st_cursor_open(&x, job->isa, &job->all, job->all.axes, job->all.shape, first * job->terms);
     for (int64_t count; first < end; first += count) {
         count = st_least(end - first, results_per_block(job));
-        for (int64_t i = 0; i < count; i++) reduce_row(job, &x, block.totals + i * job->total_size, &block.indices[i]);
+        const int64_t elements = count * job->terms;
+        if (elements > 0 && !job->finds_index && job->through == 0 && st_cursor_is_direct(&x, elements, job->type)) {
+            job->kernels->reduce_rows[job->fold]((size_t)count, (size_t)job->terms, x.at, job->identities, block.totals);
+            st_cursor_advance(&x, elements);
+        } else {
+            for (int64_t i = 0; i < count; i++) reduce_row(job, &x, block.totals + i * job->total_size, &block.indices[i]);
+        }
         store_results(job, first, count, &block);
     }
 }
@@ -124,12 +130,8 @@ static void split_axes(reduce_job *job, const st_ndarray *x, uint32_t axes) {
     job->kept.axes = reduced->axes = 0;
     for (int32_t axis = 0; axis < x->axes; axis++)
         if (x->shape[axis] != 1) st_strided_append_axis(axes >> axis & 1 ? reduced : &job->kept, x->shape[axis], x->strides[axis]);
-    for (int32_t unsorted = job->finds_index ? 0 : reduced->axes; unsorted > 0; unsorted--) {
-        int32_t largest = 0;
-        for (int32_t axis = 1; axis < unsorted; axis++)
-            if (llabs(reduced->strides[axis]) > llabs(reduced->strides[largest])) largest = axis;
-        st_strided_move_last(reduced, largest);
-    }
+    for (int32_t unsorted = job->finds_index ? 0 : reduced->axes; unsorted > 0; unsorted--)
+        st_strided_move_last(reduced, st_strided_slowest_axis(reduced, unsorted));
     job->all = job->kept;
     for (int32_t axis = 0; axis < reduced->axes; axis++) st_strided_append_axis(&job->all, reduced->shape[axis], reduced->strides[axis]);
     job->terms = st_strided_count(reduced);

@@ -27,28 +27,38 @@ INLINE WIDE wide_sum(WIDE total, WIDE x) { return total + x; }
 INLINE WIDE wide_product(WIDE total, WIDE x) { return total * x; }
 
 #define REDUCTION(NAME, TOTAL, FOLD)                                                                                                       \
-    static void NAME##_row(size_t count, const void *restrict from, void *restrict to) {                                                   \
-        const T *x = from;                                                                                                                 \
-        TOTAL lanes[ST_LANES];                                                                                                             \
+    INLINE void NAME##_into_lanes(size_t count, const T *x, TOTAL *restrict lanes) {                                                       \
         size_t i = 0;                                                                                                                      \
-        memcpy(lanes, to, sizeof lanes);                                                                                                   \
         for (; i + ST_LANES <= count; i += ST_LANES) {                                                                                     \
             KEEP_LOOP for (size_t lane = 0; lane < ST_LANES; lane++) lanes[lane] = FOLD(lanes[lane], (TOTAL)x[i + lane]);                  \
         }                                                                                                                                  \
-        memcpy(to, lanes, sizeof lanes);                                                                                                   \
-        for (TOTAL *lane = to; i < count; i++, lane++) *lane = FOLD(*lane, (TOTAL)x[i]);                                                   \
+        for (size_t lane = 0; lane < count % ST_LANES; lane++) lanes[lane] = FOLD(lanes[lane], (TOTAL)x[i + lane]);                        \
     }                                                                                                                                      \
-    static void NAME##_lanes(size_t count, const void *from, void *to) {                                                                   \
-        const TOTAL *lanes = from;                                                                                                         \
-        TOTAL total = lanes[0];                                                                                                            \
-        for (size_t lane = 1; lane < count; lane++) total = FOLD(total, lanes[lane]);                                                      \
-        *(TOTAL *)to = total;                                                                                                              \
+    INLINE TOTAL NAME##_of_lanes(TOTAL *lanes) {                                                                                           \
+        KEEP_LOOP for (size_t lane = 0; lane < 8; lane++) lanes[lane] = FOLD(lanes[lane], lanes[lane + 8]);                                \
+        KEEP_LOOP for (size_t lane = 0; lane < 4; lane++) lanes[lane] = FOLD(lanes[lane], lanes[lane + 4]);                                \
+        return FOLD(FOLD(lanes[0], lanes[2]), FOLD(lanes[1], lanes[3]));                                                                   \
+    }                                                                                                                                      \
+    static void NAME##_block(size_t count, const void *from, void *lanes) { NAME##_into_lanes(count, from, lanes); }                       \
+    static void NAME##_rows(size_t rows, size_t cols, const void *from, const void *start, void *to) {                                     \
+        const TOTAL *first = start;                                                                                                        \
+        const T *x = from;                                                                                                                 \
+        for (size_t row = 0; row < rows; row++, x += cols) {                                                                               \
+            TOTAL lanes[ST_LANES];                                                                                                         \
+            if (cols < ST_LANES) {                                                                                                         \
+                NAME##_into_lanes(cols, x, memcpy(lanes, first, sizeof lanes));                                                            \
+            } else { /* without the copy, which SIMD loads would wait for */                                                               \
+                KEEP_LOOP for (size_t lane = 0; lane < ST_LANES; lane++) lanes[lane] = FOLD(first[lane], (TOTAL)x[lane]);                  \
+                NAME##_into_lanes(cols - ST_LANES, x + ST_LANES, lanes);                                                                   \
+            }                                                                                                                              \
+            ((TOTAL *)to)[row] = NAME##_of_lanes(lanes);                                                                                   \
+        }                                                                                                                                  \
     }                                                                                                                                      \
     static void NAME##_columns(size_t count, const void *restrict from, void *restrict to) {                                               \
         for (size_t i = 0; i < count; i++) ((TOTAL *)to)[i] = FOLD(((TOTAL *)to)[i], (TOTAL)((const T *)from)[i]);                         \
     }
 #define REDUCTION_SLOTS(KIND, NAME)                                                                                                        \
-    .reduce_row[KIND] = NAME##_row, .reduce_lanes[KIND] = NAME##_lanes, .reduce_columns[KIND] = NAME##_columns,
+    .reduce_block[KIND] = NAME##_block, .reduce_rows[KIND] = NAME##_rows, .reduce_columns[KIND] = NAME##_columns,
 
 #define KEEP_LOOP
 REDUCTION(sum, WIDE, wide_sum)
@@ -58,8 +68,11 @@ REDUCTION(product, WIDE, wide_product)
 #if !defined(IS_COMPLEX)
 /* GCC vectorizes selects only in a loop that it has not unrolled yet. */
 #define KEEP_LOOP _Pragma("GCC unroll 1")
-REDUCTION(largest, T, MAXIMUM)
-REDUCTION(smallest, T, MINIMUM)
+/* Unlike MAXIMUM and MINIMUM, these compile to max and min instructions in scalar code too, instead of unpredictable branches. */
+INLINE T larger(T a, T b) { return pick(is_nan(a), a, a > b ? a : b); }
+INLINE T smaller(T a, T b) { return pick(is_nan(a), a, a < b ? a : b); }
+REDUCTION(largest, T, larger)
+REDUCTION(smallest, T, smaller)
 
 INLINE int is_larger(T x, T best) { return (x > best) | (is_nan(x) & !is_nan(best)); }
 INLINE int is_smaller(T x, T best) { return (x < best) | (is_nan(x) & !is_nan(best)); }
@@ -69,15 +82,14 @@ enum { SEARCH_PIECE = 256 };
 #define SEARCH(NAME, BEATS)                                                                                                                \
     static void NAME##_in_row(size_t count, const void *from, int64_t position, void *best, int64_t *index) {                              \
         const T *x = from, *found = position == 0 ? x : NULL;                                                                              \
-        T extreme = position == 0 ? x[0] : *(T *)best, lanes[ST_LANES], candidate;                                                         \
+        T extreme = position == 0 ? x[0] : *(T *)best, lanes[ST_LANES];                                                                    \
         for (size_t at = 0; at < count; at += SEARCH_PIECE) {                                                                              \
             for (size_t lane = 0; lane < ST_LANES; lane++) lanes[lane] = extreme;                                                          \
-            NAME##_row(count - at < SEARCH_PIECE ? count - at : SEARCH_PIECE, x + at, lanes);                                              \
+            NAME##_into_lanes(count - at < SEARCH_PIECE ? count - at : SEARCH_PIECE, x + at, lanes);                                       \
             int improves = 0;                                                                                                              \
             KEEP_LOOP for (size_t lane = 0; lane < ST_LANES; lane++) improves |= BEATS(lanes[lane], extreme);                              \
             if (!improves) continue;                                                                                                       \
-            NAME##_lanes(ST_LANES, lanes, &candidate);                                                                                     \
-            extreme = candidate;                                                                                                           \
+            extreme = NAME##_of_lanes(lanes);                                                                                              \
             found = x + at;                                                                                                                \
         }                                                                                                                                  \
         if (found == NULL) return;                                                                                                         \

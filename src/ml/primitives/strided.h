@@ -37,6 +37,9 @@ static inline void st_strided_append_axis(st_ndarray *array, int64_t size, int64
 /* Moves an axis behind all others. */
 void st_strided_move_last(st_ndarray *array, int32_t axis);
 
+/* The first of the axes below `end` that has the largest absolute stride. */
+int32_t st_strided_slowest_axis(const st_ndarray *array, int32_t end);
+
 /* Broadcasts the shape (*axes, shape) with another one, in place. Returns 0 and changes nothing if they are incompatible. */
 int st_broadcast_shapes(int32_t *axes, int64_t *shape, int32_t other_axes, const int64_t *other);
 

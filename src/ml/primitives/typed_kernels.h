@@ -39,10 +39,11 @@ typedef struct st_typed_kernels {
 
     /*
      * Reductions, indexed by ST_REDUCE_SUM, _PROD, _MAX and _MIN. Sums and products accumulate in the wide type (f64, i64 or c128), maxima
-     * and minima in this type. reduce_row folds a block into ST_LANES accumulators, and reduce_lanes folds those into *to.
-     * reduce_columns folds element i into accumulator i.
+     * and minima in this type. reduce_columns folds element i into accumulator i, and reduce_block into number i mod ST_LANES.
+     * reduce_rows does the latter for each row of a contiguous matrix, beginning with a copy of `start`, and then folds the lanes into one.
      */
-    st_block_kernel *reduce_row[ST_REDUCE_MIN + 1], *reduce_lanes[ST_REDUCE_MIN + 1], *reduce_columns[ST_REDUCE_MIN + 1];
+    st_block_kernel *reduce_columns[ST_REDUCE_MIN + 1], *reduce_block[ST_REDUCE_MIN + 1];
+    void (*reduce_rows[ST_REDUCE_MIN + 1])(size_t rows, size_t cols, const void *from, const void *start, void *to);
 
     /*
      * For argmax (0) and argmin (1); the first extreme wins, and NaN beats numbers. find_in_row updates *best and *index from a block that

@@ -143,12 +143,13 @@ def test_halves_round_to_nearest_even():
     check(engine.cast(rounded, CODES["float32"]), numpy.float32([256, 260, 258, numpy.nan, numpy.inf]))
 
 
-@pytest.mark.parametrize("shape", [(0, 3), (5, 3), (3, 70), (2, 1500), (40, 3, 2)])
+@pytest.mark.parametrize("shape", [(0, 3), (5, 3), (3, 70), (2, 1500), (40, 3, 2), (70, 1, 131), (1500, 3)])
 def test_broadcasting_and_strides(random, shape):
     for a, b in itertools.product(layouts(random, shape), layouts(random, shape, "int16")):
         for other in (b, b[..., :1], b[:1]):
             check(apply("add", a, other), a + other)
     for out in list(layouts(random, shape, "float16"))[:3]:
+        check(engine.cast(wrap(out), CODES["float16"]), out)
         expected = (out.astype("float32") * a).astype("float16")
         check(engine.map_into(wrap(out), OP["mul"], wrap(out), wrap(a)), expected)
         numpy.testing.assert_array_equal(out, expected)
