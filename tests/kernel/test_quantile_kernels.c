@@ -155,7 +155,7 @@ static void expect_row(example *made, size_t row, entry *entries) {
 }
 
 /* With any_min_count, rows that omit NaN may need more than one number. */
-static example make_example(size_t rows, size_t cols, int any_min_count) {
+static example make_example_with(size_t rows, size_t cols, int any_min_count, layout shape) {
     example made = {.rows = rows, .cols = cols, .count = random_below(2) ? 1 : 1 + random_below(MAX_QUANTILES)};
     st_quantile_request *request = &made.request;
     st_quantile_request_init(request, (int64_t)rows, (int64_t)cols, (int64_t)made.count);
@@ -171,13 +171,17 @@ static example make_example(size_t rows, size_t cols, int any_min_count) {
         made.q[i] = random_below(3) == 0 ? 0.5 : random_below(2) ? (double)random_below(5) / 4 : (double)random_below(1001) / 1000;
     made.size = (size_t)st_dtype_size(request->dtype);
     made.result_size = (size_t)st_dtype_size(st_quantile_dtype(request->dtype, request->method));
-    fill_input(&made, (layout)random_below(random_below(2) ? PLANES + 1 : LAYOUTS), (pattern)random_below(PATTERNS));
+    fill_input(&made, shape, (pattern)random_below(PATTERNS));
     made.expected = allocate(rows * made.count * made.result_size);
     made.values = allocate(rows * made.count * made.result_size);
     entry *entries = allocate(cols * sizeof *entries);
     for (size_t row = 0; row < rows; row++) expect_row(&made, row, entries);
     free(entries);
     return made;
+}
+
+static example make_example(size_t rows, size_t cols, int any_min_count) {
+    return make_example_with(rows, cols, any_min_count, (layout)random_below(random_below(2) ? PLANES + 1 : LAYOUTS));
 }
 
 static void compare(const example *of, st_isa isa) {
@@ -250,7 +254,7 @@ static void test_planes_in_separate_allocations(void **state) {
 static void run_sampler(const example *of, st_isa isa) {
     const st_quantile_request *request = &of->request;
     const st_sampler_spec spec = {
-        isa, request->dtype, request->method, request->nan == ST_QUANTILE_NAN_OMITTED, of->cols, of->q, of->count, NULL, 1};
+        isa, request->dtype, request->method, request->nan == ST_QUANTILE_NAN_OMITTED, of->cols, of->q, of->count, NULL, 1, 0};
     char *scratch = allocate(st_sampler_bytes(&spec) + 63);
     st_sampler *sampler = st_sampler_init(&spec, aligned(scratch));
     int has_nan = 0;
@@ -297,11 +301,19 @@ static void test_requests_with_threads(void **state) {
     for (size_t i = 0; i < 48; i++) check_every_isa(make_example(shapes[i % 8][0], shapes[i % 8][1], 0), run_with_threads);
 }
 
+static void test_columns_of_tall_tables(void **state) {
+    (void)state;
+    random_state = 6;
+    for (size_t i = 0; i < 40; i++)
+        check_every_isa(make_example_with(i % 8 ? 2 + i % 3 : 17, ST_SAMPLER_SHORT_ROW + 1 + i, 0, PLANES), run_with_threads);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_networks_on_short_rows),         cmocka_unit_test(test_networks_of_many_block_counts),
         cmocka_unit_test(test_planes_in_separate_allocations), cmocka_unit_test(test_sampler_on_short_rows),
         cmocka_unit_test(test_sampler_on_long_rows),           cmocka_unit_test(test_requests_with_threads),
+        cmocka_unit_test(test_columns_of_tall_tables),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,8 +22,8 @@ enum { MAX_SAMPLED_QUANTILES = 6 };
 /* The most ranks that a network keeps for all quantiles and NaN counts. */
 enum { MAX_NETWORK_POINTS = 1 << 17 };
 
-/* Long rows that are interleaved in memory are transposed in bands, so that each cache line is read once. */
-enum { BAND_BYTES = 128, MAX_BAND_BYTES = 16 << 20 };
+/* Rows that are interleaved in memory are read in bands, so that each cache line is read once. Short ones are transposed whole. */
+enum { BAND_BYTES = 128 };
 
 struct job {
     const st_quantile_request *request;
@@ -34,7 +34,7 @@ struct job {
     st_network_spec network;
     st_sampler_spec sampler;
     size_t item_rows;
-    size_t band_rows, band_stride; /* 0 if rows are read in place */
+    size_t band_rows, band_stride; /* of a transposed band; 0 if rows are read in place */
     char *scratch;                 /* for each worker: a header, the band, and the network's or the sampler's memory */
     size_t band_bytes, worker_bytes;
     atomic_int has_nan, gave_up;
@@ -60,10 +60,20 @@ static char *output_row(const struct job *job, size_t row) {
 
 /* ---- Items ---- */
 
+/* Records an outcome, and returns whether there was a NaN. */
+static int note_outcome(struct job *job, st_sampler_outcome outcome) {
+    if (outcome == ST_SAMPLER_GAVE_UP) atomic_store(&job->gave_up, 1);
+    return outcome == ST_SAMPLER_DONE_WITH_NAN;
+}
+
 static int sample_rows(struct job *job, st_sampler *sampler, char *band, size_t first, size_t rows) {
     const st_quantile_request *request = job->request;
     const size_t cols = (size_t)request->cols;
     int has_nan = 0;
+    if (job->sampler.max_band != 0)
+        return note_outcome(job, st_sampler_run_band(sampler, input_row(job, first), (ptrdiff_t)request->col_stride, cols, rows,
+                                                     output_row(job, first), (ptrdiff_t)request->value_row_stride,
+                                                     (ptrdiff_t)request->value_stride));
     if (job->band_rows != 0)
         st_quantile_kernels_for(job->sampler.isa)
             ->transpose[st_size_class(job->size)](input_row(job, first), (ptrdiff_t)request->col_stride, cols, rows, band,
@@ -72,8 +82,7 @@ static int sample_rows(struct job *job, st_sampler *sampler, char *band, size_t 
         const char *row = job->band_rows != 0 ? band + i * job->band_stride * job->size : input_row(job, first + i);
         const st_sampler_outcome outcome = st_sampler_run(sampler, row, job->band_rows != 0 ? 1 : (ptrdiff_t)request->col_stride, cols,
                                                           output_row(job, first + i), (ptrdiff_t)request->value_stride);
-        if (outcome == ST_SAMPLER_GAVE_UP) atomic_store(&job->gave_up, 1);
-        has_nan |= outcome == ST_SAMPLER_DONE_WITH_NAN;
+        has_nan |= note_outcome(job, outcome);
     }
     return has_nan;
 }
@@ -140,7 +149,10 @@ static size_t plan_network(struct job *job, st_isa isa, const double *q) {
 static size_t plan_sampler(struct job *job, st_isa isa, const double *q, const st_backend_services *services) {
     const st_quantile_request *request = job->request;
     const size_t rows = (size_t)request->rows, cols = (size_t)request->cols;
-    const int shares_rows = request->rows < 2 * (int64_t)services->threads && cols >= 2 * MIN_SHARED;
+    const int is_interleaved = request->row_stride == 1 && request->col_stride != 1 && rows > 1;
+    const size_t band = is_interleaved && cols > ST_SAMPLER_SHORT_ROW ? min_size(rows, ST_SAMPLER_MAX_BAND) : 0;
+    job->item_rows = band != 0 ? band : is_interleaved ? min_size(rows, BAND_BYTES / job->size) : ITEM_ELEMENTS / cols + 1;
+    const int shares_rows = rows < 2 * (size_t)services->threads * job->item_rows && (band != 0 || cols >= 2 * MIN_SHARED);
     job->sampler = (st_sampler_spec){.isa = isa,
                                      .dtype = request->dtype,
                                      .method = request->method,
@@ -149,13 +161,12 @@ static size_t plan_sampler(struct job *job, st_isa isa, const double *q, const s
                                      .q = q,
                                      .count = (size_t)request->count,
                                      .pool = shares_rows ? services->pool : NULL,
-                                     .workers = shares_rows ? services->threads : 1};
-    job->item_rows = ITEM_ELEMENTS / cols + 1;
-    const size_t band_rows = min_size(min_size(rows, BAND_BYTES / job->size), MAX_BAND_BYTES / job->size / cols);
-    if (request->row_stride == 1 && request->col_stride != 1 && band_rows > 1) {
-        job->item_rows = job->band_rows = band_rows;
+                                     .workers = shares_rows ? services->threads : 1,
+                                     .max_band = band};
+    if (is_interleaved && band == 0) {
+        job->band_rows = job->item_rows;
         job->band_stride = (((cols * job->size + 63) / 64 | 1) * 64) / job->size; /* an odd number of cache lines */
-        job->band_bytes = band_rows * job->band_stride * job->size;
+        job->band_bytes = job->band_rows * job->band_stride * job->size;
     }
     return st_sampler_bytes(&job->sampler);
 }

@@ -14,6 +14,9 @@
  * If the counts show that the rank is outside the range, the side that has it is copied instead. If the sample has many copies of a bound,
  * that value is only counted: it is either the answer or excluded from the range, so ties never have to be copied. The sample is spread
  * evenly over the row, so trends in the data do no harm. It affects only the running time.
+ *
+ * The columns of a tall table share their cache lines. Such a band of rows therefore shares its first pass, which transposes one chunk at a
+ * time.
  */
 #include "cpu/sample_select.h"
 
@@ -26,7 +29,7 @@
 #include "spiraltorch/quantile.h"
 
 /* Up to SHORT_ROW elements are filtered by one kernel call. More are filtered in chunks, of which a thread takes one item at a time. */
-enum { SHORT_ROW = 1 << 15, CHUNK = 2048, ITEM = 8 * CHUNK, CHUNK_BYTES = CHUNK * 8 + ST_MAX_VECTOR_BYTES };
+enum { SHORT_ROW = ST_SAMPLER_SHORT_ROW, CHUNK = 2048, ITEM = 8 * CHUNK, CHUNK_BYTES = CHUNK * 8 + ST_MAX_VECTOR_BYTES };
 
 /* Up to FEW elements are compared with each other. */
 enum { FEW = 48, MAX_SAMPLE = 1 << 14, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
@@ -75,13 +78,17 @@ struct st_sampler {
     st_dtype result;
     size_t size, lane_size; /* of an element in the row, and in the kernels */
     st_key_range all_keys;
-    char *buffers; /* two chunks for each worker */
+    const st_filter_kernels *as_integers; /* which tell -0 from +0 */
+    st_key_range negative_zero;           /* for them */
+    char *buffers;                        /* for each worker: two chunks, and one for each row of a band */
+    size_t worker_bytes;
+    arena survivors; /* for the first row of a band; those of the others follow */
     arena memory;
     uint64_t random;
     input_row row;
     int attempt;    /* later attempts use wider margins */
     size_t numbers; /* in the current row; 0 if its quantiles are NaN */
-    int has_nan;
+    int has_nan, lacks_negative_zero;
     struct {
         double q, weight;
         size_t numbers;
@@ -121,43 +128,66 @@ static const char *read_chunk(const st_sampler *sampler, const input_row *from, 
     return buffer;
 }
 
-typedef struct long_pass {
-    const st_sampler *sampler;
-    const st_filter_kernels *kernels;
-    input_row from;
+/* The counts of one range in a long row, which threads add to. */
+typedef struct tally {
+    const st_filter_kernels *kernels; /* NULL: this range is not wanted */
     st_key_range range;
     arena to;
     _Atomic size_t below, inside, nans;
+} tally;
+
+static st_range_counts counts_of(const tally *of) { return (st_range_counts){of->below, of->inside, of->nans}; }
+
+/* A pass over one row, or over a band of rows that are adjacent in memory. Each row has `ranges` tallies. */
+typedef struct long_pass {
+    const st_sampler *sampler;
+    input_row from; /* the first row */
+    size_t rows, ranges;
+    tally *tallies;
 } long_pass;
 
+static void tally_chunk(const st_sampler *sampler, tally *sums, const char *chunk, size_t count, char *kept) {
+    const st_range_counts counts = sums->kernels->filter(chunk, count, sums->range, sums->to.next == NULL ? NULL : kept);
+    const size_t at = atomic_fetch_add_explicit(&sums->inside, counts.inside, memory_order_relaxed);
+    if (sums->to.next != NULL && at + counts.inside <= sums->to.capacity)
+        memcpy(sums->to.next + at * sampler->lane_size, kept, counts.inside * sampler->lane_size);
+    atomic_fetch_add_explicit(&sums->below, counts.below, memory_order_relaxed);
+    if (counts.nans != 0) atomic_fetch_add_explicit(&sums->nans, counts.nans, memory_order_relaxed);
+}
+
 static void filter_item(void *argument, int64_t item, int32_t worker) {
-    long_pass *pass = argument;
+    const long_pass *pass = argument;
     const st_sampler *sampler = pass->sampler;
-    char *const buffer = sampler->buffers + (size_t)worker * 2 * CHUNK_BYTES, *const kept = buffer + CHUNK_BYTES;
-    const size_t end = min_size(((size_t)item + 1) * ITEM, pass->from.count);
-    size_t below = 0, nans = 0;
+    const size_t size = sampler->size, end = min_size(((size_t)item + 1) * ITEM, pass->from.count);
+    char *const buffer = sampler->buffers + (size_t)worker * sampler->worker_bytes, *const kept = buffer + CHUNK_BYTES;
+    char *const band = kept + CHUNK_BYTES;
     for (size_t first = (size_t)item * ITEM; first < end; first += CHUNK) {
         const size_t count = min_size(CHUNK, end - first);
-        const st_range_counts counts =
-            pass->kernels->filter(read_chunk(sampler, &pass->from, first, count, buffer), count, pass->range, pass->to.next ? kept : NULL);
-        const size_t at = atomic_fetch_add_explicit(&pass->inside, counts.inside, memory_order_relaxed);
-        if (pass->to.next != NULL && at + counts.inside <= pass->to.capacity)
-            memcpy(pass->to.next + at * sampler->lane_size, kept, counts.inside * sampler->lane_size);
-        below += counts.below;
-        nans += counts.nans;
+        if (pass->rows > 1)
+            sampler->all_kernels->transpose[st_size_class(size)](pass->from.elements + (ptrdiff_t)(first * size) * pass->from.stride,
+                                                                 pass->from.stride, count, pass->rows, band, CHUNK_BYTES / size);
+        for (size_t row = 0; row < pass->rows; row++) {
+            const input_row copy = {pass->rows > 1 ? band + row * CHUNK_BYTES : NULL, 1, count, pass->from.is_narrow};
+            const char *chunk =
+                pass->rows > 1 ? read_chunk(sampler, &copy, 0, count, buffer) : read_chunk(sampler, &pass->from, first, count, buffer);
+            for (size_t i = row * pass->ranges; i < (row + 1) * pass->ranges; i++)
+                if (pass->tallies[i].kernels != NULL) tally_chunk(sampler, &pass->tallies[i], chunk, count, kept);
+        }
     }
-    atomic_fetch_add_explicit(&pass->below, below, memory_order_relaxed);
-    atomic_fetch_add_explicit(&pass->nans, nans, memory_order_relaxed);
+}
+
+static int run_items(long_pass *pass) {
+    const st_sampler_spec *spec = &pass->sampler->spec;
+    const size_t items = (pass->from.count - 1) / ITEM + 1, workers = min_size((size_t)spec->workers, (items * pass->rows + 3) / 4);
+    return st_pool_run_stoppable(spec->pool, (int32_t)workers, (int64_t)items, filter_item, pass);
 }
 
 static int run_long_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, arena to,
                          st_range_counts *counts) {
     const input_row row = from.elements == NULL ? sampler->row : (input_row){from.elements, 1, from.count, 0};
-    long_pass pass = {.sampler = sampler, .kernels = kernels, .from = row, .range = range, .to = to};
-    const size_t items = (from.count - 1) / ITEM + 1;
-    const int32_t workers = (int32_t)min_size((size_t)sampler->spec.workers, (items + 3) / 4);
-    const int is_done = st_pool_run_stoppable(sampler->spec.pool, workers, (int64_t)items, filter_item, &pass);
-    *counts = (st_range_counts){atomic_load(&pass.below), atomic_load(&pass.inside), atomic_load(&pass.nans)};
+    tally sums = {.kernels = kernels, .range = range, .to = to};
+    const int is_done = run_items(&(long_pass){sampler, row, 1, 1, &sums});
+    *counts = counts_of(&sums);
     return is_done;
 }
 
@@ -182,16 +212,20 @@ static void locate(st_sampler *sampler, double q) {
                       &sampler->point.weight);
 }
 
-/* A pass that also determines the target's rank. Returns 0 if the search ends, as it does for a row whose quantiles are NaN. */
-INLINE int search_pass(st_sampler *sampler, span from, st_key_range range, arena to, target *wanted, st_range_counts *counts) {
-    if (!run_pass(sampler, sampler->kernels, from, range, to, counts)) return 0;
-    if (wanted->rank != UNKNOWN_RANK) return 1;
-    sampler->has_nan = counts->nans > 0;
-    sampler->numbers = sampler->has_nan && !sampler->spec.omits_nan ? 0 : from.count - counts->nans;
+/* Sets the target's rank from the current row's NaN count. Returns 0 if the row's quantiles are NaN. */
+static int set_rank(st_sampler *sampler, size_t nans, target *wanted) {
+    sampler->has_nan = nans > 0;
+    sampler->numbers = sampler->has_nan && !sampler->spec.omits_nan ? 0 : sampler->row.count - nans;
     if (sampler->numbers == 0) return 0;
     locate(sampler, wanted->q);
     wanted->rank = (size_t)sampler->point.below;
     return 1;
+}
+
+/* A pass that also determines the target's rank. Returns 0 if the search ends. */
+INLINE int search_pass(st_sampler *sampler, span from, st_key_range range, arena to, target *wanted, st_range_counts *counts) {
+    return run_pass(sampler, sampler->kernels, from, range, to, counts) &&
+           (wanted->rank != UNKNOWN_RANK || set_rank(sampler, counts->nans, wanted));
 }
 
 /* ---- Bounds from a sample ---- */
@@ -351,11 +385,11 @@ static int search_row(st_sampler *sampler, target wanted, arena memory, found_ke
 
 /* Sets *is_negative to the sign of the zero with this rank. Zeros tie, so they rank in the order of the row. */
 static int sign_of_zero(const st_sampler *sampler, size_t rank, int *is_negative) {
-    const int is_wide = sampler->lane_size == 8;
-    const st_filter_kernels *as_integers = is_wide ? &sampler->all_kernels->filter_i64 : &sampler->all_kernels->filter_i32;
-    const st_key_range zero = {0, 0}, negative_zero = {is_wide ? INT64_MIN : INT32_MIN, is_wide ? INT64_MIN : INT32_MIN};
+    const st_filter_kernels *as_integers = sampler->as_integers;
+    const st_key_range zero = {0, 0}, negative_zero = sampler->negative_zero;
     st_range_counts counts;
     *is_negative = 0;
+    if (sampler->lacks_negative_zero) return 1;
     if (!run_pass(sampler, as_integers, whole_row(sampler), negative_zero, ONLY_COUNT, &counts)) return 0;
     if (counts.inside == 0) return 1;
     if (!run_pass(sampler, sampler->kernels, whole_row(sampler), zero, ONLY_COUNT, &counts)) return 0;
@@ -398,27 +432,40 @@ static int store_element(const st_sampler *sampler, int64_t key, size_t rank, vo
     return 1;
 }
 
-static int find_quantile(st_sampler *sampler, double q, arena memory, void *to) {
-    found_keys found, next;
+/* Stores the quantile at sampler->point, given the key of its lower rank. */
+static int store_quantile(st_sampler *sampler, const found_keys *found, arena memory, void *to) {
+    found_keys next;
     uint64_t below, above;
-    if (!search_row(sampler, (target){UNKNOWN_RANK, q}, memory, &found)) return 0;
     const size_t rank = (size_t)sampler->point.below;
     const int interpolates = sampler->point.above != sampler->point.below;
-    if (!interpolates && sampler->result == sampler->spec.dtype) return store_element(sampler, found.key, rank, to);
-    if (!store_element(sampler, found.key, rank, &below)) return 0;
+    if (!interpolates && sampler->result == sampler->spec.dtype) return store_element(sampler, found->key, rank, to);
+    if (!store_element(sampler, found->key, rank, &below)) return 0;
     above = below;
     if (interpolates) {
-        next.key = found.next;
-        if (!found.has_next && !search_row(sampler, (target){.rank = rank + 1}, memory, &next)) return 0;
+        next.key = found->next;
+        if (!found->has_next && !search_row(sampler, (target){.rank = rank + 1}, memory, &next)) return 0;
         if (!store_element(sampler, next.key, rank + 1, &above)) return 0;
     }
     st_quantile_between(sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
     return 1;
 }
 
+/* Finishes a quantile after a search. Without an answer, either the quantile is NaN or the sampler gives up. */
+static int finish_quantile(st_sampler *sampler, int is_found, const found_keys *found, arena memory, void *to) {
+    if (is_found) return store_quantile(sampler, found, memory, to);
+    if (sampler->numbers == 0) st_element_store(sampler->result, to, NAN);
+    return sampler->numbers == 0;
+}
+
+static void begin_row(st_sampler *sampler, const char *elements, ptrdiff_t stride, size_t cols) {
+    sampler->row = (input_row){elements, stride, cols, sampler->size < 4};
+    sampler->numbers = cols;
+    sampler->lacks_negative_zero = 0;
+}
+
 st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
                                   ptrdiff_t value_stride) {
-    sampler->row = (input_row){elements, stride, cols, sampler->size < 4};
+    begin_row(sampler, elements, stride, cols);
     arena memory = sampler->memory;
     if (cols <= SHORT_ROW && (sampler->row.is_narrow || stride != 1)) {
         char *copy = take(sampler, &memory, cols);
@@ -426,14 +473,76 @@ st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptr
             read_chunk(sampler, &sampler->row, first, min_size(CHUNK, cols - first), copy + first * sampler->lane_size);
         sampler->row = (input_row){copy, 1, cols, 0};
     }
-    sampler->numbers = cols;
     for (size_t i = 0; i < sampler->spec.count; i++) {
         char *to = (char *)values + (ptrdiff_t)i * value_stride * st_dtype_size(sampler->result);
-        if (find_quantile(sampler, sampler->spec.q[i], memory, to)) continue;
-        if (sampler->numbers != 0) return ST_SAMPLER_GAVE_UP;
-        st_element_store(sampler->result, to, NAN);
+        found_keys found;
+        const int is_found = search_row(sampler, (target){UNKNOWN_RANK, sampler->spec.q[i]}, memory, &found);
+        if (!finish_quantile(sampler, is_found, &found, memory, to)) return ST_SAMPLER_GAVE_UP;
     }
     return sampler->has_nan ? ST_SAMPLER_DONE_WITH_NAN : ST_SAMPLER_DONE;
+}
+
+/* ---- Bands of rows ---- */
+
+/* The first pass of a band also counts whatever a row with ties would need further passes for. */
+enum { INSIDE, LOW_END, HIGH_END, NEGATIVE_ZEROS, RANGES };
+
+static void choose_ranges(st_sampler *sampler, double q, arena survivors, tally tallies[RANGES]) {
+    st_key_range range;
+    int has_ties;
+    sampler->attempt = 0;
+    guess_range(sampler, whole_row(sampler), &(target){UNKNOWN_RANK, q}, sampler->memory, &range, &has_ties); /* or keeps all keys */
+    const int may_be_zero = st_is_float(sampler->spec.dtype) && has_ties && range.low <= 0 && range.high >= 0;
+    const st_key_range between = {step_key(range.low, 1), step_key(range.high, -1)};
+    tallies[INSIDE] = (tally){.kernels = sampler->kernels, .range = has_ties ? between : range, .to = survivors};
+    tallies[LOW_END] = (tally){.kernels = has_ties ? sampler->kernels : NULL, .range = {range.low, range.low}};
+    tallies[HIGH_END] =
+        (tally){.kernels = has_ties && range.high != range.low ? sampler->kernels : NULL, .range = {range.high, range.high}};
+    tallies[NEGATIVE_ZEROS] = (tally){.kernels = may_be_zero ? sampler->as_integers : NULL, .range = sampler->negative_zero};
+}
+
+/* Continues a row's search after the band's pass. If its ranges missed, the row is searched on its own. */
+static int search_after_band(st_sampler *sampler, double q, const tally tallies[RANGES], found_keys *found) {
+    target wanted = {UNKNOWN_RANK, q};
+    if (!set_rank(sampler, tallies[INSIDE].nans, &wanted)) return 0;
+    sampler->lacks_negative_zero = tallies[NEGATIVE_ZEROS].kernels != NULL && tallies[NEGATIVE_ZEROS].inside == 0;
+    for (int end = LOW_END; end <= HIGH_END; end++) {
+        const st_range_counts counts = counts_of(&tallies[end]);
+        *found = (found_keys){tallies[end].range.low, tallies[end].range.low, contains(&counts, wanted.rank + 1)};
+        if (contains(&counts, wanted.rank)) return 1;
+    }
+    const st_range_counts counts = counts_of(&tallies[INSIDE]);
+    const span survivors = {tallies[INSIDE].to.next, counts.inside};
+    if (contains(&counts, wanted.rank) && counts.inside <= tallies[INSIDE].to.capacity &&
+        search(sampler, survivors, (target){.rank = wanted.rank - counts.below}, sampler->memory, found))
+        return 1;
+    return search_row(sampler, wanted, sampler->memory, found);
+}
+
+st_sampler_outcome st_sampler_run_band(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, size_t rows, void *values,
+                                       ptrdiff_t value_row_stride, ptrdiff_t value_stride) {
+    const arena survivors = sampler->survivors;
+    tally tallies[ST_SAMPLER_MAX_BAND * RANGES];
+    int has_nan = 0;
+    for (size_t i = 0; i < sampler->spec.count; i++) {
+        const double q = sampler->spec.q[i];
+        for (size_t row = 0; row < rows; row++) {
+            begin_row(sampler, (const char *)elements + row * sampler->size, stride, cols);
+            const arena own = {survivors.next + row * survivors.capacity * sampler->lane_size, survivors.capacity};
+            choose_ranges(sampler, q, own, tallies + row * RANGES);
+        }
+        if (!run_items(&(long_pass){sampler, {elements, stride, cols, sampler->size < 4}, rows, RANGES, tallies}))
+            return ST_SAMPLER_GAVE_UP;
+        for (size_t row = 0; row < rows; row++) {
+            char *to = (char *)values + ((ptrdiff_t)row * value_row_stride + (ptrdiff_t)i * value_stride) * st_dtype_size(sampler->result);
+            found_keys found;
+            begin_row(sampler, (const char *)elements + row * sampler->size, stride, cols);
+            const int is_found = search_after_band(sampler, q, tallies + row * RANGES, &found);
+            if (!finish_quantile(sampler, is_found, &found, sampler->memory, to)) return ST_SAMPLER_GAVE_UP;
+            has_nan |= sampler->has_nan;
+        }
+    }
+    return has_nan ? ST_SAMPLER_DONE_WITH_NAN : ST_SAMPLER_DONE;
 }
 
 /* ---- Setup ---- */
@@ -445,11 +554,15 @@ static size_t lane_size_of(st_dtype dtype) { return st_dtype_size(dtype) == 8 ? 
 /* In elements, a multiple of 16. A short row may be copied, and then lose few elements in each of its first rounds. */
 static size_t arena_capacity(size_t cols) { return (4 * min_size(cols, SHORT_ROW) + cols / 8 + 512) / 16 * 16; }
 
-static size_t buffer_bytes(const st_sampler_spec *spec) { return (size_t)spec->workers * 2 * CHUNK_BYTES; }
+/* For each row of a band. The range of a longer row holds a smaller fraction of it. */
+static size_t survivor_capacity(size_t cols) { return (min_size(cols / 8, (1 << 16) + cols / 24) + 8192) / 16 * 16; }
+
+static size_t worker_bytes(const st_sampler_spec *spec) { return (2 + spec->max_band) * CHUNK_BYTES; }
 
 size_t st_sampler_bytes(const st_sampler_spec *spec) {
-    if (spec->max_cols > SIZE_MAX / 4) return SIZE_MAX;
-    return HEADER_BYTES + buffer_bytes(spec) + arena_capacity(spec->max_cols) * lane_size_of(spec->dtype) + ST_MAX_VECTOR_BYTES;
+    if (spec->max_cols > SIZE_MAX / 32) return SIZE_MAX;
+    const size_t elements = spec->max_band * survivor_capacity(spec->max_cols) + arena_capacity(spec->max_cols);
+    return HEADER_BYTES + (size_t)spec->workers * worker_bytes(spec) + elements * lane_size_of(spec->dtype) + ST_MAX_VECTOR_BYTES;
 }
 
 static const st_filter_kernels *filter_kernels_of(const st_quantile_kernels *all, st_dtype dtype) {
@@ -466,7 +579,8 @@ st_sampler *st_sampler_init(const st_sampler_spec *spec, void *scratch) {
     const size_t lane_size = lane_size_of(spec->dtype);
     const int64_t infinity = lane_size == 8 ? 0x7ff0000000000000 : 0x7f800000, largest = lane_size == 8 ? INT64_MAX : INT32_MAX;
     const st_quantile_kernels *kernels = st_quantile_kernels_for(spec->isa);
-    char *buffers = (char *)scratch + HEADER_BYTES;
+    char *const buffers = (char *)scratch + HEADER_BYTES, *const survivors = buffers + (size_t)spec->workers * worker_bytes(spec);
+    const size_t capacity = survivor_capacity(spec->max_cols);
     st_sampler *sampler = scratch;
     *sampler =
         (st_sampler){.spec = *spec,
@@ -477,6 +591,10 @@ st_sampler *st_sampler_init(const st_sampler_spec *spec, void *scratch) {
                      .lane_size = lane_size,
                      .all_keys = st_is_float(spec->dtype) ? (st_key_range){-infinity, infinity} : (st_key_range){-largest - 1, largest},
                      .buffers = buffers,
-                     .memory = {buffers + buffer_bytes(spec), arena_capacity(spec->max_cols)}};
+                     .worker_bytes = worker_bytes(spec),
+                     .as_integers = lane_size == 8 ? &kernels->filter_i64 : &kernels->filter_i32,
+                     .negative_zero = {-largest - 1, -largest - 1},
+                     .survivors = {survivors, capacity},
+                     .memory = {survivors + spec->max_band * capacity * lane_size, arena_capacity(spec->max_cols)}};
     return sampler;
 }

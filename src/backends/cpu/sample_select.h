@@ -10,6 +10,9 @@
 #include "base/processor.h"
 #include "spiraltorch/dtype.h"
 
+/* Rows of up to ST_SAMPLER_SHORT_ROW elements are filtered at once, and longer ones in chunks. */
+enum { ST_SAMPLER_SHORT_ROW = 1 << 15, ST_SAMPLER_MAX_BAND = 16 };
+
 /* What to compute for each row. All fields must be valid. */
 typedef struct st_sampler_spec {
     st_isa isa;
@@ -21,6 +24,7 @@ typedef struct st_sampler_spec {
     size_t count;    /* of q; each takes its own passes over the row */
     st_pool *pool;   /* shares the passes over a long row among `workers` threads; NULL with one worker */
     int32_t workers;
+    size_t max_band; /* the most rows for st_sampler_run_band, up to ST_SAMPLER_MAX_BAND; 0 if it is not used */
 } st_sampler_spec;
 
 /* The buffers for one spec. It lives in the caller's scratch memory, and one thread may use it at a time. */
@@ -41,5 +45,9 @@ st_sampler *st_sampler_init(const st_sampler_spec *spec, void *scratch);
 /* Writes quantile i of a row of 1 to max_cols elements to values[i * value_stride]. Strides count elements. */
 st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
                                   ptrdiff_t value_stride);
+
+/* The same for 1 to max_band rows that start at consecutive elements and are longer than ST_SAMPLER_SHORT_ROW. */
+st_sampler_outcome st_sampler_run_band(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, size_t rows, void *values,
+                                       ptrdiff_t value_row_stride, ptrdiff_t value_stride);
 
 #endif

@@ -29,9 +29,15 @@ INLINE void transpose_squares(size_t size, const char *from, ptrdiff_t from_stri
     for (int i = 0; i < side; i++) v_store(to + (size_t)i * to_stride, v[i]);
 }
 
+INLINE void prefetch_bytes(uintptr_t address, size_t bytes) {
+    for (size_t at = 0; at < bytes; at += 64) __builtin_prefetch((const void *)(address + at), 0, 2);
+}
+
+/* Short rows are too many streams for the hardware to prefetch. Dense ones are requested in memory order, and others row by row. */
 INLINE void transpose(size_t size, const char *from, ptrdiff_t from_stride, size_t rows, size_t cols, char *to, size_t to_stride) {
-    enum { PREFETCH_GAP = 2048 };
+    enum { BYTES_AHEAD = 2048, ROWS_AHEAD = 32, MAX_SPARSE_BYTES = 256 };
     const size_t lanes = VECTOR_BYTES / size, side = 16 / size;
+    const int is_dense = (size_t)from_stride <= 2 * cols, is_sparse = !is_dense && cols * size <= MAX_SPARSE_BYTES;
     from_stride *= (ptrdiff_t)size;
     to_stride *= size;
     if (rows < lanes || cols < side) {
@@ -42,13 +48,11 @@ INLINE void transpose(size_t size, const char *from, ptrdiff_t from_stride, size
     }
     for (size_t next_row = 0; next_row < rows; next_row += lanes) { /* the last squares overlap the ones before them */
         const size_t row = next_row + lanes <= rows ? next_row : rows - lanes;
-        /* Short rows are too many streams for the hardware to prefetch. If they are contiguous, this requests them in order. */
-        uintptr_t ahead = (uintptr_t)(from + (ptrdiff_t)row * from_stride) + lanes * (uintptr_t)from_stride + PREFETCH_GAP;
+        const uintptr_t start = (uintptr_t)(from + (ptrdiff_t)row * from_stride), step = (uintptr_t)from_stride;
+        for (size_t i = 0; i < (is_sparse ? lanes : 0); i++) prefetch_bytes(start + (ROWS_AHEAD + i) * step, cols * size + 63);
         for (size_t next_col = 0; next_col < cols; next_col += side) {
             const size_t col = next_col + side <= cols ? next_col : cols - side;
-#pragma GCC unroll 16
-            for (size_t i = 0; i < side * VECTOR_BYTES; i += 64) __builtin_prefetch((const void *)(ahead + i), 0, 2);
-            ahead += side * VECTOR_BYTES;
+            if (is_dense) prefetch_bytes(start + lanes * step + BYTES_AHEAD + next_col * VECTOR_BYTES, side * VECTOR_BYTES);
             transpose_squares(size, from + (ptrdiff_t)row * from_stride + col * size, from_stride, to + col * to_stride + row * size,
                               to_stride);
         }
