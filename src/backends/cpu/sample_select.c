@@ -21,15 +21,11 @@
 #include "cpu/sample_select.h"
 
 #include <math.h>
-#include <stdatomic.h>
 
-#include "cpu/quantile_kernels.h"
+#include "cpu/sample_passes.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_number.h"
 #include "spiraltorch/quantile.h"
-
-/* Up to SHORT_ROW elements are filtered by one kernel call. More are filtered in chunks, of which a thread takes one item at a time. */
-enum { SHORT_ROW = ST_SAMPLER_SHORT_ROW, CHUNK = 2048, ITEM = 8 * CHUNK, CHUNK_BYTES = CHUNK * 8 + ST_MAX_VECTOR_BYTES };
 
 /* Up to FEW elements are compared with each other. */
 enum { FEW = 48, MAX_SAMPLE = 1 << 14, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
@@ -43,20 +39,7 @@ typedef struct span {
     size_t count;
 } span;
 
-typedef struct input_row {
-    const char *elements;
-    ptrdiff_t stride;
-    size_t count;
-    int is_narrow;
-} input_row;
-
-/* The unused part of the scratch memory. A vector may be written or read past its end. */
-typedef struct arena {
-    char *next;
-    size_t capacity; /* in elements */
-} arena;
-
-static const arena ONLY_COUNT = {NULL, 0};
+static const st_sampler_arena ONLY_COUNT = {NULL, 0};
 
 /* A rank to find. For the caller's row, it is known only after the first pass has counted the NaNs. */
 typedef struct target {
@@ -71,31 +54,6 @@ typedef struct found_keys {
     int has_next;
 } found_keys;
 
-struct st_sampler {
-    st_sampler_spec spec;
-    const st_quantile_kernels *all_kernels;
-    const st_filter_kernels *kernels;
-    st_dtype result;
-    size_t size, lane_size; /* of an element in the row, and in the kernels */
-    st_key_range all_keys;
-    const st_filter_kernels *as_integers; /* which tell -0 from +0 */
-    st_key_range negative_zero;           /* for them */
-    char *buffers;                        /* for each worker: two chunks, and one for each row of a band */
-    size_t worker_bytes;
-    arena survivors; /* for the first row of a band; those of the others follow */
-    arena memory;
-    uint64_t random;
-    input_row row;
-    int attempt;    /* later attempts use wider margins */
-    size_t numbers; /* in the current row; 0 if its quantiles are NaN */
-    int has_nan, lacks_negative_zero;
-    struct {
-        double q, weight;
-        size_t numbers;
-        int64_t below, above;
-    } point; /* the last result of st_quantile_place */
-};
-
 static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
 
 static span whole_row(const st_sampler *sampler) { return (span){NULL, sampler->row.count}; }
@@ -103,7 +61,7 @@ static span whole_row(const st_sampler *sampler) { return (span){NULL, sampler->
 /* Keys wrap around, which only a row that changes during the call can cause. */
 static int64_t step_key(int64_t key, int step) { return (int64_t)((uint64_t)key + (uint64_t)step); }
 
-static char *take(const st_sampler *sampler, arena *memory, size_t count) {
+static char *take(const st_sampler *sampler, st_sampler_arena *memory, size_t count) {
     char *taken = memory->next;
     count = min_size((count + 15) / 16 * 16, memory->capacity);
     memory->next += count * sampler->lane_size;
@@ -113,88 +71,21 @@ static char *take(const st_sampler *sampler, arena *memory, size_t count) {
 
 /* ---- Passes ---- */
 
-/* Returns up to CHUNK elements of a row in the kernels' format: in place if possible, or else in `buffer`. */
-static const char *read_chunk(const st_sampler *sampler, const input_row *from, size_t first, size_t count, char *buffer) {
-    const size_t size = from->is_narrow ? sampler->size : sampler->lane_size;
-    const char *elements = from->elements + (ptrdiff_t)first * from->stride * (ptrdiff_t)size;
-    if (from->stride != 1 && !from->is_narrow) st_copy_strided(size, elements, from->stride, count, buffer, 1);
-    if (!from->is_narrow) return from->stride == 1 ? elements : buffer;
-    uint16_t gathered[CHUNK];
-    if (from->stride != 1) {
-        st_copy_strided(size, elements, from->stride, count, gathered, 1);
-        elements = (const char *)gathered;
-    }
-    sampler->all_kernels->widen(sampler->spec.dtype, elements, count, (uint32_t *)(void *)buffer);
-    return buffer;
-}
+static st_range_counts counts_of(const st_range_tally *of) { return (st_range_counts){of->below, of->inside, of->nans}; }
 
-/* The counts of one range in a long row, which threads add to. */
-typedef struct tally {
-    const st_filter_kernels *kernels; /* NULL: this range is not wanted */
-    st_key_range range;
-    arena to;
-    _Atomic size_t below, inside, nans;
-} tally;
-
-static st_range_counts counts_of(const tally *of) { return (st_range_counts){of->below, of->inside, of->nans}; }
-
-/* A pass over one row, or over a band of rows that are adjacent in memory. Each row has `ranges` tallies. */
-typedef struct long_pass {
-    const st_sampler *sampler;
-    input_row from; /* the first row */
-    size_t rows, ranges;
-    tally *tallies;
-} long_pass;
-
-static void tally_chunk(const st_sampler *sampler, tally *sums, const char *chunk, size_t count, char *kept) {
-    const st_range_counts counts = sums->kernels->filter(chunk, count, sums->range, sums->to.next == NULL ? NULL : kept);
-    const size_t at = atomic_fetch_add_explicit(&sums->inside, counts.inside, memory_order_relaxed);
-    if (sums->to.next != NULL && at + counts.inside <= sums->to.capacity)
-        memcpy(sums->to.next + at * sampler->lane_size, kept, counts.inside * sampler->lane_size);
-    atomic_fetch_add_explicit(&sums->below, counts.below, memory_order_relaxed);
-    if (counts.nans != 0) atomic_fetch_add_explicit(&sums->nans, counts.nans, memory_order_relaxed);
-}
-
-static void filter_item(void *argument, int64_t item, int32_t worker) {
-    const long_pass *pass = argument;
-    const st_sampler *sampler = pass->sampler;
-    const size_t size = sampler->size, end = min_size(((size_t)item + 1) * ITEM, pass->from.count);
-    char *const buffer = sampler->buffers + (size_t)worker * sampler->worker_bytes, *const kept = buffer + CHUNK_BYTES;
-    char *const band = kept + CHUNK_BYTES;
-    for (size_t first = (size_t)item * ITEM; first < end; first += CHUNK) {
-        const size_t count = min_size(CHUNK, end - first);
-        if (pass->rows > 1)
-            sampler->all_kernels->transpose[st_size_class(size)](pass->from.elements + (ptrdiff_t)(first * size) * pass->from.stride,
-                                                                 pass->from.stride, count, pass->rows, band, CHUNK_BYTES / size);
-        for (size_t row = 0; row < pass->rows; row++) {
-            const input_row copy = {pass->rows > 1 ? band + row * CHUNK_BYTES : NULL, 1, count, pass->from.is_narrow};
-            const char *chunk =
-                pass->rows > 1 ? read_chunk(sampler, &copy, 0, count, buffer) : read_chunk(sampler, &pass->from, first, count, buffer);
-            for (size_t i = row * pass->ranges; i < (row + 1) * pass->ranges; i++)
-                if (pass->tallies[i].kernels != NULL) tally_chunk(sampler, &pass->tallies[i], chunk, count, kept);
-        }
-    }
-}
-
-static int run_items(long_pass *pass) {
-    const st_sampler_spec *spec = &pass->sampler->spec;
-    const size_t items = (pass->from.count - 1) / ITEM + 1, workers = min_size((size_t)spec->workers, (items * pass->rows + 3) / 4);
-    return st_pool_run_stoppable(spec->pool, (int32_t)workers, (int64_t)items, filter_item, pass);
-}
-
-static int run_long_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, arena to,
+static int run_long_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, st_sampler_arena to,
                          st_range_counts *counts) {
-    const input_row row = from.elements == NULL ? sampler->row : (input_row){from.elements, 1, from.count, 0};
-    tally sums = {.kernels = kernels, .range = range, .to = to};
-    const int is_done = run_items(&(long_pass){sampler, row, 1, 1, &sums});
+    const st_sampled_row row = from.elements == NULL ? sampler->row : (st_sampled_row){from.elements, 1, from.count, 0};
+    st_range_tally sums = {.kernels = kernels, .range = range, .to = to};
+    const int is_done = st_long_pass_run(&(st_long_pass){sampler, row, 1, 1, &sums});
     *counts = counts_of(&sums);
     return is_done;
 }
 
 /* Counts, and copies the elements in the range to `to` if they fit. Returns 0 if the call was canceled. */
-INLINE int run_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, arena to,
+INLINE int run_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, st_sampler_arena to,
                     st_range_counts *counts) {
-    if (from.count > SHORT_ROW || (to.next != NULL && from.count > to.capacity))
+    if (from.count > ST_SAMPLER_SHORT_ROW || (to.next != NULL && from.count > to.capacity))
         return run_long_pass(sampler, kernels, from, range, to, counts);
     const st_range_counts found =
         kernels->filter(from.elements == NULL ? sampler->row.elements : from.elements, from.count, range, to.next);
@@ -223,14 +114,14 @@ static int set_rank(st_sampler *sampler, size_t nans, target *wanted) {
 }
 
 /* A pass that also determines the target's rank. Returns 0 if the search ends. */
-INLINE int search_pass(st_sampler *sampler, span from, st_key_range range, arena to, target *wanted, st_range_counts *counts) {
+INLINE int search_pass(st_sampler *sampler, span from, st_key_range range, st_sampler_arena to, target *wanted, st_range_counts *counts) {
     return run_pass(sampler, sampler->kernels, from, range, to, counts) &&
            (wanted->rank != UNKNOWN_RANK || set_rank(sampler, counts->nans, wanted));
 }
 
 /* ---- Bounds from a sample ---- */
 
-static int search(st_sampler *sampler, span from, target wanted, arena memory, found_keys *found);
+static int search(st_sampler *sampler, span from, target wanted, st_sampler_arena memory, found_keys *found);
 
 /* Long spans balance the cost of the sample against that of the elements in the range, which gives a multiple of count^(2/3). */
 static size_t sample_size(size_t count) {
@@ -254,7 +145,7 @@ INLINE void gather_sample(size_t size, st_sampler *sampler, span from, size_t co
 }
 
 /* Takes a sample without NaN from the arena, which has room for twice `count` elements. */
-static span take_sample(st_sampler *sampler, span from, size_t count, arena *memory) {
+static span take_sample(st_sampler *sampler, span from, size_t count, st_sampler_arena *memory) {
     char *sample = take(sampler, memory, count);
     if (from.elements == NULL && sampler->row.is_narrow) {
         if (sampler->size == 1)
@@ -274,7 +165,7 @@ static span take_sample(st_sampler *sampler, span from, size_t count, arena *mem
     return (span){take(sampler, memory, count), count};
 }
 
-static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t high_rank, arena memory, st_picked *picked) {
+static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t high_rank, st_sampler_arena memory, st_picked *picked) {
     if (sample.count <= ST_MAX_PICKED) {
         *picked = sampler->kernels->pick(sample.elements, sample.count, low_rank, high_rank);
         return 1;
@@ -288,7 +179,7 @@ static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t hig
 }
 
 /* Chooses a range that likely contains the target. *has_ties: the sample has many copies of its ends. */
-static int guess_range(st_sampler *sampler, span from, const target *wanted, arena memory, st_key_range *range, int *has_ties) {
+static int guess_range(st_sampler *sampler, span from, const target *wanted, st_sampler_arena memory, st_key_range *range, int *has_ties) {
     *range = sampler->all_keys;
     *has_ties = 0;
     if (from.count <= FEW) return 1;
@@ -297,10 +188,10 @@ static int guess_range(st_sampler *sampler, span from, const target *wanted, are
     const span sample = take_sample(sampler, from, drawn, &memory);
     if (sample.count == 0) return 1;
     /* A miss costs a short span one more pass, but a long one may have to start again. */
-    const double deviations = (from.count > SHORT_ROW   ? 3.2
-                               : drawn > ST_MAX_PICKED  ? 2.2
-                               : drawn == ST_MAX_PICKED ? 1.6
-                                                        : 1.3) +
+    const double deviations = (from.count > ST_SAMPLER_SHORT_ROW ? 3.2
+                               : drawn > ST_MAX_PICKED           ? 2.2
+                               : drawn == ST_MAX_PICKED          ? 1.6
+                                                                 : 1.3) +
                               sampler->attempt;
     const double fraction = wanted->rank != UNKNOWN_RANK ? ((double)wanted->rank + 0.5) / (double)from.count : wanted->q;
     const double size = (double)sample.count, center = fraction * size, margin = deviations * sqrt(center * (1 - fraction) + 0.5);
@@ -349,7 +240,7 @@ static progress exclude_ends(st_sampler *sampler, span from, target *wanted, st_
 }
 
 /* Returns 0 if it has no answer. */
-static int search(st_sampler *sampler, span from, target wanted, arena memory, found_keys *found) {
+static int search(st_sampler *sampler, span from, target wanted, st_sampler_arena memory, found_keys *found) {
     for (int round = 0; round < MAX_ROUNDS; round++) {
         if (from.elements != NULL && from.count <= FEW) {
             const int has_next = wanted.rank + 1 < from.count;
@@ -375,7 +266,7 @@ static int search(st_sampler *sampler, span from, target wanted, arena memory, f
 }
 
 /* Tries again with new samples if the elements in range overflow the arena. */
-static int search_row(st_sampler *sampler, target wanted, arena memory, found_keys *found) {
+static int search_row(st_sampler *sampler, target wanted, st_sampler_arena memory, found_keys *found) {
     for (sampler->attempt = 0; sampler->attempt < MAX_ATTEMPTS && sampler->numbers != 0; sampler->attempt++)
         if (search(sampler, whole_row(sampler), wanted, memory, found)) return 1;
     return 0;
@@ -393,11 +284,12 @@ static int sign_of_zero(const st_sampler *sampler, size_t rank, int *is_negative
     if (!run_pass(sampler, as_integers, whole_row(sampler), negative_zero, ONLY_COUNT, &counts)) return 0;
     if (counts.inside == 0) return 1;
     if (!run_pass(sampler, sampler->kernels, whole_row(sampler), zero, ONLY_COUNT, &counts)) return 0;
-    const input_row *row = &sampler->row;
-    char *const zeros = sampler->buffers + CHUNK_BYTES;
-    for (size_t first = 0, place = rank - counts.below; first < row->count; first += CHUNK) {
-        const size_t count = min_size(CHUNK, row->count - first);
-        const size_t met = sampler->kernels->filter(read_chunk(sampler, row, first, count, sampler->buffers), count, zero, zeros).inside;
+    const st_sampled_row *row = &sampler->row;
+    char *const zeros = sampler->buffers + ST_SAMPLER_CHUNK_BYTES;
+    for (size_t first = 0, place = rank - counts.below; first < row->count; first += ST_SAMPLER_CHUNK) {
+        const size_t count = min_size(ST_SAMPLER_CHUNK, row->count - first);
+        const size_t met =
+            sampler->kernels->filter(st_sampler_read_chunk(sampler, row, first, count, sampler->buffers), count, zero, zeros).inside;
         if (place < met) {
             *is_negative = as_integers->filter(zeros + place * sampler->lane_size, 1, negative_zero, NULL).inside != 0;
             return 1;
@@ -433,7 +325,7 @@ static int store_element(const st_sampler *sampler, int64_t key, size_t rank, vo
 }
 
 /* Stores the quantile at sampler->point, given the key of its lower rank. */
-static int store_quantile(st_sampler *sampler, const found_keys *found, arena memory, void *to) {
+static int store_quantile(st_sampler *sampler, const found_keys *found, st_sampler_arena memory, void *to) {
     found_keys next;
     uint64_t below, above;
     const size_t rank = (size_t)sampler->point.below;
@@ -451,14 +343,14 @@ static int store_quantile(st_sampler *sampler, const found_keys *found, arena me
 }
 
 /* Finishes a quantile after a search. Without an answer, either the quantile is NaN or the sampler gives up. */
-static int finish_quantile(st_sampler *sampler, int is_found, const found_keys *found, arena memory, void *to) {
+static int finish_quantile(st_sampler *sampler, int is_found, const found_keys *found, st_sampler_arena memory, void *to) {
     if (is_found) return store_quantile(sampler, found, memory, to);
     if (sampler->numbers == 0) st_element_store(sampler->result, to, NAN);
     return sampler->numbers == 0;
 }
 
 static void begin_row(st_sampler *sampler, const char *elements, ptrdiff_t stride, size_t cols) {
-    sampler->row = (input_row){elements, stride, cols, sampler->size < 4};
+    sampler->row = (st_sampled_row){elements, stride, cols, sampler->size < 4};
     sampler->numbers = cols;
     sampler->lacks_negative_zero = 0;
 }
@@ -466,12 +358,13 @@ static void begin_row(st_sampler *sampler, const char *elements, ptrdiff_t strid
 st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
                                   ptrdiff_t value_stride) {
     begin_row(sampler, elements, stride, cols);
-    arena memory = sampler->memory;
-    if (cols <= SHORT_ROW && (sampler->row.is_narrow || stride != 1)) {
+    st_sampler_arena memory = sampler->memory;
+    if (cols <= ST_SAMPLER_SHORT_ROW && (sampler->row.is_narrow || stride != 1)) {
         char *copy = take(sampler, &memory, cols);
-        for (size_t first = 0; first < cols; first += CHUNK)
-            read_chunk(sampler, &sampler->row, first, min_size(CHUNK, cols - first), copy + first * sampler->lane_size);
-        sampler->row = (input_row){copy, 1, cols, 0};
+        for (size_t first = 0; first < cols; first += ST_SAMPLER_CHUNK)
+            st_sampler_read_chunk(sampler, &sampler->row, first, min_size(ST_SAMPLER_CHUNK, cols - first),
+                                  copy + first * sampler->lane_size);
+        sampler->row = (st_sampled_row){copy, 1, cols, 0};
     }
     for (size_t i = 0; i < sampler->spec.count; i++) {
         char *to = (char *)values + (ptrdiff_t)i * value_stride * st_dtype_size(sampler->result);
@@ -487,22 +380,22 @@ st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptr
 /* The first pass of a band also counts whatever a row with ties would need further passes for. */
 enum { INSIDE, LOW_END, HIGH_END, NEGATIVE_ZEROS, RANGES };
 
-static void choose_ranges(st_sampler *sampler, double q, arena survivors, tally tallies[RANGES]) {
+static void choose_ranges(st_sampler *sampler, double q, st_sampler_arena survivors, st_range_tally tallies[RANGES]) {
     st_key_range range;
     int has_ties;
     sampler->attempt = 0;
     guess_range(sampler, whole_row(sampler), &(target){UNKNOWN_RANK, q}, sampler->memory, &range, &has_ties); /* or keeps all keys */
     const int may_be_zero = st_is_float(sampler->spec.dtype) && has_ties && range.low <= 0 && range.high >= 0;
     const st_key_range between = {step_key(range.low, 1), step_key(range.high, -1)};
-    tallies[INSIDE] = (tally){.kernels = sampler->kernels, .range = has_ties ? between : range, .to = survivors};
-    tallies[LOW_END] = (tally){.kernels = has_ties ? sampler->kernels : NULL, .range = {range.low, range.low}};
+    tallies[INSIDE] = (st_range_tally){.kernels = sampler->kernels, .range = has_ties ? between : range, .to = survivors};
+    tallies[LOW_END] = (st_range_tally){.kernels = has_ties ? sampler->kernels : NULL, .range = {range.low, range.low}};
     tallies[HIGH_END] =
-        (tally){.kernels = has_ties && range.high != range.low ? sampler->kernels : NULL, .range = {range.high, range.high}};
-    tallies[NEGATIVE_ZEROS] = (tally){.kernels = may_be_zero ? sampler->as_integers : NULL, .range = sampler->negative_zero};
+        (st_range_tally){.kernels = has_ties && range.high != range.low ? sampler->kernels : NULL, .range = {range.high, range.high}};
+    tallies[NEGATIVE_ZEROS] = (st_range_tally){.kernels = may_be_zero ? sampler->as_integers : NULL, .range = sampler->negative_zero};
 }
 
 /* Continues a row's search after the band's pass. If its ranges missed, the row is searched on its own. */
-static int search_after_band(st_sampler *sampler, double q, const tally tallies[RANGES], found_keys *found) {
+static int search_after_band(st_sampler *sampler, double q, const st_range_tally tallies[RANGES], found_keys *found) {
     target wanted = {UNKNOWN_RANK, q};
     if (!set_rank(sampler, tallies[INSIDE].nans, &wanted)) return 0;
     sampler->lacks_negative_zero = tallies[NEGATIVE_ZEROS].kernels != NULL && tallies[NEGATIVE_ZEROS].inside == 0;
@@ -521,17 +414,17 @@ static int search_after_band(st_sampler *sampler, double q, const tally tallies[
 
 st_sampler_outcome st_sampler_run_band(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, size_t rows, void *values,
                                        ptrdiff_t value_row_stride, ptrdiff_t value_stride) {
-    const arena survivors = sampler->survivors;
-    tally tallies[ST_SAMPLER_MAX_BAND * RANGES];
+    const st_sampler_arena survivors = sampler->survivors;
+    st_range_tally tallies[ST_SAMPLER_MAX_BAND * RANGES];
     int has_nan = 0;
     for (size_t i = 0; i < sampler->spec.count; i++) {
         const double q = sampler->spec.q[i];
         for (size_t row = 0; row < rows; row++) {
             begin_row(sampler, (const char *)elements + row * sampler->size, stride, cols);
-            const arena own = {survivors.next + row * survivors.capacity * sampler->lane_size, survivors.capacity};
+            const st_sampler_arena own = {survivors.next + row * survivors.capacity * sampler->lane_size, survivors.capacity};
             choose_ranges(sampler, q, own, tallies + row * RANGES);
         }
-        if (!run_items(&(long_pass){sampler, {elements, stride, cols, sampler->size < 4}, rows, RANGES, tallies}))
+        if (!st_long_pass_run(&(st_long_pass){sampler, {elements, stride, cols, sampler->size < 4}, rows, RANGES, tallies}))
             return ST_SAMPLER_GAVE_UP;
         for (size_t row = 0; row < rows; row++) {
             char *to = (char *)values + ((ptrdiff_t)row * value_row_stride + (ptrdiff_t)i * value_stride) * st_dtype_size(sampler->result);
@@ -552,12 +445,12 @@ enum { HEADER_BYTES = (sizeof(st_sampler) + 63) / 64 * 64 };
 static size_t lane_size_of(st_dtype dtype) { return st_dtype_size(dtype) == 8 ? 8 : 4; }
 
 /* In elements, a multiple of 16. A short row may be copied, and then lose few elements in each of its first rounds. */
-static size_t arena_capacity(size_t cols) { return (4 * min_size(cols, SHORT_ROW) + cols / 8 + 512) / 16 * 16; }
+static size_t arena_capacity(size_t cols) { return (4 * min_size(cols, ST_SAMPLER_SHORT_ROW) + cols / 8 + 512) / 16 * 16; }
 
 /* For each row of a band. The range of a longer row holds a smaller fraction of it. */
 static size_t survivor_capacity(size_t cols) { return (min_size(cols / 8, (1 << 16) + cols / 24) + 8192) / 16 * 16; }
 
-static size_t worker_bytes(const st_sampler_spec *spec) { return (2 + spec->max_band) * CHUNK_BYTES; }
+static size_t worker_bytes(const st_sampler_spec *spec) { return (2 + spec->max_band) * ST_SAMPLER_CHUNK_BYTES; }
 
 size_t st_sampler_bytes(const st_sampler_spec *spec) {
     if (spec->max_cols > SIZE_MAX / 32) return SIZE_MAX;
