@@ -40,6 +40,14 @@ typedef struct st_callback {
 ST_API st_value *st_value_callback(const st_callback *callback, int32_t input_count, st_value *const *inputs, int32_t output_count);
 ST_API st_value *st_value_callback_output(st_value *node, int32_t number, st_value *result);
 
+/*
+ * For gradient checkpointing: differentiates a scalar through only those values that are newer than `start`. Calls visit for each source,
+ * which is an older value that they read and that requires a gradient. `gradient` is NULL if the source got none. No stored gradient
+ * changes, and the hooks of sources do not run. If `propagates` is 0, it only lists the sources. Otherwise as st_value_differentiate.
+ */
+ST_API st_status st_value_differentiate_since(st_value *value, const st_value *start, int32_t propagates,
+                                              st_status (*visit)(void *user, st_value *source, st_value *gradient), void *user);
+
 /* Observes or replaces the gradient of a value. */
 typedef struct st_hook {
     uint32_t struct_size;

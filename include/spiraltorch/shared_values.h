@@ -28,8 +28,9 @@ extern "C" {
  */
 ST_API st_status st_tape_create_shared(st_context *context, st_tape **tape);
 
-/* To use a shared tape in a child process, call this from the three handlers of pthread_atfork. */
 enum { ST_FORK_PREPARE = 0, ST_FORK_PARENT = 1, ST_FORK_CHILD = 2 };
+
+/* To use a shared tape in a child process, call this from the three handlers of pthread_atfork. */
 ST_API void st_tape_at_fork(st_tape *tape, int32_t moment);
 
 /*
@@ -84,6 +85,12 @@ ST_API st_status st_value_share_gradient(st_value *value, st_value **gradient);
 
 /* The same with a copy. Unlike st_value_gradient, it is safe while another thread's backward pass accumulates into the variable. */
 ST_API st_status st_value_copy_gradient(st_value *value, st_value **gradient);
+
+/*
+ * Adds to a variable's gradient as a backward pass would, but does not pass `gradient` through the variable's hooks. It has the variable's
+ * shape and dtype. If it requires a gradient itself, the sum is recorded. Errors: ST_E_ARGUMENT, ST_E_MEMORY, or the tape's stored error.
+ */
+ST_API st_status st_value_add_gradient(st_value *value, st_value *gradient);
 
 /*
  * A backward pass that is itself recorded, for higher-order gradients (create_graph in PyTorch). `by` is the upstream gradient, or NULL

@@ -10,7 +10,8 @@ NO_OPERATIONS = {"st_value_hold", "st_value_release", "st_value_backward", "st_v
                  "st_value_set_gradient", "st_value_changed", "st_value_view", "st_value_lend", "st_value_share_gradient",
                  "st_value_replace", "st_value_restore", "st_value_share", "st_value_cast", "st_value_set_elements",
                  "st_value_backward_recorded", "st_value_copy_gradient", "st_value_storage", "st_value_write", "st_value_rebase",
-                 "st_value_callback", "st_value_callback_output", "st_value_add_hook", "st_value_visit_callbacks"}
+                 "st_value_callback", "st_value_callback_output", "st_value_add_hook", "st_value_visit_callbacks",
+                 "st_value_differentiate_since", "st_value_add_gradient"}
 
 
 def operations():

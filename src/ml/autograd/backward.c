@@ -2,6 +2,7 @@
 /* backward.c - the public calls that run a backward pass (pass.h), and the search for the source of a non-finite gradient. */
 #include "autograd/pass.h"
 #include "base/fp_env.h"
+#include "spiraltorch/gradient_callbacks.h"
 #include "spiraltorch/shared_values.h"
 
 /* ---- arguments -------------------------------------------------------------------------------------------------------- */
@@ -79,6 +80,12 @@ static int clear_parameters(const st_pass *pass, int always) {
 
 /* ---- the calls -------------------------------------------------------------------------------------------------------- */
 
+static st_status run(st_pass *pass) {
+    const st_status status = st_pass_run(pass);
+    st_pass_free(pass);
+    return status;
+}
+
 static st_status backward(st_value *value, const void *seed) {
     st_tape *tape = value->tape;
     st_status status = check_root(value);
@@ -123,13 +130,41 @@ st_status st_value_backward_from(st_value *value, const st_tensor *gradient) {
 
 st_status st_value_backward_recorded(st_value *value, st_value *by) {
     ST_PLAIN_FLOATS;
-    st_status status = check_start(value, by);
+    const st_status status = check_start(value, by);
     if (status != ST_OK) return status;
     if (!value->tape->options.held) return st_fail(ST_E_ARGUMENT, "value is not on a tape with the option `held`");
-    st_pass pass = {.root = value, .recorded_seed = by, .records = 1, .retains = 1};
-    status = st_pass_run(&pass);
-    st_pass_free(&pass);
-    return status;
+    return run(&(st_pass){.root = value, .recorded_seed = by, .records = 1, .retains = 1});
+}
+
+st_status st_value_add_gradient(st_value *value, st_value *gradient) {
+    ST_PLAIN_FLOATS;
+    if (gradient == NULL) return st_fail(ST_E_ARGUMENT, "gradient is NULL; give a value");
+    const st_status status = check_start(value, gradient);
+    if (status != ST_OK) return status;
+    if (value->has_history || !value->tape->options.held)
+        return st_fail(ST_E_ARGUMENT, "value is not a variable on a tape with the option `held`");
+    return run(&(st_pass){.root = value,
+                          .seed = gradient->tensor.elements,
+                          .recorded_seed = gradient,
+                          .records = gradient->wants_gradient,
+                          .has_passed_hooks = 1});
+}
+
+st_status st_value_differentiate_since(st_value *value, const st_value *start, int32_t propagates,
+                                       st_status (*visit)(void *user, st_value *source, st_value *gradient), void *user) {
+    ST_PLAIN_FLOATS;
+    const st_status status = check_start(value, NULL);
+    if (status != ST_OK) return status;
+    if (visit == NULL || start == NULL || start->tape == NULL || st_is_error_value(start) || !st_tapes_meet(value->tape, start->tape))
+        return st_fail(ST_E_ARGUMENT, "visit is NULL, or start is not a value on the same tape");
+    const st_call_mode *mode = &st_call_of(value->tape)->mode;
+    return run(&(st_pass){.root = value,
+                          .records = mode->recording,
+                          .retains = mode->recording || mode->retains,
+                          .since = start->number,
+                          .is_unseeded = !propagates,
+                          .visit = visit,
+                          .user = user});
 }
 
 st_status st_value_differentiate(st_value *value, st_value *by, int32_t count, st_value *const *inputs, st_value **gradients) {
@@ -148,8 +183,7 @@ st_status st_value_differentiate(st_value *value, st_value *by, int32_t count, s
                     .input_count = count,
                     .inputs = inputs,
                     .gradients = gradients};
-    status = st_pass_run(&pass);
-    st_pass_free(&pass);
+    status = run(&pass);
     for (int32_t i = 0; i < count; i++) {
         if (status != ST_OK || !value->tape->options.held) st_value_drop(gradients[i]); /* the tape itself holds those */
         if (status != ST_OK) gradients[i] = NULL;

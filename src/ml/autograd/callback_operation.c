@@ -114,6 +114,14 @@ st_value *st_value_callback_output(st_value *node, int32_t number, st_value *res
     return output;
 }
 
+void st_pass_visit_source(st_pass *pass, st_node *node) {
+    st_value *gradient = st_node_take(node);
+    if (st_pass_failed(pass)) return;
+    const suspension saved = suspend(pass);
+    resume(pass, &saved, "differentiate", pass->visit(pass->user, node->value, gradient));
+    st_value_drop(gradient);
+}
+
 /* ---- hooks ------------------------------------------------------------------------------------------------------------ */
 
 struct st_hook_link {

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "autograd/higher_order.h"
-#include "primitives/real_functions.h"
 #include "base/fp_env.h"
+#include "primitives/real_functions.h"
 
 static double number_of(const st_tape *tape, const void *element) {
     return tape->size == sizeof(float) ? (double)*(const float *)element : *(const double *)element;

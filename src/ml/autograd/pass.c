@@ -88,9 +88,9 @@ static void find_reached(st_pass *pass) {
         const uint32_t next = pop_newest(pass, pass->count - ordered);
         st_value *value = pass->nodes[next].value;
         pass->order[ordered++] = next;
-        if (!value->has_history || value->number <= oldest) continue;
+        if (!value->has_history || value->number <= oldest || value->number < pass->since) continue;
         if (!st_value_pin(value)) {
-            if (pass->input_count > 0) st_pass_report_spent(value);
+            if (!st_pass_accumulates(pass)) st_pass_report_spent(value);
             continue;
         }
         pass->nodes[next].is_pinned = 1;
@@ -109,12 +109,13 @@ static void find_needed(st_pass *pass) {
     for (size_t i = pass->count; i-- > 0;) {
         st_node *node = &pass->nodes[pass->order[i]];
         const st_value *value = node->value;
-        if (pass->input_count == 0) {
+        if (st_pass_accumulates(pass)) {
             node->is_passed = value->has_history;
             node->is_needed = (int8_t) !(pass->records && node->is_parameter);
             node->is_direct = (int8_t)(!value->has_history && !pass->records && value->hooks == NULL);
             continue;
         }
+        if (value->number < pass->since) node->is_input = 1;
         for (int32_t j = 0; node->is_pinned && j < value->input_count && !node->is_passed; j++)
             node->is_passed = (int8_t)(st_pass_find(pass, value->inputs[j]) != NULL);
         node->is_needed = (int8_t)(node->is_input || node->is_passed);
@@ -145,7 +146,7 @@ st_status st_pass_run(st_pass *pass) {
 
     find_reached(pass);
     find_needed(pass);
-    if (!st_pass_failed(pass) && pass->nodes[0].is_needed) st_pass_seed(pass, &pass->nodes[0]);
+    if (!st_pass_failed(pass) && pass->nodes[0].is_needed && !pass->is_unseeded) st_pass_seed(pass, &pass->nodes[0]);
     for (size_t i = 0; i < pass->count; i++) {
         st_node *node = &pass->nodes[pass->order[i]];
         leave(pass, node, node->is_needed && !st_pass_failed(pass) && pass->blamed == NULL && st_pass_visit(pass, node));

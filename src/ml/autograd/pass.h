@@ -40,9 +40,14 @@ struct st_pass {
     st_value *recorded_seed; /* the same in a recorded pass */
     int records, retains;
     int blames;          /* stop at the first operation that gives a non-finite gradient, and name it in `blamed` */
-    int32_t input_count; /* 0: accumulate into all leaves */
+    int32_t input_count; /* 0: accumulate into all leaves, unless `since` is set */
     st_value *const *inputs;
     st_value **gradients; /* receives a reference for each input that the root depends on */
+    int has_passed_hooks; /* the seed is a gradient that the root's hooks have seen */
+    uint64_t since;       /* if not 0, the inputs are the values older than this, and `visit` receives their gradients */
+    int is_unseeded;      /* only find and visit the nodes */
+    st_status (*visit)(void *user, st_value *source, st_value *gradient);
+    void *user;
 
     const char *blamed;
     st_tape *tape;
@@ -59,6 +64,7 @@ struct st_pass {
 /* Runs a pass, and returns the tape's status. Call st_pass_free afterward. */
 st_status st_pass_run(st_pass *pass);
 void st_pass_free(st_pass *pass);
+static inline int st_pass_accumulates(const st_pass *pass) { return pass->input_count == 0 && pass->since == 0; }
 static inline int st_pass_failed(const st_pass *pass) { return pass->calls[0]->status != ST_OK || pass->calls[1]->status != ST_OK; }
 
 /* Returns the node of a value whose gradient the pass needs, and NULL for other values. Both arguments may be NULL. */
@@ -112,5 +118,8 @@ void st_gradient_point(st_value *value, void *elements);
 void st_hooks_run(st_pass *pass, st_node *node);
 void st_hooks_notify(st_pass *pass, st_node *node);
 void st_hooks_free(st_value *value);
+
+/* Calls the pass's `visit` for a node. */
+void st_pass_visit_source(st_pass *pass, st_node *node);
 
 #endif

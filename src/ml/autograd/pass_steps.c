@@ -340,10 +340,14 @@ static void deliver_to_leaf(st_pass *pass, st_node *node) {
 int st_pass_visit(st_pass *pass, st_node *node) {
     st_value *value = node->value;
     const int has_gradient = node->buffer != NULL || node->gradient != NULL || node->parts != NULL;
-    if (has_gradient && value->hooks != NULL) st_hooks_run(pass, node);
+    if (value->number < pass->since) {
+        st_pass_visit_source(pass, node);
+        return has_gradient;
+    }
+    if (has_gradient && value->hooks != NULL && !pass->has_passed_hooks) st_hooks_run(pass, node);
     if (st_pass_failed(pass)) return 0;
     if (node->is_input) deliver_to_inputs(pass, node);
-    if (pass->input_count == 0 && !value->has_history) {
+    if (st_pass_accumulates(pass) && !value->has_history) {
         deliver_to_leaf(pass, node);
         rewrite_leaf(node->tape, value);
     }

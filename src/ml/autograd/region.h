@@ -8,7 +8,7 @@
 #ifndef ST_AUTOGRAD_REGION_H
 #define ST_AUTOGRAD_REGION_H
 
-#include "autograd/layout.h"
+#include "autograd/value_layout.h"
 
 typedef struct st_region {
     st_dtype dtype; /* of one indexed element: the real dtype if only one of part and whole is complex */

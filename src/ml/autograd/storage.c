@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "autograd/layout.h"
 #include "autograd/locks.h"
+#include "autograd/value_layout.h"
 #include "spiraltorch/shared_values.h"
 #include "spiraltorch/value_views.h"
 

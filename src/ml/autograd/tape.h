@@ -262,7 +262,7 @@ static inline void st_point_tensor(st_tensor *tensor, void *elements) {
     tensor->data = tensor->dtype == ST_F32 ? elements : NULL;
 }
 
-/* ---- strided access, in storage.c and layout.c ------------------------------------------------------------------------- */
+/* ---- strided access, in storage.c and value_layout.c ------------------------------------------------------------------- */
 
 /* The first element of x and its strides, which count elements and may be zero or negative; and the strides of a contiguous tensor. */
 char *st_elements_of(const st_value *x);

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import typing
 
+from .. import _engine
 from .._core.exports import set_module
 from .._core.grad_mode import enable_grad, set_grad_enabled
 from .creation import cat, ones_like, zeros_like
@@ -28,8 +29,31 @@ def listed(tensors: _Tensors, name: str) -> typing.Tuple[Tensor, ...]:
     return found
 
 
-def _start(outputs: _Tensors, gradients: _Gradients, name: str) -> typing.Tuple[Tensor, Tensor]:
-    """Concatenate the outputs and their seed gradients, so that the backward pass visits shared parts of the graph only once."""
+class SavedTensor:
+    """A tensor that a backward pass will need, with the means to detect in-place changes."""
+
+    __slots__ = ("memory", "tensor", "version")
+
+    def __init__(self, tensor: Tensor) -> None:
+        self.tensor, self.memory = tensor, tensor._share()  # while it is shared, in-place operations cannot replace the memory
+        self.version = tensor._version, self.memory._version
+
+    def unpack(self) -> Tensor:
+        """Return the tensor. Raises RuntimeError if it has been modified."""
+        if (self.tensor._version, self.memory._version) != self.version:
+            raise RuntimeError("a tensor needed for gradient computation has been modified by an inplace operation; modify a clone instead")
+        return self.tensor
+
+
+def joined(outputs: typing.Sequence[Tensor], gradients: typing.Sequence[typing.Optional[Tensor]]) -> Tensor:
+    """Return a scalar whose backward pass gives each output its gradient, so that one pass serves all outputs."""
+    with enable_grad():
+        node = _engine.callback(lambda *_: tuple(gradients), tuple(outputs), 1)
+    return typing.cast(Tensor, node._output(0, _engine.value("float32", (), bytes(4), False)))
+
+
+def _start(outputs: _Tensors, gradients: _Gradients, name: str) -> typing.Tuple[Tensor, typing.Optional[Tensor]]:
+    """Return the root of the backward pass from some outputs, and its gradient."""
     values = listed(outputs, "outputs")
     given = (None,) * len(values) if gradients is None else (gradients,) if isinstance(gradients, Tensor) else tuple(gradients)
     if len(given) != len(values):
@@ -42,10 +66,9 @@ def _start(outputs: _Tensors, gradients: _Gradients, name: str) -> typing.Tuple[
             raise RuntimeError(f"grad can be implicitly created only for scalar outputs; give {name} for the shape {tuple(value.shape)}")
         if by is not None and listed(by, name)[0].shape != value.shape:
             raise RuntimeError(f"{name}: element {number} has shape {tuple(by.shape)}, but its output has {tuple(value.shape)}")
-        seeds.append(ones_like(value) if by is None else by)
-    with enable_grad():
-        whole, seed = (parts[0] if len(parts) == 1 else cat([each.reshape(-1) for each in parts]) for parts in (values, seeds))
-        return whole, seed if seed.dtype is whole.dtype else seed.to(whole.dtype)
+        with enable_grad():
+            seeds.append(ones_like(value) if by is None else by if by.dtype is value.dtype else by.to(value.dtype))
+    return (values[0], seeds[0]) if len(values) == 1 else (joined(values, seeds), None)
 
 
 def grad(outputs: _Tensors, inputs: _Tensors, grad_outputs: _Gradients = None, retain_graph: typing.Optional[bool] = None,
@@ -90,11 +113,10 @@ def backward(tensors: _Tensors, grad_tensors: _Gradients = None, retain_graph: t
     if inputs is None:
         whole.backward(seed, retain_graph, create_graph)
         return
-    leaves = listed(inputs, "inputs")
+    leaves = tuple({id(each): each for each in listed(inputs, "inputs")}.values())
     for leaf, found in zip(leaves, grad(whole, leaves, seed, retain_graph, create_graph, allow_unused=True), strict=True):
         if found is not None:
-            with enable_grad():
-                leaf.backward(found, True, create_graph)
+            leaf._accumulate(found)
 
 
 def Variable(data: Tensor, requires_grad: bool = False) -> Tensor:

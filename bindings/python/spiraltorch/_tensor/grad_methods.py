@@ -7,7 +7,7 @@ import typing
 
 from .._core import torch_mode
 from .._core.dtypes import float32, float64
-from . import indexing, ops
+from . import hooks, indexing, ops
 from .backward import backward
 from .methods import TensorMethods
 
@@ -15,10 +15,23 @@ if typing.TYPE_CHECKING:
     from .tensor import Tensor
 
 
+class Node:
+    """The operation that created a tensor. It is opaque: the computation graph cannot be inspected."""
+
+    def name(self) -> str:
+        """Return the same name for every operation."""
+        return "Backward"
+
+    def __repr__(self) -> str:
+        return "<Backward>"
+
+
 class GradMethods(TensorMethods):
     """The direct base class of Tensor, with its autograd and indexing methods. At run time, self is always a Tensor."""
 
     _has_grad_graphs = False  # whether backward(create_graph=True) has ever run
+    _retaining: typing.Optional[hooks.Hooks] = None  # after retain_grad(): the hooks that store the gradient in _retained
+    _retained: typing.Optional["Tensor"] = None
 
     @property
     def grad(self: "Tensor") -> typing.Optional["Tensor"]:
@@ -27,13 +40,17 @@ class GradMethods(TensorMethods):
         By default this is a copy, so assign to ``grad`` to change the gradient. After ``as_torch()``, and for gradients computed with
         ``create_graph=True``, it shares the gradient's memory.
         """
+        if self._retaining is not None:
+            return self._retained
         if GradMethods._has_grad_graphs and (shared := self._share_gradient()) is not None and shared.requires_grad:
             return typing.cast("Tensor", shared)
         return typing.cast("typing.Optional[Tensor]", self._share_gradient() if torch_mode.torch_meaning else self._gradient())
 
     @grad.setter
     def grad(self: "Tensor", gradient: typing.Optional["Tensor"]) -> None:
-        if gradient is None:
+        if self._retaining is not None:
+            self._retained = gradient
+        elif gradient is None:
             self._forget_gradient()
         else:
             self._set_gradient(gradient)
@@ -55,6 +72,47 @@ class GradMethods(TensorMethods):
             self._backward_recorded(gradient)
         else:
             self._backward(gradient, bool(retain_graph))
+
+    def _accumulate(self: "Tensor", gradient: "Tensor") -> None:
+        """Add to ``grad`` a gradient that has already passed through the hooks."""
+        if not self.is_leaf:
+            if self._retaining is None:  # otherwise, its hook has stored the gradient
+                self.retain_grad()
+                self._retained = gradient
+        else:
+            GradMethods._has_grad_graphs |= gradient.requires_grad
+            self._add_gradient(gradient)
+
+    @property
+    def grad_fn(self: "Tensor") -> typing.Optional[Node]:
+        """None for a leaf, and otherwise an opaque object that stands for the operation that created this tensor."""
+        return None if self.is_leaf else Node()
+
+    def register_hook(self: "Tensor", hook: typing.Callable[["Tensor"], typing.Optional["Tensor"]]) -> hooks.RemovableHandle:
+        """Call ``hook(gradient)`` whenever this tensor's gradient is computed. If it returns a tensor, that replaces the gradient.
+
+        Hooks run in the order of registration. Returns a handle whose ``remove`` method unregisters the hook.
+        """
+        return hooks.RemovableHandle(hooks.hooks_of(self, "register_hook").on_gradient, hook)
+
+    def register_post_accumulate_grad_hook(self: "Tensor", hook: typing.Callable[["Tensor"], None]) -> hooks.RemovableHandle:
+        """Call ``hook(self)`` whenever a backward pass has updated ``grad`` of this leaf tensor. Returns a handle to remove the hook."""
+        if not self.is_leaf:
+            raise RuntimeError("register_post_accumulate_grad_hook: the tensor is not a leaf; use register_hook")
+        return hooks.RemovableHandle(hooks.hooks_of(self, "register_post_accumulate_grad_hook").after_accumulation, hook)
+
+    def retain_grad(self: "Tensor") -> None:
+        """Make backward passes accumulate the gradient of this intermediate result in ``grad``. It does nothing for a leaf.
+
+        The gradient is that of the tensor's present elements, so call this again after modifying them in place.
+        """
+        if not (self.requires_grad and self.is_leaf):
+            self._retaining = hooks.hooks_of(self, "retain_grad")
+
+    @property
+    def retains_grad(self) -> bool:
+        """Whether ``retain_grad`` has been called on this intermediate result."""
+        return self._retaining is not None
 
     def requires_grad_(self: "Tensor", requires_grad: bool = True) -> "Tensor":
         """Set ``requires_grad`` in place, and return this tensor."""
@@ -87,6 +145,7 @@ class GradMethods(TensorMethods):
         if self.is_leaf:
             self.requires_grad = False
         else:
+            self._retaining = self._retained = None
             self._become(self._share() if torch_mode.torch_meaning else ops._wrap(self.numpy(), self.dtype))
         return self
 

@@ -12,8 +12,11 @@ from __future__ import annotations
 from .. import _moved
 from .._core.grad_mode import enable_grad, inference_mode, no_grad, set_grad_enabled
 from .._tensor.backward import Variable, backward, grad
-from . import functional
+from . import function, functional
+from ._gradcheck import gradcheck
+from .function import Function
 
-__all__ = ["Variable", "backward", "enable_grad", "functional", "grad", "inference_mode", "no_grad", "set_grad_enabled"]
+__all__ = ["Function", "Variable", "backward", "enable_grad", "function", "functional", "grad", "gradcheck", "inference_mode", "no_grad",
+           "set_grad_enabled"]
 
 _moved.bind_old_submodules(__name__)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Training utilities, compatible with ``torch.utils``. Only ``data`` is provided."""
-from . import data as data
+"""Training utilities, compatible with ``torch.utils``."""
+from . import checkpoint as checkpoint, data as data, hooks as hooks
 
-__all__ = ["data"]
+__all__ = ["checkpoint", "data", "hooks"]

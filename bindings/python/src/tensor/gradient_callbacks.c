@@ -107,6 +107,41 @@ PyObject *st_py_value_output(PyObject *self, PyObject *arguments) {
     return st_py_finish(&call, st_value_callback_output(st_py_own(self)->value, number, result));
 }
 
+/* ---- gradient checkpointing ------------------------------------------------------------------------------------------- */
+
+typedef struct source_list {
+    st_py_state *state;
+    PyObject *list;
+} source_list;
+
+static st_status append_source(void *user, st_value *source, st_value *gradient) {
+    const source_list *sources = user;
+    const python_call call = enter(0);
+    PyObject *tensor = tensor_for(sources->state, source), *found = tensor != NULL ? tensor_for(sources->state, gradient) : NULL;
+    PyObject *item = found != NULL ? Py_BuildValue("KOO", (unsigned long long)(uintptr_t)source, tensor, found) : NULL;
+    const int outcome = item != NULL ? PyList_Append(sources->list, item) : -1;
+    Py_XDECREF(item);
+    Py_XDECREF(found);
+    Py_XDECREF(tensor);
+    return leave(sources->state, call, outcome);
+}
+
+PyObject *st_py_value_differentiate_since(PyObject *self, PyObject *arguments) {
+    source_list sources = {.state = st_py_own(self)->state};
+    st_py_call call;
+    PyObject *start;
+    int propagates;
+    if (!PyArg_ParseTuple(arguments, "O!p:_differentiate_since", sources.state->value, &start, &propagates) ||
+        (sources.list = PyList_New(0)) == NULL)
+        return NULL;
+    st_value *const values[] = {st_py_own(self)->value, st_py_own(start)->value};
+    st_py_begin(&call, sources.state, 2, values, propagates && sources.state->has_long_calls ? INT64_MAX : 0); /* the tape exists */
+    st_tape_set_retaining(call.tape, 0);
+    if (st_py_end_with(&call, st_value_differentiate_since(values[0], values[1], propagates, append_source, &sources)) < 0)
+        Py_CLEAR(sources.list);
+    return sources.list;
+}
+
 /* ---- hooks ------------------------------------------------------------------------------------------------------------ */
 
 static st_status run_hook(void *user, int32_t records, st_value *gradient, st_value **replacement) {

@@ -77,6 +77,12 @@ PyObject *st_py_value_backward_recorded(PyObject *self, PyObject *gradient) {
     return end_pass(&pass, st_value_backward_recorded(pass.root, pass.by)) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
+PyObject *st_py_value_add_gradient(PyObject *self, PyObject *gradient) {
+    backward_call pass;
+    if (begin_pass(&pass, self, gradient, 0, 0) < 0) return NULL;
+    return end_pass(&pass, st_value_add_gradient(pass.root, pass.by)) < 0 ? NULL : Py_NewRef(Py_None);
+}
+
 /* Wraps each gradient, or releases it after a failure. */
 static PyObject *wrap_all(st_py_state *state, Py_ssize_t count, st_value *const *gradients) {
     PyObject *all = PyTuple_New(count);

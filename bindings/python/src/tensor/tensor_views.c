@@ -252,8 +252,15 @@ PyObject *st_py_value_store(PyObject *self, PyObject *const *arguments, Py_ssize
 PyObject *st_py_value_become(PyObject *self, PyObject *other) {
     st_value *value = st_py_value_argument(st_py_own(self)->state, other, "other");
     if (value == NULL) return NULL;
+    if (other == self) Py_RETURN_NONE;
+    st_py_value *object = st_py_own(self), *base = st_py_own(other)->base;
+    const uint64_t generation = st_py_own(other)->generation;
     st_value_hold(value);
-    become(st_py_own(self), value);
+    become(object, value);
+    if (base != NULL && base != object && object->base == NULL) { /* as for row.t_(): it stays a view of the same tensor */
+        object->base = st_py_own(Py_NewRef((PyObject *)base));
+        object->generation = generation;
+    }
     Py_RETURN_NONE;
 }
 

@@ -17,8 +17,9 @@ typedef struct st_py_value {
     PyObject head;
     st_value *value; /* may be outdated by an in-place write; see st_py_value_of */
     st_py_state *state;
-    PyObject *keeper; /* owns the memory of exported buffers (tensor_sharing.c), or NULL */
-    PyObject *hooks;  /* the callable that `value` has as a hook, borrowed, or NULL */
+    PyObject *keeper;    /* owns the memory of exported buffers (tensor_sharing.c), or NULL */
+    PyObject *hooks;     /* the callable that `value` has as a hook, borrowed, or NULL */
+    int32_t is_variable; /* this object made `value` require a gradient; callbacks may create other objects for the same value */
     /* Views and writes (tensor_views.c). */
     struct st_py_value *base; /* for a view: the tensor that it was derived from, which has no base itself */
     uint64_t generation;      /* how often `value` was replaced; for a view, the base's count when it was derived */
@@ -153,12 +154,14 @@ PyObject *st_py_value_copy_gradient(PyObject *self, PyObject *unused);
 PyObject *st_py_value_share_gradient(PyObject *self, PyObject *unused);
 PyObject *st_py_value_forget_gradient(PyObject *self, PyObject *unused);
 PyObject *st_py_value_set_gradient(PyObject *self, PyObject *gradient);
+PyObject *st_py_value_add_gradient(PyObject *self, PyObject *gradient);
 PyObject *st_py_value_backward(PyObject *self, PyObject *arguments);
 PyObject *st_py_value_backward_recorded(PyObject *self, PyObject *gradient);
 PyObject *st_py_value_differentiate(PyObject *self, PyObject *arguments);
 
 /* gradient_callbacks.c */
 PyObject *st_py_value_output(PyObject *self, PyObject *arguments);
+PyObject *st_py_value_differentiate_since(PyObject *self, PyObject *arguments);
 PyObject *st_py_value_hooks(PyObject *self, PyObject *factory);
 int st_py_visit_callbacks(st_py_value *value, visitproc visit, void *argument);
 

@@ -80,7 +80,7 @@ static void value_dealloc(PyObject *self) {
     st_py_value *value = st_py_own(self);
     PyObject_GC_UnTrack(self);
     if (value->value != NULL) {
-        if (st_value_is_leaf(value->value)) st_value_forget_gradient(value->value); /* a recorded gradient would keep its leaf alive */
+        if (value->is_variable) st_value_forget_gradient(value->value); /* a recorded gradient would keep its leaf alive */
         st_value_release(value->value);
         value->state->live_values--;
         st_py_return_loans(value->state);
@@ -200,6 +200,7 @@ static int value_set_wants(PyObject *self, PyObject *wanted, void *unused) {
     st_value *value = flag >= 0 ? st_py_current(object) : NULL;
     (void)unused;
     if (value == NULL || st_py_check(object->state, st_value_want_gradient(value, flag)) < 0) return -1;
+    object->is_variable |= flag;
     if (flag) Py_CLEAR(object->base); /* a variable is never derived again */
     return 0;
 }
@@ -267,6 +268,9 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_become", st_py_value_become, METH_O, "Take the memory and the graph of a temporary tensor."},
         {"_unshare", st_py_value_unshare, METH_NOARGS, "Move to a contiguous copy that no other tensor shares."},
         {"_output", st_py_value_output, METH_VARARGS, "For a callback node: return a view of a tensor as the output with a number."},
+        {"_add_gradient", st_py_value_add_gradient, METH_O, "Add to the gradient of this leaf, without passing through its hooks."},
+        {"_differentiate_since", st_py_value_differentiate_since, METH_VARARGS,
+         "Return (key, tensor, gradient) for each tensor older than a start that this scalar depends on directly."},
         {"_hooks", st_py_value_hooks, METH_O, "Return the callable that receives this tensor's gradients; the argument creates it."},
         {"_backward", st_py_value_backward, METH_VARARGS, "Backpropagate from a scalar, or from the given output gradient."},
         {"_backward_recorded", st_py_value_backward_recorded, METH_O, "Backpropagate, and record the graph for higher-order gradients."},

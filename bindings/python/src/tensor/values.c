@@ -21,6 +21,7 @@ PyObject *st_py_value_make(PyObject *module, PyObject *arguments) {
     const st_dtype dtype = st_py_dtype_of(kind);
     if (dtype == 0 || st_py_begin(&call, state, 0, NULL, 0) < 0) return NULL;
     PyObject *made = st_py_finish(&call, st_tape_space(call.tape, dtype, axes, shape, wants));
+    if (made != NULL) st_py_own(made)->is_variable = wants;
     if (made == NULL || data == Py_None) return made;
     Py_buffer view;
     const Py_ssize_t bytes = (Py_ssize_t)(st_py_own(made)->count * st_tensor_dtype_size(dtype));

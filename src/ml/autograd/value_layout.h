@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* layout.h - strided layouts, and copies and sums between them. Strides count elements, and may be zero or negative. */
+/* value_layout.h - strided layouts, and copies and sums between them. Strides count elements, and may be zero or negative. */
 #ifndef ST_AUTOGRAD_LAYOUT_H
 #define ST_AUTOGRAD_LAYOUT_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* layout.c - see layout.h. */
-#include "autograd/layout.h"
+/* value_layout.c - see value_layout.h. */
+#include "autograd/value_layout.h"
 
 #include <string.h>
 

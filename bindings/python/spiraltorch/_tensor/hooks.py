@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Tensor hooks: functions that the backward pass calls with a tensor's gradient."""
+from __future__ import annotations
+
+import typing
+import weakref
+
+from .._core.exports import set_module
+
+if typing.TYPE_CHECKING:
+    from .tensor import Tensor
+else:
+    from .base import TensorBase as Tensor
+
+
+class _Table(typing.Dict[object, typing.Callable[..., typing.Any]]):
+    """Hooks in the order of registration. Unlike a plain dict, it can be weakly referenced."""
+
+
+class RemovableHandle:
+    """A registered hook. ``remove()``, or the end of a ``with`` block, unregisters it."""
+
+    def __init__(self, table: _Table, hook: typing.Callable[..., typing.Any]) -> None:
+        if not callable(hook):
+            raise TypeError(f"hook: expected a function, but got {type(hook).__name__}")
+        self._table, self._key = weakref.ref(table), object()
+        table[self._key] = hook
+
+    def remove(self) -> None:
+        """Unregister the hook. Further calls do nothing."""
+        if (table := self._table()) is not None:
+            table.pop(self._key, None)
+
+    def __enter__(self) -> RemovableHandle:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.remove()
+
+
+class Hooks:
+    """All hooks of one value in the computation graph, which owns this object. It refers to the tensor only weakly."""
+
+    def __init__(self) -> None:
+        self.on_gradient, self.after_accumulation = _Table(), _Table()
+        self.tensor: typing.Callable[[], typing.Optional[Tensor]] = lambda: None
+
+    def __call__(self, gradient: typing.Optional[Tensor]) -> typing.Optional[Tensor]:
+        """Return the gradient after all hooks. None means that the gradient has been accumulated in a leaf."""
+        x = self.tensor()
+        if gradient is None:
+            for hook in list(self.after_accumulation.values()) if x is not None else ():
+                hook(x)
+            return None
+        for hook in list(self.on_gradient.values()):
+            gradient = _replacement(gradient, hook(gradient))
+        if x is not None and x._retaining is self:
+            x._retained = gradient.clone() if x._retained is None else x._retained + gradient
+        return gradient
+
+
+def _replacement(gradient: Tensor, found: object) -> Tensor:
+    if found is None:
+        return gradient
+    if not isinstance(found, Tensor):
+        raise TypeError(f"a hook must return a tensor or None, but returned {type(found).__name__}")
+    if found._shape != gradient._shape or found.dtype is not gradient.dtype:
+        raise RuntimeError(f"a hook returned {found.dtype} of shape {found._shape} for {gradient.dtype} of shape {gradient._shape}")
+    return found
+
+
+def hooks_of(x: Tensor, method: str) -> Hooks:
+    """Return the hooks of a tensor. Raises RuntimeError, which names the method, if it does not require a gradient."""
+    if not x.requires_grad:
+        raise RuntimeError(f"{method}: the tensor does not require a gradient; call requires_grad_() first")
+    hooks = typing.cast(Hooks, x._hooks(Hooks))
+    hooks.tensor = weakref.ref(x)
+    return hooks
+
+
+set_module("spiraltorch.utils.hooks", RemovableHandle)

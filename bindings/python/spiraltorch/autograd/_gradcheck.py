@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""A check of gradients against finite differences, compatible with ``torch.autograd.gradcheck``."""
+from __future__ import annotations
+
+import typing
+
+from .._core.dtypes import numpy
+from .._core.exports import set_module
+from .._core.grad_mode import enable_grad
+from .._tensor.backward import grad
+from .._tensor.creation import tensor
+from .._tensor.tensor import Tensor
+
+
+def _flat_outputs(func: typing.Callable[..., typing.Any], inputs: typing.Sequence[typing.Any]) -> typing.List[Tensor]:
+    found = func(*inputs)
+    return [each.reshape(-1) for each in (found if isinstance(found, (tuple, list)) else (found,)) if isinstance(each, Tensor)]
+
+
+def _differences(func: typing.Callable[..., typing.Any], inputs: typing.Sequence[typing.Any], x: Tensor, chosen: typing.List[int],
+                 eps: float) -> typing.Any:
+    """Return the Jacobian of the chosen outputs with respect to x, with one row per element of x. x is perturbed in place."""
+    elements, rows = x.numpy(), []
+    for index in numpy.ndindex(*elements.shape):
+        before, sides = elements[index], []
+        try:
+            for step in (eps, -eps):
+                elements[index] = before + step
+                outputs = _flat_outputs(func, inputs)
+                sides.append(numpy.concatenate([outputs[number].numpy() for number in chosen]))
+        finally:
+            elements[index] = before
+        rows.append((sides[0] - sides[1]) / (2 * eps))
+    return numpy.array(rows)
+
+
+@enable_grad()
+def gradcheck(func: typing.Callable[..., typing.Any], inputs: typing.Any, *, eps: float = 1e-6, atol: float = 1e-5, rtol: float = 1e-3,
+              raise_exception: bool = True) -> bool:
+    """Return whether the gradients of ``func(*inputs)`` match central differences with the step `eps`, within `atol` and `rtol`.
+
+    The inputs that require a gradient are checked. They must be real, and should be float64. A mismatch raises RuntimeError, unless
+    `raise_exception` is False.
+    """
+    inputs = tuple(inputs) if isinstance(inputs, (tuple, list)) else (inputs,)
+    checked = {number: each for number, each in enumerate(inputs) if isinstance(each, Tensor) and each.requires_grad}
+    outputs = _flat_outputs(func, inputs)
+    if not checked or any(each._kind.startswith("complex") for each in (*checked.values(), *outputs)):
+        raise ValueError("gradcheck: at least one input must require a gradient, and inputs and outputs must be real")
+    chosen = [number for number, each in enumerate(outputs) if each.requires_grad] or list(range(len(outputs)))
+    columns = [grad(outputs[number][i], checked.values(), retain_graph=True, materialize_grads=True) if outputs[number].requires_grad
+               else [tensor(numpy.zeros(x.shape)) for x in checked.values()] for number in chosen for i in range(outputs[number].numel())]
+    for place, (number, x) in enumerate(checked.items()):
+        if not columns or not x.numel():
+            continue
+        computed = numpy.array([column[place].numpy().reshape(-1) for column in columns]).T
+        expected = _differences(func, inputs, x, chosen, eps)
+        if not numpy.allclose(computed, expected, rtol=rtol, atol=atol):
+            if raise_exception:
+                raise RuntimeError(f"Jacobian mismatch with respect to input {number}:\nnumerical:\n{expected}\nanalytical:\n{computed}")
+            return False
+    return True
+
+
+set_module("spiraltorch.autograd", gradcheck)
