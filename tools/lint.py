@@ -112,7 +112,7 @@ def checks(names: Sequence[str]) -> list[tuple[list[str], str]]:
             add(CLANG_TIDY, [CLANG_TIDY, "--quiet", "-p", str(BUILD / "lint")], name)
         if suffix == ".py":
             add("ruff", [*peer("ruff"), "check", "--quiet", "--no-cache"] if peer("ruff") else [], name)
-        if suffix == ".py" and not name.startswith("tests/"):
+        if suffix == ".py" and not name.startswith("tests/") and not (ROOT / f"{name}i").exists():  # a stub takes precedence
             typed.setdefault(PACKAGE if name.startswith(PACKAGE) else os.path.dirname(name), []).append(name)
         if is_shell(name):
             add("shellcheck", ["shellcheck", "-x"], name)

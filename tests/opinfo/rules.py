@@ -7,8 +7,11 @@ from calls import Data
 TOLERANCES = {"float16": (1e-2, 1e-2), "bfloat16": (5e-2, 5e-2)}
 DEFAULT_TOLERANCE = (1e-3, 1e-4)
 UNINITIALIZED = {"empty", "empty_like", "empty_permuted", "empty_strided", "new_empty", "new_empty_strided", "resize_", "resize_as_"}
-FREE_TIES = {"kthvalue", "median", "mode", "nanmedian", "topk"}  # PyTorch does not say which of equal elements it picks
+# PyTorch does not say which of equal elements these pick, unless a sort is asked to be stable.
+FREE_TIES = {"argsort", "kthvalue", "median", "mode", "nanmedian", "sort", "topk"}
 READ_STRIDES = {"as_strided", "as_strided_copy", "as_strided_scatter", "resize_", "resize_as_"}  # the result depends on the layout
+# PyTorch's gradient of these arguments contradicts its own results: it reaches elements that were overwritten.
+WRONG_GRADIENTS = {("as_strided_scatter", 0)}
 
 
 def array_difference(ours, theirs, dtype):
@@ -24,12 +27,16 @@ def array_difference(ours, theirs, dtype):
     return None if alike.all() else f"{ours[~alike].flat[0]} instead of {theirs[~alike].flat[0]}"
 
 
-def points_at_values(x, values, indices):
-    """Whether `indices` selects `values` from `x` along some axis."""
+def select_equal_elements(x, ours, theirs):
+    """Whether two arrays of indices select equal elements of `x` along some axis, each element at most once."""
     for axis in range(x.ndim):
-        at, wanted = (each if each.ndim == x.ndim else numpy.expand_dims(each, axis) for each in (indices, values))
-        fits = at.shape[:axis] + at.shape[axis + 1:] == x.shape[:axis] + x.shape[axis + 1:] and ((at >= 0) & (at < x.shape[axis])).all()
-        if fits and numpy.array_equal(numpy.take_along_axis(x, at, axis), wanted):
+        first, second = (each if each.ndim == x.ndim else numpy.expand_dims(each, axis) for each in (ours, theirs))
+        if first.shape[:axis] + first.shape[axis + 1:] != x.shape[:axis] + x.shape[axis + 1:]:
+            continue
+        if min(first.min(), second.min()) < 0 or max(first.max(), second.max()) >= x.shape[axis]:
+            continue
+        is_distinct = numpy.diff(numpy.sort(first, axis), axis=axis).all()
+        if is_distinct and numpy.array_equal(numpy.take_along_axis(x, first, axis), numpy.take_along_axis(x, second, axis)):
             return True
     return False
 
@@ -47,18 +54,18 @@ def value_difference(name, case, outcome):
         if case.is_random or name in UNINITIALIZED:
             continue
         found = array_difference(ours.array, theirs.array, theirs.dtype if theirs.dtype in TOLERANCES else case.dtype)
-        if found and not (number == 1 and name in FREE_TIES and points_at_values(case.sample[0][0].array, outcome.values[0].array,
-                                                                                 ours.array)):
+        has_free_ties = name in FREE_TIES and number == (name != "argsort") and not case.sample[1].get("stable")
+        if found and not (has_free_ties and select_equal_elements(case.sample[0][0].array, ours.array, theirs.array)):
             return f"value: {found} in result {number}"
     return None
 
 
-def gradient_difference(case, outcome):
+def gradient_difference(name, case, outcome):
     for number, (ours, theirs) in enumerate(zip(outcome.gradients, case.expected.gradients, strict=False)):  # some calls have none
         if ours.shape != theirs.shape:
             return f"gradient shape: {ours.shape} instead of {theirs.shape}"
         defined = numpy.isfinite(theirs)  # elsewhere the function has no derivative
-        if found := array_difference(ours[defined], theirs[defined], case.dtype):
+        if (name, number) not in WRONG_GRADIENTS and (found := array_difference(ours[defined], theirs[defined], case.dtype)):
             return f"gradient: {found} for tensor {number}"
     return None
 
@@ -74,4 +81,4 @@ def difference(name, case, outcome, strided):
         if not strided and outcome.shares != expected.shares and (outcome.shares or "." not in name):
             return "memory: a view instead of a copy" if outcome.shares else "memory: a copy instead of a view"
     found = value_difference(name, case, outcome)
-    return found if found or case.is_random or name in UNINITIALIZED else gradient_difference(case, outcome)
+    return found if found or case.is_random or name in UNINITIALIZED else gradient_difference(name, case, outcome)

@@ -32,9 +32,9 @@ LAYER_OF = {unit: number for number, line in enumerate(LAYERS.splitlines()) for 
 
 
 def modules_in(folder):
-    """Map each module's dotted name to its file."""
+    """Map each module's dotted name to its file. A stub counts only for an extension module."""
     return {".".join((ROOT, *path.relative_to(folder).with_suffix("").parts)).removesuffix(".__init__"): path
-            for pattern in ("*.py", "*.pyi") for path in folder.rglob(pattern)}
+            for pattern in ("*.pyi", "*.py") for path in folder.rglob(pattern)}
 
 
 def runtime_nodes(node):

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import os as _os
 import sys as _sys
+from math import e as e, inf as inf, nan as nan, pi as pi
 
 from . import _engine, _moved, kdsl
 from ._core import dynamo as _dynamo
@@ -57,14 +58,21 @@ from .tuning import Tuning, tune
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
+    from collections.abc import Iterable as _Iterable
+
     from . import (
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
         distributions as distributions, fft as fft, lorentz as lorentz, models as models, nn as nn, optim as optim, poincare as poincare,
         torch as torch, transformers as transformers, utils as utils, xarray as xarray, zspace as zspace,
     )
-    from ._core.devices import compile as compile, device as device
+    from ._core.devices import (
+        channels_last as channels_last, channels_last_3d as channels_last_3d, compile as compile, contiguous_format as contiguous_format,
+        device as device, layout as layout, memory_format as memory_format, preserve_format as preserve_format, strided as strided,
+    )
     from ._core.dtypes import (
-        bfloat16 as bfloat16, dtype as dtype, float16 as float16, float32 as float32, float64 as float64, int64 as int64,
+        bfloat16 as bfloat16, complex64 as complex64, complex128 as complex128, dtype as dtype, finfo as finfo, float16 as float16,
+        float32 as float32, float64 as float64, iinfo as iinfo, int8 as int8, int16 as int16, int32 as int32, int64 as int64,
+        uint8 as uint8,
     )
     from ._core.grad_mode import (
         enable_grad as enable_grad, inference_mode as inference_mode, is_grad_enabled as is_grad_enabled, no_grad as no_grad,
@@ -77,35 +85,16 @@ if TYPE_CHECKING:
     from ._select.partial_quantile import PartialQuantile
     from ._select.sketch import QuantileSketch
     from ._tensor.base import Size as Size
-    from ._tensor.creation import (
-        arange as arange, cat as cat, empty as empty, empty_like as empty_like, eye as eye, from_numpy as from_numpy, full as full,
-        full_like as full_like, ones as ones, ones_like as ones_like, stack as stack, tensor as tensor, zeros as zeros,
-        zeros_like as zeros_like,
+    from ._tensor.functions import *  # noqa: F403
+    from ._tensor.legacy_types import (
+        BoolTensor as BoolTensor, ByteTensor as ByteTensor, CharTensor as CharTensor, DoubleTensor as DoubleTensor,
+        FloatTensor as FloatTensor, HalfTensor as HalfTensor, IntTensor as IntTensor, LongTensor as LongTensor, ShortTensor as ShortTensor,
     )
-    from ._tensor.dlpack import from_dlpack as from_dlpack
-    from ._tensor.functions import (
-        add as add, all as all, allclose as allclose, any as any, bmm as bmm, chunk as chunk, diag as diag, div as div, eq as eq,
-        equal as equal, flatten as flatten, flip as flip, gather as gather, ge as ge, gt as gt, is_tensor as is_tensor, le as le,
-        log1p as log1p, log_softmax as log_softmax, lt as lt, max as max, mean as mean, min as min, mm as mm, mul as mul, narrow as narrow,
-        ne as ne, neg as neg, norm as norm, numel as numel, permute as permute, reshape as reshape, split as split, squeeze as squeeze,
-        std as std, sub as sub, sum as sum, t as t, transpose as transpose, unsqueeze as unsqueeze, var as var,
-    )
-    from ._tensor.legacy_types import DoubleTensor as DoubleTensor, FloatTensor as FloatTensor, LongTensor as LongTensor
-    from ._tensor.ops import matmul as matmul, where as where
-    from ._tensor.pointwise import (
-        abs as abs, argmax as argmax, clamp as clamp, cos as cos, exp as exp, log as log, maximum as maximum, minimum as minimum,
-        pow as pow, relu as relu, sigmoid as sigmoid, sin as sin, softmax as softmax, sqrt as sqrt, tanh as tanh, tril as tril,
-        triu as triu,
-    )
-    from ._tensor.random import (
-        get_rng_state as get_rng_state, set_rng_state as set_rng_state, Generator as Generator, manual_seed as manual_seed,
-        multinomial as multinomial, rand as rand, rand_like as rand_like, randint as randint, randn as randn, randn_like as randn_like,
-        randperm as randperm,
-    )
+    from ._tensor.random import Generator as Generator
     from ._tensor.tensor import Tensor as Tensor
     from .amp import autocast as autocast
 
-    double, float, long = float64, float32, int64
+    cdouble, cfloat, double, float, half, long, short = complex128, complex64, float64, float32, float16, int64, int16
 del TYPE_CHECKING
 
 
@@ -125,6 +114,8 @@ def _warn_of_namesake() -> None:
 
 _warn_of_namesake()
 
+newaxis = None
+
 # A child has none of its parent's threads, and makes its own at its first call.
 if hasattr(_os, "register_at_fork"):
     _os.register_at_fork(after_in_child=_engine._after_fork)
@@ -136,27 +127,22 @@ _dynamo.install_hook()
 _SELDOM = {"Index": "_search.index", "Neighbours": "_search.index", "PartialQuantile": "_select.partial_quantile",
            "QuantileSketch": "_select.sketch", **dict.fromkeys(("Embedding", "embed", "load_embedding"), "_hyperbolic.embedding")}
 
-# By PyTorch's names, and where they are.
+# By PyTorch's names, and where they are. The operators are in their table instead.
 _LEARNING = {name: module for module, names in {
-    "_core.devices": "compile device",
-    "_core.dtypes": "bfloat16 bool double dtype float float16 float32 float64 int64 long",
+    "_core.devices": "channels_last channels_last_3d compile contiguous_format device layout memory_format preserve_format strided",
+    "_core.dtypes": "bfloat16 bool cdouble cfloat complex64 complex128 double dtype finfo float float16 float32 float64 half iinfo int "
+                    "int8 int16 int32 int64 long short uint8",
     "_core.grad_mode": "enable_grad inference_mode is_grad_enabled no_grad set_grad_enabled",
     "_core.torch_mode": "as_torch",
     "_io.serialization": "load save",
     "_tensor.base": "Size",
-    "_tensor.creation": "arange cat empty empty_like eye from_numpy full full_like ones ones_like stack tensor zeros zeros_like",
-    "_tensor.dlpack": "from_dlpack",
-    "_tensor.functions": "add all allclose any bmm chunk diag div eq equal flatten flip gather ge gt is_tensor le log1p log_softmax lt "
-                         "max mean min mm mul narrow ne neg norm numel permute reshape split squeeze std sub sum t transpose unsqueeze "
-                         "var",
-    "_tensor.legacy_types": "DoubleTensor FloatTensor LongTensor",
-    "_tensor.ops": "matmul where",
-    "_tensor.pointwise": "abs argmax clamp cos exp log maximum minimum pow relu sigmoid sin softmax sqrt tanh tril triu",
-    "_tensor.random": "Generator get_rng_state set_rng_state manual_seed multinomial rand rand_like randint randn randn_like randperm",
+    "_tensor.legacy_types": "BoolTensor ByteTensor CharTensor DoubleTensor FloatTensor HalfTensor IntTensor LongTensor ShortTensor",
+    "_tensor.random": "Generator",
     "_tensor.tensor": "Tensor",
     "amp": "autocast",
 }.items() for name in names.split()}
-_ELSEWHERE = {"bool": "bool_", "double": "float64", "float": "float32", "long": "int64"}  # under names that Python's own do not have
+_ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "double": "float64", "float": "float32", "half": "float16",
+              "int": "int32", "long": "int64", "short": "int16"}  # under names that Python's own do not have
 # Modules, each with a package that it needs.
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", "on_cuda": "math",
             **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft lorentz mesh models nn optim "
@@ -177,25 +163,24 @@ def __getattr__(name: str) -> object:
             module = _moved.load(_LEARNING[name])
             found = globals()[name] = getattr(module, _ELSEWHERE.get(name, name))  # the next time Python finds it by itself
             return found
+        if not name.startswith("_") and name in _operator_names():
+            return globals().setdefault(name, getattr(_moved.load("_tensor.functions"), name))
     except ModuleNotFoundError as error:
         if error.name == needed:
             error.msg = f"spiraltorch.{name} needs {needed}, which is not here"
         raise
-    if not name.startswith("_") and name in _operators(name):
-        return globals().setdefault(name, _operators(name)[name])
     from ._core.exports import not_implemented
 
     raise not_implemented(_sys.modules[__name__], name)
 
 
-def _operators(wanted: str = "") -> "dict[str, object]":
-    """Return the functions of the operator table. It is not loaded without NumPy, or when Python is about to import a submodule."""
-    from importlib.util import find_spec
-
-    if (wanted and find_spec(f"{__name__}.{wanted}") is not None) or ("numpy" not in _sys.modules and find_spec("numpy") is None):
-        return {}
-    functions: "dict[str, object]" = _moved.load("_tensor.operators.table").FUNCTIONS
-    return functions
+def _operator_names() -> "_Iterable[str]":
+    """Return the names of the operator table's functions. Until the table is loaded, which imports NumPy, its type stub has them."""
+    table = _sys.modules.get("spiraltorch._tensor.operators.table")
+    if hasattr(_sys.modules.get("spiraltorch._tensor.tensor"), "Tensor"):
+        return table.FUNCTIONS  # type: ignore[no-any-return, union-attr]
+    stub = __spec__.loader.get_data(_os.path.join(_os.path.dirname(__file__), "_tensor", "functions.pyi")).decode()  # type: ignore[union-attr]
+    return [line[4:].partition("(")[0] for line in stub.splitlines() if line.startswith("def ")]
 
 
 def __dir__() -> "list[str]":
@@ -204,7 +189,7 @@ def __dir__() -> "list[str]":
 
     there = {each for each in set(_MODULES.values()) if each in _sys.modules or find_spec(each) is not None}
     return sorted({*globals(), *__all__, *(name for name, needed in _MODULES.items() if needed in there),
-                   *(_LEARNING if "numpy" in there else ()), *_operators()})
+                   *((*_LEARNING, *_operator_names()) if "numpy" in there else ())})
 
 
 __all__ = [

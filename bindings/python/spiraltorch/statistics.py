@@ -37,15 +37,16 @@ def median(x: _Exporter | _Buffer | _Viewed | Sequence[Any], dim: int | Sequence
     >>> spiraltorch.median(x, dim=1, method="linear").tolist()
     [2.5, 7.5]
     """
-    values = quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims, weights=weights,
-                      lengths=lengths)
-    if isinstance(x, Value) and (method, nan) == ("lower", "propagate") and weights is None and lengths is None:
+    if isinstance(x, Value) and (method, nan) == ("lower", "propagate") and device in ("auto", "cpu", None) and weights is lengths is None:
         from ._core import torch_mode
 
         along: Any = dim if axis is ... else axis
-        if torch_mode.torch_meaning and hasattr(along, "__index__"):
-            return x._median_pair(values, along)  # type: ignore[attr-defined] # a Tensor, whose module needs NumPy
-    return values
+        if torch_mode.torch_meaning and (along is None or hasattr(along, "__index__")) and (dim is None or axis is ...):
+            keeps = keepdim if keepdims is ... else keepdims
+            found = x.median(along, keeps)  # type: ignore[attr-defined] # a Tensor, whose module needs NumPy
+            return found.reshape((1,) * len(x._shape)) if keeps and along is None else found
+    return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims, weights=weights,
+                    lengths=lengths)
 
 
 def rolling_median(x: _Exporter | _Buffer | _Viewed, window: int, dim: int = -1, *, min_count: int | None = None, center: bool = False,

@@ -147,7 +147,7 @@ def test_nothing_in_a_file_is_run(protocol, tmp_path):
     (tensor_of(7, 0, (2,), (1,)) + b".", "has 24 bytes"),
     (tensor_of(6, 0, (1 << 20, 1 << 20), (0, 0)) + b".", "elements for each of its bytes"),
     (tensor_of(6, 0, (1,) * 9, (1,) * 9) + b".", "9 axes"),
-    (tensor_of(6, 0, (3,), (1,), "ComplexFloatStorage") + b".", "torch.ComplexFloatStorage"),
+    (tensor_of(6, 0, (3,), (1,), "QInt8Storage") + b".", "torch.QInt8Storage"),
     (b"]ctorch\nFloatStorage\na.", "torch.FloatStorage by itself"),
     (b"ctorch\nSize\n}b.", "changes torch.Size"),
     (b"\x8e" + (1 << 60).to_bytes(8, "little") + b".", "expected"),

@@ -5,7 +5,7 @@ import pickle
 
 import pytest
 
-pytest.importorskip("numpy")
+numpy = pytest.importorskip("numpy")
 import spiraltorch as torch  # noqa: E402
 
 
@@ -26,9 +26,9 @@ def test_dtypes_have_pytorchs_names():
     assert copy.deepcopy(torch.bool) is torch.bool and pickle.loads(pickle.dumps(torch.long)) is torch.int64
     assert torch.float16.is_floating_point and not torch.long.is_floating_point
     for make in (lambda dtype: torch.zeros(2, dtype=dtype), lambda dtype: torch.tensor([1.0], dtype=dtype), torch.ones(2).to):
-        for narrow in (torch.float16, torch.bfloat16):
-            with pytest.raises(TypeError, match=f"{narrow.name}; tensors have float32"):
-                make(narrow)
+        assert make(torch.half).dtype is torch.float16 and make(torch.int).dtype is torch.int32
+        with pytest.raises(TypeError, match="uint64'>; tensors have float32"):
+            make(numpy.uint64)
 
 
 def test_there_is_no_accelerator():

@@ -84,8 +84,10 @@ def test_dtypes_of_published_models(tmp_path):
         with pytest.raises(ValueError, match=words):
             st.load(file)
     numpy.savez(tmp_path / "complex.npz", spectrum=numpy.array([1j]))
-    with pytest.raises(ValueError, match="'spectrum'.*complex numbers"):
-        st.load(tmp_path / "complex.npz")
+    assert st.load(tmp_path / "complex.npz")["spectrum"].tolist() == [1j]
+    numpy.savez(tmp_path / "text.npz", names=numpy.array(["a"]))
+    with pytest.raises(ValueError, match="'names'.*not numbers"):
+        st.load(tmp_path / "text.npz")
 
 
 @pytest.mark.parametrize("array, words", [(numpy.zeros(2, complex), "a has elements of complex128"),

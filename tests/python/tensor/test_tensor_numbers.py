@@ -8,6 +8,7 @@ import pytest
 
 import spiraltorch as torch
 from spiraltorch import nn, optim
+from spiraltorch._core import torch_mode
 
 
 @pytest.mark.parametrize("data, expected, kind", [
@@ -30,7 +31,8 @@ def test_numbers_come_whole(data, expected, kind):
 ])
 def test_what_would_be_lost_is_refused(data, cause):
     x = torch.zeros(1)
-    for call in (torch.tensor, torch.from_numpy, x.copy_, lambda each: x.__setitem__(0, each)):
+    creations = () if "complex" in cause and torch_mode.torch_meaning else (torch.tensor, torch.from_numpy)
+    for call in (*creations, x.copy_, lambda each: x.__setitem__(0, each)):
         with pytest.raises(TypeError, match=cause):
             call(data)
 
@@ -66,7 +68,7 @@ def test_functions_of_numpy():
     total = numpy.zeros(2)
     total += x.detach()
     assert type(total) is numpy.ndarray and total.tolist() == numpy.asarray(x).tolist() == [1, 4]
-    for call in (lambda: numpy.sqrt(x), lambda: x % 2, lambda: torch.fft.rfft(x), lambda: torch.fft.frft(x, 0.5), lambda: torch.sample(x)):
+    for call in (lambda: numpy.sqrt(x), lambda: torch.fft.rfft(x), lambda: torch.fft.frft(x, 0.5), lambda: torch.sample(x)):
         with pytest.raises((TypeError, ValueError), match="detach"):
             call()
 
@@ -76,8 +78,7 @@ def test_a_mask_is_one_for_numpy():
     assert numpy.arange(4)[mask].tolist() == [2, 3] and numpy.asarray(mask).dtype == bool
     mask[0] = True
     assert mask.tolist() == torch.tensor(mask).tolist() == [True, False, True, True]
-    with pytest.raises(BufferError, match="numpy"):
-        memoryview(mask)
+    assert memoryview(mask).tolist() == mask.tolist()
 
 
 def test_whole_numbers_stay_exact():
@@ -132,7 +133,7 @@ def test_a_change_after_forward_gives_no_wrong_gradient():
     loss, other = (doubled * weight + doubled).sum(), (weight + x).sum()
     with torch.no_grad():
         weight.view(2, 1)[0, 0] = 5
-    with pytest.raises(torch.Error, match="multiply: elements that its gradient needs were changed in place"):
+    with pytest.raises(torch.Error, match="(?i)mul: elements that its gradient needs were changed in place"):
         loss.backward()
     other.backward()
     doubled.sum().backward()

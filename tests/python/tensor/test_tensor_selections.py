@@ -75,7 +75,7 @@ def test_what_does_not_fit_is_refused():
     x = torch.ones(3, requires_grad=True)
     with pytest.raises(ValueError, match="k: 4 is not in 0 to 3"):
         torch.topk(x, 4)
-    with pytest.raises(ValueError, match="out: is not supported for a Tensor"):
+    with pytest.raises(RuntimeError, match="out: does not support autograd"):
         torch.topk(x, 1, out=(x, x))
 
 

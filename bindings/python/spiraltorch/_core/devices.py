@@ -35,9 +35,47 @@ class device(str):
 CPU = device("cpu")
 
 
+class _Constant:
+    """A named constant that is compared with ``is``."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+
+    def __reduce__(self) -> str:
+        return self._name
+
+    def __repr__(self) -> str:
+        return f"torch.{self._name}"
+
+
+class layout(_Constant):
+    """The way in which a tensor stores its elements. ``strided`` is the only one."""
+
+
+class memory_format(_Constant):
+    """An order of axes in memory. It affects no value, and creation functions such as ``zeros_like`` always use row-major order."""
+
+
+strided = layout("strided")
+contiguous_format, preserve_format, channels_last, channels_last_3d = map(
+    memory_format, ("contiguous_format", "preserve_format", "channels_last", "channels_last_3d"))
+
+
+def check_device(name: typing.Any) -> None:
+    """Raise ValueError unless `name` is None or names the CPU."""
+    if name is not None and str(name).partition(":")[0] != "cpu":
+        raise ValueError(f"device: {name!r}; tensors are always on the CPU")
+
+
+def check_memory_format(given: typing.Any) -> None:
+    """Raise TypeError unless `given` is None or a memory format."""
+    if given is not None and not isinstance(given, memory_format):
+        raise TypeError(f"memory_format: {given!r}; expected a constant such as contiguous_format")
+
+
 def compile(model: typing.Any = None, **options: typing.Any) -> typing.Any:
     """Return `model` unchanged: a no-op stub for ``torch.compile``. Without a model, return a decorator that does the same."""
     return (lambda function: function) if model is None else model
 
 
-set_module("spiraltorch", device, compile)
+set_module("spiraltorch", device, layout, memory_format, compile)

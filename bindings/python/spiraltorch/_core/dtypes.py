@@ -15,19 +15,34 @@ from .masks import unmasked_array
 numpy: typing.Any = _numpy  # untyped: NumPy's annotations do not track shapes or dtypes given by name
 
 
-class dtype:
-    """The element type of a tensor: ``float32``, ``float64``, ``int64`` or ``bool``.
+# For each dtype: its st_dtype code, and the size of an element in bytes.
+_CODES_AND_SIZES = {"float32": (1, 4), "float64": (2, 8), "float16": (3, 2), "bfloat16": (4, 2), "int8": (5, 1), "uint8": (6, 1),
+                    "int16": (7, 2), "int32": (9, 4), "int64": (11, 8), "bool": (13, 1), "complex64": (14, 8), "complex128": (15, 16)}
 
-    ``float16`` and ``bfloat16`` exist so that scripts can name them, but no tensor can have these dtypes.
-    """
+
+class dtype:
+    """The element type of a tensor, such as ``float32``, ``int64`` or ``bool``. ``itemsize`` is the size of an element in bytes."""
 
     def __init__(self, name: str) -> None:
         self.name = name
+        self._code, self.itemsize = _CODES_AND_SIZES.get(name, (0, 0))
+        # A value can be stored in a dtype of the same or a later category: bool, integer, floating point, complex.
+        self._category = 3 if "complex" in name else 2 if "float" in name else int(name != "bool")
 
     @property
     def is_floating_point(self) -> bool:
-        """Whether this is a floating-point type."""
-        return "float" in self.name
+        """Whether this is a real floating-point type."""
+        return self._category == 2
+
+    @property
+    def is_complex(self) -> bool:
+        """Whether this is a complex type."""
+        return self._category == 3
+
+    @property
+    def is_signed(self) -> bool:
+        """Whether this type has negative values."""
+        return self.name not in ("uint8", "bool")
 
     def __reduce__(self) -> str:
         """Pickle and copy by name, because dtypes are compared with ``is``."""
@@ -37,37 +52,88 @@ class dtype:
         return f"{'torch' if torch_mode.torch_meaning else 'spiraltorch'}.{self.name}"
 
 
-float32: dtype = dtype("float32")
-float64: dtype = dtype("float64")
-int64: dtype = dtype("int64")
-bool_: dtype = dtype("bool")
-float16, bfloat16 = dtype("float16"), dtype("bfloat16")  # names only: no tensor has these dtypes
-DTYPES = {each.name: each for each in (float32, float64, int64, bool_)}
-OF_ARRAYS = {numpy.dtype(name): each for name, each in DTYPES.items()}  # a lookup is faster than numpy.dtype.name
+DTYPES = {name: dtype(name) for name in _CODES_AND_SIZES}
+float32: dtype = DTYPES["float32"]
+float64: dtype = DTYPES["float64"]
+float16: dtype = DTYPES["float16"]
+bfloat16: dtype = DTYPES["bfloat16"]
+int8: dtype = DTYPES["int8"]
+uint8: dtype = DTYPES["uint8"]
+int16: dtype = DTYPES["int16"]
+int32: dtype = DTYPES["int32"]
+int64: dtype = DTYPES["int64"]
+bool_: dtype = DTYPES["bool"]
+complex64: dtype = DTYPES["complex64"]
+complex128: dtype = DTYPES["complex128"]
+OF_CODES = {each._code: each for each in DTYPES.values()}
+OF_ARRAYS = {numpy.dtype(name): each for name, each in DTYPES.items() if each is not bfloat16}  # faster than numpy.dtype.name
+_WIDE = (float32, float64, int64, bool_)
+
+default_float: dtype = float32  # read as dtypes.default_float at each use, because set_default_dtype changes it
 
 
 def dtype_of(given: typing.Any) -> typing.Optional[dtype]:
     """Return the dtype for a SpiralTorch dtype, a NumPy dtype or a name, and None for None. Raises TypeError if it is unsupported."""
     if given is None:
         return None
-    name = given.name if isinstance(given, dtype) else "bool" if given is bool else numpy.dtype(given).name
+    name = given.name if isinstance(given, dtype) else given if isinstance(given, str) and given in DTYPES else numpy.dtype(given).name
     if name not in DTYPES:
-        raise TypeError(f"dtype: {given!r}; tensors have float32, float64, int64 or bool")
+        raise TypeError(f"dtype: {given!r}; tensors have {', '.join(DTYPES)}")
     return DTYPES[name]
 
 
-def real_array(data: typing.Any) -> typing.Any:
+def can_cast(source: dtype, target: dtype) -> bool:
+    """Return whether a result of dtype `source` may be stored in `target`: floats cannot become integers, for example."""
+    return source._category <= target._category
+
+
+def widened_dtype(array: typing.Any) -> dtype:
+    """Return float32, float64, int64 or bool, whichever holds the elements of a real array."""
+    kind = OF_ARRAYS.get(array.dtype)
+    return kind if kind in _WIDE else int64 if array.dtype.kind in "iu" else float32 if array.dtype.itemsize < 8 else float64
+
+
+def imported_dtype(array: typing.Any) -> dtype:
+    """Return the dtype of a tensor made from a user's array. Only after as_torch() do narrow and complex types stay."""
+    return (OF_ARRAYS.get(array.dtype.newbyteorder("=")) if torch_mode.torch_meaning else None) or widened_dtype(array)
+
+
+class finfo:
+    """The limits of a floating-point or complex dtype: ``bits``, ``eps``, ``max``, ``min``, ``tiny`` and ``resolution``."""
+
+    def __init__(self, type: typing.Any = None) -> None:
+        kind = dtype_of(type) or default_float
+        if kind._category < 2:
+            raise TypeError(f"type: {kind} is not a floating-point type; use iinfo")
+        limits = numpy.finfo("float32" if kind is bfloat16 else kind.name)
+        self.bits, self.eps, self.max, self.resolution = (16, 2.0**-7, (2 - 2.0**-7) * 2.0**127, 0.01) if kind is bfloat16 else \
+            (int(limits.bits), float(limits.eps), float(limits.max), 10.0**-int(limits.precision))
+        self.min, self.tiny, self.smallest_normal, self.dtype = -self.max, float(limits.tiny), float(limits.tiny), kind.name
+
+
+class iinfo:
+    """The limits of an integer dtype: ``bits``, ``max`` and ``min``."""
+
+    def __init__(self, type: typing.Any) -> None:
+        kind = dtype_of(type)
+        if kind is None or kind._category != 1:
+            raise TypeError(f"type: {kind} is not an integer type; use finfo for floating-point types")
+        limits = numpy.iinfo(kind.name)
+        self.bits, self.max, self.min, self.dtype = int(limits.bits), int(limits.max), int(limits.min), kind.name
+
+
+def real_array(data: typing.Any, allows_complex: bool = False) -> typing.Any:
     """Convert `data` to an array of floats, integers or bools. Raises TypeError, with the cause, for any other element type."""
     array = unmasked_array(data, "data")
     if array.dtype.kind == "f" and hasattr(data, "isna") and has_nullable_column(data, array.ndim) and numpy.isnan(array).any():
         array = numpy.asarray(data.astype(object))  # newer pandas has turned NA into NaN, and integers into floats
     if array.dtype.kind == "O":
         array = _of_objects(array)
-    if array.dtype.kind == "c":
-        raise TypeError("data: has complex numbers, but tensors are real; pass x.real, x.imag or abs(x)")
+    if array.dtype.kind == "c" and not allows_complex:
+        raise TypeError("data: has complex numbers, but the tensor is real; give a complex dtype, or pass x.real, x.imag or abs(x)")
     if array.dtype.kind == "u" and array.size > 0 and int(array.max()) > numpy.iinfo(numpy.int64).max:
         raise TypeError(f"data: has {array.max()}, which int64 cannot hold; give x.astype('float64')")
-    if array.dtype.kind not in "fiub":
+    if array.dtype.kind not in "fiubc":
         raise TypeError(f"data: has elements of {array.dtype}, which are not numbers; convert them, such as with x.astype('float64')")
     return array
 
@@ -89,4 +155,4 @@ def _of_objects(array: typing.Any) -> typing.Any:
         raise TypeError(f"data: has integers that {kind} cannot hold") from None
 
 
-set_module("spiraltorch", dtype)
+set_module("spiraltorch", dtype, finfo, iinfo)

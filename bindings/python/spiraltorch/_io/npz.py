@@ -11,7 +11,7 @@ import typing
 import zipfile
 
 from .._core.dtypes import numpy
-from .._tensor.ops import _wrap
+from .._tensor.creation import tensor
 from .._tensor.tensor import Tensor
 
 _SUFFIX = ".npy"
@@ -42,7 +42,8 @@ def read(archive: zipfile.ZipFile) -> typing.Dict[str, Tensor]:
         name = member.removesuffix(_SUFFIX)
         with archive.open(member) as file:
             try:
-                tensors[name] = _wrap(numpy.lib.format.read_array(file, allow_pickle=False))
+                array = numpy.lib.format.read_array(file, allow_pickle=False)
+                tensors[name] = tensor(array, dtype=array.dtype if array.dtype.kind == "c" else None)
             except (TypeError, ValueError) as error:
                 raise ValueError(f"array {name!r}: {error}") from None
     return tensors

@@ -36,6 +36,8 @@ def _misfit(saved: typing.Any, format: str) -> typing.Optional[Exception]:
             return TypeError(f"save: the key {key!r:.60} is not a string, as the names in an .{format} file are; use a .pt file")
         if not (npz if format == "npz" else safetensors).is_valid_name(key):
             return ValueError(f"save: a tensor in an .{format} file cannot have the name {key!r:.60}; rename it, or use a .pt file")
+        if saved[key].dtype.name == ("bfloat16" if format == "npz" else "complex128"):
+            return TypeError(f"save: {key!r:.60} has {saved[key].dtype}, which an .{format} file cannot store; use a .pt file")
     return None
 
 

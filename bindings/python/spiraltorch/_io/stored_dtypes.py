@@ -1,26 +1,31 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Conversion between stored element types and tensors. float16 and bfloat16 are widened to float32, and integers to int64."""
+"""Conversion between stored element types and tensors. Without as_torch(), halves load as float32, and integers as int64."""
 from __future__ import annotations
 
 import typing
 
-from .._core.dtypes import bool_, dtype, float32, float64, int64, numpy
+from .._core import torch_mode
+from .._core.dtypes import DTYPES, bool_, complex64, complex128, dtype, float32, float64, int64, numpy
 from .._tensor.ops import _empty
 from .._tensor.tensor import Tensor
 
-# For each safetensors dtype: the NumPy type to read, and the tensor dtype. BF16 is read as the upper 16 bits of a float32.
+# For each safetensors dtype: the NumPy type to read, and the widened dtype. BF16 is the upper half of a float32. C128 is only in .pt files.
 KINDS: typing.Dict[str, typing.Tuple[str, dtype]] = {
     "F32": ("f4", float32), "F64": ("f8", float64), "F16": ("f2", float32), "BF16": ("u2", float32), "BOOL": ("u1", bool_),
     "I64": ("i8", int64), "I32": ("i4", int64), "I16": ("i2", int64), "I8": ("i1", int64),
-    "U64": ("u8", int64), "U32": ("u4", int64), "U16": ("u2", int64), "U8": ("u1", int64)}
-WRITTEN = {float32: "F32", float64: "F64", int64: "I64", bool_: "BOOL"}
+    "U64": ("u8", int64), "U32": ("u4", int64), "U16": ("u2", int64), "U8": ("u1", int64),
+    "C64": ("c8", complex64), "C128": ("c16", complex128)}
+WRITTEN = {DTYPES[name]: kind for name, kind in {
+    "float32": "F32", "float64": "F64", "float16": "F16", "bfloat16": "BF16", "bool": "BOOL", "int64": "I64", "int32": "I32",
+    "int16": "I16", "int8": "I8", "uint8": "U8", "complex64": "C64", "complex128": "C128"}.items()}
+_EXACT = {kind: each for each, kind in WRITTEN.items()}
 _PIECE = 1 << 20  # bytes: readers of archives copy what they are asked for
 _MAX_AXES = 8
 
 
 def size_of(kind: str) -> int:
     """Return the size of one stored element in bytes."""
-    return int(KINDS[kind][0][1])
+    return int(KINDS[kind][0][1:])
 
 
 def counts(name: str, given: typing.Any) -> typing.Tuple[int, ...]:
@@ -34,7 +39,7 @@ def counts(name: str, given: typing.Any) -> typing.Tuple[int, ...]:
 
 def allocate(kind: str, shape: typing.Tuple[int, ...]) -> Tensor:
     """Return an uninitialized tensor. Its pages use no physical memory until they are written."""
-    return _empty(shape, KINDS[kind][1])
+    return _empty(shape, _EXACT[kind] if torch_mode.torch_meaning and kind in _EXACT else KINDS[kind][1])
 
 
 def _read_exactly(file: typing.Any, array: typing.Any) -> None:
@@ -57,7 +62,7 @@ def convert(numbers: typing.Any, kind: str, to: typing.Any) -> None:
     """Convert stored elements into `to`, an array of the same shape over a tensor's memory."""
     if kind == "U64" and numbers.size > 0 and int(numbers.max()) >= 2**63:
         raise ValueError(f"has {numbers.max()}, which int64 cannot hold")
-    if kind == "BF16":
+    if kind == "BF16" and to.dtype.kind == "f":
         numpy.left_shift(numbers, 16, out=to.view("u4"), dtype="u4")
     else:
         to[...] = numbers != 0 if kind == "BOOL" else numbers
@@ -75,5 +80,5 @@ def read_into(file: typing.Any, kind: str, tensor: Tensor, order: str = "<") -> 
 
 
 def bytes_of(tensor: Tensor) -> memoryview:
-    """Return the elements as row-major bytes. This is zero-copy for a contiguous tensor that is not bool."""
-    return memoryview(numpy.ascontiguousarray(tensor.numpy()).reshape(-1).view("u1"))
+    """Return the elements as row-major bytes. This is zero-copy for a contiguous tensor."""
+    return memoryview(numpy.ascontiguousarray(tensor._elements()).reshape(-1).view("u1"))

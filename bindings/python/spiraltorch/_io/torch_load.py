@@ -17,13 +17,14 @@ import zipfile
 import zlib
 
 from .._core import devices
-from .._core.dtypes import DTYPES, bfloat16, float16, numpy
+from .._core.dtypes import DTYPES, bfloat16, numpy
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes
 from .restricted_pickle import Maker, Part
 
 STORAGES = {"F32": "FloatStorage", "F64": "DoubleStorage", "F16": "HalfStorage", "BF16": "BFloat16Storage", "BOOL": "BoolStorage",
-            "I64": "LongStorage", "I32": "IntStorage", "I16": "ShortStorage", "I8": "CharStorage", "U8": "ByteStorage"}
+            "I64": "LongStorage", "I32": "IntStorage", "I16": "ShortStorage", "I8": "CharStorage", "U8": "ByteStorage",
+            "C64": "ComplexFloatStorage", "C128": "ComplexDoubleStorage"}
 _LATER_DTYPES = {"uint16": "U16", "uint32": "U32", "uint64": "U64"}  # in storages of bytes
 _MAGIC = 0x1950A86A20F9469CFC6C
 # Broadcast strides and compression let a small file expand. It may yield this many elements per byte, plus a fixed allowance.
@@ -43,6 +44,7 @@ class _View(typing.NamedTuple):
     shape: typing.Tuple[int, ...]
     strides: typing.Tuple[int, ...]
     is_negated: bool
+    is_conjugated: bool
 
 
 class _Storage(Part):
@@ -58,7 +60,7 @@ class _Storage(Part):
             if size != 1 and stride * stored_dtypes.size_of(view.kind) != step:
                 return False
             step *= size
-        return step == self.size and not view.is_negated
+        return step == self.size and not view.is_negated and not view.is_conjugated
 
     def read(self, file: typing.Any, order: str) -> None:
         if len(self.tensors) == 1 and self.is_all_of(view := next(iter(self.tensors))):
@@ -71,8 +73,12 @@ class _Storage(Part):
                 strides = [stride * size * (count > 1) for count, stride in zip(view.shape, view.strides, strict=True)]
                 numbers = numpy.ndarray(view.shape, order + stored_dtypes.KINDS[view.kind][0], content, view.offset * size, strides)
                 stored_dtypes.convert(numbers, view.kind, elements)
-            if view.is_negated:
+            if view.is_negated and tensor.dtype is bfloat16:
+                elements ^= 0x8000  # the sign bit
+            elif view.is_negated and view.kind != "BOOL":
                 numpy.negative(elements, out=elements)
+            if view.is_conjugated and tensor.dtype.is_complex:
+                numpy.conjugate(elements, out=elements)
 
 
 class _NumPyType(Part):
@@ -98,7 +104,7 @@ def _parameter(tensor: typing.Any, requires_grad: typing.Any, *hooks_and_attribu
     if not isinstance(tensor, Tensor):
         raise ValueError("has a parameter that is not a tensor")
     tensor._is_parameter = True
-    return tensor.requires_grad_(requires_grad is True and tensor.dtype.is_floating_point)
+    return tensor.requires_grad_(requires_grad is True and tensor.dtype._category > 1)
 
 
 def _text(version: typing.Any) -> str:
@@ -139,7 +145,8 @@ class _Checkpoint:
         if not isinstance(storage, _Storage):
             raise ValueError("has a tensor without a storage")
         view = _View(kind or storage.kind, stored_dtypes.counts("offset", [offset])[0], stored_dtypes.counts("shape", shape),
-                     stored_dtypes.counts("stride", strides), isinstance(marks, dict) and marks.get("neg") is True)
+                     stored_dtypes.counts("stride", strides),
+                     *(isinstance(marks, dict) and marks.get(each) is True for each in ("neg", "conj")))
         last = view.offset + sum((size - 1) * stride for size, stride in zip(view.shape, view.strides, strict=True))
         if math.prod(view.shape) > 0 and (last + 1) * stored_dtypes.size_of(view.kind) > storage.size:
             raise ValueError(f"has a tensor of shape {view.shape} that reaches beyond its storage")
@@ -148,7 +155,7 @@ class _Checkpoint:
         else:
             self.take(math.prod(view.shape))
             made = storage.tensors[view] = stored_dtypes.allocate(view.kind, view.shape)
-        return made.requires_grad_(requires_grad is True and made.dtype.is_floating_point)
+        return made.requires_grad_(requires_grad is True and made.dtype._category > 1)
 
     def tensor_of_bytes(self, *given: typing.Any) -> Tensor:
         """Implement _rebuild_tensor_v3, whose seventh argument is the dtype."""
@@ -175,7 +182,7 @@ class _Checkpoint:
         names = {**{name: Maker(name, make) for name, make in makers.items()},
                  **{f"torch.{name}": _Kind(f"torch.{name}", kind) for name, kind in kinds.items()},
                  "torch.Tensor": _Kind("torch.Tensor", ""),
-                 **{f"torch.{each.name}": each for each in (*DTYPES.values(), float16, bfloat16)}}
+                 **{f"torch.{each.name}": each for each in DTYPES.values()}}
         return restricted_pickle.read(file, end, names, self.storage)
 
 

@@ -7,7 +7,8 @@ import typing
 from .. import _engine
 from .._core.exports import set_module
 from .._core.grad_mode import enable_grad, set_grad_enabled
-from .creation import cat, ones_like, zeros_like
+from .creation import ones_like, zeros_like
+from .operators.joining import cat
 
 if typing.TYPE_CHECKING:
     from .tensor import Tensor

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import math
+import operator
 import typing
 
 from .. import _engine
 from .._core import devices, torch_mode
-from .._core.dtypes import DTYPES, bool_, dtype as dtype, int64, numpy
+from .._core.dtypes import DTYPES, dtype as dtype, float32, numpy
 from .._core.exports import set_module
 
 
@@ -27,8 +28,6 @@ class Size(typing.Tuple[int, ...]):
 class TensorBase(_engine.Value):
     """Shape, dtype and conversions. Modules that come before Tensor use this class for isinstance."""
 
-    _is_bool = False
-
     @property
     def shape(self) -> typing.Tuple[int, ...]:
         """The size of each axis: a tuple, or a ``Size`` after ``as_torch()``."""
@@ -36,8 +35,8 @@ class TensorBase(_engine.Value):
 
     @property
     def dtype(self) -> "dtype":
-        """The element type: float32, float64, int64 or bool."""
-        return bool_ if self._is_bool else DTYPES[self._kind]
+        """The element type, such as float32 or int64."""
+        return DTYPES[self._kind]
 
     @property
     def ndim(self) -> int:
@@ -49,6 +48,40 @@ class TensorBase(_engine.Value):
         """The device that stores the tensor, which is always the CPU."""
         return devices.CPU
 
+    @property
+    def layout(self) -> devices.layout:
+        """The way in which elements are stored, which is always ``strided``."""
+        return devices.strided
+
+    @property
+    def is_cuda(self) -> bool:
+        """Always False: tensors are stored on the CPU."""
+        return False
+
+    @property
+    def is_cpu(self) -> bool:
+        """Always True: tensors are stored on the CPU."""
+        return True
+
+    @property
+    def is_sparse(self) -> bool:
+        """Always False: all tensors are dense."""
+        return False
+
+    @property
+    def itemsize(self) -> int:
+        """The size of an element in bytes."""
+        return self.dtype.itemsize
+
+    @property
+    def nbytes(self) -> int:
+        """The number of elements, times their size in bytes."""
+        return math.prod(self._shape) * self.itemsize
+
+    def element_size(self) -> int:
+        """Return the size of an element in bytes."""
+        return self.dtype.itemsize
+
     def size(self, dim: typing.Optional[int] = None) -> typing.Any:
         """Return the shape, or the size of axis `dim`."""
         return self.shape if dim is None else self._shape[dim]
@@ -57,16 +90,30 @@ class TensorBase(_engine.Value):
         """Return the number of axes."""
         return len(self._shape)
 
+    ndimension = dim
+
+    def stride(self, dim: typing.Optional[int] = None) -> typing.Any:
+        """Return the strides in elements, or the stride of axis `dim`."""
+        return self._strides if dim is None else self._strides[dim]
+
+    def storage_offset(self) -> int:
+        """Return the position of the first element in the memory that this tensor is a view of."""
+        return self._storage_offset
+
+    def is_contiguous(self, memory_format: typing.Any = None) -> bool:
+        """Return whether the elements are contiguous in row-major order, or with axis 1 last for ``channels_last``."""
+        devices.check_memory_format(memory_format)
+        if memory_format is devices.channels_last or memory_format is devices.channels_last_3d:
+            axes = 4 if memory_format is devices.channels_last else 5
+            return self.ndim == axes and numpy.moveaxis(self._elements(), 1, -1).flags.c_contiguous
+        return self._is_dense
+
     def _axis(self, dim: typing.Any, more: int = 0) -> int:
         """Return `dim` as a non-negative axis of a tensor with `more` additional axes. A scalar counts as having one axis."""
-        axes = max(len(self._shape) + more, 1)
+        axes = len(self._shape) + more or 1
         if not -axes <= dim < axes:
             raise IndexError(f"dim: {dim} is out of range; expected {-axes} to {axes - 1}")
-        return int(dim % axes)
-
-    def numel(self) -> int:
-        """Return the number of elements."""
-        return math.prod(self._shape)
+        return operator.index(dim) % axes
 
     def __bool__(self) -> bool:
         return bool(self.item())
@@ -77,8 +124,11 @@ class TensorBase(_engine.Value):
     def __int__(self) -> int:
         return int(self.item())
 
+    def __complex__(self) -> complex:
+        return complex(self.item())
+
     def __index__(self) -> int:
-        if self._shape or self.dtype is not int64:
+        if self._shape or self.dtype._category != 1:
             raise TypeError(f"an index must be a scalar integer, not {self.dtype} of shape {self._shape}")
         return int(self.item())
 
@@ -87,27 +137,30 @@ class TensorBase(_engine.Value):
 
     def __repr__(self) -> str:
         text = numpy.array2string(self.numpy(), separator=", ", precision=4, prefix="tensor(")
-        more = ", requires_grad=True" if self.requires_grad else ""
+        more = "" if self._kind in ("float32", "float64", "int64", "bool") else f", dtype={self.dtype}"
+        more += ", requires_grad=True" if self.requires_grad else ""
         return f"tensor({text}{more})"
 
-    def numpy(self) -> typing.Any:
-        """Return the elements as a NumPy array that shares the tensor's memory. Bool tensors are copied.
+    def numpy(self, *, force: bool = False) -> typing.Any:
+        """Return the elements as a NumPy array that shares the tensor's memory. NumPy has no bfloat16, so that gives a float32 copy.
 
-        Unlike in PyTorch, the tensor may require a gradient. Autograd does not detect writes through the array.
+        Unlike in PyTorch, the tensor may require a gradient, whatever `force` says. Autograd does not detect writes through the array.
         """
-        return self._elements() != 0 if self._is_bool else self._elements()
+        return numpy.asarray((_engine.cast(self._share(), float32._code) if self._kind == "bfloat16" else self)._memory())
 
     def _elements(self) -> typing.Any:
-        """Return a zero-copy array of the stored elements. Bools are stored as int64."""
+        """Return a zero-copy array of the stored elements. For bfloat16, it has their bits as uint16."""
         return numpy.asarray(self._memory())
 
     def __array__(self, dtype: typing.Any = None, copy: typing.Any = None) -> typing.Any:
         return numpy.array(self.numpy(), dtype=dtype, copy=bool(copy))
 
     def __dlpack__(self, **words: typing.Any) -> typing.Any:
-        """Export the tensor through DLPack. This is zero-copy, except for bool tensors."""
+        """Export the tensor through DLPack. This is zero-copy."""
         if self.requires_grad:
             raise BufferError("a tensor with requires_grad cannot be exported; pass x.detach()")
+        if self._kind == "bfloat16":
+            raise BufferError("a bfloat16 tensor cannot be exported; pass x.float()")
         return self.numpy().__dlpack__(**words)
 
     def __dlpack_device__(self) -> typing.Tuple[int, int]:

@@ -1,151 +1,285 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""PyTorch-compatible functions that create and join tensors. Tensors are always created on the CPU."""
+"""Functions that create tensors from data, or fill them with constants and ranges. Tensors are always created on the CPU."""
 from __future__ import annotations
 
+import math
+import operator
 import typing
 
 from .. import _engine
-from .._core import torch_mode
-from .._core.dtypes import bool_, dtype_of, float32, float64, int64, numpy, real_array
-from .._core.exports import set_module
-from .ops import _CONCATENATE, Number, _cast, _run, _sizes, _wrap
-
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
-else:
-    from .base import TensorBase as Tensor
-
-_SHARED = {numpy.dtype(name) for name in ("float32", "float64", "int64")}
-_MAX_INPUTS = 1024  # of an operation, as in bindings/python/src/tensor/values.c
+from .._core import devices, dtypes, torch_mode
+from .._core.dtypes import OF_ARRAYS, bool_, complex64, complex128, dtype, dtype_of, float64, imported_dtype, int64, numpy, real_array
+from .operators.primitives import Number, Operand, as_tensor, positions
+from .operators.table import op
+from .ops import Tensor, _sizes, _wrap
 
 
-def tensor(data: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None) -> Tensor:
+def check_placement(device: typing.Any, others: typing.Mapping[str, typing.Any]) -> None:
+    """Check the options that say where a new tensor is stored: `device`, and ``layout``, ``memory_format`` and ``pin_memory``."""
+    if device is not None:
+        devices.check_device(device)
+    for name, value in others.items():
+        if name == "memory_format":
+            devices.check_memory_format(value)
+        elif name == "layout" and value is not None and value is not devices.strided:
+            raise ValueError(f"layout: {value!r}; tensors are always strided")
+        elif name not in ("layout", "pin_memory"):  # pinning speeds up only transfers to a GPU
+            raise TypeError(f"unexpected keyword argument {name!r}")
+
+
+def finish(result: Tensor, requires_grad: bool) -> Tensor:
+    return result.requires_grad_() if requires_grad else result
+
+
+def _dtype_of_number(number: typing.Any) -> dtype:
+    if isinstance(number, complex):
+        return complex128 if dtypes.default_float is float64 else complex64
+    return bool_ if isinstance(number, bool) else int64 if isinstance(number, int) else dtypes.default_float
+
+
+def _number(given: typing.Any) -> typing.Any:
+    if type(given) in (int, float, bool, complex):
+        return given
+    return given.item() if isinstance(given, Tensor) else real_array(given, True).item()
+
+
+# ---- from data ----------------------------------------------------------------------------------------------------------
+
+
+@op(method=False)
+def tensor(data: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+           **placement: typing.Any) -> Tensor:
     """Return a tensor with a copy of `data`: a number, nested lists, an array or a tensor.
 
-    Python floats and float16 become float32, and all integer types become int64. A float64 array or tensor stays float64. After
-    ``as_torch()``, one-element tensors in a list count as scalars, and keep float64. `device` is ignored.
+    Python floats become float32, and Python integers int64. By default, arrays of float16 also become float32, and those of any integer
+    type int64. After ``as_torch()``, arrays keep their dtype, and one-element tensors in a list count as scalars.
 
-    Raises TypeError for complex, non-numeric or masked elements.
+    Raises TypeError for non-numeric or masked elements. Without ``as_torch()``, complex elements need a complex `dtype`.
     """
+    check_placement(device, placement)
+    kind = dtype_of(dtype)
+    if isinstance(data, Tensor):
+        return finish(_engine.cast(data._share(), kind._code if kind else data._code), requires_grad)
     if torch_mode.torch_meaning and isinstance(data, (list, tuple)):
-        scalars: typing.List[Tensor] = []
+        scalars: typing.List[typing.Any] = []
         data = _unwrap_scalars(data, scalars)
-        dtype = float64 if dtype is None and any(each.dtype is float64 for each in scalars) else dtype
-    array = data.numpy() if isinstance(data, Tensor) else real_array(data)
-    kind = dtype_of(dtype) or (float32 if array.dtype == numpy.float64 and not hasattr(data, "dtype") else None)
-    return _wrap(array, kind, requires_grad)
+        kinds = {each.dtype for each in scalars}
+        if kind is None and kinds and (float64 in kinds or (len(kinds) == 1 and len(scalars) == numpy.size(data))):
+            kind = float64 if float64 in kinds else kinds.pop()
+    array = real_array(data, torch_mode.torch_meaning if kind is None else kind.is_complex)
+    if kind is None and not hasattr(data, "dtype") and array.dtype in (float, int, complex):
+        kind = _dtype_of_number(array.dtype.type(0).item())
+    return _wrap(array, kind or imported_dtype(array), requires_grad)
 
 
-def _unwrap_scalars(data: typing.Any, found: typing.List[Tensor]) -> typing.Any:
+def _unwrap_scalars(data: typing.Any, found: typing.List[typing.Any]) -> typing.Any:
     """Return nested lists with numbers in place of one-element tensors, which are appended to `found`."""
-    if isinstance(data, Tensor) and data.numel() == 1:
+    if isinstance(data, Tensor) and math.prod(data._shape) == 1:
         found.append(data)
-        return data.numpy().item()
+        return data.item()
     if isinstance(data, (list, tuple)) and not set(map(type, data)) <= {int, float, bool}:
         return [_unwrap_scalars(each, found) for each in data]
     return data
 
 
+@op(method=False)
 def from_numpy(array: typing.Any) -> Tensor:
-    """Return a tensor with a copy of a NumPy array's elements.
+    """Return a tensor with a copy of a NumPy array's elements, with the dtype that ``tensor`` gives it.
 
-    After ``as_torch()``, the tensor shares the array's memory, as in PyTorch. This requires a writable array of float32, float64 or int64
-    without negative strides; other arrays are still copied.
+    After ``as_torch()``, the tensor shares the array's memory, as in PyTorch. Arrays that are read-only, unaligned or of a dtype that
+    tensors lack are still copied.
     """
-    if not torch_mode.torch_meaning or type(array) is not numpy.ndarray or array.dtype not in _SHARED or not array.flags.writeable:
-        return _wrap(array)
-    try:
-        return typing.cast(Tensor, _engine.borrow(array))
-    except BufferError:  # it has negative strides, perhaps
-        return _wrap(array)
+    if torch_mode.torch_meaning and type(array) is numpy.ndarray and array.dtype in OF_ARRAYS and array.flags.behaved:
+        try:
+            return typing.cast(Tensor, _engine.borrow(array))
+        except BufferError:  # a stride is no multiple of the element's size
+            pass
+    array = real_array(array, torch_mode.torch_meaning)
+    return _wrap(array, imported_dtype(array))
 
 
-def _filled(number: Number, shape: typing.Tuple[typing.Any, ...], dtype: typing.Any, requires_grad: bool) -> Tensor:
-    return _wrap(numpy.full(_sizes(shape), number), dtype_of(dtype) or float32, requires_grad)
+@op(method=False)
+def from_dlpack(array: typing.Any) -> Tensor:
+    """Return a tensor with a copy of a CPU array that has ``__dlpack__``. Unlike in PyTorch, the memory is not shared."""
+    return tensor(array if isinstance(array, Tensor) else numpy.from_dlpack(array))
 
 
-def zeros(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, requires_grad: bool = False,
-          device: typing.Any = None) -> Tensor:
-    """Return a tensor of zeros with the given shape, float32 by default. `device` is ignored. ``empty`` is an alias."""
-    return _filled(0, shape or (size,), dtype, requires_grad)
+@op("as_tensor asarray", method=False, keywords={"obj": "data"})
+def as_tensor_(data: typing.Any, dtype: typing.Any = None, device: typing.Any = None) -> Tensor:
+    """Convert `data` to a tensor, without a copy if possible. A tensor keeps its computation graph, and an array goes to ``from_numpy``."""
+    devices.check_device(device)
+    if isinstance(data, Tensor):
+        return data.to(dtype=dtype)
+    is_shared = isinstance(data, numpy.ndarray) and dtype_of(dtype) in (None, imported_dtype(data))
+    return from_numpy(data) if is_shared else tensor(data, dtype=dtype)
 
 
-empty = zeros  # PyTorch leaves the elements unset
+# ---- constants ----------------------------------------------------------------------------------------------------------
 
 
-def ones(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, requires_grad: bool = False,
-         device: typing.Any = None) -> Tensor:
-    """Return a tensor of ones with the given shape, float32 by default. `device` is ignored."""
-    return _filled(1, shape or (size,), dtype, requires_grad)
+@op(method=False)
+def full(size: typing.Any, fill_value: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+         **placement: typing.Any) -> Tensor:
+    """Return a tensor of shape `size` filled with `fill_value`. The default dtype is bool, int64 or float32, following its type."""
+    check_placement(device, placement)
+    shape = tuple(size) if isinstance(size, (tuple, list)) else (size,)
+    if not isinstance(fill_value, (int, float, complex, Tensor)) and numpy.size(fill_value) != 1:  # NumPy's full broadcasts an array
+        return finish(_wrap(fill_value, dtype_of(dtype) or dtypes.default_float).expand(shape).contiguous(), requires_grad)
+    number = _number(fill_value)
+    kind = dtype_of(dtype) or _dtype_of_number(number)
+    return finish(_engine.full(shape, kind._code, float(number) if kind._category == 2 else number), requires_grad)
 
 
-def full(size: typing.Any, fill_value: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False,
-         device: typing.Any = None) -> Tensor:
-    """Return a tensor of shape `size` filled with `fill_value`.
-
-    The default dtype is bool, int64 or float32, following the type of `fill_value`. `device` is ignored.
-    """
-    number = fill_value.item() if isinstance(fill_value, (Tensor, numpy.generic)) else fill_value
-    kind = bool_ if isinstance(number, bool) else int64 if isinstance(number, int) else float32
-    return _filled(number, (size,), dtype or kind, requires_grad)
+@op("zeros empty", method=False)
+def zeros(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+          **placement: typing.Any) -> Tensor:
+    """Return a tensor of zeros with the given shape, float32 by default. ``empty`` is the same: no memory is left uninitialized."""
+    check_placement(device, placement)
+    return finish(_engine.full(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 0), requires_grad)
 
 
-def zeros_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None) -> Tensor:
-    """Return zeros with the shape of `x` and, by default, its dtype. `device` is ignored. ``empty_like`` is an alias."""
-    return zeros(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad)
+@op(method=False)
+def ones(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+         **placement: typing.Any) -> Tensor:
+    """Return a tensor of ones with the given shape, float32 by default."""
+    check_placement(device, placement)
+    return finish(_engine.full(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 1), requires_grad)
 
 
-empty_like = zeros_like
+@op(method=False)
+def scalar_tensor(s: Number, *, dtype: typing.Any = None, **options: typing.Any) -> Tensor:
+    """Return a tensor without axes that holds the number `s`, as float32 by default."""
+    return full((), s, dtype=dtype or dtypes.default_float, **options)
 
 
-def ones_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None) -> Tensor:
-    """Return ones with the shape of `x` and, by default, its dtype. `device` is ignored."""
-    return ones(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad)
+@op(method=False)
+def empty_strided(size: typing.Sequence[int], stride: typing.Sequence[int], *, requires_grad: bool = False,
+                  **options: typing.Any) -> Tensor:
+    """Return a tensor of zeros with the given shape and strides."""
+    count = 1 + sum((each - 1) * step for each, step in zip(size, stride, strict=True)) if math.prod(size) else 0
+    return finish(zeros(count, **options).as_strided(size, stride).data, requires_grad)
 
 
-def full_like(x: Tensor, fill_value: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False,
-              device: typing.Any = None) -> Tensor:
-    """Return a tensor filled with `fill_value`, with the shape of `x` and, by default, its dtype. `device` is ignored."""
-    return full(x.shape, fill_value, dtype=dtype or x.dtype, requires_grad=requires_grad)
+@op(method=False)
+def empty_permuted(size: typing.Sequence[int], physical_layout: typing.Sequence[int], **options: typing.Any) -> Tensor:
+    """Return a tensor of zeros whose axes are stored in the order of `physical_layout`, from the outermost to the innermost."""
+    order = list(physical_layout)
+    if sorted(order) != list(range(len(size))):
+        raise ValueError(f"physical_layout: {order} is not a permutation of the {len(size)} axes")
+    return empty_strided(size, [math.prod(size[inner] for inner in order[order.index(axis) + 1:]) for axis in range(len(size))], **options)
 
 
-def eye(n: int, m: typing.Optional[int] = None, *, dtype: typing.Any = None, requires_grad: bool = False,
-        device: typing.Any = None) -> Tensor:
-    """Return an (n, m) matrix with ones on the diagonal and zeros elsewhere. `m` defaults to `n`. `device` is ignored."""
-    return _wrap(numpy.eye(n, m), dtype_of(dtype) or float32, requires_grad)
+@op("zeros_like empty_like", method=False)
+def zeros_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+               **placement: typing.Any) -> Tensor:
+    """Return zeros with the shape of `x` and, by default, its dtype."""
+    return zeros(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **placement)
 
 
-def arange(start: Number, end: typing.Optional[Number] = None, step: Number = 1, *, dtype: typing.Any = None,
-           device: typing.Any = None) -> Tensor:
+@op(method=False)
+def ones_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+              **placement: typing.Any) -> Tensor:
+    """Return ones with the shape of `x` and, by default, its dtype."""
+    return ones(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **placement)
+
+
+@op(method=False)
+def full_like(x: Tensor, fill_value: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+              **placement: typing.Any) -> Tensor:
+    """Return a tensor filled with `fill_value`, with the shape of `x` and, by default, its dtype."""
+    return full(x.shape, fill_value, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **placement)
+
+
+@op(function=False)
+def new_tensor(x: Tensor, data: typing.Any, *, dtype: typing.Any = None, device: typing.Any = None, requires_grad: bool = False,
+               **placement: typing.Any) -> Tensor:
+    """Return a tensor with a copy of `data`, by default with this tensor's dtype."""
+    return tensor(data, dtype=dtype or x.dtype, device=device, requires_grad=requires_grad, **placement)
+
+
+@op(function=False)
+def new_full(x: Tensor, size: typing.Any, fill_value: typing.Any, *, dtype: typing.Any = None, device: typing.Any = None,
+             requires_grad: bool = False, **placement: typing.Any) -> Tensor:
+    """Return a tensor of shape `size` filled with `fill_value`, by default with this tensor's dtype."""
+    return full(size, fill_value, dtype=dtype or x.dtype, device=device, requires_grad=requires_grad, **placement)
+
+
+@op("new_zeros new_empty", function=False)
+def new_zeros(x: Tensor, *sizes: typing.Any, size: typing.Any = (), **options: typing.Any) -> Tensor:
+    """Return zeros of the given shape, by default with this tensor's dtype."""
+    return new_full(x, _sizes(sizes or (size,)), 0, **options) if options else _engine.full(_sizes(sizes or (size,)), x._code, 0)
+
+
+@op(function=False)
+def new_ones(x: Tensor, *sizes: typing.Any, size: typing.Any = (), **options: typing.Any) -> Tensor:
+    """Return ones of the given shape, by default with this tensor's dtype."""
+    return new_full(x, _sizes(sizes or (size,)), 1, **options) if options else _engine.full(_sizes(sizes or (size,)), x._code, 1)
+
+
+@op(function=False)
+def new_empty_strided(x: Tensor, size: typing.Sequence[int], stride: typing.Sequence[int], *, dtype: typing.Any = None,
+                      **options: typing.Any) -> Tensor:
+    """Return zeros with the given shape and strides, by default with this tensor's dtype."""
+    return empty_strided(size, stride, dtype=dtype or x.dtype, **options)
+
+
+@op(method=False)
+def eye(n: int, m: typing.Optional[int] = None, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+        **placement: typing.Any) -> Tensor:
+    """Return an (n, m) matrix with ones on the diagonal and zeros elsewhere. `m` defaults to `n`."""
+    result = zeros(n, n if m is None else m, dtype=dtype, device=device, **placement)
+    result._diagonal(0, 0, 1).fill_(1)
+    return finish(result, requires_grad)
+
+
+# ---- ranges -------------------------------------------------------------------------------------------------------------
+
+
+@op(method=False)
+def arange(start: Operand = 0, end: typing.Optional[Operand] = None, step: Operand = 1, *, dtype: typing.Any = None,
+           requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
     """Return the numbers in [start, end) at intervals of `step`. With one argument, the range is [0, start).
 
-    The default dtype is int64 if all arguments are integers, and float32 otherwise. `device` is ignored.
+    The default dtype is int64 if all arguments are integers, and float32 otherwise.
     """
-    numbers = numpy.arange(start, step=step) if end is None else numpy.arange(start, end, step)
-    return _wrap(numbers, dtype_of(dtype) or (float32 if numbers.dtype.kind == "f" else int64))
+    check_placement(device, placement)
+    first, last, stride = (_number(each) + 0 for each in ((0, start, step) if end is None else (start, end, step)))
+    if stride == 0 or not math.isfinite(last - first):
+        raise ValueError(f"arange: needs finite bounds and a step other than 0, but got {first}, {last} and {stride}")
+    is_integral = type(first) is type(last) is type(stride) is int
+    count = -((first - last) // stride) if is_integral else math.ceil((last - first) / stride)
+    kind = dtype_of(dtype) or (int64 if is_integral else dtypes.default_float)
+    if kind._category == 1 and torch_mode.torch_meaning:
+        first, stride = int(first), int(stride)
+    return finish(_engine.arange(max(count, 0), kind._code, first, stride), requires_grad)
 
 
-def cat(tensors: typing.Sequence[Tensor], dim: int = 0) -> Tensor:
-    """Concatenate tensors along axis `dim`, promoting them to a common dtype. Tensors of shape (0,) are skipped."""
-    parts = [each for each in tensors if getattr(each, "_shape", None) != (0,)] or list(tensors)
-    kinds = {each.dtype for each in tensors if isinstance(each, Tensor)}
-    if len(kinds) > 1:
-        widest = next(kind for kind in (float64, float32, int64) if kind in kinds)
-        parts = [_cast(each, widest) for each in parts]
-    if len(parts) > _MAX_INPUTS:
-        parts = [cat(parts[first:first + _MAX_INPUTS], dim) for first in range(0, len(parts), _MAX_INPUTS)]
-        return cat(parts, dim)
-    result = _run(_CONCATENATE, *parts, integers=(dim,))
-    result._is_bool = kinds == {bool_}
-    return result
+def _evenly_spaced(start: Operand, end: Operand, steps: int, given_dtype: typing.Any) -> typing.Tuple[Tensor, dtype]:
+    """Return the numbers in double precision, and the dtype that they are to get. Each half is counted from its own end."""
+    first, last, count = _number(start), _number(end), operator.index(steps)
+    if count < 0:
+        raise ValueError(f"steps: {steps}; it must not be negative")
+    kind = dtype_of(given_dtype) or _dtype_of_number(first + last + 0.0)
+    if kind._category == 1:
+        first, last = int(first), int(last)
+    places = positions(count)
+    step = as_tensor((last - first) / max(count - 1, 1), complex128 if kind.is_complex else float64).reshape(1)
+    return (first + places * step).where(places < max(count // 2, 1), last - (count - 1 - places) * step), kind
 
 
-def stack(tensors: typing.Sequence[Tensor], dim: int = 0) -> Tensor:
-    """Join tensors of the same shape along a new axis `dim`."""
-    shapes = {each._shape for each in tensors}
-    if len(shapes) == 1 and dim == 0 and () not in shapes:  # fast path: avoids one view per tensor
-        return cat(tensors).reshape(len(tensors), *shapes.pop())
-    return cat([each.unsqueeze(dim) for each in tensors], dim)
+@op(method=False)
+def linspace(start: Operand, end: Operand, steps: int, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+             **placement: typing.Any) -> Tensor:
+    """Return `steps` evenly spaced numbers from `start` to `end`, both included."""
+    check_placement(device, placement)
+    numbers, kind = _evenly_spaced(start, end, steps, dtype)
+    return finish(numbers.to(kind), requires_grad)
 
 
-set_module("spiraltorch", tensor, from_numpy, zeros, ones, full, zeros_like, ones_like, full_like, eye, arange, cat, stack)
+@op(method=False)
+def logspace(start: Operand, end: Operand, steps: int, base: Number = 10.0, *, dtype: typing.Any = None, requires_grad: bool = False,
+             device: typing.Any = None, **placement: typing.Any) -> Tensor:
+    """Return ``base ** linspace(start, end, steps)``."""
+    check_placement(device, placement)
+    exponents, kind = _evenly_spaced(start, end, steps, dtype)
+    return finish((float(base)**exponents).to(kind), requires_grad)

@@ -1,13 +1,12 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Tensor methods for gradients, detach and in-place writes."""
+"""Tensor methods for gradients and detach."""
 # mypy: disable-error-code="misc"
 from __future__ import annotations
 
 import typing
 
 from .._core import torch_mode
-from .._core.dtypes import float32, float64
-from . import hooks, indexing, ops
+from . import hooks
 from .backward import backward
 from .methods import TensorMethods
 
@@ -27,7 +26,7 @@ class Node:
 
 
 class GradMethods(TensorMethods):
-    """The direct base class of Tensor, with its autograd and indexing methods. At run time, self is always a Tensor."""
+    """The direct base class of Tensor, with its autograd methods. At run time, self is always a Tensor."""
 
     _has_grad_graphs = False  # whether backward(create_graph=True) has ever run
     _retaining: typing.Optional[hooks.Hooks] = None  # after retain_grad(): the hooks that store the gradient in _retained
@@ -125,9 +124,7 @@ class GradMethods(TensorMethods):
 
         After ``x.data = y``, x shares the memory of y. Unlike in PyTorch, y must have the shape and dtype of x, or ValueError is raised.
         """
-        shared = typing.cast("Tensor", self._share())
-        shared._is_bool = self._is_bool
-        return shared
+        return self._share()  # type: ignore[return-value] # a Tensor
 
     @data.setter
     def data(self: "Tensor", source: "Tensor") -> None:
@@ -138,7 +135,7 @@ class GradMethods(TensorMethods):
 
     def detach(self: "Tensor") -> "Tensor":
         """Return a copy that is detached from the computation graph. After ``as_torch()``, it shares this tensor's memory."""
-        return self.data if torch_mode.torch_meaning else ops._wrap(self.numpy(), self.dtype)
+        return self.data if torch_mode.torch_meaning else self.data.clone()
 
     def detach_(self: "Tensor") -> "Tensor":
         """Detach this tensor from the computation graph in place, and return it."""
@@ -146,38 +143,5 @@ class GradMethods(TensorMethods):
             self.requires_grad = False
         else:
             self._retaining = self._retained = None
-            self._become(self._share() if torch_mode.torch_meaning else ops._wrap(self.numpy(), self.dtype))
+            self._become(self._share() if torch_mode.torch_meaning else self.data.clone())
         return self
-
-    def clone(self: "Tensor") -> "Tensor":
-        """Return a copy. Gradients flow through it to this tensor."""
-        return self * 1.0 if self.dtype in (float32, float64) else ops._wrap(self.numpy(), self.dtype)
-
-    def stride(self, dim: typing.Optional[int] = None) -> typing.Any:
-        """Return the strides in elements, or the stride of axis `dim`."""
-        return self._strides if dim is None else self._strides[dim]
-
-    def is_contiguous(self) -> bool:
-        """Return whether the elements are contiguous in row-major order."""
-        return self._is_dense
-
-    def contiguous(self: "Tensor") -> "Tensor":
-        """Return this tensor if it is contiguous, or else a contiguous copy."""
-        return self if self._is_dense else self.clone()
-
-    def copy_(self: "Tensor", source: typing.Any) -> "Tensor":
-        """Copy `source` into this tensor, with broadcasting, and return this tensor.
-
-        By default autograd does not track the write, and a source that requires a gradient raises TypeError outside ``no_grad``. After
-        ``as_torch()``, the write is tracked, as in PyTorch.
-        """
-        (indexing.write if torch_mode.torch_meaning else indexing.write_untracked)(self, ..., source)
-        return self
-
-    _write = indexing.write_untracked
-
-    def __getitem__(self: "Tensor", index: typing.Any) -> "Tensor":
-        return indexing.read(self, index)
-
-    def __setitem__(self: "Tensor", index: typing.Any, value: typing.Any) -> None:
-        indexing.write(self, index, value)

@@ -1,153 +1,227 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Tensor indexing: ``x[index]`` and ``x[index] = y``.
 
-Basic indices (integers, slices, None and ``...``) select a region. Advanced indices (tensors, arrays and lists) gather elements. By
-default, NumPy's rules apply and the result is a copy. After as_torch(), a basic index returns a view, and integers are applied before
-advanced indices, as in PyTorch: ``x[0, :, [1, 2]]`` is ``x[0][:, [1, 2]]``.
+Basic indices (integers, slices, None and ``...``) select a region. Advanced indices (tensors, arrays and lists) then take elements from
+it. By default, NumPy's rules apply and the result is a copy. After as_torch(), a basic index returns a view, and integers are applied
+before advanced indices, as in PyTorch: ``x[0, :, [1, 2]]`` is ``x[0][:, [1, 2]]``.
 """
 from __future__ import annotations
 
 import typing
 
+from .. import _engine
 from .._core import torch_mode
 from .._core.dtypes import int64, numpy, real_array
-from .._core.grad_mode import is_grad_enabled, tracks_grad
+from .._core.grad_mode import no_grad, tracks_grad
 from .._core.masks import unmasked_array
 from . import ops, views
-
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
-else:
-    from .base import TensorBase as Tensor
+from .ops import Tensor
 
 _Index = typing.Tuple[typing.Any, ...]
+_Advanced = typing.Dict[int, Tensor]  # integer tensors, by the axis of the region that they index
 _EVERY = 80  # by the numbers of bindings/python/src/tensor/values.c
 _ALL = slice(None)
+_MASKS = ("bool", "uint8")
+_COPY, _WHERE, _SET = _engine.ELEMENTWISE["copy"], _engine.ELEMENTWISE["where"], _engine.REDUCTIONS["set"]
 
 
-def _is_integer(part: typing.Any) -> bool:
-    return isinstance(part, (int, numpy.integer)) and not isinstance(part, bool)
+# ---- parsing ------------------------------------------------------------------------------------------------------------
 
 
 def _as_part(part: typing.Any) -> typing.Any:
-    """Convert a tensor in an index to an integer or an array, which NumPy accepts."""
+    """Convert a part of an index to an int, a slice, None, Ellipsis, a mask, or a tensor of integers."""
+    if part is None or part is Ellipsis or type(part) in (int, slice):
+        return part
     if not isinstance(part, Tensor):
-        return part
-    return int(part) if part.ndim == 0 and part.dtype is int64 else part.numpy()
+        array = unmasked_array(part, "index")
+        if array.dtype.kind not in "iub" and (array.size or isinstance(part, numpy.ndarray)):
+            raise IndexError(f"index: has {type(part).__name__} of {array.dtype}; expected integers, slices, None, ... or a mask")
+        part = ops._wrap(array, None if array.dtype.kind == "b" else int64)
+    if part.dtype._category > 1:
+        raise IndexError(f"index: has a tensor of {part.dtype}; expected integers or bools")
+    return int(part) if not part._shape and part._kind not in _MASKS else part
 
 
-def _is_part(part: typing.Any) -> bool:
-    """Return whether this is an int or a slice with step 1, which the engine handles in both modes."""
-    return type(part) is int or (type(part) is slice and part.step in (None, 1))
+def _axes_indexed_by(part: typing.Any) -> int:
+    return 0 if part is None or part is Ellipsis else len(part._shape) if isinstance(part, Tensor) and part._kind in _MASKS else 1
 
 
-def _split(x: "Tensor", index: typing.Any) -> typing.Tuple[_Index, typing.Optional[_Index]]:
-    """Split an index into the basic index to apply first, and the NumPy index to apply to that result (None if there is none)."""
-    given = index if type(index) is tuple else (index,)
-    if all(map(_is_part, given)) and len(given) <= x.ndim:
-        return given, None
-    parts = tuple(map(_as_part, given))
-    if not torch_mode.torch_meaning or any(isinstance(part, bool) for part in parts):
-        return (), parts
-    if all(part is None or part is Ellipsis or isinstance(part, slice) or _is_integer(part) for part in parts):
-        return parts, None
-    return _integers_first(parts) if any(map(_is_integer, parts)) else ((), parts)
-
-
-def _integers_first(parts: _Index) -> typing.Tuple[_Index, _Index]:
-    """Split an index that mixes integers and advanced indices, so that the integers are applied first."""
-    cut: typing.List[typing.Any] = []
-    places: typing.List[typing.Any] = []
+def _parse(x: Tensor, index: typing.Any) -> typing.Tuple[_Index, _Advanced]:
+    """Split an index into the integers, slices and None that select a region, and the advanced indices into that region."""
+    if type(index) is list and any(each is None or each is Ellipsis or type(each) is slice for each in index):
+        index = tuple(index)
+    parts = [_as_part(each) for each in (index if isinstance(index, tuple) else (index,))]
+    free, ellipses = len(x._shape) - sum(map(_axes_indexed_by, parts)), [at for at, each in enumerate(parts) if each is Ellipsis]
+    if free < 0:
+        raise IndexError(f"{len(x._shape) - free} indices for a tensor of {len(x._shape)} axes")
+    if len(ellipses) > 1:
+        raise IndexError("an index can have only one ellipsis")
+    if ellipses:
+        parts[ellipses[0]:ellipses[0] + 1] = [_ALL] * free
+    if not any(isinstance(each, Tensor) for each in parts):
+        return tuple(parts), {}
+    basic: typing.List[typing.Any] = []
+    advanced, source_axis, axis = {}, 0, 0
     for part in parts:
-        if _is_integer(part):
-            cut.append(part)
-        elif part is None or part is Ellipsis or isinstance(part, slice):
-            cut.append(part)
-            places.append(part if part is Ellipsis else _ALL)
+        count = _axes_indexed_by(part)
+        if type(part) is int and not torch_mode.torch_meaning:
+            part = _engine.full((), int64._code, part)
+        if isinstance(part, Tensor):
+            for each in _coordinates(part, x._shape[source_axis:source_axis + count]) if part._kind in _MASKS else (part,):
+                basic.append(_ALL if count else None)
+                advanced[axis] = each
+                axis += 1
         else:
-            places.append(unmasked_array(part, "index"))
-            cut += [_ALL] * (places[-1].ndim if places[-1].dtype == bool else 1)
-    return tuple(cut), tuple(places)
+            basic.append(part)
+            axis += type(part) is not int
+        source_axis += count
+    return tuple(basic), advanced
 
 
-def _basic_index(x: "Tensor", parts: _Index) -> "Tensor":
-    """Apply an index of integers, slices, None and an ellipsis."""
-    sizes, new = x.shape, parts.count(None)
-    if Ellipsis in parts:
-        at = parts.index(Ellipsis)
-        parts = parts[:at] + (_ALL,) * (len(sizes) + new + 1 - len(parts)) + parts[at + 1:]
-    if len(parts) - new > len(sizes):
-        raise IndexError(f"{len(parts) - new} indices for a tensor of {len(sizes)} axes")
-    result, axis = x, 0
-    for size, part in zip(sizes, [part for part in parts if part is not None] if new else parts):  # noqa: B905 - others are whole
-        if isinstance(part, slice):
-            first, last, step = part.indices(size)
-            if step < 1:
-                raise ValueError(f"a step of {step}; as in PyTorch, it must be at least 1: use x.flip(...) to reverse")
-            if first > 0 or last < size:
-                result = views.view(ops._SLICE, result, (axis, first, max(first, last)))
-            if step > 1:
-                result = views.view(_EVERY, result, (axis, step))
-            axis += 1
-        elif -size <= part < size:
-            result = views.view(ops._SLICE, result, (axis, part % size, part % size + 1, 1))
-        else:
-            raise IndexError(f"index {part} is out of bounds for axis {axis} with size {size}")
-    if new:
-        return _with_new_axes(result, parts)
-    return views.view(ops._RESHAPE, x, sizes) if result is x else result
+def _coordinates(mask: typing.Any, sizes: typing.Tuple[int, ...]) -> typing.Tuple[Tensor, ...]:
+    if mask._shape != sizes:
+        raise IndexError(f"index: has a mask of shape {mask._shape} for axes of the sizes {sizes}")
+    return typing.cast("typing.Tuple[Tensor, ...]", mask.nonzero(as_tuple=True))
 
 
-def _with_new_axes(x: "Tensor", parts: _Index) -> "Tensor":
-    """Insert an axis of size 1 for each None. The axes that integers indexed have already been removed."""
-    sizes = iter(x.shape)
-    shape = [1 if part is None else next(sizes) for part in parts if part is None or isinstance(part, slice)]
-    return views.view(ops._RESHAPE, x, (*shape, *sizes))
+def _is_mask_of(x: Tensor, index: typing.Any) -> bool:
+    return isinstance(index, Tensor) and index._kind == "bool" and index._shape == x._shape
 
 
-def read(x: "Tensor", index: typing.Any) -> "Tensor":
+def _position(part: int, axis: int, size: int) -> int:
+    if not -size <= part < size:
+        raise IndexError(f"index {part} is out of bounds for axis {axis} with size {size}")
+    return part % size
+
+
+def _positions(part: slice, size: int) -> range:
+    found = range(*part.indices(size))
+    if found.step < 0 and torch_mode.torch_meaning:
+        raise ValueError(f"a step of {found.step}; as in PyTorch, it must be at least 1: use x.flip(...) to reverse")
+    return found
+
+
+# ---- regions ------------------------------------------------------------------------------------------------------------
+
+
+def _basic_index(x: Tensor, parts: _Index) -> Tensor:
+    """Apply integers, slices and None. The result is a copy or a view, as the mode says."""
+    result, axis, sizes = x, 0, iter(x._shape)
+    for part in parts:
+        if part is None:
+            result = result.unsqueeze(axis)
+        elif type(part) is int:
+            at = _position(part, axis, next(sizes))
+            result = views.view(ops._SLICE, result, (axis, at, at + 1, 1))
+            continue
+        elif len(found := _positions(part, size := next(sizes))) < size or found.step < 0:
+            first, last = sorted((found[0], found[-1])) if found else (0, -1)
+            result = views.view(ops._SLICE, result, (axis, first, last + 1))
+            result = result if found.step > 0 else result.flip(axis)
+            result = result if abs(found.step) == 1 else views.view(_EVERY, result, (axis, abs(found.step)))
+        axis += 1
+    return views.view(ops._RESHAPE, x, x._shape) if result is x else result
+
+
+def region(x: Tensor, parts: _Index) -> Tensor:
+    """Apply integers, slices and None. The result shares the memory of x in both modes."""
+    if all(type(part) is slice and part == _ALL for part in parts):
+        return x
+    if torch_mode.torch_meaning:
+        return _basic_index(x, parts)
+    layout: typing.List[typing.Tuple[int, int]] = []  # the size and stride of each axis
+    offset, reversed_axes = x._storage_offset, []
+    axes = iter(zip(x._shape, x._strides, strict=True))
+    for part in parts:
+        size, stride = (1, 1) if part is None else next(axes)
+        if type(part) is int:
+            offset += _position(part, len(layout), size) * stride
+            continue
+        found = _positions(_ALL if part is None else part, size)
+        reversed_axes += [len(layout)] * (found.step < 0)
+        offset += min(found[0], found[-1]) * stride if found else 0
+        layout.append((len(found), abs(found.step) * stride if len(found) > 1 else stride))
+    layout += axes
+    view = x._as_strided(tuple(size for size, _ in layout), tuple(stride for _, stride in layout), offset)
+    return view._flip(tuple(reversed_axes)) if reversed_axes else view
+
+
+def _adjacent(x: Tensor, advanced: _Advanced) -> typing.Tuple[Tensor, int, typing.Tuple[Tensor, ...]]:
+    """Return the arguments of take and put. If the indexed axes are not adjacent, they become the first axes of a view."""
+    axes, indices = list(advanced), tuple(advanced.values())
+    if axes[-1] - axes[0] < len(axes):
+        return x, axes[0], indices
+    order = axes + [axis for axis in range(len(x._shape)) if axis not in advanced]
+    if torch_mode.torch_meaning:
+        return x.permute(order), 0, indices
+    return x._as_strided(tuple(x._shape[axis] for axis in order), tuple(x._strides[axis] for axis in order), x._storage_offset), 0, indices
+
+
+# ---- reading and writing ------------------------------------------------------------------------------------------------
+
+
+def read(x: Tensor, index: typing.Any) -> Tensor:
     """Return ``x[index]``. The backward pass routes gradients to the selected elements."""
-    cut, places = _split(x, index)
-    part = x if not cut and places is not None else _basic_index(x, cut)
-    if places is None:
-        return part
-    if not part.requires_grad:
-        return ops._wrap(part.numpy()[places], part.dtype)
-    numbers = numpy.arange(part.numel()).reshape(part.shape)[places]
-    return ops._run(ops._ROWS, part.reshape(-1, 1), ops._wrap(numpy.asarray(numbers))).reshape(*numbers.shape)
+    if isinstance(index, Tensor):
+        if index._kind == "int64" and index._shape and x._shape:
+            return _engine.take(x, 0, (index,))
+        if _is_mask_of(x, index):
+            return _engine.take(x.flatten(), 0, (_engine.nonzero(index.flatten()).flatten(),))
+    else:
+        given = index if type(index) is tuple else (index,)
+        if len(given) <= len(x._shape) and {int, slice}.issuperset(map(type, given)):
+            return _basic_index(x, given)
+    basic, advanced = _parse(x, index)
+    if not advanced:
+        whole = _basic_index(x, basic)
+        return whole if torch_mode.torch_meaning else whole.clone()
+    return _engine.take(*_adjacent(x if all(each is _ALL for each in basic) else _basic_index(x, basic), advanced))
 
 
-def write(x: "Tensor", index: typing.Any, value: typing.Any) -> None:
-    """Implement ``x[index] = value``. After as_torch(), autograd records the write if it must."""
-    if torch_mode.torch_meaning and x._kind == "int64" and isinstance(value, Tensor):
-        value = value.data  # integers have no gradient, and PyTorch drops it silently
-    recorded = is_grad_enabled() and (x.requires_grad or (isinstance(value, Tensor) and value.requires_grad))
-    if recorded and x.requires_grad and (x.is_leaf or not torch_mode.torch_meaning):
+def _as_value(x: Tensor, value: typing.Any, axes: int) -> typing.Any:
+    """Convert an assigned value to a number, or to a tensor with at most `axes` axes if it has leading axes of size 1."""
+    if not isinstance(value, Tensor):
+        if type(value) in (float, bool) or (type(value) is int and -2**63 <= value < 2**63):
+            return value
+        value = ops._wrap(real_array(value, x.dtype.is_complex), x.dtype)
+    extra = len(value._shape) - axes
+    return value.reshape(value._shape[extra:]) if extra > 0 and set(value._shape[:extra]) == {1} else value
+
+
+def put(x: Tensor, index: typing.Any, value: typing.Any, kind: int) -> None:
+    """Combine `value` with ``x[index]`` in place, by the engine's reduction `kind`. Autograd tracks the write."""
+    if kind == _SET and type(value) in (int, float, bool) and _is_mask_of(x, index):
+        _engine.map_into(x, _WHERE, index, _engine.full((), x._code, value), x)
+        return
+    basic, advanced = ((), {}) if type(index) is tuple and not index else _parse(x, index)
+    target = region(x, basic)
+    if target._overlaps:  # an expanded tensor first gets memory of its own
+        x._unshare()
+        target = region(x, basic)
+    if advanced:
+        axes = len(target._shape) - len(advanced) + max(len(each._shape) for each in advanced.values())
+        _engine.put(*_adjacent(target, advanced), _as_value(x, value, axes), kind, True)
+    else:
+        value = _as_value(x, value, len(target._shape))
+        _engine.map_into(target, _COPY, value if kind == _SET else target + value)
+
+
+def write(x: Tensor, index: typing.Any, value: typing.Any) -> None:
+    """Implement ``x[index] = value``. Autograd tracks the write only after as_torch()."""
+    if x.requires_grad and (x.is_leaf or not torch_mode.torch_meaning) and _engine.is_recording():
         raise RuntimeError("writing to elements of a tensor that requires a gradient; do it under no_grad()")
-    if recorded and torch_mode.torch_meaning:
-        _write_tracked(x, *_split(x, index), value)
+    if torch_mode.torch_meaning:
+        put(x, index, value, _SET)
     else:
         write_untracked(x, index, value)
 
 
-def write_untracked(x: "Tensor", index: typing.Any, value: typing.Any) -> None:
+def write_untracked(x: Tensor, index: typing.Any, value: typing.Any) -> None:
     """Write to x's memory without autograd tracking. Raises TypeError if that would drop the gradient of `value`."""
     if tracks_grad(value):
         raise TypeError("the assigned value would lose its gradient; pass x.detach(), or use stack, cat or where")
-    numbers = value.numpy() if isinstance(value, Tensor) else real_array(value)
-    _put(x._elements(), *_split(x, index), numbers != 0 if x._is_bool else numbers)
-    x._changed()
-
-
-def _put(array: typing.Any, cut: _Index, places: typing.Optional[_Index], numbers: typing.Any) -> None:
-    if places is None:
-        array[cut] = numbers
+    if x.requires_grad:
+        with no_grad():
+            put(x, index, value, _SET)
     else:
-        (array[cut if Ellipsis in cut else (*cut, Ellipsis)] if cut else array)[places] = numbers  # with an ellipsis always a view
-
-
-def _write_tracked(x: "Tensor", cut: _Index, places: typing.Optional[_Index], value: typing.Any) -> None:
-    """Write `value` to the indexed positions of x, and record the write."""
-    target = _basic_index(x, cut) if cut else x
-    numbers = None if places is None else ops._wrap(numpy.asarray(numpy.arange(target.numel()).reshape(target.shape)[places]))
-    views.write(target, ops._cast(value, x.dtype), numbers)
+        put(x, index, value, _SET)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import typing
 
-from .._core.dtypes import dtype, float32, float64, int64, numpy
+from .._core.dtypes import bool_, dtype, float16, float32, float64, int8, int16, int32, int64, numpy, uint8
 from .._core.exports import set_module
 from .base import Size
 from .creation import tensor, zeros
@@ -46,4 +46,40 @@ class LongTensor(FloatTensor):
     of = int64
 
 
-set_module("spiraltorch", FloatTensor, DoubleTensor, LongTensor)
+class HalfTensor(FloatTensor):
+    """Like ``FloatTensor``, for float16."""
+
+    of = float16
+
+
+class IntTensor(FloatTensor):
+    """Like ``FloatTensor``, for int32."""
+
+    of = int32
+
+
+class ShortTensor(FloatTensor):
+    """Like ``FloatTensor``, for int16."""
+
+    of = int16
+
+
+class CharTensor(FloatTensor):
+    """Like ``FloatTensor``, for int8."""
+
+    of = int8
+
+
+class ByteTensor(FloatTensor):
+    """Like ``FloatTensor``, for uint8."""
+
+    of = uint8
+
+
+class BoolTensor(FloatTensor):
+    """Like ``FloatTensor``, for bool."""
+
+    of = bool_
+
+
+set_module("spiraltorch", FloatTensor, *FloatTensor.__subclasses__())

@@ -7,7 +7,6 @@ import operator
 import typing
 
 from .. import _engine
-from .._core import torch_mode
 from .._core.dtypes import numpy
 from .._core.grad_mode import tracks_grad
 
@@ -18,6 +17,8 @@ _REFLECTED = {
     "bitwise_or": "__ror__", "equal": "__eq__", "not_equal": "__ne__", "less": "__gt__", "less_equal": "__ge__", "greater": "__lt__",
     "greater_equal": "__le__",
 }
+# These NumPy functions would call a method or read an attribute of the same name, which follows PyTorch's rules instead of theirs.
+_NEED_ARRAYS = {numpy.imag, numpy.nonzero, numpy.prod, numpy.real, numpy.swapaxes}
 _ALIASES = {"axis": "dim", "keepdims": "keepdim"}
 
 _Method = typing.TypeVar("_Method", bound=typing.Callable[..., typing.Any])
@@ -31,41 +32,24 @@ def with_torch_keywords(words: typing.Mapping[str, typing.Any]) -> typing.Dict[s
     return {_ALIASES.get(word, word): value for word, value in words.items()}
 
 
-def reduced_axes(dim: typing.Any) -> typing.Any:
-    """Return the `dim` of a sum, mean, variance or norm. An empty list means no axis, as in NumPy, but all axes after as_torch()."""
-    return None if torch_mode.torch_meaning and isinstance(dim, (tuple, list)) and not dim else dim
-
-
-def aliases(method: _Method) -> _Method:
-    """Let a method accept ``axis`` for ``dim`` and ``keepdims`` for ``keepdim``."""
-    @functools.wraps(method)
-    def call(self: typing.Any, *given: typing.Any, **words: typing.Any) -> typing.Any:
-        return method(self, *given, **with_torch_keywords(words))
-
-    return typing.cast(_Method, call)
-
-
 def reduction(method: _Method) -> _Method:
     """Let ``numpy.sum`` and similar functions call a method.
 
-    They pass ``axis`` and ``keepdims``, and also ``dtype`` and ``out``, which must be None. Other callers may pass a dtype to sum and mean,
-    which converts the elements first.
+    They pass ``axis`` and ``keepdims``, and also ``dtype`` and ``out``, which must then be None.
     """
     @functools.wraps(method)
     def call(self: typing.Any, *given: typing.Any, **words: typing.Any) -> typing.Any:
         if not words:
             return method(self, *given)
         is_numpys = "out" in words
-        if not is_numpys and method.__name__ in ("sum", "mean"):
-            self = self.to(dtype=words.pop("dtype", None))
-        for word in ("dtype", "out"):
+        for word in ("dtype", "out") if is_numpys else ():
             if words.pop(word, None) is not None:
                 raise TypeError(f"{word}: Tensor.{method.__name__} does not support it; use x.detach().numpy()")
         words = with_torch_keywords(words)
         dim = words.get("dim")
         if isinstance(dim, _engine.Value):  # by keyword it is an axis, never the second operand of max or min
             words["dim"] = operator.index(typing.cast(typing.SupportsIndex, dim))
-        elif is_numpys and isinstance(dim, tuple) and not dim:  # NumPy reduces over no axis, whatever reduced_axes says
+        elif is_numpys and isinstance(dim, tuple) and not dim:  # NumPy reduces over no axis, also after as_torch()
             self, words = self.unsqueeze(0), {"dim": 0}
         found = method(self, *given, **words)
         return found.values if is_numpys and isinstance(found, _engine.TopK) else found  # max and min have indices, too
@@ -88,3 +72,13 @@ def array_ufunc(function: typing.Any, method: str, operands: typing.Tuple[typing
     if numpy.asarray(found).dtype.kind == "f" and tracks_grad(*operands):
         raise TypeError(f"numpy.{function.__name__} would lose the gradient; give x.detach()")
     return found
+
+
+def array_function(function: typing.Any, types: typing.Iterable[typing.Any], args: typing.Tuple[typing.Any, ...],
+                   kwargs: typing.Dict[str, typing.Any]) -> typing.Any:
+    """Implement ``Tensor.__array_function__``: run NumPy's own implementation, unless another library's array takes part."""
+    if not all(issubclass(each, _engine.Value) or each.__array_function__ is numpy.ndarray.__array_function__ for each in types):
+        return NotImplemented
+    if function in _NEED_ARRAYS:
+        args = tuple(numpy.asarray(each) if isinstance(each, _engine.Value) else each for each in args)
+    return numpy.empty(0).__array_function__(function, (numpy.ndarray,), args, kwargs)

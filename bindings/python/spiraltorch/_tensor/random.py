@@ -3,27 +3,32 @@
 from __future__ import annotations
 
 import itertools
+import math
+import operator
 import typing
 
-from .._core.dtypes import dtype_of, float32, int64, numpy
+from .._core import dtypes
+from .._core.devices import check_device
+from .._core.dtypes import dtype, dtype_of, finfo, int64, numpy
 from .._core.exports import set_module
-from .ops import _sizes, _wrap
+from .creation import check_placement, finish
+from .operators.primitives import Number, Operand, float_dtype
+from .operators.shapes import broadcast_shapes
+from .operators.table import op
+from .ops import Tensor, _empty, _sizes, _wrap
 
-if typing.TYPE_CHECKING:
-    from .tensor import Tensor
-else:
-    from .base import TensorBase as Tensor
-
+_BLOCK = 1 << 16  # numbers that are drawn at a time: they are float64, and must not double the memory of a large tensor
 _STATE_WORDS = (2, 2, 4, 4, 1, 1)  # of 32 bits: the seed, dropout's count, and the four numbers of NumPy's PCG64
 
 
 class Generator:
     """An independent random number generator, based on NumPy's PCG64.
 
-    A new generator starts with a fixed seed. Its numbers differ from those of ``torch.Generator``. `device` is ignored.
+    A new generator starts with a fixed seed. Its numbers differ from those of ``torch.Generator``. `device` must be the CPU.
     """
 
     def __init__(self, device: typing.Any = "cpu") -> None:
+        check_device(device)
         self.manual_seed(67280421310721)
 
     def manual_seed(self, seed: int) -> "Generator":
@@ -75,6 +80,7 @@ def next_dropout_seed() -> int:
     return next(_default._draws)
 
 
+@op(method=False)
 def manual_seed(seed: int) -> Generator:
     """Seed the default generator, and return it.
 
@@ -83,61 +89,155 @@ def manual_seed(seed: int) -> Generator:
     return _default.manual_seed(seed)
 
 
+@op(method=False)
 def get_rng_state() -> Tensor:
     """Return the state of the default generator. See ``Generator.get_state``."""
     return _default.get_state()
 
 
+@op(method=False)
 def set_rng_state(new_state: Tensor) -> None:
     """Restore the default generator to a state from ``get_rng_state``."""
     _default.set_state(new_state)
 
 
+@op(method=False)
+def initial_seed() -> int:
+    """Return the seed that the default generator was last given."""
+    return _default.initial_seed()
+
+
+@op(method=False)
+def seed() -> int:
+    """Give the default generator a nondeterministic seed, and return it."""
+    return _default.seed()
+
+
+def _drawn(shape: typing.Tuple[int, ...], kind: dtype, draw: typing.Callable[[int], typing.Any]) -> Tensor:
+    """Return a tensor with the numbers of ``draw(count)`` in row-major order."""
+    result = _empty(shape, kind)
+    flat = result.reshape(-1)
+    for first in range(0, len(flat), _BLOCK):
+        numbers = draw(min(_BLOCK, len(flat) - first))
+        if kind is dtypes.bfloat16:
+            flat[first:first + _BLOCK] = numbers
+        else:
+            flat._elements()[first:first + _BLOCK] = numbers
+    return result
+
+
+def _of_parts(kind: dtype, draw: typing.Callable[[int], typing.Any], scale: float = 1) -> typing.Callable[[int], typing.Any]:
+    """Return `draw`, or for a complex dtype a function that draws both parts."""
+    return (lambda count: draw(2 * count).view("complex128") * scale) if kind.is_complex else draw
+
+
+def _float_dtype(name: str, given: typing.Any) -> dtype:
+    kind = dtype_of(given) or dtypes.default_float
+    if kind._category < 2:
+        raise TypeError(f"dtype: {kind}; {name} needs a floating-point type: use randint for integers")
+    return kind
+
+
+# ---- new tensors --------------------------------------------------------------------------------------------------------
+
+
+@op(method=False)
 def rand(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[Generator] = None, dtype: typing.Any = None,
-         requires_grad: bool = False, device: typing.Any = None) -> Tensor:
-    """Return samples from the uniform distribution on [0, 1), float32 by default. `device` is ignored."""
-    kind = dtype_of(dtype) or float32
-    below = 1 - numpy.finfo(kind.name).epsneg  # rounded to float32, a number near 1 would be 1
-    return _wrap(numpy.minimum(_numpy_rng(generator).random(_sizes(shape or (size,))), below), kind, requires_grad)
+         requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
+    """Return samples from the uniform distribution on [0, 1), float32 by default."""
+    check_placement(device, placement)
+    kind, numbers = _float_dtype("rand", dtype), _numpy_rng(generator)
+    below = 1 - finfo(kind).eps / 2  # rounded to float32, a number near 1 would be 1
+    draw = _of_parts(kind, lambda count: numpy.minimum(numbers.random(count), below))
+    return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad)
 
 
+@op(method=False)
 def randn(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[Generator] = None, dtype: typing.Any = None,
-          requires_grad: bool = False, device: typing.Any = None) -> Tensor:
-    """Return samples from the standard normal distribution, float32 by default. `device` is ignored."""
-    drawn = _numpy_rng(generator).standard_normal(_sizes(shape or (size,)))
-    return _wrap(numpy.asarray(drawn), dtype_of(dtype) or float32, requires_grad)
+          requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
+    """Return samples from the standard normal distribution, float32 by default."""
+    check_placement(device, placement)
+    kind = dtype_of(dtype) or dtypes.default_float
+    draw = _of_parts(kind, _numpy_rng(generator).standard_normal, math.sqrt(0.5))
+    return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad)
 
 
-def rand_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None) -> Tensor:
-    """Like ``rand``, with the shape of `x` and, by default, its dtype."""
-    return rand(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad)
-
-
-def randn_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None) -> Tensor:
-    """Like ``randn``, with the shape of `x` and, by default, its dtype."""
-    return randn(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad)
-
-
-def randint(low: int, high: typing.Any = None, size: typing.Any = None, *, generator: typing.Optional[Generator] = None,
-            dtype: typing.Any = None, device: typing.Any = None) -> Tensor:
-    """Return uniform random integers in [low, high). ``randint(high, size)`` samples from [0, high). `device` is ignored."""
+@op(method=False)
+def randint(low: int = 0, high: typing.Any = None, size: typing.Any = None, *, generator: typing.Optional[Generator] = None,
+            dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
+    """Return uniform random integers in [low, high). ``randint(high, size)`` samples from [0, high)."""
+    check_placement(device, placement)
     if size is None:
         low, high, size = 0, low, high
     elif high is None:
         low, high = 0, low
-    return _wrap(_numpy_rng(generator).integers(low, high, tuple(size)), dtype_of(dtype) or int64)
+    numbers, low, high = _numpy_rng(generator), int(low), int(high)
+    return finish(_drawn(tuple(size), dtype_of(dtype) or int64, lambda count: numbers.integers(low, high, count)), requires_grad)
 
 
-def randperm(n: int, *, generator: typing.Optional[Generator] = None, dtype: typing.Any = None, device: typing.Any = None) -> Tensor:
-    """Return a random permutation of the integers from 0 to n - 1. `device` is ignored."""
-    return _wrap(_numpy_rng(generator).permutation(n), dtype_of(dtype) or int64)
+@op(method=False)
+def rand_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+              **options: typing.Any) -> Tensor:
+    """Like ``rand``, with the shape of `x` and, by default, its dtype."""
+    return rand(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **options)
 
 
+@op(method=False)
+def randn_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
+               **options: typing.Any) -> Tensor:
+    """Like ``randn``, with the shape of `x` and, by default, its dtype."""
+    return randn(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **options)
+
+
+@op(method=False)
+def randint_like(x: Tensor, low: int = 0, high: typing.Optional[int] = None, *, dtype: typing.Any = None, **options: typing.Any) -> Tensor:
+    """Like ``randint``, with the shape of `x` and, by default, its dtype."""
+    return randint(low, high, x.shape, dtype=dtype or x.dtype, **options)
+
+
+@op(method=False)
+def randperm(n: int, *, generator: typing.Optional[Generator] = None, dtype: typing.Any = None, requires_grad: bool = False,
+             device: typing.Any = None, **placement: typing.Any) -> Tensor:
+    """Return a random permutation of the integers from 0 to n - 1."""
+    check_placement(device, placement)
+    return _wrap(_numpy_rng(generator).permutation(operator.index(n)), dtype_of(dtype) or int64, requires_grad)
+
+
+@op(method=False)
+def normal(mean: Operand = 0.0, std: Operand = 1.0, size: typing.Any = None, *, generator: typing.Optional[Generator] = None,
+           dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
+    """Return samples from normal distributions. If `mean` and `std` are both numbers, `size` gives the shape. No gradient reaches them."""
+    given: typing.List[typing.Any] = [each.data if isinstance(each, Tensor) else each for each in (mean, std)]
+    shapes = [each._shape for each in given if isinstance(each, Tensor)]
+    if size is None and not shapes:
+        raise TypeError("size: is required if mean and std are both numbers")
+    if (given[1] < 0).any() if isinstance(std, Tensor) else given[1] < 0:
+        raise ValueError("std: must not be negative")
+    result = randn(broadcast_shapes(*shapes) if size is None else size, generator=generator, dtype=dtype or float_dtype(*given),
+                   device=device, **placement)
+    return finish(result.mul_(given[1]).add_(given[0]), requires_grad)
+
+
+@op()
+def bernoulli(x: Tensor, p: typing.Optional[Number] = None, *, generator: typing.Optional[Generator] = None) -> Tensor:
+    """Return 1 with the probability in each element of `x`, or with the probability `p`, and 0 otherwise."""
+    return x.new_empty(x._shape).bernoulli_(x if p is None else p, generator=generator)
+
+
+@op(method=False)
+def poisson(x: Tensor, generator: typing.Optional[Generator] = None) -> Tensor:
+    """Return samples from Poisson distributions with the rates in `x`."""
+    return _wrap(numpy.asarray(_numpy_rng(generator).poisson(x.numpy())), x.dtype)
+
+
+@op(keywords={"input": "weights"})
 def multinomial(weights: Tensor, num_samples: int, replacement: bool = False, *, generator: typing.Optional[Generator] = None) -> Tensor:
     """Sample `num_samples` indices from each row of `weights`, with probabilities proportional to the weights.
 
     `weights` is a vector or a matrix. Raises ValueError unless every row is finite, non-negative and has a positive sum.
     """
+    if weights.ndim > 2:
+        raise ValueError(f"weights: has {weights.ndim} axes, but must be a vector or a matrix; give weights.flatten(0, -2)")
     rows, numbers = numpy.atleast_2d(weights.numpy().astype(float)), _numpy_rng(generator)
     sums = rows.sum(1, keepdims=True)
     if not ((rows >= 0).all() and (sums > 0).all() and (sums < numpy.inf).all()):
@@ -152,6 +252,70 @@ def multinomial(weights: Tensor, num_samples: int, replacement: bool = False, *,
     return _wrap(numpy.asarray(drawn, int).reshape(*weights.shape[:-1], num_samples))
 
 
-set_module(
-    "spiraltorch", Generator, manual_seed, get_rng_state, set_rng_state, rand, randn, rand_like, randn_like, randint, randperm, multinomial,
-)
+# ---- in place -----------------------------------------------------------------------------------------------------------
+
+
+def _refill(x: Tensor, draw: typing.Callable[[int], typing.Any]) -> Tensor:
+    return x.fill_(_drawn(x._shape, x.dtype, draw))
+
+
+@op(function=False)
+def normal_(x: Tensor, mean: Number = 0, std: Number = 1, *, generator: typing.Any = None) -> Tensor:
+    """Fill this tensor with samples from a normal distribution, and return it."""
+    return x.fill_(randn(x._shape, dtype=x.dtype, generator=generator) * std + mean)
+
+
+@op(function=False, keywords={"from": "a", "to": "b"})
+def uniform_(x: Tensor, a: Number = 0, b: Number = 1, *, generator: typing.Any = None) -> Tensor:
+    """Fill this tensor with samples from the uniform distribution between `a` and `b`, and return it."""
+    return x.fill_(rand(x._shape, dtype=x.dtype, generator=generator) * (b - a) + a)
+
+
+@op(function=False)
+def bernoulli_(x: Tensor, p: Operand = 0.5, *, generator: typing.Any = None) -> Tensor:
+    """Fill this tensor with 1 with the probability `p`, a number or a tensor, and with 0 otherwise. Return the tensor."""
+    probabilities = p if isinstance(p, Tensor) else _wrap(p)
+    if not ((probabilities >= 0) & (probabilities <= 1)).all():
+        raise ValueError("p: probabilities must be from 0 to 1")
+    return x.fill_(rand(x._shape, dtype="float32", generator=generator) < probabilities)
+
+
+@op(function=False, keywords={"from": "low", "to": "high"})
+def random_(x: Tensor, low: typing.Optional[int] = None, high: typing.Optional[int] = None, *, generator: typing.Any = None) -> Tensor:
+    """Fill this tensor with uniform random integers in [low, high), and return it.
+
+    A single bound is `high`. Without one, the range is from 0 to the last of the consecutive integers that the dtype can hold.
+    """
+    low, high = (0, low) if high is None else (low or 0, high)
+    if high is None:
+        high = 2 if x._kind == "bool" else int(2 / finfo(x.dtype).eps) + 1 if x.dtype._category > 1 else dtypes.iinfo(x.dtype).max + 1
+    return x.fill_(randint(low, high, x._shape, dtype=x.dtype, generator=generator))
+
+
+@op(function=False)
+def exponential_(x: Tensor, lambd: Number = 1, *, generator: typing.Any = None) -> Tensor:
+    """Fill this tensor with samples from the exponential distribution with the rate `lambd`, and return it."""
+    if not lambd > 0:
+        raise ValueError(f"lambd: {lambd}; it must be positive")
+    return _refill(x, lambda count: _numpy_rng(generator).exponential(1 / lambd, count))
+
+
+@op(function=False)
+def geometric_(x: Tensor, p: float, *, generator: typing.Any = None) -> Tensor:
+    """Fill this tensor with the numbers of trials up to the first success, which has the probability `p`. Return the tensor."""
+    return _refill(x, lambda count: _numpy_rng(generator).geometric(p, count))
+
+
+@op(function=False)
+def log_normal_(x: Tensor, mean: Number = 1, std: Number = 2, *, generator: typing.Any = None) -> Tensor:
+    """Fill this tensor with samples whose logarithms are normal with this `mean` and `std`, and return it."""
+    return _refill(x, lambda count: _numpy_rng(generator).lognormal(mean, std, count))
+
+
+@op(function=False)
+def cauchy_(x: Tensor, median: Number = 0, sigma: Number = 1, *, generator: typing.Any = None) -> Tensor:
+    """Fill this tensor with samples from a Cauchy distribution, and return it."""
+    return _refill(x, lambda count: median + sigma * _numpy_rng(generator).standard_cauchy(count))
+
+
+set_module("spiraltorch", Generator)

@@ -5,19 +5,37 @@ from __future__ import annotations
 import typing
 
 from .. import _engine
-from .._core.dtypes import dtype, float32, float64, int64, numpy
+from .._core.dtypes import dtype, float32, float64, numpy
 from .._core.grad_mode import tracks_grad
-from .creation import stack
+from .operators.joining import stack
+from .operators.primitives import real_only
+from .operators.scatter import gather_or_zero
+from .operators.sorting import quantiles
+from .operators.table import write_out
 from .ops import _LINEAR_TOPK, _ROWS, _cast, _run, _wrap
 from .tensor import Tensor
+
+
+def _array(x: Tensor) -> typing.Any:
+    """Return the elements as an array that the selection engine can rank."""
+    return real_only("x", x.long() if x._kind == "bool" else x).numpy()
+
+
+def _statistic(found: typing.Any, x: Tensor) -> Tensor:
+    """Return the engine's result as a tensor. It has the dtype of x unless the statistic needed a wider one."""
+    return _wrap(found, x.dtype if x._kind != "bool" and found.dtype == x.numpy().dtype else None)
 
 
 def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any = 0, lo: typing.Any = 0, hi: typing.Any = 0,
             dim: typing.Optional[int] = -1, out: typing.Any = None, **words: typing.Any) -> "_engine.TopK[Tensor]":
     """Select the indices with the engine, then gather the values with gradient tracking."""
     if out is not None:
-        raise ValueError("out: is not supported for a Tensor; use the returned tensors")
-    array = x._elements()
+        selected = _select(x, kind, descending, axes, k=k, lo=lo, hi=hi, dim=dim, **words)
+        return typing.cast("_engine.TopK[Tensor]", write_out(out, selected))
+    if not x._shape and not axes and dim in (0, -1):
+        values, indices = _select(x.reshape(1), kind, descending, axes, k=k, lo=lo, hi=hi, **words)
+        return _engine.TopK(values.squeeze(), indices.squeeze())
+    array = _array(x)
     if axes:
         select = {"topk": _engine.topk2d, "midk": _engine.midk2d, "bottomk": _engine.bottomk2d}[kind]
         found = select(array, k, **words)
@@ -26,7 +44,7 @@ def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any 
     else:
         found = _engine.topk(array, k, dim, descending, **words)
     indices = _wrap(found.indices)
-    return _engine.TopK((x if dim is not None else x.reshape(-1))._gather(-1 if dim is None else dim, indices), indices)
+    return _engine.TopK(gather_or_zero(x if dim is not None else x.reshape(-1), -1 if dim is None else dim, indices), indices)
 
 
 def _rows(x: Tensor, dim: typing.Optional[int]) -> Tensor:
@@ -41,7 +59,7 @@ def _mean_of(rows: Tensor, lo: int, hi: int, nan: str, weights: typing.Optional[
     """Return the mean, or the weighted sum, of the elements with ranks in [lo, hi). Rows with NaN give NaN."""
     found = _select(rows, "window", False, 0, lo=lo, hi=hi, sorted=weights is not None).values
     result = found.mean(-1) if weights is None else (found * _wrap(numpy.asarray(weights), rows.dtype)).sum(-1)
-    holes = numpy.isnan(rows._elements()).any(-1)
+    holes = numpy.isnan(rows.numpy()).any(-1)
     if not holes.any():
         return result
     if nan == "omit":
@@ -52,20 +70,30 @@ def _mean_of(rows: Tensor, lo: int, hi: int, nan: str, weights: typing.Optional[
 def _quantile(x: Tensor, q: typing.Any, dim: typing.Optional[int] = None, *, method: typing.Any = "linear", nan: typing.Any = "propagate",
               axis: typing.Any = ..., **words: typing.Any) -> Tensor:
     """Return the engine's result. If a gradient is needed, interpolate between the two neighboring order statistics instead."""
-    found = numpy.asarray(_engine.quantile(x._elements(), q, dim, method=method, nan=nan, axis=axis, **words))
+    if tracks_grad(q) or (not x._shape and dim is not None):
+        return quantiles(x, q, dim, words.get("keepdim", False), method, nan == "omit")
+    q = q.tolist() if isinstance(q, Tensor) else q
+    found = numpy.asarray(_engine.quantile(_array(x), q, dim, method=method, nan=nan, axis=axis, **words))
     if not tracks_grad(x):
-        return _wrap(found)
+        return _statistic(found, x)
     rows, parts = _rows(x, dim if axis is ... else axis), []
     for below, above, way in _engine.quantile_places(q, method, rows.shape[-1]):
         parts.append(_mean_of(rows, below, above + 1, nan, [1 - way, way] if above > below else [1]))
     return stack(parts).reshape(*found.shape)
 
 
+def _torch_quantile(x: Tensor, q: typing.Any, dim: typing.Optional[int] = None, keepdim: bool = False, *, interpolation: str = "linear",
+                    out: typing.Any = None) -> Tensor:
+    """Implement ``spiraltorch.quantile`` for arguments that only ``torch.quantile`` has."""
+    result = _quantile(x, q, dim, keepdim=keepdim, method=interpolation)
+    return result if out is None else typing.cast(Tensor, write_out(out, result))
+
+
 def _trimmed_mean(x: Tensor, proportiontocut: float, dim: typing.Optional[int] = None, *, nan: typing.Any = "propagate",
                   axis: typing.Any = ..., **words: typing.Any) -> Tensor:
-    found = numpy.asarray(_engine.trimmed_mean(x._elements(), proportiontocut, dim, nan=nan, axis=axis, **words))
+    found = numpy.asarray(_engine.trimmed_mean(_array(x), proportiontocut, dim, nan=nan, axis=axis, **words))
     if not tracks_grad(x):
-        return _wrap(found)
+        return _statistic(found, x)
     rows = _rows(x, dim if axis is ... else axis)
     cut = int(proportiontocut * rows.shape[-1])
     return _mean_of(rows, cut, rows.shape[-1] - cut, nan).reshape(*found.shape)
@@ -73,11 +101,10 @@ def _trimmed_mean(x: Tensor, proportiontocut: float, dim: typing.Optional[int] =
 
 def _band_compact(x: Tensor, lower: typing.Any, upper: typing.Any, dim: typing.Optional[int] = -1, *, axis: typing.Any = ...,
                   **words: typing.Any) -> "_engine.Band[Tensor]":
-    found = _engine.band_compact(x._elements(), lower, upper, dim, axis=axis, **words)
+    found = _engine.band_compact(_array(x), lower, upper, dim, axis=axis, **words)
     rows = _rows(x, dim if axis is ... else axis)
     starts = numpy.repeat(numpy.arange(numpy.size(found.counts)) * rows.shape[-1], numpy.reshape(found.counts, -1))
-    values = _run(_ROWS, rows.reshape(-1, 1), _wrap(starts + found.indices)).reshape(-1) if x.dtype is not int64 else _wrap(found.values)
-    return _engine.Band(values, _wrap(found.indices), _wrap(numpy.asarray(found.counts)))
+    return _engine.Band(rows.take(_wrap(starts + found.indices)), _wrap(found.indices), _wrap(numpy.asarray(found.counts)))
 
 
 def _result_dtype(*arrays: typing.Any) -> dtype:

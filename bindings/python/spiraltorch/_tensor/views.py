@@ -11,6 +11,7 @@ import typing
 
 from .. import _engine
 from .._core import torch_mode
+from .._core.dtypes import can_cast
 from .._core.grad_mode import is_grad_enabled
 from . import ops
 
@@ -20,9 +21,7 @@ if typing.TYPE_CHECKING:
 
 def view(operation: int, x: "Tensor", integers: typing.Tuple[int, ...]) -> "Tensor":
     """Run an operation that may return a view, such as a slice or reshape."""
-    result = typing.cast("Tensor", _engine.operate(operation, (x,), integers, (), False))
-    result._is_bool = x._is_bool
-    return result
+    return _engine.operate(operation, (x,), integers, (), False)  # type: ignore[return-value] # a Tensor
 
 
 def write(target: "Tensor", source: "Tensor", places: typing.Optional["Tensor"] = None) -> None:
@@ -43,8 +42,7 @@ def rebind(x: "Tensor", result: "Tensor") -> None:
 
 def scattered(x: "Tensor", sources: typing.Any, given: "Tensor") -> "Tensor":
     """Return x with some elements taken from `given`. `sources` has x's shape: flat indices into `given`, or -1 to keep x's."""
-    spread = ops._run(ops._ROWS, given.reshape(-1, 1), ops._wrap(sources.clip(0))).reshape(*x.shape)
-    return ops.where(ops._wrap(sources >= 0), spread, x)
+    return given.take(ops._wrap(sources.clip(0))).where(ops._wrap(sources >= 0), x)
 
 
 def assign(x: Tensor, result: Tensor) -> Tensor:
@@ -53,9 +51,9 @@ def assign(x: Tensor, result: Tensor) -> Tensor:
         raise RuntimeError("changing a tensor that requires a gradient in place; do it under no_grad()")
     if result.requires_grad and not torch_mode.torch_meaning:
         return result
-    if result.shape != x.shape:
+    if result._shape != x._shape:
         raise ValueError(f"a tensor of shape {x.shape} cannot become one of {result.shape} in place")
-    if x._kind == "int64" and result.dtype is not x.dtype:
+    if not can_cast(result.dtype, x.dtype):
         raise TypeError(f"{x.dtype} cannot become {result.dtype} in place; write x = x + y, or convert x first")
     if result.requires_grad:
         rebind(x, ops._cast(result, x.dtype))

@@ -17,7 +17,7 @@ import typing
 
 from .._core.grad_mode import enable_grad
 from .._tensor.backward import grad, listed
-from .._tensor.creation import ones_like, stack, zeros, zeros_like
+from .._tensor.functions import ones_like, stack, zeros, zeros_like
 from .._tensor.tensor import Tensor
 
 __all__ = ["hessian", "hvp", "jacobian", "jvp", "vhp", "vjp"]

@@ -9,7 +9,8 @@ import typing
 from .._core.dtypes import numpy
 from .._core.grad_mode import set_grad_enabled
 from .._tensor.creation import zeros_like
-from .._tensor.ops import _wrap, where
+from .._tensor.functions import where
+from .._tensor.ops import _wrap
 from .._tensor.random import get_rng_state
 from .._tensor.tensor import Tensor
 from .problem import Gradients, Problem, Report, Snapshot, added, back, length_of

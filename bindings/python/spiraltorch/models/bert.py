@@ -9,7 +9,7 @@ import typing
 from .. import nn
 from .._core.dtypes import numpy
 from .._core.grad_mode import no_grad
-from .._tensor.creation import arange, cat
+from .._tensor.functions import arange, cat
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from ._sentence_settings import SentenceSettings

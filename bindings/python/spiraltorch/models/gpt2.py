@@ -10,7 +10,7 @@ from .. import nn
 from .._core.dtypes import numpy
 from .._core.grad_mode import no_grad
 from .._engine import sample
-from .._tensor.creation import arange, cat, zeros
+from .._tensor.functions import arange, cat, zeros
 from .._tensor.tensor import Tensor
 from ..nn.linear import linear
 from ..nn.parameter import uniform

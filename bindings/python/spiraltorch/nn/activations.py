@@ -6,6 +6,7 @@ import typing
 
 from .._tensor import ops as _ops, views as _views
 from .._tensor.creation import ones
+from .._tensor.functions import where
 from .._tensor.ops import _run
 from .._tensor.random import next_dropout_seed
 from .._tensor.tensor import Tensor
@@ -33,18 +34,18 @@ def relu(x: Tensor, inplace: bool = False) -> Tensor:
 
 def leaky_relu(x: Tensor, negative_slope: float = 0.01, inplace: bool = False) -> Tensor:
     """Return `x` for positive elements, and ``negative_slope * x`` for the others."""
-    return _placed(x, _ops.where(x > 0, x, x * negative_slope), inplace)
+    return _placed(x, where(x > 0, x, x * negative_slope), inplace)
 
 
 def elu(x: Tensor, alpha: float = 1.0, inplace: bool = False) -> Tensor:
     """Return `x` for positive elements, and ``alpha * (exp(x) - 1)`` for the others."""
-    return _placed(x, _ops.where(x > 0, x, (_ops.where(x > 0, 0.0, x).exp() - 1) * alpha), inplace)
+    return _placed(x, where(x > 0, x, (where(x > 0, 0.0, x).exp() - 1) * alpha), inplace)
 
 
 def softplus(x: Tensor, beta: float = 1.0, threshold: float = 20.0) -> Tensor:
     """Return ``log(1 + exp(beta * x)) / beta``, a smooth ReLU. Elements with ``beta * x > threshold`` are returned unchanged."""
     is_linear = x * beta > threshold
-    return _ops.where(is_linear, x, _ops.where(is_linear, 0.0, x * beta).exp().log1p() / beta)
+    return where(is_linear, x, where(is_linear, 0.0, x * beta).exp().log1p() / beta)
 
 
 def gelu(x: Tensor, approximate: str = "none") -> Tensor:

@@ -10,7 +10,8 @@ from .._core.dtypes import bool_, numpy
 from .._tensor import ops as _ops
 from .._tensor.creation import zeros
 from .._tensor.legacy_args import legacy_order
-from .._tensor.ops import _run, _wrap, matmul, where
+from .._tensor.functions import matmul, where
+from .._tensor.ops import _run, _wrap
 from .._tensor.tensor import Tensor
 from .activations import dropout
 from .linear import Linear, linear

@@ -7,7 +7,7 @@ import typing
 
 from .._core.dtypes import numpy
 from .._tensor import ops as _ops
-from .._tensor.creation import cat
+from .._tensor.functions import cat
 from .._tensor.ops import _run, _wrap
 from .._tensor.tensor import Tensor
 from .module import Module

@@ -9,7 +9,7 @@ import typing
 
 from .._tensor import ops as _ops
 from .._tensor.ops import _run
-from .._tensor.pointwise import log, sigmoid, softmax, tanh
+from .._tensor.functions import log, sigmoid, softmax, tanh
 from .._tensor.tensor import Tensor
 from .activations import dropout, dropout2d, elu, gelu, leaky_relu, log_softmax, relu, silu, softplus
 from .attention import scaled_dot_product_attention

@@ -8,8 +8,8 @@ import typing
 from .._core.dtypes import numpy
 from .._tensor import ops as _ops
 from .._tensor.creation import ones_like
-from .._tensor.ops import _run, _wrap, where
-from .._tensor.pointwise import maximum
+from .._tensor.functions import maximum, where
+from .._tensor.ops import _run, _wrap
 from .._tensor.tensor import Tensor
 from .module import Module
 from .parameter import normal, uniform

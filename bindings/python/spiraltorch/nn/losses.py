@@ -12,7 +12,8 @@ import warnings
 from .._core import torch_mode
 from .._core.dtypes import numpy
 from .._tensor import ops as _ops
-from .._tensor.ops import _run, _wrap, where
+from .._tensor.functions import where
+from .._tensor.ops import _run, _wrap
 from .._tensor.tensor import Tensor
 from .module import Module
 

@@ -6,7 +6,7 @@ import math
 import typing
 
 from .._tensor import ops as _ops
-from .._tensor.creation import cat, stack, zeros
+from .._tensor.functions import cat, stack, zeros
 from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
 from .activations import dropout as drop

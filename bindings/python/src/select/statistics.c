@@ -150,7 +150,11 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
                                                         ST_PY_NAME_weights, ST_PY_NAME_lengths}};
     st_py_state *state = st_py_state_of(module);
     PyObject *values[COUNT], *result = NULL;
-    if (st_py_read_arguments(state, &signature, arguments, count, keywords, values) < 0) return NULL;
+    if (st_py_read_arguments(state, &signature, arguments, count, keywords, values) < 0) {
+        if (count == 0 || !st_py_is_tensor(state, arguments[0])) return NULL;
+        PyErr_Clear(); /* the arguments may be those of torch.quantile */
+        return st_py_forward(ST_PY_TENSOR_SELECTION, "_torch_quantile", arguments, count, keywords);
+    }
     PyObject *given = values[X];
     place where = {.dim = values[DIM], .axis = values[AXIS], .keepdim = values[KEEPDIM], .keepdims = values[KEEPDIMS]};
     st_py_array x;

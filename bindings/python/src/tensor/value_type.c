@@ -93,15 +93,6 @@ static void value_dealloc(PyObject *self) {
 
 /* ---- memory ----------------------------------------------------------------------------------------------------------- */
 
-/* Tensors of bool are kept as whole numbers, which NumPy would take for indices, where it asks __array__ otherwise. */
-static int is_bool(PyObject *self) {
-    PyObject *flag = PyObject_GetAttrString(self, "_is_bool");
-    const int found = flag == Py_True;
-    Py_XDECREF(flag);
-    PyErr_Clear(); /* a Value itself has none */
-    return found;
-}
-
 /* Whether elements are not one behind the other. */
 static int has_gaps(const st_py_value *value) {
     Py_ssize_t next = (Py_ssize_t)st_tensor_dtype_size(value->dtype);
@@ -116,8 +107,6 @@ static int value_getbuffer(PyObject *self, Py_buffer *view, int flags) {
     const int wants_dense = (flags & PyBUF_STRIDES) != PyBUF_STRIDES ||
                             (flags & ((PyBUF_C_CONTIGUOUS | PyBUF_F_CONTIGUOUS | PyBUF_ANY_CONTIGUOUS) & ~PyBUF_STRIDES)) != 0;
     memset(view, 0, sizeof *view);
-    if (value->dtype == ST_I64 && is_bool(self))
-        return PyErr_Format(PyExc_BufferError, "a tensor of bool shares no memory; give x.numpy()"), -1;
     if (value->dtype == ST_BF16 && !Py_IS_TYPE(self, value->state->value))
         return PyErr_Format(PyExc_BufferError, "buffers have no format for bfloat16; give x.float()"), -1;
     if (wants_dense && has_gaps(value)) return PyErr_Format(PyExc_BufferError, "a non-contiguous view; give x.contiguous()"), -1;

@@ -19,7 +19,7 @@ import sys
 import types
 import typing
 
-from ..._core.dtypes import numpy
+from ..._core.dtypes import can_cast, numpy
 from ..._core.exports import not_implemented, set_module
 from ..._engine import Value
 from .. import numpy_protocol, ops
@@ -61,7 +61,7 @@ class Form:
             parameters.append(inspect.Parameter("out", inspect.Parameter.KEYWORD_ONLY, default=None, annotation="typing.Any"))
         return signature.replace(parameters=sorted(parameters, key=lambda each: each.kind))
 
-    def __call__(self, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
+    def __call__(self, /, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
         """Call the implementation with aliases of keywords, or with `out`."""
         out = keywords.pop("out", None) if self.adds_out else None
         for alias in self.special.intersection(keywords):
@@ -69,9 +69,9 @@ class Form:
                 raise TypeError(f"{alias}: is an alias of {self.aliases[alias]}; give only one of them")
             keywords[self.aliases[alias]] = keywords.pop(alias)
         result = self.__wrapped__(*args, **keywords)
-        return result if out is None else _write_out(out, result)
+        return result if out is None else write_out(out, result)
 
-    def call_with_other_input(self, first: typing.Any, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
+    def call_with_other_input(self, first: typing.Any, /, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
         """Call a function whose first argument is not a tensor. An array becomes one, and some operators take numbers."""
         try:
             return self(ops._wrap(first) if isinstance(first, numpy.ndarray) else first, *args, **keywords)
@@ -81,7 +81,7 @@ class Form:
             raise TypeError(f"{self.name}: expected a tensor, but got {type(first).__name__}; convert it with tensor(...)") from None
 
 
-def _write_out(out: typing.Any, result: typing.Any) -> typing.Any:
+def write_out(out: typing.Any, result: typing.Any) -> typing.Any:
     """Copy a result, or a tuple of results, into `out`. An empty `out` takes the result's shape."""
     results = tuple(result) if isinstance(result, (tuple, list)) else (result,)
     targets = tuple(out) if isinstance(out, (tuple, list)) else (out,)
@@ -92,14 +92,14 @@ def _write_out(out: typing.Any, result: typing.Any) -> typing.Any:
             raise RuntimeError("out: does not support autograd, but an argument requires a gradient; use the returned tensor instead")
         if target._shape != each._shape and target.numel():
             raise ValueError(f"out: has shape {target._shape}, but the result has {each._shape}; give that shape, or an empty tensor")
-        if each.dtype.is_floating_point and not target.dtype.is_floating_point:
+        if not can_cast(each.dtype, target.dtype):
             raise TypeError(f"out: has {target.dtype}, which cannot hold a result of {each.dtype}")
     for target, each in zip(targets, results, strict=True):
         if target._shape != each._shape:
-            target._replace_by(each.to(target.dtype, copy=True))
+            target._become(each.to(target.dtype, copy=True))
         else:
             target.copy_(each)
-    if hasattr(result, "_fields"):
+    if hasattr(result, "_fields"):  # a named tuple
         return type(result)(*targets)
     return targets if isinstance(result, (tuple, list)) else targets[0]
 

@@ -9,7 +9,7 @@ import typing
 import numpy
 
 from ..._core.masks import unmasked_array
-from ..._tensor.creation import stack, tensor
+from ..._tensor.functions import stack, tensor
 from ..._tensor.tensor import Tensor
 from .dataset import TensorDataset
 from .sampler import RandomSampler, Sampler, SequentialSampler

@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Dtypes and devices of tensors, copies, and writes to a whole tensor."""
+from __future__ import annotations
+
+import math
+import typing
+
+from ... import _engine
+from ..._core import dtypes, torch_mode
+from ..._core.devices import channels_last, check_device, check_memory_format, contiguous_format, preserve_format
+from ..._core.dtypes import DTYPES, dtype, dtype_of
+from .. import indexing
+from ..ops import Tensor
+from .primitives import Operand, promoted
+from .table import op
+
+# For each dtype: the method that converts to it, and the name of PyTorch's legacy type.
+LEGACY_NAMES = {
+    "float32": ("float", "Float"), "float64": ("double", "Double"), "float16": ("half", "Half"), "bfloat16": ("bfloat16", "BFloat16"),
+    "int8": ("char", "Char"), "uint8": ("byte", "Byte"), "int16": ("short", "Short"), "int32": ("int", "Int"), "int64": ("long", "Long"),
+    "bool": ("bool", "Bool"), "complex64": ("cfloat", "ComplexFloat"), "complex128": ("cdouble", "ComplexDouble")}
+
+
+def _in_format(x: Tensor, memory_format: typing.Any) -> Tensor:
+    """Return x if its elements are stored in that order, or else a copy in which they are."""
+    check_memory_format(memory_format)
+    if memory_format is None or memory_format is preserve_format or x.is_contiguous(memory_format):
+        return x
+    if memory_format is contiguous_format:
+        return x.clone()
+    if x.ndim != (4 if memory_format is channels_last else 5):
+        raise ValueError(f"memory_format: {memory_format} does not apply to a tensor with {x.ndim} axes")
+    return x.movedim(1, -1).clone().movedim(-1, 1)
+
+
+@op(function=False)
+def to(x: Tensor, *given: typing.Any, dtype: typing.Any = None, device: typing.Any = None, non_blocking: typing.Any = False,
+       copy: typing.Any = False, memory_format: typing.Any = None) -> Tensor:
+    """Convert to a dtype, or to the dtype of another tensor.
+
+    Returns this tensor if the dtype already matches, unless `copy` is True. A device other than the CPU raises ValueError. Copies are
+    synchronous, whatever `non_blocking` says.
+    """
+    flags = []
+    for each in given:
+        if isinstance(each, dtypes.dtype):
+            dtype = each
+        elif isinstance(each, str) and each not in DTYPES:
+            check_device(each)
+        elif isinstance(each, int):
+            flags.append(each)
+        elif each is not None:
+            dtype = each._kind if isinstance(each, Tensor) else each
+    if device is not None:
+        check_device(device)
+    kind = dtype_of(dtype) or x.dtype
+    result = _engine.cast(x, kind._code) if kind._code != x._code or copy or any(flags[1:]) else x
+    return result if memory_format is None else _in_format(result, memory_format)
+
+
+def _declare_conversion(name: str, kind: dtype) -> None:
+    def convert(x: Tensor, *, memory_format: typing.Any = None) -> Tensor:
+        result = x if x._code == kind._code else _engine.cast(x, kind._code)
+        return result if memory_format is None else _in_format(result, memory_format)
+
+    detail = (" Nonzero elements become True.", " Fractions are rounded toward zero.", "", "")[kind._category]
+    convert.__doc__ = f"Convert to {kind.name}.{detail}"
+    op(name, function=False)(convert)
+
+
+for _kind, (_name, _) in LEGACY_NAMES.items():
+    _declare_conversion(_name, DTYPES[_kind])
+
+
+@op("type", function=False)
+def type_(x: Tensor, dtype: typing.Any = None) -> typing.Any:
+    """Convert to a dtype or a legacy type. Without an argument, return PyTorch's type name, such as "torch.FloatTensor"."""
+    names = {f"torch.{legacy}Tensor": kind for kind, (_, legacy) in LEGACY_NAMES.items()}
+    if dtype is None:
+        return f"torch.{LEGACY_NAMES[x._kind][1]}Tensor"
+    return x.to(names.get(dtype, dtype) if isinstance(dtype, str) else getattr(dtype, "of", dtype))
+
+
+@op(function=False)
+def type_as(x: Tensor, other: Tensor) -> Tensor:
+    """Convert to the dtype of `other`."""
+    return x.to(other.dtype)
+
+
+@op("cpu pin_memory", function=False)
+def cpu(x: Tensor) -> Tensor:
+    """Return this tensor, which is always in the CPU's ordinary memory."""
+    return x
+
+
+@op(function=False)
+def cuda(x: Tensor, device: typing.Any = None, non_blocking: bool = False) -> Tensor:
+    """Raise ValueError: tensors are always on the CPU."""
+    return x.to("cuda")
+
+
+# ---- copies and writes --------------------------------------------------------------------------------------------------
+
+
+@op()
+def clone(x: Tensor, *, memory_format: typing.Any = None) -> Tensor:
+    """Return a copy, which is contiguous unless `memory_format` names another order. Gradients flow through it to `x`."""
+    copy = _engine.cast(x, x._code)
+    return copy if memory_format is None else _in_format(copy, memory_format)
+
+
+@op(function=False)
+def contiguous(x: Tensor, memory_format: typing.Any = None) -> Tensor:
+    """Return this tensor if it is contiguous, or else a contiguous copy."""
+    return x if x._is_dense and memory_format is None else _in_format(x, memory_format or contiguous_format)
+
+
+@op(function=False, keywords={"src": "source", "other": "source"})
+def copy_(x: Tensor, source: typing.Any, non_blocking: bool = False) -> Tensor:
+    """Copy `source` into this tensor, with broadcasting, and return this tensor.
+
+    By default autograd does not track the write, and a source that requires a gradient raises TypeError outside ``no_grad``. After
+    ``as_torch()``, the write is tracked, as in PyTorch.
+    """
+    (indexing.write if torch_mode.torch_meaning else indexing.write_untracked)(x, (), source)
+    return x
+
+
+@op(function=False)
+def fill_(x: Tensor, value: Operand) -> Tensor:
+    """Fill this tensor with `value`, and return it."""
+    indexing.write(x, (), value)
+    return x
+
+
+@op()
+def zero_(x: Tensor) -> Tensor:
+    """Fill the tensor with zeros, and return it."""
+    return fill_(x, 0)
+
+
+@op(method=False)
+def fill(x: Tensor, value: Operand) -> Tensor:
+    """Return a tensor with the shape and dtype of `x`, filled with `value`."""
+    return x.masked_fill(x.new_ones((), dtype="bool"), value).to(x.dtype)
+
+
+# ---- questions ----------------------------------------------------------------------------------------------------------
+
+
+@op("numel nelement")
+def numel(x: Tensor) -> int:
+    """Return the number of elements."""
+    return math.prod(x._shape)
+
+
+@op()
+def is_floating_point(x: Tensor) -> bool:
+    """Return whether the dtype is a real floating-point type."""
+    return x.dtype.is_floating_point
+
+
+@op()
+def is_complex(x: Tensor) -> bool:
+    """Return whether the dtype is complex."""
+    return x.dtype.is_complex
+
+
+@op()
+def is_nonzero(x: Tensor) -> bool:
+    """Return whether the only element is not zero."""
+    return bool(x)
+
+
+@op()
+def is_same_size(x: Tensor, other: Tensor) -> bool:
+    """Return whether both tensors have the same shape."""
+    return x._shape == other._shape
+
+
+@op(method=False, keywords={"obj": "x"})
+def is_tensor(x: object) -> bool:
+    """Return whether `x` is a SpiralTorch tensor."""
+    return isinstance(x, Tensor)
+
+
+@op(method=False)
+def result_type(tensor1: Operand, tensor2: Operand) -> dtype:
+    """Return the dtype of ``tensor1 + tensor2``."""
+    return promoted(tensor1, tensor2)
+
+
+@op(method=False)
+def promote_types(type1: dtype, type2: dtype) -> dtype:
+    """Return the dtype of the sum of two tensors with these dtypes."""
+    return promoted(*(_engine.full((0,), each._code, 0) for each in (type1, type2)))
+
+
+@op(method=False)
+def can_cast(from_: dtype, to: dtype) -> bool:
+    """Return whether a result of one dtype may be stored in a tensor of the other. Floats cannot become integers, for example."""
+    return dtypes.can_cast(from_, to)
+
+
+@op(method=False)
+def get_default_dtype() -> dtype:
+    """Return the dtype of tensors made from Python floats. It is float32 unless ``set_default_dtype`` changed it."""
+    return dtypes.default_float
+
+
+@op(method=False)
+def set_default_dtype(d: dtype) -> None:
+    """Set the dtype of tensors made from Python floats, and of quotients of integers, for the whole process."""
+    kind = dtype_of(d)
+    if kind is None or not kind.is_floating_point:
+        raise TypeError(f"d: {d}; the default dtype must be a floating-point type")
+    _engine.set_default_float(kind._code)
+    dtypes.default_float = kind

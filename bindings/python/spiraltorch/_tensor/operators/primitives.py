@@ -1,0 +1,193 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The engine's primitives, and the handling of arguments that the families of operators share."""
+from __future__ import annotations
+
+import operator
+import typing
+
+from ... import _engine
+from ..._core import dtypes, torch_mode
+from ..._core.dtypes import OF_CODES, bfloat16, dtype, float16, float32, float64, numpy, real_array
+from ..._engine import ELEMENTWISE, is_recording
+from .. import ops
+from ..ops import Tensor
+from .table import op
+
+Number = typing.Union[int, float]
+Operand = typing.Union[Tensor, int, float, complex]
+Dims = typing.Union[int, typing.Sequence[int], None]
+Tensors = typing.Tuple[Tensor, ...]
+
+SET, SUM, MEAN, PROD, MAX, MIN, ARGMAX, ARGMIN, ANY, ALL, LOGSUMEXP = (
+    _engine.REDUCTIONS[name] for name in "set sum mean prod max min argmax argmin any all logsumexp".split())
+COMPLEX = ("complex64", "complex128")
+_map, _map_into = _engine.map, _engine.map_into
+
+
+# ---- elementwise maps ---------------------------------------------------------------------------------------------------
+
+
+def operands(given: typing.Sequence[typing.Any], compares: bool = False) -> typing.List[typing.Any]:
+    """Convert arrays, lists and NumPy scalars to tensors and Python numbers.
+
+    An array of floats takes the floating-point dtype of the tensors, except in a comparison, which must be exact.
+    """
+    kind = float64 if compares or any(isinstance(each, Tensor) and each._kind in ("float64", "complex128") for each in given) else float32
+    result = []
+    for each in given:
+        each = each.item() if isinstance(each, (numpy.number, numpy.bool_)) else each
+        if not isinstance(each, (Tensor, int, float, complex)):
+            array = real_array(each)
+            each = ops._wrap(array, kind if array.dtype.kind == "f" else None)
+        result.append(each)
+    return result
+
+
+def elementwise(name: str, *given: typing.Any) -> Tensor:
+    """Apply an entry of the engine's elementwise list, with broadcasting and type promotion."""
+    try:
+        return _map(ELEMENTWISE[name], *given)
+    except TypeError:
+        return _map(ELEMENTWISE[name], *operands(given))
+
+
+def in_place(name: str, x: Tensor, *others: typing.Any) -> bool:
+    """Store ``name(x, *others)`` in x without a temporary, if no gradient and no conversion is involved. Return whether it did."""
+    if is_recording():
+        for each in (x, *others):
+            if getattr(each, "requires_grad", False):
+                return False
+    try:
+        _map_into(x, ELEMENTWISE[name], x, *others)
+    except (TypeError, ValueError):  # the general path converts the operands, or explains the error
+        return False
+    return True
+
+
+def unary(names: str, doc: str, primitive: str = "", inplace: bool = True) -> typing.Callable[..., Tensor]:
+    """Declare an operator of one tensor that is an entry of the elementwise list, by default the one with its first name."""
+    primitive = primitive or names.split()[0]
+    code = ELEMENTWISE[primitive]
+
+    def function(x: Tensor) -> Tensor:
+        return _map(code, x)
+
+    def method_in_place(x: Tensor) -> Tensor:
+        return x if in_place(primitive, x) else x._assign(_map(code, x))
+
+    function.__doc__ = doc
+    return op(names, inplace=inplace and method_in_place)(function)
+
+
+def binary_function(primitive: str, compares: bool = False) -> typing.Callable[[typing.Any, typing.Any], Tensor]:
+    """Return a function of two operands that applies an entry of the elementwise list."""
+    code = ELEMENTWISE[primitive]
+
+    def function(x: Tensor, other: Operand) -> Tensor:
+        try:
+            return _map(code, x, other)
+        except TypeError:
+            return _map(code, *operands((x, other), compares))
+
+    return function
+
+
+def binary(names: str, doc: str, primitive: str = "", inplace: bool = True, compares: bool = False) -> typing.Callable[..., Tensor]:
+    """Declare an operator of two operands that is an entry of the elementwise list, by default the one with its first name."""
+    primitive = primitive or names.split()[0]
+    function = binary_function(primitive, compares)
+
+    def method_in_place(x: Tensor, other: Operand) -> Tensor:
+        return x if in_place(primitive, x, other) else x._assign(function(x, other))
+
+    function.__doc__ = doc
+    return op(names, inplace=inplace and method_in_place)(function)
+
+
+# ---- dtypes -------------------------------------------------------------------------------------------------------------
+
+
+def promoted(*given: typing.Any) -> dtype:
+    """Return the dtype of an arithmetic operation on these operands."""
+    return OF_CODES[_engine.result_type(*operands(given))]
+
+
+def float_dtype(*given: typing.Any) -> dtype:
+    """Return the dtype of an operation that turns integers into floats, such as a division."""
+    kind = promoted(*given)
+    return kind if kind._category >= 2 else dtypes.default_float
+
+
+def computing_dtype(kind: dtype) -> dtype:
+    """Return the dtype for the intermediate results of a composed operator. Rounding each of them to 16 bits would lose accuracy."""
+    return float32 if kind is float16 or kind is bfloat16 else kind
+
+
+def as_tensor(x: typing.Any, kind: dtype) -> Tensor:
+    """Return a tensor, number or array as a tensor of the given dtype."""
+    if isinstance(x, (int, float, complex)):
+        return _engine.full((), kind._code, x)
+    return ops._cast(x, kind)
+
+
+def in_floats(function: typing.Callable[..., Tensor], *given: typing.Any) -> Tensor:
+    """Call a composition with its operands as tensors of one floating-point dtype, and round only its result."""
+    kind = float_dtype(*given)
+    return ops._cast(function(*(as_tensor(each, computing_dtype(kind)) for each in given)), kind)
+
+
+def real_only(name: str, x: Tensor) -> Tensor:
+    """Return x, or raise TypeError if it is complex."""
+    if x._kind in COMPLEX:
+        raise TypeError(f"{name}: does not support {x.dtype}; give x.real, x.imag or x.abs()")
+    return x
+
+
+# ---- axes and views -----------------------------------------------------------------------------------------------------
+
+
+def axes_of(x: Tensor, dim: Dims) -> typing.Optional[typing.Tuple[int, ...]]:
+    """Return the non-negative axes that a reduction's `dim` names, or None for all of them.
+
+    An empty list means no axis, as in NumPy, but all axes after as_torch().
+    """
+    if dim is None:
+        return None
+    if not isinstance(dim, (tuple, list)):
+        return (x._axis(dim),) if x._shape else _no_axes(x, (dim,))
+    if not x._shape:
+        return _no_axes(x, dim)
+    return None if not dim and torch_mode.torch_meaning else tuple(sorted({x._axis(each) for each in dim}))
+
+
+def _no_axes(x: Tensor, dims: typing.Iterable[typing.Any]) -> typing.Tuple[int, ...]:
+    for each in dims:
+        x._axis(each)
+    return ()
+
+
+def reduce(kind: int, x: Tensor, dim: Dims, keepdim: bool) -> Tensor:
+    """Apply one of the engine's reductions."""
+    return _engine.reduce(kind, x, axes_of(x, dim), keepdim)
+
+
+def along(x: Tensor, dim: int) -> typing.Tuple[Tensor, int]:
+    """Return x, with a scalar as a vector of one element, and `dim` as a non-negative axis."""
+    return x if x._shape else x.reshape(1), x._axis(dim)
+
+
+def integers(given: typing.Any) -> typing.Tuple[int, ...]:
+    """Return one integer, or a sequence or tensor of integers, as a tuple."""
+    given = given.tolist() if isinstance(given, (Tensor, numpy.ndarray)) else given
+    return tuple(map(operator.index, given)) if isinstance(given, (tuple, list, range)) else (operator.index(given),)
+
+
+def view_or_copy(view: Tensor) -> Tensor:
+    """Return a view as it is after as_torch(), and a copy of it by default."""
+    return view if torch_mode.torch_meaning else view.clone()
+
+
+def positions(count: int, trailing_axes: int = 0) -> Tensor:
+    """Return the integers from 0 to count - 1, followed by axes of size 1 for broadcasting."""
+    result = _engine.arange(count, dtypes.int64._code, 0, 1)
+    return result.reshape(count, *[1] * trailing_axes) if trailing_axes else result

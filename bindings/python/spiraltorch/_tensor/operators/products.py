@@ -1,0 +1,306 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Matrix products and the contractions that reduce to them."""
+from __future__ import annotations
+
+import math
+import string
+import typing
+
+from ... import _engine
+from ..._core.dtypes import DTYPES
+from .. import ops
+from ..ops import Tensor
+from .complex_numbers import complex_
+from .joining import stack
+from .primitives import COMPLEX, Number, computing_dtype, elementwise, integers, promoted
+from .shapes import broadcast_shapes, broadcast_tensors
+from .table import op
+
+_FUSED = ("float32", "float64")
+_MOST_PRODUCTS = 1 << 20  # that an integer matrix product holds in memory at a time
+
+
+def _matrix_product(a: Tensor, b: Tensor) -> Tensor:
+    """Multiply matrices, or stacks of them whose batch axes are equal or absent."""
+    if a._kind in _FUSED and b._kind in _FUSED:
+        return _engine.operate(ops._MATMUL, (a, b), (0, 0), (), False)  # type: ignore[return-value] # a Tensor
+    if a._shape[-1] != b._shape[-2]:
+        raise ValueError(f"matmul: the shapes {a._shape} and {b._shape} do not match")
+    kind = promoted(a, b)
+    a, b = a.to(computing_dtype(kind)), b.to(computing_dtype(kind))
+    if a._kind in COMPLEX:
+        return complex_(a.real @ b.real - a.imag @ b.imag, a.real @ b.imag + a.imag @ b.real)
+    if a._kind in _FUSED:
+        return _matrix_product(a, b).to(kind)
+    step = max(_MOST_PRODUCTS * a._shape[-1] // max(a.numel() * b._shape[-1], b.numel() * a._shape[-2], 1), 1)
+    blocks = ((left.unsqueeze(-1) * right.unsqueeze(-3)).sum(-2) for left, right in zip(a.split(step, -1), b.split(step, -2), strict=True))
+    return sum(blocks, next(blocks)).to(kind)
+
+
+@op()
+def matmul(x: Tensor, other: Tensor) -> Tensor:
+    """Return the matrix product over the last two axes, broadcasting the batch axes.
+
+    A vector counts as a row if it is the first argument, and as a column if it is the second.
+    """
+    if not isinstance(other, Tensor):
+        other = ops._cast(other, x.dtype)
+    left, right = x._shape, other._shape
+    if not left or not right:
+        raise ValueError("matmul: a scalar has no axis to multiply along; use *")
+    if len(left) == 1 or len(right) == 1:
+        result = matmul(x.unsqueeze(0) if len(left) == 1 else x, other.unsqueeze(1) if len(right) == 1 else other)
+        return result.reshape(result._shape[:-2] + left[-2:-1] + (right[-1:] if len(right) > 1 else ()))
+    if len(left) > 2 and len(right) > 2 and left[:-2] != right[:-2]:
+        batch = broadcast_shapes(left[:-2], right[:-2])
+        x, other = x._expand(batch + left[-2:]), other._expand(batch + right[-2:])
+    return _matrix_product(x, other)
+
+
+@op("mm bmm", keywords={"mat2": "other"})
+def mm(x: Tensor, other: Tensor) -> Tensor:
+    """Return the matrix product ``x @ other``. Unlike in PyTorch, ``mm`` and ``bmm`` accept whatever ``matmul`` accepts."""
+    return matmul(x, other)
+
+
+def _check_axes(name: str, *tensors: typing.Tuple[Tensor, int]) -> None:
+    if any(each.ndim != axes for each, axes in tensors):
+        raise ValueError(f"{name}: needs tensors with {' and '.join(str(axes) for _, axes in tensors)} axes, "
+                         f"but their shapes are {' and '.join(str(each._shape) for each, _ in tensors)}")
+
+
+@op()
+def mv(x: Tensor, vec: Tensor) -> Tensor:
+    """Return the product of a matrix and a vector."""
+    _check_axes("mv", (x, 2), (vec, 1))
+    return matmul(x, vec)
+
+
+@op(keywords={"other": "tensor"})
+def dot(x: Tensor, tensor: Tensor) -> Tensor:
+    """Return the dot product of two vectors."""
+    _check_axes("dot", (x, 1), (tensor, 1))
+    return matmul(x, tensor)
+
+
+@op()
+def vdot(x: Tensor, other: Tensor) -> Tensor:
+    """Return the dot product of two vectors, with the first one conjugated."""
+    return x.conj().dot(other)
+
+
+@op("outer ger")
+def outer(x: Tensor, vec2: Tensor) -> Tensor:
+    """Return the matrix of all products of an element of `x` and an element of `vec2`."""
+    _check_axes("outer", (x, 1), (vec2, 1))
+    return x.unsqueeze(1) * vec2
+
+
+@op()
+def inner(x: Tensor, other: Tensor) -> Tensor:
+    """Return the sums of products over the last axes of both tensors. With a scalar, this is the plain product."""
+    return tensordot(x, other, ([-1], [-1])) if x._shape and other._shape else x * other
+
+
+def _accumulated(x: Tensor, product: Tensor, beta: Number, alpha: Number) -> Tensor:
+    """Return ``beta * x + alpha * product``. If `beta` is 0, not even a NaN in x has an effect."""
+    if broadcast_shapes(x._shape, product._shape) != product._shape:
+        raise ValueError(f"input: has shape {x._shape}, which does not broadcast to the product's shape {product._shape}")
+    category = promoted(x, product)._category
+    if category < 2:
+        beta, alpha = (bool(beta), bool(alpha)) if category == 0 else (int(beta), int(alpha))
+    if beta == 0:
+        return product * alpha
+    return elementwise("add_scaled", x if beta == 1 else x * beta, product, alpha)
+
+
+@op(inplace=True)
+def addmm(x: Tensor, mat1: Tensor, mat2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
+    """Return ``beta * x + alpha * (mat1 @ mat2)``."""
+    _check_axes("addmm", (mat1, 2), (mat2, 2))
+    return _accumulated(x, _matrix_product(mat1, mat2), beta, alpha)
+
+
+@op(inplace=True)
+def addmv(x: Tensor, mat: Tensor, vec: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
+    """Return ``beta * x + alpha * (mat @ vec)``."""
+    return _accumulated(x, mat.mv(vec), beta, alpha)
+
+
+@op(inplace=True)
+def addr(x: Tensor, vec1: Tensor, vec2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
+    """Return ``beta * x + alpha * outer(vec1, vec2)``."""
+    return _accumulated(x, vec1.outer(vec2), beta, alpha)
+
+
+@op(inplace=True)
+def baddbmm(x: Tensor, batch1: Tensor, batch2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
+    """Return ``beta * x + alpha * (batch1 @ batch2)`` for stacks of matrices."""
+    _check_axes("baddbmm", (batch1, 3), (batch2, 3))
+    return _accumulated(x, matmul(batch1, batch2), beta, alpha)
+
+
+@op(inplace=True)
+def addbmm(x: Tensor, batch1: Tensor, batch2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
+    """Return ``beta * x + alpha * (batch1 @ batch2).sum(0)`` for stacks of matrices."""
+    _check_axes("addbmm", (batch1, 3), (batch2, 3))
+    return _accumulated(x, tensordot(batch1, batch2, ([0, 2], [0, 1])), beta, alpha)
+
+
+@op()
+def trace(x: Tensor) -> Tensor:
+    """Return the sum of the main diagonal of a matrix."""
+    _check_axes("trace", (x, 2))
+    return x._diagonal(0, 0, 1).sum()
+
+
+@op()
+def kron(x: Tensor, other: Tensor) -> Tensor:
+    """Return the Kronecker product: a block ``x[i, j] * other`` for each element of `x`."""
+    axes = max(x.ndim, other.ndim)
+    left, right = (each.reshape((1,) * (axes - each.ndim) + each._shape) for each in (x, other))
+    blocks, sizes = left._shape, right._shape
+    for axis in range(axes):  # one axis at a time, because tensors have at most 8
+        left = left if sizes[axis] == 1 else left.repeat_interleave(sizes[axis], axis)
+    return left * right.repeat(blocks)
+
+
+@op()
+def cross(x: Tensor, other: Tensor, dim: typing.Optional[int] = None) -> Tensor:
+    """Return the cross products of vectors of 3 elements along `dim`, by default the first axis of that size."""
+    x, other = broadcast_tensors(x, other)
+    if 3 not in x._shape or (dim is not None and x._shape[x._axis(dim)] != 3):
+        raise ValueError(f"cross: needs an axis of size 3, but the shape is {x._shape} and dim is {dim}")
+    axis = x._shape.index(3) if dim is None else x._axis(dim)
+    a, b = x.unbind(axis), other.unbind(axis)
+    return stack([a[i - 2] * b[i - 1] - a[i - 1] * b[i - 2] for i in range(3)], axis)
+
+
+@op(method=False)
+def cdist(x1: Tensor, x2: Tensor, p: Number = 2.0, compute_mode: str = "use_mm_for_euclid_dist_if_necessary") -> Tensor:
+    """Return the p-norm distance between each row of `x1` and each row of `x2`, with broadcasting of batch axes.
+
+    As in PyTorch, Euclidean distances of more than 25 rows come from a matrix product, which is faster but loses digits of small distances.
+    `compute_mode` "use_mm_for_euclid_dist" or "donot_use_mm_for_euclid_dist" forces the choice.
+    """
+    modes = {"use_mm_for_euclid_dist": True, "donot_use_mm_for_euclid_dist": False}
+    if x1.ndim < 2 or x2.ndim < 2 or x1._shape[-1] != x2._shape[-1] or p < 0:
+        raise ValueError(f"cdist: needs matrices with equally long rows and p >= 0, but got the shapes {x1._shape}, {x2._shape} and p={p}")
+    modes["use_mm_for_euclid_dist_if_necessary"] = max(x1._shape[-2], x2._shape[-2]) > 25
+    if compute_mode not in modes:
+        raise ValueError(f"compute_mode: {compute_mode!r}; expected one of {', '.join(modes)}")
+    if p == 2 and modes[compute_mode]:
+        squares = x1.square().sum(-1, True) + x2.square().sum(-1).unsqueeze(-2) - 2 * (x1 @ x2.mT)
+        is_zero = squares <= 0
+        return squares.masked_fill(is_zero, 1).sqrt().masked_fill(is_zero, 0)
+    rows = max(_MOST_PRODUCTS // max(x2.numel(), 1), 1)
+    return _engine.concatenate(tuple((part.unsqueeze(-2) - x2.unsqueeze(-3)).norm(p, -1) for part in x1.split(rows, -2)), -2)
+
+
+# ---- contractions by labels ---------------------------------------------------------------------------------------------
+
+_Labels = typing.List[typing.Union[str, int]]  # a letter, or the position of an axis of the ellipsis, counted from its end
+
+
+def _arranged(x: Tensor, labels: _Labels, order: _Labels) -> Tensor:
+    return x if labels == order else x.permute([labels.index(each) for each in order])
+
+
+def _summed(x: Tensor, labels: _Labels, kept: typing.Container[typing.Any]) -> typing.Tuple[Tensor, _Labels]:
+    axes = [axis for axis, label in enumerate(labels) if label not in kept]
+    return x.sum(axes) if axes else x, [label for label in labels if label in kept]
+
+
+def _contract(a: Tensor, left: _Labels, b: Tensor, right: _Labels, kept: typing.Set[typing.Any]) -> typing.Tuple[Tensor, _Labels]:
+    """Multiply two labeled tensors, and sum over the labels that are not kept, as one batched matrix product."""
+    (a, left), (b, right) = _summed(a, left, kept.union(right)), _summed(b, right, kept.union(left))
+    sizes = dict(zip(left + right, a._shape + b._shape, strict=True))
+    batch, summed = ([each for each in left if each in right and (each in kept) == is_kept] for is_kept in (True, False))
+    rows, columns = [each for each in left if each not in right], [each for each in right if each not in left]
+
+    def as_matrices(x: Tensor, labels: _Labels, *groups: _Labels) -> Tensor:
+        return _arranged(x, labels, sum(groups, [])).reshape([math.prod(sizes[each] for each in group) for group in groups])
+
+    a, b = as_matrices(a, left, batch, rows, summed), as_matrices(b, right, batch, summed, columns)
+    labels = batch + rows + columns
+    return (_matrix_product(a, b) if summed else a * b).reshape([sizes[each] for each in labels]), labels
+
+
+def _einsum(tensors: typing.Sequence[Tensor], inputs: typing.Sequence[_Labels], output: _Labels) -> Tensor:
+    """Contract labeled tensors from left to right."""
+    sizes: typing.Dict[typing.Any, int] = {}
+    for x, labels in zip(tensors, inputs, strict=True):
+        for label, size in zip(labels, x._shape, strict=True):
+            if size != 1 and sizes.setdefault(label, size) != size:
+                raise ValueError(f"the axes with the label {label!r} have the sizes {sizes[label]} and {size}")
+    terms = []
+    for x, labels in zip(tensors, inputs, strict=True):
+        while (repeated := next((each for each in labels if labels.count(each) > 1), None)) is not None:
+            first = labels.index(repeated)
+            second = labels.index(repeated, first + 1)
+            if x._shape[first] != x._shape[second]:
+                raise ValueError(f"the label {repeated!r} is repeated for axes of the sizes {x._shape[first]} and {x._shape[second]}")
+            x, labels = x.diagonal(0, first, second), [each for axis, each in enumerate(labels) if axis not in (first, second)] + [repeated]
+        spanned = [axis for axis, label in enumerate(labels) if x._shape[axis] == sizes.get(label, 1)]  # the others broadcast
+        terms.append((x if len(spanned) == x.ndim else x.reshape([x._shape[axis] for axis in spanned]), [labels[axis] for axis in spanned]))
+    result, labels = terms[0]
+    for number, term in enumerate(terms[1:], 2):
+        result, labels = _contract(result, labels, *term, set(output).union(*(later for _, later in terms[number:])))
+    return _arranged(*_summed(result, labels, output), output)
+
+
+def _labels(term: str, ellipsis_axes: int) -> _Labels:
+    before, dots, after = term.partition("...")
+    if not all(each in string.ascii_letters for each in before + after):
+        raise ValueError(f"equation: {term!r} may have only letters and one ellipsis")
+    return [*before, *(range(-ellipsis_axes, 0) if dots else ()), *after]
+
+
+def _equation_of_sublists(given: typing.Sequence[typing.Any]) -> str:
+    """Convert the lists of integers in ``einsum(a, [0, 1], b, [1, 2], [0, 2])`` to an equation."""
+    letters = string.ascii_uppercase + string.ascii_lowercase
+    terms = ["".join("..." if each is Ellipsis else letters[each] for each in sublist)
+             for sublist in (*given[1::2], *given[len(given) // 2 * 2:])]
+    return ",".join(terms[:len(given) // 2]) + "".join(f"->{each}" for each in terms[len(given) // 2:])
+
+
+@op(method=False)
+def einsum(*args: typing.Any) -> Tensor:
+    """Sum products of elements by Einstein's notation, as in ``einsum("bij,bjk->bik", a, b)``.
+
+    Without ``->``, the output has the letters that occur once, in alphabetical order. ``...`` stands for broadcast axes. The tensors are
+    contracted from left to right, so put those with a small product first.
+    """
+    if len(args) < 2:
+        raise ValueError("einsum: needs an equation and at least one tensor")
+    equation, tensors = (args[0], ops._sizes(args[1:])) if isinstance(args[0], str) else (_equation_of_sublists(args), args[:-1:2])
+    left, arrow, right = equation.replace(" ", "").partition("->")
+    terms = left.split(",")
+    if len(terms) != len(tensors) or not all(isinstance(each, Tensor) for each in tensors):
+        raise ValueError(f"equation: has {len(terms)} inputs, so it needs as many tensors, but got {len(tensors)} arguments")
+    inputs = [_labels(term, x.ndim - len(term) + 3) for term, x in zip(terms, tensors, strict=True)]
+    for term, labels, x in zip(terms, inputs, tensors, strict=True):
+        if len(labels) != x.ndim:
+            raise ValueError(f"equation: {term!r} does not match a tensor with {x.ndim} axes")
+    right = right if arrow else "..." + "".join(sorted(each for each in left if each.isalpha() and left.count(each) == 1))
+    output = _labels(right, max(sum(isinstance(each, int) for each in labels) for labels in inputs))
+    if len(set(output)) < len(output) or not set(output) <= set().union(*inputs):
+        raise ValueError(f"equation: the output {right!r} repeats a letter, or has one that no input has")
+    kinds = {each._kind for each in tensors}
+    kind = DTYPES[kinds.pop()] if len(kinds) == 1 else promoted(*tensors)
+    result = _einsum([each.to(computing_dtype(kind)) for each in tensors], inputs, output)
+    is_plain_sum = len(tensors) == 1 and len(output) < len(set(inputs[0]))
+    return result if is_plain_sum and kind._category < 2 else result.to(kind)
+
+
+@op(method=False)
+def tensordot(a: Tensor, b: Tensor, dims: typing.Any = 2) -> Tensor:
+    """Sum products over the last `dims` axes of `a` and the first of `b`, or over the axes in a pair of lists."""
+    dims = dims.tolist() if isinstance(dims, Tensor) else dims
+    first, second = (range(-dims, 0), range(dims)) if isinstance(dims, int) else map(integers, dims)
+    if len(first) != len(second) or (isinstance(dims, int) and dims < 0):
+        raise ValueError(f"dims: {dims}; expected a non-negative count, or two equally long lists of axes")
+    paired = {b._axis(right): a._axis(left) for left, right in zip(first, second, strict=True)}
+    left: _Labels = list(range(a.ndim))
+    right: _Labels = [paired.get(axis, a.ndim + axis) for axis in range(b.ndim)]
+    return _einsum((a, b), (left, right), [each for each in left + right if each not in paired.values()]).to(promoted(a, b))

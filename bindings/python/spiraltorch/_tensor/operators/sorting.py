@@ -1,0 +1,293 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Sorting, order statistics, distinct values and histograms, by the selection engine. Sorts are stable, and NaN is the largest value."""
+from __future__ import annotations
+
+import math
+import typing
+
+from ... import _engine
+from ..._core import torch_mode
+from ..._core.dtypes import float64, int32, int64
+from ..._core.grad_mode import tracks_grad
+from ..._engine import TopK
+from ..ops import Tensor
+from .joining import cat
+from .primitives import Number, Operand, along, as_tensor, elementwise, operands, positions, promoted
+from .reductions import with_values
+from .table import op, result_type
+
+_Histogram = result_type("histogram", "hist bin_edges")
+INTERPOLATIONS = ("linear", "lower", "higher", "midpoint", "nearest")
+
+
+def _ranks(x: Tensor, dim: int, descending: bool = False, first: int = 0, last: typing.Optional[int] = None) -> TopK[Tensor]:
+    """Return the elements with ranks from `first` to before `last` along `dim`. A scalar counts as a vector."""
+    rows, axis = along(x, dim)
+    return TopK(*_engine.sort(rows, axis, descending, first, rows._shape[axis] if last is None else last))
+
+
+def _length(name: str, x: Tensor, dim: int) -> int:
+    """Return the size of an axis that must not be empty."""
+    size = x._shape[x._axis(dim)] if x._shape else 1
+    if size == 0:
+        raise IndexError(f"{name}: axis {dim} is empty")
+    return size
+
+
+@op()
+def sort(x: Tensor, dim: int = -1, descending: bool = False, stable: bool = False) -> TopK[Tensor]:
+    """Return the sorted values along `dim`, and their indices. Equal values keep their order, whatever `stable` says."""
+    result = _ranks(x, dim, descending)
+    return result if x._shape else TopK(result.values.reshape(()), result.indices.reshape(()))
+
+
+@op()
+def argsort(x: Tensor, dim: int = -1, descending: bool = False, stable: bool = False) -> Tensor:
+    """Return the indices that sort along `dim`. See ``sort``."""
+    return typing.cast(Tensor, sort(x.data, dim, descending).indices)
+
+
+@op()
+def msort(x: Tensor) -> Tensor:
+    """Return the values sorted along the first axis."""
+    return sort(x, 0).values
+
+
+@op(function=False)
+def topk(x: Tensor, k: int, dim: int = -1, largest: bool = True, sorted: bool = True) -> TopK[Tensor]:
+    """Return the values and indices of the `k` largest or smallest elements along `dim`. See ``spiraltorch.topk``."""
+    return _engine.topk(x, k, dim, largest, sorted)
+
+
+@op()
+def kthvalue(x: Tensor, k: int, dim: int = -1, keepdim: bool = False) -> TopK[Tensor]:
+    """Return the k-th smallest element along `dim`, and its index. `k` starts at 1."""
+    if not 1 <= k <= _length("kthvalue", x, dim):
+        raise IndexError(f"k: {k} is out of range; expected 1 to {_length('kthvalue', x, dim)}")
+    return with_values(x, dim, _ranks(x.data, dim, False, k - 1, k).indices, keepdim)
+
+
+def _located(x: Tensor, values: Tensor, dim: typing.Optional[int], keepdim: bool) -> typing.Any:
+    """Return the elements of x that equal `values`, one for each slice along `dim`, so that gradients reach them."""
+    if dim is None and not tracks_grad(x):
+        return values.reshape(())
+    matches = (x == values) | (x.isnan() & values.isnan())
+    if dim is not None:
+        return with_values(x, dim, matches.argmax(dim, True), keepdim)
+    if not torch_mode.torch_meaning:
+        return x.take(matches.argmax())
+    equals = x[matches]
+    return values.reshape(()) + (equals - equals.data).nan_to_num().mean()  # equal elements share the gradient
+
+
+@op(function=False)
+def median(x: Tensor, dim: typing.Optional[int] = None, keepdim: bool = False) -> typing.Any:
+    """Return the median, which is the lower middle element for an even count. With `dim`, return values and indices.
+
+    Each index is that of the first element equal to the median. A slice with a NaN has the median NaN.
+    """
+    if dim is None and not x.numel() and x.is_floating_point():
+        return x.sum() * math.nan
+    rows, axis = (x.data.flatten(), 0) if dim is None else (x.data, dim)
+    middle = (_length("median", rows, axis) - 1) // 2
+    values = _ranks(rows, axis, False, middle, middle + 1).values
+    if x.is_floating_point():
+        values = values.masked_fill(rows.amax(axis, True).isnan(), math.nan)
+    return _located(x, values if x._shape else values.reshape(()), dim, keepdim)
+
+
+@op()
+def nanmedian(x: Tensor, dim: typing.Optional[int] = None, keepdim: bool = False) -> typing.Any:
+    """Return the median of the elements that are not NaN. See ``Tensor.median``."""
+    if x.numel() < 2 or not x.is_floating_point():
+        return x.median(dim, keepdim)
+    rows, axis = (x.data.flatten(), 0) if dim is None else (x.data, dim)
+    lower_half = _ranks(rows, axis, False, 0, (rows._shape[axis] + 1) // 2).values
+    return _located(x, lower_half.gather(axis, ((rows == rows).sum(axis, True) - 1).clamp(min=0) // 2), dim, keepdim)
+
+
+def quantiles(x: Tensor, q: typing.Any, dim: typing.Optional[int], keepdim: bool, interpolation: str, omits_nan: bool) -> Tensor:
+    """Interpolate between sorted elements. The result is differentiable with respect to `x` and `q`."""
+    levels = as_tensor(q, float64)
+    if interpolation not in INTERPOLATIONS:
+        raise ValueError(f"interpolation: {interpolation!r}; expected one of {', '.join(INTERPOLATIONS)}")
+    if levels.ndim > 1 or not ((levels >= 0) & (levels <= 1)).all():
+        raise ValueError("q: expected a number or a vector of numbers from 0 to 1")
+    x = x if x.is_floating_point() else x.double()
+    reduced = range(x.ndim) if dim is None else (x._axis(dim),)
+    shape = [1 if axis in reduced else size for axis, size in enumerate(x._shape) if keepdim or axis not in reduced]
+    rows = (x.flatten() if dim is None or not x._shape else x.movedim(dim, -1)).sort().values
+    last, holes = _length("quantile", rows, -1) - 1, rows.isnan().sum(-1, True)
+    ranks = levels.flatten() * (last - holes).clamp(min=0)
+    ranks = ranks if omits_nan else ranks.masked_fill(holes > 0, last)
+    below = (ranks.round() if interpolation == "nearest" else ranks.ceil() if interpolation == "higher" else ranks.floor()).long()
+    result = rows.gather(-1, below)
+    if interpolation in ("linear", "midpoint"):
+        result = result.lerp(rows.gather(-1, ranks.ceil().long()), (ranks - below).to(x.dtype) if interpolation == "linear" else 0.5)
+    return result.movedim(-1, 0).reshape(*levels._shape, *shape)
+
+
+@op(function=False)
+def quantile(x: Tensor, q: typing.Any, dim: typing.Optional[int] = None, keepdim: bool = False, *, interpolation: str = "linear") -> Tensor:
+    """Return the quantiles `q`, from 0 to 1, along `dim` or of all elements. See ``spiraltorch.quantile``."""
+    return typing.cast(Tensor, typing.cast(typing.Any, _engine).quantile(x, q, dim, keepdim=keepdim, method=interpolation))
+
+
+@op()
+def nanquantile(x: Tensor, q: typing.Any, dim: typing.Optional[int] = None, keepdim: bool = False, *,
+                interpolation: str = "linear") -> Tensor:
+    """Return the quantiles `q` of the elements that are not NaN.
+
+    `interpolation` is "linear", "lower", "higher", "midpoint" or "nearest". For a vector `q`, the result has a new first axis.
+    """
+    return quantiles(x, q, dim, keepdim, interpolation, True)
+
+
+def _starts(ordered: Tensor, axis: int) -> Tensor:
+    """Return whether each element differs from the one before it along an axis. The first always does."""
+    size = ordered._shape[axis]
+    if size == 0:
+        return ordered.bool()
+    first = ordered.new_ones(ordered._shape[:axis] + (1,) + ordered._shape[axis + 1:], dtype="bool")
+    return cat([first, ordered.narrow(axis, 1, size - 1) != ordered.narrow(axis, 0, size - 1)], axis)
+
+
+@op()
+def mode(x: Tensor, dim: int = -1, keepdim: bool = False) -> TopK[Tensor]:
+    """Return the most frequent value along `dim`, and the index of its last occurrence. Ties go to the smallest value."""
+    size, axis = _length("mode", x, dim), x._axis(dim)
+    ordered, indices = _ranks(x.data, dim)
+    places = positions(size, ordered.ndim - axis - 1)
+    run_lengths = places - (places * _starts(ordered, axis)).cummax(axis).values
+    return with_values(x, dim, indices.gather(axis, run_lengths.argmax(axis, True)), keepdim)
+
+
+def _distinct(x: Tensor, dim: typing.Optional[int], sorts: bool, return_inverse: bool, return_counts: bool) -> typing.Any:
+    """Return the first of each run of equal elements, or of equal subtensors along `dim`, after sorting them if asked."""
+    items, order = x.data.flatten() if dim is None else x.data.movedim(dim, 0), None
+    count = len(items)
+    if dim is None:
+        items, order = _ranks(items, 0) if sorts else (items, None)
+        starts = _starts(items, 0)
+    else:
+        columns = items.reshape(count, math.prod(items._shape[1:]))
+        if sorts:
+            order = positions(count)
+            for column in reversed(columns.unbind(1)):  # stable sorts from the last key to the first give lexicographic order
+                order = order[column[order].argsort()]
+            items, columns = items[order], columns[order]
+        starts = _starts(columns, 0).any(1) | (positions(count) == 0)
+    firsts = _engine.nonzero(starts).flatten()
+    results = [items[firsts] if dim is None else items[firsts].movedim(0, dim)]
+    if return_inverse:
+        runs = starts.cumsum(0) - 1
+        runs = runs if order is None else runs.index_copy(0, order, runs)
+        results.append(runs.reshape(x._shape) if dim is None else runs)
+    if return_counts:
+        results.append(firsts.diff(append=firsts.new_full((1,), count)))
+    return results[0] if len(results) == 1 else tuple(results)
+
+
+@op()
+def unique(x: Tensor, sorted: bool = True, return_inverse: bool = False, return_counts: bool = False,
+           dim: typing.Optional[int] = None) -> typing.Any:
+    """Return the distinct elements, or the distinct subtensors along `dim`. They are in ascending order, whatever `sorted` says.
+
+    `return_inverse` adds the position of each element among them, and `return_counts` the number of occurrences of each.
+    """
+    return _distinct(x, dim, True, return_inverse, return_counts)
+
+
+@op()
+def unique_consecutive(x: Tensor, return_inverse: bool = False, return_counts: bool = False,
+                       dim: typing.Optional[int] = None) -> typing.Any:
+    """Like ``unique``, but merge only equal neighbors, and keep their order."""
+    return _distinct(x, dim, False, return_inverse, return_counts)
+
+
+# ---- searching and counting ---------------------------------------------------------------------------------------------
+
+
+@op(method=False, keywords={"self": "x"})
+def searchsorted(sorted_sequence: Tensor, x: Operand, *, out_int32: bool = False, right: bool = False, side: typing.Optional[str] = None,
+                 sorter: typing.Optional[Tensor] = None) -> Tensor:
+    """Return the positions along the last axis of `sorted_sequence` at which inserting `x` keeps the order.
+
+    The position is before equal elements, or after them if `right` is set or `side` is "right". `sorter` has the indices that sort a
+    sequence which is not in order.
+    """
+    if side not in (None, "left", "right") or (side == "left" and right):
+        raise ValueError(f'side: {side!r} with right={right}; expected "left" or "right", and no contradiction')
+    sequence = sorted_sequence if sorter is None else sorted_sequence.gather(-1, sorter)
+    values = x if isinstance(x, Tensor) else as_tensor(x, promoted(sequence, x))
+    found = _engine.searchsorted(sequence, values, right or side == "right")
+    return found.to(int32) if out_int32 else found
+
+
+@op(method=False)
+def bucketize(x: Operand, boundaries: Tensor, *, out_int32: bool = False, right: bool = False) -> Tensor:
+    """Return the index of the bucket of each element. The sorted `boundaries` close a bucket on its right, or its left with `right`."""
+    return searchsorted(boundaries, x, out_int32=out_int32, right=right)
+
+
+@op(method=False)
+def isin(elements: Operand, test_elements: Operand, *, assume_unique: bool = False, invert: bool = False) -> Tensor:
+    """Return whether each element occurs in `test_elements`. `assume_unique` is a hint that is not needed."""
+    kind = promoted(elements, test_elements)
+    values, known = (as_tensor(each, kind).data for each in operands((elements, test_elements)))
+    known = known.flatten().sort().values
+    if not len(known):
+        return values.new_full(values._shape, invert, dtype="bool")
+    return elementwise("ne" if invert else "eq", known.take(searchsorted(known, values).clamp(max=len(known) - 1)), values)
+
+
+@op()
+def bincount(x: Tensor, weights: typing.Optional[Tensor] = None, minlength: int = 0) -> Tensor:
+    """Count the occurrences of each non-negative integer in a vector, or sum their `weights`."""
+    if x.ndim != 1 or x.dtype._category != 1 or minlength < 0 or (len(x) and x.min() < 0):
+        raise ValueError("bincount: needs a vector of non-negative integers, and minlength >= 0")
+    if weights is not None and weights._shape != x._shape:
+        raise ValueError(f"weights: has shape {weights._shape}, but the integers have {x._shape}")
+    kind = int64 if weights is None or not len(x) else weights.dtype if weights._kind == "float32" else float64
+    counts = x.new_zeros(max(int(x.max()) + 1 if len(x) else 0, minlength), dtype=kind)
+    return counts.index_add_(0, x, x.new_ones(()) if weights is None else weights.data)
+
+
+def _bin_range(x: Tensor, low: Number, high: Number, margin: float) -> typing.Tuple[float, float]:
+    """Return the range of a histogram. Equal bounds mean the range of the data, widened by `margin` if that is a single value."""
+    if low == high and x.numel():
+        low, high = x.min().item(), x.max().item()
+    if not (math.isfinite(low) and math.isfinite(high) and low <= high):
+        raise ValueError(f"the range of the histogram, from {low} to {high}, must be finite and ascending")
+    return (low - margin, high + margin) if low == high else (low, high)
+
+
+@op()
+def histc(x: Tensor, bins: int = 100, min: Number = 0, max: Number = 0) -> Tensor:
+    """Count the elements in `bins` equal intervals from `min` to `max`. If these are equal, the range is that of the data."""
+    if bins < 1:
+        raise ValueError(f"bins: {bins}; it must be at least 1")
+    low, high = _bin_range(x.data, min, max, 1)
+    inside = x.data[(x >= low) & (x <= high)].double()
+    return ((inside - low) * bins / (high - low)).long().clamp(max=bins - 1).bincount(minlength=bins).to(x.dtype)
+
+
+@op()
+def histogram(x: Tensor, bins: typing.Any = 100, *, range: typing.Optional[typing.Sequence[float]] = None,
+              weight: typing.Optional[Tensor] = None, density: bool = False) -> typing.Any:
+    """Return the counts, or the sums of `weight`, in each bin, and the edges of the bins. The last bin includes its right edge.
+
+    `bins` is a tensor of edges, or the number of equal bins in `range`, which defaults to that of the data. `density` scales the result
+    to an integral of 1.
+    """
+    values, edges = x.data.flatten(), bins.clone() if isinstance(bins, Tensor) else None
+    if edges is None:
+        if bins < 1:
+            raise ValueError(f"bins: {bins}; it must be at least 1")
+        first, last = range if range is not None else (0, 0 if len(values) else 1)
+        low, high = _bin_range(values if range is None else values[:0], first, last, 0.5)
+        edges = as_tensor(low, float64).lerp(as_tensor(high, float64), positions(bins + 1).double() / bins).to(x.dtype)
+    inside = (values >= edges[0]) & (values <= edges[-1])
+    places = (searchsorted(edges, values[inside], right=True) - 1).clamp(max=len(edges) - 2)
+    counts = places.bincount(None if weight is None else weight.flatten()[inside], len(edges) - 1).to(x.dtype)
+    return _Histogram(counts / counts.sum() / edges.diff() if density else counts, edges)

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Python's operators on tensors: ``x + y``, ``2 * x``, ``x += y`` and so on."""
+from __future__ import annotations
+
+import typing
+
+from ..._core import torch_mode
+from ..._core.dtypes import bool_
+from .. import indexing, ops, views
+from ..ops import Tensor
+from .binary import power as raise_to
+from .primitives import Operand, binary_function, elementwise, in_place
+from .products import matmul
+from .table import op
+from .unary import absolute, neg
+
+
+def _arithmetic(name: str, primitive: str, always_writes: bool = False) -> None:
+    """Declare ``__name__``, ``__rname__`` and ``__iname__``.
+
+    Without as_torch(), an augmented assignment creates a tensor if the result requires a gradient, or if `always_writes` is False.
+    """
+    function = binary_function(primitive)
+
+    def reflected(x: Tensor, other: Operand) -> Tensor:
+        return function(other, x)
+
+    def augmented(x: Tensor, other: Operand) -> Tensor:
+        if not always_writes and not torch_mode.torch_meaning:
+            return function(x, other)
+        return x if in_place(primitive, x, other) else views.assign(x, function(x, other))
+
+    op(f"__{name}__", function=False)(function)
+    op("__rtruediv__ __rdiv__" if name == "truediv" else f"__r{name}__", function=False)(reflected)
+    op(f"__i{name}__", function=False)(augmented)
+
+
+def _equality(name: str, of_unrelated: bool) -> None:
+    """Declare ``==`` or ``!=``. None and strings are unequal to each element, or to the tensor as a whole after as_torch()."""
+    function = binary_function(name, compares=True)
+
+    def compare(x: Tensor, other: typing.Any) -> Tensor:
+        if other is None or isinstance(other, str):
+            return typing.cast(Tensor, NotImplemented) if torch_mode.torch_meaning else x.new_full(x._shape, of_unrelated, dtype=bool_)
+        return function(x, other)
+
+    op(f"__{name}__", function=False)(compare)
+
+
+for _name, _primitive in {"add": "add", "sub": "sub", "mul": "mul", "truediv": "div"}.items():
+    _arithmetic(_name, _primitive, always_writes=True)
+for _name, _primitive in {"floordiv": "floor_divide", "mod": "remainder", "and": "bitwise_and", "or": "bitwise_or", "xor": "bitwise_xor",
+                          "lshift": "shift_left", "rshift": "shift_right"}.items():
+    _arithmetic(_name, _primitive)
+for _name in ("lt", "le", "gt", "ge"):
+    op(f"__{_name}__", function=False)(binary_function(_name, compares=True))
+_equality("eq", False)
+_equality("ne", True)
+
+
+@op(function=False)
+def __pow__(x: Tensor, power: Operand) -> Tensor:
+    return raise_to(x, power)
+
+
+@op(function=False)
+def __rpow__(x: Tensor, base: Operand) -> Tensor:
+    return raise_to(base, x)
+
+
+@op(function=False)
+def __ipow__(x: Tensor, power: Operand) -> Tensor:
+    return views.assign(x, raise_to(x, power)) if torch_mode.torch_meaning else raise_to(x, power)
+
+
+@op(function=False)
+def __matmul__(x: Tensor, other: Tensor) -> Tensor:
+    return matmul(x, other)
+
+
+@op(function=False)
+def __rmatmul__(x: Tensor, other: typing.Any) -> Tensor:
+    return matmul(ops._cast(other, x.dtype), x)
+
+
+@op(function=False)
+def __neg__(x: Tensor) -> Tensor:
+    return neg(x)
+
+
+@op(function=False)
+def __pos__(x: Tensor) -> Tensor:
+    return x
+
+
+@op(function=False)
+def __abs__(x: Tensor) -> Tensor:
+    return absolute(x)
+
+
+@op(function=False)
+def __invert__(x: Tensor) -> Tensor:
+    return elementwise("bitwise_not", x)
+
+
+@op(function=False)
+def __contains__(x: Tensor, element: typing.Any) -> bool:
+    matches = x == element
+    return matches is not False and bool(matches.any())
+
+
+op("__getitem__", function=False)(indexing.read)
+op("__setitem__", function=False)(indexing.write)

@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Narrow and complex dtypes: when they appear, what accepts them, and how they are stored and exchanged."""
+import copy
+import io
+import pickle
+
+import pytest
+
+numpy = pytest.importorskip("numpy")
+import spiraltorch as st  # noqa: E402
+import spiraltorch.nn.functional as F  # noqa: E402
+from spiraltorch._core import torch_mode  # noqa: E402
+
+NARROW = ["float16", "int8", "uint8", "int16", "int32"]
+ALL = [*NARROW, "bfloat16", "bool", "float32", "float64", "int64", "complex64", "complex128"]
+
+
+@pytest.fixture
+def keeps_dtypes(monkeypatch):
+    """The part of as_torch() that concerns the conversion of arrays and files."""
+    monkeypatch.setattr(torch_mode, "torch_meaning", True)
+
+
+def sample(name):
+    return st.tensor([[0, 1, 100], [3, 0, 5]]).to(name) * (1 + 2j if "complex" in name else True)
+
+
+@pytest.mark.parametrize("name", NARROW)
+def test_narrow_arrays_are_widened_by_default(name):
+    array, wide = numpy.array([1, 100], name), st.float32 if name == "float16" else st.int64
+    assert {convert(array).dtype for convert in (st.tensor, st.from_numpy, st.from_dlpack, st.as_tensor)} == {wide}
+    assert st.tensor(array, dtype=getattr(st, name)).numpy().dtype == array.dtype
+
+
+@pytest.mark.parametrize("name", [each for each in ALL if each not in ("bfloat16", "bool")])
+def test_arrays_keep_their_dtype_after_as_torch(name, keeps_dtypes):
+    array = numpy.array([1, 100], name)
+    assert {convert(array).dtype for convert in (st.tensor, st.from_numpy, st.from_dlpack, st.as_tensor)} == {getattr(st, name)}
+    shared = st.from_numpy(array)
+    array[0] = 7
+    assert shared.tolist() == [7, 100] and numpy.from_dlpack(shared).dtype == array.dtype
+
+
+def test_python_numbers_after_as_torch(keeps_dtypes):
+    assert [st.tensor(each).dtype for each in ([1], [1.0], [1j], [True], [numpy.uint8(1)])] == [st.int64, st.float32, st.complex64, st.bool,
+                                                                                               st.uint8]
+    assert st.tensor(numpy.array([2**40], "uint64")).dtype is st.int64 and st.tensor(numpy.array([1], ">i4")).dtype is st.int32
+
+
+def test_item_has_the_python_type():
+    assert [type(sample(name)[0, 1].item()) for name in ("bool", "uint8", "bfloat16", "complex64")] == [bool, int, float, complex]
+
+
+def test_bytes_wrap_around_and_mask():
+    x = st.tensor([250, 0], dtype=st.uint8)
+    assert (x + 10).tolist() == [4, 10] and (~x).tolist() == [5, 255] and st.tensor([7.0, 8.0])[x].tolist() == [7]
+    assert x.sum().dtype is st.int64 and repr(x).endswith(".uint8)") and (x.element_size(), x.nbytes, st.iinfo(x.dtype).max) == (1, 2, 255)
+
+
+def test_conversions_of_release_3():
+    x = st.ones(2)
+    assert (x + st.tensor(1.0, dtype=st.float64)).dtype is st.float64 and (x + numpy.ones(2)).dtype is st.float32
+    assert st.where(x > 0, 1, 0).dtype is st.arange(2).relu().dtype is (st.arange(1, 3)**-1).dtype is st.float32
+    assert (-(x > 0)).tolist() == [-1, -1] and st.arange(2).masked_fill(x > 0, 0.5).tolist() == [0.5, 0.5]
+    assert (x == None).tolist() == [False, False]  # noqa: E711
+
+
+def test_calls_that_pytorch_rejects_keep_running():
+    st.manual_seed(0)
+    scores, labels, layer = st.randn(3, 4), st.tensor([1, 0, 3]), st.nn.Linear(4, 2)
+    assert F.cross_entropy(scores, labels.int()).item() == F.cross_entropy(scores, labels).item()
+    assert scores.gather(1, labels.byte()[:, None]).equal(scores.gather(1, labels[:, None]))
+    assert F.embedding(labels.short(), scores.T).equal(scores.T[labels])
+    for narrow in (scores.half(), scores.bfloat16()):
+        assert layer(narrow).dtype is st.float32 and layer(narrow).equal(layer(narrow.float()))
+        assert (narrow @ scores.T).equal(narrow.float() @ scores.T) and narrow.numpy().tolist() == narrow.tolist()
+
+
+def test_halves_have_gradients_of_their_own_dtype():
+    x = st.tensor([[0.5, 2.0]], dtype=st.bfloat16, requires_grad=True)
+    (x.softmax(1).sum() + (x @ x.T).sum()).backward()
+    assert x.grad.dtype is st.bfloat16 and x.grad[0].tolist() == pytest.approx([1, 4], abs=0.02)
+
+
+@pytest.mark.parametrize("name", ALL)
+def test_pickles_and_copies(name):
+    x = sample(name)
+    for other in (pickle.loads(pickle.dumps(x)), copy.deepcopy(x), x.detach(), st.tensor(x)):
+        assert other.dtype is x.dtype and other.tolist() == x.tolist()
+    assert pickle.loads(pickle.dumps(x.dtype)) is x.dtype
+
+
+@pytest.mark.parametrize("format", ["pt", "safetensors", "npz"])
+@pytest.mark.parametrize("name", ALL)
+def test_files(name, format, monkeypatch):
+    x, file = sample(name).T, io.BytesIO()
+    if (name, format) in (("bfloat16", "npz"), ("complex128", "safetensors")):
+        with pytest.raises(TypeError, match="cannot store"):
+            st.save({"x": x}, file, format=format)
+        return
+    st.save({"x": x}, file, format=format)
+    widened = st.load(io.BytesIO(file.getvalue()))["x"]
+    assert widened.dtype.name == ("float32" if "float16" in name else "int64" if name in NARROW else name)
+    monkeypatch.setattr(torch_mode, "torch_meaning", True)
+    kept = st.load(io.BytesIO(file.getvalue()))["x"]
+    assert kept.dtype is x.dtype and kept.tolist() == widened.tolist() == x.tolist()
+
+
+def test_the_default_dtype():
+    st.set_default_dtype(st.float64)
+    try:
+        made = [st.zeros(1), st.tensor(1.0), st.arange(2) / 2, st.rand(1), st.linspace(0, 1, 2), st.arange(2).exp()]
+        assert {each.dtype for each in made} == {st.get_default_dtype()} == {st.float64}
+    finally:
+        st.set_default_dtype(st.float32)
+    with pytest.raises(TypeError, match="must be a floating-point type"):
+        st.set_default_dtype(st.int64)
+
+
+def test_limits():
+    assert (st.finfo(st.bfloat16).eps, st.finfo(st.float16).max, st.finfo().eps) == (2**-7, 65504, 2**-23)
+    assert st.tensor(st.finfo(st.bfloat16).max).bfloat16().item() == st.finfo(st.bfloat16).max
