@@ -321,6 +321,32 @@ static void test_large_windows(void **state) {
     }
 }
 
+/* Rows of 1 to 6 columns, around the lengths that have unrolled code. */
+static void test_tiny_rows(void **state) {
+    static struct scene scene;
+    st_cpu_table table;
+    st_rank_request *request = &scene.request;
+    int tiny = 0;
+    scene.isa = fill_table(state, &table);
+    for (int round = 0; round < 2000 / ST_SLOWER; round++) {
+        choose_request(&scene);
+        scene.choice = (st_choice){.mk = ST_MK_BITONIC, .wg = 1, .kl = 1, .tile = 64, .ctile = 64};
+        request->order = ST_SORTED;
+        request->rows = round % 100 == 0 ? 3000 : st_random_between(&rng, 1, 40);
+        request->cols = st_random_between(&rng, 1, 6);
+        request->hi = request->k = st_random_between(&rng, 1, request->cols);
+        request->lo = st_random_between(&rng, 0, request->hi - 1);
+        scene.width = request->kind == ST_WINDOW ? request->hi - request->lo : request->k;
+        request->col_stride = 1;
+        request->row_stride = st_random_between(&rng, -7, 7);
+        tiny += st_cpu_ranks_tiny(request);
+        place_input(&scene, fill_with_outliers);
+        place_outputs(&scene);
+        check(&scene, &table);
+    }
+    assert_true(tiny > 500 / ST_SLOWER);
+}
+
 static void test_no_work_touches_nothing(void **state) {
     (void)state;
     st_cpu_table table;
@@ -409,6 +435,7 @@ int main(void) {
                                        ISA_TEST("neon", ST_ISA_NEON),
                                        ISA_TEST("avx2", ST_ISA_AVX2),
                                        ISA_TEST("avx512", ST_ISA_AVX512),
+                                       ONE_TEST("tiny rows", test_tiny_rows, ST_ISA_PORTABLE),
                                        cmocka_unit_test(test_no_work_touches_nothing),
                                        cmocka_unit_test(test_which_choices_split),
                                        cmocka_unit_test(test_workspace_does_not_wrap)};

@@ -127,6 +127,7 @@ static double row_ns(const st_rank_request *request, const st_choice *choice, do
             return 75 + scan + blocks + seen * (wide ? 1.4 : 0.75) + passing * insert + sort_ns(costs, width) + writing;
         }
         case ST_CPU_BITONIC: {
+            if (st_cpu_ranks_tiny(request)) return scan + 1.8 * n;
             if (st_cpu_ranks_in_lanes(request) && lanes >= SIDE_BY_SIDE) return scan + in_lanes_ns(request, n, hi, lanes);
             return 20 + scan + network_ns(n, hi) * (wide ? 2 : 1) + writing;
         }

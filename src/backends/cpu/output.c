@@ -25,3 +25,11 @@ void st_cpu_write_indices(const uint64_t *columns, size_t count, st_dtype index_
     else
         for (size_t i = 0; i < count; i++) ((int64_t *)to)[i] = (int64_t)columns[i];
 }
+
+void st_cpu_write_wide(const void *from, ptrdiff_t stride, const st_wide *entries, size_t count, void *values, void *indices) {
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t column = entries[i].index;
+        ((quad *)values)[i] = ((const quad *)from)[(ptrdiff_t)column * stride];
+        ((quad *)indices)[i] = column;
+    }
+}

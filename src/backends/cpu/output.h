@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "rank/entry.h"
 #include "spiraltorch/dtype.h"
 
 /* to[i] = the element at from + columns[i] * stride; size is 1, 2, 4 or 8 bytes, stride in elements. */
@@ -13,5 +14,8 @@ void st_cpu_gather(const void *from, ptrdiff_t stride, size_t size, const uint64
 
 /* to[i] = columns[i] as ST_I32 or ST_I64. */
 void st_cpu_write_indices(const uint64_t *columns, size_t count, st_dtype index_dtype, void *to);
+
+/* Both in one pass, for the 8-byte elements and 8-byte indices at the entries' indices. */
+void st_cpu_write_wide(const void *from, ptrdiff_t stride, const st_wide *entries, size_t count, void *values, void *indices);
 
 #endif

@@ -20,6 +20,9 @@ int st_cpu_searches_by_keys(const st_rank_request *request, const st_choice *cho
 /* Whether the bitonic family may rank many rows at once, one in each lane: where the kernels have a way to, and rows are alike. */
 int st_cpu_ranks_in_lanes(const st_rank_request *request);
 
+/* Whether the bitonic family may rank the rows with st_rank_tiny_rows. */
+int st_cpu_ranks_tiny(const st_rank_request *request);
+
 /* Whether the lanes family may rank many rows at once, of which few elements each are wanted: where the kernels have a way to. */
 int st_cpu_ranks_few(const st_rank_request *request);
 

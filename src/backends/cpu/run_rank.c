@@ -46,7 +46,7 @@ struct job {
     st_order near_order;
     char *workspace;
     int64_t width, rows_per_item, items;
-    uint32_t (*together)(const st_lane_rows *rows); /* kernels.h's rank_lanes or rank_few; NULL: rows are ranked one by one */
+    uint32_t (*together)(const st_lane_rows *rows); /* rank_lanes, rank_few or st_rank_tiny_rows; NULL: rows are ranked one by one */
     size_t size, index_size; /* bytes of an element, and of an index in the output */
     _Atomic int64_t nan_row; /* lowest row with a NaN so far; INT64_MAX */
     /* Rows that are not split: what all have in common, where they are of one length. Else the row that is split now. */
@@ -149,7 +149,9 @@ static st_cpu_selection prepare_row(const struct job *job, int64_t position, st_
 
 /* Writes entries of a row's window that follow each other, from `at` of the output on. */
 static void write_entries(const struct job *job, int64_t position, const st_cpu_row *row, void *entries, size_t at, size_t count) {
-    const int unsorted = job->request->order == ST_UNSORTED, by_columns = unsorted || row->mask != 0 || row->wide;
+    const int unsorted = job->request->order == ST_UNSORTED, has_both = job->request->outputs == (ST_OUT_VALUES | ST_OUT_INDICES);
+    const int is_direct = row->wide && row->ascending && has_both && job->size == 8 && job->index_size == 8;
+    const int by_columns = unsorted || row->mask != 0 || (row->wide && !is_direct);
     const uint64_t *columns = by_columns ? st_cpu_columns(row, entries, count, unsorted) : NULL;
     if (!by_columns && !row->ascending) st_entry_sorter_of(row)->sort_narrow(row, entries, count, count, 0);
     for (size_t done = 0, some; done < count; done += some) {
@@ -157,6 +159,9 @@ static void write_entries(const struct job *job, int64_t position, const st_cpu_
         some = count - done < ST_MANY_ENTRIES ? count - done : ST_MANY_ENTRIES;
         if (by_columns)
             write_columns(job, position, row->elements, columns + done, at + done, some);
+        else if (is_direct)
+            st_cpu_write_wide(row->elements, row->stride, (const st_wide *)entries + done, some, value_at(job, position, at + done),
+                              index_at(job, position, at + done));
         else
             row->kernels->emit(&row->order, row->elements, row->stride, (const st_narrow *)entries + done, some,
                                job->request->outputs & ST_OUT_VALUES ? value_at(job, position, at + done) : NULL,
@@ -181,14 +186,14 @@ static void rank_row(const struct job *job, int64_t position, const st_cpu_row *
  */
 static int64_t least_together(const struct job *job, st_window window) {
     const int64_t lanes = (int64_t)job->kernels->lanes;
-    if (job->size == 8) return 1;
+    if (job->size == 8 || job->together == st_rank_tiny_rows) return 1;
     return 1 + lanes / (window.lo > 0 ? 2 : 4);
 }
 
 /* Rows [first, end), as many at once as there are lanes. */
 static void rank_together(const struct job *job, int64_t first, int64_t end, char *scratch) {
     const st_rank_request *request = job->request;
-    const int64_t lanes = (int64_t)job->kernels->lanes;
+    const int64_t lanes = job->together == st_rank_tiny_rows ? end - first : (int64_t)job->kernels->lanes;
     const st_window window = st_window_of(request, (size_t)request->cols);
     st_lane_rows some = {.order = &job->near_order,
                          .row_stride = (ptrdiff_t)request->row_stride,
@@ -210,6 +215,7 @@ static void rank_together(const struct job *job, int64_t first, int64_t end, cha
         if (request->outputs & ST_OUT_INDICES) some.indices = index_at(job, position, 0);
         uint32_t wrong = UINT32_MAX; /* All rows are pending, and stay so where too few are left to fill the lanes. */
         if (together != job->kernels->rank_lanes || rows >= least) wrong = together(&some);
+        if (wrong == 0) continue;
         if (__builtin_popcount(wrong) > lanes / 4 && together != job->kernels->rank_lanes && st_cpu_ranks_in_lanes(request)) {
             together = job->kernels->rank_lanes; /* ties are nothing to it */
             wrong = together(&some);
@@ -445,7 +451,9 @@ static void settle_ways(struct job *job) {
     const st_rank_request *request = job->request;
     const int are_alike = job->buffers->lengths == NULL && job->buffers->row_list == NULL && job->groups == NULL;
     if (job->room.splits) return;
-    if (job->shape.family == ST_CPU_BITONIC && job->kernels->rank_lanes != NULL && st_cpu_ranks_in_lanes(request)) {
+    if (job->shape.family == ST_CPU_BITONIC && are_alike && st_cpu_ranks_tiny(request)) {
+        job->together = st_rank_tiny_rows;
+    } else if (job->shape.family == ST_CPU_BITONIC && job->kernels->rank_lanes != NULL && st_cpu_ranks_in_lanes(request)) {
         job->together = are_alike ? job->kernels->rank_lanes : NULL;
         job->shape = st_cpu_one_row(job->room.hi); /* of rows that cannot share a register, or are handed back: a network is no way to rank one */
     } else if (job->shape.family == ST_CPU_LANES && are_alike && st_cpu_ranks_few(request)) {

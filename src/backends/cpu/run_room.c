@@ -5,6 +5,7 @@
 #include "base/checked.h"
 #include "cpu/run.h"
 #include "cpu/run_argmax.h"
+#include "cpu/tiny_rows.h"
 #include "device/normalise.h"
 #include "rank/window.h"
 
@@ -37,6 +38,10 @@ int st_cpu_ranks_in_lanes(const st_rank_request *request) {
     const st_window window = st_window_of(request, (size_t)request->cols);
     /* Lanes rank from the nearer end alone. */
     return request->order != ST_UNSORTED && (window.lo == 0 || window.hi <= (size_t)request->cols - window.lo);
+}
+
+int st_cpu_ranks_tiny(const st_rank_request *request) {
+    return request->cols >= 2 && request->cols <= ST_TINY_COLUMNS && request->col_stride == 1 && request->order != ST_UNSORTED;
 }
 
 /*

@@ -5,6 +5,7 @@
 
 #include <stddef.h>
 
+#include "cpu/kernels.h"
 #include "rank/order.h"
 
 enum { ST_HANDFUL = 16 };
@@ -19,5 +20,11 @@ typedef struct st_handful_window {
 
 /* Ranks a row of at most ST_HANDFUL elements, `stride` elements apart. Returns how many are NaN. */
 size_t st_rank_handful(const st_order *order, const void *elements, ptrdiff_t stride, size_t count, const st_handful_window *window);
+
+/* Rows of 2 to ST_TINY_COLUMNS columns are ranked faster one at a time than in SIMD lanes. */
+enum { ST_TINY_COLUMNS = 5 };
+
+/* Ranks any number of such rows, as kernels.h's rank_lanes does. Returns 0, because no row is left to other kernels. */
+uint32_t st_rank_tiny_rows(const st_lane_rows *job);
 
 #endif

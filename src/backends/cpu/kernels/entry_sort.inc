@@ -23,8 +23,8 @@
 /* Below these counts, the scalar code for wide entries is faster than packing them. */
 enum { MIN_PACKED_SORT = 10, MIN_PACKED_SELECT = 32 };
 
-/* A key is frequent if FREQUENT of SAMPLES keys equal it. It is looked for among at least MIN_SAMPLED words. */
-enum { SAMPLES = 16, FREQUENT = 4, MIN_SAMPLED = 192, MAX_SPLITS = 8 };
+/* A key is frequent if FREQUENT of SAMPLES keys equal it. It is looked for among at least MIN_SAMPLED words. Ties between truncated keys cost more, so for these fewer are enough. */
+enum { SAMPLES = 16, FREQUENT = 4, MIN_SAMPLED = 192, MIN_SAMPLED_TRUNCATED = 64, MAX_SPLITS = 8 };
 
 /* Keys that differ only within one digit are sorted by counting. With two digits, the SIMD sort is as fast. */
 enum { DIGIT_BITS = 8, MIN_COUNTED = 256 };
@@ -129,7 +129,7 @@ static int sort_by_counting(const sorter *s, uint64_t *words, size_t count) {
 /* Finds the most frequent key of a sample, as a word with index 0. Returns 0 if none is frequent. */
 static int find_frequent(const sorter *s, const uint64_t *words, size_t count, uint64_t *frequent) {
     uint64_t sample[SAMPLES];
-    for (size_t i = 0; i < SAMPLES; i++) sample[i] = words[count / SAMPLES * i + i] & ~low_bits(s->index_bits);
+    for (size_t i = 0; i < SAMPLES; i++) sample[i] = words[count / SAMPLES * i + i % 4] & ~low_bits(s->index_bits);
     s->kernels->sort_narrow(sample, SAMPLES);
     size_t most = 0;
     for (size_t i = 1, run = 1; i < SAMPLES; i++) {
@@ -193,7 +193,7 @@ static size_t sort_by_kernel(const sorter *s, uint64_t *words, size_t count, siz
 static size_t sort_words(const sorter *s, uint64_t *words, size_t count, size_t k, int splits) {
     uint64_t frequent = 0;
     if (is_canceled(count)) return k;
-    if (count < MIN_SAMPLED) return sort_by_kernel(s, words, count, k);
+    if (count < (s->is_truncated ? MIN_SAMPLED_TRUNCATED : MIN_SAMPLED)) return sort_by_kernel(s, words, count, k);
     if (sort_monotonic(words, count, s->index_bits)) return count;
     if (splits == 0 || s->spare_count < count) return sort_by_kernel(s, words, count, k);
     if (!find_frequent(s, words, count, &frequent)) {
@@ -293,12 +293,19 @@ static void unpack_indices(const st_cpu_row *given, packing p, st_wide *entries,
     }
 }
 
+/* Entries with equal keys are collected in order, so this is common. */
+static int are_sorted(const st_wide *entries, size_t count) {
+    size_t at = 1;
+    while (at < count && st_wide_before(entries[at - 1], entries[at])) at++;
+    return at >= count;
+}
+
 static void sort_wide(const st_cpu_row *row, st_wide *entries, size_t count, size_t k) {
     if (k == 0 || count < MIN_PACKED_SORT || !can_pack(row)) {
         st_wide_sort_first(entries, count, k);
         return;
     }
-    if (is_canceled(count)) return;
+    if (is_canceled(count) || are_sorted(entries, count)) return;
     uint64_t *const words = words_of(entries);
     const packing p = pack(row, entries, count);
     sorter s = {row->kernels, p.index_bits, p.is_truncated, words + count, count};
@@ -314,7 +321,7 @@ static void sort_wide(const st_cpu_row *row, st_wide *entries, size_t count, siz
 }
 
 static void select_wide(const st_cpu_row *given, st_wide *entries, size_t count, size_t k) {
-    if (k == 0 || k >= count || is_canceled(count)) return;
+    if (k == 0 || k >= count || is_canceled(count) || are_sorted(entries, count)) return;
     if (count < MIN_PACKED_SELECT || !can_pack(given)) {
         st_wide_select(entries, count, k);
         return;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * lanes_avx2.h - what AVX2 does better by hand than the compiler does with class.inc's loops: finding the elements that pass
- * a test, appending them by a permutation for each four instead of one at a time, the least keys of blocks, and selecting and
+ * a test, appending them by permutations instead of one at a time, the least keys of blocks, and selecting and
  * sorting entries.
  */
 #ifndef ST_CPU_LANES_AVX2_H
@@ -9,6 +9,7 @@
 
 #include <immintrin.h>
 
+#include "cpu/kernels/compress_permutations.h"
 #include "cpu/kernels/front_avx2.h"
 #include "cpu/kernels/hits_avx2.h"
 #include "cpu/kernels.h"
@@ -39,12 +40,12 @@ static inline __m256i up_to_32(__m256i v, __m256i most) { return _mm256_cmpeq_ep
  */
 static inline size_t append_within(__m256i within, __m256i keys, __m256i indices, st_narrow *out) {
     const uint32_t mask = (uint32_t)_mm256_movemask_ps(_mm256_castsi256_ps(within));
-    const __m256i even = _mm256_unpacklo_epi32(indices, keys), odd = _mm256_unpackhi_epi32(indices, keys); /* pairs of entries */
-    const __m256i low = st_lanes_in_front(_mm256_permute2x128_si256(even, odd, 0x20), mask & 15);
-    const __m256i high = st_lanes_in_front(_mm256_permute2x128_si256(even, odd, 0x31), mask >> 4);
-    const size_t lower = (size_t)__builtin_popcount(mask & 15);
-    _mm256_storeu_si256((__m256i *)(void *)out, low);
-    _mm256_storeu_si256((__m256i *)(void *)(out + lower), high);
+    /* The permutation's lanes are taken in the order 0 1 4 5 2 3 6 7, which the interleaving within 128-bit halves undoes. */
+    const __m256i order = _mm256_srlv_epi32(_mm256_set1_epi32((int)st_eight_in_front[mask]), _mm256_setr_epi32(0, 3, 12, 15, 6, 9, 18, 21));
+    keys = _mm256_permutevar8x32_epi32(keys, order);
+    indices = _mm256_permutevar8x32_epi32(indices, order);
+    _mm256_storeu_si256((__m256i *)(void *)out, _mm256_unpacklo_epi32(indices, keys));
+    _mm256_storeu_si256((__m256i *)(void *)(out + 4), _mm256_unpackhi_epi32(indices, keys));
     return (size_t)__builtin_popcount(mask);
 }
 

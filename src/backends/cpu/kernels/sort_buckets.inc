@@ -36,6 +36,11 @@ static int is_spread(const st_narrow *entries, size_t count, st_narrow least, in
     return 1;
 }
 
+/* A loop of its own, so that it is vectorized. */
+INLINE void find_buckets(const st_narrow *entries, size_t count, st_narrow least, int shift, uint32_t *buckets) {
+    for (size_t i = 0; i < count; i++) buckets[i] = (uint32_t)((entries[i] - least) >> shift);
+}
+
 /* Returns 0 where they crowd, and are left as they are. */
 NOT_INLINE int sort_first_by_buckets(st_narrow *entries, size_t count, size_t k, st_narrow *room) {
     uint32_t ends[MOST_BUCKETS]; /* indices of narrow entries have 32 bits, so there are no more entries */
@@ -50,18 +55,26 @@ NOT_INLINE int sort_first_by_buckets(st_narrow *entries, size_t count, size_t k,
     if (!is_spread(entries, count, least, shift)) return 0;
     const size_t buckets = (size_t)((greatest - least) >> shift) + 1;
     memset(ends, 0, buckets * sizeof *ends);
-    for (size_t i = 0; i < count; i++) ends[(entries[i] - least) >> shift]++;
+    uint32_t places[PLACED];
+    for (size_t i = 0; i < count; i += PLACED) {
+        const size_t some = count - i < PLACED ? count - i : PLACED;
+        find_buckets(entries + i, some, least, shift, places);
+#pragma GCC unroll 4
+        for (size_t j = 0; j < some; j++) ends[places[j]]++;
+    }
     uint32_t start = 0;
     for (size_t b = 0; b < buckets; b++) {
         const uint32_t size = ends[b];
         ends[b] = start;
         start += size;
     }
-    uint32_t places[PLACED];
     for (size_t i = 0; i < count; i += PLACED) {
         if (i % ST_MANY_ENTRIES == ST_MANY_ENTRIES - PLACED && st_is_stopped()) return 1;
         const size_t some = count - i < PLACED ? count - i : PLACED;
-        for (size_t j = 0; j < some; j++) places[j] = ends[(entries[i + j] - least) >> shift]++;
+        find_buckets(entries + i, some, least, shift, places);
+#pragma GCC unroll 4
+        for (size_t j = 0; j < some; j++) places[j] = ends[places[j]]++;
+#pragma GCC unroll 4
         for (size_t j = 0; j < some; j++) room[places[j]] = entries[i + j];
     }
     size_t from = 0;
