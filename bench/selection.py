@@ -84,10 +84,10 @@ def sample(call: Callable[[], Any]) -> float:
     calls, total = 0, 0.0
     while total < MIN_SAMPLE:
         batch = max(calls, 1)
-        start = time.process_time()
+        start = time.thread_time()
         for _ in range(batch):
             call()
-        total += time.process_time() - start
+        total += time.thread_time() - start
         calls += batch
     return total / calls
 
