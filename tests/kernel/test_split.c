@@ -16,6 +16,7 @@
 
 #include "base/memory.h"
 #include "cpu/run.h"
+#include "cpu/run_room.h"
 #include "cpu/split.h"
 #include "guard_pages.h"
 #include "random_elements.h"
@@ -173,10 +174,22 @@ static void choose_request(st_rank_request *request, st_choice *choice) {
     *choice = (st_choice){.mk = families[family][0], .mkd = families[family][1], .use_2ce = 1, .wg = MOST_THREADS, .kl = 1, .tile = 8192, .ctile = 4096};
 }
 
-static void check_execution(const st_cpu_table *table) {
+/* Such a request that is divided into key ranges: for half of them, only if the first keys tie. */
+static void choose_ranges_request(st_rank_request *request, st_choice *choice) {
+    choose_request(request, choice);
+    request->kind = st_random_chance(&rng, 1, 2) ? ST_TOPK : ST_BOTTOMK;
+    request->order = ST_SORTED;
+    request->descending = 0;
+    request->rows = 1;
+    request->row_stride = request->cols = st_random_between(&rng, 36000, 40000);
+    request->k = st_random_between(&rng, 2048, st_random_chance(&rng, 1, 2) ? 2200 : request->cols);
+    assert_true(st_cpu_room_of(request, choice).by_ranges);
+}
+
+static void check_execution(const st_cpu_table *table, void (*choose)(st_rank_request *request, st_choice *choice)) {
     st_rank_request request;
     st_choice choice;
-    choose_request(&request, &choice);
+    choose(&request, &choice);
     assert_true(st_cpu_pieces(&request, &choice) > 1);
     const int64_t width = request.kind == ST_WINDOW ? request.hi - request.lo : request.k;
     const size_t size = (size_t)st_dtype_size(request.dtype), index_size = request.index_dtype == ST_I32 ? 4 : 8;
@@ -220,7 +233,8 @@ static void test_executions(void **state) {
     for (int isa = 0; isa <= ST_ISA_AVX512; isa++) {
         st_cpu_table table;
         if (!table_of(isa, &table)) continue;
-        for (int round = 0; round < RUNS; round++) check_execution(&table);
+        for (int round = 0; round < RUNS; round++) check_execution(&table, choose_request);
+        for (int round = 0; round < RUNS; round++) check_execution(&table, choose_ranges_request);
     }
 }
 
@@ -270,6 +284,23 @@ static void *scribble(void *argument) {
     return NULL;
 }
 
+/* Every place of the output is written, with a column of the row or -1. */
+static void check_ranges_of_changing_row(const st_cpu_table *table, const char *input) {
+    st_rank_request request;
+    st_choice choice;
+    choose_ranges_request(&request, &choice);
+    request.nan_rule = ST_NAN_GREATEST;
+    request.outputs = ST_OUT_INDICES;
+    request.index_dtype = ST_I64;
+    const size_t scratch_bytes = st_cpu_run_bytes(&request, &choice);
+    int64_t *indices = st_guarded_place(&indices_pages, (size_t)request.k * sizeof *indices, 1);
+    const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input, .row_list_count = 1, .indices = indices,
+                                     .indices_stride = request.k, .workspace = st_guarded_place(&scratch_pages, scratch_bytes, 1)};
+    const st_backend_services services = {sizeof services, &host, pool, request.threads};
+    assert_int_equal(st_cpu_run(table, &request, &choice, &buffers, &services), ST_OK);
+    for (int64_t i = 0; i < request.k; i++) assert_true(indices[i] >= -1 && indices[i] < request.cols);
+}
+
 static void test_row_that_changes(void **state) {
     (void)state;
 #if defined(__SANITIZE_THREAD__)
@@ -277,7 +308,7 @@ static void test_row_that_changes(void **state) {
     skip();
 #endif
     pthread_t thread;
-    struct scribbler scribbler = {.count = (size_t)MOST * 4};
+    struct scribbler scribbler = {.count = (size_t)MOST * 8};
     char *input = st_guarded_place(&input_pages, scribbler.count, 1);
     scribbler.bytes = (volatile unsigned char *)input;
     st_cpu_table table;
@@ -297,6 +328,7 @@ static void test_row_that_changes(void **state) {
         assert_true(st_guarded_intact(&scratch_pages, scratch, split.bytes));
         const uint64_t *columns = count > 0 ? st_cpu_columns(&row, window, count, round % 3 == 0) : NULL;
         for (size_t i = 0; i < count; i++) assert_true(columns[i] < cols);
+        if (round % 4 == 0) check_ranges_of_changing_row(&table, input);
     }
     atomic_store(&scribbler.stop, 1);
     pthread_join(thread, NULL);

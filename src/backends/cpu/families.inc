@@ -23,18 +23,18 @@ static size_t NAME(next_block)(const st_cpu_row *row, size_t done, size_t block,
 
 /*
  * narrow_filter, wide_filter
- * Keeps candidates with a key up to `high`. The bound is lowered once hi are held, as no later element with the last of their keys
+ * Keeps candidates with keys in [low, high]. The bound is lowered once hi are held, as no later element with the last of their keys
  * enters, and whenever more than `most` are: they are cut back to the best hi. Blocks start short, so that the first bound comes
  * early where there is none yet, or many elements have the key of the one that there is; they grow while few pass it, at once
  * where there was one. entries has room for most + block. Returns how many are held.
  */
-static size_t NAME(filter)(const st_cpu_row *row, size_t hi, uint64_t high, size_t block, size_t most, ENTRY *entries) {
+static size_t NAME(filter)(const st_cpu_row *row, size_t hi, uint64_t low, uint64_t high, size_t block, size_t most, ENTRY *entries) {
     const int bounded = high < row->order.mask;
     const size_t first = first_block(row, hi, bounded);
     size_t held = 0, count, size = block < first ? block : first;
     for (size_t done = 0, leg = first_leg(row); goes_on(row, done, &leg); done += count) {
         const size_t from = NAME(next_block)(row, done, size, &count);
-        const size_t found = NAME(collect)(row, from, count, 0, high, entries + held);
+        const size_t found = NAME(collect)(row, from, count, low, high, entries + held);
         held += found;
         if (found < count / 8) size = 4 * size < block && !bounded ? 4 * size : block;
         if (done + count == row->length) break;
@@ -46,7 +46,7 @@ static size_t NAME(filter)(const st_cpu_row *row, size_t hi, uint64_t high, size
         } else if (held < hi || held - found >= hi) {
             continue; /* none but the block that makes them hi lowers it */
         }
-        if (last == 0) break;
+        if (last <= low) break;
         high = last - 1;
     }
     return held;
@@ -65,7 +65,7 @@ static size_t NAME(blocks)(const st_cpu_row *row, size_t hi, size_t block, size_
     const size_t listed = row->kernels->promising_blocks(&row->order, row->elements, block, blocks, hi, &high, list, room);
     fetch_next(row, 0);
     /* Where most blocks are listed, it is as well to collect from all. */
-    if (listed > blocks / 2 + 1) return NAME(filter)(row, hi, high, at_once, most, entries);
+    if (listed > blocks / 2 + 1) return NAME(filter)(row, hi, 0, high, at_once, most, entries);
     size_t held = 0;
     const size_t some = at_once / block > 0 ? at_once / block : 1, turns = (listed + some - 1) / some;
     for (size_t turn = 0; turn <= turns; turn++) { /* in visiting order; the columns after the blocks are the last item */
@@ -98,10 +98,10 @@ static size_t NAME(lanes)(const st_cpu_row *row, const st_cpu_selection *selecti
     if (selection->columns > 0) {
         held = NAME(blocks)(row, hi, selection->columns, block, most, entries, room);
     } else if (selection->sample.groups > 0) {
-        held = NAME(filter)(row, hi, sampled_bound(row, selection, room), block, most, entries);
-        if (held < hi) held = NAME(filter)(row, hi, scattered_bound(row, selection, 6, room), block, most, entries);
+        held = NAME(filter)(row, hi, 0, sampled_bound(row, selection, room), block, most, entries);
+        if (held < hi) held = NAME(filter)(row, hi, 0, scattered_bound(row, selection, 6, room), block, most, entries);
     }
-    return held >= hi ? held : NAME(filter)(row, hi, row->order.mask, block, most, entries);
+    return held >= hi ? held : NAME(filter)(row, hi, 0, row->order.mask, block, most, entries);
 }
 
 /*
@@ -216,6 +216,14 @@ static size_t NAME(radix)(const st_cpu_row *row, size_t lo, size_t hi, ENTRY *en
     return NAME(collect)(row, 0, row->length, low, high, entries);
 }
 
+/* narrow_range, wide_range: select.h's st_cpu_select_range. */
+static size_t NAME(range)(const st_cpu_row *row, const st_cpu_range *range, ENTRY *entries) {
+    const size_t most = 2 * range->wanted, held = NAME(filter)(row, range->wanted, range->low, range->high, range->block, most, entries);
+    const size_t found = held < range->wanted ? held : range->wanted;
+    SORT_FIRST(row, entries, held, found, most + range->block + range->spare - held);
+    return found;
+}
+
 /* narrow_keep, wide_keep: select.h's st_cpu_keep. */
 static void NAME(keep)(const st_cpu_row *row, ENTRY *entries, size_t count, size_t keep) {
     SELECT(row, entries, count, keep);
@@ -266,7 +274,7 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
         case ST_CPU_HEAP: count = NAME(heap)(row, hi, shape->block, entries); break;
         case ST_CPU_BITONIC: count = NAME(bitonic)(row, hi, layout->entries / 2, entries); break;
         case ST_CPU_RADIX: count = NAME(radix)(row, lo, hi, entries, words, &skipped); break;
-        default: count = NAME(filter)(row, hi, row->order.mask, shape->block, layout->entries - shape->block, entries); break;
+        default: count = NAME(filter)(row, hi, 0, row->order.mask, shape->block, layout->entries - shape->block, entries); break;
     }
     /* `blocks` has fetched the first lines already. */
     fetch_next(row, shape->family == ST_CPU_LANES && selection->columns > 0 && selection->picks == 0 ? FETCHED : 0);

@@ -10,6 +10,7 @@
 
 #include "cpu/cpu_backend.h"
 #include "cpu/cpu_fft_model.h"
+#include "cpu/key_ranges.h"
 #include "cpu/run.h"
 #include "cpu/run_argmax.h"
 #include "cpu/select.h"
@@ -157,8 +158,8 @@ static double row_ns(const st_rank_request *request, const st_choice *choice, do
     }
 }
 
-/* What an item for another worker costs. */
-enum { SHARE_NS = 1000 };
+/* What an item for another worker costs, and choosing key ranges (key_ranges.h). */
+enum { SHARE_NS = 1000, RANGES_NS = 12000 };
 
 /* What a search by keys (split.h) costs, in nanoseconds. */
 struct search_costs {
@@ -189,6 +190,13 @@ double st_cpu_estimate(const st_rank_request *request, const st_choice *choice, 
         const st_window window = st_window_of(request, (size_t)request->cols);
         const double width = (double)(window.hi - window.lo);
         const struct search_costs costs = search_costs_of(request, caps->lanes);
+        if (window.lo == 0 && request->order != ST_UNSORTED && st_key_ranges_suit((size_t)request->cols, window.hi)) {
+            /* Every thread counts and collects from the whole row. */
+            const struct costs each = costs_of(request, caps->lanes);
+            const double ranges = fmin(at_once, ST_MAX_KEY_RANGES), found = width / ranges;
+            const double scans = 3 * n * (double)st_dtype_size(request->dtype) * read_ns(request, caps);
+            return 200 + rows * (RANGES_NS + scans + take_ns(each, found, n) + sort_ns(each, found) + found);
+        }
         const double spread = costs.each * n + sort_ns(costs_of(request, caps->lanes), width) + costs.placed * width;
         return 200 + rows * (costs.sample + spread / at_once);
     }

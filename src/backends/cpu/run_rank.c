@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/pool.h"
 #include "cpu/entry_sort.h"
+#include "cpu/key_ranges.h"
 #include "cpu/output.h"
 #include "cpu/run.h"
 #include "cpu/run_argmax.h"
@@ -57,6 +58,7 @@ struct job {
     char *window; /* its entries, in parts that follow each other */
     size_t count;
     int parts;
+    const st_key_ranges *ranges;
 };
 
 static char *value_at(const struct job *job, int64_t position, size_t at) {
@@ -76,12 +78,16 @@ static void write_columns(const struct job *job, int64_t position, const char *f
         st_cpu_write_indices(columns, count, request->index_dtype, index_at(job, position, at));
 }
 
-/* Fills what a short row leaves of its output: zeros, and -1. */
+/* Fills `count` unused places of a row's output, from `at` on: zeros, and -1. */
+static void fill_unused(const struct job *job, int64_t position, size_t at, size_t count) {
+    if (count == 0) return;
+    if (job->request->outputs & ST_OUT_VALUES) memset(value_at(job, position, at), 0, count * job->size);
+    if (job->request->outputs & ST_OUT_INDICES) memset(index_at(job, position, at), 0xff, count * job->index_size);
+}
+
+/* Fills what a short row leaves of its output. */
 static void fill_rest(const struct job *job, int64_t position, size_t count) {
-    const size_t rest = (size_t)job->width - count;
-    if (rest == 0) return;
-    if (job->request->outputs & ST_OUT_VALUES) memset(value_at(job, position, count), 0, rest * job->size);
-    if (job->request->outputs & ST_OUT_INDICES) memset(index_at(job, position, count), 0xff, rest * job->index_size);
+    fill_unused(job, position, count, (size_t)job->width - count);
 }
 
 /*
@@ -384,13 +390,32 @@ static int close_split_row(struct job *job, st_pool *pool, void *window, size_t 
     return 1;
 }
 
+static void rank_range(void *argument, int64_t item, int32_t worker) {
+    const struct job *job = argument;
+    const size_t start = job->ranges->starts[item], end = job->ranges->starts[item + 1];
+    void *window = NULL;
+    const size_t found = st_key_ranges_sort(job->ranges, (int)item, job->workspace, &window);
+    (void)worker;
+    write_entries(job, job->position, &job->row, window, start, found);
+    fill_unused(job, job->position, start + found, end - start - found);
+}
+
 /* Returns 0 where the call is stopped. */
 static int rank_split_row(struct job *job, int64_t position, st_pool *pool) {
     void *window = NULL;
     size_t length;
     const char *elements = find_row(job, position, &length);
     size_t count = open_row(job, elements, length, &job->row, &job->lo, &job->hi);
+    st_key_ranges ranges;
     job->position = position;
+    if (count > 0 && job->room.by_ranges && st_key_ranges_find(&job->row, count, pool, job->room.workers, job->workspace, &ranges)) {
+        job->row.ascending = 1;
+        job->ranges = &ranges;
+        const int is_done = st_pool_run_stoppable(pool, job->room.workers, ranges.count, rank_range, job);
+        job->ranges = NULL;
+        fill_rest(job, position, count);
+        return is_done && !st_is_stopped();
+    }
     if (count > 0)
         count = job->room.by_keys
                     ? st_cpu_split_select(&job->row, &job->room.split, pool, job->lo, job->hi, job->workspace, &window)

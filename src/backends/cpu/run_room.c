@@ -3,6 +3,7 @@
 #include "cpu/run_room.h"
 
 #include "base/checked.h"
+#include "cpu/key_ranges.h"
 #include "cpu/run.h"
 #include "cpu/run_argmax.h"
 #include "cpu/tiny_rows.h"
@@ -82,7 +83,9 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
     room.piece_hi = room.hi < room.piece ? room.hi : room.piece;
     if (room.by_keys) {
         room.split = st_cpu_split_of(room.wide, cols, window.hi - window.lo, room.workers);
-        room.bytes = room.split.bytes;
+        const size_t bytes = window.lo == 0 && request->order != ST_UNSORTED ? st_key_ranges_bytes(room.wide, room.hi, room.workers) : 0;
+        room.by_ranges = bytes > 0;
+        room.bytes = bytes > room.split.bytes ? bytes : room.split.bytes;
         return room;
     }
     room.scratch_bytes = round_up(st_cpu_select_bytes(&shape, room.wide, room.piece, room.piece_hi), 64);

@@ -19,6 +19,7 @@ typedef struct st_cpu_room {
     size_t piece; /* longest piece, in elements */
     size_t hi, piece_hi; /* most candidates that a row must keep, and a piece */
     int by_keys;  /* split rows: whether the window is searched for by its keys */
+    int by_ranges; /* by_keys: whether rows may be divided into key ranges instead */
     st_cpu_split split;
     size_t scratch_bytes;
     size_t survivors_at, counts_at, bytes;

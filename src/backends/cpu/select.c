@@ -298,3 +298,7 @@ void st_cpu_keep(const st_cpu_row *row, void *entries, size_t count, size_t keep
     else
         narrow_keep(row, entries, count, keep);
 }
+
+size_t st_cpu_select_range(const st_cpu_row *row, const st_cpu_range *range, void *entries) {
+    return row->wide ? wide_range(row, range, entries) : narrow_range(row, range, entries);
+}

@@ -86,6 +86,15 @@ st_cpu_selection st_cpu_prepare(const st_cpu_row *row, const st_cpu_shape *shape
  */
 size_t st_cpu_select(const st_cpu_row *row, const st_cpu_selection *selection, void *scratch, void **window);
 
+/* The first `wanted` elements among those with keys in [low, high]. Entries are collected from `block` columns at a time. */
+typedef struct st_cpu_range {
+    uint64_t low, high;
+    size_t wanted, block, spare;
+} st_cpu_range;
+
+/* Leaves them sorted in `entries`, which has room for 2 * wanted + block + spare. Returns how many there are, at most `wanted`. */
+size_t st_cpu_select_range(const st_cpu_row *row, const st_cpu_range *range, void *entries);
+
 /*
  * Puts `count` entries of the row's window into output order and turns them, in place, into column numbers: by rank (from the
  * far end, reversed), or ascending where unsorted.

@@ -23,7 +23,8 @@
 /* Below these counts, the scalar code for wide entries is faster than packing them. */
 enum { MIN_PACKED_SORT = 10, MIN_PACKED_SELECT = 32 };
 
-/* A key is frequent if FREQUENT of SAMPLES keys equal it. It is looked for among at least MIN_SAMPLED words. Ties between truncated keys cost more, so for these fewer are enough. */
+/* A key is frequent if FREQUENT of SAMPLES keys equal it. It is looked for among at least MIN_SAMPLED words. Ties between truncated keys
+ * cost more, so for these fewer are enough. */
 enum { SAMPLES = 16, FREQUENT = 4, MIN_SAMPLED = 192, MIN_SAMPLED_TRUNCATED = 64, MAX_SPLITS = 8 };
 
 /* Keys that differ only within one digit are sorted by counting. With two digits, the SIMD sort is as fast. */

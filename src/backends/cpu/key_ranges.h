@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * key_ranges.h - shares the sorted top k of one row among threads by ranges of keys, as in a sample sort.
+ *
+ * Each thread reads the whole row, collects one range, sorts it and writes its part of the output. Nothing is merged, and candidates stay
+ * in index order, which makes ties cheap to sort. This pays if sorting takes longer than reading, or if many keys tie.
+ */
+#ifndef ST_CPU_KEY_RANGES_H
+#define ST_CPU_KEY_RANGES_H
+
+#include "base/pool.h"
+#include "cpu/select.h"
+
+/* More threads would spend most of their time reading the row. */
+enum { ST_MAX_KEY_RANGES = 16 };
+
+/* Range i has the keys after last_keys[i - 1] up to last_keys[i]. Its wanted elements have the ranks [starts[i], starts[i + 1]). */
+typedef struct st_key_ranges {
+    const st_cpu_row *row;
+    int count;
+    uint64_t last_keys[ST_MAX_KEY_RANGES];
+    size_t starts[ST_MAX_KEY_RANGES + 1];
+} st_key_ranges;
+
+/* Whether so much of a row is wanted that sorting it outweighs reading. */
+static inline int st_key_ranges_suit(size_t length, size_t k) { return k >= length / 16; }
+
+/* Scratch bytes for the first k ranks, a multiple of 64. Returns 0 if they would be too many. */
+size_t st_key_ranges_bytes(int wide, size_t k, int workers);
+
+/* Divides the first k ranks of a row, 0 < k <= length. Returns 0 if split.h's search suits the row better, or if the call is canceled. */
+int st_key_ranges_find(const st_cpu_row *row, size_t k, st_pool *pool, int workers, void *scratch, st_key_ranges *ranges);
+
+/* Sorts a range's entries into its part of scratch, and points *window at them. Returns their number, as st_cpu_select does. */
+size_t st_key_ranges_sort(const st_key_ranges *ranges, int index, void *scratch, void **window);
+
+#endif
