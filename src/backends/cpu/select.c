@@ -107,6 +107,9 @@ static size_t power_of_two(size_t least) {
 /* Narrow entries sort faster with as many spare ones. These are provided from MIN_SPARED ranks on, and take 8 MiB at most. */
 enum { MIN_SPARED = 128, MAX_SPARE = 1 << 20 };
 
+/* For more ranks than this, a row is long enough for a sample to give a bound. */
+enum { MAX_UNBOUNDED = 1 << 13 };
+
 static st_cpu_layout layout_of(const st_cpu_shape *shape, int wide, size_t length, size_t hi) {
     st_cpu_layout layout = {.bytes = SIZE_MAX};
     size_t buffer;
@@ -120,6 +123,9 @@ static st_cpu_layout layout_of(const st_cpu_shape *shape, int wide, size_t lengt
         case ST_CPU_FILTER:
             if (!st_multiply_size(hi, shape->depth, &buffer) || !st_add_size(buffer, hi + SLACK + shape->block, &layout.entries))
                 return layout;
+            /* A quarter of a short row may get no bound from a sample. Selecting from all of it once is faster than cutting back. */
+            if (shape->family == ST_CPU_LANES && hi >= MIN_SPARED && hi <= MAX_UNBOUNDED && layout.entries < 4 * hi + shape->block)
+                layout.entries = 4 * hi + shape->block;
             /* No more than the row is ever held. */
             if (layout.entries > length + shape->block) layout.entries = length + shape->block;
             break;
