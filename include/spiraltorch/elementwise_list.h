@@ -115,7 +115,7 @@
     X(LOG1P, 1, REAL, fn_log1p(a), DIV(g, ADD(a, K(1))))                                                                                   \
     X(LOGADDEXP, 2, REAL, MAXIMUM(a, b) + LOG1P(EXP(pick(a == b, K(0), -ABS(a - b)))),                                                     \
       MUL(g, SIGMOID(SUB(a, b))), MUL(g, SIGMOID(SUB(b, a))))                                                                              \
-    X(XLOGY, 2, REAL, pick((a == K(0)) & !is_nan(b), K(0), a * LOG(b)),                                                                    \
+    X(XLOGY, 2, REAL, pick(a == K(0), pick(is_nan(b), b, K(0)), a * LOG(b)),                                                               \
       WHERE(LOGICAL_AND(EQ(a, K(0)), LE(b, K(0))), K(0), XLOGY(g, b)), MUL(g, DIV(a, b)))                                                  \
     /* Trigonometric and hyperbolic functions */                                                                                           \
     X(SIN, 1, PERIODIC, fn_sin(a), MUL(g, COS(a)))                                                                                         \

@@ -79,7 +79,8 @@ st_value *st_value_join(int32_t count, st_value *const *values, int32_t axis) {
     st_value *result;
     int64_t shape[ST_TENSOR_AXES], start = 0;
     st_dtype dtype = 0;
-    if (!st_inputs_any(join_operation.name, count, values == NULL ? 0 : count, values, &tape, &result)) return result;
+    if (values == NULL || count < 1) return st_fail(ST_E_ARGUMENT, "concatenate: values is empty; give at least one"), NULL;
+    if (!st_inputs_any(join_operation.name, count, count, values, &tape, &result)) return result;
     if ((axis = st_axis_of(tape, join_operation.name, values[0], axis)) < 0 || !joined_shape(tape, count, values, axis, shape))
         return result;
     for (int32_t i = 0; i < count; i++) dtype = st_promote_types(dtype, values[i]->tensor.dtype);
@@ -110,10 +111,11 @@ static double real_of(const st_operand *number) { return number->dtype == ST_F64
 
 st_value *st_tape_arange(st_tape *tape, st_dtype dtype, int64_t count, const st_operand *start, const st_operand *step) {
     ST_PLAIN_FLOATS;
-    if (tape != NULL && (!is_real_number(start) || !is_real_number(step)))
+    if (tape == NULL) return st_fail(ST_E_ARGUMENT, "arange: tape is NULL; create one with st_tape_create"), NULL;
+    if (!is_real_number(start) || !is_real_number(step))
         return st_tape_set_error(tape, "arange", ST_E_ARGUMENT, "start and step must be real numbers");
     st_value *result = st_tape_space(tape, dtype, 1, &count, 0);
-    if (result == NULL || st_is_error_value(result)) return result;
+    if (st_is_error_value(result)) return result;
     const double reals[] = {real_of(start), real_of(step)};
     st_ndarray out;
     st_strided_of(result, &out);

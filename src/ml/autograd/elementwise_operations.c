@@ -3,9 +3,9 @@
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 
-/* Applies an operator to `count` values, followed by numbers. `indices` is as for st_inputs_ready. Comparisons return i64. */
+/* Applies an operator to `count` values, followed by up to two numbers. `indices` is as for st_inputs_ready. Comparisons return i64. */
 static st_value *apply(const st_operation *operation, int32_t op, int32_t count, st_value *const *inputs, uint32_t indices,
-                       const double *numbers) {
+                       const double numbers[2]) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
@@ -15,11 +15,12 @@ static st_value *apply(const st_operation *operation, int32_t op, int32_t count,
     if (is_comparison && inputs[0]->tensor.dtype != inputs[count - 1]->tensor.dtype)
         return st_tape_set_error(tape, operation->name, ST_E_ARGUMENT, "elements of %s and of %s; both must have the same type",
                                  st_dtype_name(inputs[0]->tensor.dtype), st_dtype_name(inputs[count - 1]->tensor.dtype));
-    for (int32_t i = 0; i < st_map_entries[op].operands; i++)
-        operands[i] = i < count ? (st_operand){.value = inputs[i]} : st_real_operand(numbers[i - count]);
+    for (int32_t i = 0; i < count; i++) operands[i] = (st_operand){.value = inputs[i]};
+    for (int32_t i = 0; numbers != NULL && i < 2; i++) operands[count + i] = st_real_operand(numbers[i]);
     return st_map_as(tape, operation, op, operands, 0, is_comparison ? ST_I64 : 0);
 }
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): these are definitions, not expressions. */
 #define OPERATION(NAME) static const st_operation operation = {.name = #NAME, .back = st_map_back, .rule = st_map_rule}
 #define UNARY(NAME, OP)                                                                                                                    \
     st_value *st_value_##NAME(st_value *x) {                                                                                               \
@@ -31,6 +32,7 @@ static st_value *apply(const st_operation *operation, int32_t op, int32_t count,
         OPERATION(NAME);                                                                                                                   \
         return apply(&operation, OP, 2, (st_value *[]){a, b}, INDICES, NULL);                                                              \
     }
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 UNARY(exp, ST_MAP_EXP)
 UNARY(log, ST_MAP_LOG)
@@ -57,7 +59,7 @@ BINARY(equal, ST_MAP_EQ, 3)
 
 st_value *st_value_scale(st_value *x, double factor) {
     OPERATION(scale);
-    return apply(&operation, ST_MAP_MUL, 1, &x, 0, &factor);
+    return apply(&operation, ST_MAP_MUL, 1, &x, 0, (double[2]){factor});
 }
 
 st_value *st_value_pow(st_value *x, st_value *power) {
@@ -69,7 +71,7 @@ st_value *st_value_pow(st_value *x, st_value *power) {
     /* Squares and cubes are much faster as products, and have the same bits. */
     const double number =
         power->tensor.axes == 0 && !power->wants_gradient ? st_load_number(power->tensor.dtype, power->tensor.elements) : 0;
-    return apply(&operation, ST_MAP_POW, number == 2 || number == 3 ? 1 : 2, inputs, 0, &number);
+    return apply(&operation, ST_MAP_POW, number == 2 || number == 3 ? 1 : 2, inputs, 0, (double[2]){number});
 }
 
 st_value *st_value_clamp(st_value *x, double least, double most) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * real_kernels.h - kernel tables for the fused autograd operations, one per instruction set and dtype (f32, f64). Pointers refer to that dtype.
+ * real_kernels.h - kernel tables for the fused autograd operations, one per instruction set and dtype (f32, f64). Pointers refer to that
+ * dtype.
  *
  * If `add` is set, a kernel accumulates into its output.
  */

@@ -3,8 +3,8 @@
 #if defined(__x86_64__)
 #include "autograd/real_kernels.h"
 
-#include "primitives/real_functions.h"
 #include "base/inline.h"
+#include "primitives/real_functions.h"
 
 #define REAL float
 #define F(name) name##_f32

@@ -2,8 +2,8 @@
 /* real_kernels_portable.c - the inner loops of operations, for any processor. */
 #include "autograd/real_kernels.h"
 
-#include "primitives/real_functions.h"
 #include "base/inline.h"
+#include "primitives/real_functions.h"
 
 #define REAL float
 #define F(name) name##_f32

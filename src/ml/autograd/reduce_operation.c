@@ -43,7 +43,8 @@ void st_spread_gradient(st_value *value, int64_t axes, int64_t divisor) {
     st_strided_contiguous(&gradient, value->gradient.elements, x->dtype, x->axes, shape);
     st_strided_contiguous(&by, &divisor, ST_I64, 0, NULL);
     /* With respect to their first operand, these operators have the derivatives g and g / b. */
-    st_map_call call = {.op = divisor == 1 ? ST_MAP_COPY : ST_MAP_DIV, .type = st_compute_type(x->dtype), .axes = x->axes, .shape = x->shape};
+    st_map_call call = {
+        .op = divisor == 1 ? ST_MAP_COPY : ST_MAP_DIV, .type = st_compute_type(x->dtype), .axes = x->axes, .shape = x->shape};
     call.operands[1] = divisor == 1 ? NULL : &by;
     call.operands[ST_OPERAND_G] = &gradient;
     st_map_gradient(value, 0, &call);
@@ -66,8 +67,8 @@ static st_value *sum_rule(st_value *y, st_value *dy, int32_t input) {
 
 /* For each element, the product of the others in its group, without dividing. */
 static st_value *product_of_others(const st_value *y, st_value *x) {
-    const int32_t axes = x->tensor.axes;
-    int32_t order[ST_TENSOR_AXES], inverse[ST_TENSOR_AXES];
+    const int32_t axes = y->inputs[0]->tensor.axes;
+    int32_t order[ST_TENSOR_AXES] = {0}, inverse[ST_TENSOR_AXES];
     int64_t shape[ST_TENSOR_AXES];
     order_axes(y, order);
     for (int32_t axis = 0; axis < axes; axis++) inverse[order[axis]] = axis;
@@ -89,7 +90,7 @@ static st_value *product_rule(st_value *y, st_value *dy, int32_t input) {
 
 static st_value *extreme_rule(st_value *y, st_value *dy, int32_t input) {
     st_value *x = st_input_of(y, input);
-    int32_t order[ST_TENSOR_AXES];
+    int32_t order[ST_TENSOR_AXES] = {0};
     const int32_t kept = order_axes(y, order);
     st_value *is_equal = st_map2(ST_MAP_EQ, x, with_kept_axes(y, y));
     st_value *is_extreme = st_map2(ST_MAP_LOGICAL_OR, is_equal, st_map1(ST_MAP_ISNAN, x));

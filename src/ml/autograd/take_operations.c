@@ -227,9 +227,8 @@ static st_value *source_value(st_tape *tape, const st_operand *source, const st_
 }
 
 static int check_put(st_tape *tape, const st_operand *source, int32_t kind, st_dtype dtype) {
-    if (source == NULL)
-        st_tape_set_error(tape, "put", ST_E_ARGUMENT, "source is NULL; give an operand");
-    else if (kind != ST_REDUCE_SET && (kind < ST_REDUCE_SUM || kind > ST_REDUCE_MIN))
+    if (source == NULL) return st_tape_set_error(tape, "put", ST_E_ARGUMENT, "source is NULL; give an operand"), 0;
+    if (kind != ST_REDUCE_SET && (kind < ST_REDUCE_SUM || kind > ST_REDUCE_MIN))
         st_tape_set_error(tape, "put", ST_E_ARGUMENT, "kind is %d; use ST_REDUCE_SET, _SUM, _PROD, _MAX or _MIN", kind);
     else if (kind != ST_REDUCE_SET && (st_is_storage_only(dtype) || (kind > ST_REDUCE_PROD && st_is_complex_dtype(dtype))))
         st_tape_set_error(tape, "put", ST_E_ARGUMENT, "dtype %s is not supported; convert it", st_tensor_dtype_name(dtype));

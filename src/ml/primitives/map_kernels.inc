@@ -72,7 +72,7 @@ ST_ELEMENTWISE_LIST(DEFINE)
 #define DERIVATIVE_KERNEL(PREFIX, OPERAND, DERIVATIVE) KERNEL(PREFIX##_##OPERAND, fn_conj(DERIVATIVE))
 #define KERNELS_OF(NAME, N, CLASS, EXPRESSION, ...)                                                                                        \
     FOR_##CLASS(KERNEL(map_##NAME, NAME(ARGUMENTS_##N)))                                                                                   \
-    GRADIENTS_##CLASS(EACH_DERIVATIVE_##N(DERIVATIVE_KERNEL, derivative_##NAME, __VA_ARGS__))
+        GRADIENTS_##CLASS(EACH_DERIVATIVE_##N(DERIVATIVE_KERNEL, derivative_##NAME, __VA_ARGS__))
 ST_ELEMENTWISE_LIST(KERNELS_OF)
 
 #undef a
@@ -85,4 +85,4 @@ ST_ELEMENTWISE_LIST(KERNELS_OF)
 #define DERIVATIVE_SLOT(PREFIX, OPERAND, DERIVATIVE) PREFIX##_##OPERAND,
 #define MAP_SLOTS(NAME, N, CLASS, EXPRESSION, ...)                                                                                         \
     FOR_##CLASS(.map[ST_MAP_##NAME] = map_##NAME, )                                                                                        \
-    GRADIENTS_##CLASS(.derivative[ST_MAP_##NAME] = {EACH_DERIVATIVE_##N(DERIVATIVE_SLOT, derivative_##NAME, __VA_ARGS__)}, )
+        GRADIENTS_##CLASS(.derivative[ST_MAP_##NAME] = {EACH_DERIVATIVE_##N(DERIVATIVE_SLOT, derivative_##NAME, __VA_ARGS__)}, )

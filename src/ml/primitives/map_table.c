@@ -12,9 +12,9 @@ const char *st_map_name(int32_t op) { return op >= 0 && op < ST_MAP_COUNT ? st_m
 
 /* Here every operator computes the union of its operands' bits, so a derivative folds to the constant set of what it reads. */
 #define UNION_1 a
-#define UNION_2 a | b
-#define UNION_3 a | b | c
-#define UNION_4 a | b | c | d
+#define UNION_2 (a | b)
+#define UNION_3 (a | b | c)
+#define UNION_4 (a | b | c | d)
 #define DEFINE(NAME, N, ...)                                                                                                               \
     __attribute__((unused)) INLINE uint32_t NAME(PARAMETERS_##N(uint32_t)) { return ST_READS_COMPUTED | UNION_##N; }
 ST_ELEMENTWISE_LIST(DEFINE)

@@ -159,7 +159,7 @@ INLINE float log10_f32(float x) { return scaled_log2_f32(x, 0.3010299956639812);
 
 INLINE float hypot_f32(float x, float y) {
     const float result = (float)sqrt((double)x * (double)x + (double)y * (double)y);
-    return (fabsf(x) == INFINITY) | (fabsf(y) == INFINITY) ? INFINITY : result;
+    return fabsf(x) == INFINITY || fabsf(y) == INFINITY ? INFINITY : result;
 }
 
 /* Exact. Double precision suffices for quotients below 2^26; the rest go to libm, which is much slower. */

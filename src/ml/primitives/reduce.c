@@ -67,7 +67,7 @@ static void reduce_row(const reduce_job *job, st_cursor *x, void *total, int64_t
 static void by_rows(void *argument, int64_t first, int64_t end) {
     const reduce_job *job = argument;
     results block;
-    st_cursor x;
+    st_cursor x = {0};
     if (job->terms > 0) st_cursor_open(&x, job->isa, &job->all, job->all.axes, job->all.shape, first * job->terms);
     for (int64_t count; first < end; first += count) {
         count = st_least(end - first, results_per_block(job));

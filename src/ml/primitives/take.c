@@ -135,9 +135,9 @@ static void set_run(run r, int64_t size, const char *from, int64_t step) {
     static void NAME(int32_t kind, run r, const char *from, int64_t step) {                                                                \
         switch (kind) {                                                                                                                    \
             case ST_REDUCE_SUM: UPDATE(T, (WRAPPING)old + (WRAPPING)x)                                                                     \
-            case ST_REDUCE_PROD: UPDATE(T, (WRAPPING)old *(WRAPPING)x)                                                                     \
-            case ST_REDUCE_MAX: UPDATE(T, (x > old) | (IS_NAN) ? x : old)                                                                  \
-            default: UPDATE(T, (x < old) | (IS_NAN) ? x : old)                                                                             \
+            case ST_REDUCE_PROD: UPDATE(T, ((WRAPPING)old) * ((WRAPPING)x))                                                                \
+            case ST_REDUCE_MAX: UPDATE(T, ((x > old) | (IS_NAN)) ? x : old)                                                                \
+            default: UPDATE(T, ((x < old) | (IS_NAN)) ? x : old)                                                                           \
         }                                                                                                                                  \
     }
 /* NOLINTEND(bugprone-macro-parentheses) */

@@ -27,6 +27,7 @@ typedef int64_t WIDE;
 #include "primitives/conversion_kernels.inc"
 #include "primitives/reduce_kernels.inc"
 
+/* clang-format off */
 const st_typed_kernels KERNELS = {
     .add = add_block,
     .add_partial = add_partial,
@@ -43,3 +44,4 @@ const st_typed_kernels KERNELS = {
     CONVERSIONS(CONVERSION_SLOTS)
     ST_ELEMENTWISE_LIST(MAP_SLOTS)
 };
+/* clang-format on */

@@ -109,8 +109,8 @@ def test_integers_wrap_around(dtype):
 @pytest.mark.parametrize("a, b, expected", [
     ("int8", "uint8", "int16"), ("bool", "int32", "int32"), ("int64", "float16", "float16"), ("float64", "complex64", "complex128"),
     ("uint8", 10, "uint8"), ("bool", 1, "int64"), ("bool", True, "bool"), ("int32", 2.5, "float32"), ("float16", 2.5, "float16"),
-    ("float64", 1j, "complex128"), ("int8", 1j, "complex64"), ("float32", numpy.array(1.0), "float64"), ("int8", numpy.array(1.0), "float64"),
-    ("int8", numpy.array(1), "int8"), ("float32", numpy.array(1j), "complex64")])
+    ("float64", 1j, "complex128"), ("int8", 1j, "complex64"), ("float32", numpy.array(1.0), "float64"),
+    ("int8", numpy.array(1.0), "float64"), ("int8", numpy.array(1), "int8"), ("float32", numpy.array(1j), "complex64")])
 def test_promotion(a, b, expected):
     """These are PyTorch's rules, except that a 0-d float64 tensor promotes float32 until as_torch() is called."""
     a, b = (numpy.ones(2, each) if isinstance(each, str) else each for each in (a, b))
@@ -240,7 +240,8 @@ def test_sort_search_and_nonzero(random, dtype):
         rows[:, -1] = queries[:, 0] = numpy.nan
     for right, side in enumerate(["left", "right"]):
         check(engine.searchsorted(wrap(rows[0]), wrap(queries), right), rows[0].searchsorted(queries, side))
-        check(engine.searchsorted(wrap(rows), wrap(queries), right), [row.searchsorted(q, side) for row, q in zip(rows, queries, strict=True)])
+        expected = [row.searchsorted(each, side) for row, each in zip(rows, queries, strict=True)]
+        check(engine.searchsorted(wrap(rows), wrap(queries), right), expected)
 
 
 @pytest.mark.parametrize("call, error, message", [

@@ -114,8 +114,8 @@ static void test_ends(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_errors_are_those_stated), cmocka_unit_test(test_sines),
-                                       cmocka_unit_test(test_powers), cmocka_unit_test(test_the_normal_distribution),
-                                       cmocka_unit_test(test_ends), cmocka_unit_test(test_derived_functions)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_errors_are_those_stated), cmocka_unit_test(test_sines), cmocka_unit_test(test_powers),
+        cmocka_unit_test(test_the_normal_distribution), cmocka_unit_test(test_ends),  cmocka_unit_test(test_derived_functions)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
