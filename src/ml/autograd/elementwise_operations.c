@@ -6,7 +6,6 @@
 /* Applies an operator to `count` values, followed by up to two numbers. `indices` is as for st_inputs_ready. Comparisons return i64. */
 static st_value *apply(const st_operation *operation, int32_t op, int32_t count, st_value *const *inputs, uint32_t indices,
                        const double numbers[2]) {
-    ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
     st_operand operands[ST_MAP_OPERANDS];
@@ -20,64 +19,77 @@ static st_value *apply(const st_operation *operation, int32_t op, int32_t count,
     return st_map_as(tape, operation, op, operands, 0, is_comparison ? ST_I64 : 0);
 }
 
-/* NOLINTBEGIN(bugprone-macro-parentheses): these are definitions, not expressions. */
-#define OPERATION(NAME) static const st_operation operation = {.name = #NAME, .back = st_map_back, .rule = st_map_rule}
-#define UNARY(NAME, OP)                                                                                                                    \
-    st_value *st_value_##NAME(st_value *x) {                                                                                               \
-        OPERATION(NAME);                                                                                                                   \
-        return apply(&operation, OP, 1, &x, 0, NULL);                                                                                      \
-    }
-#define BINARY(NAME, OP, INDICES)                                                                                                          \
-    st_value *st_value_##NAME(st_value *a, st_value *b) {                                                                                  \
-        OPERATION(NAME);                                                                                                                   \
-        return apply(&operation, OP, 2, (st_value *[]){a, b}, INDICES, NULL);                                                              \
-    }
-/* NOLINTEND(bugprone-macro-parentheses) */
+/* Errors name these operations as their functions are named. */
+#define NAMED(NAME)                                                                                                                        \
+    { .name = (NAME), .back = st_map_back, .rule = st_map_rule }
+static const st_operation scale_operation = NAMED("scale");
+static const st_operation operations[] = {
+    [ST_MAP_EXP] = NAMED("exp"),         [ST_MAP_LOG] = NAMED("log"),
+    [ST_MAP_SQRT] = NAMED("sqrt"),       [ST_MAP_TANH] = NAMED("tanh"),
+    [ST_MAP_SIGMOID] = NAMED("sigmoid"), [ST_MAP_RELU] = NAMED("relu"),
+    [ST_MAP_GELU] = NAMED("gelu"),       [ST_MAP_GELU_TANH] = NAMED("gelu_tanh"),
+    [ST_MAP_SILU] = NAMED("silu"),       [ST_MAP_ABS] = NAMED("abs"),
+    [ST_MAP_SIN] = NAMED("sin"),         [ST_MAP_COS] = NAMED("cos"),
+    [ST_MAP_ADD] = NAMED("add"),         [ST_MAP_SUB] = NAMED("subtract"),
+    [ST_MAP_MUL] = NAMED("multiply"),    [ST_MAP_DIV] = NAMED("divide"),
+    [ST_MAP_MAXIMUM] = NAMED("maximum"), [ST_MAP_MINIMUM] = NAMED("minimum"),
+    [ST_MAP_LT] = NAMED("less"),         [ST_MAP_LE] = NAMED("less_equal"),
+    [ST_MAP_EQ] = NAMED("equal"),        [ST_MAP_POW] = NAMED("pow"),
+    [ST_MAP_CLAMP] = NAMED("clamp"),     [ST_MAP_WHERE] = NAMED("where"),
+};
 
-UNARY(exp, ST_MAP_EXP)
-UNARY(log, ST_MAP_LOG)
-UNARY(sqrt, ST_MAP_SQRT)
-UNARY(tanh, ST_MAP_TANH)
-UNARY(sigmoid, ST_MAP_SIGMOID)
-UNARY(relu, ST_MAP_RELU)
-UNARY(gelu, ST_MAP_GELU)
-UNARY(gelu_tanh, ST_MAP_GELU_TANH)
-UNARY(silu, ST_MAP_SILU)
-UNARY(abs, ST_MAP_ABS)
-UNARY(sin, ST_MAP_SIN)
-UNARY(cos, ST_MAP_COS)
+static st_value *unary(int32_t op, st_value *x) {
+    ST_PLAIN_FLOATS;
+    return apply(&operations[op], op, 1, &x, 0, NULL);
+}
 
-BINARY(add, ST_MAP_ADD, 0)
-BINARY(subtract, ST_MAP_SUB, 0)
-BINARY(multiply, ST_MAP_MUL, 0)
-BINARY(divide, ST_MAP_DIV, 0)
-BINARY(maximum, ST_MAP_MAXIMUM, 0)
-BINARY(minimum, ST_MAP_MINIMUM, 0)
-BINARY(less, ST_MAP_LT, 3)
-BINARY(less_equal, ST_MAP_LE, 3)
-BINARY(equal, ST_MAP_EQ, 3)
+static st_value *binary(int32_t op, st_value *a, st_value *b, uint32_t indices) {
+    ST_PLAIN_FLOATS;
+    return apply(&operations[op], op, 2, (st_value *[]){a, b}, indices, NULL);
+}
+
+st_value *st_value_exp(st_value *x) { return unary(ST_MAP_EXP, x); }
+st_value *st_value_log(st_value *x) { return unary(ST_MAP_LOG, x); }
+st_value *st_value_sqrt(st_value *x) { return unary(ST_MAP_SQRT, x); }
+st_value *st_value_tanh(st_value *x) { return unary(ST_MAP_TANH, x); }
+st_value *st_value_sigmoid(st_value *x) { return unary(ST_MAP_SIGMOID, x); }
+st_value *st_value_relu(st_value *x) { return unary(ST_MAP_RELU, x); }
+st_value *st_value_gelu(st_value *x) { return unary(ST_MAP_GELU, x); }
+st_value *st_value_gelu_tanh(st_value *x) { return unary(ST_MAP_GELU_TANH, x); }
+st_value *st_value_silu(st_value *x) { return unary(ST_MAP_SILU, x); }
+st_value *st_value_abs(st_value *x) { return unary(ST_MAP_ABS, x); }
+st_value *st_value_sin(st_value *x) { return unary(ST_MAP_SIN, x); }
+st_value *st_value_cos(st_value *x) { return unary(ST_MAP_COS, x); }
+
+st_value *st_value_add(st_value *a, st_value *b) { return binary(ST_MAP_ADD, a, b, 0); }
+st_value *st_value_subtract(st_value *a, st_value *b) { return binary(ST_MAP_SUB, a, b, 0); }
+st_value *st_value_multiply(st_value *a, st_value *b) { return binary(ST_MAP_MUL, a, b, 0); }
+st_value *st_value_divide(st_value *a, st_value *b) { return binary(ST_MAP_DIV, a, b, 0); }
+st_value *st_value_maximum(st_value *a, st_value *b) { return binary(ST_MAP_MAXIMUM, a, b, 0); }
+st_value *st_value_minimum(st_value *a, st_value *b) { return binary(ST_MAP_MINIMUM, a, b, 0); }
+st_value *st_value_less(st_value *a, st_value *b) { return binary(ST_MAP_LT, a, b, 3); }
+st_value *st_value_less_equal(st_value *a, st_value *b) { return binary(ST_MAP_LE, a, b, 3); }
+st_value *st_value_equal(st_value *a, st_value *b) { return binary(ST_MAP_EQ, a, b, 3); }
 
 st_value *st_value_scale(st_value *x, double factor) {
-    OPERATION(scale);
-    return apply(&operation, ST_MAP_MUL, 1, &x, 0, (double[2]){factor});
+    ST_PLAIN_FLOATS;
+    return apply(&scale_operation, ST_MAP_MUL, 1, &x, 0, (double[2]){factor});
 }
 
 st_value *st_value_pow(st_value *x, st_value *power) {
     ST_PLAIN_FLOATS;
-    OPERATION(pow);
     st_tape *tape;
     st_value *result, *const inputs[] = {x, power};
     if (!st_inputs_ready("pow", 2, 2, inputs, 0, &tape, &result)) return result;
     /* Squares and cubes are much faster as products, and have the same bits. */
     const double number =
         power->tensor.axes == 0 && !power->wants_gradient ? st_load_number(power->tensor.dtype, power->tensor.elements) : 0;
-    return apply(&operation, ST_MAP_POW, number == 2 || number == 3 ? 1 : 2, inputs, 0, (double[2]){number});
+    return apply(&operations[ST_MAP_POW], ST_MAP_POW, number == 2 || number == 3 ? 1 : 2, inputs, 0, (double[2]){number});
 }
 
 st_value *st_value_clamp(st_value *x, double least, double most) {
     ST_PLAIN_FLOATS;
-    OPERATION(clamp);
-    if (least == least && most == most) return apply(&operation, ST_MAP_CLAMP, 1, &x, 0, (double[]){least, most});
+    if (least == least && most == most) return apply(&operations[ST_MAP_CLAMP], ST_MAP_CLAMP, 1, &x, 0, (double[]){least, most});
     st_tape *tape;
     st_value *result;
     if (!st_inputs_ready("clamp", 1, 1, &x, 0, &tape, &result)) return result;
@@ -86,6 +98,6 @@ st_value *st_value_clamp(st_value *x, double least, double most) {
 }
 
 st_value *st_value_where(st_value *condition, st_value *a, st_value *b) {
-    OPERATION(where);
-    return apply(&operation, ST_MAP_WHERE, 3, (st_value *[]){condition, a, b}, 1, NULL);
+    ST_PLAIN_FLOATS;
+    return apply(&operations[ST_MAP_WHERE], ST_MAP_WHERE, 3, (st_value *[]){condition, a, b}, 1, NULL);
 }

@@ -4,6 +4,7 @@
 
 #include "autograd/tape.h"
 #include "base/narrow_float.h"
+#include "primitives/strided.h"
 
 static const st_narrow_format *format_of(st_dtype dtype) { return dtype == ST_F16 ? &st_binary16 : &st_bfloat16; }
 
@@ -41,9 +42,16 @@ void st_accumulate(const st_tape *tape, st_dtype dtype, size_t count, const void
     } else if (real == ST_F32 || real == ST_F64) {
         tape->graph->tapes[real == ST_F64].kernels->add_scaled(real == dtype ? count : 2 * count, 1, from, to, 1);
     } else {
-        const uint16_t *terms = from;
-        uint16_t *sums = to;
-        for (size_t i = 0; i < count; i++)
-            st_store_number(dtype, &sums[i], st_load_number(dtype, &sums[i]) + st_load_number(dtype, &terms[i]));
+        const int64_t length = (int64_t)count;
+        st_ndarray terms, sums;
+        st_strided_contiguous(&terms, (void *)(uintptr_t)from, dtype, 1, &length);
+        st_strided_contiguous(&sums, to, dtype, 1, &length);
+        st_strided_map(tape->resources, &(st_map_call){.op = ST_MAP_ADD,
+                                                       .derivative = ST_FORWARD,
+                                                       .type = ST_F32,
+                                                       .axes = 1,
+                                                       .shape = &length,
+                                                       .operands = {&sums, &terms},
+                                                       .out = &sums});
     }
 }

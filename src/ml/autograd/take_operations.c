@@ -285,6 +285,7 @@ st_value *st_value_put(st_value *x, const st_indexing *indexing, const st_operan
 }
 
 st_status st_value_put_into(st_value *x, const st_indexing *indexing, const st_operand *source, int32_t kind) {
+    ST_PLAIN_FLOATS;
     if (x == NULL || x->tape == NULL) return st_fail(ST_E_ARGUMENT, "put: x must be a value on a tape");
     put(x, indexing, source, kind, 1);
     return st_tape_status(x->tape);

@@ -112,7 +112,7 @@ void st_strided_add_offsets(const st_resources *resources, const st_ndarray *ind
 void st_strided_take(const st_resources *resources, const st_indexed *indexed, void *out);
 void st_strided_put(const st_resources *resources, int32_t kind, const st_indexed *indexed, const st_ndarray *source);
 
-/* ---- searching, in search.c ---- */
+/* ---- searching, in positions.c ---- */
 
 /* Returns the number of nonzero elements, and writes the coordinates of the first `capacity`. */
 int64_t st_strided_nonzero(const st_resources *resources, const st_ndarray *x, int64_t capacity, int64_t *coordinates);

@@ -66,6 +66,19 @@ static st_value *sine(st_tape *t, st_value **x) { return (void)t, st_value_sin(x
 static st_value *cosine(st_tape *t, st_value **x) { return (void)t, st_value_cos(x[0]); }
 static st_value *absolute(st_tape *t, st_value **x) { return (void)t, st_value_abs(x[0]); }
 static st_value *clamp(st_tape *t, st_value **x) { return (void)t, st_value_clamp(x[0], -1.2, 0.7); }
+static st_value *map(st_tape *t, st_value **x) {
+    return st_value_map(t, ST_MAP_LERP, 3, (st_operand[]){{.value = x[0]}, {.dtype = ST_I64, .integer = 2}, {.value = x[1]}}, 0);
+}
+static st_value *scan_and_reduce(st_tape *t, st_value **x) {
+    st_value *joined = st_value_join(2, (st_value *[]){x[0], st_value_convert(x[1], ST_C128)}, -1);
+    st_value *products = st_value_reduce(st_value_scan(joined, ST_REDUCE_PROD, 1, 1), ST_REDUCE_MEAN, 2, (int32_t[]){0, 2}, 0);
+    return (void)t, st_value_convert(products, st_result_type(1, &(st_operand){.value = x[0]}, ST_F32));
+}
+static st_value *sort_take_and_put(st_tape *t, st_value **x) {
+    st_value *order, *sorted = st_value_sort(x[0], 1, 0, 1, 4, &order);
+    const st_indexing along = {.struct_size = sizeof along, .axis = 0, .count = 1, .along = 1, .indices = &order};
+    return (void)t, st_value_take(st_value_put(st_value_exp(x[0]), &along, &(st_operand){.value = sorted}, ST_REDUCE_SUM), &along);
+}
 static st_value *reshape(st_tape *t, st_value **x) {
     return (void)t, st_value_add(st_value_reshape(x[0], 2, (int64_t[]){4, -1}), st_value_reshape(x[0], 2, (int64_t[]){4, 6}));
 }
@@ -280,6 +293,9 @@ static const operation operations[] = {
     {"cos", cosine, {{1, 700}}, 1, 0},
     {"abs", absolute, {{1, 70}}, 1, 0},
     {"clamp", clamp, {{1, 70}}, 1, 0},
+    {"map", map, {{2, 3, 4}, {2, 3, 1}}, 2, 0},
+    {"scan and reduce", scan_and_reduce, {{3, 2, 3, 2}, {3, 2, 3, 1}}, 2, 0},
+    {"sort, take and put", sort_take_and_put, {{2, 5, 5}}, 1, 0},
     {"reshape", reshape, {{3, 2, 3, 4}}, 1, 0},
     {"permute", permute, {{3, 9, 3, 17}}, 1, 0},
     {"permute more", permute_more, {{4, 2, 3, 4, 5}}, 1, 0},

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* search.c - finds nonzero elements, and insertion points in sorted rows. */
+/* positions.c - finds nonzero elements, and insertion points in sorted rows. */
 #include <string.h>
 
 #include "primitives/cursor.h"
