@@ -14,6 +14,13 @@ READ_STRIDES = {"as_strided", "as_strided_copy", "as_strided_scatter", "resize_"
 WRONG_GRADIENTS = {("as_strided_scatter", 0)}
 
 
+def is_wrong_in_pytorch(name, case):
+    """Whether PyTorch's own result is known to be wrong. tests/python/tensor checks these calls instead."""
+    at_poles = name.endswith("polygamma") and "float" not in case.dtype  # it gives large finite numbers at the negative integers
+    leaves_out_unwritten = name == "fft.ihfftn" and case.form == "out" and numpy.size(case.sample[1].get("s") or ()) == 1
+    return at_poles or leaves_out_unwritten
+
+
 def array_difference(ours, theirs, dtype):
     """Describe the first element that differs, or return None."""
     if theirs.dtype.kind in "fc":
@@ -73,6 +80,8 @@ def gradient_difference(name, case, outcome):
 def difference(name, case, outcome, strided):
     """Describe how an outcome differs from the expected one, or return None."""
     expected = case.expected
+    if is_wrong_in_pytorch(name, case):
+        return None
     if len(outcome.values) != len(expected.values):
         return f"count: {len(outcome.values)} results instead of {len(expected.values)}"
     if case.form != "in-place":

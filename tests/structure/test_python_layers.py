@@ -22,7 +22,7 @@ LAYERS = """
     _select
     dask planning
     _gpu _tensor xarray
-    _hyperbolic _io autograd distributions fft mesh on_cuda return_types utils
+    _hyperbolic _io autograd distributions fft linalg mesh on_cuda return_types special utils
     lorentz poincare zspace
     nn optim
     bilevel models

@@ -9,11 +9,15 @@ overwrite_x: allow the result to reuse the memory of x.
 workers: the number of threads for large transforms. The default is spiraltorch.get_num_threads().
 device: "cpu", another id from spiraltorch.devices(), or "auto", which uses a GPU if it is predicted to be faster including transfers. GPUs
     support only single precision.
-out: a NumPy array with the shape of the result. It is filled and returned.
+out: a NumPy array with the shape of the result, or a tensor if the result is one. It is filled and returned.
+dim: PyTorch's name for axis and axes.
 
 float16, float32 and complex64 are transformed in single precision, and other dtypes in double precision. PyTorch tensors give tensors, and
-other inputs give NumPy arrays. All functions are thread-safe. Invalid arguments raise ValueError or TypeError; so does a tensor that
-requires grad.
+other inputs give NumPy arrays. All functions are thread-safe. Invalid arguments raise ValueError or TypeError; so does a PyTorch tensor
+that requires grad.
+
+After as_torch(), SpiralTorch's tensors give tensors with gradients, as in torch.fft. Complex tensors and those that require a gradient
+always do.
 
 The cosine, sine and Hankel transforms call SciPy, which must be installed for them.
 
@@ -35,6 +39,7 @@ import sys
 import typing
 
 from . import _engine
+from ._core import dtypes, torch_mode
 from ._core.dtypes import numpy
 from ._core.grad_mode import tracks_grad
 from ._core.masks import unmasked_array
@@ -129,7 +134,23 @@ def _integer(value: typing.Any, name: str) -> int:
         raise TypeError(f"{name}: expected an integer, and got {value!r}") from None
 
 
-def _line(what: int, x: _Array, n: typing.Optional[int], axis: int, norm: _Norm, overwrite_x: bool, workers: typing.Optional[int],
+def _gives_tensor(x: _Array) -> bool:
+    return isinstance(x, _engine.Value) and (torch_mode.torch_meaning or x.requires_grad or x._kind.startswith("complex"))
+
+
+def _of_tensor(what: int, x: _Array, lengths: typing.Any, axes: typing.Any, norm: _Norm, workers: typing.Optional[int], device: _Device,
+               out: _Array) -> _Array:
+    from ._tensor.operators import fourier, table
+
+    threads = _workers.get() if workers is None else _count(workers)
+    result = fourier.transform(what, x, lengths, axes, norm, (threads, device))
+    if isinstance(out, numpy.ndarray) and not result.requires_grad:
+        _check_out(out)
+        return _deliver(result.numpy(), out)
+    return result if out is None else table.write_out(out, result)
+
+
+def _line(what: int, x: _Array, n: typing.Optional[int], axis: typing.Any, norm: _Norm, overwrite_x: bool, workers: typing.Optional[int],
           plan: typing.Any, device: _Device, out: _Array) -> _Array:
     _check_plan(plan)
     if type(axis) is not int or not (n is None or type(n) is int):
@@ -158,6 +179,8 @@ def _deliver(made: _Array, out: _Array) -> _Array:
 
 def _lines(what: int, x: _Array, n: typing.Any, axis: typing.Any, norm: _Norm, overwrite_x: bool, workers: typing.Optional[int],
            device: _Device, out: _Array) -> _Array:
+    if _gives_tensor(x):
+        return _of_tensor(what, x, n, axis, norm, workers, device, out)
     threads = _workers.get() if workers is None else _count(workers)
     if out is not None:
         _check_out(out)
@@ -192,111 +215,129 @@ def _axes(what: int, x: _Array, s: _Integers, axes: _Integers, norm: _Norm, over
 
 
 def fft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-        workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+        workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+        dim: _Integers = None) -> _Array:
     """Compute the discrete Fourier transform along an axis: X_k = sum_m x_m exp(-2 pi i k m / n). Returns n complex values."""
-    return _line(_FFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
+    return _line(_FFT, x, n, axis if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def ifft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+         dim: _Integers = None) -> _Array:
     """Compute the inverse of fft: x_m = sum_k X_k exp(2 pi i k m / n) / n. Returns n complex values along the axis."""
-    return _line(_IFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
+    return _line(_IFFT, x, n, axis if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def rfft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+         dim: _Integers = None) -> _Array:
     """Compute the FFT of real input. Returns the n // 2 + 1 non-negative frequencies. Raises TypeError for complex input."""
-    return _line(_RFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
+    return _line(_RFFT, x, n, axis if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def irfft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+          dim: _Integers = None) -> _Array:
     """Compute the inverse of rfft. Returns n real values along the axis; for m input values, n defaults to 2 (m - 1)."""
-    return _line(_IRFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
+    return _line(_IRFFT, x, n, axis if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def hfft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+         dim: _Integers = None) -> _Array:
     """Compute the FFT of a Hermitian-symmetric signal from its first n // 2 + 1 values. Returns n real values along the axis."""
-    return _line(_HFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
+    return _line(_HFFT, x, n, axis if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def ihfft(x: _Array, n: typing.Optional[int] = None, axis: int = -1, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+          dim: _Integers = None) -> _Array:
     """Compute the inverse of hfft for real input. Returns n // 2 + 1 complex values along the axis."""
-    return _line(_IHFFT, x, n, axis, norm, overwrite_x, workers, plan, device, out)
+    return _line(_IHFFT, x, n, axis if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def fft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+         dim: _Integers = None) -> _Array:
     """Compute the 2-D FFT: fftn over the last two axes by default."""
-    return _axes(_FFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_FFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def fftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+         workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+         dim: _Integers = None) -> _Array:
     """Compute the N-D FFT over axes: by default all, or the last len(s). Returns a complex array with lengths s along them."""
-    return _axes(_FFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_FFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def ifft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+          dim: _Integers = None) -> _Array:
     """Compute the inverse of fft2: ifftn over the last two axes by default."""
-    return _axes(_IFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_IFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def ifftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+          dim: _Integers = None) -> _Array:
     """Compute the inverse of fftn. Returns a complex array with lengths s along axes."""
-    return _axes(_IFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_IFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def rfft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+          dim: _Integers = None) -> _Array:
     """Compute the 2-D FFT of real input: rfftn over the last two axes by default."""
-    return _axes(_RFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_RFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def rfftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+          dim: _Integers = None) -> _Array:
     """Compute the N-D FFT of real input. The last transformed axis of the complex result has length s[-1] // 2 + 1."""
-    return _axes(_RFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_RFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def irfft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+           dim: _Integers = None) -> _Array:
     """Compute the inverse of rfft2: irfftn over the last two axes by default."""
-    return _axes(_IRFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_IRFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def irfftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+           dim: _Integers = None) -> _Array:
     """Compute the inverse of rfftn. The last transformed axis of the real result has length s[-1], by default 2 (m - 1) for m inputs."""
-    return _axes(_IRFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_IRFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def hfft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+          dim: _Integers = None) -> _Array:
     """Compute the 2-D FFT of a Hermitian-symmetric signal: hfftn over the last two axes by default."""
-    return _axes(_HFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_HFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def hfftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+          workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+          dim: _Integers = None) -> _Array:
     """Compute the N-D FFT of a Hermitian-symmetric signal: hfft along the last of axes, and fft along the others. The result is real."""
-    return _axes(_HFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_HFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def ihfft2(x: _Array, s: _Integers = None, axes: _Integers = (-2, -1), norm: _Norm = None, overwrite_x: bool = False,
-           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+           dim: _Integers = None) -> _Array:
     """Compute the inverse of hfft2: ihfftn over the last two axes by default."""
-    return _axes(_IHFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_IHFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def ihfftn(x: _Array, s: _Integers = None, axes: _Integers = None, norm: _Norm = None, overwrite_x: bool = False,
-           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None) -> _Array:
+           workers: typing.Optional[int] = None, *, plan: typing.Any = None, device: _Device = "auto", out: _Array = None,
+           dim: _Integers = None) -> _Array:
     """Compute the inverse of hfftn for real input. The last transformed axis of the complex result has length s[-1] // 2 + 1."""
-    return _axes(_IHFFT, x, s, axes, norm, overwrite_x, workers, plan, device, out)
+    return _axes(_IHFFT, x, s, axes if dim is None else dim, norm, overwrite_x, workers, plan, device, out)
 
 
 def frft(x: _Array, order: float, axis: int = -1, *, workers: typing.Optional[int] = None) -> _Array:
@@ -366,29 +407,46 @@ def _check_count(n: int, name: str = "n") -> int:
     return count
 
 
-def fftfreq(n: int, d: float = 1.0) -> _Array:
-    """Return the n frequencies of an fft result, in cycles per unit of the sample spacing d. Raises ValueError if n < 1."""
+def _frequencies(array: _Array, options: dict[str, typing.Any]) -> _Array:
+    if not (options or torch_mode.torch_meaning):
+        return array
+    from ._tensor import tensor as _class  # noqa: F401 - the engine needs it to return tensors
+    from ._tensor.creation import tensor
+
+    return tensor(array, **{**options, "dtype": options.get("dtype") or dtypes.default_float})
+
+
+def fftfreq(n: int, d: float = 1.0, **options: typing.Any) -> _Array:
+    """Return the n frequencies of an fft result, in cycles per unit of the sample spacing d. Raises ValueError if n < 1.
+
+    The result is a tensor after as_torch(), or if `options` has any of dtype, device and requires_grad.
+    """
     count = _check_count(n)
-    return numpy.concatenate([numpy.arange((count + 1) // 2), numpy.arange(-(count // 2), 0)]) * (1.0 / (count * d))
+    return _frequencies(numpy.concatenate([numpy.arange((count + 1) // 2), numpy.arange(-(count // 2), 0)]) * (1.0 / (count * d)), options)
 
 
-def rfftfreq(n: int, d: float = 1.0) -> _Array:
-    """Return the n // 2 + 1 frequencies of an rfft result, in cycles per unit of the sample spacing d. Raises ValueError if n < 1."""
-    return numpy.arange(_check_count(n) // 2 + 1) * (1.0 / (n * d))
+def rfftfreq(n: int, d: float = 1.0, **options: typing.Any) -> _Array:
+    """Return the n // 2 + 1 frequencies of an rfft result. The arguments are those of fftfreq."""
+    return _frequencies(numpy.arange(_check_count(n) // 2 + 1) * (1.0 / (n * d)), options)
 
 
-def fftshift(x: _Array, axes: _Integers = None) -> _Array:
-    """Shift the zero frequency to the center along axes (by default all). Returns a NumPy array with the shape of x."""
-    array = unmasked_array(x, "x")
+def _shift(x: _Array, axes: _Integers, sign: int) -> _Array:
+    array = x if _gives_tensor(x) else unmasked_array(x, "x")
     along = tuple(range(array.ndim)) if axes is None else _tuple(axes, "axes") or ()
-    return numpy.roll(array, [array.shape[axis] // 2 for axis in along], along)
+    shifts = [sign * (array.shape[axis] // 2) for axis in along]
+    if isinstance(array, numpy.ndarray):
+        return numpy.roll(array, shifts, along)
+    return array.roll(shifts, along) if along else array.clone()
 
 
-def ifftshift(x: _Array, axes: _Integers = None) -> _Array:
-    """Undo fftshift along axes (by default all). Returns a NumPy array with the shape of x."""
-    array = unmasked_array(x, "x")
-    along = tuple(range(array.ndim)) if axes is None else _tuple(axes, "axes") or ()
-    return numpy.roll(array, [-(array.shape[axis] // 2) for axis in along], along)
+def fftshift(x: _Array, axes: _Integers = None, *, dim: _Integers = None) -> _Array:
+    """Shift the zero frequency to the center along axes (by default all). Returns an array with the shape of x."""
+    return _shift(x, axes if dim is None else dim, 1)
+
+
+def ifftshift(x: _Array, axes: _Integers = None, *, dim: _Integers = None) -> _Array:
+    """Undo fftshift along axes (by default all). Returns an array with the shape of x."""
+    return _shift(x, axes if dim is None else dim, -1)
 
 
 def next_fast_len(target: int, real: bool = False) -> int:

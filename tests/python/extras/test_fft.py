@@ -139,7 +139,8 @@ def test_tensors_of_pytorch():
 
 def test_gradients_are_not_lost():
     x = st.tensor([1.0, 2.0]).requires_grad_()
-    for call in (fft.rfft, fft.fftn, lambda given: fft.frft(given, 0.5), lambda given: fft.differint(given, 0.5)):
+    assert fft.rfft(x).requires_grad and fft.fftn(x).requires_grad
+    for call in (lambda given: fft.frft(given, 0.5), lambda given: fft.differint(given, 0.5)):
         with pytest.raises(TypeError, match="x.detach"):
             call(x)
         assert len(call(x.detach())) == 2

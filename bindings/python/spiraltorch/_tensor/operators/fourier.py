@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Fourier transforms of tensors, with gradients. ``spiraltorch.fft`` calls them for tensors, and the engine's FFT computes them.
+
+A transform is linear, so its backward pass is its adjoint: the transform in the other direction, with the same scale factor.
+"""
+from __future__ import annotations
+
+import typing
+
+from ... import _engine
+from ..._core.dtypes import DTYPES
+from .. import ops
+from ..function import Function
+from .joining import cat
+from .primitives import COMPLEX, computing_dtype, float_dtype, integers, positions
+
+if typing.TYPE_CHECKING:
+    from ..tensor import Tensor
+
+FFT, IFFT, RFFT, IRFFT, HFFT, IHFFT = range(6)  # as fourier.c numbers them
+_OPPOSITE_NORMS = {None: "forward", "backward": "forward", "forward": "backward", "ortho": "ortho"}
+_Integers = typing.Tuple[int, ...]
+_Where = typing.Tuple[int, typing.Optional[str]]  # the number of threads, or 0 for the default, and the device that computes
+
+
+def resized(x: Tensor, axis: int, length: int) -> Tensor:
+    """Return x, truncated or followed by zeros so that the non-negative `axis` has this length."""
+    missing = length - x._shape[axis]
+    if missing <= 0:
+        return x.narrow(axis, 0, length) if missing else x
+    return cat([x, x.new_zeros(*x._shape[:axis], missing, *x._shape[axis + 1:])], axis)
+
+
+class _Transform(Function):
+    """FFT, IFFT, RFFT or IRFFT of a tensor whose axes already have the sizes that the transform reads."""
+
+    @staticmethod
+    def forward(ctx: typing.Any, x: Tensor, kind: int, lengths: _Integers, axes: _Integers, norm: typing.Optional[str],
+                where: _Where) -> Tensor:
+        ctx.adjoint, ctx.kind, ctx.is_real = (lengths, axes, _OPPOSITE_NORMS[norm], where), kind, x._kind not in COMPLEX
+        array = _engine.fourier(kind, x.cpu().numpy(), lengths, axes, norm, False, where[0], 0, 1, where[1], None)
+        return ops._wrap(array, DTYPES[array.dtype.name]).to(x.device)
+
+    @staticmethod
+    def backward(ctx: typing.Any, gradient: Tensor) -> typing.Tuple[typing.Optional[Tensor], ...]:
+        (*_, length), (*_, axis), *_ = ctx.adjoint
+        if ctx.kind == IRFFT:  # each frequency between 0 and Nyquist's also stands for its negative
+            frequencies = positions(length // 2 + 1, gradient.ndim - 1 - axis)
+            result = _Transform.apply(gradient, RFFT, *ctx.adjoint) * (1 + (2 * frequencies % length != 0))
+        else:
+            result = _Transform.apply(resized(gradient, axis, length), FFT if ctx.kind == IFFT else IFFT, *ctx.adjoint)
+        return result.real if ctx.is_real else result, None, None, None, None, None
+
+
+def transform(kind: int, x: Tensor, lengths: typing.Any, axes: typing.Any, norm: typing.Optional[str],
+              where: _Where = (0, "cpu")) -> Tensor:
+    """Transform x over `axes`, by default all or the last len(lengths). A length of -1 or None means that of x.
+
+    Half-precision and integer tensors are transformed in float32.
+    """
+    if norm not in _OPPOSITE_NORMS:
+        raise ValueError(f'norm: {norm!r}; expected "backward", "ortho" or "forward"')
+    if kind in (HFFT, IHFFT):
+        others = (lengths, axes, _OPPOSITE_NORMS[norm], where)
+        return transform(IRFFT, x.conj(), *others) if kind == HFFT else transform(RFFT, x, *others).conj()
+    if kind == RFFT and x._kind in COMPLEX:
+        raise TypeError("x must be a real tensor; fft and ifft take complex numbers")
+    given = None if lengths is None else integers(lengths)
+    along = tuple(map(x._axis, range(-(x.ndim if given is None else len(given)), 0) if axes is None else integers(axes)))
+    if len(set(along)) < len(along) or (given is not None and len(given) != len(along)) or (along and not x.ndim):
+        raise ValueError(f"dim: {axes}; expected different axes of the shape {x._shape}, one for each of the lengths {lengths}")
+    x = x.to(computing_dtype(float_dtype(x)))
+    x = x + 0j if x._kind not in COMPLEX and (kind == IRFFT or not along) else x
+    if not along:
+        return x.clone()
+    wanted = []
+    for axis, length in zip(along, given or [-1] * len(along), strict=True):
+        is_halved = kind == IRFFT and axis == along[-1]
+        wanted.append(length if length != -1 else 2 * (x._shape[axis] - 1) if is_halved else x._shape[axis])
+        if wanted[-1] < 1:
+            raise ValueError(f"the transform along axis {axis} would have the length {wanted[-1]}; it must be at least 1")
+        x = resized(x, axis, wanted[-1] // 2 + 1 if is_halved else wanted[-1])
+    return typing.cast("Tensor", _Transform.apply(x, kind, tuple(wanted), along, norm, where))
