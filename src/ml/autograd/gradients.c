@@ -16,7 +16,8 @@ void st_gradient_point(st_value *value, void *elements) {
 
 /* Copy on write: a recorded gradient may be read by later backward passes, so accumulate into a copy. Returns 0 if memory runs out. */
 static int leave_recorded(st_value *input, size_t bytes) {
-    if (input->shared_gradient == NULL || !input->shared_gradient->wants_gradient) return 1;
+    const st_value *shared = input->shared_gradient;
+    if (shared == NULL || !shared->wants_gradient || input->gradient.elements == NULL) return 1;
     void *copy = st_tape_alloc(input->tape, "gradient", bytes);
     if (copy == NULL) return 0;
     memcpy(copy, input->gradient.elements, bytes);

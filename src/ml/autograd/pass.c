@@ -31,7 +31,7 @@ static int grow(st_pass *pass) {
     st_node *nodes = st_tape_alloc(pass->tape, "backward", old < MOST_NODES ? capacity * (sizeof *nodes + 4 * sizeof(uint32_t)) : SIZE_MAX);
     if (nodes == NULL) return 0;
     uint32_t *order = (uint32_t *)(void *)(nodes + capacity), *heap = order + capacity;
-    if (old > 0) {
+    if (pass->nodes != NULL) {
         memcpy(nodes, pass->nodes, old * sizeof *nodes);
         memcpy(order, pass->order, old * sizeof *order);
         memcpy(heap, pass->heap, old * sizeof *heap);
@@ -54,7 +54,7 @@ static int is_newer(const st_pass *pass, uint32_t a, uint32_t b) { return pass->
 
 /* Adds a node for a value, unless it has one. `ordered` nodes have left the heap. */
 static void reach(st_pass *pass, size_t ordered, st_value *value) {
-    if (node_of(pass, value) != NULL || (pass->count == pass->capacity && !grow(pass))) return;
+    if (node_of(pass, value) != NULL || ((pass->nodes == NULL || pass->count == pass->capacity) && !grow(pass))) return;
     const uint32_t added = (uint32_t)pass->count;
     const int is_parameter = value->tape == NULL;
     pass->nodes[added] = (st_node){.value = value, .tape = is_parameter ? pass->tape : value->tape, .is_parameter = (int8_t)is_parameter};

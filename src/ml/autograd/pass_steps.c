@@ -288,7 +288,7 @@ static void propagate(st_pass *pass, st_node *node) {
 static void deliver_to_inputs(st_pass *pass, st_node *node) {
     const st_tensor *like = &node->value->tensor;
     st_value *gradient = st_node_take(node);
-    int is_used = node->is_passed;
+    int is_used = node->is_passed != 0;
     for (int32_t i = 0; i < pass->input_count; i++) {
         if (pass->inputs[i] != node->value) continue;
         if (gradient == NULL)

@@ -58,7 +58,7 @@ st_status st_tape_create_shared(st_context *context, st_tape **tape) {
     st_tape_options_init(&options);
     options.held = options.any = 1;
     const st_status status = st_tape_create(context, &options, tape);
-    if (status == ST_OK) (*tape)->graph->is_shared = 1;
+    if (tape != NULL && *tape != NULL) (*tape)->graph->is_shared = 1;
     return status;
 }
 

@@ -47,7 +47,7 @@ st_value *st_value_expand(st_value *x, int32_t axes, const int64_t *shape) {
     st_value *result;
     if (!open_layouts("expand", x, &both, &result)) return result;
     const int32_t added = axes - x->tensor.axes;
-    if (added < 0 || axes > ST_TENSOR_AXES || (shape == NULL && axes > 0))
+    if (added < 0 || axes > ST_TENSOR_AXES || (shape == NULL && axes != 0))
         return st_tape_set_error(both.tape, "expand", ST_E_ARGUMENT, "%d sizes; give %d to %d", axes, x->tensor.axes, ST_TENSOR_AXES);
     for (int32_t axis = axes - 1; axis >= 0; axis--) {
         const int64_t own = axis >= added ? x->tensor.shape[axis - added] : 1,

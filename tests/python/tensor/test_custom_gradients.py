@@ -213,6 +213,17 @@ def test_hooks():
         st.ones(2).register_hook(print)
 
 
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_after_a_write_hooks_see_the_old_elements_and_retain_grad_the_new(is_shared):
+    y, seen = variable([1.0, 2.0]) * 2, []
+    aliases = [y.data] if is_shared else []
+    y.retain_grad()
+    y.register_hook(lambda g: seen.append(g.tolist()))
+    y._store_result(y * 3)
+    y.sum().backward()
+    assert seen == [[3.0, 3.0]] and y.grad.tolist() == [1.0, 1.0] and all(each.tolist() == [6.0, 12.0] for each in aliases)
+
+
 def test_a_hook_does_not_clear_the_gradient_of_the_seed():
     x, seed = variable(1.0), variable(2.0)
     (seed * 5).backward()

@@ -101,12 +101,14 @@ class GradMethods(TensorMethods):
         return hooks.RemovableHandle(hooks.hooks_of(self, "register_post_accumulate_grad_hook").after_accumulation, hook)
 
     def retain_grad(self: "Tensor") -> None:
-        """Make backward passes accumulate the gradient of this intermediate result in ``grad``. It does nothing for a leaf.
-
-        The gradient is that of the tensor's present elements, so call this again after modifying them in place.
-        """
+        """Make backward passes accumulate the gradient of this intermediate result in ``grad``. It does nothing for a leaf."""
         if not (self.requires_grad and self.is_leaf):
             self._retaining = hooks.hooks_of(self, "retain_grad")
+
+    def _renew_retention(self: "Tensor") -> None:
+        """Retain the gradient of the new elements. The engine calls this after a recorded write to a tensor that has hooks."""
+        if self._retaining is not None:
+            self.retain_grad()
 
     @property
     def retains_grad(self) -> bool:

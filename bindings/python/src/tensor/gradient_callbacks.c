@@ -83,7 +83,8 @@ PyObject *st_py_callback(PyObject *module, PyObject *arguments) {
     if (!PyArg_ParseTuple(arguments, "OO!i:callback", &function, &PyTuple_Type, &inputs, &outputs)) return NULL;
     const Py_ssize_t count = PyTuple_Size(inputs);
     st_value **values = count <= INT32_MAX ? PyMem_Calloc((size_t)count + 1, sizeof(void *)) : NULL;
-    PyObject *described = values != NULL ? Py_BuildValue("Oni", function, count, outputs) : PyErr_NoMemory();
+    if (values == NULL) return PyErr_NoMemory();
+    PyObject *described = Py_BuildValue("Oni", function, count, outputs);
     st_py_loan *loan = described != NULL ? st_py_loan_create(state, described) : NULL;
     for (Py_ssize_t i = 0; loan != NULL && i < count; i++) values[i] = st_py_value_of(state, PyTuple_GetItem(inputs, i));
     if (loan != NULL && !PyErr_Occurred() && st_py_begin(&call, state, 0, NULL, 0) == 0) {

@@ -166,6 +166,13 @@ int st_py_write_is_recorded(st_py_state *state, PyObject *target, int source_req
     return overlaps(st_py_own(target)) ? 1 : check_write(st_py_own(target), source_requires_grad);
 }
 
+/* Hooks stay with the value from before a write, but retain_grad applies to the tensor, which must therefore register it again. */
+static int renew_retention(st_py_value *object) {
+    PyObject *result = PyObject_CallMethod((PyObject *)object, "_renew_retention", NULL);
+    Py_XDECREF(result);
+    return result != NULL ? 0 : -1;
+}
+
 /* The caller holds source and places. */
 static int store(st_py_value *target, st_value *source, st_value *places, int64_t count) {
     st_py_call call;
@@ -177,12 +184,16 @@ static int store(st_py_value *target, st_value *source, st_value *places, int64_
     if (st_py_begin(&call, target->state, 2, values, is_recorded ? 0 : count) < 0) return -1;
     st_value *result = st_value_write(values[0], values[1], source, places);
     const st_status status = st_tape_status(call.tape);
+    const int loses_hooks = is_recorded && root->hooks != NULL;
     if (is_recorded) target->state->writes++;
     if (is_recorded && status == ST_OK)
         rebind(root, result);
     else
         st_value_release(result);
-    return st_py_end_with(&call, status);
+    Py_INCREF((PyObject *)root);
+    const int outcome = st_py_end_with(&call, status) < 0 || (loses_hooks && renew_retention(root) < 0) ? -1 : 0;
+    Py_DECREF((PyObject *)root);
+    return outcome;
 }
 
 /* Moves a tensor to a contiguous copy of its own, which keeps its gradient. */
@@ -220,8 +231,9 @@ int st_py_assign(st_py_state *state, PyObject *target, st_value *result) {
     if (outcome == 0 && overlaps(object) && !is_variable) outcome = unshare_memory(object);
     if (outcome == 0) outcome = check_write(object, st_value_wants_gradient(result));
     if (outcome > 0 && can_replace(object, result)) {
+        const int loses_hooks = object->hooks != NULL;
         become(object, result);
-        return 0;
+        return loses_hooks ? renew_retention(object) : 0;
     }
     if (outcome >= 0) outcome = store(object, result, NULL, object->count);
     st_value_release(result);
