@@ -195,6 +195,18 @@ def test_recorded_changes_through_views():
     assert torch.zeros(4, dtype=torch.int64).copy_(weight[1]).tolist() == [4, 5, 6, 7]
 
 
+def test_a_view_stays_usable_after_a_write_elsewhere():
+    x, out = torch.tensor([1.0, 2.0], requires_grad=True), torch.zeros(3, 2)
+    last = out[2]
+    out[0] = x
+    first = out[0]
+    out[1] = first * 2
+    out[2] = first + out[1]
+    assert last.tolist() == [3, 6]
+    (out.sum() + last.sum()).backward()
+    assert x.grad.tolist() == [9, 9]
+
+
 def test_ties_share_the_gradient():
     x = torch.tensor([[3.0, 1.0], [3.0, 3.0]], requires_grad=True)
     (x.max() * 6).backward()
