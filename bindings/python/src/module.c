@@ -205,6 +205,7 @@ static PyMethodDef functions[] = {
     {"outlive", st_py_outlive, METH_O, "Keeps an object even after Python's end."},
     {"value", st_py_value_make, METH_VARARGS, "A value of a kind and shape, from a buffer or not set."},
     {"operate", FAST(st_py_operate), METH_FASTCALL, "Runs an operation of autograd.h by its number."},
+    {"relabel_capsule", st_py_relabel_capsule, METH_VARARGS, "Change the type code of an unused DLPack capsule."},
     {"borrow", st_py_borrow, METH_O, "A value that shares the memory of a buffer, which is given back when nothing needs it."},
     {"callback", st_py_callback, METH_VARARGS, "Record a node whose backward pass calls a function."},
     {"set_views", st_py_set_views, METH_NOARGS, "Has parts of tensors share their memory from now on."},

@@ -82,6 +82,41 @@ def test_halves_have_gradients_of_their_own_dtype():
     assert x.grad.dtype is st.bfloat16 and x.grad[0].tolist() == pytest.approx([1, 4], abs=0.02)
 
 
+@pytest.mark.parametrize("name", ["float16", "bfloat16"])
+def test_halves_are_trained(name):
+    wide, narrow = (st.tensor([1.0, -2.0], dtype=each, requires_grad=True) for each in ("float32", name))
+    for weight in (wide, narrow):
+        optimizer = st.optim.Adam([weight], 0.125)
+        for _ in range(3):
+            optimizer.zero_grad()
+            weight.square().sum().backward()
+            st.nn.utils.clip_grad_norm_(weight, 2)
+            optimizer.step()
+            optimizer.load_state_dict(optimizer.state_dict())
+    assert narrow.dtype.name == name and narrow.tolist() == pytest.approx(wide.tolist(), abs=0.02) and wide[0] < 0.7
+
+
+def test_bfloat16_is_read_as_numbers_not_as_bits():
+    x = st.tensor([[0.25, -0.5, 0.125]], dtype=st.bfloat16)
+    assert st.poincare.distance(x, x / 2).tolist() == st.poincare.distance(x.float(), x.float() / 2).tolist()
+    assert st.sample(x, top_k=1).tokens.tolist() == [0] and st.topk(x, 1, largest=False).values.tolist() == [[-0.5]]
+    assert st.distributions.Categorical(logits=x).entropy().item() == pytest.approx(1.05, abs=0.02)
+
+
+def test_bounds_beyond_a_narrow_dtype():
+    x = st.tensor([0, 100, 255], dtype=st.uint8)
+    assert x.clamp(-5, 300).tolist() == x.clamp_max(256).tolist() == [0, 100, 255] and (x < 300).all() and (x > -1).all()
+
+
+@pytest.mark.parametrize("name", ALL)
+def test_dlpack(name, keeps_dtypes):
+    class Exporter:
+        __dlpack__, __dlpack_device__ = staticmethod(sample(name).T.__dlpack__), staticmethod(lambda: (1, 0))
+
+    found = st.from_dlpack(Exporter())
+    assert found.dtype.name == name and found.tolist() == sample(name).T.tolist()
+
+
 @pytest.mark.parametrize("name", ALL)
 def test_pickles_and_copies(name):
     x = sample(name)

@@ -70,7 +70,7 @@ def convert(numbers: typing.Any, kind: str, to: typing.Any) -> None:
 
 def read_into(file: typing.Any, kind: str, tensor: Tensor, order: str = "<") -> None:
     """Fill a tensor from a file. Elements that need no conversion are read directly into its memory."""
-    elements = tensor._elements().reshape(-1)
+    elements = tensor._stored().reshape(-1)
     if elements.dtype == numpy.dtype(order + KINDS[kind][0]):
         _read_exactly(file, elements)
         return
@@ -81,4 +81,4 @@ def read_into(file: typing.Any, kind: str, tensor: Tensor, order: str = "<") -> 
 
 def bytes_of(tensor: Tensor) -> memoryview:
     """Return the elements as row-major bytes. This is zero-copy for a contiguous tensor."""
-    return memoryview(numpy.ascontiguousarray(tensor._elements()).reshape(-1).view("u1"))
+    return memoryview(numpy.ascontiguousarray(tensor._stored()).reshape(-1).view("u1"))

@@ -68,7 +68,7 @@ class _Storage(Part):
             return
         content = stored_dtypes.read_array(file, "U8", self.size)
         for view, tensor in self.tensors.items():
-            elements, size = tensor._elements(), stored_dtypes.size_of(view.kind)
+            elements, size = tensor._stored(), stored_dtypes.size_of(view.kind)
             if elements.size > 0:
                 strides = [stride * size * (count > 1) for count, stride in zip(view.shape, view.strides, strict=True)]
                 numbers = numpy.ndarray(view.shape, order + stored_dtypes.KINDS[view.kind][0], content, view.offset * size, strides)

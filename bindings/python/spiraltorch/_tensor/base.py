@@ -11,6 +11,9 @@ from .._core import devices, torch_mode
 from .._core.dtypes import DTYPES, dtype as dtype, float32, numpy
 from .._core.exports import set_module
 
+# DLPack's type codes of the dtypes that NumPy cannot exchange (bool before NumPy 1.25). They pass through it as unsigned integers.
+DLPACK_UNSIGNED, DLPACK_CODES = 1, {"bfloat16": 4, "bool": 6}
+
 
 class Size(typing.Tuple[int, ...]):
     """A tuple subclass that represents a tensor's shape after ``as_torch()``. By default, shapes are plain tuples.
@@ -105,7 +108,7 @@ class TensorBase(_engine.Value):
         devices.check_memory_format(memory_format)
         if memory_format is devices.channels_last or memory_format is devices.channels_last_3d:
             axes = 4 if memory_format is devices.channels_last else 5
-            return self.ndim == axes and numpy.moveaxis(self._elements(), 1, -1).flags.c_contiguous
+            return self.ndim == axes and numpy.moveaxis(self._stored(), 1, -1).flags.c_contiguous
         return self._is_dense
 
     def _axis(self, dim: typing.Any, more: int = 0) -> int:
@@ -146,9 +149,13 @@ class TensorBase(_engine.Value):
 
         Unlike in PyTorch, the tensor may require a gradient, whatever `force` says. Autograd does not detect writes through the array.
         """
-        return numpy.asarray((_engine.cast(self._share(), float32._code) if self._kind == "bfloat16" else self)._memory())
+        return self._elements()
 
     def _elements(self) -> typing.Any:
+        """Return the elements as an array. It is zero-copy, except for bfloat16."""
+        return numpy.asarray((_engine.cast(self._share(), float32._code) if self._kind == "bfloat16" else self)._memory())
+
+    def _stored(self) -> typing.Any:
         """Return a zero-copy array of the stored elements. For bfloat16, it has their bits as uint16."""
         return numpy.asarray(self._memory())
 
@@ -159,9 +166,11 @@ class TensorBase(_engine.Value):
         """Export the tensor through DLPack. This is zero-copy."""
         if self.requires_grad:
             raise BufferError("a tensor with requires_grad cannot be exported; pass x.detach()")
-        if self._kind == "bfloat16":
-            raise BufferError("a bfloat16 tensor cannot be exported; pass x.float()")
-        return self.numpy().__dlpack__(**words)
+        if self._kind not in DLPACK_CODES:
+            return self._stored().__dlpack__(**words)
+        capsule = self._stored().view(f"u{self.itemsize}").__dlpack__(**words)
+        _engine.relabel_capsule(capsule, DLPACK_UNSIGNED, DLPACK_CODES[self._kind])
+        return capsule
 
     def __dlpack_device__(self) -> typing.Tuple[int, int]:
         return 1, 0

@@ -9,9 +9,13 @@ import typing
 from .. import _engine
 from .._core import devices, dtypes, torch_mode
 from .._core.dtypes import OF_ARRAYS, bool_, complex64, complex128, dtype, dtype_of, float64, imported_dtype, int64, numpy, real_array
+from .base import DLPACK_CODES, DLPACK_UNSIGNED, Size
 from .operators.primitives import Number, Operand, as_tensor, positions
 from .operators.table import op
 from .ops import Tensor, _sizes, _wrap
+
+_PLAIN = {int, float, bool}
+_PYTHON_NUMBERS = {numpy.dtype(kind): kind(0) for kind in (int, float, complex)}  # by the dtype that NumPy gives them
 
 
 def check_placement(device: typing.Any, others: typing.Mapping[str, typing.Any]) -> None:
@@ -60,15 +64,15 @@ def tensor(data: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = 
     kind = dtype_of(dtype)
     if isinstance(data, Tensor):
         return finish(_engine.cast(data._share(), kind._code if kind else data._code), requires_grad)
-    if torch_mode.torch_meaning and isinstance(data, (list, tuple)):
+    if torch_mode.torch_meaning and isinstance(data, (list, tuple)) and not _PLAIN.issuperset(map(type, data)):
         scalars: typing.List[typing.Any] = []
         data = _unwrap_scalars(data, scalars)
         kinds = {each.dtype for each in scalars}
         if kind is None and kinds and (float64 in kinds or (len(kinds) == 1 and len(scalars) == numpy.size(data))):
             kind = float64 if float64 in kinds else kinds.pop()
     array = real_array(data, torch_mode.torch_meaning if kind is None else kind.is_complex)
-    if kind is None and not hasattr(data, "dtype") and array.dtype in (float, int, complex):
-        kind = _dtype_of_number(array.dtype.type(0).item())
+    if kind is None and not hasattr(data, "dtype") and array.dtype in _PYTHON_NUMBERS:
+        kind = _dtype_of_number(_PYTHON_NUMBERS[array.dtype])
     return _wrap(array, kind or imported_dtype(array), requires_grad)
 
 
@@ -77,7 +81,7 @@ def _unwrap_scalars(data: typing.Any, found: typing.List[typing.Any]) -> typing.
     if isinstance(data, Tensor) and math.prod(data._shape) == 1:
         found.append(data)
         return data.item()
-    if isinstance(data, (list, tuple)) and not set(map(type, data)) <= {int, float, bool}:
+    if isinstance(data, (list, tuple)) and not _PLAIN.issuperset(map(type, data)):
         return [_unwrap_scalars(each, found) for each in data]
     return data
 
@@ -98,10 +102,32 @@ def from_numpy(array: typing.Any) -> Tensor:
     return _wrap(array, imported_dtype(array))
 
 
+class _Relabeled:
+    """A DLPack exporter whose bfloat16 or bool elements appear as unsigned integers. `kind` then names their dtype."""
+
+    def __init__(self, array: typing.Any) -> None:
+        self.array, self.kind = array, ""
+
+    def __dlpack_device__(self) -> typing.Any:
+        return self.array.__dlpack_device__()
+
+    def __dlpack__(self, **options: typing.Any) -> typing.Any:
+        capsule = self.array.__dlpack__(**options)
+        self.kind = next((kind for kind, code in DLPACK_CODES.items() if _engine.relabel_capsule(capsule, code, DLPACK_UNSIGNED)), "")
+        return capsule
+
+
 @op(method=False)
 def from_dlpack(array: typing.Any) -> Tensor:
     """Return a tensor with a copy of a CPU array that has ``__dlpack__``. Unlike in PyTorch, the memory is not shared."""
-    return tensor(array if isinstance(array, Tensor) else numpy.from_dlpack(array))
+    if isinstance(array, Tensor):
+        return tensor(array)
+    source = _Relabeled(array)
+    elements = numpy.from_dlpack(source)
+    if source.kind != "bfloat16":
+        return tensor(elements, dtype=source.kind or None)
+    result: Tensor = _wrap(elements.view("int16"), dtypes.int16)._reinterpret("bfloat16")
+    return result.data if torch_mode.torch_meaning else result.float()
 
 
 @op("as_tensor asarray", method=False, keywords={"obj": "data"})
@@ -195,6 +221,19 @@ def new_tensor(x: Tensor, data: typing.Any, *, dtype: typing.Any = None, device:
                **placement: typing.Any) -> Tensor:
     """Return a tensor with a copy of `data`, by default with this tensor's dtype."""
     return tensor(data, dtype=dtype or x.dtype, device=device, requires_grad=requires_grad, **placement)
+
+
+def of_sizes_or_data(kind: dtype, given: typing.Tuple[typing.Any, ...]) -> Tensor:
+    """Implement PyTorch's legacy constructors, for which integers or a ``Size`` are a shape, and anything else is data."""
+    if not given or isinstance(given[0], (int, numpy.integer, Size)):
+        return zeros(*given or (0,), dtype=kind)
+    return tensor(given[0], dtype=kind)
+
+
+@op(function=False)
+def new(x: Tensor, *data: typing.Any) -> Tensor:
+    """Return a tensor with this tensor's dtype, from arguments like those of ``FloatTensor``."""
+    return of_sizes_or_data(x.dtype, data)
 
 
 @op(function=False)

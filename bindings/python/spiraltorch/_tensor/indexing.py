@@ -7,6 +7,7 @@ before advanced indices, as in PyTorch: ``x[0, :, [1, 2]]`` is ``x[0][:, [1, 2]]
 """
 from __future__ import annotations
 
+import types
 import typing
 
 from .. import _engine
@@ -21,6 +22,7 @@ _Index = typing.Tuple[typing.Any, ...]
 _Advanced = typing.Dict[int, Tensor]  # integer tensors, by the axis of the region that they index
 _EVERY = 80  # by the numbers of bindings/python/src/tensor/values.c
 _ALL = slice(None)
+_BASIC = {int, slice, types.NoneType, types.EllipsisType}
 _MASKS = ("bool", "uint8")
 _COPY, _WHERE, _SET = _engine.ELEMENTWISE["copy"], _engine.ELEMENTWISE["where"], _engine.REDUCTIONS["set"]
 
@@ -50,16 +52,22 @@ def _parse(x: Tensor, index: typing.Any) -> typing.Tuple[_Index, _Advanced]:
     """Split an index into the integers, slices and None that select a region, and the advanced indices into that region."""
     if type(index) is list and any(each is None or each is Ellipsis or type(each) is slice for each in index):
         index = tuple(index)
-    parts = [_as_part(each) for each in (index if isinstance(index, tuple) else (index,))]
-    free, ellipses = len(x._shape) - sum(map(_axes_indexed_by, parts)), [at for at, each in enumerate(parts) if each is Ellipsis]
-    if free < 0:
-        raise IndexError(f"{len(x._shape) - free} indices for a tensor of {len(x._shape)} axes")
-    if len(ellipses) > 1:
+    parts = index if isinstance(index, tuple) else (index,)
+    kinds = list(map(type, parts))
+    is_basic = _BASIC.issuperset(kinds)
+    if not is_basic:
+        parts = tuple(map(_as_part, parts))
+    ellipses = kinds.count(types.EllipsisType)
+    indexed = len(parts) - ellipses - kinds.count(types.NoneType) if is_basic else sum(map(_axes_indexed_by, parts))
+    if indexed > len(x._shape):
+        raise IndexError(f"{indexed} indices for a tensor of {len(x._shape)} axes")
+    if ellipses > 1:
         raise IndexError("an index can have only one ellipsis")
     if ellipses:
-        parts[ellipses[0]:ellipses[0] + 1] = [_ALL] * free
-    if not any(isinstance(each, Tensor) for each in parts):
-        return tuple(parts), {}
+        at = kinds.index(types.EllipsisType)
+        parts = parts[:at] + (_ALL,) * (len(x._shape) - indexed) + parts[at + 1:]
+    if is_basic or _BASIC.issuperset(map(type, parts)):
+        return parts, {}
     basic: typing.List[typing.Any] = []
     advanced, source_axis, axis = {}, 0, 0
     for part in parts:
@@ -82,6 +90,11 @@ def _coordinates(mask: typing.Any, sizes: typing.Tuple[int, ...]) -> typing.Tupl
     if mask._shape != sizes:
         raise IndexError(f"index: has a mask of shape {mask._shape} for axes of the sizes {sizes}")
     return typing.cast("typing.Tuple[Tensor, ...]", mask.nonzero(as_tuple=True))
+
+
+def _is_plain(index: typing.Any) -> bool:
+    """Whether an index has only integers and slices. If these select everything, the result shares memory in both modes."""
+    return {int, slice}.issuperset(map(type, index if type(index) is tuple else (index,)))
 
 
 def _is_mask_of(x: Tensor, index: typing.Any) -> bool:
@@ -114,7 +127,11 @@ def _basic_index(x: Tensor, parts: _Index) -> Tensor:
             at = _position(part, axis, next(sizes))
             result = views.view(ops._SLICE, result, (axis, at, at + 1, 1))
             continue
-        elif len(found := _positions(part, size := next(sizes))) < size or found.step < 0:
+        elif part == _ALL:
+            next(sizes)
+        elif (found := _positions(part, size := next(sizes))).step == 1:
+            result = result if len(found) == size else views.view(ops._SLICE, result, (axis, found.start, found.start + len(found)))
+        else:
             first, last = sorted((found[0], found[-1])) if found else (0, -1)
             result = views.view(ops._SLICE, result, (axis, first, last + 1))
             result = result if found.step > 0 else result.flip(axis)
@@ -125,7 +142,7 @@ def _basic_index(x: Tensor, parts: _Index) -> Tensor:
 
 def region(x: Tensor, parts: _Index) -> Tensor:
     """Apply integers, slices and None. The result shares the memory of x in both modes."""
-    if all(type(part) is slice and part == _ALL for part in parts):
+    if parts.count(_ALL) == len(parts):
         return x
     if torch_mode.torch_meaning:
         return _basic_index(x, parts)
@@ -162,19 +179,18 @@ def _adjacent(x: Tensor, advanced: _Advanced) -> typing.Tuple[Tensor, int, typin
 
 def read(x: Tensor, index: typing.Any) -> Tensor:
     """Return ``x[index]``. The backward pass routes gradients to the selected elements."""
+    if type(index) is int and x._shape:
+        at = _position(index, 0, x._shape[0])
+        return views.view(ops._SLICE, x, (0, at, at + 1, 1))
     if isinstance(index, Tensor):
         if index._kind == "int64" and index._shape and x._shape:
             return _engine.take(x, 0, (index,))
         if _is_mask_of(x, index):
             return _engine.take(x.flatten(), 0, (_engine.nonzero(index.flatten()).flatten(),))
-    else:
-        given = index if type(index) is tuple else (index,)
-        if len(given) <= len(x._shape) and {int, slice}.issuperset(map(type, given)):
-            return _basic_index(x, given)
     basic, advanced = _parse(x, index)
     if not advanced:
-        whole = _basic_index(x, basic)
-        return whole if torch_mode.torch_meaning else whole.clone()
+        part = _basic_index(x, basic)
+        return part if torch_mode.torch_meaning or _is_plain(index) else part.clone()
     return _engine.take(*_adjacent(x if all(each is _ALL for each in basic) else _basic_index(x, basic), advanced))
 
 
@@ -193,7 +209,7 @@ def put(x: Tensor, index: typing.Any, value: typing.Any, kind: int) -> None:
     if kind == _SET and type(value) in (int, float, bool) and _is_mask_of(x, index):
         _engine.map_into(x, _WHERE, index, _engine.full((), x._code, value), x)
         return
-    basic, advanced = ((), {}) if type(index) is tuple and not index else _parse(x, index)
+    basic, advanced = _parse(x, index)
     target = region(x, basic)
     if target._overlaps:  # an expanded tensor first gets memory of its own
         x._unshare()

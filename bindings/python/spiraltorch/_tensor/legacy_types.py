@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import typing
 
-from .._core.dtypes import bool_, dtype, float16, float32, float64, int8, int16, int32, int64, numpy, uint8
+from .._core.dtypes import bool_, dtype, float16, float32, float64, int8, int16, int32, int64, uint8
 from .._core.exports import set_module
-from .base import Size
-from .creation import tensor, zeros
+from .creation import of_sizes_or_data
 
 if typing.TYPE_CHECKING:
     from .tensor import Tensor
@@ -29,9 +28,7 @@ class FloatTensor(metaclass=_OfDtype):
     of: dtype = float32
 
     def __new__(cls, *data: typing.Any) -> typing.Any:
-        if not data or isinstance(data[0], (int, numpy.integer, Size)):
-            return zeros(*data or (0,), dtype=cls.of)
-        return tensor(data[0], dtype=cls.of)
+        return of_sizes_or_data(cls.of, data)
 
 
 class DoubleTensor(FloatTensor):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import typing
 
-from .._core.dtypes import int64, numpy
+from .._core.dtypes import finfo, int64, numpy
 from .._tensor.random import multinomial
 from .._tensor.tensor import Tensor
 
@@ -31,7 +31,7 @@ class Categorical:
         if probs is not None:
             self.probs = probs / probs.sum(-1, keepdim=True)
             # A weight of 0 would have no logarithm, and its gradient be infinite.
-            least = float(numpy.finfo(probs._kind).eps)
+            least = finfo(probs.dtype).eps
             self.logits = self.probs.clamp(least, 1 - least).log()
         else:
             self.logits = typing.cast(Tensor, logits).log_softmax(-1)
@@ -61,5 +61,5 @@ class Categorical:
 
     def entropy(self) -> Tensor:
         """Return the entropy in nats, with the shape ``batch_shape``."""
-        least = float(numpy.finfo(self.logits._kind).min)
+        least = finfo(self.logits.dtype).min
         return -(self.logits.clamp(min=least) * self.probs).sum(-1)

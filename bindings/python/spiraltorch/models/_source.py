@@ -93,4 +93,4 @@ class Source:
         found = serialization.load(path)
         if not isinstance(found, dict) or not all(isinstance(name, str) and isinstance(each, Tensor) for name, each in found.items()):
             raise ValueError(f"{path}: is not a dict of tensors by name")
-        return found
+        return {name: each.float() if each.dtype.name in ("float16", "bfloat16") else each for name, each in found.items()}

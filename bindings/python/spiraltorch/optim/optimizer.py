@@ -11,8 +11,10 @@ from .._core import torch_mode
 from .._core.dtypes import numpy
 from .._core.grad_mode import enable_grad
 from .._tensor.creation import zeros_like
+from .._tensor.operators.primitives import computing_dtype
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
+from ._halves import open_optimizer
 
 __all__ = ["Optimizer"]
 
@@ -112,7 +114,7 @@ class Optimizer:
 
     def _open(self, group: Group) -> typing.Optional[_engine.Optimiser]:
         options = self._options(group)
-        return _engine.Optimiser(tuple(group["params"]), options) if group["params"] else None
+        return open_optimizer(tuple(group["params"]), options) if group["params"] else None
 
     def _follow(self) -> None:
         """Move the optimizer state to the current parameters, after a group's list was edited or a module changed dtype."""
@@ -260,7 +262,7 @@ class Optimizer:
             raise ValueError(f"{argument}: has step 0 with nonzero averages, which is not supported; zero them too, or keep the step")
 
     def _restore(self, moving: _engine.Optimiser, place: int, known: typing.Mapping[str, typing.Any], param: Tensor) -> None:
-        tensors = [_wrap(numpy.asarray(known[word]), param.dtype) for word in self._words if known.get(word) is not None]
+        tensors = [_wrap(numpy.asarray(known[word]), computing_dtype(param.dtype)) for word in self._words if known.get(word) is not None]
         if tensors:
             moving.set_state(place, int(known.get("step", 1)), tensors[0], tensors[1] if len(tensors) > 1 else None)
         else:

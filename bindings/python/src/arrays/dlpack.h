@@ -65,6 +65,9 @@ st_dl_tensor st_dl_tensor_of(st_dtype dtype, int32_t dims, int64_t *shape, int64
 /* The destructor of capsules: one that nobody took still has its first name, and its memory is given back. */
 void st_dl_drop_capsule(PyObject *capsule);
 
+/* relabel_capsule(capsule, from, to): if an unused capsule has the type code `from`, changes it to `to`. Returns whether it did. */
+PyObject *st_py_relabel_capsule(PyObject *module, PyObject *arguments);
+
 /* How an array lies on a GPU, by its __dlpack__. */
 PyObject *st_py_gpu_dlpack(PyObject *module, PyObject *arguments);
 

@@ -76,3 +76,23 @@ PyObject *st_py_dlpack_adopted(const st_dl_exchange *exchange, st_dtype dtype, i
     array->managed.versioned = (st_dl_versioned){.version = {1, 0}, .manager = array, .deleter = delete_versioned, .tensor = tensor};
     return exchange->adopt(&array->managed.versioned, &made) == 0 ? made : NULL;
 }
+
+PyObject *st_py_relabel_capsule(PyObject *module, PyObject *arguments) {
+    PyObject *capsule;
+    unsigned char from, to;
+    st_dl_tensor *tensor;
+    (void)module;
+    if (!PyArg_ParseTuple(arguments, "Obb:relabel_capsule", &capsule, &from, &to)) return NULL;
+    if (PyCapsule_IsValid(capsule, "dltensor")) {
+        tensor = &((st_dl_managed *)PyCapsule_GetPointer(capsule, "dltensor"))->tensor;
+    } else if (PyCapsule_IsValid(capsule, "dltensor_versioned")) {
+        st_dl_versioned *managed = PyCapsule_GetPointer(capsule, "dltensor_versioned");
+        if (managed->version.major != 1) Py_RETURN_FALSE; /* its layout is unknown */
+        tensor = &managed->tensor;
+    } else {
+        return PyErr_Format(PyExc_TypeError, "expected an unused DLPack capsule, got %R", Py_TYPE(capsule));
+    }
+    if (tensor->dtype.code != from) Py_RETURN_FALSE;
+    tensor->dtype.code = to;
+    Py_RETURN_TRUE;
+}

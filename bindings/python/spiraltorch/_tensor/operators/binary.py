@@ -7,7 +7,7 @@ import typing
 
 from ..._core.dtypes import complex128, float64, numpy
 from ..ops import Tensor
-from .primitives import Number, Operand, as_tensor, binary, elementwise, in_floats, in_place, promoted
+from .primitives import NARROW_RANGES, Number, Operand, as_tensor, binary, elementwise, in_floats, in_place, promoted
 from .table import op
 
 binary("atan2 arctan2", "Return the angle of the point (other, x) in radians, from -pi to pi.")
@@ -166,15 +166,18 @@ def addcdiv(x: Tensor, tensor1: Tensor, tensor2: Tensor, *, value: Number = 1) -
     return elementwise("addcdiv", x, tensor1, tensor2, value)
 
 
-def _clamping(min: typing.Optional[Operand], max: typing.Optional[Operand]) -> typing.Tuple[typing.Any, ...]:
+def _clamping(x: Tensor, min: typing.Optional[Operand], max: typing.Optional[Operand]) -> typing.Tuple[typing.Any, ...]:
     """Return the primitive for these bounds, followed by its operands."""
+    if getattr(x, "_kind", "") in NARROW_RANGES:  # a bound outside the dtype's range must not wrap around
+        low, high = NARROW_RANGES[x._kind]
+        min, max = (sorted((low, each, high))[1] if type(each) is int else each for each in (min, max))
     if min is None and max is None:
         raise ValueError("clamp: give min, max or both")
     return ("clamp_min", min) if max is None else ("clamp_max", max) if min is None else ("clamp", min, max)
 
 
 def _clamp_in_place(x: Tensor, min: typing.Optional[Operand] = None, max: typing.Optional[Operand] = None) -> Tensor:
-    name, *bounds = _clamping(min, max)
+    name, *bounds = _clamping(x, min, max)
     return x if in_place(name, x, *bounds) else x._assign(elementwise(name, x, *bounds))
 
 
@@ -184,17 +187,17 @@ def clamp(x: Tensor, min: typing.Optional[Operand] = None, max: typing.Optional[
 
     The gradient at a bound is 1, as in PyTorch 1.13. In PyTorch 2.16 it is 0.
     """
-    name, *bounds = _clamping(min, max)
+    name, *bounds = _clamping(x, min, max)
     return elementwise(name, x, *bounds)
 
 
 @op(inplace=True)
 def clamp_min(x: Tensor, min: Operand) -> Tensor:
     """Raise the elements to at least `min`."""
-    return elementwise("clamp_min", x, min)
+    return clamp(x, min)
 
 
 @op(inplace=True)
 def clamp_max(x: Tensor, max: Operand) -> Tensor:
     """Lower the elements to at most `max`."""
-    return elementwise("clamp_max", x, max)
+    return clamp(x, None, max)

@@ -14,6 +14,7 @@ from ..ops import Tensor
 from .primitives import Operand, promoted
 from .table import op
 
+_COPY = _engine.ELEMENTWISE["copy"]
 # For each dtype: the method that converts to it, and the name of PyTorch's legacy type.
 LEGACY_NAMES = {
     "float32": ("float", "Float"), "float64": ("double", "Double"), "float16": ("half", "Half"), "bfloat16": ("bfloat16", "BFloat16"),
@@ -45,7 +46,7 @@ def to(x: Tensor, *given: typing.Any, dtype: typing.Any = None, device: typing.A
     for each in given:
         if isinstance(each, dtypes.dtype):
             dtype = each
-        elif isinstance(each, str) and each not in DTYPES:
+        elif (isinstance(each, str) and each not in DTYPES) or (type(each) is int and each is given[0]):
             check_device(each)
         elif isinstance(each, int):
             flags.append(each)
@@ -115,6 +116,15 @@ def contiguous(x: Tensor, memory_format: typing.Any = None) -> Tensor:
     return x if x._is_dense and memory_format is None else _in_format(x, memory_format or contiguous_format)
 
 
+def _overwrite(x: Tensor, source: Operand) -> bool:
+    """Copy into x with one call, and return True. Return False if the general path must adapt `source`, or explain the error."""
+    try:
+        _engine.map_into(x, _COPY, source)
+    except (TypeError, ValueError, OverflowError):
+        return False
+    return True
+
+
 @op(function=False, keywords={"src": "source", "other": "source"})
 def copy_(x: Tensor, source: typing.Any, non_blocking: bool = False) -> Tensor:
     """Copy `source` into this tensor, with broadcasting, and return this tensor.
@@ -122,6 +132,8 @@ def copy_(x: Tensor, source: typing.Any, non_blocking: bool = False) -> Tensor:
     By default autograd does not track the write, and a source that requires a gradient raises TypeError outside ``no_grad``. After
     ``as_torch()``, the write is tracked, as in PyTorch.
     """
+    if isinstance(source, Tensor) and not (x.requires_grad or source.requires_grad) and _overwrite(x, source):
+        return x
     (indexing.write if torch_mode.torch_meaning else indexing.write_untracked)(x, (), source)
     return x
 
@@ -129,7 +141,8 @@ def copy_(x: Tensor, source: typing.Any, non_blocking: bool = False) -> Tensor:
 @op(function=False)
 def fill_(x: Tensor, value: Operand) -> Tensor:
     """Fill this tensor with `value`, and return it."""
-    indexing.write(x, (), value)
+    if x.requires_grad or type(value) not in (int, float) or not _overwrite(x, value):
+        indexing.write(x, (), value)
     return x
 
 

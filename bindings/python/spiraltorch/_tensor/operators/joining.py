@@ -7,6 +7,7 @@ import operator
 import typing
 
 from ... import _engine
+from ..._core.dtypes import bool_
 from ..ops import Tensor, _sizes
 from .primitives import Dims, Tensors, elementwise, integers, positions
 from .shapes import atleast_1d, atleast_2d, atleast_3d, meshgrid
@@ -229,7 +230,11 @@ def _lower_triangle(shape: typing.Tuple[int, ...], diagonal: int) -> Tensor:
     """Return a mask of the last two axes. A vector counts as the row of a square matrix, as in NumPy."""
     if not shape:
         raise ValueError("the tensor is a scalar, but a triangle needs two axes")
-    return positions(shape[-1]) <= positions(shape[-2:][0], 1) + diagonal
+    rows, columns = shape[-2:][0], shape[-1]
+    if not rows or not columns:
+        return _engine.full((rows, columns), bool_._code, False)
+    ramp = positions(rows + columns - 1) < rows + diagonal  # each row of the mask is a window of it
+    return ramp._unfold(0, columns, 1)._flip((0,))
 
 
 @op(inplace=True)

@@ -7,7 +7,7 @@ import typing
 
 from ... import _engine
 from ..._core import dtypes, torch_mode
-from ..._core.dtypes import OF_CODES, bfloat16, dtype, float16, float32, float64, numpy, real_array
+from ..._core.dtypes import OF_CODES, bfloat16, dtype, float16, float32, float64, iinfo, numpy, real_array
 from ..._engine import ELEMENTWISE, is_recording
 from .. import ops
 from ..ops import Tensor
@@ -21,6 +21,7 @@ Tensors = typing.Tuple[Tensor, ...]
 SET, SUM, MEAN, PROD, MAX, MIN, ARGMAX, ARGMIN, ANY, ALL, LOGSUMEXP = (
     _engine.REDUCTIONS[name] for name in "set sum mean prod max min argmax argmin any all logsumexp".split())
 COMPLEX = ("complex64", "complex128")
+NARROW_RANGES = {name: (iinfo(name).min, iinfo(name).max) for name in ("int8", "uint8", "int16", "int32")}
 _map, _map_into = _engine.map, _engine.map_into
 
 
@@ -89,7 +90,11 @@ def binary_function(primitive: str, compares: bool = False) -> typing.Callable[[
         except TypeError:
             return _map(code, *operands((x, other), compares))
 
-    return function
+    def comparison(x: Tensor, other: Operand) -> Tensor:
+        is_beyond = type(other) is int and not 0 <= other < 128 and getattr(x, "_kind", "") in NARROW_RANGES
+        return function(x.long() if is_beyond else x, other)  # the number must not wrap around
+
+    return comparison if compares else function
 
 
 def binary(names: str, doc: str, primitive: str = "", inplace: bool = True, compares: bool = False) -> typing.Callable[..., Tensor]:
@@ -98,7 +103,7 @@ def binary(names: str, doc: str, primitive: str = "", inplace: bool = True, comp
     function = binary_function(primitive, compares)
 
     def method_in_place(x: Tensor, other: Operand) -> Tensor:
-        return x if in_place(primitive, x, other) else x._assign(function(x, other))
+        return x if not compares and in_place(primitive, x, other) else x._assign(function(x, other))
 
     function.__doc__ = doc
     return op(names, inplace=inplace and method_in_place)(function)

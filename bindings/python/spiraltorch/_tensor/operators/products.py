@@ -1,18 +1,16 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Matrix products and the contractions that reduce to them."""
+"""Products of matrices and vectors."""
 from __future__ import annotations
 
-import math
-import string
 import typing
 
 from ... import _engine
-from ..._core.dtypes import DTYPES
 from .. import ops
 from ..ops import Tensor
 from .complex_numbers import complex_
+from .einsum import tensordot
 from .joining import stack
-from .primitives import COMPLEX, Number, computing_dtype, elementwise, integers, promoted
+from .primitives import COMPLEX, Number, computing_dtype, elementwise, promoted
 from .shapes import broadcast_shapes, broadcast_tensors
 from .table import op
 
@@ -195,112 +193,3 @@ def cdist(x1: Tensor, x2: Tensor, p: Number = 2.0, compute_mode: str = "use_mm_f
         return squares.masked_fill(is_zero, 1).sqrt().masked_fill(is_zero, 0)
     rows = max(_MOST_PRODUCTS // max(x2.numel(), 1), 1)
     return _engine.concatenate(tuple((part.unsqueeze(-2) - x2.unsqueeze(-3)).norm(p, -1) for part in x1.split(rows, -2)), -2)
-
-
-# ---- contractions by labels ---------------------------------------------------------------------------------------------
-
-_Labels = typing.List[typing.Union[str, int]]  # a letter, or the position of an axis of the ellipsis, counted from its end
-
-
-def _arranged(x: Tensor, labels: _Labels, order: _Labels) -> Tensor:
-    return x if labels == order else x.permute([labels.index(each) for each in order])
-
-
-def _summed(x: Tensor, labels: _Labels, kept: typing.Container[typing.Any]) -> typing.Tuple[Tensor, _Labels]:
-    axes = [axis for axis, label in enumerate(labels) if label not in kept]
-    return x.sum(axes) if axes else x, [label for label in labels if label in kept]
-
-
-def _contract(a: Tensor, left: _Labels, b: Tensor, right: _Labels, kept: typing.Set[typing.Any]) -> typing.Tuple[Tensor, _Labels]:
-    """Multiply two labeled tensors, and sum over the labels that are not kept, as one batched matrix product."""
-    (a, left), (b, right) = _summed(a, left, kept.union(right)), _summed(b, right, kept.union(left))
-    sizes = dict(zip(left + right, a._shape + b._shape, strict=True))
-    batch, summed = ([each for each in left if each in right and (each in kept) == is_kept] for is_kept in (True, False))
-    rows, columns = [each for each in left if each not in right], [each for each in right if each not in left]
-
-    def as_matrices(x: Tensor, labels: _Labels, *groups: _Labels) -> Tensor:
-        return _arranged(x, labels, sum(groups, [])).reshape([math.prod(sizes[each] for each in group) for group in groups])
-
-    a, b = as_matrices(a, left, batch, rows, summed), as_matrices(b, right, batch, summed, columns)
-    labels = batch + rows + columns
-    return (_matrix_product(a, b) if summed else a * b).reshape([sizes[each] for each in labels]), labels
-
-
-def _einsum(tensors: typing.Sequence[Tensor], inputs: typing.Sequence[_Labels], output: _Labels) -> Tensor:
-    """Contract labeled tensors from left to right."""
-    sizes: typing.Dict[typing.Any, int] = {}
-    for x, labels in zip(tensors, inputs, strict=True):
-        for label, size in zip(labels, x._shape, strict=True):
-            if size != 1 and sizes.setdefault(label, size) != size:
-                raise ValueError(f"the axes with the label {label!r} have the sizes {sizes[label]} and {size}")
-    terms = []
-    for x, labels in zip(tensors, inputs, strict=True):
-        while (repeated := next((each for each in labels if labels.count(each) > 1), None)) is not None:
-            first = labels.index(repeated)
-            second = labels.index(repeated, first + 1)
-            if x._shape[first] != x._shape[second]:
-                raise ValueError(f"the label {repeated!r} is repeated for axes of the sizes {x._shape[first]} and {x._shape[second]}")
-            x, labels = x.diagonal(0, first, second), [each for axis, each in enumerate(labels) if axis not in (first, second)] + [repeated]
-        spanned = [axis for axis, label in enumerate(labels) if x._shape[axis] == sizes.get(label, 1)]  # the others broadcast
-        terms.append((x if len(spanned) == x.ndim else x.reshape([x._shape[axis] for axis in spanned]), [labels[axis] for axis in spanned]))
-    result, labels = terms[0]
-    for number, term in enumerate(terms[1:], 2):
-        result, labels = _contract(result, labels, *term, set(output).union(*(later for _, later in terms[number:])))
-    return _arranged(*_summed(result, labels, output), output)
-
-
-def _labels(term: str, ellipsis_axes: int) -> _Labels:
-    before, dots, after = term.partition("...")
-    if not all(each in string.ascii_letters for each in before + after):
-        raise ValueError(f"equation: {term!r} may have only letters and one ellipsis")
-    return [*before, *(range(-ellipsis_axes, 0) if dots else ()), *after]
-
-
-def _equation_of_sublists(given: typing.Sequence[typing.Any]) -> str:
-    """Convert the lists of integers in ``einsum(a, [0, 1], b, [1, 2], [0, 2])`` to an equation."""
-    letters = string.ascii_uppercase + string.ascii_lowercase
-    terms = ["".join("..." if each is Ellipsis else letters[each] for each in sublist)
-             for sublist in (*given[1::2], *given[len(given) // 2 * 2:])]
-    return ",".join(terms[:len(given) // 2]) + "".join(f"->{each}" for each in terms[len(given) // 2:])
-
-
-@op(method=False)
-def einsum(*args: typing.Any) -> Tensor:
-    """Sum products of elements by Einstein's notation, as in ``einsum("bij,bjk->bik", a, b)``.
-
-    Without ``->``, the output has the letters that occur once, in alphabetical order. ``...`` stands for broadcast axes. The tensors are
-    contracted from left to right, so put those with a small product first.
-    """
-    if len(args) < 2:
-        raise ValueError("einsum: needs an equation and at least one tensor")
-    equation, tensors = (args[0], ops._sizes(args[1:])) if isinstance(args[0], str) else (_equation_of_sublists(args), args[:-1:2])
-    left, arrow, right = equation.replace(" ", "").partition("->")
-    terms = left.split(",")
-    if len(terms) != len(tensors) or not all(isinstance(each, Tensor) for each in tensors):
-        raise ValueError(f"equation: has {len(terms)} inputs, so it needs as many tensors, but got {len(tensors)} arguments")
-    inputs = [_labels(term, x.ndim - len(term) + 3) for term, x in zip(terms, tensors, strict=True)]
-    for term, labels, x in zip(terms, inputs, tensors, strict=True):
-        if len(labels) != x.ndim:
-            raise ValueError(f"equation: {term!r} does not match a tensor with {x.ndim} axes")
-    right = right if arrow else "..." + "".join(sorted(each for each in left if each.isalpha() and left.count(each) == 1))
-    output = _labels(right, max(sum(isinstance(each, int) for each in labels) for labels in inputs))
-    if len(set(output)) < len(output) or not set(output) <= set().union(*inputs):
-        raise ValueError(f"equation: the output {right!r} repeats a letter, or has one that no input has")
-    kinds = {each._kind for each in tensors}
-    kind = DTYPES[kinds.pop()] if len(kinds) == 1 else promoted(*tensors)
-    result = _einsum([each.to(computing_dtype(kind)) for each in tensors], inputs, output)
-    is_plain_sum = len(tensors) == 1 and len(output) < len(set(inputs[0]))
-    return result if is_plain_sum and kind._category < 2 else result.to(kind)
-
-
-@op(method=False)
-def tensordot(a: Tensor, b: Tensor, dims: typing.Any = 2) -> Tensor:
-    """Sum products over the last `dims` axes of `a` and the first of `b`, or over the axes in a pair of lists."""
-    dims = dims.tolist() if isinstance(dims, Tensor) else dims
-    first, second = (range(-dims, 0), range(dims)) if isinstance(dims, int) else map(integers, dims)
-    if len(first) != len(second) or (isinstance(dims, int) and dims < 0):
-        raise ValueError(f"dims: {dims}; expected a non-negative count, or two equally long lists of axes")
-    paired = {b._axis(right): a._axis(left) for left, right in zip(first, second, strict=True)}
-    left: _Labels = list(range(a.ndim))
-    right: _Labels = [paired.get(axis, a.ndim + axis) for axis in range(b.ndim)]
-    return _einsum((a, b), (left, right), [each for each in left + right if each not in paired.values()]).to(promoted(a, b))

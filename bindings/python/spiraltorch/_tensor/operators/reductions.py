@@ -10,9 +10,9 @@ from ..._core import torch_mode
 from ..._core.dtypes import dtype_of, int64, uint8
 from ..._core.grad_mode import tracks_grad
 from ..._engine import TopK
-from .. import ops
+from .. import ops, views
 from ..ops import Tensor
-from .primitives import ALL, ANY, ARGMAX, ARGMIN, MAX, MEAN, MIN, PROD, SUM, Dims, along, elementwise, in_floats, real_only, reduce
+from .primitives import ALL, ANY, ARGMAX, ARGMIN, MAX, MEAN, MIN, PROD, SUM, Dims, elementwise, in_floats, real_only, reduce
 from .table import op, result_type
 
 _Extremes = result_type("aminmax", "min max")
@@ -108,9 +108,11 @@ def argmin(x: Tensor, dim: typing.Optional[int] = None, keepdim: bool = False) -
 
 def with_values(x: Tensor, dim: int, indices: Tensor, keepdim: bool) -> TopK[Tensor]:
     """Pair one index for each slice along `dim` with its element. `indices` has that axis, with size 1."""
-    rows, axis = along(x, dim)
-    values = _engine.take_along(rows, axis, indices if x._shape else indices.reshape(1))
-    return TopK(values, indices) if keepdim and x._shape else TopK(values.squeeze(axis), indices.squeeze(axis))
+    shape, axis = x._shape, x._axis(dim)
+    if not shape:
+        return TopK(x.clone(), indices.reshape(()))
+    values, shape = _engine.take_along(x, axis, indices), shape[:axis] + shape[axis + 1:]
+    return TopK(values, indices) if keepdim else TopK(views.view(ops._RESHAPE, values, shape), views.view(ops._RESHAPE, indices, shape))
 
 
 def _extreme(largest: bool, x: Tensor, dim: typing.Any, keepdim: bool, other: typing.Optional[Tensor]) -> typing.Any:

@@ -56,6 +56,8 @@ def msort(x: Tensor) -> Tensor:
 @op(function=False)
 def topk(x: Tensor, k: int, dim: int = -1, largest: bool = True, sorted: bool = True) -> TopK[Tensor]:
     """Return the values and indices of the `k` largest or smallest elements along `dim`. See ``spiraltorch.topk``."""
+    if type(k) is type(dim) is int and type(largest) is type(sorted) is bool and x._shape and 0 <= k <= x._shape[x._axis(dim)] and sorted:
+        return _ranks(x, dim, largest, 0, k)
     return _engine.topk(x, k, dim, largest, sorted)
 
 

@@ -22,7 +22,7 @@ def clip_grad_norm_(parameters: typing.Union[Tensor, typing.Iterable[Tensor]], m
     """
     params = (parameters,) if isinstance(parameters, Tensor) else tuple(parameters)
     max_norm, norm_type = float(max_norm), float(norm_type)
-    if norm_type == 2 and not error_if_nonfinite:
+    if norm_type == 2 and not error_if_nonfinite and all(getattr(each, "itemsize", 4) > 2 for each in params):  # it takes no halves
         return _wrap(_engine.limit_gradients(params, max_norm), float32)
     gradients = [(each, each.grad) for each in params if each.grad is not None]
     norms = [_wrap(gradient.numpy(), float64).norm(norm_type).item() for _, gradient in gradients]
