@@ -17,7 +17,6 @@ from __future__ import annotations
 
 import os as _os
 import sys as _sys
-from math import e as e, inf as inf, nan as nan, pi as pi
 
 from . import _engine, _moved, kdsl
 from ._core import dynamo as _dynamo
@@ -86,6 +85,7 @@ if TYPE_CHECKING:
     from ._select.partial_quantile import PartialQuantile
     from ._select.sketch import QuantileSketch
     from ._tensor.base import Size as Size
+    from ._tensor.creation import e as e, inf as inf, nan as nan, newaxis as newaxis, pi as pi
     from ._tensor.functions import *  # noqa: F403
     from ._tensor.legacy_types import (
         BoolTensor as BoolTensor, ByteTensor as ByteTensor, CharTensor as CharTensor, DoubleTensor as DoubleTensor,
@@ -115,8 +115,6 @@ def _warn_of_namesake() -> None:
 
 _warn_of_namesake()
 
-newaxis = None
-
 # A child has none of its parent's threads, and makes its own at its first call.
 if hasattr(_os, "register_at_fork"):
     _os.register_at_fork(after_in_child=_engine._after_fork)
@@ -137,6 +135,7 @@ _LEARNING = {name: module for module, names in {
     "_core.torch_mode": "as_torch",
     "_io.serialization": "load save",
     "_tensor.base": "Size",
+    "_tensor.creation": "e inf nan newaxis pi",
     "_tensor.legacy_types": "BoolTensor ByteTensor CharTensor DoubleTensor FloatTensor HalfTensor IntTensor LongTensor ShortTensor",
     "_tensor.random": "Generator",
     "_tensor.tensor": "Tensor",

@@ -242,7 +242,7 @@ def _as_matrix(data: Any, axis: int) -> tuple[Any, str, bool]:
     if array.dtype.kind not in "fiu" and dtype != "bfloat16":
         raise TypeError(f"data: has dtype {dtype}; pass floats or integers")
     moved = numpy.moveaxis(array, axis, -1)
-    matrix = numpy.require(moved, moved.dtype.newbyteorder("="), "CA").reshape(-1, moved.shape[-1])
+    matrix = numpy.require(moved, moved.dtype.newbyteorder("="), ["C", "A"]).reshape(-1, moved.shape[-1])
     return matrix.view("uint16") if dtype == "bfloat16" else matrix, dtype, not moved.flags.c_contiguous
 
 

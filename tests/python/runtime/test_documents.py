@@ -20,7 +20,7 @@ def test_the_names_are_all_there():
     assert len(FUNCTIONS) >= 18 and sorted(st.__all__) == st.__all__
     assert all(hasattr(st, name) for name in st.__all__)
     public = {name for name, value in vars(st).items() if not name.startswith("_") and not inspect.ismodule(value)} - {"annotations"}
-    public -= set(st._LEARNING)  # where they were asked for before
+    public -= {*st._LEARNING, *st._operator_names()}  # where they were asked for before
     assert public | {"__version__", "kdsl"} == set(st.__all__)
     with pytest.raises(AttributeError, match="nothing_like_it"):
         st.nothing_like_it

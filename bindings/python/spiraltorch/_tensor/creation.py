@@ -14,6 +14,8 @@ from .operators.primitives import Number, Operand, as_tensor, positions
 from .operators.table import op
 from .ops import Tensor, _sizes, _wrap
 
+e, inf, nan, pi, newaxis = math.e, math.inf, math.nan, math.pi, None  # PyTorch's constants
+
 _PLAIN = {int, float, bool}
 _PYTHON_NUMBERS = {numpy.dtype(kind): kind(0) for kind in (int, float, complex)}  # by the dtype that NumPy gives them
 
