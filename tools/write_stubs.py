@@ -54,7 +54,7 @@ def stub(name: str, function: typing.Callable[..., typing.Any], is_method: bool)
         has_star |= each.kind in (each.KEYWORD_ONLY, each.VAR_POSITIONAL)
         stars = "*" if each.kind is each.VAR_POSITIONAL else "**" if each.kind is each.VAR_KEYWORD else ""
         typed = f"{stars}{each.name}: {annotation(each.annotation)}{'' if each.default is each.empty else ' = ...'}"
-        parts.append("self" if is_method and number == 0 else typed)
+        parts.append(each.name if is_method and number == 0 else typed)
     return f"def {name}({', '.join(parts)}) -> {annotation(signature.return_annotation)}: ...\n"
 
 
