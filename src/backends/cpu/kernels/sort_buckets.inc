@@ -21,7 +21,7 @@ enum { PLACED = 128 };
  * Whether entries are spread over buckets, by a sample, and in no order: a counter that is added to again and again is
  * waited for each time.
  */
-static int is_spread(const st_narrow *entries, size_t count, st_narrow least, int shift) {
+static int is_spread(const st_narrow *entries, size_t count, st_narrow least, int shift, size_t buckets) {
     enum { MOST_TOGETHER = MOST_SAMPLES / 8 };
     st_narrow sample[MOST_SAMPLES];
     int rising = 0;
@@ -33,7 +33,10 @@ static int is_spread(const st_narrow *entries, size_t count, st_narrow least, in
     sort_base(sample, sample, MOST_SAMPLES);
     for (size_t i = MOST_TOGETHER; i < MOST_SAMPLES; i++)
         if ((sample[i] - least) >> shift == (sample[i - MOST_TOGETHER] - least) >> shift) return 0;
-    return 1;
+    /* Floats of both signs fill few of the buckets. Uniform entries would have about half of the second term in collisions. */
+    size_t collisions = 0;
+    for (size_t i = 1; i < MOST_SAMPLES; i++) collisions += (sample[i] - least) >> shift == (sample[i - 1] - least) >> shift;
+    return collisions <= MOST_TOGETHER + MOST_SAMPLES * MOST_SAMPLES / buckets;
 }
 
 /* A loop of its own, so that it is vectorized. */
@@ -52,8 +55,8 @@ NOT_INLINE int sort_first_by_buckets(st_narrow *entries, size_t count, size_t k,
     }
     int shift = 0;
     while ((greatest - least) >> shift >= most) shift++;
-    if (!is_spread(entries, count, least, shift)) return 0;
     const size_t buckets = (size_t)((greatest - least) >> shift) + 1;
+    if (!is_spread(entries, count, least, shift, buckets)) return 0;
     memset(ends, 0, buckets * sizeof *ends);
     uint32_t places[PLACED];
     for (size_t i = 0; i < count; i += PLACED) {
