@@ -165,7 +165,9 @@
                                    ADD(K(1), MUL(MUL(K(3 * 0.044715), a), a))))))                                                          \
     X(HARDSIGMOID, 1, REAL, CLAMP(a + K(3), K(0), K(6)) / K(6), WHERE(LT(ABS(a), K(3)), DIV(g, K(6)), K(0)))                               \
     X(HARDSWISH, 1, REAL, a * CLAMP(a + K(3), K(0), K(6)) / K(6),                                                                          \
-      WHERE(LE(a, K(-3)), K(0), WHERE(LT(a, K(3)), MUL(g, ADD(DIV(a, K(3)), K(0.5))), g)))
+      WHERE(LE(a, K(-3)), K(0), WHERE(LT(a, K(3)), MUL(g, ADD(DIV(a, K(3)), K(0.5))), g)))                                                 \
+    X(HARDTANH, 3, ORDERED, CLAMP(a, b, c), WHERE(GT(a, b), WHERE(LT(a, c), g, K(0)), K(0)), FIXED, FIXED)                                 \
+    X(HUBER, 2, REAL, CLAMP(a, -b, b) * (a - K(0.5) * CLAMP(a, -b, b)), MUL(g, CLAMP(a, NEG(b), b)), FIXED)
 /* clang-format on */
 
 #endif

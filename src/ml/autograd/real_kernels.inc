@@ -211,22 +211,37 @@ static void F(softmax_back)(size_t rows, size_t cols, const void *of_y, const vo
     }
 }
 
+/* Writes x - mean to y, which may be x, and returns 1 / sqrt(mean square of y + epsilon). The mean is 0 unless `subtracts_mean`. */
+static inline REAL F(deviations)(size_t cols, int subtracts_mean, REAL epsilon, const REAL *x, REAL *y, REAL *to_mean) {
+    const REAL mean = *to_mean = subtracts_mean ? F(total_of)(cols, x) / (REAL)cols : 0;
+    for (size_t i = 0; i < cols; i++) y[i] = x[i] - mean;
+    return 1 / F(sqrt)(F(dot)(cols, y, y) / (REAL)cols + epsilon);
+}
+
 static void F(norm)(size_t rows, size_t cols, int centred, double epsilon, const void *from, const void *of_weight, const void *of_bias,
                     void *to, void *to_means, void *to_scales) {
     const REAL *x = from, *weight = of_weight, *bias = of_bias;
     REAL *restrict y = to, *means = to_means, *scales = to_scales;
     for (size_t row = 0; row < rows; row++, x += cols, y += cols) {
-        const REAL mean = centred ? F(total_of)(cols, x) / (REAL)cols : 0;
-        for (size_t i = 0; i < cols; i++) y[i] = x[i] - mean;
-        const REAL scale = 1 / F(sqrt)(F(dot)(cols, y, y) / (REAL)cols + (REAL)epsilon);
+        REAL mean, scale = F(deviations)(cols, centred, (REAL)epsilon, x, y, &mean), shrink = 1;
+        if (!(scale > 0)) { /* A sum overflowed. Scaling by a power of two is exact, and this one makes any square fit. */
+            shrink = (REAL)(sizeof(REAL) == sizeof(float) ? 0x1p-80 : 0x1p-560);
+            for (size_t i = 0; i < cols; i++) y[i] = x[i] * shrink;
+            scale = F(deviations)(cols, centred, 0, y, y, &mean);
+            if (scale == (REAL)INFINITY) { /* The row is constant, so only epsilon counts. */
+                mean /= shrink;
+                shrink = 1;
+                scale = 1 / F(sqrt)((REAL)epsilon);
+            }
+        }
         if (weight == NULL)
             for (size_t i = 0; i < cols; i++) y[i] *= scale;
         else if (bias == NULL)
             for (size_t i = 0; i < cols; i++) y[i] = y[i] * scale * weight[i];
         else
             for (size_t i = 0; i < cols; i++) y[i] = y[i] * scale * weight[i] + bias[i];
-        means[row] = mean;
-        scales[row] = scale;
+        means[row] = mean / shrink;
+        scales[row] = scale * shrink;
     }
 }
 
