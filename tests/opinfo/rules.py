@@ -12,6 +12,8 @@ FREE_TIES = {"argsort", "kthvalue", "median", "mode", "nanmedian", "sort", "topk
 READ_STRIDES = {"as_strided", "as_strided_copy", "as_strided_scatter", "resize_", "resize_as_"}  # the result depends on the layout
 # PyTorch's gradient of these arguments contradicts its own results: it reaches elements that were overwritten.
 WRONG_GRADIENTS = {("as_strided_scatter", 0)}
+# PyTorch rounds the coordinates or exponentials of these to 16 bits. test_functional.py compares them with the float32 results instead.
+INEXACT_HALVES = {"grid_sampler_2d", "grid_sampler_3d", "nn.functional.grid_sample", "nn.functional.soft_margin_loss"}
 
 
 def is_wrong_in_pytorch(name, case):
@@ -90,4 +92,6 @@ def difference(name, case, outcome, strided):
         if not strided and outcome.shares != expected.shares and (outcome.shares or "." not in name):
             return "memory: a view instead of a copy" if outcome.shares else "memory: a copy instead of a view"
     found = value_difference(name, case, outcome)
+    if name in INEXACT_HALVES and case.dtype in TOLERANCES and (found or "value").startswith("value"):
+        return None
     return found if found or case.is_random or name in UNINITIALIZED else gradient_difference(name, case, outcome)

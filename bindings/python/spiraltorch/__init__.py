@@ -94,6 +94,19 @@ if TYPE_CHECKING:
     from ._tensor.random import Generator as Generator
     from ._tensor.tensor import Tensor as Tensor
     from .amp import autocast as autocast
+    from .nn._operators.top_level import (
+        constant_pad_nd as constant_pad_nd, grid_sampler as grid_sampler, grid_sampler_2d as grid_sampler_2d,
+        grid_sampler_3d as grid_sampler_3d, native_batch_norm as native_batch_norm, native_group_norm as native_group_norm,
+        native_layer_norm as native_layer_norm,
+    )
+    from .nn.functional import (
+        adaptive_avg_pool1d as adaptive_avg_pool1d, avg_pool1d as avg_pool1d, bilinear as bilinear, celu as celu,
+        channel_shuffle as channel_shuffle, conv1d as conv1d, conv2d as conv2d, conv3d as conv3d, conv_transpose1d as conv_transpose1d,
+        conv_transpose2d as conv_transpose2d, conv_transpose3d as conv_transpose3d, cosine_similarity as cosine_similarity,
+        group_norm as group_norm, layer_norm as layer_norm, max_pool1d as max_pool1d, max_pool2d as max_pool2d, max_pool3d as max_pool3d,
+        pairwise_distance as pairwise_distance, pdist as pdist, pixel_shuffle as pixel_shuffle, pixel_unshuffle as pixel_unshuffle,
+        rms_norm as rms_norm, rrelu as rrelu, selu as selu, threshold as threshold,
+    )
 
     cdouble, cfloat, double, float, half, long, short = complex128, complex64, float64, float32, float16, int64, int16
 del TYPE_CHECKING
@@ -140,6 +153,11 @@ _LEARNING = {name: module for module, names in {
     "_tensor.random": "Generator",
     "_tensor.tensor": "Tensor",
     "amp": "autocast",
+    "nn._operators.top_level": "constant_pad_nd grid_sampler grid_sampler_2d grid_sampler_3d native_batch_norm native_group_norm "
+                               "native_layer_norm",
+    "nn.functional": "adaptive_avg_pool1d avg_pool1d bilinear celu channel_shuffle conv1d conv2d conv3d conv_transpose1d conv_transpose2d "
+                     "conv_transpose3d cosine_similarity group_norm layer_norm max_pool1d max_pool2d max_pool3d pairwise_distance pdist "
+                     "pixel_shuffle pixel_unshuffle rms_norm rrelu selu threshold",
 }.items() for name in names.split()}
 _ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "double": "float64", "float": "float32", "half": "float16",
               "int": "int32", "long": "int64", "short": "int16"}  # under names that Python's own do not have

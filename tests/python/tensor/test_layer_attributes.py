@@ -11,9 +11,6 @@ IMAGE, SEQUENCE = st.arange(25.0).reshape(1, 1, 5, 5), st.ones(1, 1, 2)
 @pytest.mark.parametrize("layer, inputs, name, value", [
     (nn.Conv2d(1, 1, 3, padding=1), [IMAGE], "padding_mode", "circular"),
     (nn.ConvTranspose2d(1, 1, 3), [IMAGE], "padding_mode", "circular"),
-    (nn.MaxPool2d(2), [IMAGE], "return_indices", True),
-    (nn.Embedding(1, 8), [st.tensor([0])], "max_norm", 1e-6),
-    (nn.Embedding(1, 8), [st.tensor([0, 0])], "scale_grad_by_freq", True),
     (nn.MultiheadAttention(2, 1), [SEQUENCE] * 3, "add_zero_attn", True),
     (nn.MultiheadAttention(2, 1), [SEQUENCE] * 3, "bias_k", SEQUENCE),
     (nn.LSTM(2, 2), [SEQUENCE], "proj_size", 1),

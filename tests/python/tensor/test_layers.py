@@ -144,12 +144,9 @@ def test_what_is_not_supported_is_refused_by_name():
     x = torch.ones(1, 4, 4, 4)
     params = [torch.ones(1, requires_grad=True)]
     for name, call in {
-            "return_indices": lambda: nn.MaxPool2d(2, return_indices=True),
             "padding_mode": lambda: nn.Conv2d(1, 1, 1, padding_mode="reflect"),
-            "groups": lambda: F.conv_transpose2d(x, x, groups=2),
-            "max_norm": lambda: nn.Embedding(2, 2, max_norm=1.0), "proj_size": lambda: nn.LSTM(2, 2, proj_size=1),
+            "proj_size": lambda: nn.LSTM(2, 2, proj_size=1),
             "add_zero_attn": lambda: nn.MultiheadAttention(2, 1, add_zero_attn=True), "reduction": lambda: nn.MSELoss(reduction="all"),
-            "enable_gqa": lambda: F.scaled_dot_product_attention(x, x, x, enable_gqa=True),
             "size_average": lambda: F.nll_loss(x, x, None, True), "maximize": lambda: optim.Adam(params, maximize=True),
             "amsgrad": lambda: optim.AdamW(params, amsgrad=True), "approximate": lambda: F.gelu(x, "fast")}.items():
         with pytest.raises(ValueError, match=name):

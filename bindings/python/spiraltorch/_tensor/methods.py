@@ -5,7 +5,7 @@ from __future__ import annotations
 from . import creation, random  # noqa: F401
 from .base import TensorBase
 from .operators import (  # noqa: F401
-    absent, binary, comparisons, complex_numbers, conversions, copies, deviations, factorizations, joining, linear_systems,
+    absent, activations, binary, comparisons, complex_numbers, conversions, copies, deviations, factorizations, joining, linear_systems,
     matrix_functions, products, reductions, scans, scatter, shapes, sorting, special, spectrograms, syntax, table, unary,
 )
 

@@ -9,8 +9,8 @@ from .._core.dtypes import int64, numpy
 from .._tensor import ops as _ops
 from .._tensor.ops import _run, _wrap
 from .._tensor.tensor import Tensor
+from ..nn._operators.attention import attend
 from ..nn.activations import GELU, ReLU
-from ..nn.attention import attend
 from ..nn.module import Module
 from ._source import Source, package
 from .family import Config, Family

@@ -1,85 +1,18 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Activation functions and dropout, as functions and as modules."""
+"""Activation and dropout modules."""
 from __future__ import annotations
 
 import typing
 
-from .._tensor import ops as _ops, views as _views
-from .._tensor.creation import ones
-from .._tensor.functions import where
-from .._tensor.ops import _run
-from .._tensor.random import next_dropout_seed
 from .._tensor.tensor import Tensor
+from ._operators.activations import elu, gelu, leaky_relu, log_softmax, relu, silu, softplus
+from ._operators.dropout import dropout, dropout2d
 from .module import Module
 
 __all__ = [
     "Dropout", "Dropout2d", "GELU", "Identity", "LeakyReLU", "LogSoftmax", "ReLU", "SiLU", "Sigmoid", "Softmax", "Tanh", "dropout",
     "dropout2d", "elu", "gelu", "leaky_relu", "log_softmax", "relu", "silu", "softplus",
 ]
-
-
-def _placed(x: Tensor, result: Tensor, inplace: bool) -> Tensor:
-    """Return `result`, after storing it in x if `inplace` is set. This follows the rules of ``x += y``."""
-    return _views.assign(x, result) if inplace else result
-
-
-def relu(x: Tensor, inplace: bool = False) -> Tensor:
-    """Return ``max(x, 0)`` elementwise.
-
-    `inplace` follows the rules of ``x += y``: if the result requires a gradient, `x` changes only after ``as_torch()``. This applies to the
-    other activations and to dropout too.
-    """
-    return _placed(x, x.relu(), inplace)
-
-
-def leaky_relu(x: Tensor, negative_slope: float = 0.01, inplace: bool = False) -> Tensor:
-    """Return `x` for positive elements, and ``negative_slope * x`` for the others."""
-    return _placed(x, where(x > 0, x, x * negative_slope), inplace)
-
-
-def elu(x: Tensor, alpha: float = 1.0, inplace: bool = False) -> Tensor:
-    """Return `x` for positive elements, and ``alpha * (exp(x) - 1)`` for the others."""
-    return _placed(x, where(x > 0, x, (where(x > 0, 0.0, x).exp() - 1) * alpha), inplace)
-
-
-def softplus(x: Tensor, beta: float = 1.0, threshold: float = 20.0) -> Tensor:
-    """Return ``log(1 + exp(beta * x)) / beta``, a smooth ReLU. Elements with ``beta * x > threshold`` are returned unchanged."""
-    is_linear = x * beta > threshold
-    return where(is_linear, x, where(is_linear, 0.0, x * beta).exp().log1p() / beta)
-
-
-def gelu(x: Tensor, approximate: str = "none") -> Tensor:
-    """Return the Gaussian error linear unit, `x` times the standard normal CDF of `x`. `approximate` is "none" or "tanh"."""
-    if approximate not in ("none", "tanh"):
-        raise ValueError(f'approximate: {approximate!r}; expected "none" or "tanh"')
-    return _run(_ops._GELU, x, integers=(approximate == "tanh",))
-
-
-def silu(x: Tensor, inplace: bool = False) -> Tensor:
-    """Return the sigmoid linear unit (swish), ``x * sigmoid(x)``."""
-    return _placed(x, _run(_ops._SILU, x), inplace)
-
-
-def log_softmax(x: Tensor, dim: int) -> Tensor:
-    """Return the logarithm of the softmax along `dim`, which is required."""
-    return x.log_softmax(dim)
-
-
-def _dropped(x: Tensor, p: float) -> Tensor:
-    return _run(_ops._DROPOUT, x, integers=(next_dropout_seed(),), numbers=(p,), training=True)
-
-
-def dropout(x: Tensor, p: float = 0.5, training: bool = True, inplace: bool = False) -> Tensor:
-    """If `training` is True, zero each element with probability `p` and scale the others by ``1 / (1 - p)``."""
-    return _placed(x, _dropped(x, p), inplace) if training and p > 0 else x
-
-
-def dropout2d(x: Tensor, p: float = 0.5, training: bool = True, inplace: bool = False) -> Tensor:
-    """Like ``dropout``, but zero whole channels. `x` has the shape (batch, channels, ...)."""
-    if not training or p == 0:
-        return x
-    kept = _dropped(ones(x.shape[:2] + (1,) * (x.ndim - 2), dtype=x.dtype), p)
-    return _placed(x, x * kept, inplace)
 
 
 class Identity(Module):

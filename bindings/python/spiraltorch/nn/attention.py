@@ -1,81 +1,23 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Scaled dot-product attention and multi-head attention."""
+"""The multi-head attention module."""
 from __future__ import annotations
 
 import math
 import typing
 
 from .._core import torch_mode
-from .._core.dtypes import bool_, numpy
+from .._core.dtypes import bool_
 from .._tensor import ops as _ops
 from .._tensor.creation import zeros
 from .._tensor.legacy_args import legacy_order
-from .._tensor.functions import matmul, where
-from .._tensor.ops import _run, _wrap
+from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
-from .activations import dropout
+from ._operators.attention import attend, causal_mask, scaled_dot_product_attention, score_mask, split_heads
 from .linear import Linear, linear
 from .module import Module
 from .parameter import Parameter, uniform
 
 __all__ = ["MultiheadAttention", "scaled_dot_product_attention"]
-
-
-def _causal(queries: int, keys: int) -> Tensor:
-    """Return the causal mask, True for visible keys. It is aligned to the last key, or to the first one after as_torch()."""
-    return _wrap(numpy.tri(queries, keys, 0 if torch_mode.torch_meaning else keys - queries, dtype=bool))
-
-
-def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn_mask: typing.Any = None, dropout_p: float = 0.0,
-                                 is_causal: bool = False, scale: typing.Optional[float] = None, enable_gqa: bool = False) -> Tensor:
-    """Return ``softmax(scale * query @ key.T) @ value`` over the last two axes.
-
-    The inputs have the shape (..., sequence, features), and `scale` defaults to ``1 / sqrt(features)``. If there is no `attn_mask` or
-    dropout, `key` and `value` have the same shape, and no batch axis is broadcast, a fused kernel avoids storing the scores.
-
-    A bool `attn_mask` is True for the keys to attend to, and a float mask is added to the scores. A query with all keys masked gives 0. For
-    backward compatibility, a Python bool in this position means `is_causal`.
-
-    With `is_causal`, each query attends only to keys up to its own position. If there are fewer queries than keys, the queries are the last
-    positions, as with a KV cache. After ``as_torch()`` they are the first positions, as in PyTorch.
-
-    `enable_gqa` is not supported, and raises ValueError.
-    """
-    if isinstance(attn_mask, int):
-        attn_mask, is_causal = None, bool(attn_mask)
-    if enable_gqa or (is_causal and attn_mask is not None):
-        raise ValueError("enable_gqa: is not supported here" if enable_gqa else "is_causal: cannot be combined with attn_mask")
-    queries, keys = query.shape[-2], key.shape[-2]
-    if is_causal and torch_mode.torch_meaning and queries < keys:  # no query attends to the later keys
-        key, value, keys = key[..., :queries, :], value[..., :queries, :], queries
-    if attn_mask is None and dropout_p == 0 and key.shape == value.shape and query.shape[:-2] == key.shape[:-2] and \
-            not (is_causal and queries > keys and torch_mode.torch_meaning):
-        if scale is not None:
-            query = query * (scale * math.sqrt(query.shape[-1]))
-        flat = [each.reshape(-1, *each.shape[-2:]) for each in (query, key, value)]
-        return _run(_ops._ATTENTION, *flat, integers=(1, is_causal)).reshape(*query.shape)
-    mask = _causal(queries, keys) if is_causal else attn_mask
-    blind = None if mask is None else (~mask if mask.dtype is bool_ else mask == -math.inf).all(-1, keepdim=True)
-    if blind is None or not blind.any():
-        return attend(query, key, value, mask, dropout_p, scale)[0]
-    return where(blind, 0.0, attend(query, key, value, mask.masked_fill(blind, True), dropout_p, scale)[0])
-
-
-def attend(query: Tensor, key: Tensor, value: Tensor, mask: typing.Optional[Tensor], dropout_p: float = 0.0,
-           scale: typing.Optional[float] = None) -> typing.Tuple[Tensor, Tensor]:
-    """Compute attention from the full score matrix. Returns the output and the attention weights."""
-    is_alike = query.shape[:-2] == key.shape[:-2]
-    scores = _run(_ops._MATMUL, query, key, integers=(0, 1)) if is_alike else matmul(query, key.transpose(-1, -2))
-    scores = scores * (1 / math.sqrt(query.shape[-1]) if scale is None else scale)
-    if mask is not None:
-        scores = where(mask, scores, -math.inf) if mask.dtype is bool_ else scores + mask
-    shares = dropout(scores.softmax(-1), dropout_p)
-    return matmul(shares, value), shares
-
-
-def _added(mask: Tensor, kind: typing.Any) -> Tensor:
-    """Return a mask in additive form. In a bool mask, True marks a key to ignore."""
-    return where(mask, -math.inf, zeros(mask.shape, dtype=kind)) if mask.dtype is bool_ else mask
 
 
 class MultiheadAttention(Module):
@@ -137,9 +79,8 @@ class MultiheadAttention(Module):
         parts = self._project(query, key, value, is_one)
         queries, keys = parts[0].shape[1], parts[1].shape[1]
         if attn_mask is not None and not is_causal and attn_mask.ndim == 2 and queries == keys:
-            unseen = attn_mask.numpy() if attn_mask.dtype is bool_ else numpy.isneginf(attn_mask.numpy())
-            is_causal = numpy.array_equal(unseen, ~numpy.tri(queries, keys, dtype=bool)) and \
-                (attn_mask.dtype is bool_ or not attn_mask.numpy()[~unseen].any())
+            unseen = ~causal_mask(queries, keys)
+            is_causal = attn_mask.equal(unseen if attn_mask.dtype is bool_ else attn_mask.new_zeros(()).where(~unseen, -math.inf))
         if key_padding_mask is not None and tuple(key_padding_mask.shape) != (len(parts[1]), keys):
             raise ValueError(f"key_padding_mask: has shape {tuple(key_padding_mask.shape)}; expected {(len(parts[1]), keys)}")
         needs_shares = torch_mode.torch_meaning if need_weights is None else need_weights
@@ -148,7 +89,7 @@ class MultiheadAttention(Module):
             found, shares = _run(_ops._ATTENTION, *parts, integers=(self.num_heads, is_causal)), None
         else:
             if is_causal and attn_mask is None:
-                attn_mask = ~_causal(queries, keys)
+                attn_mask = ~causal_mask(queries, keys)
             found, shares = self._attend(parts, attn_mask, key_padding_mask)
         found = self.out_proj(found)
         if shares is not None and average_attn_weights:
@@ -166,14 +107,6 @@ class MultiheadAttention(Module):
     def _attend(self, parts: typing.Sequence[Tensor], attn_mask: typing.Optional[Tensor],
                 key_padding_mask: typing.Optional[Tensor]) -> typing.Tuple[Tensor, Tensor]:
         """Compute attention from the full (batch, heads, queries, keys) score matrix, with the masks added to it."""
-        batch, queries, keys, heads = len(parts[0]), parts[0].shape[1], parts[1].shape[1], self.num_heads
-        q, k, v = (each.reshape(batch, each.shape[1], heads, -1).permute(0, 2, 1, 3) for each in parts)
-        mask = None
-        if attn_mask is not None:
-            mask = _added(attn_mask, parts[0].dtype)
-            mask = mask if mask.ndim == 2 else mask.reshape(batch, heads, queries, keys)
-        if key_padding_mask is not None:
-            padding = _added(key_padding_mask, parts[0].dtype).reshape(batch, 1, 1, keys)
-            mask = padding if mask is None else mask + padding
-        found, shares = attend(q, k, v, mask, self.dropout if self.training else 0.0)
-        return found.permute(0, 2, 1, 3).reshape(batch, queries, self.embed_dim), shares
+        q, k, v = (split_heads(each, self.num_heads) for each in parts)
+        found, shares = attend(q, k, v, score_mask(q, attn_mask, key_padding_mask), self.dropout if self.training else 0.0)
+        return found.transpose(1, 2).flatten(2), shares

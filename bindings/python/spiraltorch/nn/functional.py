@@ -1,30 +1,61 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Neural network operations as functions, compatible with ``torch.nn.functional``.
 
-The first argument is called `x` in most functions, so PyTorch's keyword ``input=`` is not accepted.
+The first argument is called `x` in most functions. PyTorch's keyword ``input=`` is an alias of it.
 """
 from __future__ import annotations
 
 import typing
 
 from .._tensor import ops as _ops
+from .._tensor.functions import hardshrink, log, prelu, sigmoid, softmax, tanh
+from .._tensor.operators.table import absent as _absent
 from .._tensor.ops import _run
-from .._tensor.functions import log, sigmoid, softmax, tanh
 from .._tensor.tensor import Tensor
-from .activations import dropout, dropout2d, elu, gelu, leaky_relu, log_softmax, relu, silu, softplus
-from .attention import scaled_dot_product_attention
-from .conv import adaptive_avg_pool2d, conv2d, conv_transpose2d, max_pool2d, pixel_shuffle
-from .linear import embedding, embedding_bag, expert_linear, linear
-from .losses import binary_cross_entropy, binary_cross_entropy_with_logits, cross_entropy, l1_loss, mse_loss, nll_loss, smooth_l1_loss
-from .normalization import layer_norm, rms_norm
+from ._operators.activations import (
+    celu, elu, gelu, glu, gumbel_softmax, hardsigmoid, hardswish, hardtanh, leaky_relu, log_softmax, logsigmoid, mish, one_hot, relu, relu6,
+    rrelu, selu, silu, softmin, softplus, softshrink, softsign, tanhshrink, threshold,
+)
+from ._operators.attention import multi_head_attention_forward, scaled_dot_product_attention
+from ._operators.class_losses import cross_entropy, ctc_loss, linear_cross_entropy, nll_loss
+from ._operators.convolution import conv1d, conv2d, conv3d, conv_transpose1d, conv_transpose2d, conv_transpose3d, fold, unfold
+from ._operators.distances import cosine_similarity, pairwise_distance, pdist
+from ._operators.dropout import alpha_dropout, dropout, dropout1d, dropout2d, dropout3d, feature_alpha_dropout
+from ._operators.linear import bilinear, embedding, embedding_bag, expert_linear, linear
+from ._operators.losses import (
+    binary_cross_entropy, binary_cross_entropy_with_logits, gaussian_nll_loss, huber_loss, kl_div, l1_loss, mse_loss,
+    multilabel_soft_margin_loss, poisson_nll_loss, smooth_l1_loss, soft_margin_loss,
+)
+from ._operators.margin_losses import (
+    cosine_embedding_loss, hinge_embedding_loss, margin_ranking_loss, multi_margin_loss, multilabel_margin_loss, triplet_margin_loss,
+    triplet_margin_with_distance_loss,
+)
+from ._operators.normalization import batch_norm, group_norm, instance_norm, layer_norm, local_response_norm, normalize, rms_norm
+from ._operators.padding import channel_shuffle, pad, pixel_shuffle, pixel_unshuffle
+from ._operators.pooling import (
+    adaptive_avg_pool1d, adaptive_avg_pool2d, adaptive_avg_pool3d, adaptive_max_pool1d, adaptive_max_pool2d, adaptive_max_pool3d,
+    avg_pool1d, avg_pool2d, avg_pool3d, fractional_max_pool2d, fractional_max_pool3d, max_pool1d, max_pool2d, max_pool3d, max_unpool1d,
+    max_unpool2d, max_unpool3d,
+)
+from ._operators.resampling import affine_grid, grid_sample, interpolate, upsample, upsample_bilinear, upsample_nearest
 
 __all__ = [
-    "adaptive_avg_pool2d", "elu", "softplus",
-    "binary_cross_entropy", "binary_cross_entropy_with_logits", "conv2d", "conv_transpose2d", "cross_entropy", "dropout", "dropout2d",
-    "embedding", "embedding_bag", "expert_linear", "gelu", "l1_loss", "layer_norm", "leaky_relu", "linear", "log", "log_softmax",
-    "max_pool2d", "mse_loss", "nll_loss", "pixel_shuffle", "ranking_loss", "relu", "rms_norm", "scaled_dot_product_attention", "sigmoid",
-    "silu", "smooth_l1_loss", "soft_topk", "softmax", "tanh",
+    "adaptive_avg_pool1d", "adaptive_avg_pool2d", "adaptive_avg_pool3d", "adaptive_max_pool1d", "adaptive_max_pool2d",
+    "adaptive_max_pool3d", "affine_grid", "alpha_dropout", "avg_pool1d", "avg_pool2d", "avg_pool3d", "batch_norm", "bilinear",
+    "binary_cross_entropy", "binary_cross_entropy_with_logits", "celu", "channel_shuffle", "conv1d", "conv2d", "conv3d", "conv_transpose1d",
+    "conv_transpose2d", "conv_transpose3d", "cosine_embedding_loss", "cosine_similarity", "cross_entropy", "ctc_loss", "dropout",
+    "dropout1d", "dropout2d", "dropout3d", "elu", "embedding", "embedding_bag", "expert_linear", "feature_alpha_dropout", "fold",
+    "fractional_max_pool2d", "fractional_max_pool3d", "gaussian_nll_loss", "gelu", "glu", "grid_sample", "group_norm", "gumbel_softmax",
+    "hardshrink", "hardsigmoid", "hardswish", "hardtanh", "hinge_embedding_loss", "huber_loss", "instance_norm", "interpolate", "kl_div",
+    "l1_loss", "layer_norm", "leaky_relu", "linear", "linear_cross_entropy", "local_response_norm", "log", "log_softmax", "logsigmoid",
+    "margin_ranking_loss", "max_pool1d", "max_pool2d", "max_pool3d", "max_unpool1d", "max_unpool2d", "max_unpool3d", "mish", "mse_loss",
+    "multi_head_attention_forward", "multi_margin_loss", "multilabel_margin_loss", "multilabel_soft_margin_loss", "nll_loss", "normalize",
+    "one_hot", "pad", "pairwise_distance", "pdist", "pixel_shuffle", "pixel_unshuffle", "poisson_nll_loss", "prelu", "ranking_loss", "relu",
+    "relu6", "rms_norm", "rrelu", "scaled_dot_product_attention", "selu", "sigmoid", "silu", "smooth_l1_loss", "soft_margin_loss",
+    "soft_topk", "softmax", "softmin", "softplus", "softshrink", "softsign", "tanh", "tanhshrink", "threshold", "triplet_margin_loss",
+    "triplet_margin_with_distance_loss", "unfold", "upsample", "upsample_bilinear", "upsample_nearest",
 ]
+__getattr__ = _absent("nn.functional")
 
 
 def soft_topk(x: Tensor, k: int, temperature: float = 1.0, dim: int = -1) -> Tensor:

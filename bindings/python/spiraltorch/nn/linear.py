@@ -5,56 +5,13 @@ from __future__ import annotations
 import math
 import typing
 
-from .._core.dtypes import numpy
-from .._tensor import ops as _ops
-from .._tensor.creation import ones_like
-from .._tensor.functions import maximum, where
-from .._tensor.ops import _run, _wrap
+from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
+from ._operators.linear import embedding, embedding_bag, expert_linear, linear
 from .module import Module
 from .parameter import normal, uniform
 
 __all__ = ["Embedding", "Experts", "Linear", "embedding", "embedding_bag", "expert_linear", "linear"]
-
-
-def linear(x: Tensor, weight: Tensor, bias: typing.Optional[Tensor] = None) -> Tensor:
-    """Return ``x @ weight.T + bias``. `x` has the shape (..., in_features), and `weight` (out_features, in_features)."""
-    return _run(_ops._LINEAR, x, weight, bias)
-
-
-def embedding(indices: Tensor, weight: Tensor, padding_idx: typing.Optional[int] = None) -> Tensor:
-    """Return the rows of `weight` at `indices`, with the shape ``(*indices.shape, embedding_dim)``.
-
-    Row `padding_idx` gets no gradient. PyTorch's other options, such as ``max_norm``, are not supported.
-    """
-    found = _run(_ops._ROWS, weight, indices)
-    if padding_idx is None or not found.requires_grad:
-        return found
-    return where(indices.unsqueeze(-1) == padding_idx % len(weight), found.detach(), found)
-
-
-def embedding_bag(indices: Tensor, weight: Tensor, *, mode: str = "mean", per_sample_weights: typing.Optional[Tensor] = None) -> Tensor:
-    """Return the sum or mean of the rows of `weight` for each bag, which is a slice of `indices` along its last axis.
-
-    `mode` is "sum" or "mean". `per_sample_weights` has the shape of `indices`, and requires "sum". An index of -1 is padding, and is
-    skipped. Unlike in PyTorch, there is no ``offsets`` argument.
-    """
-    if mode not in ("sum", "mean") or (mode == "mean" and per_sample_weights is not None):
-        raise ValueError(f'mode: {mode!r}; expected "sum", or "mean" without per_sample_weights')
-    result = _run(_ops._WEIGHTED_ROWS, weight, indices, per_sample_weights)
-    if mode == "sum":
-        return result
-    counts = (indices >= 0).to(weight.dtype).sum(-1, keepdim=True)
-    return result / maximum(counts, ones_like(counts))
-
-
-def expert_linear(x: Tensor, weight: Tensor, bias: typing.Optional[Tensor], experts: Tensor) -> Tensor:
-    """Apply the selected experts to each row of `x`: ``x @ weight[e].T + bias[e]`` for each index e in `experts`.
-
-    `weight` has the shape (num_experts, out_features, in_features). `bias` is (num_experts, out_features) or None. `experts` has one or
-    more indices for each row of `x`. The result has the shape ``(*experts.shape, out_features)``.
-    """
-    return _run(_ops._EXPERT_LINEAR, x, weight, bias, experts)
 
 
 class Linear(Module):
@@ -78,7 +35,7 @@ class Linear(Module):
 class Embedding(Module):
     """A lookup table that maps int64 indices to vectors of size `embedding_dim`.
 
-    Row `padding_idx` starts as zeros and gets no gradient. `max_norm` and `scale_grad_by_freq` are not supported, and raise ValueError.
+    Row `padding_idx` starts as zeros and gets no gradient. See ``functional.embedding`` for the other options.
 
     `sparse` is ignored. With ``SparseAdam``, or ``SGD`` without momentum or weight decay, a step always updates only the rows that were
     used.
@@ -92,8 +49,7 @@ class Embedding(Module):
                  max_norm: typing.Optional[float] = None, norm_type: float = 2.0, scale_grad_by_freq: bool = False, sparse: bool = False,
                  device: typing.Any = None, dtype: typing.Any = None) -> None:
         super().__init__()
-        if max_norm is not None or scale_grad_by_freq:
-            raise ValueError(f"{'scale_grad_by_freq' if max_norm is None else 'max_norm'}: is not supported here")
+        self.max_norm, self.scale_grad_by_freq = max_norm, scale_grad_by_freq
         self.num_embeddings, self.embedding_dim, self.norm_type = num_embeddings, embedding_dim, norm_type
         self.weight = normal((num_embeddings, embedding_dim), dtype)
         if padding_idx is not None:
@@ -104,13 +60,7 @@ class Embedding(Module):
         self.to(device)
 
     def forward(self, indices: Tensor) -> Tensor:
-        rows = embedding(indices, self.weight, self.padding_idx)
-        # These options can only have been assigned after construction. They are rejected where they would change a result.
-        if self.max_norm is not None and (rows.detach().norm(self.norm_type, -1) > self.max_norm).any():
-            raise ValueError("max_norm: is not supported here; set it to None, and rescale the weight under no_grad()")
-        if self.scale_grad_by_freq and rows.requires_grad and len(numpy.unique(indices.numpy())) < indices.numel():
-            raise ValueError("scale_grad_by_freq: is not supported here; set it to False")
-        return rows
+        return embedding(indices, self.weight, self.padding_idx, self.max_norm, self.norm_type, self.scale_grad_by_freq)
 
     def extra_repr(self) -> str:
         return f"{self.weight.shape[0]}, {self.weight.shape[1]}{'' if self.padding_idx is None else f', padding_idx={self.padding_idx}'}"

@@ -6,54 +6,15 @@ import math
 import typing
 
 from .._core import torch_mode
-from .._core.dtypes import int64, numpy
-from .._tensor import ops as _ops
+from .._core.dtypes import int64
 from .._tensor.creation import ones, zeros
-from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
+from ._operators.arguments import Sizes
+from ._operators.normalization import OWN_EPSILON, batch_norm, layer_norm, rms_norm, shape_of
 from .module import Module
 from .parameter import Parameter
 
 __all__ = ["BatchNorm1d", "BatchNorm2d", "LayerNorm", "RMSNorm", "layer_norm", "rms_norm"]
-
-_Sizes = typing.Union[int, typing.Sequence[int]]
-_OWN_EPSILON = float("1e-6")  # a distinct object, to tell the default from an explicit 1e-6
-
-
-def _sizes(normalized_shape: _Sizes) -> typing.Tuple[int, ...]:
-    return (normalized_shape,) if isinstance(normalized_shape, int) else tuple(normalized_shape)
-
-
-def _over_last_axes(operation: int, x: Tensor, shape: _Sizes, weights: typing.Sequence[typing.Optional[Tensor]], epsilon: float) -> Tensor:
-    sizes = _sizes(shape)
-    count = len(sizes)
-    if tuple(x.shape[-count:]) != sizes:
-        raise ValueError(f"normalized_shape: {sizes}; the last axes of x are {tuple(x.shape[-count:])}")
-    if count == 1:
-        return _run(operation, x, *weights, numbers=(epsilon,))
-    flat = [each.reshape(-1) if each is not None else each for each in weights]
-    return _run(operation, x.reshape(*x.shape[:-count], -1), *flat, numbers=(epsilon,)).reshape(*x.shape)
-
-
-def layer_norm(x: Tensor, normalized_shape: _Sizes, weight: typing.Optional[Tensor] = None, bias: typing.Optional[Tensor] = None,
-               eps: float = 1e-5) -> Tensor:
-    """Normalize `x` to mean 0 and variance 1 over its last axes, then scale by `weight` and add `bias`.
-
-    `normalized_shape` gives the sizes of these axes.
-    """
-    return _over_last_axes(_ops._LAYER_NORM, x, normalized_shape, (weight, bias), eps)
-
-
-def rms_norm(x: Tensor, normalized_shape: _Sizes, weight: typing.Optional[Tensor] = None,
-             eps: typing.Optional[float] = _OWN_EPSILON) -> Tensor:
-    """Divide `x` by its root mean square over the last axes, then scale by `weight`.
-
-    `normalized_shape` gives the sizes of these axes. `eps` is added to the mean square, and None means the machine epsilon of the dtype.
-    The default is 1e-6, or None after ``as_torch()``, as in PyTorch.
-    """
-    if eps is None or (eps is _OWN_EPSILON and torch_mode.torch_meaning):
-        eps = float(numpy.finfo(x.dtype.name).eps)
-    return _over_last_axes(_ops._RMS_NORM, x, normalized_shape, (weight,), eps)
 
 
 class LayerNorm(Module):
@@ -62,10 +23,10 @@ class LayerNorm(Module):
     _renamed = {"shape": "normalized_shape"}
     shape: typing.Tuple[int, ...]
 
-    def __init__(self, normalized_shape: _Sizes, eps: float = 1e-5, elementwise_affine: bool = True, bias: bool = True,
+    def __init__(self, normalized_shape: Sizes, eps: float = 1e-5, elementwise_affine: bool = True, bias: bool = True,
                  device: typing.Any = None, dtype: typing.Any = None) -> None:
         super().__init__()
-        self.normalized_shape, self.eps = _sizes(normalized_shape), eps
+        self.normalized_shape, self.eps = shape_of(normalized_shape), eps
         self.weight = Parameter(ones(self.normalized_shape, dtype=dtype)) if elementwise_affine else None
         self.bias = Parameter(zeros(self.normalized_shape, dtype=dtype)) if elementwise_affine and bias else None
         self.to(device)
@@ -83,11 +44,11 @@ class RMSNorm(Module):
     `eps` defaults to 1e-6. After ``as_torch()``, it defaults to the machine epsilon of the input's dtype, as in PyTorch.
     """
 
-    def __init__(self, normalized_shape: _Sizes, eps: typing.Optional[float] = _OWN_EPSILON, elementwise_affine: bool = True,
+    def __init__(self, normalized_shape: Sizes, eps: typing.Optional[float] = OWN_EPSILON, elementwise_affine: bool = True,
                  device: typing.Any = None, dtype: typing.Any = None) -> None:
         super().__init__()
-        self.normalized_shape = _sizes(normalized_shape)
-        self.eps = None if eps is _OWN_EPSILON and torch_mode.torch_meaning else eps
+        self.normalized_shape = shape_of(normalized_shape)
+        self.eps = None if eps is OWN_EPSILON and torch_mode.torch_meaning else eps
         self.weight = Parameter(ones(self.normalized_shape, dtype=dtype)) if elementwise_affine else None
         self.to(device)
 
@@ -96,7 +57,7 @@ class RMSNorm(Module):
 
     def forward(self, x: Tensor) -> Tensor:
         shape = self.normalized_shape
-        if self.weight is not None and self.weight.numel() != math.prod(_sizes(shape)):  # a weight of another size was assigned
+        if self.weight is not None and self.weight.numel() != math.prod(shape_of(shape)):  # a weight of another size was assigned
             shape = self.weight.shape
         return rms_norm(x, shape, self.weight, self.eps)
 
@@ -126,16 +87,15 @@ class _BatchNorm(Module):
 
     def forward(self, x: Tensor) -> Tensor:
         mean, variance, momentum = self.running_mean, self.running_var, self.momentum
-        if torch_mode.torch_meaning and self.training and x.ndim > 1 and x.numel() == x.shape[1]:
-            raise ValueError(f"x: has shape {x.shape}, so each channel has one value and no variance; use a larger batch, or eval()")
-        if mean is None or variance is None or (self.training and not self.track_running_stats):  # the kernel updates throwaway buffers
-            mean, variance = (zeros(x.shape[1], dtype=x.dtype) for _ in range(2))
-            return _run(_ops._BATCH_NORM, x, self.weight, self.bias, mean, variance, numbers=(0, self.eps), training=True)
-        if self.training and self.num_batches_tracked is not None:
-            self.num_batches_tracked[()] = int(self.num_batches_tracked) + 1
-            momentum = 1 / int(self.num_batches_tracked) if momentum is None else momentum
-        return _run(_ops._BATCH_NORM, x, self.weight, self.bias, mean, variance, numbers=(momentum or 0, self.eps),
-                    training=self.training)
+        if mean is None or variance is None or (self.training and not self.track_running_stats):
+            return batch_norm(x, None, None, self.weight, self.bias, True, 0, self.eps)
+        batches = self.num_batches_tracked if self.training else None
+        if momentum is None:
+            momentum = 0 if batches is None else 1 / (int(batches) + 1)
+        result = batch_norm(x, mean, variance, self.weight, self.bias, self.training, momentum, self.eps)
+        if batches is not None:
+            batches.add_(1)
+        return result
 
     def extra_repr(self) -> str:
         count = self.num_features if "num_features" in vars(self) else len(typing.cast(Tensor, self.running_mean))

@@ -1,0 +1,196 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Activation functions."""
+from __future__ import annotations
+
+import typing
+
+from ..._core.dtypes import int64
+from ..._tensor import functions as T, views
+from ..._tensor.operators.primitives import COMPLEX, elementwise, positions
+from ..._tensor.tensor import Tensor
+from .arguments import functional, one_of, rounds_once, with_gradient_of
+
+# The constants with which SELU keeps mean 0 and variance 1 (Klambauer et al., 2017).
+SELU_ALPHA, SELU_SCALE = 1.6732632423543772, 1.0507009873554805
+
+
+def placed(x: Tensor, result: Tensor, inplace: bool) -> Tensor:
+    """Return `result`, after storing it in x if `inplace` is set. This follows the rules of ``x += y``."""
+    return views.assign(x, result) if inplace else result
+
+
+@functional
+def relu(x: Tensor, inplace: bool = False) -> Tensor:
+    """Return ``max(x, 0)`` elementwise.
+
+    `inplace` follows the rules of ``x += y``: if the result requires a gradient, `x` changes only after ``as_torch()``. This applies to the
+    other activations and to dropout too.
+    """
+    return placed(x, x.relu(), inplace)
+
+
+@functional
+def threshold(x: Tensor, threshold: float, value: float, inplace: bool = False) -> Tensor:
+    """Return `value` for the elements that are at most `threshold`, and `x` for the others."""
+    bounds = (threshold, value) if x.is_floating_point() else (int(threshold), int(value))
+    return placed(x, elementwise("threshold", x, *bounds), inplace)
+
+
+@functional
+def hardtanh(x: Tensor, min_val: float = -1.0, max_val: float = 1.0, inplace: bool = False) -> Tensor:
+    """Clamp `x` to [`min_val`, `max_val`]. The gradient at the bounds is 0."""
+    if min_val > max_val:
+        raise ValueError(f"min_val: {min_val}; it must be at most max_val, which is {max_val}")
+    bounds = (min_val, max_val) if x.is_floating_point() else (int(min_val), int(max_val))
+    return placed(x, elementwise("hardtanh", x, *bounds), inplace)
+
+
+@functional
+def relu6(x: Tensor, inplace: bool = False) -> Tensor:
+    """Return ``min(max(x, 0), 6)`` elementwise."""
+    return hardtanh(x, 0, 6, inplace)
+
+
+@functional
+def leaky_relu(x: Tensor, negative_slope: float = 0.01, inplace: bool = False) -> Tensor:
+    """Return `x` for positive elements, and ``negative_slope * x`` for the others."""
+    return placed(x, elementwise("leaky_relu", x, negative_slope), inplace)
+
+
+@functional
+def rrelu(x: Tensor, lower: float = 1 / 8, upper: float = 1 / 3, training: bool = False, inplace: bool = False) -> Tensor:
+    """Return ``leaky_relu`` with slopes drawn uniformly from [`lower`, `upper`] in training, and with their mean otherwise."""
+    if lower > upper:
+        raise ValueError(f"lower: {lower}; it must be at most upper, which is {upper}")
+    slope = T.empty_like(x).uniform_(lower, upper) if training else (lower + upper) / 2
+    return placed(x, elementwise("leaky_relu", x, slope), inplace)
+
+
+@functional
+def elu(x: Tensor, alpha: float = 1.0, inplace: bool = False) -> Tensor:
+    """Return `x` for positive elements, and ``alpha * (exp(x) - 1)`` for the others."""
+    return placed(x, elementwise("elu", x, alpha, 1, 1), inplace)
+
+
+@functional
+def celu(x: Tensor, alpha: float = 1.0, inplace: bool = False) -> Tensor:
+    """Return `x` for positive elements, and ``alpha * (exp(x / alpha) - 1)`` for the others."""
+    if alpha == 0:
+        raise ValueError("alpha: 0; celu divides by it, so use relu instead")
+    return placed(x, elementwise("elu", x, alpha, 1, 1 / alpha), inplace)
+
+
+@functional
+def selu(x: Tensor, inplace: bool = False) -> Tensor:
+    """Return the self-normalizing activation ``1.0507 * elu(x, 1.6733)``."""
+    return placed(x, elementwise("elu", x, SELU_ALPHA, SELU_SCALE, 1), inplace)
+
+
+@functional
+def softplus(x: Tensor, beta: float = 1.0, threshold: float = 20.0) -> Tensor:
+    """Return ``log(1 + exp(beta * x)) / beta``, a smooth ReLU. Elements with ``beta * x > threshold`` are returned unchanged."""
+    return elementwise("softplus", x, beta, threshold)
+
+
+@functional
+def gelu(x: Tensor, approximate: str = "none") -> Tensor:
+    """Return the Gaussian error linear unit, `x` times the standard normal CDF of `x`. `approximate` is "none" or "tanh"."""
+    one_of("approximate", approximate, "none", "tanh")
+    return elementwise("gelu" if approximate == "none" else "gelu_tanh", x)
+
+
+@functional
+def silu(x: Tensor, inplace: bool = False) -> Tensor:
+    """Return the sigmoid linear unit (swish), ``x * sigmoid(x)``."""
+    return placed(x, x * x.sigmoid() if x._kind in COMPLEX else elementwise("silu", x), inplace)
+
+
+@functional
+def mish(x: Tensor, inplace: bool = False) -> Tensor:
+    """Return ``x * tanh(softplus(x))``."""
+    return placed(x, elementwise("mish", x), inplace)
+
+
+@functional
+def hardsigmoid(x: Tensor, inplace: bool = False) -> Tensor:
+    """Return ``relu6(x + 3) / 6``, a piecewise linear sigmoid."""
+    return placed(x, elementwise("hardsigmoid", x), inplace)
+
+
+@functional
+def hardswish(x: Tensor, inplace: bool = False) -> Tensor:
+    """Return ``x * hardsigmoid(x)``."""
+    return placed(x, elementwise("hardswish", x), inplace)
+
+
+@functional
+def logsigmoid(x: Tensor) -> Tensor:
+    """Return ``log(sigmoid(x))``, without underflow for very negative elements."""
+    return elementwise("log_sigmoid", x)
+
+
+@functional
+def softsign(x: Tensor) -> Tensor:
+    """Return ``x / (1 + abs(x))``."""
+    return x / (x.abs() + 1)
+
+
+@functional
+def tanhshrink(x: Tensor) -> Tensor:
+    """Return ``x - tanh(x)``."""
+    return x - x.tanh()
+
+
+@functional
+def softshrink(x: Tensor, lambd: float = 0.5) -> Tensor:
+    """Move each element toward 0 by `lambd`, but not past it."""
+    if lambd < 0:
+        raise ValueError(f"lambd: {lambd}; it must be at least 0")
+    return x - x.clamp(-lambd, lambd)
+
+
+@functional
+@rounds_once
+def glu(x: Tensor, dim: int = -1) -> Tensor:
+    """Return the gated linear unit ``a * sigmoid(b)``, where a and b are the two halves of `x` along `dim`."""
+    half, odd = divmod(x.size(dim), 2)
+    if odd:
+        raise ValueError(f"dim: {dim}; the size of that axis must be even, but x has shape {x._shape}")
+    return x.narrow(dim, 0, half) * x.narrow(dim, half, half).sigmoid()
+
+
+@functional
+def log_softmax(x: Tensor, dim: int, *, dtype: typing.Any = None) -> Tensor:
+    """Return the logarithm of the softmax along `dim`, which is required. `x` is first converted to `dtype`, if that is given."""
+    return x.log_softmax(dim, dtype)
+
+
+@functional
+def softmin(x: Tensor, dim: int, *, dtype: typing.Any = None) -> Tensor:
+    """Return ``softmax(-x)`` along `dim`, which is required."""
+    return (-x).softmax(dim, dtype)
+
+
+@functional
+@rounds_once
+def gumbel_softmax(logits: Tensor, tau: float = 1.0, hard: bool = False, *, dim: int = -1) -> Tensor:
+    """Sample from the Gumbel-softmax distribution with temperature `tau` (Jang et al., 2017).
+
+    With `hard`, the sample is one-hot, but has the gradient of the soft sample.
+    """
+    soft = ((logits - T.empty_like(logits).exponential_().log()) / tau).softmax(dim)
+    return with_gradient_of(T.zeros_like(soft).scatter(dim, soft.argmax(dim, True), 1.0), soft) if hard else soft
+
+
+@functional
+def one_hot(tensor: Tensor, num_classes: int = -1) -> Tensor:
+    """Return int64 rows of `num_classes` elements, with a 1 at each class index. By default, the largest index is the last class."""
+    if tensor.is_floating_point() or tensor.is_complex():
+        raise TypeError(f"tensor: has {tensor.dtype}; expected integer class indices")
+    if not tensor.numel() and num_classes < 1:
+        raise ValueError("num_classes: cannot be inferred from an empty tensor; give it")
+    lowest, highest = (int(each) for each in tensor.aminmax()) if tensor.numel() else (0, 0)
+    num_classes = highest + 1 if num_classes == -1 else num_classes
+    if lowest < 0 or highest >= num_classes:
+        raise IndexError(f"tensor: has the class {lowest if lowest < 0 else highest}; expected classes from 0 to {num_classes - 1}")
+    return (tensor.unsqueeze(-1) == positions(num_classes)).to(int64)

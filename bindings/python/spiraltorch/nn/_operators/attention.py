@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Scaled dot-product attention and multi-head attention."""
+from __future__ import annotations
+
+import math
+import typing
+
+from ..._core import torch_mode
+from ..._core.dtypes import bool_
+from ..._tensor import functions as T, ops
+from ..._tensor.operators.primitives import positions
+from ..._tensor.tensor import Tensor
+from .arguments import OptionalTensor, check_axes, functional, rounds_once
+from .dropout import dropout
+from .linear import linear
+from .padding import padded
+
+
+def causal_mask(queries: int, keys: int) -> Tensor:
+    """Return the causal mask, True for visible keys. It is aligned to the last key, or to the first one after as_torch()."""
+    return positions(keys) <= positions(queries, 1) + (0 if torch_mode.torch_meaning else keys - queries)
+
+
+def attend(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTensor, dropout_p: float = 0.0,
+           scale: typing.Optional[float] = None) -> typing.Tuple[Tensor, Tensor]:
+    """Compute attention from the full score matrix. Returns the output and the attention weights."""
+    scores = ops._run(ops._MATMUL, query, key, integers=(0, 1)) if query._shape[:-2] == key._shape[:-2] else query @ key.mT
+    scores = scores * (1 / math.sqrt(max(query._shape[-1], 1)) if scale is None else scale)
+    if mask is not None:
+        scores = scores.where(mask, -math.inf) if mask.dtype is bool_ else scores + mask
+    weights = dropout(scores.softmax(-1), dropout_p)
+    return weights @ value, weights
+
+
+def _shared_heads(name: str, x: Tensor, query: Tensor) -> Tensor:
+    """Repeat each head of the keys or values for its group of query heads."""
+    if min(x.ndim, query.ndim) < 3 or query._shape[-3] % max(x._shape[-3], 1):
+        raise ValueError(f"enable_gqa: the heads (axis -3) of {name}, {x._shape}, must divide those of query, {query._shape}")
+    return x if x._shape[-3] == query._shape[-3] else x.repeat_interleave(query._shape[-3] // x._shape[-3], -3)
+
+
+@functional
+@rounds_once
+def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn_mask: typing.Any = None, dropout_p: float = 0.0,
+                                 is_causal: bool = False, scale: typing.Optional[float] = None, enable_gqa: bool = False) -> Tensor:
+    """Return ``softmax(scale * query @ key.T) @ value`` over the last two axes.
+
+    The inputs have the shape (..., sequence, features), and `scale` defaults to ``1 / sqrt(features)``. If there is no `attn_mask` or
+    dropout, `key` and `value` have the same shape, and no batch axis is broadcast, a fused kernel avoids storing the scores.
+
+    A bool `attn_mask` is True for the keys to attend to, and a float mask is added to the scores. A query with all keys masked gives 0. For
+    backward compatibility, a Python bool in this position means `is_causal`.
+
+    With `is_causal`, each query attends only to keys up to its own position. If there are fewer queries than keys, the queries are the last
+    positions, as with a KV cache. After ``as_torch()`` they are the first positions, as in PyTorch.
+
+    With `enable_gqa` (grouped-query attention), `key` and `value` may have fewer heads along axis -3, each shared by adjacent query heads.
+    """
+    if isinstance(attn_mask, int):
+        attn_mask, is_causal = None, bool(attn_mask)
+    if is_causal and attn_mask is not None:
+        raise ValueError("is_causal: cannot be combined with attn_mask")
+    if enable_gqa:
+        key, value = _shared_heads("key", key, query), _shared_heads("value", value, query)
+    queries, keys = query._shape[-2], key._shape[-2]
+    if is_causal and torch_mode.torch_meaning and queries < keys:  # no query attends to the later keys
+        key, value, keys = key[..., :queries, :], value[..., :queries, :], queries
+    if attn_mask is None and dropout_p == 0 and key._shape == value._shape and query._shape[:-2] == key._shape[:-2] and \
+            query.numel() and keys and not (is_causal and queries > keys and torch_mode.torch_meaning):
+        if scale is not None:
+            query = query * (scale * math.sqrt(query._shape[-1]))
+        flat = [each.reshape(-1, *each._shape[-2:]) for each in (query, key, value)]
+        return ops._run(ops._ATTENTION, *flat, integers=(1, is_causal)).reshape(query._shape)
+    mask = causal_mask(queries, keys) if is_causal else attn_mask
+    blind = None if mask is None else (~mask if mask.dtype is bool_ else mask == -math.inf).all(-1, keepdim=True)
+    if blind is None or not blind.any():
+        return attend(query, key, value, mask, dropout_p, scale)[0]
+    return attend(query, key, value, mask.masked_fill(blind, True), dropout_p, scale)[0].masked_fill(blind, 0.0)
+
+
+def split_heads(x: Tensor, heads: int) -> Tensor:
+    """Rearrange (batch, sequence, heads * features) into (batch, heads, sequence, features)."""
+    return x.unflatten(2, (heads, x._shape[2] // heads)).transpose(1, 2)
+
+
+def score_mask(query: Tensor, attn_mask: OptionalTensor, key_padding_mask: OptionalTensor) -> OptionalTensor:
+    """Return the sum of multi-head attention's masks, to be added to the scores of `query`, whose heads are split.
+
+    In a bool mask, True marks a key to ignore.
+    """
+    masks = []
+    if attn_mask is not None:
+        masks.append(attn_mask if attn_mask.ndim == 2 else attn_mask.reshape(*query._shape[:3], -1))
+    if key_padding_mask is not None:
+        masks.append(key_padding_mask.reshape(len(query), 1, 1, -1))
+    added = [query.new_zeros(()).where(~mask, -math.inf) if mask.dtype is bool_ else mask for mask in masks]
+    return sum(added[1:], added[0]) if added else None
+
+
+@functional
+def multi_head_attention_forward(
+        query: Tensor, key: Tensor, value: Tensor, embed_dim_to_check: int, num_heads: int, in_proj_weight: OptionalTensor,
+        in_proj_bias: OptionalTensor, bias_k: OptionalTensor, bias_v: OptionalTensor, add_zero_attn: bool, dropout_p: float,
+        out_proj_weight: Tensor, out_proj_bias: OptionalTensor, training: bool = True, key_padding_mask: OptionalTensor = None,
+        need_weights: bool = True, attn_mask: OptionalTensor = None, use_separate_proj_weight: bool = False,
+        q_proj_weight: OptionalTensor = None, k_proj_weight: OptionalTensor = None, v_proj_weight: OptionalTensor = None,
+        static_k: OptionalTensor = None, static_v: OptionalTensor = None, average_attn_weights: bool = True,
+        is_causal: bool = False) -> typing.Tuple[Tensor, OptionalTensor]:
+    """Apply multi-head attention with the given projections. Returns the output, and the attention weights or None.
+
+    The inputs have the shape (sequence, batch, features), and the batch axis is optional. The masks are those of ``MultiheadAttention``.
+    `bias_k` and `bias_v` are appended to the projected keys and values, and so are zeros with `add_zero_attn`. `static_k` and `static_v`,
+    of shape (batch * heads, keys, features per head), replace them.
+    """
+    check_axes("query", query, 2, 3)
+    if query._shape[-1] != embed_dim_to_check or embed_dim_to_check % num_heads:
+        raise ValueError(f"query: has {query._shape[-1]} features; expected {embed_dim_to_check}, a multiple of the {num_heads} heads")
+    packed = () if in_proj_weight is None else in_proj_weight.chunk(3)
+    weights = [each for each in ((q_proj_weight, k_proj_weight, v_proj_weight) if use_separate_proj_weight else packed) if each is not None]
+    if len(weights) != 3 or (bias_k is None) != (bias_v is None):
+        raise ValueError("in_proj_weight: give it, or all three separate projection weights; and give both bias_k and bias_v, or neither")
+    inputs = [each.transpose(0, 1) if query.ndim == 3 else each.unsqueeze(0) for each in (query, key, value)]
+    q, k, v = map(linear, inputs, weights, (None,) * 3 if in_proj_bias is None else in_proj_bias.chunk(3))
+    if bias_k is not None and bias_v is not None:
+        k, v = (T.cat([each, bias.reshape(1, 1, -1).expand(len(q), 1, -1)], 1) for each, bias in ((k, bias_k), (v, bias_v)))
+    q = split_heads(q, num_heads)
+    k, v = (padded(split_heads(each, num_heads) if static is None else static.unflatten(0, q._shape[:2]), [(0, int(add_zero_attn)), (0, 0)])
+            for each, static in ((k, static_k), (v, static_v)))
+    if is_causal and attn_mask is None:
+        attn_mask = ~causal_mask(len(query), len(key))
+    mask = score_mask(q, attn_mask, key_padding_mask)
+    mask = None if mask is None else padded(mask, [(0, (bias_k is not None) + add_zero_attn)])
+    shares, p = None, dropout_p if training else 0.0
+    if need_weights:
+        found, shares = attend(q, k, v, mask, p)
+        shares = shares.mean(1) if average_attn_weights else shares
+    else:
+        found = scaled_dot_product_attention(q, k, v, mask, p)
+    found = linear(found.permute(2, 0, 1, 3).flatten(2), out_proj_weight, out_proj_bias)
+    return (found, shares) if query.ndim == 3 else (found.squeeze(1), None if shares is None else shares.squeeze(0))

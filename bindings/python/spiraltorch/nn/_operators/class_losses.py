@@ -1,0 +1,153 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Losses for class labels, and for sequences of them. `reduction` is as in losses.py."""
+from __future__ import annotations
+
+import math
+import typing
+
+from ... import _engine
+from ..._core import torch_mode
+from ..._core.dtypes import int64
+from ..._tensor import functions as T, ops
+from ..._tensor.operators.primitives import as_tensor, positions
+from ..._tensor.tensor import Tensor
+from .arguments import OptionalTensor, check_axes, functional, rounds_once
+from .linear import linear
+from .losses import check_reduction, reduced
+from .padding import padded
+
+_IMPOSSIBLE = -1e30  # stands for log(0), whose gradients would be NaN
+
+
+def _labels(target: Tensor, ignore_index: int) -> Tensor:
+    """Return labels in which ignored rows are negative. After as_torch(), negative labels other than `ignore_index` raise."""
+    if torch_mode.torch_meaning and target.numel() and target.amin().item() < 0:
+        lowest = target.masked_fill(target == ignore_index, 0).amin().item()
+        if lowest < 0:
+            raise IndexError(f"target: has {lowest}; labels must be non-negative or equal to ignore_index, {ignore_index}")
+    return target if ignore_index < 0 else target.long().masked_fill(target.long() == ignore_index, -1)
+
+
+def _classes_last(x: Tensor) -> Tensor:
+    return x.movedim(1, -1) if x.ndim > 2 else x if x.ndim > 1 else x.unsqueeze(0)
+
+
+def _of_labels(logs: Tensor, target: Tensor, weight: OptionalTensor, reduction: str, smoothing: float = 0.0) -> Tensor:
+    """Return the negative log-likelihood for log-probabilities of shape (..., classes). Negative labels are ignored."""
+    shape, classes = logs._shape[:-1], logs._shape[-1]
+    if target.numel() != math.prod(shape):
+        raise ValueError(f"target: has shape {target._shape}; expected one label for each row of x, {shape}")
+    if weight is not None and weight.numel() != classes:
+        raise ValueError(f"weight: has shape {weight._shape}; expected one element for each of the {classes} classes")
+    labels = target.reshape(*shape, 1)
+    counted, labels = labels >= 0, labels.clamp(min=0)
+    factors = None if weight is None else _engine.take(weight.reshape(-1), 0, (labels,))
+    each = -_engine.take_along(logs, -1, labels)
+    each = each if factors is None else each * factors
+    if smoothing > 0:
+        each = each * (1 - smoothing) - (logs if weight is None else logs * weight).sum(-1, True) * (smoothing / classes)
+    each = each.where(counted, 0)
+    if reduction != "mean":
+        return reduced(each.reshape(target._shape), reduction)
+    return each.sum() / (counted if factors is None else factors.detach().where(counted, 0)).sum()
+
+
+@functional
+@rounds_once
+def nll_loss(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_average: typing.Any = None, ignore_index: int = -100,
+             reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
+    """Return the negative log-likelihood loss. `x` has log-probabilities, with the classes along axis 1.
+
+    `target` has class indices, and `weight` has one factor per class. Labels are ignored as in ``cross_entropy``.
+    """
+    check_reduction(reduction, size_average, reduce)
+    return _of_labels(_classes_last(x), _labels(target, ignore_index), weight, reduction)
+
+
+@functional
+@rounds_once
+def cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_average: typing.Any = None, ignore_index: int = -100,
+                  reduce: typing.Any = None, reduction: str = "mean", label_smoothing: float = 0.0) -> Tensor:
+    """Return the cross-entropy loss, ``-log(softmax(x)[target])``. `x` has logits, with the classes along axis 1.
+
+    `target` has class indices, or class probabilities in the shape of `x`. `weight` has one factor per class.
+
+    Labels equal to `ignore_index` are ignored. Other negative labels are ignored too, or raise IndexError after ``as_torch()``.
+    """
+    check_reduction(reduction, size_average, reduce)
+    rows = _classes_last(x)
+    if target.dtype.is_floating_point:
+        logs, shares = rows.log_softmax(-1), _classes_last(target)
+        if label_smoothing > 0:
+            shares = shares * (1 - label_smoothing) + label_smoothing / rows._shape[-1]
+        each = -(logs * (shares if weight is None else shares * weight)).sum(-1)
+        return reduced(each if x.ndim > 1 else each.squeeze(0), reduction)
+    labels = _labels(target, ignore_index)
+    if reduction == "mean" and weight is None and label_smoothing == 0:
+        return ops._run(ops._CROSS_ENTROPY, rows, labels)
+    return _of_labels(rows.log_softmax(-1), labels, weight, reduction, label_smoothing)
+
+
+@functional
+def linear_cross_entropy(x: Tensor, linear_weight: Tensor, target: Tensor, *, linear_bias: OptionalTensor = None,
+                         weight: OptionalTensor = None, reduction: str = "mean", ignore_index: typing.Optional[int] = None,
+                         label_smoothing: float = 0.0) -> Tensor:
+    """Return ``cross_entropy`` of the logits of a linear layer. `linear_weight` has the shape (classes, ..., in_features)."""
+    logits = linear(x, linear_weight.flatten(0, -2), None if linear_bias is None else linear_bias.reshape(-1))
+    return cross_entropy(logits.unflatten(-1, linear_weight._shape[:-1]), target, weight, None,
+                         -100 if ignore_index is None else ignore_index, None, reduction, label_smoothing)
+
+
+def _label_rows(targets: Tensor, lengths: Tensor, blank: int) -> Tensor:
+    """Return padded or concatenated label sequences as the rows of a matrix, padded with `blank`."""
+    at = positions(int(lengths.max()))
+    if len(at) > targets._shape[-1] or (len(targets) != len(lengths) if targets.ndim == 2 else int(lengths.sum()) != len(targets)):
+        raise ValueError(f"target_lengths: {lengths.tolist()} does not fit targets of shape {targets._shape}")
+    is_label = at < lengths.unsqueeze(1)
+    rows = targets[:, :len(at)] if targets.ndim == 2 else targets[((lengths.cumsum(0) - lengths).unsqueeze(1) + at).where(is_label, 0)]
+    return rows.long().where(is_label, blank)
+
+
+def _alignment_likelihood(logs: Tensor, labels: Tensor, is_running: Tensor, lengths: Tensor, blank: int) -> Tensor:
+    """Return the log-probability of all alignments of each sequence, by the forward algorithm.
+
+    The states are the labels, with blanks between and around them. At each time step, a path stays in its state, moves to the next, or
+    skips a blank between two different labels.
+    """
+    states = padded(T.stack([T.full_like(labels, blank), labels], 2).flatten(1), [(0, 1)], blank)
+    may_skip = states != padded(states, [(2, 0)], blank)[:, :-2]
+    emissions = _engine.take_along(logs, 2, states.expand(len(logs), -1, -1)).clamp(min=_IMPOSSIBLE)
+    paths = padded(logs.new_zeros((len(states), 1)), [(0, states._shape[1] - 1)], _IMPOSSIBLE)
+    for emission, is_active in zip(emissions.unbind(), is_running.unbind(), strict=True):
+        before = padded(paths, [(2, 0)], _IMPOSSIBLE)
+        arriving = paths.logaddexp(before[:, 1:-1]).logaddexp(before[:, :-2].where(may_skip, _IMPOSSIBLE))
+        paths = (arriving + emission).where(is_active, paths)
+    return padded(paths, [(1, 0)], _IMPOSSIBLE).gather(1, 2 * lengths.unsqueeze(1) + positions(2)).logsumexp(1)
+
+
+@functional
+@rounds_once
+def ctc_loss(log_probs: Tensor, targets: Tensor, input_lengths: typing.Any, target_lengths: typing.Any, blank: int = 0,
+             reduction: str = "mean", zero_infinity: bool = False) -> Tensor:
+    """Return the connectionist temporal classification loss (Graves et al., 2006).
+
+    `log_probs` has the shape (time, batch, classes), and the batch axis is optional. `targets` has one padded row of labels per sequence,
+    or all labels concatenated. "mean" divides each loss by its target length before averaging. A target that is too long for its input
+    gives infinity, or 0 with `zero_infinity`, and no gradient.
+
+    As in PyTorch, the gradient is that for the logits of a ``log_softmax``, which is what `log_probs` must come from.
+    """
+    check_axes("log_probs", log_probs, 2, 3)
+    logs = log_probs if log_probs.ndim == 3 else log_probs.unsqueeze(1)
+    steps, lengths = (as_tensor(each, int64).reshape(-1) for each in (input_lengths, target_lengths))
+    if not len(steps) == len(lengths) == logs._shape[1] or steps.max() > len(logs) or steps.minimum(lengths).min() < 0:
+        raise ValueError(f"input_lengths, target_lengths: expected {logs._shape[1]} lengths each, and at most {len(logs)} time steps")
+    labels = _label_rows(targets if log_probs.ndim == 3 else targets.reshape(1, -1), lengths, blank)
+    is_running = positions(len(logs), 2) < steps.unsqueeze(1)
+    each = -_alignment_likelihood(logs, labels, is_running, lengths, blank)
+    if each.requires_grad:
+        mass = logs.where(is_running, _IMPOSSIBLE).exp().sum((0, 2))
+        each = each + (mass - mass.detach())
+    each = each.masked_fill(each > -_IMPOSSIBLE / 2, 0 if zero_infinity else math.inf)
+    each = each / lengths.clamp(min=1) if reduction == "mean" else each
+    return reduced(each if log_probs.ndim == 3 else each.squeeze(0), reduction)

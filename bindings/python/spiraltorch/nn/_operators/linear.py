@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Linear maps and embedding lookups."""
+from __future__ import annotations
+
+import math
+import typing
+
+from ... import _engine
+from ..._core.grad_mode import no_grad
+from ..._tensor import functions as T, ops
+from ..._tensor.operators.primitives import MAX, SUM, positions
+from ..._tensor.operators.table import op
+from ..._tensor.tensor import Tensor
+from .arguments import FUSED, OptionalTensor, check_axes, functional, one_of, rounds_once, with_gradient_of
+
+_lookup = op(module="nn.functional", keywords={"input": "indices"})
+
+
+@functional
+def linear(x: Tensor, weight: Tensor, bias: OptionalTensor = None) -> Tensor:
+    """Return ``x @ weight.T + bias``. `x` has the shape (..., in_features), and `weight` (out_features, in_features)."""
+    if getattr(x, "_kind", "float32") in FUSED and weight.ndim == 2:
+        return ops._run(ops._LINEAR, x, weight, bias)
+    check_axes("weight", weight, 1, 2)
+    return x @ weight.t() if bias is None else x @ weight.t() + bias
+
+
+@functional
+@rounds_once
+def bilinear(input1: Tensor, input2: Tensor, weight: Tensor, bias: OptionalTensor = None) -> Tensor:
+    """Return ``input1 @ weight[i] @ input2 + bias[i]`` for each output i. `weight` has the shape (outputs, features 1, features 2)."""
+    check_axes("weight", weight, 3)
+    if input1._shape[:-1] != input2._shape[:-1] or weight._shape[1:] != input1._shape[-1:] + input2._shape[-1:]:
+        raise ValueError(f"weight: has shape {weight._shape}, which does not fit inputs of the shapes {input1._shape} and {input2._shape}")
+    maps = linear(input2, weight.flatten(0, 1)).unflatten(-1, weight._shape[:2])
+    result = (maps * input1.unsqueeze(-2)).sum(-1, dtype=maps.dtype)
+    return result if bias is None else result + bias
+
+
+@functional
+def expert_linear(x: Tensor, weight: Tensor, bias: OptionalTensor, experts: Tensor) -> Tensor:
+    """Apply the selected experts to each row of `x`: ``x @ weight[e].T + bias[e]`` for each index e in `experts`.
+
+    `weight` has the shape (num_experts, out_features, in_features). `bias` is (num_experts, out_features) or None. `experts` has one or
+    more indices for each row of `x`. The result has the shape ``(*experts.shape, out_features)``.
+    """
+    return ops._run(ops._EXPERT_LINEAR, x, weight, bias, experts)
+
+
+def _limit_norms(weight: Tensor, indices: Tensor, max_norm: float, norm_type: float) -> None:
+    with no_grad():
+        rows = ops._run(ops._ROWS, weight, indices)
+        norms = rows.norm(norm_type, -1, True)
+        weight[indices.long()] = (rows * (max_norm / (norms + 1e-7))).where(norms > max_norm, rows)
+
+
+def _padding_row(padding_idx: int, weight: Tensor) -> int:
+    if not -len(weight) <= padding_idx < len(weight):
+        raise ValueError(f"padding_idx: {padding_idx}; there are {len(weight)} rows")
+    return padding_idx % len(weight)
+
+
+@_lookup
+def embedding(indices: Tensor, weight: Tensor, padding_idx: typing.Optional[int] = None, max_norm: typing.Optional[float] = None,
+              norm_type: float = 2.0, scale_grad_by_freq: bool = False, sparse: bool = False) -> Tensor:
+    """Return the rows of `weight` at `indices`, with the shape ``(*indices.shape, embedding_dim)``.
+
+    Row `padding_idx` gets no gradient. Selected rows whose `norm_type`-norm exceeds `max_norm` are first scaled down in place.
+    `scale_grad_by_freq` divides the gradient of each row by the number of its occurrences. `sparse` makes no difference: the backward pass
+    always visits only the selected rows.
+    """
+    if max_norm is not None:
+        _limit_norms(weight, indices, max_norm, norm_type)
+    rows = ops._run(ops._ROWS, weight, indices)
+    if scale_grad_by_freq and rows.requires_grad:
+        counts = _engine.put(indices.long().new_zeros(len(weight)), 0, (indices,), 1, SUM, False)
+        rows = with_gradient_of(rows, rows / _engine.take(counts, 0, (indices,)).unsqueeze(-1))
+    if padding_idx is None or not rows.requires_grad:
+        return rows
+    return rows.where(indices.unsqueeze(-1) != padding_idx % len(weight), rows.detach())
+
+
+def _bags_of(indices: Tensor, offsets: OptionalTensor, include_last_offset: bool) -> typing.Tuple[Tensor, typing.Tuple[int, ...]]:
+    """Return the bag of each index, and the shape of the bags. Indices after the last bag belong to one more."""
+    at = positions(indices.numel())
+    if offsets is None:
+        return at // max(indices._shape[-1], 1), indices._shape[:-1]
+    check_axes("indices", indices, 1)
+    check_axes("offsets", offsets, 1)
+    if (len(offsets) or include_last_offset) and not (len(offsets) and offsets[0] == 0 and offsets[-1] <= len(indices)
+                                                      and (offsets[1:] >= offsets[:-1]).all()):
+        raise ValueError(f"offsets: must start at 0, and ascend to at most the number of indices, {len(indices)}")
+    return (T.searchsorted(offsets, at, right=True) - 1).relu(), (len(offsets) - include_last_offset,)
+
+
+@_lookup
+def embedding_bag(indices: Tensor, weight: Tensor, offsets: OptionalTensor = None, max_norm: typing.Optional[float] = None,
+                  norm_type: float = 2.0, scale_grad_by_freq: bool = False, mode: str = "mean", sparse: bool = False,
+                  per_sample_weights: OptionalTensor = None, include_last_offset: bool = False,
+                  padding_idx: typing.Optional[int] = None) -> Tensor:
+    """Return the sum, mean or maximum of the rows of `weight` for each bag of indices. An empty bag gives zeros.
+
+    A bag is a slice of `indices` along its last axis. With `offsets`, `indices` is a vector, and each offset starts a bag. With
+    `include_last_offset`, the last offset only ends the last bag. The indices -1 and `padding_idx` are skipped.
+
+    `mode` is "sum", "mean" or "max". `per_sample_weights` has the shape of `indices`, and requires "sum". See ``embedding`` for the rest.
+    """
+    one_of("mode", mode, "sum", *(("mean", "max") if per_sample_weights is None else ()))
+    if max_norm is not None:
+        _limit_norms(weight, indices[indices != -1], max_norm, norm_type)
+    if padding_idx is not None:
+        indices = indices.long().masked_fill(indices == _padding_row(padding_idx, weight), -1)
+    if offsets is None and mode != "max" and not scale_grad_by_freq:
+        total = ops._run(ops._WEIGHTED_ROWS, weight, indices, per_sample_weights)
+        return total if mode == "sum" else total / (indices >= 0).sum(-1, True).clamp(min=1)
+    if per_sample_weights is not None and per_sample_weights._shape != indices._shape:
+        raise ValueError(f"per_sample_weights: has shape {per_sample_weights._shape}, but indices has {indices._shape}")
+    bags, shape = _bags_of(indices, offsets, include_last_offset)
+    count = math.prod(shape)
+    used = ((indices.reshape(-1) != -1) & (bags < count)).nonzero().squeeze(1)
+    rows, bags = embedding(indices.reshape(-1)[used], weight, scale_grad_by_freq=scale_grad_by_freq), bags[used]
+    if per_sample_weights is not None:
+        rows = rows * per_sample_weights.reshape(-1, 1)[used]
+    start = rows.new_full((count, weight._shape[1]), -math.inf if mode == "max" else 0)
+    result = _engine.put(start, 0, (bags,), rows, MAX if mode == "max" else SUM, False)
+    if mode != "sum":
+        sizes = _engine.put(bags.new_zeros((count, 1)), 0, (bags,), 1, SUM, False)
+        result = result.where(sizes > 0, 0) if mode == "max" else result / sizes.clamp(min=1)
+    return result.reshape(*shape, weight._shape[1])

@@ -1,0 +1,195 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Losses of elementwise predictions: regression, binary classification and likelihoods.
+
+`reduction` is "mean", "sum" or "none". PyTorch's deprecated `size_average` and `reduce` raise ValueError.
+"""
+from __future__ import annotations
+
+import math
+import typing
+import warnings
+
+from ..._core import torch_mode
+from ..._tensor import ops
+from ..._tensor.operators.primitives import elementwise
+from ..._tensor.tensor import Tensor
+from .activations import logsigmoid
+from .arguments import OptionalTensor, functional, one_of, rounds_once, with_gradient_of
+
+_PROBABILITIES = 92  # by the numbers of bindings/python/src/tensor/values.c
+
+
+def check_reduction(reduction: str, size_average: typing.Any = None, reduce: typing.Any = None) -> None:
+    """Raise ValueError for an unknown reduction, or for the deprecated arguments."""
+    one_of("reduction", reduction, "mean", "sum", "none")
+    if size_average is not None or reduce is not None:
+        raise ValueError(f"{'reduce' if size_average is None else 'size_average'}: is not supported here; give reduction")
+
+
+def reduced(each: Tensor, reduction: str, size_average: typing.Any = None, reduce: typing.Any = None) -> Tensor:
+    """Reduce the losses of single elements or samples."""
+    check_reduction(reduction, size_average, reduce)
+    return each if reduction == "none" else each.sum() if reduction == "sum" else each.mean()
+
+
+def check_target(x: Tensor, target: Tensor) -> None:
+    """Raise ValueError unless the shapes match."""
+    if x._shape != target._shape:
+        raise ValueError(f"target: has shape {target._shape}, but x has {x._shape}")
+
+
+def _errors(x: Tensor, target: Tensor) -> Tensor:
+    """Return ``x - target``. Different shapes raise ValueError, or only warn after as_torch(), which broadcasts."""
+    if not torch_mode.torch_meaning:
+        check_target(x, target)
+    elif x._shape != target._shape:
+        warnings.warn(f"target: has shape {target._shape}, and x {x._shape}; they are broadcast, which is usually a mistake", stacklevel=5)
+    return x - target
+
+
+@functional
+@rounds_once
+def mse_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
+    """Return the squared error ``(x - target)**2``, averaged by default.
+
+    Different shapes raise ValueError. After ``as_torch()``, they are broadcast with a warning, as in PyTorch.
+    """
+    if reduction == "mean" and x._shape == target._shape and x.numel():
+        check_reduction(reduction, size_average, reduce)
+        return ops._run(ops._MEAN_SQUARED_ERROR, x, target)
+    return reduced(_errors(x, target).square(), reduction, size_average, reduce)
+
+
+@functional
+@rounds_once
+def l1_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
+    """Return the absolute error ``abs(x - target)``, averaged by default. Shapes must match as in ``mse_loss``."""
+    return reduced(_errors(x, target).abs(), reduction, size_average, reduce)
+
+
+@functional
+@rounds_once
+def smooth_l1_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean",
+                   beta: float = 1.0) -> Tensor:
+    """Return the smooth L1 loss, averaged by default. Shapes must match as in ``mse_loss``.
+
+    With ``d = abs(x - target)``, the loss is ``d**2 / (2 * beta)`` if d < beta, and ``d - beta / 2`` otherwise.
+    """
+    if beta < 0:
+        raise ValueError(f"beta: {beta}; it must be at least 0")
+    errors = _errors(x, target)
+    loss = reduced(elementwise("huber", errors, beta) if beta else errors.abs(), reduction, size_average, reduce)
+    return loss if beta in (0, 1) else loss / beta
+
+
+@functional
+@rounds_once
+def huber_loss(x: Tensor, target: Tensor, reduction: str = "mean", delta: float = 1.0) -> Tensor:
+    """Return the Huber loss, which is `delta` times ``smooth_l1_loss`` with ``beta=delta``."""
+    if delta <= 0:
+        raise ValueError(f"delta: {delta}; it must be positive")
+    return reduced(elementwise("huber", _errors(x, target), delta), reduction)
+
+
+@functional
+@rounds_once
+def binary_cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_average: typing.Any = None,
+                         reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
+    """Return ``-(target * log(x) + (1 - target) * log(1 - x))`` for probabilities `x`, averaged by default.
+
+    As in PyTorch, the logarithms are clamped to at least -100. Raises ValueError if `x` or `target` has a value outside [0, 1].
+    """
+    check_reduction(reduction, size_average, reduce)
+    check_target(x, target)
+    for name, given in (("x", x.detach()), ("target", target.detach())):
+        if given.numel() and not (given.amin().item() >= 0 and given.amax().item() <= 1):
+            raise ValueError(f"{name}: has NaN or numbers outside of 0 to 1; give probabilities" +
+                             ", or use binary_cross_entropy_with_logits" * (name == "x"))
+    if weight is None and reduction != "none" and x.numel():
+        mean = ops._run(_PROBABILITIES, x, target)
+        return mean if reduction == "mean" else mean * x.numel()
+    # 1 in place of 0, whose logarithm has no gradient.
+    logs = [part.where(part > 0, 1.0).log().clamp(min=-100).where(part > 0, -100.0) for part in (x, 1 - x)]
+    each = (target - 1) * logs[1] - target * logs[0]
+    return reduced(each if weight is None else each * weight, reduction)
+
+
+@functional
+@rounds_once
+def binary_cross_entropy_with_logits(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_average: typing.Any = None,
+                                     reduce: typing.Any = None, reduction: str = "mean", pos_weight: OptionalTensor = None) -> Tensor:
+    """Return the binary cross-entropy of ``sigmoid(x)``, computed in a numerically stable way.
+
+    `pos_weight` multiplies the term of the positive class.
+    """
+    check_reduction(reduction, size_average, reduce)
+    if weight is None and pos_weight is None and reduction == "mean" and x.numel():
+        return ops._run(ops._BINARY_CROSS_ENTROPY, x, target)
+    check_target(x, target)
+    each = (1 - target) * x - (logsigmoid(x) if pos_weight is None else logsigmoid(x) * ((pos_weight - 1) * target + 1))
+    return reduced(each if weight is None else each * weight, reduction)
+
+
+@functional
+@rounds_once
+def soft_margin_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None,
+                     reduction: str = "mean") -> Tensor:
+    """Return the logistic loss ``log(1 + exp(-target * x))`` for targets of 1 and -1."""
+    return reduced(-logsigmoid(target * x), reduction, size_average, reduce)
+
+
+@functional
+@rounds_once
+def multilabel_soft_margin_loss(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_average: typing.Any = None,
+                                reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
+    """Return the binary cross-entropy with logits, averaged over the classes along the last axis of each sample."""
+    each = (1 - target) * x - logsigmoid(x)
+    return reduced((each if weight is None else each * weight).mean(-1), reduction, size_average, reduce)
+
+
+@functional
+@rounds_once
+def kl_div(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean",
+           log_target: bool = False) -> Tensor:
+    """Return the terms ``target * (log(target) - x)`` of the Kullback-Leibler divergence, for log-probabilities `x`.
+
+    `target` has probabilities, or their logarithms with `log_target`. The reduction "batchmean" divides the sum by the size of axis 0,
+    which gives the mean divergence of the samples.
+    """
+    each = target.exp() * (target - x) if log_target else target.xlogy(target) - target * x
+    if reduction == "batchmean":
+        return reduced(each, "sum", size_average, reduce) / (len(x) if x.ndim else 1)
+    return reduced(each, reduction, size_average, reduce)
+
+
+@functional
+@rounds_once
+def poisson_nll_loss(x: Tensor, target: Tensor, log_input: bool = True, full: bool = False, size_average: typing.Any = None,
+                     eps: float = 1e-8, reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
+    """Return the negative log-likelihood of counts `target` under Poisson rates ``exp(x)``, or ``x + eps`` without `log_input`.
+
+    `full` adds Stirling's approximation of ``log(target!)``.
+    """
+    each = x.exp() - target * x if log_input else x - target * (x + eps).log()
+    if full:
+        counts = target.where(target > 1, 1)
+        each = each + (counts * counts.log() - counts + 0.5 * (2 * math.pi * counts).log()).where(target > 1, 0)
+    return reduced(each, reduction, size_average, reduce)
+
+
+@functional
+@rounds_once
+def gaussian_nll_loss(x: Tensor, target: Tensor, var: typing.Union[Tensor, float], full: bool = False, eps: float = 1e-6,
+                      reduction: str = "mean") -> Tensor:
+    """Return the negative log-likelihood of `target` under normal distributions with the means `x` and the variances `var`.
+
+    `var` broadcasts to `x`, or lacks its last axis. Variances below `eps` count as `eps`. `full` adds the constant ``log(2 pi) / 2``.
+    """
+    variance = var if isinstance(var, Tensor) else x.new_full((), var)
+    if (variance < 0).any():
+        raise ValueError("var: has a negative element; give variances")
+    if variance._shape == x._shape[:-1] != x._shape:
+        variance = variance.unsqueeze(-1)
+    variance = variance.where(variance >= eps, with_gradient_of(variance.clamp(min=eps), variance))
+    each = 0.5 * (variance.log() + (x - target).square() / variance)
+    return reduced(each + 0.5 * math.log(2 * math.pi) if full else each, reduction)

@@ -1,0 +1,322 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Pooling over the last one to three axes.
+
+Averages are separable, so they are taken along one axis after the other. Maxima are found from a table for each axis, which has the input
+indices of each window in a row. A window that is cut short repeats one of its indices, which does not change its maximum.
+"""
+from __future__ import annotations
+
+import math
+import typing
+
+from ... import _engine
+from ..._core.dtypes import iinfo, int64
+from ..._tensor import functions as T, ops
+from ..._tensor.operators.primitives import SET, computing_dtype, positions
+from ..._tensor.tensor import Tensor
+from .arguments import FUSED, OptionalTensor, Shape, Sizes, check_axes, functional, per_axis, rounds_once
+from .padding import padded
+
+_Stride = typing.Optional[Sizes]
+
+
+class _Axis(typing.NamedTuple):
+    """The windows along one axis."""
+
+    size: int
+    kernel: int
+    stride: int
+    padding: int
+    dilation: int
+    windows: int
+
+    def starts(self) -> Tensor:
+        return positions(self.windows) * self.stride - self.padding
+
+
+def _options(dims: int, kernel_size: Sizes, stride: _Stride, padding: Sizes) -> typing.Tuple[Shape, Shape, Shape]:
+    kernel = per_axis("kernel_size", kernel_size, dims, 1)
+    has_stride = stride is not None and not (isinstance(stride, (tuple, list)) and not stride)
+    return kernel, per_axis("stride", stride, dims, 1) if has_stride else kernel, per_axis("padding", padding, dims)
+
+
+def _sizes(x: Tensor, dims: int, leading: int = 1) -> Shape:
+    if x.ndim < dims + leading or 0 in x._shape[-dims:]:
+        raise ValueError(f"x: has shape {x._shape}; expected channels, followed by {dims} spatial axes that are not empty")
+    return x._shape[-dims:]
+
+
+def _axes(sizes: Shape, kernel_size: Sizes, stride: _Stride, padding: Sizes, dilation: Sizes, ceil_mode: bool) -> typing.List[_Axis]:
+    axes, dims = [], len(sizes)
+    options = (*_options(dims, kernel_size, stride, padding), per_axis("dilation", dilation, dims, 1))
+    for size, kernel, step, around, apart in zip(sizes, *options, strict=True):
+        if 2 * around > kernel:
+            raise ValueError(f"padding: {padding}; it must be at most half of the window, {kernel_size}")
+        room = size + 2 * around - apart * (kernel - 1) - 1
+        count = (-(-room // step) if ceil_mode else room // step) + 1
+        if ceil_mode and (count - 1) * step >= size + around:  # no window starts in the padding at the end
+            count -= 1
+        if count < 1:
+            raise ValueError(f"kernel_size: {kernel_size}; the window does not fit the padded input, whose size is {size + 2 * around}")
+        axes.append(_Axis(size, kernel, step, around, apart, count))
+    return axes
+
+
+def _output_sizes(x: Tensor, dims: int, output_size: typing.Any) -> typing.List[typing.Tuple[int, int]]:
+    """Return the input and output size of each axis of an adaptive pooling. None keeps an axis."""
+    sizes = _sizes(x, dims)
+    if isinstance(output_size, (tuple, list)) and len(output_size) == dims:
+        output_size = [size if each is None else each for size, each in zip(sizes, output_size, strict=True)]
+    return list(zip(sizes, per_axis("output_size", output_size, dims, 1), strict=True))
+
+
+def _adaptive_windows(size: int, count: int) -> typing.Tuple[Tensor, Tensor]:
+    """Return the table of an adaptive pooling, whose rows may run past their windows, and a column with the end of each window."""
+    at = positions(count, 1)
+    longest = size // count + (0 if size % count == 0 else 2)
+    return at * size // count + positions(longest), ((at + 1) * size + count - 1) // count
+
+
+# ---- averages -----------------------------------------------------------------------------------------------------------
+
+
+@rounds_once
+def _average(x: Tensor, dims: int, kernel_size: Sizes, stride: _Stride, padding: Sizes, ceil_mode: bool, count_include_pad: bool,
+             divisor_override: typing.Optional[int] = None) -> Tensor:
+    if divisor_override == 0:
+        raise ValueError("divisor_override: 0; give another divisor, or None")
+    axes = _axes(_sizes(x, dims), kernel_size, stride, padding, 1, ceil_mode)
+    ends = [(axis.windows - 1) * axis.stride + axis.kernel - axis.padding - axis.size for axis in axes]
+    total = padded(x, [(axis.padding, max(end, 0)) for axis, end in zip(axes, ends, strict=True)])
+    divisor: typing.Any = 1
+    for dim, (axis, end) in enumerate(zip(axes, ends, strict=True), x.ndim - dims):
+        total = total._unfold(dim, axis.kernel, axis.stride).sum(-1)
+        counted = axis.padding if count_include_pad else 0
+        if max(axis.padding, end) <= counted:
+            divisor = divisor * axis.kernel
+        else:
+            starts = axis.starts().reshape(-1, *[1] * (x.ndim - 1 - dim))
+            divisor = divisor * ((starts + axis.kernel).clamp(max=axis.size + counted) - starts.clamp(min=-counted))
+    return total.div(divisor_override or divisor, rounding_mode=None if x.is_floating_point() or x.is_complex() else "trunc")
+
+
+@functional
+def avg_pool1d(x: Tensor, kernel_size: Sizes, stride: _Stride = None, padding: Sizes = 0, ceil_mode: bool = False,
+               count_include_pad: bool = True) -> Tensor:
+    """Return the mean of each window over the last axis. See ``avg_pool2d``."""
+    return _average(x, 1, kernel_size, stride, padding, ceil_mode, count_include_pad)
+
+
+@functional
+def avg_pool2d(x: Tensor, kernel_size: Sizes, stride: _Stride = None, padding: Sizes = 0, ceil_mode: bool = False,
+               count_include_pad: bool = True, divisor_override: typing.Optional[int] = None) -> Tensor:
+    """Return the mean of each window over the last two axes. Means of integers are truncated.
+
+    `stride` defaults to `kernel_size`. With `ceil_mode`, the last window may extend past the image. Each sum is divided by
+    `divisor_override`, or else by the size of its window, which includes the zero padding if `count_include_pad` is set.
+    """
+    return _average(x, 2, kernel_size, stride, padding, ceil_mode, count_include_pad, divisor_override)
+
+
+@functional
+def avg_pool3d(x: Tensor, kernel_size: Sizes, stride: _Stride = None, padding: Sizes = 0, ceil_mode: bool = False,
+               count_include_pad: bool = True, divisor_override: typing.Optional[int] = None) -> Tensor:
+    """Return the mean of each window over the last three axes. See ``avg_pool2d``."""
+    return _average(x, 3, kernel_size, stride, padding, ceil_mode, count_include_pad, divisor_override)
+
+
+@rounds_once
+def adaptive_average(x: Tensor, dims: int, output_size: typing.Any) -> Tensor:
+    """Average-pool the last `dims` axes to `output_size`."""
+    pairs = _output_sizes(x, dims, output_size)
+    if all(count == 1 for _, count in pairs):
+        return x.mean(tuple(range(-dims, 0)), True)
+    for dim, (size, count) in enumerate(pairs, x.ndim - dims):
+        if size % count == 0:
+            x = x.unflatten(dim, (count, size // count)).mean(dim + 1)
+        else:
+            at, ends = _adaptive_windows(size, count)
+            is_inside = (at < ends).reshape(*at._shape, *[1] * (x.ndim - 1 - dim))
+            x = _engine.take(x, dim, (at.clamp(max=size - 1),)).where(is_inside, 0).sum(dim + 1) / is_inside.sum(1)
+    return x
+
+
+@functional
+def adaptive_avg_pool1d(x: Tensor, output_size: typing.Any) -> Tensor:
+    """Average-pool the last axis to `output_size`. See ``adaptive_avg_pool2d``."""
+    return adaptive_average(x, 1, output_size)
+
+
+@functional
+def adaptive_avg_pool2d(x: Tensor, output_size: typing.Any) -> Tensor:
+    """Average-pool the last two axes to `output_size`, which is an integer or a pair. None in a pair keeps that axis.
+
+    For an axis of length n and output size m, window i covers the indices in [floor(i n / m), ceil((i + 1) n / m)).
+    """
+    return adaptive_average(x, 2, output_size)
+
+
+@functional
+def adaptive_avg_pool3d(x: Tensor, output_size: typing.Any) -> Tensor:
+    """Average-pool the last three axes to `output_size`. See ``adaptive_avg_pool2d``."""
+    return adaptive_average(x, 3, output_size)
+
+
+# ---- maxima -------------------------------------------------------------------------------------------------------------
+
+
+def _maxima(x: Tensor, tables: typing.Sequence[Tensor]) -> typing.Tuple[Tensor, Tensor]:
+    """Return the first maximum of each window, and its flat index in the spatial axes.
+
+    Each table has the shape (windows, kernel), or (planes, windows, kernel) if the windows differ from plane to plane.
+    """
+    dims, at = len(tables), tables[0]
+    for table, size in zip(tables[1:], x._shape[x.ndim - dims + 1:], strict=True):
+        at = (at[..., :, None, :, None] * size + table[..., None, :, None, :]).flatten(-2).flatten(-3, -2)
+    planes = x.reshape(math.prod(x._shape[:-dims]), math.prod(x._shape[-dims:]))
+    at = at.expand(len(planes), *at._shape[-2:])
+    candidates = _engine.take_along(planes.detach().unsqueeze(1).expand(-1, at._shape[1], -1), 2, at)
+    indices = _engine.take_along(at, 2, candidates.argmax(2, True)).squeeze(2)
+    shape = (*x._shape[:-dims], *(table._shape[-2] for table in tables))
+    return _engine.take_along(planes, 1, indices).reshape(shape), indices.reshape(shape)
+
+
+def _max_pool(x: Tensor, dims: int, kernel_size: Sizes, stride: _Stride, padding: Sizes, dilation: Sizes, ceil_mode: bool,
+              return_indices: bool) -> typing.Any:
+    axes, tables, is_empty = _axes(_sizes(x, dims, 0), kernel_size, stride, padding, dilation, ceil_mode), [], None
+    first = axes[0]
+    if dims == 2 and first[1:5] == axes[1][1:5] and first.dilation == 1 and not ceil_mode and not return_indices and x._kind in FUSED:
+        return ops._run(ops._MAX_POOL2D, x, integers=(first.kernel, first.stride, first.padding))
+    for dim, axis in enumerate(axes):
+        starts = axis.starts().unsqueeze(1)
+        at, inside = starts + positions(axis.kernel) * axis.dilation, starts.where(starts >= 0, starts % axis.dilation)
+        tables.append(at.where((at >= 0) & (at < axis.size), inside.clamp(max=axis.size - 1)))
+        if axis.dilation > axis.size:  # a window can step over the whole input
+            misses = (inside >= axis.size).reshape(-1, *[1] * (dims - 1 - dim))
+            is_empty = misses if is_empty is None else is_empty | misses
+    values, indices = _maxima(x, tables)
+    if is_empty is not None:
+        values = values.masked_fill(is_empty, -math.inf if x.is_floating_point() else iinfo(x.dtype).min)
+    return (values, indices) if return_indices else values
+
+
+@functional
+def max_pool1d(x: Tensor, kernel_size: Sizes, stride: _Stride = None, padding: Sizes = 0, dilation: Sizes = 1, ceil_mode: bool = False,
+               return_indices: bool = False) -> typing.Any:
+    """Return the maximum of each window over the last axis. See ``max_pool2d``."""
+    return _max_pool(x, 1, kernel_size, stride, padding, dilation, ceil_mode, return_indices)
+
+
+@functional
+def max_pool2d(x: Tensor, kernel_size: Sizes, stride: _Stride = None, padding: Sizes = 0, dilation: Sizes = 1, ceil_mode: bool = False,
+               return_indices: bool = False) -> typing.Any:
+    """Return the maximum of each window over the last two axes.
+
+    `stride` defaults to `kernel_size`. With `ceil_mode`, the last window may extend past the image. With `return_indices`, the result is a
+    pair: the maxima, and their row-major indices within each image, as ``max_unpool2d`` takes them.
+    """
+    if type(kernel_size) is int and (stride is None or type(stride) is int) and type(padding) is int and dilation == 1 and \
+            not ceil_mode and not return_indices and x._kind in FUSED:
+        return ops._run(ops._MAX_POOL2D, x, integers=(kernel_size, stride or kernel_size, padding))
+    return _max_pool(x, 2, kernel_size, stride, padding, dilation, ceil_mode, return_indices)
+
+
+@functional
+def max_pool3d(x: Tensor, kernel_size: Sizes, stride: _Stride = None, padding: Sizes = 0, dilation: Sizes = 1, ceil_mode: bool = False,
+               return_indices: bool = False) -> typing.Any:
+    """Return the maximum of each window over the last three axes. See ``max_pool2d``."""
+    return _max_pool(x, 3, kernel_size, stride, padding, dilation, ceil_mode, return_indices)
+
+
+def _adaptive_max(x: Tensor, dims: int, output_size: typing.Any, return_indices: bool) -> typing.Any:
+    windows = [_adaptive_windows(size, count) for size, count in _output_sizes(x, dims, output_size)]
+    found = _maxima(x, [at.minimum(ends - 1) for at, ends in windows])
+    return found if return_indices else found[0]
+
+
+@functional
+def adaptive_max_pool1d(x: Tensor, output_size: typing.Any, return_indices: bool = False) -> typing.Any:
+    """Max-pool the last axis to `output_size`. See ``adaptive_max_pool2d``."""
+    return _adaptive_max(x, 1, output_size, return_indices)
+
+
+@functional
+def adaptive_max_pool2d(x: Tensor, output_size: typing.Any, return_indices: bool = False) -> typing.Any:
+    """Max-pool the last two axes with the windows of ``adaptive_avg_pool2d``. `return_indices` is as in ``max_pool2d``."""
+    return _adaptive_max(x, 2, output_size, return_indices)
+
+
+@functional
+def adaptive_max_pool3d(x: Tensor, output_size: typing.Any, return_indices: bool = False) -> typing.Any:
+    """Max-pool the last three axes to `output_size`. See ``adaptive_max_pool2d``."""
+    return _adaptive_max(x, 3, output_size, return_indices)
+
+
+def _fractional_max(x: Tensor, dims: int, kernel_size: Sizes, output_size: _Stride, output_ratio: typing.Any, return_indices: bool,
+                    samples: OptionalTensor) -> typing.Any:
+    check_axes("x", x, dims + 1, dims + 2)
+    if (output_size is None) == (output_ratio is None):
+        raise ValueError("output_size, output_ratio: give exactly one of them")
+    sizes, kernels, tables = _sizes(x, dims), per_axis("kernel_size", kernel_size, dims, 1), []
+    if output_size is None:
+        ratios = output_ratio if isinstance(output_ratio, (tuple, list)) else (output_ratio,) * dims
+        output_size = [int(size * ratio) for size, ratio in zip(sizes, ratios, strict=True)]
+    samples = T.rand(math.prod(x._shape[:-dims]), dims) if samples is None else samples.detach().reshape(-1, dims)
+    for dim, (size, kernel, count) in enumerate(zip(sizes, kernels, per_axis("output_size", output_size, dims, 1), strict=True)):
+        if count + kernel - 1 > size:
+            raise ValueError(f"output_size: {count} windows of {kernel} elements do not fit an axis of {size}")
+        shift = samples[:, 1 - dim if dims == 2 else dim, None].to(computing_dtype(samples.dtype))  # PyTorch's 2-D order is (width, height)
+        step, at = (size - kernel) / max(count - 1, 1), positions(count)
+        starts = (((at + shift) * step).to(int64) - (shift * step).to(int64)).masked_fill(at == count - 1, size - kernel)
+        tables.append(starts.unsqueeze(2) + positions(kernel))
+    found = _maxima(x, tables)
+    return found if return_indices else found[0]
+
+
+@functional
+def fractional_max_pool2d(x: Tensor, kernel_size: Sizes, output_size: _Stride = None, output_ratio: typing.Any = None,
+                          return_indices: bool = False, _random_samples: OptionalTensor = None) -> typing.Any:
+    """Max-pool the last two axes with randomly spaced windows (Graham, 2014), to `output_size` or by the factor `output_ratio`."""
+    return _fractional_max(x, 2, kernel_size, output_size, output_ratio, return_indices, _random_samples)
+
+
+@functional
+def fractional_max_pool3d(x: Tensor, kernel_size: Sizes, output_size: _Stride = None, output_ratio: typing.Any = None,
+                          return_indices: bool = False, _random_samples: OptionalTensor = None) -> typing.Any:
+    """Max-pool the last three axes with randomly spaced windows. See ``fractional_max_pool2d``."""
+    return _fractional_max(x, 3, kernel_size, output_size, output_ratio, return_indices, _random_samples)
+
+
+def _unpool(x: Tensor, dims: int, indices: Tensor, kernel_size: Sizes, stride: _Stride, padding: Sizes, output_size: _Stride) -> Tensor:
+    check_axes("x", x, dims + 1, dims + 2)
+    if indices._shape != x._shape:
+        raise ValueError(f"indices: has shape {indices._shape}, but x has {x._shape}")
+    if output_size is None:
+        options = zip(x._shape[-dims:], *_options(dims, kernel_size, stride, padding), strict=True)
+        output_size = [(size - 1) * step + kernel - 2 * around for size, kernel, step, around in options]
+    elif isinstance(output_size, (tuple, list)) and len(output_size) in (dims + 1, dims + 2):
+        output_size = output_size[-dims:]
+    sizes = per_axis("output_size", output_size, dims)
+    planes = x.new_zeros((*x._shape[:-dims], math.prod(sizes)))
+    return _engine.put_along(planes, -1, indices.flatten(-dims), x.flatten(-dims), SET, False).unflatten(-1, sizes)
+
+
+@functional
+def max_unpool1d(x: Tensor, indices: Tensor, kernel_size: Sizes, stride: _Stride = None, padding: Sizes = 0,
+                 output_size: _Stride = None) -> Tensor:
+    """Put the maxima of ``max_pool1d`` back at their `indices`. See ``max_unpool2d``."""
+    return _unpool(x, 1, indices, kernel_size, stride, padding, output_size)
+
+
+@functional
+def max_unpool2d(x: Tensor, indices: Tensor, kernel_size: Sizes, stride: _Stride = None, padding: Sizes = 0,
+                 output_size: _Stride = None) -> Tensor:
+    """Put the maxima of ``max_pool2d`` back at their `indices`, among zeros. `output_size` defaults to the smallest size that fits."""
+    return _unpool(x, 2, indices, kernel_size, stride, padding, output_size)
+
+
+@functional
+def max_unpool3d(x: Tensor, indices: Tensor, kernel_size: Sizes, stride: _Stride = None, padding: Sizes = 0,
+                 output_size: _Stride = None) -> Tensor:
+    """Put the maxima of ``max_pool3d`` back at their `indices`. See ``max_unpool2d``."""
+    return _unpool(x, 3, indices, kernel_size, stride, padding, output_size)
