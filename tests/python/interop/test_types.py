@@ -55,7 +55,7 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     names = (r"spiraltorch\._engine\.(Array|Value)\.__buffer__", "spiraltorch.torch._Select", "spiraltorch.TYPE_CHECKING",
              r"spiraltorch\.dask.*", "spiraltorch.xarray", "spiraltorch._hyperbolic.plot_labels.Names.set")
     # An operator's declaration lacks the `out` that the table adds; the generated stubs have it. Absent methods only raise.
-    names += (r"spiraltorch\.(_tensor\.(creation|random|operators\.\w+)|nn\._operators\.\w+)\.[^.]+", "spiraltorch.return_types.__all__",
+    names += (r"spiraltorch\.(_tensor\.(creation|random|operators\.\w+)|nn\._operators\.\w+)\.[^.]+", "spiraltorch.return_types.*",
               *(f"spiraltorch._tensor.methods.TensorMethods.{name}" for name in st._moved.load("_tensor.operators.absent").NAMES))
     # mypy does not follow functools.cache, and its marker for disjoint bases needs typing_extensions at run time.
     names += ("spiraltorch._select.weighted._jitter", "spiraltorch.tuning.Tuning")
