@@ -214,7 +214,35 @@ INLINE void pack(size_t size, const char *from, ptrdiff_t stride, size_t count, 
         copy_strided(size, from, stride, count, to);
 }
 
+/* The longest rows that are faster without vectors. WebAssembly without SIMD only emulates them. */
+#if defined(__wasm__) && !defined(__wasm_simd128__)
+#define SCALAR_COLUMNS SIZE_MAX
+#else
+#define SCALAR_COLUMNS 4
+#endif
+
+INLINE void scalar_rows(size_t size, const st_argmax_rows *job) {
+    st_order order = *job->order;
+    order.bits = (uint32_t)(8 * size); /* now a constant */
+    const ptrdiff_t step = job->col_stride * (ptrdiff_t)size;
+    for (size_t r = 0; r < job->rows; r++) {
+        const char *row = (const char *)job->elements + (ptrdiff_t)r * job->row_stride * (ptrdiff_t)size;
+        uint64_t least = UINT64_MAX;
+        size_t column = 0;
+        for (size_t c = 0; c < job->columns; c++) {
+            const uint64_t key = st_key_of(&order, load_lane(size, row + (ptrdiff_t)c * step));
+            column = key < least ? c : column;
+            least = key < least ? key : least;
+        }
+        write_result(size, job, (ptrdiff_t)r, row + (ptrdiff_t)column * step, column);
+    }
+}
+
 INLINE void long_rows(size_t size, const st_argmax_rows *job, span_kernel *best_in) {
+    if (job->columns <= SCALAR_COLUMNS) {
+        scalar_rows(size, job);
+        return;
+    }
     _Alignas(VECTOR_BYTES) char buffer[BUFFER_BYTES];
     const int is_strided = job->col_stride != 1;
     const ptrdiff_t step = job->col_stride * (ptrdiff_t)size;
@@ -340,6 +368,13 @@ typedef struct format_kernels {
         return (compared) == AS_FLOAT && at == HAS_NAN ? span_##exact(order, from, bytes, readable) : at;                                  \
     }
 
+/* WebAssembly modules are downloaded, so they have only the general code. */
+#if defined(__wasm__)
+#define DEFINE_EXACT(name, size, compared) DEFINE_SPAN(name, size, compared, name)
+#define DEFINE_KERNELS(name, size, compared, exact)                                                                                        \
+    static void long_##name(const st_argmax_rows *job) { long_rows(size, job, span_##name); }                                              \
+    static const format_kernels name = {long_##name, long_##name, long_##name};
+#else
 #define DEFINE_EXACT(name, size, compared)                                                                                                 \
     DEFINE_SPAN(name, size, compared, name)                                                                                                \
     static void adjacent_##name(const st_argmax_rows *job) { adjacent_rows((format){size, compared}, job); }
@@ -348,6 +383,7 @@ typedef struct format_kernels {
     static void short_##name(const st_argmax_rows *job) { short_rows((format){size, compared}, job, span_##exact); }                       \
     static void long_##name(const st_argmax_rows *job) { long_rows(size, job, span_##name); }                                              \
     static const format_kernels name = {short_##name, long_##name, adjacent_##exact};
+#endif
 
 DEFINE_EXACT(integer_8, 1, AS_INTEGER)
 DEFINE_EXACT(integer_16, 2, AS_INTEGER)
