@@ -71,7 +71,7 @@
     X(ABS, 1, ORDERED, fn_abs(a), MUL(g, SIGN(a)))                                                                                         \
     X(SIGN, 1, ORDERED, GT(a, K(0)) - LT(a, K(0)), K(0))                                                                                   \
     X(COPYSIGN, 2, REAL, fn_copysign(a, b), MUL(g, MUL(SIGN(a), COPYSIGN(K(1), b))), K(0))                                                 \
-    X(NEXTAFTER, 2, REAL, host_nextafter(a, b), g, K(0))                                                                                   \
+    X(NEXTAFTER, 2, REAL, host_nextafter(a, b), WHERE(NE(a, b), g, K(0)), K(0))                                                            \
     X(FLOOR, 1, ORDERED, fn_floor(a), K(0))                                                                                                \
     X(CEIL, 1, ORDERED, -fn_floor(-a), K(0))                                                                                               \
     X(TRUNC, 1, ORDERED, fn_trunc(a), K(0))                                                                                                \
@@ -83,15 +83,17 @@
       g, MUL(NEG(g), FLOOR_DIVIDE(a, b)))                                                                                                  \
     X(FLOOR_DIVIDE, 2, ORDERED,                                                                                                            \
       pick(b == K(0), fn_divide(a, b), ROUND(fn_divide(a - FMOD(a, b), b)) - NE(REMAINDER(a, b), FMOD(a, b))), K(0), K(0))                 \
-    /* Maxima and clamps. Equal operands share the gradient of MAXIMUM and MINIMUM. */                                                     \
+    /* Maxima and clamps. Equal operands share the gradient of a maximum or minimum. A clamp gives it to `a`. */                           \
     X(MAXIMUM, 2, ORDERED, pick((a > b) | is_nan(a), a, b),                                                                                \
       MUL(g, WHERE(LT(a, b), K(0), WHERE(EQ(a, b), K(0.5), K(1)))), MUL(g, WHERE(LT(b, a), K(0), WHERE(EQ(a, b), K(0.5), K(1)))))          \
     X(MINIMUM, 2, ORDERED, pick((a < b) | is_nan(a), a, b),                                                                                \
       MUL(g, WHERE(LT(b, a), K(0), WHERE(EQ(a, b), K(0.5), K(1)))), MUL(g, WHERE(LT(a, b), K(0), WHERE(EQ(a, b), K(0.5), K(1)))))          \
     X(FMAX, 2, ORDERED, pick((a >= b) | is_nan(b), a, b),                                                                                  \
-      WHERE(LOGICAL_OR(GE(a, b), ISNAN(b)), g, K(0)), WHERE(LOGICAL_OR(GE(a, b), ISNAN(b)), K(0), g))                                      \
+      WHERE(EQ(a, b), MUL(g, K(0.5)), WHERE(LOGICAL_OR(GT(a, b), ISNAN(b)), g, K(0))),                                                     \
+      WHERE(EQ(a, b), MUL(g, K(0.5)), WHERE(LOGICAL_OR(GT(a, b), ISNAN(b)), K(0), g)))                                                     \
     X(FMIN, 2, ORDERED, pick((a <= b) | is_nan(b), a, b),                                                                                  \
-      WHERE(LOGICAL_OR(LE(a, b), ISNAN(b)), g, K(0)), WHERE(LOGICAL_OR(LE(a, b), ISNAN(b)), K(0), g))                                      \
+      WHERE(EQ(a, b), MUL(g, K(0.5)), WHERE(LOGICAL_OR(LT(a, b), ISNAN(b)), g, K(0))),                                                     \
+      WHERE(EQ(a, b), MUL(g, K(0.5)), WHERE(LOGICAL_OR(LT(a, b), ISNAN(b)), K(0), g)))                                                     \
     X(CLAMP_MIN, 2, ORDERED, pick((a < b) | is_nan(b), b, a), WHERE(GE(a, b), g, K(0)), WHERE(LT(a, b), g, K(0)))                          \
     X(CLAMP_MAX, 2, ORDERED, pick((a > b) | is_nan(b), b, a), WHERE(LE(a, b), g, K(0)), WHERE(GT(a, b), g, K(0)))                          \
     X(CLAMP, 3, ORDERED, CLAMP_MAX(CLAMP_MIN(a, b), c), WHERE(GE(a, b), WHERE(LE(a, c), g, K(0)), K(0)),                                   \

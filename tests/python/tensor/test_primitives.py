@@ -330,6 +330,8 @@ def test_ties_share_the_gradient():
     x = st.tensor([2.0, 1.0, 2.0], requires_grad=True)
     engine.reduce(KIND["max"], x, None, False).backward()
     assert x.grad.tolist() == [0.5, 0, 0.5]
+    for name in ["maximum", "fmax"]:
+        assert st.autograd.grad(total(apply(name, x, 2)), x)[0].tolist() == [0.5, 0, 0.5]
 
 
 def test_recorded_writes():
