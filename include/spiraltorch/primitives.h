@@ -44,7 +44,7 @@ typedef struct st_operand {
     double real, imag; /* for ST_F64 and ST_C128 */
 } st_operand;
 
-/* An operator's name in upper case, such as "EXP"; NULL if op is not an operator. A static string. Thread-safe. */
+/* An operator's name in lower case, such as "exp"; NULL if op is not an operator. A static string. Thread-safe. */
 ST_API const char *st_map_name(int32_t op);
 
 /*

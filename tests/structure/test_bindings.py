@@ -9,6 +9,8 @@ ROOT = Path(__file__).resolve().parents[2]
 NOT_BOUND = {
     r"st_(topk|midk|bottomk|plan_rank)": "short forms of st_plan_request and st_execute_rank, which are called",
     r"st_value_dropout": "counts its draws itself; those of st_value_dropout_with follow from manual_seed",
+    r"st_value_(add|subtract|multiply|divide|maximum|minimum|pow|where|scale|exp|log|sqrt|tanh|sigmoid|relu|gelu|gelu_tanh|silu|abs|sin|cos"
+    r"|clamp|less|less_equal|equal|sum|mean|max|argmax|gather|concatenate|cast)": "special cases of the primitives, which are called",
     r"st_value_max_pool2d": "is st_value_max_pool2d_padded with a padding of 0",
     r"st_quantile": "short form of st_quantiles, which is called",
     r"st_group_(rank|quantiles)": "groups that lie one behind the other, as databases have them; pandas groups by itself",

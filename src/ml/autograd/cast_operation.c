@@ -54,10 +54,7 @@ st_value *st_value_cast(st_tape *tape, st_value *x) {
     if (!st_inputs_ready("cast", 1, 1, &x, 0, &of, &result))
         return st_tape_set_error(tape, "cast", of == NULL ? ST_E_ARGUMENT : st_call_of(of)->status, "%s",
                                  of == NULL ? "x is on no tape" : st_call_of(of)->message);
-    if (of->graph == tape->graph && tape->graph->is_shared)
-        tape = st_tape_for(tape, x->tensor.dtype == ST_F32 ? ST_F64 : ST_F32);
-    else if (of->graph->peer != tape)
-        return st_tape_set_error(tape, "cast", ST_E_ARGUMENT, "x is not on the tape that this one is joined to");
+    if (of->graph->peer != tape) return st_tape_set_error(tape, "cast", ST_E_ARGUMENT, "x is not on the tape that this one is joined to");
     result = st_record(tape, &cast_operation, 1, &x, 0, x->tensor.axes, x->tensor.shape);
     result->reads = ST_READS_INDICES;
     if (!st_is_error_value(result)) convert(st_count_of(x), x->tensor.dtype, x->tensor.elements, result->tensor.elements, 0);

@@ -155,7 +155,7 @@ st_value *st_map_as(st_tape *tape, const st_operation *operation, int32_t op, co
     return st_finish(result);
 }
 
-#define OPERATION(NAME, ...) {.name = #NAME, .back = st_map_back, .rule = st_map_rule},
+#define OPERATION(NAME, ...) {.name = st_map_entries[ST_MAP_##NAME].name, .back = st_map_back, .rule = st_map_rule},
 static const st_operation operations[] = {ST_ELEMENTWISE_LIST(OPERATION)};
 
 /* Validates the arguments of a public call. `out` may be NULL. */

@@ -42,6 +42,12 @@
 #define GRADIENTS_ORDER_TEST DROP
 #define GRADIENTS_LOGICAL DROP
 
+/* Conditions are joined with & and |, because && and || would branch. */
+#if defined(__clang__)
+#pragma clang diagnostic ignored "-Wunknown-warning-option"
+#pragma clang diagnostic ignored "-Wbitwise-instead-of-logical"
+#endif
+
 #define K(number) ((T)(number))
 #define FIXED K(0)
 #define pick(condition, if_true, if_false) pick_of(condition, (T)(if_true), (T)(if_false))

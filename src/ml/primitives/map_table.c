@@ -5,7 +5,12 @@
 #include "base/inline.h"
 #include "primitives/map_macros.h"
 
-#define ENTRY(NAME, N, CLASS, ...) {#NAME, N, ST_CLASS_##CLASS},
+/* The preprocessor cannot change case, so the compiler does it for each character of a name. */
+#define CHARACTER(text, i) ((text "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0")[i])
+#define LOWER_1(text, i) (char)(CHARACTER(text, i) + (CHARACTER(text, i) >= 'A' && CHARACTER(text, i) <= 'Z' ? 'a' - 'A' : 0))
+#define LOWER_4(text, i) LOWER_1(text, i), LOWER_1(text, (i) + 1), LOWER_1(text, (i) + 2), LOWER_1(text, (i) + 3)
+#define LOWER_12(text, i) LOWER_4(text, i), LOWER_4(text, (i) + 4), LOWER_4(text, (i) + 8)
+#define ENTRY(NAME, N, CLASS, ...) {{LOWER_12(#NAME, 0), LOWER_12(#NAME, 12)}, N, ST_CLASS_##CLASS},
 const st_map_entry st_map_entries[ST_MAP_COUNT] = {ST_ELEMENTWISE_LIST(ENTRY)};
 
 const char *st_map_name(int32_t op) { return op >= 0 && op < ST_MAP_COUNT ? st_map_entries[op].name : NULL; }

@@ -18,7 +18,7 @@ typedef enum st_map_class {
 } st_map_class;
 
 typedef struct st_map_entry {
-    const char *name;
+    char name[25]; /* in lower case */
     int32_t operands;
     st_map_class class_of;
 } st_map_entry;

@@ -221,7 +221,7 @@ def test_mistakes_name_the_operation_and_pass():
     x = torch.ones(2, 3)
     with pytest.raises(ValueError, match="matmul: 2 x 3 by 2 x 3"):
         x @ x
-    with pytest.raises(ValueError, match="(?i)add: 2 x 3 and 4 cannot be broadcast"):
+    with pytest.raises(ValueError, match="add: 2 x 3 and 4 cannot be broadcast"):
         x + torch.ones(4)
     with pytest.raises(ValueError, match="label 1 is 7"):
         F.cross_entropy(x, torch.tensor([0, 7]))

@@ -134,7 +134,7 @@ def test_a_change_after_forward_gives_no_wrong_gradient():
     loss, other = (doubled * weight + doubled).sum(), (weight + x).sum()
     with torch.no_grad():
         weight.view(2, 1)[0, 0] = 5
-    with pytest.raises(torch.Error, match="(?i)mul: elements that its gradient needs were changed in place"):
+    with pytest.raises(torch.Error, match="mul: elements that its gradient needs were changed in place"):
         loss.backward()
     other.backward()
     doubled.sum().backward()

@@ -20,7 +20,6 @@ from .ops import Tensor
 
 _Index = typing.Tuple[typing.Any, ...]
 _Advanced = typing.Dict[int, Tensor]  # integer tensors, by the axis of the region that they index
-_EVERY = 80  # by the numbers of bindings/python/src/tensor/values.c
 _ALL = slice(None)
 _BASIC = {int, slice, types.NoneType, types.EllipsisType}
 _MASKS = ("bool", "uint8")
@@ -135,7 +134,7 @@ def _basic_index(x: Tensor, parts: _Index) -> Tensor:
             first, last = sorted((found[0], found[-1])) if found else (0, -1)
             result = views.view(ops._SLICE, result, (axis, first, last + 1))
             result = result if found.step > 0 else result.flip(axis)
-            result = result if abs(found.step) == 1 else views.view(_EVERY, result, (axis, abs(found.step)))
+            result = result if abs(found.step) == 1 else views.view(ops._EVERY, result, (axis, abs(found.step)))
         axis += 1
     return views.view(ops._RESHAPE, x, x._shape) if result is x else result
 

@@ -14,13 +14,39 @@ if typing.TYPE_CHECKING:
 else:  # the class comes after the modules that its methods call, so these use its base class with isinstance
     from .._engine import Value as Tensor
 
-# By the numbers of bindings/python/src/tensor/values.c.
-(_ADD, _SUBTRACT, _MULTIPLY, _DIVIDE, _MAXIMUM, _WHERE, _SCALE, _EXP, _LOG, _SQRT, _TANH, _SIGMOID, _RELU, _GELU, _SILU, _RESHAPE, _PERMUTE,
- _SLICE, _CONCATENATE, _ROWS, _SUM, _MEAN, _MAX, _MATMUL, _LINEAR, _CONV2D, _MAX_POOL2D, _ATTENTION, _SOFTMAX, _LOG_SOFTMAX, _LAYER_NORM,
- _RMS_NORM, _BATCH_NORM, _DROPOUT, _CROSS_ENTROPY, _BINARY_CROSS_ENTROPY, _MEAN_SQUARED_ERROR, _GATHER, _SOFT_TOPK, _LINEAR_TOPK,
- _WEIGHTED_ROWS, _EXPERT_LINEAR, _POINCARE_ADD, _POINCARE_EXP, _POINCARE_LOG, _POINCARE_DISTANCE, _POINCARE_LINEAR,
- _RANKING_LOSS, _MINIMUM, _POW, _ABS, _SIN, _COS, _CLAMP, _LESS, _LESS_EQUAL, _EQUAL, _ARGMAX) = range(58)
-_ALL_AXES = 2**31 - 1
+# The opcodes of _engine.operate.
+_RESHAPE = _engine.FUSED["reshape"]
+_PERMUTE = _engine.FUSED["permute"]
+_SLICE = _engine.FUSED["slice"]
+_EVERY = _engine.FUSED["every"]
+_ROWS = _engine.FUSED["rows"]
+_MATMUL = _engine.FUSED["matmul"]
+_LINEAR = _engine.FUSED["linear"]
+_CONV2D = _engine.FUSED["conv2d"]
+_CONV_TRANSPOSE2D = _engine.FUSED["conv_transpose2d"]
+_MAX_POOL2D = _engine.FUSED["max_pool2d"]
+_ATTENTION = _engine.FUSED["attention"]
+_RECURRENT = _engine.FUSED["recurrent"]
+_SOFTMAX = _engine.FUSED["softmax"]
+_LOG_SOFTMAX = _engine.FUSED["log_softmax"]
+_LAYER_NORM = _engine.FUSED["layer_norm"]
+_RMS_NORM = _engine.FUSED["rms_norm"]
+_BATCH_NORM = _engine.FUSED["batch_norm"]
+_DROPOUT = _engine.FUSED["dropout"]
+_CROSS_ENTROPY = _engine.FUSED["cross_entropy"]
+_BINARY_CROSS_ENTROPY = _engine.FUSED["binary_cross_entropy"]
+_PROBABILITY_CROSS_ENTROPY = _engine.FUSED["probability_cross_entropy"]
+_MEAN_SQUARED_ERROR = _engine.FUSED["mean_squared_error"]
+_SOFT_TOPK = _engine.FUSED["soft_topk"]
+_LINEAR_TOPK = _engine.FUSED["linear_topk"]
+_WEIGHTED_ROWS = _engine.FUSED["weighted_rows"]
+_EXPERT_LINEAR = _engine.FUSED["expert_linear"]
+_POINCARE_ADD = _engine.FUSED["poincare_add"]
+_POINCARE_EXP = _engine.FUSED["poincare_exp"]
+_POINCARE_LOG = _engine.FUSED["poincare_log"]
+_POINCARE_DISTANCE = _engine.FUSED["poincare_distance"]
+_POINCARE_LINEAR = _engine.FUSED["poincare_linear"]
+_RANKING_LOSS = _engine.FUSED["ranking_loss"]
 
 _HALVES = ("float16", "bfloat16")
 _NARROW = (*_HALVES, "bool", "int8", "uint8", "int16", "int32")

@@ -16,8 +16,7 @@ from .parameter import uniform
 
 __all__ = ["GRU", "LSTM", "LSTMCell", "RNN"]
 
-_RECURRENT = 90  # by the numbers of bindings/python/src/tensor/values.c, and the kinds by ST_RECURRENT_... of autograd.h
-_TANH, _RELU, _LSTM, _GRU = range(4)
+_TANH, _RELU, _LSTM, _GRU = range(4)  # the ST_RECURRENT_* constants of autograd.h
 _GATES = {_TANH: 1, _RELU: 1, _LSTM: 4, _GRU: 3}
 _State = typing.Any  # a tensor, or for LSTM a (hidden, cell) pair
 
@@ -109,7 +108,7 @@ def run(module: Module, kind: int, steps: Tensor, state: typing.Optional[Tensor]
     biases = [getattr(module, name + ending, None) for name in ("bias_ih", "bias_hh")]
     if state is None:
         state = zeros(steps.shape[1], by_state.shape[1] * (1 + (kind == _LSTM)), dtype=steps.dtype)
-    return _run(_RECURRENT, linear(steps, by_step, biases[0]), by_state, biases[1], state, integers=(kind, is_turned))
+    return _run(_ops._RECURRENT, linear(steps, by_step, biases[0]), by_state, biases[1], state, integers=(kind, is_turned))
 
 
 class LSTM(_Recurrent):

@@ -3,6 +3,7 @@
 #include "tensor/primitives.h"
 
 #include "tensor/value_object.h"
+#include "tensor/values.h"
 
 /* ---- arguments; each reader returns 0, or -1 with an exception ---- */
 
@@ -477,17 +478,13 @@ static const char *reduction_name(int32_t kind) {
     return kind <= ST_REDUCE_SET ? names[kind] : NULL;
 }
 
-/* Adds a dictionary from the lower-case names of the constants 0, 1, ... to these constants. */
+/* Adds a dictionary from the names of the constants 0, 1, ... to these constants. */
 static int add_constants(PyObject *module, const char *attribute, const char *(*name_of)(int32_t constant)) {
     PyObject *constants = PyDict_New();
     int status = constants == NULL ? -1 : 0;
     for (int32_t constant = 0; status == 0 && name_of(constant) != NULL; constant++) {
-        const char *name = name_of(constant);
-        char lower[64] = {0};
-        for (size_t i = 0; name[i] != '\0' && i + 1 < sizeof lower; i++)
-            lower[i] = (char)(name[i] >= 'A' && name[i] <= 'Z' ? name[i] - 'A' + 'a' : name[i]); /* tolower depends on the locale */
         PyObject *number = PyLong_FromLong(constant);
-        status = number == NULL ? -1 : PyDict_SetItemString(constants, lower, number);
+        status = number == NULL ? -1 : PyDict_SetItemString(constants, name_of(constant), number);
         Py_XDECREF(number);
     }
     if (status == 0) status = PyModule_AddObjectRef(module, attribute, constants);
@@ -497,5 +494,5 @@ static int add_constants(PyObject *module, const char *attribute, const char *(*
 
 int st_py_add_primitives(PyObject *module) {
     if (PyModule_AddFunctions(module, functions) < 0 || add_constants(module, "ELEMENTWISE", st_map_name) < 0) return -1;
-    return add_constants(module, "REDUCTIONS", reduction_name);
+    return add_constants(module, "REDUCTIONS", reduction_name) < 0 ? -1 : add_constants(module, "FUSED", st_py_fused_name);
 }

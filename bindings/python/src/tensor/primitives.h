@@ -5,7 +5,7 @@
 
 #include "common/binding.h"
 
-/* Adds the functions, and the dictionaries ELEMENTWISE and REDUCTIONS. Returns 0, or -1 with an exception. */
+/* Adds the functions, and the dictionaries ELEMENTWISE, REDUCTIONS and FUSED. Returns 0, or -1 with an exception. */
 int st_py_add_primitives(PyObject *module);
 
 #endif

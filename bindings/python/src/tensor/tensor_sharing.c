@@ -59,14 +59,6 @@ PyObject *st_py_value_memory(PyObject *self, PyObject *unused) {
 
 PyObject *st_py_value_share(PyObject *self, PyObject *unused) { return (void)unused, detached(st_py_own(self), NULL); }
 
-PyObject *st_py_value_cast(PyObject *self, PyObject *kind) {
-    st_py_value *object = st_py_own(self);
-    st_py_call call;
-    st_value *x = st_py_dtype_of(kind) != 0 ? st_py_current(object) : NULL;
-    if (x == NULL || st_py_begin(&call, object->state, 1, &x, object->count) < 0) return NULL;
-    return st_py_finish(&call, st_value_cast(call.tape, x));
-}
-
 PyObject *st_py_value_set_elements(PyObject *self, PyObject *other) {
     st_py_value *object = st_py_own(self);
     /* Another thread's kernel may still be reading the old elements. */

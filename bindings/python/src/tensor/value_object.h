@@ -146,7 +146,6 @@ PyObject *st_py_value_overlaps(PyObject *self, void *unused);
 int st_py_lend(st_py_value *value, Py_buffer *view);
 PyObject *st_py_value_share(PyObject *self, PyObject *unused);
 PyObject *st_py_value_set_elements(PyObject *self, PyObject *other);
-PyObject *st_py_value_cast(PyObject *self, PyObject *kind);
 PyObject *st_py_value_memory(PyObject *self, PyObject *unused);
 
 /* gradients.c */

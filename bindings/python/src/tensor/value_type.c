@@ -241,7 +241,6 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_set_gradient", st_py_value_set_gradient, METH_O, "Set the gradient to a copy of the argument."},
         {"_share", st_py_value_share, METH_NOARGS, "Return the same elements, detached from the computation graph."},
         {"_set_elements", st_py_value_set_elements, METH_O, "Share another tensor's elements. Returns False if that is not possible."},
-        {"_cast", st_py_value_cast, METH_O, "Convert float32 to float64, or float64 to float32."},
         {"_share_gradient", st_py_value_share_gradient, METH_NOARGS, "Return the gradient without a copy, or None."},
         {"_memory", st_py_value_memory, METH_NOARGS, "Return a memoryview of the elements. bfloat16 appears as uint16."},
         {"_expand", st_py_value_expand, METH_O, "Return a view that is broadcast to a shape."},

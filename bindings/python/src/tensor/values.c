@@ -41,7 +41,7 @@ PyObject *st_py_value_make(PyObject *module, PyObject *arguments) {
 
 /* ---- operations ------------------------------------------------------------------------------------------------------- */
 
-enum { MOST_INPUTS = 1024, MOST_NUMBERS = 16 };
+enum { MOST_INPUTS = 8, MOST_NUMBERS = 16 };
 
 typedef struct call {
     st_value *x[MOST_INPUTS];
@@ -80,74 +80,60 @@ static st_value *cut_out(const call *c) {
     return result;
 }
 
-/* By the numbers that spiraltorch/_tensor/ops.py has for them. *second: another result, where there is one. */
+/* X(name, call). The list generates the opcodes, and the dictionary FUSED from which Python takes them. */
+#define FUSED_OPERATIONS(X)                                                                                                                \
+    X(reshape, st_value_reshape(x[0], c->integers, c->i))                                                                                  \
+    X(permute, st_value_permute(x[0], c->integers, order))                                                                                 \
+    X(slice, cut_out(c))                                                                                                                   \
+    X(every, st_value_every(x[0], order[0], c->i[1]))                                                                                      \
+    X(rows, st_value_rows(x[0], x[1]))                                                                                                     \
+    X(matmul, st_value_matmul_turned(x[0], order[0], x[1], order[1]))                                                                      \
+    X(linear, st_value_linear(x[0], x[1], x[2]))                                                                                           \
+    X(conv2d, st_value_conv2d(x[0], x[1], x[2], c->i[0], c->i[1]))                                                                         \
+    X(conv_transpose2d, st_value_conv_transpose2d(x[0], x[1], x[2], c->i[0], c->i[1], c->i[2]))                                            \
+    X(max_pool2d, st_value_max_pool2d_padded(x[0], c->i[0], c->i[1], c->i[2]))                                                             \
+    X(attention, st_value_attention(x[0], x[1], x[2], order[0], order[1]))                                                                 \
+    X(recurrent, st_value_recurrent(x[0], x[1], x[2], x[3], order[0], order[1]))                                                           \
+    X(softmax, st_value_softmax(x[0]))                                                                                                     \
+    X(log_softmax, st_value_log_softmax(x[0]))                                                                                             \
+    X(layer_norm, st_value_layer_norm(x[0], x[1], x[2], c->d[0]))                                                                          \
+    X(rms_norm, st_value_rms_norm(x[0], x[1], c->d[0]))                                                                                    \
+    X(batch_norm, st_value_batch_norm(x[0], x[1], x[2], x[3], x[4], c->d[0], c->d[1]))                                                     \
+    X(dropout, st_value_dropout_with(x[0], c->d[0], (uint64_t)c->i[0]))                                                                    \
+    X(cross_entropy, st_value_cross_entropy(x[0], x[1]))                                                                                   \
+    X(binary_cross_entropy, st_value_binary_cross_entropy(x[0], x[1]))                                                                     \
+    X(probability_cross_entropy, st_value_binary_cross_entropy_of_probabilities(x[0], x[1]))                                               \
+    X(mean_squared_error, st_value_mean_squared_error(x[0], x[1]))                                                                         \
+    X(soft_topk, st_value_soft_topk(x[0], c->i[0], c->d[0]))                                                                               \
+    X(linear_topk, st_value_linear_topk(x[0], x[1], x[2], c->i[0], second))                                                                \
+    X(weighted_rows, st_value_weighted_rows(x[0], x[1], x[2]))                                                                             \
+    X(expert_linear, st_value_expert_linear(x[0], x[1], x[2], x[3]))                                                                       \
+    X(poincare_add, st_value_poincare_add(x[0], x[1], c->d[0]))                                                                            \
+    X(poincare_exp, st_value_poincare_exp(x[0], x[1], c->d[0]))                                                                            \
+    X(poincare_log, st_value_poincare_log(x[0], x[1], c->d[0]))                                                                            \
+    X(poincare_distance, st_value_poincare_distance(x[0], x[1], c->d[0]))                                                                  \
+    X(poincare_linear, st_value_poincare_linear(x[0], x[1], x[2], c->d[0]))                                                                \
+    X(ranking_loss, rank_points(c))
+
+#define OPCODE(name, ...) FUSED_##name,
+enum { FUSED_OPERATIONS(OPCODE) FUSED_COUNT };
+
+const char *st_py_fused_name(int32_t operation) {
+#define NAME(name, ...) #name,
+    static const char *const names[] = {FUSED_OPERATIONS(NAME)};
+    return operation >= 0 && operation < FUSED_COUNT ? names[operation] : NULL;
+}
+
+/* *second receives another result, if there is one. */
 static st_value *run(const call *c, int64_t operation, st_value **second) {
     st_value *const *x = c->x;
     int32_t order[MOST_NUMBERS];
     for (int i = 0; i < MOST_NUMBERS; i++) order[i] = (int32_t)c->i[i];
+#define CASE(name, ...)                                                                                                                    \
+    case FUSED_##name: return __VA_ARGS__;
     switch (operation) {
-        case 0: return st_value_add(x[0], x[1]);
-        case 1: return st_value_subtract(x[0], x[1]);
-        case 2: return st_value_multiply(x[0], x[1]);
-        case 3: return st_value_divide(x[0], x[1]);
-        case 4: return st_value_maximum(x[0], x[1]);
-        case 5: return st_value_where(x[0], x[1], x[2]);
-        case 6: return st_value_scale(x[0], c->d[0]);
-        case 7: return st_value_exp(x[0]);
-        case 8: return st_value_log(x[0]);
-        case 9: return st_value_sqrt(x[0]);
-        case 10: return st_value_tanh(x[0]);
-        case 11: return st_value_sigmoid(x[0]);
-        case 12: return st_value_relu(x[0]);
-        case 13: return c->i[0] ? st_value_gelu_tanh(x[0]) : st_value_gelu(x[0]);
-        case 14: return st_value_silu(x[0]);
-        case 15: return st_value_reshape(x[0], c->integers, c->i);
-        case 16: return st_value_permute(x[0], c->integers, order);
-        case 17: return cut_out(c);
-        case 18: return st_value_concatenate(c->inputs, x, order[0]);
-        case 19: return st_value_rows(x[0], x[1]);
-        case 20: return st_value_sum(x[0], order[0]);
-        case 21: return st_value_mean(x[0], order[0]);
-        case 22: return st_value_max(x[0], order[0]);
-        case 23: return st_value_matmul_turned(x[0], order[0], x[1], order[1]);
-        case 24: return st_value_linear(x[0], x[1], x[2]);
-        case 25: return st_value_conv2d(x[0], x[1], x[2], c->i[0], c->i[1]);
-        case 26: return st_value_max_pool2d_padded(x[0], c->i[0], c->i[1], c->i[2]);
-        case 27: return st_value_attention(x[0], x[1], x[2], order[0], order[1]);
-        case 28: return st_value_softmax(x[0]);
-        case 29: return st_value_log_softmax(x[0]);
-        case 30: return st_value_layer_norm(x[0], x[1], x[2], c->d[0]);
-        case 31: return st_value_rms_norm(x[0], x[1], c->d[0]);
-        case 32: return st_value_batch_norm(x[0], x[1], x[2], x[3], x[4], c->d[0], c->d[1]);
-        case 33: return st_value_dropout_with(x[0], c->d[0], (uint64_t)c->i[0]);
-        case 34: return st_value_cross_entropy(x[0], x[1]);
-        case 35: return st_value_binary_cross_entropy(x[0], x[1]);
-        case 37: return st_value_gather(x[0], x[1]);
-        case 38: return st_value_soft_topk(x[0], c->i[0], c->d[0]);
-        case 39: return st_value_linear_topk(x[0], x[1], x[2], c->i[0], second);
-        case 40: return st_value_weighted_rows(x[0], x[1], x[2]);
-        case 41: return st_value_expert_linear(x[0], x[1], x[2], x[3]);
-        case 42: return st_value_poincare_add(x[0], x[1], c->d[0]);
-        case 43: return st_value_poincare_exp(x[0], x[1], c->d[0]);
-        case 44: return st_value_poincare_log(x[0], x[1], c->d[0]);
-        case 45: return st_value_poincare_distance(x[0], x[1], c->d[0]);
-        case 46: return st_value_poincare_linear(x[0], x[1], x[2], c->d[0]);
-        case 47: return rank_points(c);
-        case 48: return st_value_minimum(x[0], x[1]);
-        case 49: return st_value_pow(x[0], x[1]);
-        case 50: return st_value_abs(x[0]);
-        case 51: return st_value_sin(x[0]);
-        case 52: return st_value_cos(x[0]);
-        case 53: return st_value_clamp(x[0], c->d[0], c->d[1]);
-        case 54: return st_value_less(x[0], x[1]);
-        case 55: return st_value_less_equal(x[0], x[1]);
-        case 56: return st_value_equal(x[0], x[1]);
-        case 57: return st_value_argmax(x[0], order[0]);
-        case 80: return st_value_every(x[0], order[0], c->i[1]);
-        case 90: return st_value_recurrent(x[0], x[1], x[2], x[3], order[0], order[1]);
-        case 91: return st_value_conv_transpose2d(x[0], x[1], x[2], c->i[0], c->i[1], c->i[2]);
-        case 92: return st_value_binary_cross_entropy_of_probabilities(x[0], x[1]);
-        default: return st_value_mean_squared_error(x[0], x[1]);
+        FUSED_OPERATIONS(CASE)
+        default: return NULL;
     }
 }
 
@@ -197,7 +183,7 @@ static st_value *make_number(st_tape *tape, PyObject *item, st_dtype dtype) {
 /* Returns which inputs are new, and must be released. */
 static uint64_t make_numbers(call *c, PyObject *tensors) {
     uint64_t made = 0;
-    for (int32_t i = 0; i < c->inputs && i < 64; i++) {
+    for (int32_t i = 0; i < c->inputs; i++) {
         PyObject *item = c->x[i] == NULL ? PyTuple_GetItem(tensors, i) : Py_None;
         if (item == Py_None) continue;
         c->x[i] = make_number(c->tape, item, c->numbers);
@@ -206,8 +192,9 @@ static uint64_t make_numbers(call *c, PyObject *tensors) {
     return made;
 }
 
-/* Reshape, permute, slice and every. */
-static int may_be_view(int64_t operation) { return (operation >= 15 && operation <= 17) || operation == 80; }
+static int may_be_view(int64_t operation) {
+    return operation == FUSED_reshape || operation == FUSED_permute || operation == FUSED_slice || operation == FUSED_every;
+}
 
 /* operate(operation, tensors, integers, numbers, training): a tensor, or two. */
 PyObject *st_py_operate(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
@@ -216,10 +203,12 @@ PyObject *st_py_operate(PyObject *module, PyObject *const *arguments, Py_ssize_t
     st_py_call running;
     if (count != 5 || !PyTuple_Check(arguments[1]) || !PyTuple_Check(arguments[2]) || !PyTuple_Check(arguments[3]))
         return PyErr_Format(PyExc_TypeError, "operate: expected an operation, three tuples and a flag");
-    for (int i = 0; i < 8; i++) c.x[i] = NULL;
+    for (int i = 0; i < MOST_INPUTS; i++) c.x[i] = NULL;
     memset(c.i, 0, sizeof c.i);
     memset(c.d, 0, sizeof c.d);
     const long long operation = PyLong_AsLongLong(arguments[0]);
+    if (operation < 0 || operation >= FUSED_COUNT)
+        return PyErr_Occurred() ? NULL : PyErr_Format(PyExc_ValueError, "operation: %lld is not a value of FUSED", operation);
     const Py_ssize_t integers = PyTuple_Size(arguments[2]), numbers = PyTuple_Size(arguments[3]);
     if (integers > MOST_NUMBERS || numbers > 4)
         return PyErr_Format(PyExc_ValueError, "%zd integers and %zd numbers are too many", integers, numbers);
@@ -230,9 +219,10 @@ PyObject *st_py_operate(PyObject *module, PyObject *const *arguments, Py_ssize_t
     const int is_view = may_be_view(operation) && c.x[0] != NULL;
     const uint64_t made_numbers = make_numbers(&c, arguments[1]);
     st_tape_set_training(c.tape, arguments[4] == Py_True);
-    st_py_begin(&running, state, c.inputs, c.x, is_view && state->has_views && operation != 15 ? 0 : c.elements); /* the tape exists */
+    const int never_copies = is_view && state->has_views && operation != FUSED_reshape;
+    st_py_begin(&running, state, c.inputs, c.x, never_copies ? 0 : c.elements); /* the tape exists */
     st_value *second = NULL, *result = run(&c, operation, &second);
-    for (int32_t i = 0; i < 64 && made_numbers >> i != 0; i++)
+    for (int32_t i = 0; made_numbers >> i != 0; i++)
         if (made_numbers >> i & 1) st_value_release(c.x[i]);
     if (st_py_end(&running, result) < 0) return NULL; /* a failed operation has no second result */
     PyObject *made = st_py_wrap(state, result);

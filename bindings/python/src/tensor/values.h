@@ -20,4 +20,7 @@ PyObject *st_py_callback(PyObject *module, PyObject *arguments);
 /* Frees the tape when the module is destroyed, if no values remain. */
 void st_py_tape_close(st_py_state *state);
 
+/* The name of an opcode of st_py_operate, or NULL beyond the last. */
+const char *st_py_fused_name(int32_t operation);
+
 #endif

@@ -16,8 +16,6 @@ from ..._tensor.tensor import Tensor
 from .arguments import FUSED, OptionalTensor, Shape, Sizes, check_axes, functional, one_of, per_axis, per_channel, rounds_once
 from .padding import Margins, padded
 
-_CONV_TRANSPOSE2D = 91  # by the numbers of bindings/python/src/tensor/values.c
-
 
 def _spans(kernel: Shape, dilation: Shape) -> Shape:
     return tuple((size - 1) * apart + 1 for size, apart in zip(kernel, dilation, strict=True))
@@ -123,7 +121,7 @@ def _transposed(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Sizes, 
     steps, apart = per_axis("stride", stride, dims, 1), per_axis("dilation", dilation, dims, 1)
     around, more = per_axis("padding", padding, dims), per_axis("output_padding", output_padding, dims)
     if dims == 2 and groups == 1 and apart == (1, 1) and all(a == b for a, b in (steps, around, more)) and x._kind in FUSED:
-        return ops._run(_CONV_TRANSPOSE2D, x, weight, bias, integers=(steps[0], around[0], more[0]))
+        return ops._run(ops._CONV_TRANSPOSE2D, x, weight, bias, integers=(steps[0], around[0], more[0]))
     rows = x.reshape(len(x), groups, inputs // groups, math.prod(x._shape[2:]))
     columns = weight.reshape(groups, inputs // groups, math.prod(weight._shape[1:])).mT @ rows
     sizes = [(size - 1) * step + span for size, step, span in zip(x._shape[2:], steps, _spans(kernel, apart), strict=True)]

@@ -16,8 +16,6 @@ from ..._tensor.tensor import Tensor
 from .activations import logsigmoid
 from .arguments import OptionalTensor, functional, one_of, rounds_once, with_gradient_of
 
-_PROBABILITIES = 92  # by the numbers of bindings/python/src/tensor/values.c
-
 
 def check_reduction(reduction: str, size_average: typing.Any = None, reduce: typing.Any = None) -> None:
     """Raise ValueError for an unknown reduction, or for the deprecated arguments."""
@@ -106,7 +104,7 @@ def binary_cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = Non
             raise ValueError(f"{name}: has NaN or numbers outside of 0 to 1; give probabilities" +
                              ", or use binary_cross_entropy_with_logits" * (name == "x"))
     if weight is None and reduction != "none" and x.numel():
-        mean = ops._run(_PROBABILITIES, x, target)
+        mean = ops._run(ops._PROBABILITY_CROSS_ENTROPY, x, target)
         return mean if reduction == "mean" else mean * x.numel()
     # 1 in place of 0, whose logarithm has no gradient.
     logs = [part.where(part > 0, 1.0).log().clamp(min=-100).where(part > 0, -100.0) for part in (x, 1 - x)]
