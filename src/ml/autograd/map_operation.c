@@ -67,7 +67,8 @@ static void describe_operand(plan *p, int32_t i, const st_operand *operand) {
 
 /* Replaces an operator by an equivalent one that is faster or, for bool, correct. */
 static int32_t specialize(int32_t op, const st_operand *operands, st_dtype common) {
-    if (op == ST_MAP_BITWISE_NOT && common == ST_BOOL) return ST_MAP_LOGICAL_NOT;
+    /* The four bitwise operators are listed in the same order as the logical ones. */
+    if (common == ST_BOOL && op >= ST_MAP_BITWISE_NOT && op <= ST_MAP_BITWISE_XOR) return op - ST_MAP_BITWISE_NOT + ST_MAP_LOGICAL_NOT;
     if (op != ST_MAP_POW || operands[1].value != NULL || operands[1].dtype == ST_C128) return op;
     const double power = operands[1].dtype == ST_F64 ? operands[1].real : (double)operands[1].integer;
     if (power == 2 || power == 3) return power == 2 ? ST_MAP_SQUARE : ST_MAP_CUBE;

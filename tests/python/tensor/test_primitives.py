@@ -121,7 +121,10 @@ def test_conditions_are_tested_in_their_own_dtype():
     check(apply("where", numpy.array([0.5, 0, 256]), numpy.ones(3, "uint8"), 7), numpy.array([1, 7, 1], "uint8"))
     check(apply("logical_and", numpy.array([256, 0]), 1e-60), [True, False])
     check(apply("eq", numpy.array([0.1], "float16"), 0.1), [True])
-    check(apply("bitwise_not", numpy.array([True, False])), [False, True])
+    mask = numpy.array([True, False])
+    check(apply("bitwise_not", mask), ~mask)
+    for name in ["bitwise_and", "bitwise_or", "bitwise_xor"]:
+        check(apply(name, mask[:, None], mask), getattr(numpy, name)(mask[:, None], mask))
 
 
 def test_casts_between_all_dtypes(random):
