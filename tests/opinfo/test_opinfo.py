@@ -12,6 +12,8 @@ import run  # noqa: E402
 from calls import Case, Data, Outcome  # noqa: E402
 from rules import difference  # noqa: E402
 
+LEAST_WHOLE = 420
+
 
 @pytest.fixture(scope="module")
 def checked(tmp_path_factory):
@@ -28,6 +30,10 @@ def checked(tmp_path_factory):
 def test_listed_operators_are_whole(checked):
     verdicts, report = checked
     assert sorted(label for label in run.passing() if verdicts.get(label) != "whole") == [], report
+
+
+def test_the_list_is_long_enough():
+    assert len(run.passing()) >= LEAST_WHOLE
 
 
 def test_the_manual_follows_the_list(checked):

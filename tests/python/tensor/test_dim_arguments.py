@@ -22,8 +22,14 @@ def test_an_empty_dim_means_no_axis_by_default_and_for_numpy(monkeypatch):
     assert np.sum(X, axis=()).equal(X) and np.mean(X, axis=()).equal(X)
 
 
+def test_a_scalar_accepts_any_dim():
+    assert st.tensor(2.0).sum(1).item() == st.tensor(2.0).max(1).values.item() == 2
+
+
 @pytest.mark.parametrize("as_torch", [False, True])
 def test_a_tensor_given_as_dim_by_keyword_is_an_axis(as_torch, monkeypatch):
     monkeypatch.setattr(torch_mode, "torch_meaning", as_torch)
     assert [each.tolist() for each in X.max(dim=st.tensor(1))] == [[5, 0], [1, 1]]
+    assert (X.all(st.tensor(1)).tolist(), X.amax(st.tensor(1)).tolist()) == ([True, False], [5, 0])
+    assert X.median(st.tensor(1)).values.tolist() == [1, -3]
     assert [each.tolist() for each in st.min(X, dim=st.tensor(1))] == [[1, -3], [0, 0]]

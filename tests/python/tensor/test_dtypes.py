@@ -62,6 +62,7 @@ def test_conversions_of_release_3():
     assert (x + st.tensor(1.0, dtype=st.float64)).dtype is st.float64 and (x + numpy.ones(2)).dtype is st.float32
     assert st.where(x > 0, 1, 0).dtype is st.arange(2).relu().dtype is (st.arange(1, 3)**-1).dtype is st.float32
     assert (-(x > 0)).tolist() == [-1, -1] and st.arange(2).masked_fill(x > 0, 0.5).tolist() == [0.5, 0.5]
+    assert st.add(numpy.ones(2), x).dtype is st.float32 and (x > 0).add(x > 0, alpha=2).tolist() == [3, 3]
     assert (x == None).tolist() == [False, False]  # noqa: E711
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import operator
 import typing
 
 from .. import _engine
@@ -116,7 +115,7 @@ class TensorBase(_engine.Value):
         axes = len(self._shape) + more or 1
         if not -axes <= dim < axes:
             raise IndexError(f"dim: {dim} is out of range; expected {-axes} to {axes - 1}")
-        return operator.index(dim) % axes
+        return int(dim % axes)
 
     def __bool__(self) -> bool:
         return bool(self.item())

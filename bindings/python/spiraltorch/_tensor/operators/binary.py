@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import typing
 
+from ..._core import torch_mode
 from ..._core.dtypes import complex128, float64, numpy
 from ..ops import Tensor
 from .primitives import NARROW_RANGES, Number, Operand, as_tensor, binary, elementwise, in_floats, in_place, promoted
@@ -39,8 +40,8 @@ _DIVISIONS = {None: "div", "floor": "floor_divide", "trunc": "trunc_divide"}
 
 
 def _scaled(x: Tensor, other: Operand, alpha: Number) -> Tensor:
-    """Return ``x + alpha * other``. The type of `alpha` has no say in the result's dtype if its value fits."""
-    if isinstance(alpha, int) and promoted(x, other).name == "bool":
+    """Return ``x + alpha * other``. After as_torch(), bools stay bools if `alpha` is an integer."""
+    if torch_mode.torch_meaning and isinstance(alpha, int) and promoted(x, other).name == "bool":
         alpha = bool(alpha)
     return elementwise("add_scaled", x, other, alpha)
 

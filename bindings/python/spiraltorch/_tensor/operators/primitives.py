@@ -154,21 +154,15 @@ def real_only(name: str, x: Tensor) -> Tensor:
 def axes_of(x: Tensor, dim: Dims) -> typing.Optional[typing.Tuple[int, ...]]:
     """Return the non-negative axes that a reduction's `dim` names, or None for all of them.
 
-    An empty list means no axis, as in NumPy, but all axes after as_torch().
+    An empty list means no axis, as in NumPy, but all axes after as_torch(). A scalar accepts any `dim`.
     """
     if dim is None:
         return None
-    if not isinstance(dim, (tuple, list)):
-        return (x._axis(dim),) if x._shape else _no_axes(x, (dim,))
     if not x._shape:
-        return _no_axes(x, dim)
+        return ()
+    if not isinstance(dim, (tuple, list)):
+        return (x._axis(dim),)
     return None if not dim and torch_mode.torch_meaning else tuple(sorted({x._axis(each) for each in dim}))
-
-
-def _no_axes(x: Tensor, dims: typing.Iterable[typing.Any]) -> typing.Tuple[int, ...]:
-    for each in dims:
-        x._axis(each)
-    return ()
 
 
 def reduce(kind: int, x: Tensor, dim: Dims, keepdim: bool) -> Tensor:

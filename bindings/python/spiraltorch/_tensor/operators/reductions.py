@@ -7,7 +7,7 @@ import typing
 
 from ... import _engine
 from ..._core import torch_mode
-from ..._core.dtypes import dtype_of, int64, uint8
+from ..._core.dtypes import dtype_of, uint8
 from ..._core.grad_mode import tracks_grad
 from ..._engine import TopK
 from .. import ops, views
@@ -59,8 +59,12 @@ def count_nonzero(x: Tensor, dim: Dims = None) -> Tensor:
     return reduce(SUM, x != 0, dim, False)
 
 
+def _is_empty(dim: Dims) -> bool:
+    return isinstance(dim, (tuple, list)) and not dim
+
+
 def _truth(kind: int, x: Tensor, dim: Dims, keepdim: bool) -> Tensor:
-    result = _engine.reduce(kind, x, (), False) if dim == () or dim == [] else reduce(kind, x, dim, keepdim)
+    result = _engine.reduce(kind, x, (), False) if _is_empty(dim) else reduce(kind, x, dim, keepdim)
     return result.to(uint8) if x._kind == "uint8" else result
 
 
@@ -79,13 +83,13 @@ def any_(x: Tensor, dim: Dims = None, keepdim: bool = False) -> Tensor:
 @op()
 def amax(x: Tensor, dim: Dims = None, keepdim: bool = False) -> Tensor:
     """Return the maximum over `dim`, or over all elements. Tied elements share the gradient."""
-    return reduce(MAX, x, None if dim == () or dim == [] else dim, keepdim)
+    return reduce(MAX, x, None if _is_empty(dim) else dim, keepdim)
 
 
 @op()
 def amin(x: Tensor, dim: Dims = None, keepdim: bool = False) -> Tensor:
     """Return the minimum over `dim`, or over all elements. Tied elements share the gradient."""
-    return reduce(MIN, x, None if dim == () or dim == [] else dim, keepdim)
+    return reduce(MIN, x, None if _is_empty(dim) else dim, keepdim)
 
 
 @op()
@@ -108,9 +112,9 @@ def argmin(x: Tensor, dim: typing.Optional[int] = None, keepdim: bool = False) -
 
 def with_values(x: Tensor, dim: int, indices: Tensor, keepdim: bool) -> TopK[Tensor]:
     """Pair one index for each slice along `dim` with its element. `indices` has that axis, with size 1."""
-    shape, axis = x._shape, x._axis(dim)
-    if not shape:
+    if not x._shape:
         return TopK(x.clone(), indices.reshape(()))
+    shape, axis = x._shape, x._axis(dim)
     values, shape = _engine.take_along(x, axis, indices), shape[:axis] + shape[axis + 1:]
     return TopK(values, indices) if keepdim else TopK(views.view(ops._RESHAPE, values, shape), views.view(ops._RESHAPE, indices, shape))
 
@@ -125,7 +129,7 @@ def _extreme(largest: bool, x: Tensor, dim: typing.Any, keepdim: bool, other: ty
     if dim is not None:
         return with_values(x, dim, reduce(ARGMAX if largest else ARGMIN, x, dim, True), keepdim)
     if torch_mode.torch_meaning or not tracks_grad(x):
-        return reduce(MAX if largest else MIN, x, None, keepdim and x.dtype is int64)
+        return reduce(MAX if largest else MIN, x, None, keepdim and x.dtype._category < 2)
     return x.take(reduce(ARGMAX if largest else ARGMIN, x, None, False))
 
 

@@ -52,6 +52,7 @@ def gather(x: Tensor, dim: int, index: Tensor, *, sparse_grad: bool = False) -> 
 
 def _gather(x: Tensor, dim: int, index: Tensor) -> Tensor:
     rows, axis = along(x, dim)
+    index = index.long() if index._kind == "bool" else index
     if not index.numel():
         return rows.flatten()[:0].reshape(index._shape)
     return _engine.take_along(rows, axis, index) if index._shape else _engine.take_along(rows, axis, index.reshape(1)).reshape(())

@@ -19,7 +19,7 @@ import sys
 import types
 import typing
 
-from ..._core.dtypes import can_cast, numpy
+from ..._core.dtypes import can_cast, float32, numpy
 from ..._core.exports import not_implemented, set_module
 from ..._engine import Value
 from .. import numpy_protocol, ops
@@ -73,8 +73,11 @@ class Form:
 
     def call_with_other_input(self, first: typing.Any, /, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
         """Call a function whose first argument is not a tensor. An array becomes one, and some operators take numbers."""
+        if isinstance(first, numpy.ndarray):  # as in ``array + x``, floats follow the tensor
+            follows = first.dtype.kind == "f" and any(isinstance(each, Value) and each._kind != "float64" for each in args)
+            first = ops._wrap(first, float32 if follows else None)
         try:
-            return self(ops._wrap(first) if isinstance(first, numpy.ndarray) else first, *args, **keywords)
+            return self(first, *args, **keywords)
         except AttributeError as error:
             if error.obj is not first:
                 raise
