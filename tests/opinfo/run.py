@@ -126,14 +126,15 @@ def page_with(verdicts):
     listed, spaces = passing(), collections.defaultdict(lambda: collections.defaultdict(list))
     for label in sorted(verdicts):
         space, _, name = f"torch.{label.partition(':')[0]}".rpartition(".")
-        spaces[space][name].append("whole" if label in listed else verdicts[label])
+        if verdicts[label] != "untested":
+            spaces[space][name].append("whole" if label in listed else verdicts[label])
     rows = []
     for space, names in sorted(spaces.items()):
         whole = {name for name, each in names.items() if set(each) == {"whole"}}
         missing = {name for name, each in names.items() if set(each) == {"missing"}}
-        partial = {name for name, each in names.items() if set(each) != {"untested"}} - whole - missing
+        partial = set(names) - whole - missing
         cells = [", ".join(f"`{name}`" for name in sorted(each)) for each in (partial, missing)]
-        rows.append(f"| `{space}` | {len(whole)} of {len(whole | missing | partial)} | {cells[0]} | {cells[1]} |\n")
+        rows.append(f"| `{space}` | {len(whole)} of {len(names)} | {cells[0]} | {cells[1]} |\n")
     return PAGE.read_text(encoding="utf-8").partition(TABLE_HEADER)[0] + TABLE_HEADER + "".join(rows)
 
 

@@ -27,6 +27,11 @@ def checked(tmp_path_factory):
     return json.loads(path.read_text(encoding="utf-8")), done.stdout
 
 
+def test_no_operator_is_wrong(checked):
+    verdicts, report = checked
+    assert [label for label, verdict in verdicts.items() if verdict == "wrong"] == [], report
+
+
 def test_listed_operators_are_whole(checked):
     verdicts, report = checked
     assert sorted(label for label in run.passing() if verdicts.get(label) != "whole") == [], report
