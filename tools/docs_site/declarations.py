@@ -30,6 +30,8 @@ def uncomment(comment: str) -> str:
 
 def is_complete(code: str) -> bool:
     bare = COMMENT.sub("", code).strip()
+    if bare.endswith("\\"):  # a macro continues
+        return False
     return "/*" not in bare and bare.count("{") == bare.count("}") and (not bare or bare[0] == "#" or bare[-1] in ";}")
 
 

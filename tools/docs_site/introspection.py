@@ -31,7 +31,7 @@ def signature(value: Any, method: bool = False) -> str:
         parameters = [each.replace(annotation=each.empty) for each in inspect.signature(value).parameters.values()]
     except ValueError:  # an extension type or an exception
         return ""
-    if method and parameters and parameters[0].name == "self":
+    if method and parameters and (parameters[0].name == "self" or value.__qualname__.startswith("Tensor.")):
         del parameters[0]
     return re.sub(r"=(Ellipsis|<[^>]*>+)", "=...", str(inspect.Signature(parameters)))
 
@@ -45,7 +45,7 @@ def class_entries(name: str, cls: type, public: set[int]) -> Iterator[str]:
         elif base.__module__.startswith(PACKAGE):
             members |= vars(base)
     for member in sorted(each for each in members if not each.startswith("_")):
-        value = getattr(cls, member)
+        value = getattr(cls, member, None)  # Tensor's absent methods raise AttributeError
         if inspect.isroutine(value) or (inspect.isdatadescriptor(value) and docstring(value)):
             yield heading(f"{name}.{member}", level=3)
             if callable(value):

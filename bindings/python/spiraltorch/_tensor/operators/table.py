@@ -55,7 +55,7 @@ class Form:
     @property
     def __signature__(self) -> inspect.Signature:
         signature = inspect.signature(self.__wrapped__)
-        parameters = list(signature.parameters.values())
+        parameters = [each for each in signature.parameters.values() if not each.name.startswith("_")]
         parameters[:len(self.leading)] = [each.replace(name=name) for each, name in zip(parameters, self.leading, strict=False)]
         if self.adds_out:
             parameters.append(inspect.Parameter("out", inspect.Parameter.KEYWORD_ONLY, default=None, annotation="typing.Any"))
