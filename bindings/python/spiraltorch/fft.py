@@ -397,7 +397,12 @@ def _turned(what: int, x: _Array, order: float, step: float, axis: int, workers:
     threads = _workers.get() if workers is None else _count(workers)
     axis = _integer(axis, "axis")
     made = _engine.fourier(what, x, None, axis, None, False, threads, order, step, None, None)
-    return made if made is not NotImplemented else _convert(what, x, None, axis, None, False, threads, order, step, None, None)
+    made = made if made is not NotImplemented else _convert(what, x, None, axis, None, False, threads, order, step, None, None)
+    if not (torch_mode.torch_meaning and isinstance(x, _engine.Value)):
+        return made
+    from ._tensor.creation import from_numpy
+
+    return from_numpy(made)
 
 
 def _check_count(n: int, name: str = "n") -> int:

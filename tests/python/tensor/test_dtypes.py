@@ -47,6 +47,15 @@ def test_python_numbers_after_as_torch(keeps_dtypes):
     assert st.tensor(numpy.array([2**40], "uint64")).dtype is st.int64 and st.tensor(numpy.array([1], ">i4")).dtype is st.int32
 
 
+def test_tensors_give_tensors_after_as_torch(keeps_dtypes):
+    x = st.tensor([1.0, 2.0, 4.0, 8.0])
+    for found, expected in [(st.fft.frft(x, 0.5), st.fft.frft(x.numpy(), 0.5)), (st.fft.differint(x, 1), [1, 1, 2, 4]),
+                            (x.var(0, where=x < 3), 0.25), (x.std(dtype=st.float64), x.numpy().std())]:
+        assert isinstance(found, st.Tensor)
+        numpy.testing.assert_allclose(found.numpy(), expected, rtol=1e-6)
+    assert numpy.add.reduce(x.numpy(), where=x < 3) == 3
+
+
 def test_item_has_the_python_type():
     assert [type(sample(name)[0, 1].item()) for name in ("bool", "uint8", "bfloat16", "complex64")] == [bool, int, float, complex]
 

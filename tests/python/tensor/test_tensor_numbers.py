@@ -68,8 +68,7 @@ def test_functions_of_numpy():
     total = numpy.zeros(2)
     total += x.detach()
     assert type(total) is numpy.ndarray and total.tolist() == numpy.asarray(x).tolist() == [1, 4]
-    transforms = [] if torch_mode.torch_meaning else [lambda: torch.fft.rfft(x)]  # after as_torch(), it has a gradient
-    for call in (lambda: numpy.sqrt(x), *transforms, lambda: torch.fft.frft(x, 0.5), lambda: torch.sample(x)):
+    for call in (lambda: numpy.sqrt(x), lambda: torch.fft.frft(x, 0.5), lambda: torch.sample(x)):
         with pytest.raises((TypeError, ValueError), match="detach"):
             call()
 

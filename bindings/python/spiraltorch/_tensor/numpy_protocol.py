@@ -68,6 +68,8 @@ def array_ufunc(function: typing.Any, method: str, operands: typing.Tuple[typing
         return getattr(operands[1], _REFLECTED[function.__name__])(operands[0])
     if any(isinstance(each, _engine.Value) for each in words.get("out", ())):
         return NotImplemented
+    if isinstance(words.get("where"), _engine.Value):  # NumPy would call this function again
+        words = {**words, "where": numpy.asarray(words["where"])}
     found = getattr(function, method)(*(numpy.asarray(each) if isinstance(each, _engine.Value) else each for each in operands), **words)
     if numpy.asarray(found).dtype.kind == "f" and tracks_grad(*operands):
         raise TypeError(f"numpy.{function.__name__} would lose the gradient; give x.detach()")

@@ -11,9 +11,10 @@ import math
 import typing
 
 from ... import _engine
+from ..._core import torch_mode
 from ..._core.dtypes import dtype, float64, numpy
 from ..._core.grad_mode import tracks_grad
-from ..ops import Tensor
+from ..ops import Tensor, _wrap
 from .primitives import COMPLEX, MAX, MEAN, MIN, SUM, Dims, Number, axes_of, computing_dtype, float_dtype, real_only
 from .reductions import reduced_count
 from .table import op
@@ -95,7 +96,10 @@ def _with_numpy_keywords(name: str, x: Tensor, dim: typing.Any, unbiased: bool, 
         return _deviation(name == "std", x, dim, unbiased, keepdim, correction)
     if "out" not in keywords and tracks_grad(x):  # numpy.std and numpy.var always pass out
         raise TypeError(f"{next(iter(keywords))}: makes {name} return a NumPy array, which would lose the gradient; give x.detach()")
-    return getattr(numpy, name)(x.numpy(), axis=dim, ddof=correction or 0, keepdims=keepdim, **keywords)
+    plain = {word: each.numpy() if isinstance(each, Tensor) else each.name if isinstance(each, dtype) else each
+             for word, each in keywords.items()}
+    result = getattr(numpy, name)(x.numpy(), axis=dim, ddof=correction or 0, keepdims=keepdim, **plain)
+    return _wrap(result) if torch_mode.torch_meaning and "out" not in keywords else result
 
 
 @op()
@@ -104,7 +108,7 @@ def var(x: Tensor, dim: typing.Any = None, unbiased: bool = True, keepdim: bool 
     """Return the variance over `dim`: the sum of squared deviations, divided by n - `correction`.
 
     `correction` defaults to 1, or to 0 if `unbiased` is False. ``ddof`` is an alias of it. With ``dtype``, ``out``, ``where`` or ``mean``,
-    as ``numpy.var(x)`` passes them to the method, the result is NumPy's: an array, with a default correction of 0.
+    as ``numpy.var(x)`` passes them to the method, the result is NumPy's, with a default correction of 0.
     """
     return typing.cast(Tensor, _with_numpy_keywords("var", x, dim, unbiased, keepdim, correction, numpy_kwargs))
 
