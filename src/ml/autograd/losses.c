@@ -27,20 +27,12 @@ typedef struct rows_back {
 static void back_cross_entropy_rows(void *argument, size_t first, size_t end) {
     const rows_back *r = argument;
     for (size_t row = first; row < end; row++) {
-        const size_t at = row * r->cols;
-        const int counts = r->labels[row] >= 0;
-        if (r->tape->size == sizeof(float)) {
-            const float *logs = (const float *)(const void *)r->logs + at, share = (float)r->share;
-            float *dx = (float *)(void *)r->dx + at;
-            if (!r->add) memset(dx, 0, r->cols * sizeof *dx);
-            for (size_t i = 0; counts && i < r->cols; i++) dx[i] += exp_f32(logs[i]) * share;
-            if (counts) dx[r->labels[row]] -= share;
-        } else {
-            const double *logs = (const double *)(const void *)r->logs + at;
-            double *dx = (double *)(void *)r->dx + at;
-            if (!r->add) memset(dx, 0, r->cols * sizeof *dx);
-            for (size_t i = 0; counts && i < r->cols; i++) dx[i] += exp(logs[i]) * r->share;
-            if (counts) dx[r->labels[row]] -= r->share;
+        const size_t size = r->tape->size, at = row * r->cols * size;
+        if (r->labels[row] >= 0) {
+            r->tape->kernels->scaled_exp(r->cols, r->logs + at, r->share, r->dx + at, r->add);
+            r->tape->kernels->fill(1, -r->share, r->dx + at + (size_t)r->labels[row] * size, 1);
+        } else if (!r->add) {
+            memset(r->dx + at, 0, r->cols * size);
         }
     }
 }

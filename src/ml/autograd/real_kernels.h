@@ -47,6 +47,8 @@ typedef struct st_real_kernels {
     /* Softmax of each row, or log-softmax with `logs`. In both cases, softmax_back takes the forward output y. */
     void (*softmax)(size_t rows, size_t cols, const void *x, void *y, int logs);
     void (*softmax_back)(size_t rows, size_t cols, const void *y, const void *dy, void *dx, int add, int logs);
+    /* y += exp(x) * factor, or y = exp(x) * factor without `add`. */
+    void (*scaled_exp)(size_t count, const void *x, double factor, void *y, int add);
 
     /*
      * y = (x - mean) * scale * weight + bias, where scale = 1 / sqrt(variance + epsilon). Saves each row's mean and scale. If centred is

@@ -211,6 +211,13 @@ static void F(softmax_back)(size_t rows, size_t cols, const void *of_y, const vo
     }
 }
 
+static void F(scaled_exp)(size_t count, const void *from, double factor, void *to, int add) {
+    const REAL *x = from, scale = (REAL)factor;
+    REAL *restrict y = to;
+    if (!add) memset(y, 0, count * sizeof *y);
+    for (size_t i = 0; i < count; i++) y[i] += F(exp)(x[i]) * scale;
+}
+
 /* Writes x - mean to y, which may be x, and returns 1 / sqrt(mean square of y + epsilon). The mean is 0 unless `subtracts_mean`. */
 static inline REAL F(deviations)(size_t cols, int subtracts_mean, REAL epsilon, const REAL *x, REAL *y, REAL *to_mean) {
     const REAL mean = *to_mean = subtracts_mean ? F(total_of)(cols, x) / (REAL)cols : 0;
@@ -245,6 +252,16 @@ static void F(norm)(size_t rows, size_t cols, int centred, double epsilon, const
     }
 }
 
+/* Adds g and g (x - mean) of the columns from `first` to one lane each. */
+static inline void F(norm_sums)(size_t lanes, size_t first, const REAL *x, REAL mean, const REAL *weight, const REAL *dy,
+                                REAL *restrict sums, REAL *restrict products) {
+    for (size_t lane = 0, i = first; lane < lanes; lane++, i++) {
+        const REAL g = weight != NULL ? dy[i] * weight[i] : dy[i];
+        sums[lane] += g;
+        products[lane] += g * (x[i] - mean);
+    }
+}
+
 /*
  * With n = (x - mean) scale and g = dy weight: dx = scale (g - mean(g) - n mean(g n)), the second term where rows are centred. Rows add up
  * to the double sums in order.
@@ -258,10 +275,12 @@ static void F(norm_back)(size_t rows, size_t cols, int centred, const void *of_x
         const REAL mean = means[row], scale = scales[row];
         if (dx != NULL) {
             REAL sums[F(LANES)] = {0}, products[F(LANES)] = {0}, sum = 0, product = 0;
-            for (size_t i = 0; i < cols; i++) {
-                const REAL g = weight != NULL ? dy[i] * weight[i] : dy[i];
-                sums[i % F(LANES)] += g;
-                products[i % F(LANES)] += g * (x[i] - mean);
+            for (size_t first = 0; first < cols; first += F(LANES)) {
+                const size_t lanes = cols - first < F(LANES) ? cols - first : F(LANES);
+                if (lanes == F(LANES)) /* a constant count vectorizes */
+                    F(norm_sums)(F(LANES), first, x, mean, weight, dy, sums, products);
+                else
+                    F(norm_sums)(lanes, first, x, mean, weight, dy, sums, products);
             }
             for (int lane = 0; lane < F(LANES); lane++) {
                 sum += sums[lane];
@@ -387,6 +406,7 @@ const st_real_kernels KERNELS = {
     .first_largest = F(first_largest),
     .softmax = F(softmax),
     .softmax_back = F(softmax_back),
+    .scaled_exp = F(scaled_exp),
     .norm = F(norm),
     .norm_back = F(norm_back),
     .pool = F(pool),

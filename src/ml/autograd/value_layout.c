@@ -190,6 +190,16 @@ static void run_loops(const transfer *t, int32_t count, const char *from, char *
         for (int64_t i = 0; i < outer.size; i++) run_loops(t, count - 1, from + i * outer.from * t->size, to + i * outer.to * t->size);
 }
 
+/* Sliding windows have short inner loops, which would spend their time on calls. Moves a much longer loop near them to the inside. */
+static void lengthen_inner_loop(transfer *t) {
+    int32_t longest = 0;
+    for (int32_t i = 1; i < t->count && i < 4 && t->loops[i - 1].size <= 4 && t->loops[i - 1].to != 0 && t->loops[i].to != 0; i++)
+        if (t->loops[i].size >= 8) longest = i;
+    const loop inner = t->loops[longest];
+    memmove(t->loops + 1, t->loops, (size_t)longest * sizeof inner);
+    t->loops[0] = inner;
+}
+
 void st_move_strided(const st_tape *tape, size_t size, int32_t axes, const int64_t *shape, const void *from, const int64_t *from_strides,
                      void *to, const int64_t *to_strides) {
     transfer t = {.tape = tape, .size = (int64_t)size};
@@ -203,6 +213,7 @@ void st_move_strided(const st_tape *tape, size_t size, int32_t axes, const int64
         t.loops[1] = second;
         t.is_tiled = 1;
     }
+    if (!t.is_tiled) lengthen_inner_loop(&t);
     run_loops(&t, t.count, from, to);
 }
 
@@ -214,5 +225,7 @@ void st_copy_strided(const st_tape *tape, size_t size, int32_t axes, const int64
 void st_add_strided(const st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape, const void *from, const int64_t *from_strides,
                     void *to, const int64_t *to_strides) {
     transfer t = {.tape = tape, .dtype = dtype, .size = st_tensor_dtype_size(dtype)};
-    if (find_loops(&t, axes, shape, from_strides, to_strides)) run_loops(&t, t.count, from, to);
+    if (!find_loops(&t, axes, shape, from_strides, to_strides)) return;
+    lengthen_inner_loop(&t);
+    run_loops(&t, t.count, from, to);
 }

@@ -38,7 +38,7 @@ int st_strides_fit(const st_value *x, int32_t axes, const int64_t *shape, int64_
 void st_move_strided(const st_tape *tape, size_t size, int32_t axes, const int64_t *shape, const void *from, const int64_t *from_strides,
                      void *to, const int64_t *to_strides);
 
-/* The same, but adds elements of a dtype that has a gradient. Several elements may go to one place; they are added in row-major order. */
+/* The same, but adds elements of a dtype that has a gradient. Several elements may go to one place; they are added in a fixed order. */
 void st_add_strided(const st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape, const void *from, const int64_t *from_strides,
                     void *to, const int64_t *to_strides);
 

@@ -2,6 +2,7 @@
 """Operators that join tensors, or copy the elements of one into a new arrangement."""
 from __future__ import annotations
 
+import functools
 import math
 import operator
 import typing
@@ -230,7 +231,11 @@ def _lower_triangle(shape: typing.Tuple[int, ...], diagonal: int) -> Tensor:
     """Return a mask of the last two axes. A vector counts as the row of a square matrix, as in NumPy."""
     if not shape:
         raise ValueError("the tensor is a scalar, but a triangle needs two axes")
-    rows, columns = shape[-2:][0], shape[-1]
+    return _triangle_mask(int(shape[-2:][0]), int(shape[-1]), int(diagonal))
+
+
+@functools.lru_cache(maxsize=16)
+def _triangle_mask(rows: int, columns: int, diagonal: int) -> Tensor:
     if not rows or not columns:
         return _engine.full((rows, columns), bool_._code, False)
     ramp = positions(rows + columns - 1) < rows + diagonal  # each row of the mask is a window of it

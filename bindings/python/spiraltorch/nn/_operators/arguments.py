@@ -38,6 +38,8 @@ def rounds_once(function: _Function) -> _Function:
 
 def per_axis(name: str, given: typing.Any, dims: int, least: int = 0) -> Shape:
     """Return one integer for each of `dims` axes. A single integer applies to all of them."""
+    if type(given) is int and given >= least:
+        return (given,) * dims
     sizes = tuple(map(int, given)) if hasattr(given, "__iter__") and getattr(given, "ndim", None) != 0 else (operator.index(given),)
     if len(sizes) not in (1, dims) or min(sizes) < least:
         raise ValueError(f"{name}: {given!r}; expected one integer, or one for each of the {dims} spatial axes, of at least {least}")

@@ -116,7 +116,7 @@ def _alignment_likelihood(logs: Tensor, labels: Tensor, is_running: Tensor, leng
     """
     states = padded(T.stack([T.full_like(labels, blank), labels], 2).flatten(1), [(0, 1)], blank)
     may_skip = states != padded(states, [(2, 0)], blank)[:, :-2]
-    emissions = _engine.take_along(logs, 2, states.expand(len(logs), -1, -1)).clamp(min=_IMPOSSIBLE)
+    emissions = _engine.take_along(logs, 2, states._expand((len(logs), -1, -1))).clamp(min=_IMPOSSIBLE)
     paths = padded(logs.new_zeros((len(states), 1)), [(0, states._shape[1] - 1)], _IMPOSSIBLE)
     for emission, is_active in zip(emissions.unbind(), is_running.unbind(), strict=True):
         before = padded(paths, [(2, 0)], _IMPOSSIBLE)

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Convolutions with one to three spatial axes, and sliding windows.
 
-The fused kernels take 2-D convolutions with one group, no dilation and one stride. The others are a matrix product with the windows of the
-input as columns (im2col). A transposed convolution is the reverse: a matrix product gives the windows, which are added up (col2im).
+The fused kernel takes 2-D convolutions with one group, no dilation and one stride. Most others in one or two dimensions are reduced to it.
+The rest are a matrix product with the windows of the input as columns (im2col). A transposed convolution is the reverse: a matrix product
+gives the windows, which are added up (col2im).
 """
 from __future__ import annotations
 
@@ -10,7 +11,7 @@ import math
 import typing
 
 from ... import _engine
-from ..._tensor import ops
+from ..._tensor import functions as T, ops
 from ..._tensor.operators.primitives import SUM, positions
 from ..._tensor.tensor import Tensor
 from .arguments import FUSED, OptionalTensor, Shape, Sizes, check_axes, functional, one_of, per_axis, per_channel, rounds_once
@@ -21,11 +22,16 @@ def _spans(kernel: Shape, dilation: Shape) -> Shape:
     return tuple((size - 1) * apart + 1 for size, apart in zip(kernel, dilation, strict=True))
 
 
+def _check_fit(x: Tensor, kernel: Shape, dilation: Shape) -> None:
+    sizes = x._shape[-len(kernel):]
+    if any(span > size for span, size in zip(_spans(kernel, dilation), sizes, strict=True)):
+        raise ValueError(f"kernel_size: {kernel} with dilation {dilation} does not fit the padded input, whose size is {sizes}")
+
+
 def _windows(x: Tensor, kernel: Shape, stride: Shape, dilation: Shape) -> Tensor:
     """Return a view in which the spatial axes are replaced by (*kernel, *window positions)."""
     dims, first = len(kernel), x.ndim - len(kernel)
-    if any(span > size for span, size in zip(_spans(kernel, dilation), x._shape[first:], strict=True)):
-        raise ValueError(f"kernel_size: {kernel} with dilation {dilation} does not fit the padded input, whose size is {x._shape[first:]}")
+    _check_fit(x, kernel, dilation)
     for axis, (span, step, apart) in enumerate(zip(_spans(kernel, dilation), stride, dilation, strict=True), first):
         x = x._unfold(axis, span, step)
         x = x if apart == 1 else x[..., ::apart]
@@ -57,6 +63,32 @@ def _check_channels(x: Tensor, weight: Tensor, bias: OptionalTensor, groups: int
         raise ValueError(f"bias: has shape {bias._shape}; expected one element for each of the {outputs} output channels")
 
 
+def _fused(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Shape, margins: Margins, dilation: Shape, groups: int) -> Tensor:
+    """Reduce a 2-D convolution to calls of the fused kernel. A stride that it cannot take discards some of its outputs."""
+    step = math.gcd(*stride) if dilation == (1, 1) else 1
+    if stride != (step, step):
+        return _fused(x, weight, bias, (step, step), margins, dilation, groups)[:, :, ::stride[0] // step, ::stride[1] // step].contiguous()
+    if dilation != (1, 1):
+        return _dilated(padded(x, margins), weight, bias, dilation, groups)
+    common = min(map(min, margins))
+    x = padded(x, [(before - common, after - common) for before, after in margins])
+    if groups == 1:
+        return ops._run(ops._CONV2D, x, weight, bias, integers=(step, common))
+    parts = zip(x.chunk(groups, 1), weight.chunk(groups), [None] * groups if bias is None else bias.chunk(groups), strict=True)
+    return T.cat([ops._run(ops._CONV2D, *part, integers=(step, common)) for part in parts], 1)
+
+
+def _dilated(x: Tensor, weight: Tensor, bias: OptionalTensor, dilation: Shape, groups: int) -> Tensor:
+    """Convolve the interleaved grids of pixels that a dilated kernel connects as separate images (space-to-batch)."""
+    (batch, channels, height, width), (rows, cols) = x._shape, dilation
+    _check_fit(x, weight._shape[2:], dilation)
+    spans = _spans(weight._shape[2:], dilation)
+    x = padded(x, [(0, -height % rows), (0, -width % cols)])
+    grids = x.reshape(batch, channels, -1, rows, x._shape[3] // cols, cols).permute(0, 3, 5, 1, 2, 4).flatten(0, 2)
+    found = _fused(grids, weight, bias, (1, 1), [(0, 0)] * 2, (1, 1), groups).unflatten(0, (batch, rows, cols))
+    return found.permute(0, 3, 4, 1, 5, 2).flatten(4).flatten(2, 3)[:, :, :height - spans[0] + 1, :width - spans[1] + 1].contiguous()
+
+
 @rounds_once
 def _convolution(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Sizes, padding: typing.Any, dilation: Sizes, groups: int,
                  dims: int) -> Tensor:
@@ -68,13 +100,11 @@ def _convolution(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Sizes,
     _check_channels(x, weight, bias, groups, weight._shape[1] * groups, outputs)
     steps, apart = per_axis("stride", stride, dims, 1), per_axis("dilation", dilation, dims, 1)
     margins = margins_of(padding, kernel, apart)
-    if dims < 3 and groups == 1 and max(apart) == 1 and len(set(steps)) == 1 and x._kind in FUSED and x.numel():
+    step = math.gcd(*steps) if max(apart) == 1 else 1
+    if dims < 3 and x._kind in FUSED and x.numel() and math.prod(steps) <= 4 * step**dims:
         if dims == 1:
-            rows = padded(x, margins).unsqueeze(2)
-            return ops._run(ops._CONV2D, rows, weight.unsqueeze(2), bias, integers=(steps[0], 0)).squeeze(2)
-        common = min(map(min, margins))
-        x = padded(x, [(before - common, after - common) for before, after in margins])
-        return ops._run(ops._CONV2D, x, weight, bias, integers=(steps[0], common))
+            return _fused(x.unsqueeze(2), weight.unsqueeze(2), bias, (step, *steps), [(0, 0), *margins], (1, *apart), groups).squeeze(2)
+        return _fused(x, weight, bias, steps, margins, apart, groups)
     windows = _windows(padded(x, margins), kernel, steps, apart)
     sizes, depth = windows._shape[-dims:], math.prod(weight._shape[1:])
     columns = windows.reshape(len(x), groups, depth, math.prod(sizes))

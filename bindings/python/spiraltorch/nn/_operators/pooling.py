@@ -6,18 +6,21 @@ indices of each window in a row. A window that is cut short repeats one of its i
 """
 from __future__ import annotations
 
+import functools
 import math
 import typing
 
 from ... import _engine
 from ..._core.dtypes import iinfo, int64
+from ..._core.grad_mode import tracks_grad
 from ..._tensor import functions as T, ops
-from ..._tensor.operators.primitives import SET, computing_dtype, positions
+from ..._tensor.operators.primitives import MEAN, SET, SUM, computing_dtype, positions
 from ..._tensor.tensor import Tensor
-from .arguments import FUSED, OptionalTensor, Shape, Sizes, check_axes, functional, per_axis, rounds_once
-from .padding import padded
+from .arguments import FUSED, HALVES, OptionalTensor, Shape, Sizes, check_axes, functional, per_axis, rounds_once
+from .padding import Margins, padded
 
 _Stride = typing.Optional[Sizes]
+_FEW_WINDOWS = 16  # up to this many are faster to average one by one than to gather
 
 
 class _Axis(typing.NamedTuple):
@@ -46,18 +49,17 @@ def _sizes(x: Tensor, dims: int, leading: int = 1) -> Shape:
     return x._shape[-dims:]
 
 
-def _axes(sizes: Shape, kernel_size: Sizes, stride: _Stride, padding: Sizes, dilation: Sizes, ceil_mode: bool) -> typing.List[_Axis]:
-    axes, dims = [], len(sizes)
-    options = (*_options(dims, kernel_size, stride, padding), per_axis("dilation", dilation, dims, 1))
-    for size, kernel, step, around, apart in zip(sizes, *options, strict=True):
+def _axes(sizes: Shape, kernels: Shape, strides: Shape, padding: Shape, dilation: Shape, ceil_mode: bool) -> typing.List[_Axis]:
+    axes = []
+    for size, kernel, step, around, apart in zip(sizes, kernels, strides, padding, dilation, strict=True):
         if 2 * around > kernel:
-            raise ValueError(f"padding: {padding}; it must be at most half of the window, {kernel_size}")
+            raise ValueError(f"padding: {padding}; it must be at most half of the window, {kernels}")
         room = size + 2 * around - apart * (kernel - 1) - 1
         count = (-(-room // step) if ceil_mode else room // step) + 1
         if ceil_mode and (count - 1) * step >= size + around:  # no window starts in the padding at the end
             count -= 1
         if count < 1:
-            raise ValueError(f"kernel_size: {kernel_size}; the window does not fit the padded input, whose size is {size + 2 * around}")
+            raise ValueError(f"kernel_size: {kernels}; the window does not fit the padded input, whose size is {size + 2 * around}")
         axes.append(_Axis(size, kernel, step, around, apart, count))
     return axes
 
@@ -80,24 +82,37 @@ def _adaptive_windows(size: int, count: int) -> typing.Tuple[Tensor, Tensor]:
 # ---- averages -----------------------------------------------------------------------------------------------------------
 
 
-@rounds_once
+@functools.lru_cache(maxsize=64)
+def _averaging_plan(sizes: Shape, kernels: Shape, strides: Shape, padding: Shape, ceil_mode: bool,
+                    counts_padding: bool) -> typing.Tuple[Margins, typing.Any]:
+    """Return the padding that the windows need, if any, and the divisor of their sums, which is a number if they all have the same."""
+    margins = []
+    divisor: typing.Any = 1
+    for dim, axis in enumerate(_axes(sizes, kernels, strides, padding, (1,) * len(sizes), ceil_mode)):
+        margins.append((axis.padding, max((axis.windows - 1) * axis.stride + axis.kernel - axis.padding - axis.size, 0)))
+        counted = axis.padding if counts_padding else 0
+        if max(margins[-1]) <= counted:
+            divisor = divisor * axis.kernel
+        else:
+            starts = axis.starts().reshape(-1, *[1] * (len(sizes) - 1 - dim))
+            divisor = divisor * ((starts + axis.kernel).clamp(max=axis.size + counted) - starts.clamp(min=-counted))
+    return margins if any(map(any, margins)) else (), divisor
+
+
 def _average(x: Tensor, dims: int, kernel_size: Sizes, stride: _Stride, padding: Sizes, ceil_mode: bool, count_include_pad: bool,
              divisor_override: typing.Optional[int] = None) -> Tensor:
     if divisor_override == 0:
         raise ValueError("divisor_override: 0; give another divisor, or None")
-    axes = _axes(_sizes(x, dims), kernel_size, stride, padding, 1, ceil_mode)
-    ends = [(axis.windows - 1) * axis.stride + axis.kernel - axis.padding - axis.size for axis in axes]
-    total = padded(x, [(axis.padding, max(end, 0)) for axis, end in zip(axes, ends, strict=True)])
-    divisor: typing.Any = 1
-    for dim, (axis, end) in enumerate(zip(axes, ends, strict=True), x.ndim - dims):
-        total = total._unfold(dim, axis.kernel, axis.stride).sum(-1)
-        counted = axis.padding if count_include_pad else 0
-        if max(axis.padding, end) <= counted:
-            divisor = divisor * axis.kernel
-        else:
-            starts = axis.starts().reshape(-1, *[1] * (x.ndim - 1 - dim))
-            divisor = divisor * ((starts + axis.kernel).clamp(max=axis.size + counted) - starts.clamp(min=-counted))
-    return total.div(divisor_override or divisor, rounding_mode=None if x.is_floating_point() or x.is_complex() else "trunc")
+    kernels, strides, around = _options(dims, kernel_size, stride, padding)
+    margins, divisor = _averaging_plan(_sizes(x, dims), kernels, strides, around, ceil_mode, count_include_pad)
+    total = padded(x, margins) if margins else x
+    is_mean = x._kind in ("float32", "float64") and divisor_override is None and type(divisor) is int
+    total = total.float() if x._kind in HALVES else total
+    for dim in range(dims):
+        total = _engine.reduce(MEAN if is_mean else SUM, total._unfold(dim - dims, kernels[dim], strides[dim]), -1, False)
+    if is_mean:
+        return total
+    return total.div(divisor_override or divisor, rounding_mode=None if x.is_floating_point() or x.is_complex() else "trunc").to(x.dtype)
 
 
 @functional
@@ -134,6 +149,9 @@ def adaptive_average(x: Tensor, dims: int, output_size: typing.Any) -> Tensor:
     for dim, (size, count) in enumerate(pairs, x.ndim - dims):
         if size % count == 0:
             x = x.unflatten(dim, (count, size // count)).mean(dim + 1)
+        elif count <= _FEW_WINDOWS:
+            bounds = [(i * size // count, -(-(i + 1) * size // count)) for i in range(count)]
+            x = T.cat([x.narrow(dim, start, end - start).mean(dim, True) for start, end in bounds], dim)
         else:
             at, ends = _adaptive_windows(size, count)
             is_inside = (at < ends).reshape(*at._shape, *[1] * (x.ndim - 1 - dim))
@@ -170,23 +188,29 @@ def _maxima(x: Tensor, tables: typing.Sequence[Tensor]) -> typing.Tuple[Tensor, 
 
     Each table has the shape (windows, kernel), or (planes, windows, kernel) if the windows differ from plane to plane.
     """
-    dims, at = len(tables), tables[0]
+    dims, at = len(tables), tables[0].mT
     for table, size in zip(tables[1:], x._shape[x.ndim - dims + 1:], strict=True):
-        at = (at[..., :, None, :, None] * size + table[..., None, :, None, :]).flatten(-2).flatten(-3, -2)
+        at = (at[..., :, None, :, None] * size + table.mT[..., None, :, None, :]).flatten(-2).flatten(-3, -2)
     planes = x.reshape(math.prod(x._shape[:-dims]), math.prod(x._shape[-dims:]))
-    at = at.expand(len(planes), *at._shape[-2:])
-    candidates = _engine.take_along(planes.detach().unsqueeze(1).expand(-1, at._shape[1], -1), 2, at)
-    indices = _engine.take_along(at, 2, candidates.argmax(2, True)).squeeze(2)
+    if at.ndim == 2:
+        candidates = _engine.take(planes.detach(), 1, (at,))
+    else:
+        candidates = _engine.take_along(planes.detach(), 1, at.flatten(1)).reshape(at._shape)
+    indices = _engine.take_along(at._expand(candidates._shape), 1, candidates.argmax(1, True)).squeeze(1)
     shape = (*x._shape[:-dims], *(table._shape[-2] for table in tables))
     return _engine.take_along(planes, 1, indices).reshape(shape), indices.reshape(shape)
 
 
 def _max_pool(x: Tensor, dims: int, kernel_size: Sizes, stride: _Stride, padding: Sizes, dilation: Sizes, ceil_mode: bool,
               return_indices: bool) -> typing.Any:
-    axes, tables, is_empty = _axes(_sizes(x, dims, 0), kernel_size, stride, padding, dilation, ceil_mode), [], None
-    first = axes[0]
+    axes = _axes(_sizes(x, dims, 0), *_options(dims, kernel_size, stride, padding), per_axis("dilation", dilation, dims, 1), ceil_mode)
+    first, tables, is_empty = axes[0], [], None
     if dims == 2 and first[1:5] == axes[1][1:5] and first.dilation == 1 and not ceil_mode and not return_indices and x._kind in FUSED:
         return ops._run(ops._MAX_POOL2D, x, integers=(first.kernel, first.stride, first.padding))
+    if not (return_indices or ceil_mode or tracks_grad(x) or any(axis.padding or axis.dilation > 1 for axis in axes)):
+        for dim, axis in enumerate(axes, x.ndim - dims):  # no index is needed, not even for a gradient
+            x = x._unfold(dim, axis.kernel, axis.stride).amax(-1)
+        return x
     for dim, axis in enumerate(axes):
         starts = axis.starts().unsqueeze(1)
         at, inside = starts + positions(axis.kernel) * axis.dilation, starts.where(starts >= 0, starts % axis.dilation)

@@ -5,6 +5,7 @@ Both are weighted sums of a few neighbors along each axis. A tap is one such nei
 """
 from __future__ import annotations
 
+import functools
 import itertools
 import math
 import typing
@@ -20,7 +21,7 @@ from .padding import padded
 from .pooling import adaptive_average
 
 _Taps = typing.List[typing.Tuple[Tensor, Tensor]]
-_Scales = typing.Union[float, typing.Sequence[float], None]
+_Scales = typing.Union[float, typing.List[float], typing.Tuple[float, ...], None]
 
 # The number of spatial axes that each mode needs; 0 means any.
 _MODES = {"nearest": 0, "nearest-exact": 0, "area": 0, "linear": 1, "bilinear": 2, "trilinear": 3, "bicubic": 2, "lanczos": 2,
@@ -76,6 +77,11 @@ def _by_area(outputs: Tensor, size: int, scale: float, only_shrinks: bool) -> _T
 
 
 def _taps(mode: str, size: int, count: int, scale: float, align_corners: bool, antialias: bool, kind: dtype) -> _Taps:
+    if "nearest" in mode:  # PyTorch computes these coordinates in float32, which decides the pixels at exact boundaries
+        at = (positions(count).to(float32) + (0.5 if mode == "nearest-exact" else 0)) * scale
+        return [(at, T.ones_like(at))]
+    if mode in ("overlap", "inter-area"):
+        return _by_area(positions(count).to(float64), size, scale, mode == "overlap")
     outputs = positions(count).to(kind)
     if align_corners:
         scale = (size - 1) / (count - 1) if count > 1 else 0.0
@@ -85,13 +91,21 @@ def _taps(mode: str, size: int, count: int, scale: float, align_corners: bool, a
     return _neighbors(at, True) if mode == "bicubic" else _neighbors(at.relu(), False)
 
 
+@functools.lru_cache(maxsize=64)
+def _resizing_plan(mode: str, size: int, count: int, scale: float, align_corners: bool, antialias: bool, kind: dtype,
+                   later_axes: int) -> _Taps:
+    """Return the taps of one axis, with valid int64 indices, and with weights that broadcast over the later axes."""
+    return [(at.to(int64).clamp(0, size - 1), weights.to(kind).reshape(-1, *[1] * later_axes))
+            for at, weights in _taps(mode, size, count, scale, align_corners, antialias, kind)]
+
+
 def _resampled(x: Tensor, dim: int, taps: _Taps) -> Tensor:
-    total = None
-    for at, weights in taps:
-        values = _engine.take(x, dim, (at.to(int64).clamp(0, x._shape[dim] - 1),))
-        factors = weights.to(x.dtype).reshape(-1, *[1] * (x.ndim - 1 - dim))
-        total = values * factors if total is None else total.addcmul(values, factors)
-    return typing.cast(Tensor, total)
+    (at, weights), *others = taps
+    total = _engine.take(x, dim, (at,))
+    total = total * weights if others else total  # a single tap has the weight 1
+    for at, weights in others:
+        total = total.addcmul(_engine.take(x, dim, (at,)), weights)
+    return total
 
 
 def _output_sizes(sizes: Shape, size: typing.Optional[Sizes], scale_factor: _Scales,
@@ -100,7 +114,7 @@ def _output_sizes(sizes: Shape, size: typing.Optional[Sizes], scale_factor: _Sca
     if (size is None) == (scale_factor is None) or (recomputes and size is not None):
         raise ValueError("size, scale_factor: give exactly one of them, and recompute_scale_factor only with scale_factor")
     if scale_factor is not None:
-        factors = list(scale_factor) if isinstance(scale_factor, typing.Sequence) else [scale_factor] * len(sizes)
+        factors = list(scale_factor) if isinstance(scale_factor, (tuple, list)) else [scale_factor] * len(sizes)
         if len(factors) != len(sizes):
             raise ValueError(f"scale_factor: {scale_factor}; expected one number, or one for each of the {len(sizes)} spatial axes")
         size = [math.floor(each * float(factor)) for each, factor in zip(sizes, factors, strict=True)]
@@ -139,16 +153,13 @@ def interpolate(x: Tensor, size: typing.Optional[Sizes] = None, scale_factor: _S
     counts, scales = _output_sizes(x._shape[2:], size, scale_factor, bool(recompute_scale_factor))
     if mode == "area":
         return adaptive_average(x, x.ndim - 2, counts)
+    mode = "overlap" if mode == "inter-area" and min(scales) >= 1 else mode  # OpenCV uses overlaps only if no axis grows
     result, axes = x, list(zip(range(2, x.ndim), x._shape[2:], counts, scales, strict=True))
     # The last axis is the slowest to gather along, so it is resized while the tensor is smallest.
     for dim, length, count, scale in reversed(axes) if counts[-1] > x._shape[-1] else axes:
-        if "nearest" in mode:  # PyTorch computes these coordinates in float32, which decides the pixels at exact boundaries
-            at = (positions(count).to(float32) + (0.5 if mode == "nearest-exact" else 0)) * scale
-            result = _engine.take(result, dim, (at.to(int64).clamp(max=length - 1),))
-        elif mode == "inter-area":
-            result = _resampled(result, dim, _by_area(positions(count).to(float64), length, scale, min(scales) >= 1))
-        elif count != length or mode == "bicubic":
-            result = _resampled(result, dim, _taps(mode, length, count, scale, bool(align_corners), antialias, x.dtype))
+        if count != length or not ("linear" in mode or antialias):
+            taps = _resizing_plan(mode, length, count, scale, bool(align_corners), antialias, x.dtype, x.ndim - 1 - dim)
+            result = _resampled(result, dim, taps)
     return x.clone() if result is x else result
 
 
@@ -218,7 +229,7 @@ def grid_sample(x: Tensor, grid: Tensor, mode: str = "bilinear", padding_mode: s
     for (at, weights), *others in itertools.product(*axes):
         for (index, weight), size in zip(others, sizes[1:], strict=True):
             at, weights = at * (size + 2) + index, weights * weight
-        values = _engine.take_along(planes, 2, at.expand(-1, x._shape[1], -1))
+        values = _engine.take_along(planes, 2, at._expand((-1, x._shape[1], -1)))
         total = values * weights if total is None else total.addcmul(values, weights)
     return typing.cast(Tensor, total).reshape(*x._shape[:2], *grid._shape[1:-1])
 
