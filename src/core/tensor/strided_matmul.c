@@ -172,22 +172,30 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
     }
 }
 
-/* ---- a matrix of doubles by a vector ------------------------------------------------------------------------------------ */
+/* ---- a matrix by a vector ----------------------------------------------------------------------------------------------- */
 
-/* Solvers make these by the hundred. Each number of the matrix is used once, so it is read where it lies. */
+/*
+ * Solvers make these by the hundred. Each number of the matrix is used once, so it is read where it lies. Floats come here only if packing
+ * them is costly: many long rows.
+ */
 static int is_by_vector(const st_product *p) {
-    return p->dtype == ST_F64 && p->cols == 1 && p->batches == 1 && p->b.row == 1 && p->out_row == 1 && (p->a.col == 1 || p->a.row == 1);
+    if (p->cols != 1 || p->batches != 1 || p->b.row != 1 || p->out_row != 1) return 0;
+    if (p->dtype == ST_F64) return p->a.col == 1 || p->a.row == 1;
+    return p->a.col == 1 && p->terms >= ST_MATMUL_DEPTH && p->rows >= ROWS_AT_ONCE && p->rows * p->terms >= ALONE;
 }
 
 static void multiply_by_vector(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_product *p = &w->p;
     const size_t first = (size_t)item * w->block_rows, rows = least(p->rows - first, w->block_rows);
-    const double *a = (const double *)p->a.numbers + first * p->a.row;
-    double *out = (double *)p->out + first;
+    const size_t size = p->dtype == ST_F32 ? sizeof(float) : sizeof(double);
+    const void *a = (const char *)p->a.numbers + first * p->a.row * size;
+    void *out = (char *)p->out + first * size;
     (void)worker;
-    if (!p->add) memset(out, 0, rows * sizeof *out);
-    if (p->a.col == 1)
+    if (!p->add) memset(out, 0, rows * size);
+    if (p->dtype == ST_F32)
+        w->kernels->by_rows_f32(rows, p->terms, a, p->a.row, p->b.numbers, out);
+    else if (p->a.col == 1)
         w->kernels->by_rows_f64(rows, p->terms, a, p->a.row, p->b.numbers, out);
     else
         w->kernels->by_columns_f64(rows, p->terms, a, p->a.col, p->b.numbers, out);

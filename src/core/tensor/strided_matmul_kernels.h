@@ -16,9 +16,8 @@ typedef struct st_product_kernels {
     void (*turn_f64)(size_t rows, size_t cols, const double *from, size_t stride, double *to, size_t to_stride);
     /* As st_matmul_kernel's tile, of up to ST_DOUBLE_ROWS x ST_DOUBLE_COLS doubles. */
     void (*tile_f64)(size_t rows, size_t depth, const double *left, const double *right, double *out, size_t out_stride, int add);
-    /*
-     * Matrix-vector products in double precision, added to out: for a row-major and a column-major matrix, with leading dimension `stride`.
-     */
+    /* Matrix-vector products, added to out: for a row-major and a column-major matrix, with leading dimension `stride`. */
+    void (*by_rows_f32)(size_t rows, size_t terms, const float *a, size_t stride, const float *x, float *out);
     void (*by_rows_f64)(size_t rows, size_t terms, const double *a, size_t stride, const double *x, double *out);
     void (*by_columns_f64)(size_t rows, size_t terms, const double *a, size_t stride, const double *x, double *out);
 } st_product_kernels;

@@ -85,32 +85,38 @@ static void tile_f64(size_t rows, size_t depth, const double *left, const double
     }
 }
 
-/* Some rows share each load of x. Each has eight sums on any instruction set, so all have the same bits. */
-INLINE void some_rows_f64(const size_t rows, size_t terms, const double *a, size_t stride, const double *x, double *out) {
-    enum { SUMS = 8, VECTORS = SUMS / SQUARE_f64 };
-    vector_f64 sums[4][VECTORS] = {{{0}}}, factors, numbers;
-    size_t term = 0;
-    for (; term + SUMS <= terms; term += SUMS)
-        for (size_t i = 0; i < VECTORS; i++) {
-            memcpy(&factors, x + term + i * SQUARE_f64, BYTES);
-            for (size_t row = 0; row < rows; row++) {
-                memcpy(&numbers, a + row * stride + term + i * SQUARE_f64, BYTES);
-                sums[row][i] += numbers * factors;
-            }
-        }
-    for (size_t row = 0; row < rows; row++) {
-        double each[SUMS], rest = 0;
-        memcpy(each, sums[row], sizeof each);
-        for (size_t i = term; i < terms; i++) rest += a[row * stride + i] * x[i];
-        out[row] += ((each[0] + each[4]) + (each[2] + each[6])) + ((each[1] + each[5]) + (each[3] + each[7])) + rest;
+/* Some rows share each load of x. Each has 64 bytes of sums on any instruction set, so all have the same bits. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): types cannot be parenthesized. */
+#define DEFINE_BY_ROWS(SUFFIX, T)                                                                                                          \
+    INLINE void some_rows_##SUFFIX(const size_t rows, size_t terms, const T *a, size_t stride, const T *x, T *out) {                       \
+        enum { SUMS = 64 / sizeof(T), VECTORS = SUMS / SQUARE_##SUFFIX };                                                                  \
+        vector_##SUFFIX sums[4][VECTORS] = {{{0}}}, factors, numbers;                                                                      \
+        size_t term = 0;                                                                                                                   \
+        for (; term + SUMS <= terms; term += SUMS)                                                                                         \
+            for (size_t i = 0; i < VECTORS; i++) {                                                                                         \
+                memcpy(&factors, x + term + i * SQUARE_##SUFFIX, BYTES);                                                                   \
+                for (size_t row = 0; row < rows; row++) {                                                                                  \
+                    memcpy(&numbers, a + row * stride + term + i * SQUARE_##SUFFIX, BYTES);                                                \
+                    sums[row][i] += numbers * factors;                                                                                     \
+                }                                                                                                                          \
+            }                                                                                                                              \
+        for (size_t row = 0; row < rows; row++) {                                                                                          \
+            T each[SUMS], rest = 0;                                                                                                        \
+            memcpy(each, sums[row], sizeof each);                                                                                          \
+            for (size_t i = term; i < terms; i++) rest += a[row * stride + i] * x[i];                                                      \
+            for (size_t half = SUMS / 2; half > 0; half /= 2)                                                                              \
+                for (size_t i = 0; i < half; i++) each[i] += each[half + i];                                                               \
+            out[row] += each[0] + rest;                                                                                                    \
+        }                                                                                                                                  \
+    }                                                                                                                                      \
+    static void by_rows_##SUFFIX(size_t rows, size_t terms, const T *a, size_t stride, const T *x, T *out) {                               \
+        size_t row = 0;                                                                                                                    \
+        for (; row + 4 <= rows; row += 4) some_rows_##SUFFIX(4, terms, a + row * stride, stride, x, out + row);                            \
+        for (; row < rows; row++) some_rows_##SUFFIX(1, terms, a + row * stride, stride, x, out + row);                                    \
     }
-}
-
-static void by_rows_f64(size_t rows, size_t terms, const double *a, size_t stride, const double *x, double *out) {
-    size_t row = 0;
-    for (; row + 4 <= rows; row += 4) some_rows_f64(4, terms, a + row * stride, stride, x, out + row);
-    for (; row < rows; row++) some_rows_f64(1, terms, a + row * stride, stride, x, out + row);
-}
+/* NOLINTEND(bugprone-macro-parentheses) */
+DEFINE_BY_ROWS(f32, float)
+DEFINE_BY_ROWS(f64, double)
 
 static void by_columns_f64(size_t rows, size_t terms, const double *a, size_t stride, const double *x, double *restrict out) {
     size_t term = 0;
@@ -122,5 +128,9 @@ static void by_columns_f64(size_t rows, size_t terms, const double *a, size_t st
         for (size_t row = 0; row < rows; row++) out[row] += a[row] * x[term];
 }
 
-const st_product_kernels KERNELS = {
-    .turn_f32 = turn_f32, .turn_f64 = turn_f64, .tile_f64 = tile_f64, .by_rows_f64 = by_rows_f64, .by_columns_f64 = by_columns_f64};
+const st_product_kernels KERNELS = {.turn_f32 = turn_f32,
+                                    .turn_f64 = turn_f64,
+                                    .tile_f64 = tile_f64,
+                                    .by_rows_f32 = by_rows_f32,
+                                    .by_rows_f64 = by_rows_f64,
+                                    .by_columns_f64 = by_columns_f64};

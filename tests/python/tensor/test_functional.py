@@ -35,6 +35,12 @@ def test_halves_are_rounded_once(call, dtype):
     assert found.dtype is dtype and found.equal(call(IMAGES.to(dtype).float()).to(dtype))
 
 
+def test_linear_with_one_output_and_many_long_rows():
+    """These take the matrix-vector kernel. Small integers make the sums exact in any order."""
+    x, weight = (st.arange(131 * 1003) % 7 - 3).reshape(131, 1003), st.arange(1003)[None] % 5 - 2
+    assert F.linear(x.float(), weight.float(), st.ones(1)).equal((x * weight).sum(1, True).float() + 1)
+
+
 def test_relu6_has_no_gradient_at_its_bounds():
     x = st.tensor([0.0, 3.0, 6.0], requires_grad=True)
     F.relu6(x).sum().backward()

@@ -9,7 +9,7 @@ from ..._core import torch_mode
 from ..._core.dtypes import finfo
 from ..._core.grad_mode import no_grad
 from ..._tensor import ops
-from ..._tensor.operators.primitives import COMPLEX, Dims, computing_dtype
+from ..._tensor.operators.primitives import COMPLEX, Dims, computing_dtype, elementwise
 from ..._tensor.tensor import Tensor
 from .arguments import OptionalTensor, Shape, Sizes, functional, per_channel, rounds_once
 from .padding import padded
@@ -26,7 +26,7 @@ def shape_of(normalized_shape: Sizes) -> Shape:
 def _affine(x: Tensor, weight: OptionalTensor, bias: OptionalTensor) -> Tensor:
     if weight is None:
         return x if bias is None else x + bias
-    return x * weight if bias is None else bias.addcmul(x, weight)
+    return x * weight if bias is None else elementwise("add_scaled", bias, x, weight)
 
 
 def _channel_affine(x: Tensor, weight: OptionalTensor, bias: OptionalTensor) -> Tensor:

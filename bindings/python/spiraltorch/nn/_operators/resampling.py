@@ -13,7 +13,7 @@ import typing
 from ... import _engine
 from ..._core.dtypes import dtype, float32, float64, int64
 from ..._tensor import functions as T
-from ..._tensor.operators.primitives import positions
+from ..._tensor.operators.primitives import elementwise, positions
 from ..._tensor.tensor import Tensor
 from .activations import hardtanh
 from .arguments import Shape, Sizes, check_axes, functional, one_of, per_axis, rounds_once
@@ -104,7 +104,7 @@ def _resampled(x: Tensor, dim: int, taps: _Taps) -> Tensor:
     total = _engine.take(x, dim, (at,))
     total = total * weights if others else total  # a single tap has the weight 1
     for at, weights in others:
-        total = total.addcmul(_engine.take(x, dim, (at,)), weights)
+        total = elementwise("add_scaled", total, _engine.take(x, dim, (at,)), weights)
     return total
 
 
@@ -230,7 +230,7 @@ def grid_sample(x: Tensor, grid: Tensor, mode: str = "bilinear", padding_mode: s
         for (index, weight), size in zip(others, sizes[1:], strict=True):
             at, weights = at * (size + 2) + index, weights * weight
         values = _engine.take_along(planes, 2, at._expand((-1, x._shape[1], -1)))
-        total = values * weights if total is None else total.addcmul(values, weights)
+        total = values * weights if total is None else elementwise("add_scaled", total, values, weights)
     return typing.cast(Tensor, total).reshape(*x._shape[:2], *grid._shape[1:-1])
 
 
