@@ -130,7 +130,7 @@ def page_with(verdicts):
             spaces[space][name].append("whole" if label in listed else verdicts[label])
     rows = []
     for space, names in sorted(spaces.items()):
-        whole = {name for name, each in names.items() if set(each) == {"whole"}}
+        whole = {name for name, each in names.items() if set(each) - {"untested"} == {"whole"}}
         missing = {name for name, each in names.items() if set(each) == {"missing"}}
         partial = set(names) - whole - missing
         cells = [", ".join(f"`{name}`" for name in sorted(each)) for each in (partial, missing)]
