@@ -278,6 +278,18 @@ static size_t groups_below(const struct scene *scene, size_t block, size_t hi, u
     return below;
 }
 
+/* Exactly the blocks with a key up to `high` are listed, in order. */
+static void check_blocks_up_to(const struct scene *scene, size_t block, uint64_t high, uint32_t *list, const uint64_t *room) {
+    const size_t blocks = scene->count / block, listed = scene->kernels->blocks_up_to(&scene->order, blocks, high, list, room);
+    size_t next = 0;
+    for (size_t b = 0; b < blocks; b++) {
+        int is_wanted = 0;
+        for (size_t i = b * block; i < (b + 1) * block; i++) is_wanted |= scene->keys[i] <= high;
+        if (is_wanted && (next >= listed || list[next++] != b)) complain(scene, "blocks_up_to misses a block");
+    }
+    if (next != listed) complain(scene, "blocks_up_to lists too many");
+}
+
 /*
  * Every block with an element that is as good as the hi-th is listed, in order, and no block that has none up to the
  * bound; hi elements are within the bound, and few groups are below it.
@@ -308,6 +320,7 @@ static void check_promising(const struct scene *scene, size_t block) {
         if (is_listed ? least > high : least <= sorted[hi - 1]) complain(scene, "promising_blocks list");
     }
     if (next != listed) complain(scene, "promising_blocks list");
+    if (high > 0 && high < scene->order.mask) check_blocks_up_to(scene, block, high - 1, list, room);
     const size_t enough = st_cpu_enough(hi);
     if (groups_below(scene, block, hi, high, 0) > enough && groups_below(scene, block, hi, high, 1) > enough)
         complain(scene, "promising_blocks bound is loose");

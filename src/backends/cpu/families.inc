@@ -52,20 +52,10 @@ static size_t NAME(filter)(const st_cpu_row *row, size_t hi, uint64_t low, uint6
     return held;
 }
 
-/*
- * narrow_blocks, wide_blocks
- * Blocks that may hold one of the best are found in one pass, by the least keys of their lanes, and only they are collected
- * from. The columns after the last whole block are collected from in any case.
- */
-static size_t NAME(blocks)(const st_cpu_row *row, size_t hi, size_t block, size_t at_once, size_t most, ENTRY *entries,
-                           uint64_t *room) {
-    const size_t blocks = row->length / block, whole = blocks * block;
-    uint32_t *list = (uint32_t *)(void *)(room + st_cpu_promising_words(blocks));
-    uint64_t high;
-    const size_t listed = row->kernels->promising_blocks(&row->order, row->elements, block, blocks, hi, &high, list, room);
-    fetch_next(row, 0);
-    /* Where most blocks are listed, it is as well to collect from all. */
-    if (listed > blocks / 2 + 1) return NAME(filter)(row, hi, 0, high, at_once, most, entries);
+/* narrow_from_listed, wide_from_listed: the filter on the listed blocks, and on the columns after the last whole block. */
+static size_t NAME(from_listed)(const st_cpu_row *row, size_t hi, uint64_t high, size_t block, const uint32_t *list, size_t listed,
+                                size_t at_once, size_t most, ENTRY *entries) {
+    const size_t whole = row->length / block * block;
     size_t held = 0;
     const size_t some = at_once / block > 0 ? at_once / block : 1, turns = (listed + some - 1) / some;
     for (size_t turn = 0; turn <= turns; turn++) { /* in visiting order; the columns after the blocks are the last item */
@@ -83,6 +73,28 @@ static size_t NAME(blocks)(const st_cpu_row *row, size_t hi, size_t block, size_
         high = last - 1;
     }
     return held;
+}
+
+/*
+ * narrow_blocks, wide_blocks
+ * Blocks that may hold one of the best are found in one pass, by the least keys of their lanes, and only they are collected from.
+ */
+static size_t NAME(blocks)(const st_cpu_row *row, size_t hi, size_t block, size_t at_once, size_t most, ENTRY *entries,
+                           uint64_t *room) {
+    const size_t blocks = row->length / block;
+    uint32_t *list = (uint32_t *)(void *)(room + st_cpu_promising_words(blocks));
+    uint64_t high;
+    size_t listed = row->kernels->promising_blocks(&row->order, row->elements, block, blocks, hi, &high, list, room);
+    fetch_next(row, 0);
+    if (listed <= blocks / 2 + 1) return NAME(from_listed)(row, hi, high, block, list, listed, at_once, most, entries);
+    /*
+     * Most blocks are listed, often because they tie with the bound. If few have a strictly better key, those keys are collected first.
+     * The search for ties then stops as soon as it has enough, instead of reading the row again.
+     */
+    listed = high > 0 && high < row->order.mask ? row->kernels->blocks_up_to(&row->order, blocks, high - 1, list, room) : blocks;
+    if (listed > blocks / 4) return NAME(filter)(row, hi, 0, high, at_once, most, entries);
+    const size_t held = NAME(from_listed)(row, hi, high - 1, block, list, listed, at_once, most, entries);
+    return held >= hi ? held : held + NAME(filter)(row, hi - held, high, high, at_once, most - held, entries + held);
 }
 
 /*

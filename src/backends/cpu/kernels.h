@@ -104,6 +104,11 @@ typedef struct st_cpu_kernels {
      */
     size_t (*promising_blocks)(const st_order *order, const void *elements, size_t block, size_t blocks, size_t hi,
                                uint64_t *high, uint32_t *list, uint64_t *room);
+    /*
+     * Lists the blocks with a key up to `high`, from the minima that promising_blocks left in `room`. Returns how many are listed.
+     * Where NaN ranks last, the minima do not tell it from the worst number, so `high` must include both or neither.
+     */
+    size_t (*blocks_up_to)(const st_order *order, size_t blocks, uint64_t high, uint32_t *list, const uint64_t *room);
     int lists_fast; /* whether going through its blocks costs little beside reading */
     /* The position of the first NaN; count where there is none. */
     size_t (*find_nan)(const st_order *order, const void *elements, ptrdiff_t stride, size_t count);

@@ -166,6 +166,13 @@ static size_t NAME(list_up_to)(const KEY *minima, size_t blocks, KEY bound, uint
 }
 #endif
 
+/* blocks_up_to_8, blocks_up_to_16, blocks_up_to_32, blocks_up_to_64 */
+static size_t NAME(blocks_up_to)(const st_order *order, size_t blocks, uint64_t high, uint32_t *list, const uint64_t *room) {
+    /* Turned keys tell zeros and NaNs apart that have one key, so what is listed goes up to the last with the bound's. */
+    st_fold_range range;
+    return st_order_range(order, 0, high, &range) ? NAME(list_up_to)((const KEY *)room, blocks, (KEY)range.width, list) : 0;
+}
+
 /* promising_blocks_8, promising_blocks_16, promising_blocks_32, promising_blocks_64 */
 static size_t NAME(promising_blocks)(const st_order *order, const void *elements, size_t block, size_t blocks, size_t hi,
                                      uint64_t *high, uint32_t *list, uint64_t *room) {
@@ -182,9 +189,5 @@ static size_t NAME(promising_blocks)(const st_order *order, const void *elements
     NAME(lane_minima)(turn, elements, block, blocks, minima, groups, folded);
     const KEY least = groups == RANKED ? NAME(ranked)(folded, hi) : NAME(bound_of)(folded, groups, hi);
     *high = st_key_of(order, NAME(turned_back)(turn, least));
-    /* Turned keys tell zeros and NaNs apart that have one key, so what is listed goes up to the last with the bound's. */
-    st_fold_range range = {0, 0};
-    (void)st_order_range(order, 0, *high, &range);
-    const KEY bound = (KEY)range.width;
-    return NAME(list_up_to)(minima, blocks, bound, list);
+    return NAME(blocks_up_to)(order, blocks, *high, list, room);
 }

@@ -360,6 +360,7 @@ static void NAME(fill)(st_cpu_kernels *kernels, st_isa isa) {
                                 .scattered_keys = NAME(scattered_keys),
                                 .bound = NAME(bound),
                                 .promising_blocks = NAME(promising_blocks),
+                                .blocks_up_to = NAME(blocks_up_to),
                                 .lists_fast = LANES_MASKS(BITS),
 #if defined(FEW_ROWS) && BITS == 32
                                 .rank_few = NAME(rank_few),
