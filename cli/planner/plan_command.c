@@ -215,6 +215,10 @@ static int take_file(st_array_file *file, wish *want) {
     if (status != ST_CLI_OK || !file->path) {
         return status;
     }
+    if (want->has_k && want->k > file->cols) {
+        return st_cli_usage("plan", "-k: %lld is more than the %lld elements along the axis of %s", (long long)want->k,
+                            (long long)file->cols, file->path);
+    }
     want->has_kind = want->has_rows = want->has_cols = 1;
     want->rows = file->rows;
     want->cols = file->cols;

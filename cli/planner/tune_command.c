@@ -13,6 +13,7 @@
 #include "planner/tune_gains.h"
 #include "planner/tune_lists.h"
 #include "support/clock.h"
+#include "support/paths.h"
 
 static const char about[] =
     "Measures which plans are fastest on this machine, and writes a table that says so: for every kind,\n"
@@ -80,7 +81,7 @@ static int read_settings(int argc, char **argv, settings *chosen) {
         {.name = "replace", .kind = ST_OPTION_FLAG, .target = &chosen->replace,
          .about = "with --install: what was installed before is gone, and what was found for it"},
         {.name = "resume", .kind = ST_OPTION_FLAG, .target = &chosen->resume,
-         .about = "go on from FILE.state, which needs the same lists, device and kernels"},
+         .about = "go on from the table's .state file, with the same lists, device and kernels"},
         {.name = "seed", .kind = ST_OPTION_NUMBER, .value = "N", .target = &chosen->seed, .low = 0, .high = INT64_MAX,
          .about = "of the order in which candidates take turns (1)"},
         {.name = "picture", .kind = ST_OPTION_TEXT, .value = "FILE", .target = &chosen->picture,
@@ -281,8 +282,9 @@ static int report(const survey_run *run, const summary *found) {
         printf("the times are for a copy of %s in which that axis is contiguous\n", file->path);
     }
     if (run->is_installed) {
-        printf("installed: contexts that are made from now on choose by %lld entries, made from the %lld cells of all runs here\n",
-               (long long)run->installed.entries, (long long)run->installed.findings);
+        const long long entries = run->installed.entries, cells = run->installed.findings;
+        printf("installed: contexts that are made from now on choose by %lld %s, made from the %lld %s of all runs here\n", entries,
+               entries == 1 ? "entry" : "entries", cells, cells == 1 ? "cell" : "cells");
     }
     if (file->path) {
         printf("%s applies to all data of this shape and nearby shapes, not only to %s\n",
@@ -547,6 +549,9 @@ static int take_file(settings *chosen) {
         return st_cli_usage("tune", "--%s: does not go with a FILE, here '%s'; leave one of them out", chosen->shapes ? "shapes" : "resume",
                             file->path);
     }
+    if (file->path && chosen->kinds && strstr(chosen->kinds, "fft")) {
+        return st_cli_usage("tune", "--kinds: the time of an FFT does not depend on the data; give --shapes instead of a FILE");
+    }
     if (file->path && !chosen->k) {
         return st_cli_usage("tune", "-k: missing; give how many elements of each row of '%s' are kept, such as -k 8", file->path);
     }
@@ -560,13 +565,25 @@ static int take_file(settings *chosen) {
     return status;
 }
 
+static int check_outputs(const settings *chosen) {
+    const char *data = chosen->file.path;
+    const char *option = st_cli_is_same_file(chosen->out, data) ? "out" : st_cli_is_same_file(chosen->picture, data) ? "picture" : NULL;
+    if (option) {
+        return st_cli_usage("tune", "--%s: would overwrite the data in '%s'; name another file", option, data);
+    }
+    if (st_cli_is_same_file(chosen->picture, chosen->out)) {
+        return st_cli_usage("tune", "--picture: would overwrite the table '%s'; name another file", chosen->out);
+    }
+    return chosen->picture ? st_tune_gains_check_plot(chosen->picture) : ST_CLI_OK;
+}
+
 int st_cli_tune(int argc, char **argv) {
     settings chosen = {.seed = 1, .out = "tuner.json"};
     int status = read_settings(argc, argv, &chosen);
     if (status == ST_CLI_OK && chosen.replace && !chosen.install) {
         return st_cli_usage("tune", "--replace: says how to install; add --install");
     }
-    status = status == ST_CLI_OK && chosen.picture ? st_tune_gains_check_plot(chosen.picture) : status;
+    status = status == ST_CLI_OK ? check_outputs(&chosen) : status;
     status = status == ST_CLI_OK ? take_file(&chosen) : status;
     status = status == ST_CLI_OK ? tune(&chosen) : status;
     free(chosen.file.elements);

@@ -79,11 +79,6 @@ static int check_shapes(const plan_lists *lists) {
 }
 
 static int check_file(const st_array_file *file, const plan_lists *lists) {
-    for (int32_t i = 0; i < lists->options.kind_count; i++) {
-        if (lists->kinds[i] == ST_FFT) {
-            return st_cli_usage("tune", "--kinds: the time of an FFT does not depend on the data; give --shapes instead of a FILE");
-        }
-    }
     for (int32_t i = 0; i < lists->options.k_count; i++) {
         if (lists->k[i] > file->cols) {
             return st_cli_usage("tune", "-k: %lld is more than the %lld elements along the axis of %s", (long long)lists->k[i],

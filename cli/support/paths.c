@@ -44,3 +44,11 @@ int st_cli_check_writable(const char *command, const char *path) {
     free(folder);
     return is_good ? ST_CLI_OK : st_cli_fail(command, "%s: cannot be written: %s", path, strerror(cause));
 }
+
+int st_cli_is_same_file(const char *one, const char *other) {
+    struct stat first, second;
+    if (one == NULL || other == NULL) return 0;
+    /* Windows has no inode numbers. */
+    if (stat(one, &first) != 0 || stat(other, &second) != 0 || first.st_ino == 0) return strcmp(one, other) == 0;
+    return first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}

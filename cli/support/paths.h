@@ -14,4 +14,7 @@ char *st_cli_folder_of(const char *path);
 /* Checks before long work that `path` can be written. Returns ST_CLI_OK, or prints an error and returns an exit status. */
 int st_cli_check_writable(const char *command, const char *path);
 
+/* Whether two paths name one file. Files that do not exist yet are compared by name. A NULL path names no file. */
+int st_cli_is_same_file(const char *one, const char *other);
+
 #endif

@@ -163,7 +163,7 @@ def test_runs_add_up(tmp_path, home):
     entries = json.loads((tmp_path / "home/tuner.json").read_text())
     assert sum(entry.get("trusted", False) for entry in entries) == 2 and sum(entry.get("n", 0) > 0 for entry in entries) >= 1
     said = tune(tmp_path, home, "tune", "--shapes", "8x300", *lists, "--replace").out
-    assert "from the 1 cells of all runs" in said
+    assert "from the 1 cell of all runs" in said
     assert not any(entry.get("trusted") for entry in json.loads((tmp_path / "home/tuner.json").read_text()))
 
 

@@ -76,15 +76,20 @@ def test_the_plot(home):
     (["tune", "data.npy", "-k", 8, "--resume"], 2, "--resume: does not go with a FILE"),
     (["tune", "data.npy", "-k", 8, "--dtypes", "f64"], 2, "--dtypes: data.npy holds f32, not f64"),
     (["tune", "data.npy", "-k", 8, "--kinds", "topk,fft"], 2, "--kinds: the time of an FFT"),
+    (["tune", "data.npy", "--kinds", "fft"], 2, "--kinds: the time of an FFT"),
+    (["tune", "data.npy", "-k", 8, "--out", "data.npy"], 2, "--out: would overwrite the data"),
+    (["tune", "data.npy", "-k", 8, "--picture", "data.npy"], 2, "--picture: would overwrite the data"),
+    (["tune", "data.npy", "-k", 8, "--picture", "tuner.json"], 2, "--picture: would overwrite the table"),
     (["tune", "data.npy", "-k", 8, "--axis", 2], 2, "--axis: 2 is out of range"),
     (["tune", "data.npy", "-k", 8, "--picture", "-"], 2, "--picture"),
     (["tune", "--axis", 0], 2, "--axis: needs a FILE"),
     (["tune", "empty.npy", "-k", 1], 1, "empty.npy: has no elements"),
     (["tune", "missing.npy", "-k", 1], 1, "missing.npy"),
     (["bench", "data.npy", "-k", 8, "--data", "few"], 2, "--data: does not go with a FILE"),
+    (["plan", "data.npy", "-k", 999999], 2, "-k: 999999 is more than the 131072 elements along the axis of data.npy"),
     (["plan", "data.npy", "-k", 8, "--rows", 3], 2, "--rows: does not go with a FILE"),
 ])
 def test_errors(home, arguments, status, words):
     np.save("empty.npy", np.zeros((3, 0)))
     assert words in error(*arguments, status=status)
-    assert not (home / "tuner.json").exists()
+    assert not (home / "tuner.json").exists() and np.load("data.npy").shape == (1, 1 << 17)

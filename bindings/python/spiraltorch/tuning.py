@@ -136,10 +136,13 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     (1, 0, True)
     """
     start = kept = time.monotonic()
+    _check_lists(k=k, kinds=kinds, dtypes=dtypes, threads=threads)
     matrix, is_moved = None, False
     if data is not None:
         _check_with_data(shapes, k, kinds, dtypes, resume)
         matrix, dtype, is_moved = _as_matrix(data, -1 if axis is None else axis)
+        if k is not None and max(k) > matrix.shape[1]:
+            raise ValueError(f"k: {max(k)} is more than the {matrix.shape[1]} elements along the axis of data")
         shapes, dtypes = [matrix.shape], [dtype]
         kinds = ["topk"] if kinds is _KINDS else kinds
         budget = _DATA_BUDGET if budget is _BUDGET else budget
@@ -160,8 +163,6 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     state = _state_beside(table, survey.device[-1], lists, resume)
     if matrix is not None:
         survey.set_data(matrix, dtypes[0], *matrix.shape)
-        if k is not None and max(k) > matrix.shape[1]:
-            raise ValueError(f"k: {max(k)} is more than the {matrix.shape[1]} elements along the axis of data")
     if resume:
         survey.load(state, _FINISHED * _is_finished(_heading(state)) + signature)
     resumed = survey.counts()["cells"]
@@ -214,6 +215,14 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     return result
 
 
+def _check_lists(**lists: object) -> None:
+    for name, value in lists.items():
+        if isinstance(value, str):
+            raise ValueError(f"{name}: expected a list, such as {name}=[{value!r}]")
+        if value is not None and not hasattr(value, "__iter__"):
+            raise TypeError(f"{name}: expected a list, such as {name}=[{value!r}]")
+
+
 def _check_with_data(shapes: object, k: Sequence[int] | None, kinds: Sequence[str], dtypes: Sequence[str], resume: bool) -> None:
     for name, is_given in (("shapes", shapes is not None), ("dtypes", dtypes is not _DTYPES), ("resume", resume)):
         if is_given:
@@ -228,6 +237,8 @@ def _as_matrix(data: Any, axis: int) -> tuple[Any, str, bool]:
     """Return data as a NumPy matrix of contiguous rows along axis, the name of its dtype, and whether that took a copy."""
     import numpy
 
+    if isinstance(data, (str, os.PathLike)):
+        raise TypeError(f"data: expected an array, not a path; pass numpy.load({os.fspath(data)!r})")
     if isinstance(data, numpy.ma.MaskedArray):
         raise TypeError("data: masked arrays are not supported; pass data.filled(value)")
     if getattr(data, "requires_grad", False) is True:

@@ -46,6 +46,8 @@ def test_axes_and_dtypes(dtype, axis, shape, capsys):
     ({"resume": True}, ValueError, "^resume: "), ({"kinds": ["fft"]}, ValueError, "^kinds: "), ({"axis": 1}, ValueError, "^axis: 1"),
     ({"data": None, "axis": 0}, ValueError, "^axis: needs data"), ({"data": np.zeros((0, 9))}, ValueError, "^data: has shape"),
     ({"data": np.array(["a"])}, TypeError, "^data: has dtype"), ({"data": np.ma.zeros(9)}, TypeError, "^data: masked"),
+    ({"data": "a.npy"}, TypeError, r"^data: .*numpy.load\('a.npy'\)"), ({"k": [99]}, ValueError, "^k: 99 is more than the 9"),
+    ({"kinds": "midk"}, ValueError, r"kinds=\['midk'\]"), ({"threads": 1}, TypeError, r"threads=\[1\]"), ({"k": 2}, TypeError, r"k=\[2\]"),
 ])
 def test_errors(words, error, match):
     with pytest.raises(error, match=match):
