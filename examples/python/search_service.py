@@ -181,9 +181,15 @@ def main() -> None:
     options = parser.parse_args()
     if not options.rate > 0 or options.requests < 1:
         parser.error("--rate and --requests must be positive")
+    if options.trace is not None and not options.trace.parent.is_dir():
+        parser.error(f"--trace: there is no directory {options.trace.parent}")
     documents = read_documents()
     graph = build_graph(documents)
-    with Service(options.serve or 0, graph, options.ceiling_ms / 1000) as service:
+    try:
+        service = Service(options.serve or 0, graph, options.ceiling_ms / 1000)
+    except (OSError, OverflowError) as error:
+        parser.error(f"--serve: cannot listen on port {options.serve or 0}: {error}")
+    with service:
         threading.Thread(target=service.serve_forever, args=(0.05,), daemon=True).start()
         try:
             if options.serve is None:

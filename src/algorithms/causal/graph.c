@@ -73,7 +73,7 @@ static void take_over(st_causal *causal) {
     causal->queue = NULL;
     causal->blocked = 0;
     for (int32_t i = 0; i < causal->count; i++) {
-        causal->stages[i]->behind = 0;
+        causal->stages[i]->behind = causal->stages[i]->threads = 0;
         if (was_held) st_times_forget(&causal->stages[i]->own), st_times_forget(&causal->stages[i]->rest);
     }
 }

@@ -30,6 +30,7 @@ typedef struct st_stage {
     uint64_t failures;             /* one bit per recent output; the newest is the lowest */
     int32_t outputs;               /* how many of these bits are valid */
     int32_t behind, max_abandoned; /* abandoned calls that are still running, and their limit */
+    int32_t threads;               /* how many worker threads run it now */
     int64_t last_run;              /* the last run that timed it */
     float numbers[];               /* storage for own and rest */
 } st_stage;

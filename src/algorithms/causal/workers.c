@@ -54,9 +54,24 @@ void st_workers_withdraw(st_causal *causal, st_causal_call *call) {
     call->run->queued &= ~st_bit(call->number);
 }
 
-/* Returns the call that has waited longest, or NULL. Its latency counts from now. */
+/*
+ * An optional stage of a parallel graph leaves a quarter of the threads to the other optional stages. max_abandoned alone cannot protect
+ * them: if a backend hangs under load, its calls fill the pool before the first one is abandoned.
+ */
+static int has_its_share(const st_causal *causal, int32_t number) {
+    const int has_rivals = causal->optional & st_bit(number) && causal->optional != st_bit(number);
+    return causal->is_parallel && has_rivals && causal->stages[number]->threads >= causal->options.threads - causal->options.threads / 4;
+}
+
+static void assign(st_worker *worker, st_causal_call *call) {
+    worker->call = call;
+    if (call != NULL) worker->causal->stages[call->number]->threads++;
+}
+
+/* Returns the call that has waited longest and may start, or NULL. Its latency counts from now. */
 static st_causal_call *dequeue(st_causal *causal) {
     st_causal_call *call = causal->queue;
+    while (call != NULL && has_its_share(causal, call->number)) call = call->next;
     if (call == NULL) return NULL;
     st_workers_withdraw(causal, call);
     call->began = st_clock_ns();
@@ -74,8 +89,10 @@ static void work(void *argument) {
             continue;
         }
         st_message_set(ST_OK, ""); /* so that a stage that fails without a word does not get an earlier one's */
+        st_stage *stage = causal->stages[worker->call->number]; /* serving may free the call */
         serve(causal, worker->call);
-        worker->call = dequeue(causal);
+        stage->threads--;
+        assign(worker, dequeue(causal));
     }
     st_graph_unlock(causal);
 }
@@ -95,12 +112,12 @@ static st_worker *find_worker(st_causal *causal) {
 
 int st_workers_submit(st_causal *causal, st_causal_call *call, int may_wait) {
     st_run *run = call->run;
-    st_worker *worker = find_worker(causal);
+    st_worker *worker = has_its_share(causal, call->number) ? NULL : find_worker(causal);
     if (worker == NULL && (!may_wait || causal->started == 0)) return 0;
     if (!run->has_condition) open_condition(&run->changed);
     run->has_condition = 1;
     if (worker != NULL) {
-        worker->call = call;
+        assign(worker, call);
         pthread_cond_signal(&worker->wake);
         return 1;
     }

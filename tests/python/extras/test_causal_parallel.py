@@ -5,6 +5,7 @@ import concurrent.futures
 import json
 import os
 import shutil
+import signal
 import subprocess
 import threading
 import time
@@ -340,3 +341,101 @@ def test_graphviz_draws_the_names_as_they_are():
     svg = subprocess.run(["dot", "-Tsvg"], input=oddly_named().to_dot().encode(), capture_output=True, check=True, timeout=60).stdout
     texts = [text.text for text in ElementTree.fromstring(svg).iter("{http://www.w3.org/2000/svg}text")]
     assert [text for text in texts if not text.startswith("effect")] == NAMES
+
+
+def two_backends(stuck, healthy):
+    graph = causal.Graph("query", parallel=True, threads=4)
+    graph.stage(name="stuck", effect=0.5)(stuck)
+    graph.stage(name="healthy", effect=0.2)(healthy)
+    graph.stage(name="page", must=True)(lambda stuck=None, healthy=None: (stuck, healthy))
+    return graph
+
+
+async def until(condition):
+    deadline = time.monotonic() + 60
+    while not condition() and time.monotonic() < deadline:
+        await asyncio.sleep(0.001)
+
+
+@pytest.mark.parametrize("canceled", [0, 5])
+def test_a_burst_of_stuck_calls_leaves_threads_to_other_stages(gate, canceled):
+    stuck, healthy = [], []
+    graph = two_backends(lambda query: stuck.append(query) or (gate.wait() and query), lambda query: healthy.append(query) or query)
+
+    async def burst():
+        tasks = [asyncio.create_task(graph.start(i, ceiling=LONG)) for i in range(12)]
+        await until(lambda: len(healthy) == 12 and len(stuck) >= 3)
+        counts = len(stuck), len(healthy)
+        waiting = [tasks.pop(3) for _ in range(canceled)]
+        for task in waiting:
+            task.cancel()
+        await asyncio.gather(*waiting, return_exceptions=True)
+        gate.set()
+        return counts, await asyncio.gather(*tasks)
+
+    counts, answers = asyncio.run(burst())
+    served = [0, 1, 2, *range(3 + canceled, 12)]
+    assert counts == (3, 12) and sorted(stuck) == served and [answer.value for answer in answers] == [(i, i) for i in served]
+    graph.close()
+    assert graph._executor.workers.calls == 0
+
+
+def only_stage(function, parallel=False):
+    graph = causal.Graph("query", parallel=parallel)
+    graph.stage(must=True)(function)
+    return graph
+
+
+async def echo(query):
+    return query
+
+
+@pytest.mark.parametrize("error", [SystemExit, KeyboardInterrupt])
+def test_the_background_loop_outlives_a_stage_that_exits(parallel, error):
+    async def leave(query):
+        raise error
+
+    with pytest.raises(error):
+        only_stage(leave, parallel)(1, ceiling=LONG)
+    assert only_stage(echo, parallel)(2, ceiling=LONG).value == 2
+
+
+def test_blocking_on_the_background_loop_is_an_error(parallel):
+    inner = only_stage(echo, parallel)
+
+    async def blocks(query):
+        return inner(query, ceiling=LONG).value
+
+    async def awaits(query):
+        return (await inner.start(query, ceiling=LONG)).value
+
+    with pytest.raises(RuntimeError, match=r"^echo: .*await graph\.start"):
+        only_stage(blocks, parallel)(1, ceiling=LONG)
+    assert only_stage(awaits, parallel)(2, ceiling=LONG).value == 2
+
+
+@pytest.mark.skipif(not hasattr(signal, "pthread_kill"), reason="needs POSIX signals")
+def test_an_interrupt_cancels_a_required_async_stage(gate):
+    def interrupt(number, frame):
+        if frame.f_code.co_name == "wait" and not interrupted:
+            interrupted.append(True)
+            raise KeyboardInterrupt
+
+    async def endless(query):
+        try:
+            while True:
+                signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+                await asyncio.sleep(0.01)
+        finally:
+            gate.set()
+
+    interrupted, before = [], signal.signal(signal.SIGUSR1, interrupt)
+    with pytest.raises(KeyboardInterrupt):
+        only_stage(endless)(1, ceiling=LONG)
+    assert gate.wait(60)
+    signal.signal(signal.SIGUSR1, before)
+
+
+def test_replay_names_its_argument():
+    with pytest.raises(TypeError, match="^record: is a str"):
+        causal.replay("plan.bin")

@@ -141,6 +141,29 @@ static void test_a_stuck_thread_starves_only_optional_stages(void **state) {
     destroy(graph);
 }
 
+static void *answer_without_deadline(void *graph) {
+    int answer = 0;
+    if (st_causal_run(graph, forever, NULL, &answer, NULL) != ST_OK || answer != 3) wrong_answers++;
+    return NULL;
+}
+
+static void test_a_burst_of_stuck_calls_leaves_threads_to_other_stages(void **state) {
+    enum { CALLERS = 8 };
+    st_causal *graph = fan_in(4, 0, hang, at_once, at_once);
+    pthread_t callers[CALLERS];
+    (void)state;
+    is_held = 1;
+    for (int i = 0; i < CALLERS; i++) assert_int_equal(pthread_create(&callers[i], NULL, answer_without_deadline, graph), 0);
+    for (int waits = 0; (outputs < 2 * CALLERS || arrived < 3) && waits < 60000; waits++) usleep(1000);
+    const int finished = outputs, stuck = arrived;
+    is_held = 0;
+    for (int i = 0; i < CALLERS; i++) pthread_join(callers[i], NULL);
+    assert_int_equal(finished, 2 * CALLERS);
+    assert_int_equal(stuck, 3);
+    assert_int_equal(wrong_answers, 0);
+    destroy(graph);
+}
+
 static void test_a_required_failure_ends_the_run(void **state) {
     st_causal *graph = fan_in(3, 2, hang, fail_after_another, hang);
     st_causal_forecast run;
@@ -233,6 +256,7 @@ int main(void) {
         cmocka_unit_test(test_independent_stages_overlap),
         cmocka_unit_test(test_the_wait_for_a_thread_is_not_learned),
         cmocka_unit_test(test_a_stuck_thread_starves_only_optional_stages),
+        cmocka_unit_test(test_a_burst_of_stuck_calls_leaves_threads_to_other_stages),
         cmocka_unit_test(test_a_required_failure_ends_the_run),
         cmocka_unit_test(test_a_stage_rejects_the_output_of_another),
         cmocka_unit_test(test_many_callers),

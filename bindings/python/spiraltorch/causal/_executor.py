@@ -9,7 +9,7 @@ import queue
 import typing
 
 from ._stages import Values
-from ._workers import Future, Workers, begin_in_loop
+from ._workers import Future, Workers, begin_in_loop, run_in_loop
 from .runs import Answer, Call, Pipeline, PlanState, Run
 
 
@@ -91,10 +91,16 @@ class Executor:
         self.late_answers += answer.late
         return answer
 
+    @functools.cached_property
+    def _share(self) -> typing.Optional[int]:
+        """The most threads that one optional stage may hold, if other stages need them too. The rule is that of workers.c."""
+        rivals = sum(not (stage.must or stage.is_async) for stage in self.pipeline.stages)
+        return self._threads - self._threads // 4 if self.pipeline.parallel and rivals > 1 else None
+
     def _begin_on_thread(self, run: Run, call: Call, required_may_wait: bool) -> typing.Optional[Future]:
         """Without a thread, an optional stage is skipped and a required one is left to the caller."""
         if not call.stage.must:
-            if (future := self.workers.begin(call, self.pipeline.parallel)) is None:
+            if (future := self.workers.begin(call, self.pipeline.parallel, self._share)) is None:
                 run.skip(call)
         elif (future := self._required_workers.begin(call, required_may_wait)) is None:
             run.own.append(Call(call.plan, call.stage, call.arguments))
@@ -103,7 +109,7 @@ class Executor:
     @staticmethod
     def _run_here(run: Run, call: Call) -> None:
         try:
-            value = begin_in_loop(call).result() if call.stage.is_async else call.plainly()
+            value = run_in_loop(call) if call.stage.is_async else call.plainly()
         except Exception as error:
             run.fail(call, error)
             raise

@@ -7,7 +7,7 @@ import statistics
 import typing
 
 from ._stages import Stage, Values
-from ._workers import begin_in_loop
+from ._workers import run_in_loop
 from .runs import Call, PlanState, nanoseconds, within_outer_stage
 
 __all__ = ["Effect"]
@@ -50,7 +50,7 @@ class Trial:
                 continue
             call = Call(PlanState(None, within_outer_stage(nanoseconds(self.ceiling, "ceiling"))), stage, stage.arguments_from(values))
             try:
-                values[stage.name] = begin_in_loop(call).result() if stage.is_async else call.plainly()
+                values[stage.name] = run_in_loop(call) if stage.is_async else call.plainly()
             except Exception as error:
                 if stage.must:
                     raise

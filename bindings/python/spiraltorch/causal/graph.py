@@ -49,7 +49,7 @@ class Graph:
     skip_threshold: optional stages with less influence are skipped. A stage's influence is its effect plus the effects of the optional
         stages that need it, each weighted by its recent success rate.
     threads: the maximum number of synchronous optional stages in progress across all runs, including abandoned ones. A parallel graph has
-        as many again for required stages.
+        as many again for required stages. If it has several such optional stages, each leaves a quarter of the threads to the others.
     parallel: start each stage as soon as its inputs are ready, and let it wait for a thread while the deadline allows. If False, stages
         run one at a time in the order they were added, and an optional stage that finds no free thread is skipped.
     """

@@ -163,6 +163,8 @@ def replay(record: bytes) -> typing.List[Plan]:
 
     This runs no stage and reads no clock. Raises spiraltorch.Error if the record is damaged.
     """
+    if not isinstance(record, (bytes, bytearray, memoryview)):
+        raise TypeError(f"record: is a {type(record).__name__}; give the bytes that Plan.record returns")
     data = memoryview(record).tobytes()
     observations = _engine.causal_forecast(_engine.causal_replay(data, -1))[4]
     handles = [_engine.causal_replay(data, count) for count in range(observations + 1)]
