@@ -51,10 +51,12 @@ static KEY NAME(bound_of)(const KEY *numbers, size_t count, size_t rank) {
     /* Less than rank numbers are below `low`, and that is how many; up to `high` at least rank. */
     const size_t enough = st_cpu_enough(rank);
     size_t below = 0, up_to = count;
-    for (int halve = 0; low < high && up_to > enough; halve = !halve) {
+    for (int guess = 0; low < high && up_to > enough; guess++) {
         const KEY span = (KEY)(high - low);
         KEY middle = (KEY)(low + span / 2);
-        if (!halve) {
+        if (guess >= 2 && up_to == count && guess % 2 == 0) {
+            middle = (KEY)(high - 1); /* nothing has lowered `high`: most numbers may equal it, as in sparse rows */
+        } else if (guess % 2 == 0) {
             const double share = ((double)(rank + enough) / 2 - (double)below) / (double)(up_to - below);
             const KEY step = (KEY)(share * (double)span);
             middle = (KEY)(low + (step < span ? step : span - 1));
