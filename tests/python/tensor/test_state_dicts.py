@@ -154,3 +154,24 @@ def test_the_state_of_another_scheduler_is_rejected():
     assert scheduler.state_dict() == state
     scheduler.load_state_dict({**state, "step_size": 5, "verbose": False, "_step_count": 1})
     assert scheduler.step_size == 5
+
+
+@pytest.mark.parametrize("kind", [optim.Adam, optim.AdamW])
+@pytest.mark.parametrize("more", [{}, {"maximize": False, "capturable": False, "decoupled_weight_decay": False, "differentiable": False}],
+                         ids=["PyTorch 1.13", "PyTorch 2.16"])
+def test_the_state_of_radam_is_rejected(kind, more):
+    optimizer = stepped(kind)[1]
+    group = {"params": [0], "lr": 1, "betas": (0.9, 0.999), "eps": 1e-8, "weight_decay": 0, "foreach": None, **more}
+    with pytest.raises(ValueError, match="RAdam"):
+        optimizer.load_state_dict({**optimizer.state_dict(), "param_groups": [group]})
+    assert optimizer.param_groups[0]["lr"] == 0.1
+
+
+@pytest.mark.filterwarnings("error")
+def test_an_older_state_that_may_be_adamws_warns():
+    state = stepped(optim.AdamW, weight_decay=0.5)[1].state_dict()
+    del state["param_groups"][0]["decoupled_weight_decay"]
+    with pytest.warns(UserWarning, match="whether Adam or AdamW saved it"):
+        stepped(optim.Adam)[1].load_state_dict(state)
+    for kind, options in [(optim.AdamW, {}), (optim.Adam, {"decoupled_weight_decay": True}), (optim.Adam, {"weight_decay": 0.5})]:
+        stepped(kind, **options)[1].load_state_dict(state)

@@ -60,6 +60,18 @@ class Adam(Optimizer):
         kind = _ADAMW if is_decoupled and self._kind == _ADAM else self._kind
         return kind, group["lr"], momentum, memory, group["eps"], decay, False
 
+    def _check_loaded(self, group: Group, loaded: Group, memories: typing.List[typing.Dict[str, typing.Any]]) -> None:
+        """RAdam and AdamW keep the same tensors as Adam, so only their options can identify them."""
+        super()._check_loaded(group, loaded, memories)
+        if "foreach" in loaded and "weight_decay" in loaded and "amsgrad" not in loaded:
+            raise ValueError("state_dict: lacks the option 'amsgrad', so it is from an optimizer such as RAdam; load it into the "
+                             "optimizer that saved it")
+        is_l2 = self._kind == _ADAM and not group.get("decoupled_weight_decay")
+        decay = loaded.get("weight_decay")
+        if is_l2 and decay and decay != group["weight_decay"] and "decoupled_weight_decay" not in loaded:
+            warnings.warn(f"state_dict: has weight_decay={decay}, but does not say whether Adam or AdamW saved it; Adam applies it as an "
+                          f"L2 term. Load it into AdamW, or confirm with Adam(weight_decay={decay})", stacklevel=3)
+
 
 class AdamW(Adam):
     """Adam with decoupled weight decay (Loshchilov and Hutter, 2019). `amsgrad` and `maximize` are not supported."""
