@@ -69,3 +69,21 @@ def test_what_fails_leaves_nothing():
             poincare.exp(x)
         used.append(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
     assert used[-1] - used[9] < 8000  # KiB
+
+
+def test_hypergrad_follows_a_conversion_of_the_module():
+    def trained(dtypes):
+        model = torch.nn.Module()
+        model.points = torch.nn.Parameter(torch.tensor([[0.1, 0.2], [0.3, 0.0]]))
+        optimizer = optim.Hypergrad(model.parameters(), lr=0.1, optimiser="adam")
+        for dtype in dtypes:
+            model.to(dtype)
+            optimizer.zero_grad()
+            (model.points[0] - 0.5).square().sum().backward()
+            optimizer.step()
+        assert optimizer.param_groups[0]["params"][0] is model.points
+        return model.points.tolist()
+
+    numpy.testing.assert_allclose(trained([torch.float32, torch.float64, torch.float64, torch.float32]), trained([torch.float32] * 4), 1e-6)
+    with pytest.raises(ValueError, match="float16; points are rows x cols in float32 or float64"):
+        trained([torch.float16])

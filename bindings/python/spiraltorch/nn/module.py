@@ -285,7 +285,7 @@ class Module:
     def to(self: _Own, *given: typing.Any, device: typing.Any = None, dtype: typing.Any = None, non_blocking: bool = False) -> _Own:
         """Convert the floating-point parameters and buffers to a dtype, and return this module.
 
-        Unlike in PyTorch, converted parameters are new objects. Existing optimizers switch to them automatically, except for ``Hypergrad``.
+        Unlike in PyTorch, converted parameters are new objects. Existing optimizers switch to them automatically.
         A device other than the CPU raises ValueError.
         """
         for each in (*given, device):
