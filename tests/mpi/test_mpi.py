@@ -33,9 +33,13 @@ def local(launcher: str) -> list[str]:
     return [launcher, "--allow-run-as-root", "--oversubscribe", "--mca", "pml", "ob1", "--mca", "btl", "self,vader"]  # shared memory
 
 
-def launch(processes: int, command: list[str], launcher: str = LAUNCHER, **environment: str) -> str:
-    done = subprocess.run([*local(launcher), "-n", str(processes), *command], capture_output=True, text=True, timeout=300, check=False,
+def start(processes: int, command: list[str], launcher: str = LAUNCHER, **environment: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([*local(launcher), "-n", str(processes), *command], capture_output=True, text=True, timeout=300, check=False,
                           env={**os.environ, "FI_PROVIDER": "tcp", "FI_TCP_IFACE": "lo", **environment})
+
+
+def launch(processes: int, command: list[str], launcher: str = LAUNCHER, **environment: str) -> str:
+    done = start(processes, command, launcher, **environment)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 

@@ -15,13 +15,14 @@ ROOT = "spiraltorch"
 
 # Top-level modules and subpackages, lowest first. Each may import only from the lines above its own.
 LAYERS = """
-    _engine _moved amp backends distributed wgpu_native
+    _engine _moved amp backends wgpu_native
     causal cuda kdsl torch transformers tuning
     _core
     _search accelerator statistics
     _select
     dask planning
     _gpu _tensor xarray
+    distributed
     _hyperbolic _io autograd distributions fft linalg mesh on_cuda return_types special utils
     lorentz poincare zspace
     nn optim

@@ -12,6 +12,7 @@ import subprocess
 import sys
 
 from . import wgpu_native
+from ._core import launcher
 from ._core.torch_mode import as_torch
 
 _NAME = "spiraltorch.exe" if sys.platform == "win32" else "spiraltorch"
@@ -22,6 +23,7 @@ def _run_file() -> None:
     if not os.path.exists(sys.argv[0]):
         sys.exit(f"spiraltorch: there is no file {sys.argv[0]}")
     sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[0]))  # as for python FILE
+    launcher.imitate_torchrun()
     as_torch()
     runpy.run_path(sys.argv[0], run_name="__main__")
 

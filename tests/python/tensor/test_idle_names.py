@@ -2,6 +2,7 @@
 """Names of PyTorch's that programs ask or set, and that have nothing to do where all is calculated on the CPU."""
 import copy
 import pickle
+import sys
 
 import pytest
 
@@ -82,6 +83,7 @@ def test_a_group_has_one_process(monkeypatch):
     assert wrapped.module is model and list(wrapped.state_dict()) == ["module.weight", "module.bias"]
     group.destroy_process_group()
     monkeypatch.setenv("WORLD_SIZE", "4")
-    with pytest.raises(RuntimeError, match="world_size: 4; only one process is supported"):
+    monkeypatch.setitem(sys.modules, "mpi4py.MPI", None)
+    with pytest.raises(RuntimeError, match="world_size: 4; several processes need mpi4py"):
         group.init_process_group("nccl")
     assert not group.is_initialized()

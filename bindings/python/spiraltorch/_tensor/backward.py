@@ -8,6 +8,7 @@ from .. import _engine
 from .._core.exports import set_module
 from .._core.grad_mode import enable_grad, set_grad_enabled
 from .creation import ones_like, zeros_like
+from .hooks import run_pass
 from .operators.joining import cat
 
 if typing.TYPE_CHECKING:
@@ -115,7 +116,11 @@ def backward(tensors: _Tensors, grad_tensors: _Gradients = None, retain_graph: t
         whole.backward(seed, retain_graph, create_graph)
         return
     leaves = tuple({id(each): each for each in listed(inputs, "inputs")}.values())
-    for leaf, found in zip(leaves, grad(whole, leaves, seed, retain_graph, create_graph, allow_unused=True), strict=True):
+    run_pass(_accumulate, leaves, grad(whole, leaves, seed, retain_graph, create_graph, allow_unused=True))
+
+
+def _accumulate(leaves: typing.Sequence[Tensor], gradients: typing.Sequence[typing.Optional[Tensor]]) -> None:
+    for leaf, found in zip(leaves, gradients, strict=True):
         if found is not None:
             leaf._accumulate(found)
 

@@ -68,9 +68,9 @@ class GradMethods(TensorMethods):
             backward(self, gradient, retain_graph, create_graph, inputs)
         elif create_graph:
             GradMethods._has_grad_graphs = True
-            self._backward_recorded(gradient)
+            hooks.run_pass(self._backward_recorded, gradient)
         else:
-            self._backward(gradient, bool(retain_graph))
+            hooks.run_pass(self._backward, gradient, bool(retain_graph))
 
     def _accumulate(self: "Tensor", gradient: "Tensor") -> None:
         """Add to ``grad`` a gradient that has already passed through the hooks."""

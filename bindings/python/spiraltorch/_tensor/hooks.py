@@ -2,6 +2,7 @@
 """Tensor hooks: functions that the backward pass calls with a tensor's gradient."""
 from __future__ import annotations
 
+import threading
 import typing
 import weakref
 
@@ -76,6 +77,34 @@ def hooks_of(x: Tensor, method: str) -> Hooks:
     hooks = typing.cast(Hooks, x._hooks(Hooks))
     hooks.tensor = weakref.ref(x)
     return hooks
+
+
+class _Pass(threading.local):
+    callbacks: typing.Optional[typing.List[typing.Callable[[], None]]] = None  # None outside a backward pass
+
+
+_pass = _Pass()
+
+
+def run_pass(backward: typing.Callable[..., None], *arguments: typing.Any) -> None:
+    """Call `backward`, and then the functions that its hooks gave to ``after_pass``. A nested pass leaves those to the outermost."""
+    if _pass.callbacks is not None:
+        backward(*arguments)
+        return
+    callbacks: typing.List[typing.Callable[[], None]] = []
+    _pass.callbacks = callbacks
+    try:
+        backward(*arguments)
+    finally:
+        _pass.callbacks = None
+    for callback in callbacks:
+        callback()
+
+
+def after_pass(callback: typing.Callable[[], None]) -> None:
+    """From a hook: call `callback` once, when the current backward pass has accumulated all gradients."""
+    if _pass.callbacks is not None and callback not in _pass.callbacks:
+        _pass.callbacks.append(callback)
 
 
 set_module("spiraltorch.utils.hooks", RemovableHandle)

@@ -1,17 +1,29 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Single-process stubs of PyTorch's data-parallel wrappers."""
+"""Data-parallel training: every process has a copy of the model, and the gradients are averaged."""
 from __future__ import annotations
 
 import contextlib
+import itertools
 import typing
+import weakref
 
+from .. import distributed
+from .._core.grad_mode import is_grad_enabled, no_grad
+from .._tensor.creation import tensor, zeros_like
+from .._tensor.hooks import RemovableHandle, after_pass
+from .._tensor.operators.joining import cat
+from .._tensor.tensor import Tensor
+from ..utils.checkpoint import _map_tensors
 from .module import Module
 
 __all__ = ["DataParallel", "DistributedDataParallel"]
 
+_DEFAULT_BUCKET_MB = 25
+_IDLE_OPTIONS = ("check_reduction", "dim", "find_unused_parameters", "gradient_as_bucket_view", "static_graph")
+
 
 class DataParallel(Module):
-    """A compatibility stub that calls the wrapped ``module`` on the CPU. The device arguments are ignored."""
+    """A compatibility stub that calls the wrapped ``module`` on its own device. The device arguments are ignored."""
 
     def __init__(self, module: Module, device_ids: typing.Any = None, output_device: typing.Any = None, **options: typing.Any) -> None:
         super().__init__()
@@ -22,8 +34,124 @@ class DataParallel(Module):
 
 
 class DistributedDataParallel(DataParallel):
-    """A compatibility stub that calls the wrapped ``module`` in this process. No gradients are exchanged."""
+    """Train `module` in all processes of ``spiraltorch.distributed``. With one process, it only calls the module.
 
-    def no_sync(self) -> typing.ContextManager[None]:
-        """Return a context manager that does nothing."""
-        return contextlib.nullcontext()
+    The constructor copies the parameters and buffers of rank 0 to the other ranks, unless `init_sync` is False. It raises RuntimeError if
+    their names, shapes or dtypes differ. With `device_ids`, input tensors are moved to the module's device.
+
+    Each ``backward`` ends by averaging the gradients over all ranks, in buckets of about `bucket_cap_mb` MiB. With `broadcast_buffers`, it
+    also copies the buffers of rank 0. A parameter may be unused on some ranks; if it is unused on all, its gradient stays None. So
+    `find_unused_parameters` has no effect, and neither have `static_graph` and `gradient_as_bucket_view`.
+    """
+
+    require_backward_grad_sync = True  # its value during the latest forward pass decides whether gradients are averaged
+    broadcast_buffers = True
+    bucket_bytes_cap = _DEFAULT_BUCKET_MB << 20
+    device_ids: typing.Any = None
+    _handles: typing.Sequence[RemovableHandle] = ()
+
+    def __init__(self, module: Module, device_ids: typing.Any = None, output_device: typing.Any = None, *, broadcast_buffers: bool = True,
+                 init_sync: bool = True, process_group: typing.Any = None, bucket_cap_mb: typing.Optional[float] = None,
+                 **options: typing.Any) -> None:
+        super().__init__(module)
+        self.device_ids, self.broadcast_buffers = device_ids, broadcast_buffers
+        if bucket_cap_mb is not None:
+            self.bucket_bytes_cap = int(bucket_cap_mb * 2**20)
+        if distributed.get_world_size(process_group) == 1:
+            return
+        if unknown := [name for name, value in options.items() if name not in _IDLE_OPTIONS and value is not None]:
+            raise TypeError(f"{unknown[0]}: this option is not supported; leave it out")
+        shared = [*module.named_parameters(), *(module.named_buffers() if broadcast_buffers else ())]
+        _check_replicas(shared)
+        if init_sync:
+            self._broadcast([each for _, each in shared])
+
+    def __getstate__(self) -> typing.Dict[str, typing.Any]:
+        return {name: each for name, each in vars(self).items() if name != "_handles"}
+
+    @contextlib.contextmanager
+    def no_sync(self) -> typing.Iterator[None]:
+        """Accumulate gradients locally for the forward passes in this block. The next backward pass outside it averages the sums."""
+        before, self.require_backward_grad_sync = self.require_backward_grad_sync, False
+        try:
+            yield
+        finally:
+            self.require_backward_grad_sync = before
+
+    def forward(self, *arguments: typing.Any, **words: typing.Any) -> typing.Any:
+        """Call the module. This does not communicate, so one rank can evaluate alone."""
+        if is_grad_enabled() and distributed.get_world_size() > 1:
+            self._renew_hooks()
+        first = next(self.parameters(), None) if self.device_ids else None
+        if first is not None and not first.is_cpu:
+            arguments, words = _map_tensors(lambda each: each.to(first.device), (arguments, words))
+        return self.module(*arguments, **words)
+
+    def _renew_hooks(self) -> None:
+        """Parameters can be frozen or replaced at any time, so each forward pass registers the hooks again."""
+        for handle in self._handles:
+            handle.remove()
+        synchronize = weakref.WeakMethod(self._synchronize)  # the parameters must not keep this wrapper alive
+
+        def hook(_: Tensor) -> None:
+            if (method := synchronize()) is not None:
+                after_pass(method)
+
+        trained = [each for each in self.parameters() if each.requires_grad] if self.require_backward_grad_sync else []
+        self._handles = [each.register_post_accumulate_grad_hook(hook) for each in trained]
+
+    def _synchronize(self) -> None:
+        parameters = list(self.parameters())
+        with no_grad():
+            is_used = tensor([each.requires_grad and each._share_gradient() is not None for each in parameters])
+            distributed.all_reduce(is_used, distributed.ReduceOp.MAX)
+            for bucket in _buckets(itertools.compress(parameters, is_used.tolist()), self.bucket_bytes_cap):
+                flat = _flattened([zeros_like(each) if (gradient := each.grad) is None else gradient for each in bucket])
+                distributed.all_reduce(flat, distributed.ReduceOp.AVG)
+                for each, average in _parts(flat, bucket):
+                    each.grad = average
+        if self.broadcast_buffers:
+            self._broadcast(self.buffers())
+
+    def _broadcast(self, tensors: typing.Iterable[Tensor]) -> None:
+        with no_grad():
+            for bucket in _buckets(tensors, self.bucket_bytes_cap):
+                flat = _flattened(bucket)
+                distributed.broadcast(flat, 0)
+                for each, source in _parts(flat, bucket):
+                    if not each.equal(source):  # a write would invalidate retained graphs that use a constant buffer
+                        each.copy_(source)
+
+
+def _check_replicas(named: typing.Iterable[typing.Tuple[str, Tensor]]) -> None:
+    """Raise RuntimeError on all ranks unless they have the same tensors."""
+    layouts: typing.List[typing.Any] = [None] * distributed.get_world_size()
+    distributed.all_gather_object(layouts, [f"{name} ({each.dtype}, shape {tuple(each.shape)})" for name, each in named])
+    for rank, layout in enumerate(layouts):
+        for expected, found in itertools.zip_longest(layouts[0], layout, fillvalue="nothing"):
+            if found != expected:
+                raise RuntimeError(f"module: rank {rank} has {found} where rank 0 has {expected}; build the same model on all ranks")
+
+
+def _buckets(tensors: typing.Iterable[Tensor], capacity: int) -> typing.Iterator[typing.List[Tensor]]:
+    """Group tensors of one dtype and device. A bucket is closed once it has `capacity` bytes."""
+    open_buckets: typing.Dict[typing.Any, typing.Tuple[typing.List[Tensor], int]] = {}
+    for each in tensors:
+        key = each.dtype, each.device
+        bucket, size = open_buckets.pop(key, ([], 0))
+        bucket.append(each)
+        if size + each.nbytes >= capacity:
+            yield bucket
+        else:
+            open_buckets[key] = bucket, size + each.nbytes
+    yield from (bucket for bucket, _ in open_buckets.values())
+
+
+def _flattened(tensors: typing.Sequence[Tensor]) -> Tensor:
+    return cat([each.reshape(-1) for each in tensors])
+
+
+def _parts(flat: Tensor, bucket: typing.Sequence[Tensor]) -> typing.Iterator[typing.Tuple[Tensor, Tensor]]:
+    """Yield each tensor of a bucket with its part of `flat`, in its shape."""
+    for each, part in zip(bucket, flat.split([each.numel() for each in bucket]), strict=True):
+        yield each, part.reshape(each.shape)

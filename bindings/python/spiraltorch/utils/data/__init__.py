@@ -2,6 +2,9 @@
 """Datasets, samplers and batch loading, compatible with ``torch.utils.data``."""
 from .dataloader import DataLoader, default_collate
 from .dataset import Dataset, TensorDataset
+from .distributed import DistributedSampler
 from .sampler import RandomSampler, Sampler, SequentialSampler
 
-__all__ = ["DataLoader", "Dataset", "RandomSampler", "Sampler", "SequentialSampler", "TensorDataset", "default_collate"]
+__all__ = [
+    "DataLoader", "Dataset", "DistributedSampler", "RandomSampler", "Sampler", "SequentialSampler", "TensorDataset", "default_collate",
+]

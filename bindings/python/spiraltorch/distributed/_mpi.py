@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Collective operations on NumPy arrays, over mpi4py.
+
+MPI does not detect mismatched calls: they hang or corrupt data. So before each operation, the ranks exchange a short description of it, and
+compare. A rank that exits describes that too, which turns the others' next operation into an error instead of a deadlock. This exchange is
+also the only place where a rank waits for a slower one, so it alone sleeps and has a timeout.
+"""
+from __future__ import annotations
+
+import atexit
+import importlib
+import math
+import os
+import time
+import typing
+
+from .._core.dtypes import numpy
+
+_DESCRIPTION_BYTES = 128
+_LEAVING = "exit or destroy_process_group"
+_SPIN_SECONDS, _LONGEST_SLEEP_SECONDS = 2e-4, 2e-3
+
+
+def _load(size: int) -> typing.Any:
+    try:
+        return importlib.import_module("mpi4py.MPI")
+    except (ImportError, RuntimeError) as error:  # RuntimeError: mpi4py found no MPI library
+        raise RuntimeError(f"world_size: {size}; several processes need mpi4py and an MPI library, which did not load ({error}); "
+                           "pip install mpi4py mpich") from error
+
+
+def _bytes_of(array: typing.Any) -> typing.Any:
+    return array.reshape(-1).view(numpy.uint8)
+
+
+class Communicator:
+    """A private copy of MPI_COMM_WORLD. All arrays must be C-contiguous."""
+
+    def __init__(self, size: int, rank: int, timeout: float) -> None:
+        """Raises RuntimeError unless MPI agrees with `size`, and with `rank` if that is not negative. `timeout` is in seconds."""
+        self._mpi = _load(size)
+        world = self._mpi.COMM_WORLD
+        if world.size != size:
+            raise RuntimeError(f"world_size: {size}, but the MPI job has a size of {world.size}; start the script with mpiexec -n {size}, "
+                               "from the MPI installation that mpi4py uses")
+        self._comm, self._timeout, self._process = world.Dup(), timeout, os.getpid()
+        self.size, self.rank = size, int(world.rank)
+        self._failure: typing.Optional[str] = None  # why no further operation is possible
+        self._pending: typing.Any = None  # the latest exchange, whose buffers must outlive a timeout or Ctrl-C
+        atexit.register(self.close)
+        if rank >= 0 and rank != self.rank:
+            raise RuntimeError(f"rank: {rank}, but this is rank {self.rank} of the MPI job; leave the argument out")
+
+    def _exchange(self, description: str, timeout: float) -> typing.List[str]:
+        """Wait for all ranks, and return their descriptions."""
+        own = description.encode()[:_DESCRIPTION_BYTES].ljust(_DESCRIPTION_BYTES)
+        gathered, start = bytearray(_DESCRIPTION_BYTES * self.size), time.monotonic()
+        request = self._comm.Iallgather(own, gathered)
+        self._pending = request, own, gathered
+        try:
+            while not request.Test():
+                waited = time.monotonic() - start
+                if waited > timeout:
+                    raise RuntimeError(f"{description}: not all ranks called it within the timeout of {timeout:g} s")
+                if waited > _SPIN_SECONDS:
+                    time.sleep(min(waited / 16, _LONGEST_SLEEP_SECONDS))
+        except BaseException:
+            self._failure = "an earlier operation timed out or was interrupted"
+            importlib.import_module("mpi4py.run").set_abort_status(1)  # collectives cannot be canceled, so MPI_Finalize could hang
+            raise
+        return [gathered[first:first + _DESCRIPTION_BYTES].decode().rstrip() for first in range(0, len(gathered), _DESCRIPTION_BYTES)]
+
+    def agree(self, description: str) -> None:
+        """Wait for all ranks. Raises RuntimeError on each of them unless all give the same description."""
+        if self._failure is None:
+            found = self._exchange(description, self._timeout)
+            if _LEAVING in found:
+                self._failure = f"rank {found.index(_LEAVING)} has exited or destroyed its process group"
+            elif others := [rank for rank, each in enumerate(found) if each != found[self.rank]]:
+                raise RuntimeError(f"rank {self.rank} called {description}, but rank {others[0]} called {found[others[0]]}; all ranks must "
+                                   "make the same calls in the same order")
+        if self._failure is not None:
+            raise RuntimeError(f"{description}: {self._failure}")
+
+    def close(self) -> None:
+        """Leave the group. Waits until every other rank has left, or has learned of it."""
+        atexit.unregister(self.close)
+        if self._failure is None and os.getpid() == self._process and not self._mpi.Is_finalized():
+            self._exchange(_LEAVING, math.inf)
+            self._comm.Free()
+        self._failure = "the process group has been destroyed"
+
+    def all_reduce(self, array: typing.Any, operation: str) -> None:
+        """Reduce in place with the MPI operation of that name, such as "SUM"."""
+        self._comm.Allreduce(self._mpi.IN_PLACE, array.reshape(-1), getattr(self._mpi, operation))
+
+    def broadcast(self, array: typing.Any, source: int) -> None:
+        """Overwrite the array with that of rank `source`."""
+        self._comm.Bcast(_bytes_of(array), source)
+
+    def all_gather(self, array: typing.Any) -> typing.Any:
+        """Return the arrays of all ranks, stacked."""
+        gathered = numpy.empty((self.size, *array.shape), array.dtype)
+        self._comm.Allgather(_bytes_of(array), _bytes_of(gathered))
+        return gathered
+
+    def all_gather_bytes(self, value: bytes) -> typing.List[bytes]:
+        """Return the values of all ranks, which may differ in length."""
+        return list(self._comm.allgather(value))
