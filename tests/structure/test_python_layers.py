@@ -26,7 +26,7 @@ LAYERS = """
     _hyperbolic _io autograd distributions fft linalg mesh on_cuda return_types special utils
     lorentz poincare zspace
     nn optim
-    bilevel models
+    bilevel func models
     __init__ __main__
 """
 LAYER_OF = {unit: number for number, line in enumerate(LAYERS.splitlines()) for unit in line.split()}

@@ -61,9 +61,9 @@ if TYPE_CHECKING:
 
     from . import (
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
-        distributions as distributions, fft as fft, linalg as linalg, lorentz as lorentz, models as models, nn as nn, optim as optim,
-        poincare as poincare, special as special, torch as torch, transformers as transformers, utils as utils, xarray as xarray,
-        zspace as zspace,
+        distributions as distributions, fft as fft, func as func, linalg as linalg, lorentz as lorentz, models as models, nn as nn,
+        optim as optim, poincare as poincare, special as special, torch as torch, transformers as transformers, utils as utils,
+        xarray as xarray, zspace as zspace,
     )
     from ._core.devices import (
         channels_last as channels_last, channels_last_3d as channels_last_3d, compile as compile, contiguous_format as contiguous_format,
@@ -163,8 +163,8 @@ _ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "
               "int": "int32", "long": "int64", "short": "int16"}  # under names that Python's own do not have
 # Modules, each with a package that it needs.
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", "on_cuda": "math",
-            **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft linalg lorentz mesh models nn "
-                            "optim poincare return_types special utils zspace".split(), "numpy")}
+            **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft func linalg lorentz mesh models "
+                            "nn optim poincare return_types special utils zspace".split(), "numpy")}
 
 
 def __getattr__(name: str) -> object:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Hypergradients beside a closed form and differences, the forms that tensors come in, and what is refused."""
 import doctest
+import warnings
 
 import numpy
 import pytest
@@ -106,6 +107,10 @@ def writes(w, penalty):
     (inner, {"method": "neumann", "rate": 0}, ValueError, "rate: 0"),
     (inner, {"method": "unrolled", "steps": 2, "rate": st.ones(2)}, ValueError, "rate: has the shape"),
     (inner, {"method": "unrolled", "steps": 5, "last": 2, "first": variable(GOAL)}, ValueError, "does not reach the first"),
+    (inner, {"weight_decay": 0.1}, ValueError, "weight_decay and first_order are for"),
+    (inner, {"first_order": True}, ValueError, "weight_decay and first_order are for"),
+    (inner, {"method": "unrolled", "steps": 2, "first_order": True}, ValueError, "first_order ignores its use in the inner loss"),
+    (None, {"method": "unrolled", "steps": 2, "step": uneven_step, "first_order": True}, ValueError, "step: defines the whole update"),
     (inner, {"steps": 3}, ValueError, "unrolled"),
     (inner, {"method": "newton"}, ValueError, "method: 'newton'"),
 ])
@@ -137,3 +142,79 @@ def test_first_weights_and_steps_are_matched_by_name(prefix):
 def test_first_weights_with_other_names_are_rejected():
     with pytest.raises(ValueError, match=r"first: .*missing: \['b'\], unexpected: \['c'\]"):
         one_unrolled_step({name: st.ones(1, requires_grad=True) for name in "ac"})
+
+
+@pytest.mark.parametrize("method, options", [("cg", {}), ("unrolled", {"rate": 0.4, "momentum": 0.2, "steps": 160})])
+def test_nested_weights_and_hyperparameters(method, options):
+    head = nn.Module()
+    head.w = nn.Parameter(variable(BEST[3:]))
+    weights = {"body": {"a": variable(BEST[:1]), "more": [variable(BEST[1:3])]}, "head": head}
+    hyper = {"penalty": {"parts": (variable(0.1), variable(0.1))}}
+
+    def joined(w):
+        return st.cat([w["body"]["a"], *w["body"]["more"], w["head"].w])
+
+    found, _ = bilevel.gradient(lambda w, h: inner(joined(w), h["penalty"]["parts"][0] + 2 * h["penalty"]["parts"][1]),
+                                lambda w, h: outer(joined(w), h), weights, hyper, method, **options)
+    assert [each.item() for each in found["penalty"]["parts"]] == pytest.approx([RIGHT, 2 * RIGHT], rel=1e-9)
+
+
+def test_nested_names_are_matched_and_reported():
+    def run(hyper, **options):
+        weights = [{name: variable(0.0) for name in "ab"}]
+        return bilevel.gradient(None, lambda w, h: w[0]["a"] ** 2 + 3 * w[0]["b"], weights, hyper, "unrolled", steps=1,
+                                step=lambda w, h: [{name: 0.5 * w[0][name] for name in "ba"}], **options)[0]
+
+    first = {"0": {"b": variable(5.0), "a": variable(1.0)}}
+    assert {name: each.item() for name, each in run(first, first=first)["0"].items()} == {"a": 0.5, "b": 1.5}
+    with pytest.raises(ValueError, match="neither loss depends on '0.b'"):
+        run(first)
+    with pytest.raises(ValueError, match="weights: two tensors have the name 'a.b'"):
+        bilevel.train(inner, {"a.b": variable(0.0), "a": {"b": variable(0.0)}}, variable(0.3), 1)
+
+
+@pytest.mark.parametrize("optimiser", ["sgd", "adam", "adamw"])
+def test_weight_decay_matches_differences_of_the_real_optimizer(optimiser):
+    def trained(rate, momentum, weight_decay, penalty):
+        w = variable(-GOAL)
+        options = {"momentum": momentum} if optimiser == "sgd" else {"betas": (momentum, 0.999)}
+        optimizer = {"sgd": st.optim.SGD, "adam": st.optim.Adam, "adamw": st.optim.AdamW}[optimiser]([w], rate, weight_decay=weight_decay,
+                                                                                                     **options)
+        for _ in range(30):
+            optimizer.zero_grad()
+            inner(w, penalty).backward()
+            optimizer.step()
+        return outer(w, None).item()
+
+    values = {"rate": 0.05, "momentum": 0.8, "weight_decay": 0.1, "penalty": 0.3}
+    hyper = {name: variable(each) for name, each in values.items()}
+    found, report = bilevel.gradient(lambda w, h: inner(w, h["penalty"]), outer, variable(-GOAL), hyper, "unrolled", steps=30,
+                                     optimiser=optimiser, **{name: hyper[name] for name in ("rate", "momentum", "weight_decay")})
+    errors = [abs(found[name].item() * 2e-6 / (trained(**{**values, name: each + 1e-6}) - trained(**{**values, name: each - 1e-6})) - 1)
+              for name, each in values.items()]
+    print(f"{optimiser}: largest relative error {max(errors):.2g}")
+    assert max(errors) < 1e-6 and report.outer == pytest.approx(trained(**values), rel=1e-12)
+
+
+def test_adamw_decays_by_default():
+    w = variable(2.0)
+    bilevel.train(lambda w, h: 0 * w, w, variable(0.3), 1, optimiser="adamw", rate=0.5)
+    assert w.item() == pytest.approx(2 * (1 - 0.5 * 0.01))
+
+
+def test_first_order_treats_inner_gradients_as_constants():
+    w, hyper = variable(0.0), {"first": variable(2.0), "rate": variable(0.25)}
+    found, _ = bilevel.gradient(lambda w, h: w**2, lambda w, h: w, w, hyper, "unrolled", steps=2, momentum=0, first_order=True, **hyper)
+    assert (w.item(), found["first"].item(), found["rate"].item()) == (0.5, 1, -(4 + 2))
+
+
+def test_a_short_neumann_series_warns_unless_it_was_asked_for():
+    def run(**options):
+        return bilevel.gradient(inner, outer, variable(BEST), variable(0.3), "neumann", **options)[0].item()
+
+    with pytest.warns(bilevel.ConvergenceWarning, match="after 100 terms the residual is") as caught:
+        truncated = run()
+    assert caught[0].filename == __file__
+    with warnings.catch_warnings():
+        warnings.simplefilter("error")
+        assert run(terms=100) == truncated and run(rate=0.4) == pytest.approx(RIGHT)

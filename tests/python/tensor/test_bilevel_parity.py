@@ -130,6 +130,7 @@ def in_python(method, steps, settings):
     return w.detach().numpy(), gradient.numpy(), report
 
 
+@pytest.mark.filterwarnings("ignore:the Neumann series has not converged")
 @pytest.mark.parametrize(("method", "steps", "settings"), [
     ("cg", 30, {}),  # without settings, the defaults are compared too
     ("cg", 30, {"rate": 0.5, "momentum": 0.5, "damping": 0.3}),

@@ -12,22 +12,24 @@ In this example, the inner loss (w - 1)^2 + penalty w^2 has its minimum at w = 1
 from __future__ import annotations
 
 import typing
+import warnings
 
 from .. import _moved
 from .._core.grad_mode import enable_grad
 from . import _implicit, _unrolled
-from .problem import ConvergenceError, Problem, Report
+from .problem import ConvergenceError, ConvergenceWarning, Problem, Report
 
-__all__ = ["ConvergenceError", "Report", "gradient", "train"]
+__all__ = ["ConvergenceError", "ConvergenceWarning", "Report", "gradient", "train"]
 
 _moved.bind_old_submodules(__name__)
 
 _Loss = typing.Callable[..., typing.Any]
+_WARNING_RESIDUAL = 1e-3
 
 
 @enable_grad()
 def train(inner: typing.Optional[_Loss], weights: typing.Any, hyper: typing.Any, steps: int, *, step: typing.Optional[_Loss] = None,
-          optimiser: str = "sgd", rate: typing.Any = 0.01, momentum: typing.Any = 0.9) -> None:
+          optimiser: str = "sgd", rate: typing.Any = 0.01, momentum: typing.Any = 0.9, weight_decay: typing.Any = None) -> None:
     """Train the weights in place, like method "unrolled" of ``gradient``, but without storing checkpoints. Returns None.
 
     The arguments are as for ``gradient``. This is a convenience: any optimizer can train the weights. Raises FloatingPointError if they
@@ -35,7 +37,7 @@ def train(inner: typing.Optional[_Loss], weights: typing.Any, hyper: typing.Any,
     """
     problem = Problem(inner, step, weights, hyper)
     with problem.restoring():
-        _unrolled.Training(problem, optimiser, rate, momentum).run(steps, 0)
+        _unrolled.Training(problem, optimiser, rate, momentum, weight_decay).run(steps, 0)
 
 
 @enable_grad()
@@ -43,25 +45,31 @@ def gradient(inner: typing.Optional[_Loss], outer: _Loss, weights: typing.Any, h
              step: typing.Optional[_Loss] = None, tolerance: typing.Optional[float] = None, damping: float = 0.0,
              terms: typing.Optional[int] = None, guess: typing.Any = None, steps: typing.Optional[int] = None,
              last: typing.Optional[int] = None, optimiser: str = "sgd", rate: typing.Any = 0.01, momentum: typing.Any = 0.9,
-             first: typing.Any = None) -> typing.Tuple[typing.Any, Report]:
+             first: typing.Any = None, weight_decay: typing.Any = None, first_order: bool = False) -> typing.Tuple[typing.Any, Report]:
     """Compute the gradient of the outer loss with respect to the hyperparameters.
 
     inner, outer: functions of (weights, hyper) that return a scalar loss. A function with a third parameter also receives the step number,
         and must choose its batch from that number only.
-    weights, hyper: each a tensor that requires grad, a list or dict of such tensors, or a module.
+    weights, hyper: each a tensor that requires grad, a module, or lists and dicts of these, nested to any depth.
     step: an alternative to inner. step(weights, hyper) returns the next weights; training seeks its fixed point.
     method: "cg" (conjugate gradient), "neumann" (Neumann series) or "unrolled".
 
     "cg" and "neumann" use implicit differentiation. They do not train the weights, and are accurate at a minimum of the inner loss.
     `damping` is added to the diagonal of the Hessian. "cg" solves to `tolerance` (default 1e-10 in float64, 1e-3 in float32) in at most
     `terms` iterations (default 1000). It starts from `guess`, the solution of an earlier Report. "neumann" sums `terms` terms (default 100)
-    with step size `rate`, and stops early if it reaches `tolerance`.
+    with step size `rate`, and stops early if it reaches `tolerance`. If neither is given, a residual above 1e-3 causes a
+    ConvergenceWarning.
 
-    "unrolled" trains the weights in place for `steps` steps with `optimiser` "sgd" or "adam". It then backpropagates through all steps, or
-    only the `last` ones. `rate` and `momentum` (beta1 for Adam) are numbers, scalar tensors, or functions with the signature of a loss.
-    `first` gives the initial weights, in the structure of weights. All three are differentiated if they depend on hyperparameters.
+    "unrolled" trains the weights in place for `steps` steps with `optimiser` "sgd", "adam" or "adamw". It then backpropagates through all
+    steps, or only the `last` ones. `rate`, `momentum` (beta1 for Adam) and `weight_decay` are numbers, scalar tensors, or functions with
+    the signature of a loss. `weight_decay` works as in ``optim``: it defaults to 0.01 for "adamw", and to 0 otherwise. `first` gives the
+    initial weights, in the structure of weights. All four are differentiated if they depend on hyperparameters.
+
+    With `first_order`, "unrolled" treats the gradients of the inner loss as constants, as first-order MAML does. This approximation needs
+    no second derivatives, but ignores any effect that a hyperparameter has through the inner loss.
 
     `first` and the result of `step` are matched with the weights by name if both have names, ignoring ``module.`` and ``_orig_mod.``.
+    The keys of nested dicts are joined with dots.
 
     Returns (gradients, Report). The gradients have the structure of hyper; a module gives a dict by name. No ``grad`` attribute changes.
 
@@ -72,11 +80,19 @@ def gradient(inner: typing.Optional[_Loss], outer: _Loss, weights: typing.Any, h
         raise ValueError(f'method: {method!r}; give "cg", "neumann" or "unrolled"')
     if method != "unrolled" and (steps is not None or last is not None or first is not None):
         raise ValueError(f'steps, last and first are for method "unrolled"; {method!r} takes the weights as they are: train them before')
+    if method != "unrolled" and (weight_decay is not None or first_order):
+        raise ValueError(f'weight_decay and first_order are for method "unrolled"; {method!r} differentiates the inner loss as it is')
     problem = Problem(inner, step, weights, hyper)
     with problem.restoring():
         if method == "unrolled":
             begin = None if first is None else problem.matched(first, "first")
-            found, report = _unrolled.gradient(_unrolled.Training(problem, optimiser, rate, momentum), outer, steps, last, begin)
-        else:
-            found, report = _implicit.gradient(problem, outer, _implicit.Solver(method, tolerance, damping, terms, guess, rate))
-        return problem.as_hyper(found, method), report
+            training = _unrolled.Training(problem, optimiser, rate, momentum, weight_decay, first_order)
+            found, report = _unrolled.gradient(training, outer, steps, last, begin)
+            return problem.as_hyper(found, "; first_order ignores its use in the inner loss" if first_order else ""), report
+        found, report = _implicit.gradient(problem, outer, _implicit.Solver(method, tolerance, damping, terms, guess, rate))
+        gradients = problem.as_hyper(found, '; method "unrolled" learns rates and first weights')
+    if method == "neumann" and terms is None and not tolerance and report.residual > _WARNING_RESIDUAL:
+        warnings.warn(f"the Neumann series has not converged: after {report.iterations} terms the residual is {report.residual:.3g}, so "
+                      'the gradient may be far off; raise rate, use method "cg", or give terms to truncate the series on purpose',
+                      ConvergenceWarning, stacklevel=3)
+    return gradients, report

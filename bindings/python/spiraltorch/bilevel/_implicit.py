@@ -9,10 +9,10 @@ import operator
 import typing
 
 from .._core.dtypes import float64, numpy
-from .._tensor.creation import zeros, zeros_like
+from .._tensor.creation import zeros
 from .._tensor.tensor import Tensor
 from ..zspace import conjugate_gradient
-from .problem import ConvergenceError, Gradients, Problem, Report, added, length_of
+from .problem import ConvergenceError, Gradients, Problem, Report, added, array_of, length_of
 
 _Vector = typing.Any
 
@@ -29,16 +29,16 @@ class Solver(typing.NamedTuple):
 class _Product:
     """The vector-Jacobian product of outputs with respect to inputs, plus damping * v. Vectors are all weights, flattened.
 
-    The graph of sum(outputs * v) is recorded once, and v is overwritten in place before each backward pass.
+    The graph of sum(outputs * v) is recorded once, and v is overwritten in place before each backward pass. So v is on the CPU.
     """
 
     def __init__(self, outputs: Gradients, inputs: typing.Sequence[Tensor], damping: float, wants_v: bool = False) -> None:
         self.inputs, self.damping = tuple(inputs), damping
-        self.v = [zeros_like(each).requires_grad_(wants_v) for each in inputs]
+        self.v = [zeros(each.shape, dtype=each.dtype).requires_grad_(wants_v) for each in inputs]
         self.numbers = [each._elements().reshape(-1) for each in self.v]
         ends = numpy.cumsum([0] + [each.size for each in self.numbers]).tolist()
         self.parts = [slice(first, end) for first, end in itertools.pairwise(ends)]
-        terms = [(output * part).sum() for output, part in zip(outputs, self.v, strict=True) if output is not None]
+        terms = [(output.cpu() * part).sum() for output, part in zip(outputs, self.v, strict=True) if output is not None]
         self.along = functools.reduce(operator.add, terms) if terms else zeros(())
 
     def by(self, vector: _Vector, inputs: typing.Tuple[Tensor, ...], create_graph: bool = False) -> Gradients:
@@ -49,7 +49,7 @@ class _Product:
     def joined(self, found: Gradients, into: _Vector) -> _Vector:
         for each, part in zip(found, self.parts, strict=True):
             if each is not None:
-                into[part] += each._elements().reshape(-1)
+                into[part] += array_of(each).reshape(-1)
         return into
 
     def __call__(self, vector: _Vector) -> _Vector:

@@ -10,12 +10,12 @@ from .._core.dtypes import numpy
 from .._core.grad_mode import set_grad_enabled
 from .._tensor.creation import zeros_like
 from .._tensor.functions import where
-from .._tensor.ops import _wrap
 from .._tensor.random import get_rng_state
 from .._tensor.tensor import Tensor
-from .problem import Gradients, Problem, Report, Snapshot, added, back, length_of
+from .problem import Gradients, Problem, Report, Snapshot, added, array_of, back, length_of
 
 _MEMORY, _EPSILON = 0.999, 1e-8  # Adam's
+_ADAMW_DECAY = 0.01  # the default of optim.AdamW
 
 
 class State(typing.NamedTuple):
@@ -37,13 +37,24 @@ def _single(setting: typing.Any, name: str) -> typing.Any:
 
 
 class Training:
-    """SGD and Adam steps written with tensor operations, so that they are differentiable."""
+    """SGD, Adam and AdamW steps written with tensor operations, so that they are differentiable."""
 
-    def __init__(self, problem: Problem, optimiser: str, rate: typing.Any, momentum: typing.Any) -> None:
-        if optimiser not in ("sgd", "adam"):
-            raise ValueError(f'optimiser: {optimiser!r}; give "sgd" or "adam", or a step of your own')
-        self.problem, self.is_adam, self.settings = problem, optimiser == "adam", {"rate": rate, "momentum": momentum}
+    def __init__(self, problem: Problem, optimiser: str, rate: typing.Any, momentum: typing.Any, weight_decay: typing.Any,
+                 first_order: bool = False) -> None:
+        if optimiser not in ("sgd", "adam", "adamw"):
+            raise ValueError(f'optimiser: {optimiser!r}; give "sgd", "adam" or "adamw", or a step of your own')
+        if problem.step is not None and (optimiser == "adamw" or weight_decay is not None or first_order):
+            raise ValueError('step: defines the whole update, so "adamw", weight_decay and first_order do not apply; give inner instead')
+        self.problem, self.first_order = problem, first_order
+        self.is_adam, self.is_decoupled = optimiser != "sgd", optimiser == "adamw"
+        decay = _ADAMW_DECAY if weight_decay is None and self.is_decoupled else weight_decay
+        self.settings = {"rate": rate, "momentum": momentum, "weight_decay": decay}
         self.moments = [] if problem.step is not None else [zeros_like(each) for each in problem.weights * (1 + self.is_adam)]
+
+    def is_translation(self) -> bool:
+        """Return whether every step only adds a constant to the weights, so that gradients pass through it unchanged."""
+        is_fixed = not any(callable(each) or isinstance(each, Tensor) for each in self.settings.values())
+        return self.first_order and is_fixed and not self.settings["weight_decay"]
 
     def state(self) -> State:
         return State(self.problem.snapshot(), self.moments)
@@ -57,24 +68,28 @@ class Training:
         problem, count = self.problem, len(self.problem.weights)
         if problem.step is not None:
             return list(problem.stepped(step))
-        slopes = problem.residuals(step, create_graph)
+        slopes = problem.residuals(step, create_graph and not self.first_order)
         with set_grad_enabled(create_graph):
-            rate, momentum = (problem.call(each, name, step) if callable(each) else each for name, each in self.settings.items())
-            rate, momentum = _single(rate, "rate"), _single(momentum, "momentum")
+            rate, momentum, decay = (_single(problem.call(each, name, step) if callable(each) else each, name)
+                                     for name, each in self.settings.items())
             after = [*problem.weights, *moments]
             for i, slope in enumerate(slopes):
                 if slope is None:
                     continue
+                if decay is not None and not self.is_decoupled:
+                    slope = slope + decay * problem.weights[i]
                 move = after[count + i] = momentum * moments[i] + ((1 - momentum) * slope if self.is_adam else slope)
                 if self.is_adam:
                     square = after[2 * count + i] = _MEMORY * moments[count + i] + (1 - _MEMORY) * slope * slope
                     move = move / (1 - momentum ** (step + 1)) / (_root(square / (1 - _MEMORY ** (step + 1))) + _EPSILON)
+                if self.is_decoupled:
+                    move = move + decay * problem.weights[i]
                 after[i] = problem.weights[i] - rate * move
         return after
 
     def advance(self, step: int) -> None:
         after, count = self.record(step, self.moments, False), len(self.problem.weights)
-        arrays = [each._elements().copy() for each in after[:count]]
+        arrays = [array_of(each).copy() for each in after[:count]]
         if not all(numpy.isfinite(each).all() for each in arrays):
             raise FloatingPointError(f"after step {step} the weights are not finite; lower the rate")
         self.problem.write(arrays)
@@ -114,8 +129,8 @@ def gradient(training: Training, outer: typing.Any, steps: typing.Optional[int],
         raise ValueError(f"first, last: going back through {last} of {steps} steps does not reach the first weights; leave one out")
     if begin is not None and [each.shape for each in begin] != [each.shape for each in problem.weights]:
         raise ValueError("first: must have a tensor for each of the weights, in its shape")
-    problem.write([each._elements() for each in begin or ()])
-    kept = training.run(steps, last)
+    problem.write([array_of(each) for each in begin or ()])
+    kept = training.run(steps, 0 if training.is_translation() else last)
     marks = list(kept)
     value, by_state, found = problem.outer_gradients(outer, marks[-1])
     slope, draws = length_of(problem.residuals(marks[-1], False)), get_rng_state()
@@ -123,7 +138,7 @@ def gradient(training: Training, outer: typing.Any, steps: typing.Optional[int],
     for first, end in reversed(list(zip(marks, marks[1:], strict=False))):
         for step, state in reversed(list(enumerate(_between(training, kept, first, end), first))):
             training.restore(state)
-            moments = [_wrap(each._elements(), each.dtype, True) for each in state.moments]
+            moments = [each.data.clone().requires_grad_() for each in state.moments]
             after = training.record(step, moments, True)
             inputs = (*problem.weights, *moments, *problem.hyper)
             slopes = back([None if by is None else each for each, by in zip(after, by_state, strict=True)], inputs, by_state)
@@ -132,4 +147,5 @@ def gradient(training: Training, outer: typing.Any, steps: typing.Optional[int],
         reached = [None if by is None else each for each, by in zip(begin, by_state, strict=False)]
         found = added(found, back(reached, problem.hyper, by_state[:count]))
     problem.restore(kept[marks[-1]].models._replace(draws=draws))
-    return found, Report(value, slope, iterations=marks[-1] - marks[0], states=len(marks) + marks[1] - marks[0] + 2)
+    states = len(marks) + marks[1] - marks[0] + 2 if len(marks) > 1 else 1
+    return found, Report(value, slope, iterations=marks[-1] - marks[0], states=states)

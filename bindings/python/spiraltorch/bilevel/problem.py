@@ -12,9 +12,9 @@ from .._core.parameter_names import in_order_of
 from .._tensor.backward import grad, listed
 from .._tensor.random import get_rng_state, set_rng_state
 from .._tensor.tensor import Tensor
-from ..nn.module import Module
+from . import _nested
 
-__all__ = ["ConvergenceError", "Report"]
+__all__ = ["ConvergenceError", "ConvergenceWarning", "Report"]
 
 Gradients = typing.List[typing.Optional[Tensor]]
 
@@ -51,6 +51,10 @@ class ConvergenceError(ArithmeticError):
         self.report = report
 
 
+class ConvergenceWarning(RuntimeWarning):
+    """Warns that the default number of Neumann terms was too small for an accurate gradient."""
+
+
 class Snapshot(typing.NamedTuple):
     """Copies of the mutable state of a loss: the weights and running statistics (arrays), and the RNG state (draws)."""
 
@@ -58,8 +62,13 @@ class Snapshot(typing.NamedTuple):
     draws: Tensor
 
 
+def array_of(tensor: Tensor) -> typing.Any:
+    """Return the elements of a tensor on any device. The array may share the tensor's memory."""
+    return (tensor if tensor.is_cpu else tensor.data.cpu())._elements()
+
+
 def length_of(tensors: typing.Iterable[typing.Optional[Tensor]]) -> float:
-    return math.sqrt(sum(float(numpy.square(each._elements(), dtype="f8").sum()) for each in tensors if each is not None))
+    return math.sqrt(sum(float(numpy.square(array_of(each), dtype="f8").sum()) for each in tensors if each is not None))
 
 
 def back(outputs: typing.Sequence[typing.Optional[Tensor]], inputs: typing.Sequence[Tensor], by: typing.Sequence[typing.Optional[Tensor]],
@@ -85,8 +94,8 @@ class Problem:
         if (inner is None) == (step is None):
             raise ValueError("inner, step: give one of them, the loss to train with or a step of your own")
         self.inner, self.step, self.given = inner, step, (weights, hyper)
-        self.weights, self.hyper = listed(self.tensors_of(weights), "weights"), listed(self.tensors_of(hyper), "hyper")
-        self.buffers = tuple(weights.buffers()) if isinstance(weights, Module) else ()
+        self.weights, self.hyper = listed(_nested.leaves(weights), "weights"), listed(_nested.leaves(hyper), "hyper")
+        self.names, self.buffers = _nested.names(weights, "weights"), _nested.buffers(weights)
         self.takes_step: typing.Dict[int, bool] = {}
         for name, given, tensors in (("weights", weights, self.weights), ("hyper", hyper, self.hyper)):
             for number, each in enumerate(tensors):
@@ -95,48 +104,33 @@ class Problem:
         if {id(each) for each in self.weights} & {id(each) for each in self.hyper}:
             raise ValueError("hyper: has a tensor that is among the weights, too; for first weights give `first` tensors of their own")
 
-    @staticmethod
-    def tensors_of(given: typing.Any) -> typing.Any:
-        if isinstance(given, Module):
-            return [each for each in given.parameters() if each.requires_grad]
-        if isinstance(given, typing.Iterator):
-            raise TypeError("weights, hyper: an iterator would be used up before the losses get it; give a list, or the module")
-        return given.values() if isinstance(given, typing.Mapping) else given
-
-    @staticmethod
-    def names_of(given: typing.Any) -> typing.Optional[typing.List[typing.Any]]:
-        if isinstance(given, Module):
-            return [name for name, each in given.named_parameters() if each.requires_grad]
-        return list(given) if isinstance(given, typing.Mapping) else None
-
     def matched(self, given: typing.Any, argument: str) -> typing.Tuple[Tensor, ...]:
         """Return the tensors of `given` in the order of the weights: by name if both have names, otherwise by position."""
-        tensors, names, wanted = listed(self.tensors_of(given), argument), self.names_of(given), self.names_of(self.given[0])
-        if names is None or wanted is None:
+        tensors, names = listed(_nested.leaves(given), argument), _nested.names(given, argument)
+        if names is None or self.names is None:
             return tensors
-        return tuple(in_order_of(wanted, dict(zip(names, tensors, strict=True)), argument))
+        return tuple(in_order_of(self.names, dict(zip(names, tensors, strict=True)), argument))
 
     def name_of(self, given: typing.Any, number: int) -> str:
-        names = self.names_of(given)
+        names = _nested.names(given)
         return repr(names[number]) if names else f"number {number}"
 
-    def as_hyper(self, found: Gradients, method: str) -> typing.Any:
+    def as_hyper(self, found: Gradients, hint: str) -> typing.Any:
+        """Return the gradients in the structure of the hyperparameters. `hint` ends the message for one that has no gradient."""
         hyper = self.given[1]
         for number, each in enumerate(found):
             if each is None:
-                hint = "" if method == "unrolled" else '; method "unrolled" learns rates and first weights'
                 raise ValueError(f"hyper: neither loss depends on {self.name_of(hyper, number)}: use it, or leave it out{hint}")
-            if not numpy.isfinite(each._elements()).all():
+            if not numpy.isfinite(array_of(each)).all():
                 raise FloatingPointError(f"hyper: the gradient for {self.name_of(hyper, number)} is not finite")
-        names = self.names_of(hyper)
-        return found[0] if isinstance(hyper, Tensor) else dict(zip(names, found, strict=True)) if names else found
+        return _nested.rebuilt(hyper, iter(found))
 
     def snapshot(self) -> Snapshot:
-        return Snapshot([each._elements().copy() for each in (*self.weights, *self.buffers)], get_rng_state())
+        return Snapshot([array_of(each).copy() for each in (*self.weights, *self.buffers)], get_rng_state())
 
     def write(self, arrays: typing.Sequence[typing.Any]) -> None:
         for each, array in zip((*self.weights, *self.buffers), arrays, strict=False):
-            if each._elements().tobytes() != array.tobytes():  # what is not written to stays good for ways back that wait
+            if array_of(each).tobytes() != array.tobytes():  # what is not written to stays good for ways back that wait
                 each._write(..., array)
 
     def restore(self, snapshot: Snapshot) -> None:
@@ -154,12 +148,12 @@ class Problem:
             raise
 
     def call(self, function: typing.Any, name: str, step: int) -> typing.Any:
-        before = [each._elements().tobytes() for each in self.weights]
+        before = [array_of(each).tobytes() for each in self.weights]
         if id(function) not in self.takes_step:
             self.takes_step[id(function)] = _takes_step(function)
         made = function(*self.given, step) if self.takes_step[id(function)] else function(*self.given)
         for number, each in enumerate(self.weights):
-            if each._elements().tobytes() != before[number]:
+            if array_of(each).tobytes() != before[number]:
                 raise ValueError(f"{name}: changed the trained weight {self.name_of(self.given[0], number)}; only steps move it")
         return made
 
@@ -173,10 +167,11 @@ class Problem:
     def stepped(self, step: int) -> typing.Tuple[Tensor, ...]:
         """Return the weights after the caller's step function."""
         made = self.call(self.step, "step", step)
-        names = self.names_of(self.given[0])
-        if names and isinstance(made, typing.Mapping) and all(name in made for name in names):
-            made = [made[name] for name in names]  # further entries, such as frozen parameters, are allowed
-        after = self.matched(made, "step's result") if isinstance(made, typing.Mapping) else listed(made, "step's result")
+        made = list(made) if isinstance(made, typing.Iterator) else made
+        by_name = dict(zip(_nested.names(made, "step's result") or (), _nested.leaves(made), strict=False))
+        if self.names and all(name in by_name for name in self.names):
+            made = [by_name[name] for name in self.names]  # further entries, such as frozen parameters, are allowed
+        after = self.matched(made, "step's result")
         if [each.shape for each in after] != [each.shape for each in self.weights]:
             raise ValueError("step: must give a tensor for each of the weights, in its shape")
         return after
