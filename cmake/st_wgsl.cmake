@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# st_wgsl.cmake - the texts of kernels/ as arrays of the library: wgsl/NAME.wgsl becomes `const char st_wgsl_NAME[]`, and simt/NAME.h
-# `const char st_simt_NAME[]`.
+# st_wgsl.cmake - the texts of kernels/ as arrays of the library: wgsl/NAME.wgsl becomes `const char st_wgsl_NAME[]`, and likewise
+# for simt/NAME.h and primitives/NAME.wgsl.
 
 # st_embed_texts FOLDER TYPE: kernels/FOLDER/*.TYPE. Their declarations are written, too: not every text is used outside its room.
 function(st_embed_texts folder type)
@@ -21,3 +21,8 @@ endfunction()
 
 st_embed_texts(wgsl wgsl)
 st_embed_texts(simt h)
+if(ST_BUILD_ML)
+    st_embed_texts(primitives wgsl)
+else()
+    list(FILTER library_sources EXCLUDE REGEX "_launcher\\.c$") # only the tensor primitives launch kernels of their own
+endif()

@@ -36,7 +36,7 @@ template <class T> struct vec3 {
     ST_CONSTANT vec2<T> xy() const { return {x, y}; }
 };
 
-template <class T> struct vec4 {
+template <class T> struct alignas(4 * sizeof(T)) vec4 { // so that one instruction loads it
     T x, y, z, w;
     vec4() = default;
     ST_CONSTANT vec4(T x, T y, T z, T w) : x(x), y(y), z(z), w(w) {}
@@ -57,6 +57,7 @@ ST_OPERATOR(==)
 ST_OPERATOR(!=)
 #undef ST_OPERATOR
 ST_CONSTANT vec2<f32> operator*(f32 a, vec2<f32> b) { return {a * b.x, a * b.y}; }
+template <class T> ST_CONSTANT vec4<T> operator*(T a, vec4<T> b) { return {a * b.x, a * b.y, a * b.z, a * b.w}; }
 template <class T> ST_FN vec3<T> &operator+=(vec3<T> &a, vec3<T> b) { return a = a + b; }
 
 template <class T, u32 N> struct array {
@@ -74,9 +75,33 @@ template <class T> ST_CONSTANT vec3<T> select(vec3<T> no, vec3<T> yes, vec3<bool
 
 // ---- numbers and their bits ------------------------------------------------------------------------------------------
 
-ST_CONSTANT u32 min(u32 a, u32 b) { return a < b ? a : b; }
-ST_CONSTANT u32 max(u32 a, u32 b) { return a > b ? a : b; }
-ST_CONSTANT u32 clamp(u32 a, u32 low, u32 high) { return min(max(a, low), high); }
+// The type is that of a + b, so a literal without a suffix takes that of the other operand, as in WGSL.
+template <class A, class B> ST_CONSTANT auto min(A a, B b) -> decltype(a + b) { return a < b ? a : b; }
+template <class A, class B> ST_CONSTANT auto max(A a, B b) -> decltype(a + b) { return a > b ? a : b; }
+template <class A, class B, class C> ST_CONSTANT auto clamp(A a, B low, C high) { return min(max(a, low), high); }
+
+template <class To, class From> ST_FN To bitcast(From bits) {
+    union {
+        From before;
+        To after;
+    } word = {bits};
+    return word.after;
+}
+
+// These take f32 alone: with an integer, a kernel does not compile.
+#define ST_REAL(name, function)                                                                                                            \
+    template <class T> T name(T) = delete;                                                                                                 \
+    ST_FN f32 name(f32 a) { return function(a); }
+ST_REAL(abs, fabsf)
+ST_REAL(floor, floorf)
+ST_REAL(trunc, truncf)
+ST_REAL(round, rintf)
+ST_REAL(sqrt, sqrtf)
+#undef ST_REAL
+ST_FN f32 fma(f32 a, f32 b, f32 c) { return fmaf(a, b, c); }
+ST_FN vec4<f32> fma(vec4<f32> a, vec4<f32> b, vec4<f32> c) {
+    return {fmaf(a.x, b.x, c.x), fmaf(a.y, b.y, c.y), fmaf(a.z, b.z, c.z), fmaf(a.w, b.w, c.w)};
+}
 
 // CUDA's functions are no constants, so constants are counted out.
 ST_CONSTANT u32 countOneBits(u32 a) {

@@ -117,7 +117,7 @@ bool build(const char *text, int architecture_number, const char *const *definit
                                           "-fsanitize=thread,shift-exponent,bounds",
                                           "--param=tsan-distinguish-volatile=1",
                                           "--param=tsan-instrument-func-entry-exit=0"};
-    const char *const files[] = {include, lanes, number, source, "-lgcc" /* which counts bits of 64 */, "-o", output};
+    const char *const files[] = {include, lanes, number, source, "-lgcc" /* which counts bits of 64 */, "-lm", "-o", output};
     const char *arguments[MOST_ARGUMENTS] = {compiler == NULL ? "g++" : compiler};
     size_t count = 1;
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) arguments[count++] = options[i];

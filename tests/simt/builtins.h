@@ -91,6 +91,10 @@ inline unsigned max(unsigned a, unsigned b) { return a > b ? a : b; }
 inline int min(int a, int b) { return a < b ? a : b; }
 inline int max(int a, int b) { return a > b ? a : b; }
 
+// ---- floats, from libm -----------------------------------------------------------------------------------------------
+
+extern "C" float fabsf(float), floorf(float), truncf(float), rintf(float), sqrtf(float), fmaf(float, float, float);
+
 // ---- memory that threads share ---------------------------------------------------------------------------------------
 
 #define SIMT_ATOMIC_FUNCTION(name, result)                                                                                                 \

@@ -83,6 +83,8 @@ static st_status gpu_transform(void *self, const st_fft_request *request, const 
 
 static void close_device(st_gpu_self *gpu) {
     if (gpu->device == NULL) return;
+    st_gpu_client *tensors = atomic_load(&gpu->tensors);
+    if (tensors != NULL) tensors->close(tensors);
     st_gpu_tables_close(gpu);
     gpu->calls->close(gpu->device);
 }

@@ -9,6 +9,11 @@
 #include "gpu/gpu_calls.h"
 #include "spiraltorch/backend.h"
 
+/* State that a higher layer keeps on a device. It is closed before the device. */
+typedef struct st_gpu_client {
+    void (*close)(struct st_gpu_client *client);
+} st_gpu_client;
+
 /* A backend's self. */
 typedef struct st_gpu_self {
     st_host host;
@@ -19,6 +24,7 @@ typedef struct st_gpu_self {
     pthread_mutex_t patches; /* held while a word of its memory is read, changed and written back */
     pthread_mutex_t tables_lock;
     struct st_gpu_tables *tables; /* of transforms: twiddle_cache.h */
+    _Atomic(st_gpu_client *) tensors; /* the tensor runtime's queue; NULL until it is used */
 } st_gpu_self;
 
 /* What one execution on host memory works in: its program, and a block that rows are packed in. */

@@ -28,8 +28,9 @@ static void release(const st_simt_device *device, struct block *block) {
     *block = (struct block){0};
 }
 
-/* Asks for the text with more room until it fits: a part that does not hides the length of those behind it. */
-static st_status write_text(const st_simt_device *device, const st_gpu_variant *variant, struct block *text) {
+/* Writes the C++ of a variant or, if that is NULL, of `wgsl`. A part that does not fit hides the length of the later ones, so it retries.
+ */
+static st_status write_text(const st_simt_device *device, const st_gpu_variant *variant, const char *wgsl, struct block *text) {
     const char *const first = device->library->is_hip ? st_simt_hip : "";
     const size_t ahead = strlen(first);
     size_t length = 1 << 16;
@@ -40,7 +41,8 @@ static st_status write_text(const st_simt_device *device, const st_gpu_variant *
         status = allocate(device, ahead + size, "the text", text);
         if (status != ST_OK) break;
         memcpy(text->bytes, first, ahead);
-        status = st_simt_source(variant, text->bytes + ahead, size, &length);
+        status = variant != NULL ? st_simt_source(variant, text->bytes + ahead, size, &length)
+                                 : st_gpu_translate(wgsl, text->bytes + ahead, size, &length);
         if (status == ST_E_CAPACITY && length < size) length = size;
     }
     return status;
@@ -133,15 +135,15 @@ static int is_image_error(int error) {
     return error == ST_CUDA_INVALID_IMAGE || error == ST_CUDA_NO_BINARY || error == 218 || error == 222;
 }
 
-st_status st_simt_compile(st_simt_device *device, const st_gpu_variant *variant, void **module, void **function) {
-    const char *name = st_gpu_kernel_name(variant->kernel);
+static st_status build(st_simt_device *device, const char *name, const st_gpu_variant *variant, const char *wgsl, void **module,
+                       void **function) {
     struct block text = {0}, code = {0};
     struct target target;
     char key[ST_KERNEL_KEY_BYTES];
     int error = ST_CUDA_NOT_READY;
     *module = *function = NULL;
     st_status status = choose_target(device, &target);
-    if (status == ST_OK) status = write_text(device, variant, &text);
+    if (status == ST_OK) status = write_text(device, variant, wgsl, &text);
     if (status == ST_OK) {
         char made_by[300];
         snprintf(made_by, sizeof made_by, "%s %s %snvrtc %d.%d%s", target.option, ST_SIMT_OPTION, target.lanes, device->compiler->major,
@@ -167,4 +169,12 @@ st_status st_simt_compile(st_simt_device *device, const st_gpu_variant *variant,
     release(device, &text);
     release(device, &code);
     return status;
+}
+
+st_status st_simt_compile(st_simt_device *device, const st_gpu_variant *variant, void **module, void **function) {
+    return build(device, st_gpu_kernel_name(variant->kernel), variant, NULL, module, function);
+}
+
+st_status st_simt_compile_wgsl(st_simt_device *device, const char *name, const char *wgsl, void **module, void **function) {
+    return build(device, name, NULL, wgsl, module, function);
 }

@@ -11,4 +11,7 @@
  */
 st_status st_simt_compile(st_simt_device *device, const st_gpu_variant *variant, void **module, void **function);
 
+/* The same for any WGSL. */
+st_status st_simt_compile_wgsl(st_simt_device *device, const char *name, const char *wgsl, void **module, void **function);
+
 #endif

@@ -70,7 +70,8 @@ uint64_t st_wgpu_pipelines_compiled(st_wgpu_device *device) {
  * Our kernels' loops end, so the counters that wgpu-native adds to loops in case they do not are left out; that reads
  * and writes stay inside their buffers is still its to see to.
  */
-static st_status compile_text(st_wgpu_device *device, const char *name, const char *text, size_t length, WGPUComputePipeline *pipeline) {
+st_status st_wgpu_compile(st_wgpu_device *device, const char *name, const char *text, size_t length, WGPUPipelineLayout layout,
+                          WGPUComputePipeline *pipeline) {
     const st_wgpu_table *call = device->opened.call;
     WGPUShaderSourceWGSL source = {.chain = {.sType = WGPUSType_ShaderSourceWGSL}, .code = {text, length}};
     const WGPUShaderModuleDescriptor descriptor = {.nextInChain = &source.chain, .label = st_wgpu_string(name)};
@@ -85,7 +86,7 @@ static st_status compile_text(st_wgpu_device *device, const char *name, const ch
         st_wgpu_scope_enter(device);
         *pipeline = call->DeviceCreateComputePipeline(
             device->opened.device, &(WGPUComputePipelineDescriptor){.label = st_wgpu_string(name),
-                                                                    .layout = device->layout,
+                                                                    .layout = layout,
                                                                     .compute = {.module = module, .entryPoint = st_wgpu_string("main")}});
         status = st_wgpu_scope_leave(device, name);
     }
@@ -108,7 +109,7 @@ static st_status compile(st_wgpu_device *device, const st_gpu_variant *variant, 
     char *written = st_allocate(&device->host, capacity);
     if (written == NULL) return st_fail(ST_E_MEMORY, "no memory for the text of %s", name);
     status = text(variant, written, capacity, &length);
-    if (status == ST_OK) status = compile_text(device, name, written, length, pipeline);
+    if (status == ST_OK) status = st_wgpu_compile(device, name, written, length, device->layout, pipeline);
     st_release(&device->host, written, capacity);
     return status;
 }

@@ -19,6 +19,10 @@ typedef st_status (*st_gpu_text)(const st_gpu_variant *variant, char *text, size
  */
 st_status st_wgpu_pipeline(st_wgpu_device *device, const st_gpu_variant *variant, st_gpu_text text, WGPUComputePipeline *pipeline);
 
+/* Compiles WGSL for any layout, bypassing the cache. Ownership and errors are as above. */
+st_status st_wgpu_compile(st_wgpu_device *device, const char *name, const char *text, size_t length, WGPUPipelineLayout layout,
+                          WGPUComputePipeline *pipeline);
+
 /* How many pipelines have been compiled so far: for tests. */
 uint64_t st_wgpu_pipelines_compiled(st_wgpu_device *device);
 

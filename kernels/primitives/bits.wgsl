@@ -1,0 +1,146 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// bits.wgsl - 64-bit arithmetic, and the conversions between dtypes. An element travels as two words: a float is the first, and an
+// integer is both, sign-extended, with the low word first.
+
+alias Bits = vec2<u32>;
+
+const SIGN_BIT = 0x80000000u;
+const INFINITY_BITS = 0x7f800000u;
+
+fn bits_of(x: f32) -> u32 {
+    return bitcast<u32>(x);
+}
+
+fn of_bits(bits: u32) -> f32 {
+    return bitcast<f32>(bits);
+}
+
+// ---- 64-bit integers ----
+
+fn widen(word: u32) -> Bits {
+    return Bits(word, 0u - (word >> 31u));
+}
+
+fn wide_sum(a: Bits, b: Bits) -> Bits {
+    let low = a.x + b.x;
+    return Bits(low, a.y + b.y + u32(low < a.x));
+}
+
+fn wide_negative(a: Bits) -> Bits {
+    return Bits(0u - a.x, ~a.y + u32(a.x == 0u));
+}
+
+fn negative_if(a: Bits, condition: bool) -> Bits {
+    return select(a, wide_negative(a), condition);
+}
+
+// The full product of two words, from their 16-bit halves.
+fn word_product(a: u32, b: u32) -> Bits {
+    let inner = (a >> 16u) * (b & 0xffffu) + (((a & 0xffffu) * (b & 0xffffu)) >> 16u);
+    let outer = (a & 0xffffu) * (b >> 16u) + (inner & 0xffffu);
+    return Bits(a * b, (a >> 16u) * (b >> 16u) + (inner >> 16u) + (outer >> 16u));
+}
+
+fn wide_product(a: Bits, b: Bits) -> Bits {
+    let low = word_product(a.x, b.x);
+    return Bits(low.x, low.y + a.x * b.y + a.y * b.x);
+}
+
+// Shifts by 0 to 63 bits. The bits that cross words move in two steps, since a shift by 32 is not defined.
+fn wide_left(a: Bits, count: u32) -> Bits {
+    let by = count & 31u;
+    return select(Bits(a.x << by, (a.y << by) | ((a.x >> 1u) >> (31u - by))), Bits(0u, a.x << by), count >= 32u);
+}
+
+fn wide_right(a: Bits, count: u32) -> Bits {
+    let by = count & 31u;
+    return select(Bits((a.x >> by) | ((a.y << 1u) << (31u - by)), a.y >> by), Bits(a.y >> by, 0u), count >= 32u);
+}
+
+// ---- conversions to integers ----
+
+fn to_bool(a: Bits) -> Bits {
+    return Bits(u32((a.x | a.y) != 0u), 0u);
+}
+
+fn to_u8(a: Bits) -> Bits {
+    return Bits(a.x & 0xffu, 0u);
+}
+
+fn to_u16(a: Bits) -> Bits {
+    return Bits(a.x & 0xffffu, 0u);
+}
+
+fn to_u32(a: Bits) -> Bits {
+    return Bits(a.x, 0u);
+}
+
+fn to_i8(a: Bits) -> Bits {
+    return widen(((a.x & 0xffu) ^ 0x80u) - 0x80u);
+}
+
+fn to_i16(a: Bits) -> Bits {
+    return widen(((a.x & 0xffffu) ^ 0x8000u) - 0x8000u);
+}
+
+fn to_i32(a: Bits) -> Bits {
+    return widen(a.x);
+}
+
+fn real_to_bool(a: Bits) -> Bits {
+    return Bits(u32((a.x & ~SIGN_BIT) != 0u), 0u);
+}
+
+// Truncates. NaN and numbers out of range give the most negative integer, as on the CPU.
+fn real_to_i64(a: Bits) -> Bits {
+    let exponent = (a.x >> 23u) & 0xffu;
+    if (exponent < 127u) {
+        return Bits(0u, 0u);
+    }
+    if (exponent >= 190u) {
+        return Bits(0u, SIGN_BIT);
+    }
+    return negative_if(wide_right(Bits(0u, (a.x << 8u) | SIGN_BIT), 190u - exponent), a.x >= SIGN_BIT);
+}
+
+fn real_to_i32(a: Bits) -> Bits {
+    return select(widen(SIGN_BIT), real_to_i64(a), ((a.x >> 23u) & 0xffu) < 158u);
+}
+
+// ---- conversions to floats, which round to nearest even ----
+
+// The bits below the leading 32 matter only as a sticky bit.
+fn u64_to_real(a: Bits) -> Bits {
+    if (a.y == 0u) {
+        return Bits(bits_of(f32(a.x)), 0u);
+    }
+    let zeros = countLeadingZeros(a.y);
+    let aligned = wide_left(a, zeros);
+    return Bits(bits_of(f32(aligned.y | u32(aligned.x != 0u))) + ((32u - zeros) << 23u), 0u);
+}
+
+fn i64_to_real(a: Bits) -> Bits {
+    return Bits(u64_to_real(negative_if(a, a.y >= SIGN_BIT)).x | (a.y & SIGN_BIT), 0u);
+}
+
+// Rounds away the lowest 1 to 24 bits.
+fn rounded_off(word: u32, count: u32) -> u32 {
+    return ((word + (1u << (count - 1u)) - 1u + ((word >> count) & 1u)) >> count) << count;
+}
+
+fn to_bf16(a: Bits) -> Bits {
+    return Bits(select(rounded_off(a.x, 16u), 0x7fc00000u, (a.x & ~SIGN_BIT) > INFINITY_BITS), 0u);
+}
+
+// Below 2^-14, halves are multiples of 2^-24.
+fn to_f16(a: Bits) -> Bits {
+    let size = a.x & ~SIGN_BIT;
+    var result = rounded_off(size, 13u);
+    if (size < 0x38800000u) {
+        result = bits_of(round(of_bits(size) * 16777216.0f) * 5.9604644775390625e-8f);
+    }
+    if (result >= 0x47800000u) {
+        result = select(INFINITY_BITS, 0x7fc00000u, size > INFINITY_BITS);
+    }
+    return Bits(result | (a.x & SIGN_BIT), 0u);
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// parameters.wgsl - the uniform block of all tensor kernels, and how they find their elements. src/ml/primitives/gpu/accel_job.h describes
+// slots and axis groups, and accel_kernel_text.c there lists what is generated in front of these files.
+//
+// Rules for this folder, which tests/structure/test_tensor_kernels.py checks:
+// - no builtin tanh, pow, sin or cos: drivers return NaN for large or negative arguments, or are inaccurate;
+// - NaN is found by its bits, and infinity is made from bits, because WGSL lets compilers assume that neither occurs;
+// - every float literal ends in f, or the translation to C++ would compute in double precision;
+// - no subgroups, and no size in the text;
+// - a loop over data has at most 4096 iterations, and its kernel calls report_loops.
+
+// An element offset for each slot, modulo 2^32: slots 0 to 3, and 4 to 6.
+struct Places {
+    low: vec4<u32>,
+    high: vec4<u32>,
+}
+
+struct Parameters {
+    count: u32,    // of the threads or workgroups that have work
+    groups_x: u32, // the width of the grid
+    flags: u32,
+    two: u32,
+    ends: vec4<u32>,   // for each axis group, where its entries in `faster` end
+    counts: vec4<u32>, // the number of positions in each axis group
+    args: array<vec4<u32>, 3>,
+    first: Places,             // the offsets of position 0; for a number, its low word
+    upper: Places,             // the high words of numbers. high.w of these two is the scale.
+    slowest: array<Places, 4>, // the strides of each group's slowest axis
+    faster: array<Places, 7>,  // those of the other axes, from the fastest on, with their sizes in high.w
+}
+
+@group(0) @binding(0) var<uniform> parameters: Parameters;
+@group(0) @binding(1) var<storage, read_write> faults: array<atomic<u32>>;
+
+const FLAG_ADD = 1u;
+const FLAG_BIAS = 2u;
+
+const FAULT_INDEX = 1u;
+const FAULT_LABEL = 2u;
+const FAULT_LOOP = 4u;
+
+fn has_flag(flag: u32) -> bool {
+    return (parameters.flags & flag) != 0u;
+}
+
+fn stepped(at: Places, strides: Places, steps: u32) -> Places {
+    return Places(at.low + steps * strides.low, at.high + steps * strides.high);
+}
+
+// Advances to a row-major position within an axis group.
+fn walk(start: Places, axis_group: u32, position: u32) -> Places {
+    var at = start;
+    var rest = position;
+    var axis = 0u;
+    if (axis_group > 0u) {
+        axis = parameters.ends[axis_group - 1u];
+    }
+    for (; axis < parameters.ends[axis_group]; axis++) {
+        let strides = parameters.faster[axis];
+        let next = rest / strides.high.w;
+        at = stepped(at, strides, rest - next * strides.high.w);
+        rest = next;
+    }
+    return stepped(at, parameters.slowest[axis_group], rest);
+}
+
+fn the_scale() -> T {
+    return unpack(vec2<u32>(parameters.first.high.w, parameters.upper.high.w));
+}
+
+// Writes to the main output, or adds to it.
+fn emit(at: u32, value: T) {
+    var result = value;
+    if (has_flag(FLAG_ADD)) {
+        result = plus(load6(at), value);
+    }
+    store6(at, result);
+}
+
+// Lavapipe silently ends all loops of a thread after 65535 iterations in total. This loop then ends early, too.
+fn report_loops() {
+    var turns = 0u;
+    while (turns < parameters.two) {
+        turns++;
+    }
+    if (turns != 2u) {
+        atomicOr(&faults[0], FAULT_LOOP);
+    }
+}
+
+@compute @workgroup_size(WG)
+fn main(@builtin(workgroup_id) id: vec3<u32>, @builtin(local_invocation_index) thread: u32) {
+    run(id.x + id.y * parameters.groups_x, thread);
+}

@@ -1,0 +1,271 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// reals.wgsl - the operators and helpers of elementwise_list.h for f32. The series are those of src/ml/primitives/real_functions.h, which
+// explains them. Where that file uses double precision, this one uses integers.
+
+alias T = f32;
+
+const PI = 3.14159265f;
+const LN2 = 0.693147181f;
+const LOG2_E = 1.44269504f;
+const LN2_HIGH = 0.693145751953125f; // its product with an exponent is exact
+const LN2_LOW = 1.42860682e-6f;
+
+fn pack(a: T) -> Bits { return Bits(bits_of(a), 0u); }
+fn unpack(a: Bits) -> T { return of_bits(a.x); }
+fn truth(condition: bool) -> T { return select(0.0f, 1.0f, condition); }
+fn number(value: f32) -> T { return value; }
+fn lowest() -> T { return of_bits(INFINITY_BITS | SIGN_BIT); }
+fn highest() -> T { return of_bits(INFINITY_BITS); }
+fn not_a_number() -> T { return of_bits(0x7fc00000u); }
+
+fn size_bits(a: T) -> u32 { return bits_of(a) & ~SIGN_BIT; }
+fn is_nan(a: T) -> bool { return size_bits(a) > INFINITY_BITS; }
+fn is_inf(a: T) -> bool { return size_bits(a) == INFINITY_BITS; }
+fn has_sign_bit(a: T) -> bool { return bits_of(a) >= SIGN_BIT; }
+fn are_ordered(a: T, b: T) -> bool { return max(size_bits(a), size_bits(b)) <= INFINITY_BITS; }
+fn is_equal(a: T, b: T) -> bool { return a == b && are_ordered(a, b); }
+fn is_less(a: T, b: T) -> bool { return a < b && are_ordered(a, b); }
+fn is_at_most(a: T, b: T) -> bool { return a <= b && are_ordered(a, b); }
+fn or_nan(result: T, a: T) -> T { return select(result, a, is_nan(a)); }
+
+// The same number, in a way that no compiler can see through. WGSL lets it reassociate sums and products, which would undo a split into
+// a high and a low part.
+fn opaque(a: T) -> T { return of_bits(bits_of(a) ^ parameters.two ^ 2u); }
+
+fn negative(a: T) -> T { return of_bits(bits_of(a) ^ SIGN_BIT); }
+fn plus(a: T, b: T) -> T { return a + b; }
+fn minus(a: T, b: T) -> T { return a - b; }
+fn times(a: T, b: T) -> T { return a * b; }
+fn over(a: T, b: T) -> T { return a / b; }
+
+fn fn_conj(a: T) -> T { return a; }
+fn fn_abs(a: T) -> T { return of_bits(size_bits(a)); }
+fn fn_copysign(a: T, b: T) -> T { return of_bits(size_bits(a) | (bits_of(b) & SIGN_BIT)); }
+fn fn_floor(a: T) -> T { return floor(a); }
+fn fn_trunc(a: T) -> T { return trunc(a); }
+fn fn_round(a: T) -> T { return round(a); }
+fn fn_cube(a: T) -> T { return a * a * a; }
+fn fn_sqrt(a: T) -> T { return select(sqrt(a), not_a_number(), is_less(a, 0.0f)); }
+
+// A GPU's quotient may be 2.5 ulp off, which must not move an exact one below an integer.
+fn fn_divide(a: T, b: T) -> T {
+    let quotient = a / b;
+    return select(quotient, round(quotient), is_equal(round(quotient) * b, a) && abs(quotient) < 4194304.0f);
+}
+
+// A finite size as mantissa * 2^(exponent - 150).
+fn exponent_of(size: u32) -> u32 { return max(size >> 23u, 1u); }
+fn mantissa_of(size: u32) -> u32 { return size - ((exponent_of(size) - 1u) << 23u); }
+
+// a * 2^n for n from -252 to 254.
+fn times_power_of_two(a: T, n: i32) -> T {
+    let first = n / 2;
+    return opaque(a * of_bits(u32(first + 127) << 23u)) * of_bits(u32(n - first + 127) << 23u);
+}
+
+// Exact: long division of the mantissas, 8 bits at a time.
+fn fn_fmod(a: T, b: T) -> T {
+    if (size_bits(a) >= INFINITY_BITS || is_nan(b) || size_bits(b) == 0u) {
+        return not_a_number();
+    }
+    if (size_bits(a) < size_bits(b)) {
+        return a;
+    }
+    let divisor = mantissa_of(size_bits(b));
+    var rest = mantissa_of(size_bits(a)) % divisor;
+    for (var gap = exponent_of(size_bits(a)) - exponent_of(size_bits(b)); gap > 0u; gap -= min(gap, 8u)) {
+        rest = (rest << min(gap, 8u)) % divisor;
+    }
+    return fn_copysign(times_power_of_two(f32(rest), i32(exponent_of(size_bits(b))) - 150), a);
+}
+
+fn fn_hypot(a: T, b: T) -> T {
+    let large = of_bits(max(size_bits(a), size_bits(b)));
+    let ratio = of_bits(min(size_bits(a), size_bits(b))) / large;
+    return select(select(large * sqrt(1.0f + ratio * ratio), large, size_bits(large) == 0u), highest(), is_inf(a) || is_inf(b));
+}
+
+// ---- exponentials and logarithms ----
+
+// exp(r) - 1 for |r| <= 0.5.
+fn small_expm1(r: T) -> T {
+    let tail = 4.16666667e-2f + r * (8.33333333e-3f + r * (1.38888889e-3f + r * (1.98412698e-4f + r * 2.48015873e-5f)));
+    return r + r * r * (0.5f + r * (0.166666667f + r * tail));
+}
+
+// 2^n exp(r) for a whole n from -151 to 129. The exponent is added as an integer, so that no compiler can overflow by reordering.
+fn scaled_exp(r: T, n: T) -> T {
+    let part = i32(n) / 2;
+    return of_bits(bits_of(1.0f + small_expm1(r)) + (bitcast<u32>(part) << 23u)) * of_bits(u32(i32(n) - part + 127) << 23u);
+}
+
+fn fn_exp(a: T) -> T {
+    let x = clamp(select(a, 0.0f, is_nan(a)), -104.0f, 89.0f);
+    let n = round(x * LOG2_E);
+    return or_nan(scaled_exp(opaque(x - n * LN2_HIGH) - n * LN2_LOW, n), a);
+}
+
+fn fn_expm1(a: T) -> T {
+    return select(fn_exp(a) - 1.0f, fn_copysign(small_expm1(a), a), is_less(abs(a), 0.5f));
+}
+
+// log(1 + f) for f from -0.3 to 0.42.
+fn small_log1p(f: T) -> T {
+    let s = f / (2.0f + f);
+    let q = s * s;
+    return 2.0f * s + 2.0f * s * q * (0.333333333f + q * (0.2f + q * (0.142857143f + q * 0.111111111f)));
+}
+
+// n and log(m), where |a| = 2^n m with m near 1. A subnormal is read as an integer, because GPUs may flush it.
+fn log_parts(a: T) -> vec2<f32> {
+    let is_subnormal = size_bits(a) < 0x800000u;
+    let shifted = select(size_bits(a), bits_of(f32(size_bits(a))), is_subnormal) + 0x4afb0du; // 1 - sqrt(1/2), in bits
+    let n = f32(shifted >> 23u) - select(127.0f, 276.0f, is_subnormal);
+    return vec2<f32>(n, small_log1p(of_bits((shifted & 0x7fffffu) + 0x3f3504f3u) - 1.0f));
+}
+
+fn log_or_special(result: T, a: T) -> T {
+    let special = select(select(not_a_number(), a, bits_of(a) == INFINITY_BITS), lowest(), size_bits(a) == 0u);
+    return select(special, result, bits_of(a) - 1u < INFINITY_BITS - 1u);
+}
+
+fn fn_log(a: T) -> T {
+    let parts = log_parts(a);
+    return log_or_special(parts.x * LN2_HIGH + (parts.x * LN2_LOW + parts.y), a);
+}
+
+fn fn_log2(a: T) -> T {
+    let parts = log_parts(a);
+    return log_or_special(parts.x + parts.y * LOG2_E, a);
+}
+
+fn fn_log10(a: T) -> T {
+    let parts = log_parts(a);
+    return log_or_special(parts.x * 0.301029996f + parts.y * 0.434294482f, a);
+}
+
+fn fn_log1p(a: T) -> T {
+    return select(fn_log(1.0f + a), small_log1p(a), is_less(abs(a), 0.29f));
+}
+
+// |a|^b for finite nonzero a and finite b. The leading 12 bits of b times the exponent of a are exact.
+fn size_power(a: T, b: T) -> T {
+    let parts = log_parts(a);
+    let power = clamp(b, -4e9f, 4e9f);
+    let leading = of_bits(bits_of(power) & 0xfffff000u);
+    let exact = leading * parts.x;
+    let rest = opaque(power - leading) * parts.x + power * (parts.y * LOG2_E);
+    let n = round(exact + rest);
+    let result = scaled_exp((opaque(exact - n) + rest) * LN2, clamp(n, -151.0f, 129.0f));
+    return select(select(result, highest(), n > 129.0f), 0.0f, n < -151.0f);
+}
+
+// With C's special cases. The exponents 1, 2 and 3 are plain products, as on the CPU.
+fn fn_pow(a: T, b: T) -> T {
+    if (size_bits(b) == 0u || is_equal(a, 1.0f)) {
+        return 1.0f;
+    }
+    if (!are_ordered(a, b)) {
+        return not_a_number();
+    }
+    if (b == 1.0f || b == 2.0f || b == 3.0f) {
+        return select(select(a * a * a, a * a, b == 2.0f), a, b == 1.0f);
+    }
+    let is_whole = floor(b) == b;
+    var size = select(0.0f, highest(), (abs(a) > 1.0f) == (b > 0.0f));
+    if (is_inf(b)) {
+        size = select(size, 1.0f, a == -1.0f);
+    } else if (size_bits(a) != 0u && !is_inf(a)) {
+        size = select(size_power(a, b), not_a_number(), has_sign_bit(a) && !is_whole);
+    }
+    return select(size, fn_copysign(size, a), is_whole && floor(0.5f * b) != 0.5f * b);
+}
+
+fn fn_tanh(a: T) -> T {
+    let q = a * a;
+    let last = -8.86323553e-3f + q * (3.59212804e-3f + q * (-1.45583439e-3f + q * (5.90027441e-4f - q * 2.39129114e-4f)));
+    let series = a + a * q * (-0.333333333f + q * (0.133333333f + q * (-5.39682540e-2f + q * (2.18694885e-2f + q * last))));
+    let decay = fn_exp(-2.0f * abs(a));
+    return or_nan(fn_copysign(select((1.0f - decay) / (1.0f + decay), series, q < 0.3f), a), a);
+}
+
+// ---- trigonometric functions ----
+
+// Word i of the binary fraction of 2 / pi, after one word of zeros.
+fn two_over_pi(i: u32) -> u32 {
+    let early = vec4<u32>(0u, 0xa2f9836eu, 0x4e441529u, 0xfc2757d1u);
+    let late = vec4<u32>(0xf534ddc0u, 0xdb629599u, 0x3c439041u, 0xfe5163abu);
+    return select(early[i & 3u], late[i & 3u], i >= 4u);
+}
+
+// 32 of those bits, from any bit on.
+fn two_over_pi_from(bit: u32) -> u32 {
+    return wide_left(Bits(two_over_pi((bit >> 5u) + 1u), two_over_pi(bit >> 5u)), bit & 31u).y;
+}
+
+// sin(|a| + quarters pi / 2), by the range reduction of Payne and Hanek (1983): of 2 / pi, only the 96 bits are multiplied that give the
+// quadrant and the fraction. So huge angles are as accurate as small ones.
+fn sine(a: T, quarters: u32) -> T {
+    var r = abs(a);
+    var quadrant = quarters;
+    if (size_bits(a) >= 0x3f490fdbu) { // pi / 4
+        let mantissa = mantissa_of(size_bits(a));
+        let bit = min(size_bits(a) >> 23u, 254u) - 120u;
+        let lower = Bits(word_product(mantissa, two_over_pi_from(bit + 64u)).y, mantissa * two_over_pi_from(bit));
+        let turns = wide_sum(word_product(mantissa, two_over_pi_from(bit + 32u)), lower);
+        quadrant += (turns.y + 0x20000000u) >> 30u;
+        r = of_bits(i64_to_real(wide_left(turns, 2u)).x) * 8.51530395e-20f; // pi / 2^65
+    }
+    let q = r * r;
+    let odd = r + r * q * (-0.166666667f + q * (8.33333333e-3f + q * (-1.98412698e-4f + q * 2.75573192e-6f)));
+    let even = 1.0f + q * (-0.5f + q * (4.16666667e-2f + q * (-1.38888889e-3f + q * (2.48015873e-5f - q * 2.75573192e-7f))));
+    let result = of_bits(bits_of(select(odd, even, (quadrant & 1u) != 0u)) ^ ((quadrant & 2u) << 30u));
+    return select(result, not_a_number(), size_bits(a) >= INFINITY_BITS);
+}
+
+fn fn_sin(a: T) -> T { return of_bits(bits_of(sine(a, 0u)) ^ (bits_of(a) & SIGN_BIT)); }
+fn fn_cos(a: T) -> T { return sine(a, 1u); }
+
+fn fn_atan2(y: T, x: T) -> T {
+    let small = min(size_bits(x), size_bits(y));
+    let large = max(size_bits(x), size_bits(y));
+    let t = select(of_bits(small) / of_bits(large), truth(large != 0u), small == large);
+    let is_steep = t > 0.41421356f;
+    let r = select(t, (t - 1.0f) / (t + 1.0f), is_steep);
+    let q = r * r;
+    let tail = 0.111111111f + q * (-9.09090909e-2f + q * (7.69230769e-2f + q * (-6.66666667e-2f + q * 5.88235294e-2f)));
+    var angle = select(0.0f, 0.25f * PI, is_steep) + (r + r * q * (-0.333333333f + q * (0.2f + q * (-0.142857143f + q * tail))));
+    angle = select(angle, 0.5f * PI - angle, size_bits(y) > size_bits(x));
+    angle = select(angle, PI - angle, has_sign_bit(x));
+    return select(not_a_number(), fn_copysign(angle, y), are_ordered(x, y));
+}
+
+// ---- the normal distribution ----
+
+// erfc(|a|), by formula 7.1.26 of Abramowitz and Stegun.
+fn error_tail(a: T) -> T {
+    let t = 1.0f / (1.0f + 0.3275911f * abs(a));
+    return t * (0.254829592f + t * (-0.284496736f + t * (1.421413741f + t * (-1.453152027f + t * 1.061405429f)))) * fn_exp(-a * a);
+}
+
+// erf(a) for a^2 < 0.4.
+fn small_erf(a: T) -> T {
+    let q = a * a;
+    let tail = -2.38095238e-2f + q * (4.62962963e-3f + q * (-7.57575758e-4f + q * 1.06837607e-4f));
+    return 1.12837917f * a * (1.0f + q * (-0.333333333f + q * (0.1f + q * tail)));
+}
+
+fn fn_erf(a: T) -> T {
+    return or_nan(select(fn_copysign(1.0f - error_tail(a), a), small_erf(a), a * a < 0.4f), a);
+}
+
+fn fn_normal_cdf(a: T) -> T {
+    let x = a * 0.707106781f;
+    let tail = 0.5f * error_tail(x);
+    return or_nan(select(select(1.0f - tail, tail, a < 0.0f), 0.5f + 0.5f * small_erf(x), x * x < 0.3f), a);
+}
+
+fn fn_normal_pdf(a: T) -> T {
+    let x = a * 0.707106781f;
+    return 0.39894228f * fn_exp(-x * x);
+}

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * accelerator.h - the primitives on a GPU, on strided arrays in device memory. It is the counterpart of strided.h, and is implemented once
+ * for all GPU backends, in the subfolder gpu. It knows nothing about tapes.
+ *
+ * Calls append dispatches to the device's queue and return at once. They take effect in order, also across threads. Only st_accel_download
+ * and st_accel_finish wait. All functions are thread-safe.
+ *
+ * Inputs are broadcast as in NumPy, and may overlap outputs in any way. An output must not address an element twice. Arrays may be empty,
+ * and larger than one binding. Shapes are not validated. Two runs on one device give the same bits.
+ *
+ * Errors: ST_E_UNSUPPORTED if the device has no kernel for a call (an f64 or complex operand, a host-only operator, 2^31 or more elements),
+ * in which case nothing has changed and the caller can compute on the host; ST_E_MEMORY; ST_E_DEVICE if the device is lost.
+ */
+#ifndef ST_PRIMITIVES_ACCELERATOR_H
+#define ST_PRIMITIVES_ACCELERATOR_H
+
+#include "primitives/strided.h"
+#include "spiraltorch/context.h"
+#include "spiraltorch/device.h"
+
+/* ---- devices ---- */
+
+typedef struct st_accelerator st_accelerator;
+
+/*
+ * Finds a GPU by its id ("wgpu:0", "cuda:1") and opens it at first use. The context owns it, and the same device always gives the same
+ * pointer. Errors: ST_E_DEVICE if there is no such device or it cannot run, ST_E_UNSUPPORTED if it is not a GPU, ST_E_MEMORY.
+ */
+st_status st_accel_open(st_context *context, const char *id, st_accelerator **device);
+
+const st_device_info *st_accel_info(const st_accelerator *device);
+
+/*
+ * Waits for all queued work. This and st_accel_download report what kernels have found since the last wait, once: ST_E_RANGE for an index
+ * or label out of range, whose element was skipped.
+ */
+st_status st_accel_finish(st_accelerator *device);
+
+typedef struct st_accel_counts {
+    uint64_t dispatches, submissions, waits;
+    uint64_t kernels;                /* compiled so far */
+    uint64_t buffers;                /* allocated from the driver so far */
+    uint64_t uploaded, downloaded;   /* bytes */
+    uint64_t used_bytes, peak_bytes; /* in buffers that are taken, now and at most */
+    uint64_t reserved_bytes;         /* in all buffers, including the idle ones of the pool */
+} st_accel_counts;
+
+void st_accel_count(st_accelerator *device, st_accel_counts *counts);
+
+/* ---- memory ---- */
+
+typedef struct st_accel_buffer st_accel_buffer;
+
+/* Bytes per element on a device: 8 for i64 and u64, 0 for f64 and complex numbers, otherwise 4. Halves are stored as rounded f32. */
+static inline int64_t st_accel_size(st_dtype dtype) {
+    return dtype == ST_F64 || dtype == ST_C64 || dtype == ST_C128 ? 0 : dtype == ST_I64 || dtype == ST_U64 ? 8 : 4;
+}
+
+/*
+ * Takes an uninitialized buffer for `count` >= 0 elements from the pool. Set for_upload if st_accel_upload will fill it, which saves a
+ * submission. All buffers must be given back before the context is destroyed. Queued work may still use them then. NULL is allowed.
+ */
+st_status st_accel_take(st_accelerator *device, st_dtype dtype, int64_t count, int for_upload, st_accel_buffer **buffer);
+void st_accel_give(st_accelerator *device, st_accel_buffer *buffer);
+
+/* Returns the pool's idle buffers to the driver. */
+st_status st_accel_trim(st_accelerator *device);
+
+/* Copy `count` contiguous elements, from element `offset` of a buffer on. `host` has the host's layout of the dtype. */
+st_status st_accel_upload(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, const void *host);
+st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, void *host);
+
+/* ---- arrays ---- */
+
+/*
+ * Strided elements of a buffer. An input may also have no buffer. It is then a number (no axes), or a ramp: an i64 array whose elements are
+ * their own positions, offset + the sum of coordinate * stride, which must fit in 32 bits.
+ */
+typedef struct st_accel_array {
+    st_accel_buffer *buffer;
+    int64_t offset; /* in elements, of the element whose coordinates are all 0 */
+    st_dtype dtype;
+    int32_t axes;
+    int64_t shape[ST_TENSOR_AXES];
+    int64_t strides[ST_TENSOR_AXES]; /* in elements; may be 0 or negative */
+    double real;                     /* a number of dtype ST_F64. A number of dtype ST_I64 is in `offset`. */
+} st_accel_array;
+
+static inline st_accel_array st_accel_real(double number) { return (st_accel_array){.dtype = ST_F64, .real = number}; }
+static inline st_accel_array st_accel_integer(int64_t number) { return (st_accel_array){.dtype = ST_I64, .offset = number}; }
+
+/* A row-major array at the start of a buffer. With no buffer and ST_I64, it is the ramp 0, 1, 2... */
+st_accel_array st_accel_contiguous(st_accel_buffer *buffer, st_dtype dtype, int32_t axes, const int64_t *shape);
+
+/* ---- elementwise ---- */
+
+/*
+ * A formula is an expression in the syntax of elementwise_list.h, of the operands a, b, c, d, e and f: "(a - b) * RSQRT(c + K(1e-5))".
+ * It must be a string constant. Each formula compiles a kernel.
+ */
+enum { ST_ACCEL_OPERANDS = 6 };
+
+typedef struct st_accel_map_call {
+    int32_t op, derivative; /* as in st_map_call; ignored if there is a formula */
+    const char *formula;
+    st_dtype type;                                     /* the compute type: ST_F32, ST_I64 or ST_U8 */
+    const st_accel_array *operands[ST_ACCEL_OPERANDS]; /* as in st_map_call, or a to f; NULL where the kernel does not read one */
+    st_dtype through[ST_ACCEL_OPERANDS];               /* a dtype to round the operand to first, or 0 */
+    const st_accel_array *out;                         /* of any dtype */
+    int add;                                           /* add to `out` instead of overwriting it */
+} st_accel_map_call;
+
+/* The operands and `out` are broadcast together. Axes that `out` lacks, or where it has size 1, are summed, as a gradient needs. */
+st_status st_accel_map(st_accelerator *device, const st_accel_map_call *call);
+
+/* Converts and broadcasts `from`, which may be a number or a ramp, into `to`. */
+st_status st_accel_copy(st_accelerator *device, const st_accel_array *from, const st_accel_array *to);
+
+/*
+ * out (+)= x * scale where the high word of splitmix64's output for the state start + 0x9e3779b97f4a7c15 * (row-major position + 1) is at
+ * least `bound`, and 0 elsewhere.
+ */
+st_status st_accel_dropout(st_accelerator *device, const st_accel_array *x, uint64_t start, uint32_t bound, double scale,
+                           const st_accel_array *out, int add);
+
+/* Optimizer steps, with g = gradient + pull * weights. */
+enum {
+    ST_ACCEL_SGD,      /* numbers: rate, pull. No state. */
+    ST_ACCEL_MOMENTUM, /* numbers: rate, pull, momentum, nesterov (0 or 1), first (0 or 1). State: velocity. */
+    ST_ACCEL_ADAM,     /* numbers: rate / bias correction, pull, beta1, beta2, epsilon, 1 / sqrt(bias correction 2), 1 - rate * decay */
+    ST_ACCEL_ADADELTA  /* numbers: rate, pull, rho, epsilon. State: squares, moves. */
+};
+
+typedef struct st_accel_update_call {
+    int32_t kind;
+    double numbers[7];
+    const st_accel_array *weights, *gradient, *state[2]; /* of one shape; weights and states lie in different buffers */
+} st_accel_update_call;
+
+st_status st_accel_update(st_accelerator *device, const st_accel_update_call *call);
+
+/* ---- reductions, scans and products ---- */
+
+typedef struct st_accel_reduce_call {
+    int32_t kind;                                      /* ST_REDUCE_SUM to _ALL, except _MEAN: use `scale` */
+    const char *formula;                               /* what is reduced; NULL: the operand a */
+    st_dtype type;                                     /* the compute type: ST_F32 or ST_I64 */
+    const st_accel_array *operands[ST_ACCEL_OPERANDS]; /* at most 4 for ARGMAX and ARGMIN, or with a bias */
+    /*
+     * The operands and `out` are broadcast together. Axes that `out` lacks, or where it has size 1, are reduced. For ARGMAX and ARGMIN,
+     * `out` receives the positions, and `values` the extremes unless it is NULL. These two lie in different buffers.
+     */
+    const st_accel_array *out, *values;
+    /* For sums in ST_F32: out (+)= scale * sum + bias. A scale of 0 means 1. The bias may be NULL. */
+    double scale;
+    const st_accel_array *bias;
+    int add;
+} st_accel_reduce_call;
+
+st_status st_accel_reduce(st_accelerator *device, const st_accel_reduce_call *call);
+
+/* As st_strided_scan, for ST_REDUCE_SUM, _PROD, _MAX, _MIN, _LOGSUMEXP and ST_SCAN_LINEAR. It computes in the compute type of `out`. */
+st_status st_accel_scan(st_accelerator *device, int32_t kind, const st_accel_array *x, const st_accel_array *factors, int32_t axis,
+                        int reverse, const st_accel_array *out);
+
+/* The tile of a product's workgroup. It changes the speed, but never a bit of the result. */
+typedef struct st_accel_tile {
+    int32_t threads; /* 64 or 256; 0: choose the tile by the shape */
+    int32_t sums;    /* each thread keeps sums x sums results: 4 or 8 */
+    int32_t depth;   /* terms that are staged at a time: 8 or 16 */
+} st_accel_tile;
+
+/*
+ * out (+)= scale * sum(a * b) + bias, for floats. As in a reduction, the arrays are broadcast together and the axes where `out` has size 1
+ * are summed. So any einsum of two operands is one call, and needs no copy:
+ *
+ *     matmul   a (m, 1, k)             b (1, n, k)                                       out (m, n, 1)
+ *     conv2d   a (1, o, 1, 1, c, i, j) b (n, 1, y, x, c, i, j), windows of the padded input   out (n, o, y, x, 1, 1, 1)
+ */
+typedef struct st_accel_product_call {
+    const st_accel_array *a, *b, *out;
+    const st_accel_array *bias; /* broadcast to `out`; may be NULL */
+    double scale;               /* 0 means 1 */
+    int add;
+    st_accel_tile tile;
+} st_accel_product_call;
+
+st_status st_accel_product(st_accelerator *device, const st_accel_product_call *call);
+
+/* ---- rows ---- */
+
+/*
+ * Fused kernels along the last axis, in f32. Inputs are broadcast to the shape of the first, and may be numbers. [name] has one element per
+ * row, so its last axis has size 1. Outputs lie in different buffers.
+ */
+enum {
+    /*                               inputs                                   outputs                    `number` */
+    ST_ROWS_SOFTMAX,            /*   x, [visible columns] or NULL             y, 0 in the other columns           */
+    ST_ROWS_LOG_SOFTMAX,        /*   x                                        y                                   */
+    ST_ROWS_SOFTMAX_BACK,       /*   y, dy                                    dx                                  */
+    ST_ROWS_LOG_SOFTMAX_BACK,   /*   y, dy                                    dx                                  */
+    ST_ROWS_CROSS_ENTROPY,      /*   x, [label]                               [loss], [logsumexp]                 */
+    ST_ROWS_CROSS_ENTROPY_BACK, /*   x, [label], [logsumexp], [dloss]         dx                         a factor */
+    ST_ROWS_NORM,               /*   x, weight, bias                          y, [mean], [1 / deviation] epsilon  */
+    ST_ROWS_NORM_BACK           /*   x, weight, [mean], [1 / deviation], dy   dx                                  */
+};
+
+typedef struct st_accel_rows_call {
+    int32_t kind;
+    const st_accel_array *inputs[5], *outputs[3];
+    double number;
+    int is_rms; /* for norms: the mean is taken as 0 */
+    int add;    /* add to the first output */
+} st_accel_rows_call;
+
+/* A row with a negative label has a loss and a gradient of 0. ST_E_UNSUPPORTED for rows of more than 2^20 elements. */
+st_status st_accel_rows(st_accelerator *device, const st_accel_rows_call *call);
+
+/* ---- indexing ---- */
+
+enum { ST_ACCEL_INDICES = 3 };
+
+/* As st_indexed, with several indices: the element at a position lies the sum of index * stride elements behind that of `frame`. */
+typedef struct st_accel_indexed {
+    st_accel_array frame; /* has the shape of the call */
+    int32_t count;
+    int wraps; /* a negative index counts from the end; otherwise it is out of range */
+    struct {
+        const st_accel_array *index; /* of any integer dtype, broadcast to the frame */
+        int64_t size, stride;        /* of the indexed axis */
+    } axes[ST_ACCEL_INDICES];
+} st_accel_indexed;
+
+/* `out` has the shape of the frame, and any dtype of the same category. */
+st_status st_accel_gather(st_accelerator *device, const st_accel_indexed *indexed, const st_accel_array *out);
+
+/*
+ * Combines `source` into the indexed elements in row-major order, as st_strided_put does, with no atomics and no host copy of the indices.
+ * kind is ST_REDUCE_SET, _SUM, _PROD, _MAX or _MIN. Positions may meet only if they differ just on axes where the frame's stride is 0.
+ */
+st_status st_accel_scatter(st_accelerator *device, int32_t kind, const st_accel_indexed *indexed, const st_accel_array *source);
+
+#endif

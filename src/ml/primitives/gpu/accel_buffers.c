@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * accel_buffers.c - the pool of an accelerator's buffers, and copies to and from the host.
+ *
+ * There are four size classes per power of two, each with a free list. The limit on idle memory follows the peak of used memory, so that
+ * a training loop allocates nothing after its first steps. The backends' own pool has a fixed limit, and every free on CUDA waits.
+ */
+#include "base/fork_detection.h"
+#include "base/memory.h"
+#include "primitives/cursor.h"
+#include "primitives/gpu/accel_queue.h"
+#include "primitives/map_table.h"
+
+/* The pool is emptied before it would hold more than twice the peak and this. */
+static const uint64_t SPARE_BYTES = (uint64_t)256 << 20;
+
+/* Copies are staged in pieces of this many elements. */
+enum { PIECE = 1 << 22 };
+
+static st_status no_storage(st_dtype dtype) { return st_fail(ST_E_UNSUPPORTED, "GPUs hold no %s tensors", st_tensor_dtype_name(dtype)); }
+
+/* Rounds *bytes up to 4, 5, 6 or 7 times a power of two, and returns the number of that size. */
+static int32_t size_class_of(uint64_t *bytes) {
+    const uint64_t last = (*bytes > ST_BINDING_ALIGNMENT ? *bytes : ST_BINDING_ALIGNMENT) - 1;
+    const int shift = 61 - __builtin_clzll(last);
+    *bytes = ((last >> shift) + 1) << shift;
+    return 4 * shift + (int32_t)(last >> shift & 3);
+}
+
+void st_accel_pool_empty(st_accelerator *device) {
+    for (int i = 0; i < ST_SIZE_CLASSES; i++)
+        while (device->idle[i] != NULL) {
+            st_accel_buffer *buffer = device->idle[i];
+            device->idle[i] = buffer->next;
+            device->counts.reserved_bytes -= buffer->bytes;
+            device->calls->free(device->driver, buffer->handle);
+            st_release(&device->host, buffer, sizeof *buffer);
+        }
+}
+
+static st_status trim(st_accelerator *device) {
+    const st_status status = st_accel_flush(device);
+    if (status == ST_OK) st_accel_pool_empty(device);
+    return status;
+}
+
+/* A driver may keep freed memory until the work that used it is done. */
+static st_status reclaim(st_accelerator *device) {
+    st_gpu_ticket ticket;
+    st_status status = trim(device);
+    if (status == ST_OK) status = device->calls->mark(device->driver, &ticket);
+    return status == ST_OK ? device->calls->finish(device->driver, ticket, "freeing memory") : status;
+}
+
+static st_status allocate(st_accelerator *device, uint64_t bytes, int32_t size_class, st_accel_buffer **out) {
+    st_accel_counts *counts = &device->counts;
+    st_status status = counts->reserved_bytes > 2 * counts->peak_bytes + SPARE_BYTES ? trim(device) : ST_OK;
+    if (status != ST_OK) return status;
+    st_accel_buffer *buffer = st_allocate(&device->host, sizeof *buffer);
+    if (buffer == NULL) return st_fail(ST_E_MEMORY, "no memory to keep track of a buffer");
+    *buffer = (st_accel_buffer){.bytes = bytes, .size_class = size_class};
+    status = device->calls->make(device->driver, bytes, &buffer->handle);
+    if (status == ST_E_MEMORY && (status = reclaim(device)) == ST_OK) status = device->calls->make(device->driver, bytes, &buffer->handle);
+    if (status != ST_OK) {
+        st_release(&device->host, buffer, sizeof *buffer);
+        if (status != ST_E_MEMORY) return status;
+        return st_fail(ST_E_MEMORY, "device %s is out of memory: %llu bytes were requested, and tensors use %llu", device->info.id,
+                       (unsigned long long)bytes, (unsigned long long)counts->used_bytes);
+    }
+    counts->buffers++;
+    counts->reserved_bytes += bytes;
+    *out = buffer;
+    return ST_OK;
+}
+
+st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t count, int for_upload, st_accel_buffer **buffer) {
+    const uint64_t size = (uint64_t)st_accel_size(dtype), most = device->opened.buffer_bytes;
+    *buffer = NULL;
+    if (size == 0) return no_storage(dtype);
+    if ((uint64_t)count > most / size)
+        return st_fail(ST_E_MEMORY, "device %s is out of memory: a tensor of %lld elements exceeds its largest buffer, of %llu bytes",
+                       device->info.id, (long long)count, (unsigned long long)most);
+    uint64_t bytes = (uint64_t)count * size;
+    const int32_t size_class = size_class_of(&bytes);
+    st_accel_buffer **link = &device->idle[size_class];
+    while (for_upload && *link != NULL && (*link)->batch == device->batch) link = &(*link)->next;
+    if (*link != NULL) {
+        *buffer = *link;
+        *link = (*buffer)->next;
+    } else {
+        const st_status status = allocate(device, bytes < most ? bytes : most, size_class, buffer);
+        if (status != ST_OK) return status;
+    }
+    device->counts.used_bytes += (*buffer)->bytes;
+    if (device->counts.used_bytes > device->counts.peak_bytes) device->counts.peak_bytes = device->counts.used_bytes;
+    return ST_OK;
+}
+
+void st_accel_pool_give(st_accelerator *device, st_accel_buffer *buffer) {
+    if (buffer == NULL) return;
+    device->counts.used_bytes -= buffer->bytes;
+    buffer->next = device->idle[buffer->size_class];
+    device->idle[buffer->size_class] = buffer;
+}
+
+st_status st_accel_take(st_accelerator *device, st_dtype dtype, int64_t count, int for_upload, st_accel_buffer **buffer) {
+    *buffer = NULL;
+    const st_status status = st_accel_lock(device);
+    return status != ST_OK ? status : st_accel_unlock(device, st_accel_pool_take(device, dtype, count, for_upload, buffer));
+}
+
+void st_accel_give(st_accelerator *device, st_accel_buffer *buffer) {
+    if (buffer == NULL) return;
+    if (device->forks != st_forks()) { /* the memory is the parent's */
+        st_release(&device->host, buffer, sizeof *buffer);
+        return;
+    }
+    pthread_mutex_lock(&device->lock);
+    st_accel_pool_give(device, buffer);
+    pthread_mutex_unlock(&device->lock);
+}
+
+st_status st_accel_trim(st_accelerator *device) {
+    const st_status status = st_accel_lock(device);
+    return status != ST_OK ? status : st_accel_unlock(device, trim(device));
+}
+
+/* ---- copies ---- */
+
+/* The dtype whose host layout is the device's layout of another. */
+static st_dtype stored_as(st_dtype dtype) {
+    return st_tensor_dtype_size(dtype) >= 4 ? dtype : st_category_of(dtype) == ST_CATEGORY_FLOAT ? ST_F32 : ST_I32;
+}
+
+static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, const char *host) {
+    const int64_t size = st_accel_size(dtype);
+    const size_t staging_bytes = stored_as(dtype) == dtype ? 0 : (size_t)(st_least(count, PIECE) * size);
+    void *staging = st_allocate(&device->host, staging_bytes);
+    if (staging_bytes > 0 && staging == NULL) return st_fail(ST_E_MEMORY, "no memory to convert elements for an upload");
+    st_status status = buffer->batch == device->batch ? st_accel_flush(device) : ST_OK;
+    for (int64_t done = 0, some; done < count && status == ST_OK; done += some) {
+        const void *from = host + done * st_tensor_dtype_size(dtype);
+        some = staging != NULL ? st_least(count - done, PIECE) : count;
+        if (staging != NULL) st_convert(device->isa, some, dtype, from, stored_as(dtype), staging);
+        status = device->calls->upload(device->driver, buffer->handle, (uint64_t)((offset + done) * size), staging != NULL ? staging : from,
+                                       (uint64_t)(some * size));
+        device->counts.uploaded += (uint64_t)(some * size);
+    }
+    st_release(&device->host, staging, staging_bytes);
+    return status;
+}
+
+st_status st_accel_upload(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count,
+                          const void *host) {
+    if (st_accel_size(dtype) == 0) return no_storage(dtype);
+    const st_status status = st_accel_lock(device);
+    return status != ST_OK ? status : st_accel_unlock(device, upload(device, buffer, dtype, offset, count, host));
+}
+
+typedef struct download_piece {
+    st_isa isa;
+    st_dtype dtype;
+    int64_t count;
+    char *to;
+} download_piece;
+
+static void store_piece(void *argument, const void *memory) {
+    const download_piece *piece = argument;
+    st_convert(piece->isa, piece->count, stored_as(piece->dtype), memory, piece->dtype, piece->to);
+}
+
+st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, void *host) {
+    const int64_t size = st_accel_size(dtype);
+    if (size == 0) return no_storage(dtype);
+    st_status status = st_accel_lock(device);
+    if (status != ST_OK) return status;
+    for (int64_t done = 0; done < count && status == ST_OK; done += PIECE) {
+        download_piece piece = {device->isa, dtype, st_least(count - done, PIECE), (char *)host + done * st_tensor_dtype_size(dtype)};
+        const st_gpu_span span = {buffer->handle, (uint64_t)((offset + done) * size), (uint64_t)(piece.count * size)};
+        status = st_accel_wait(device, &span, store_piece, &piece);
+        device->counts.downloaded += span.bytes;
+    }
+    return st_accel_unlock(device, status);
+}

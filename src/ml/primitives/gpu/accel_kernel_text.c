@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * accel_kernel_text.c - assembles a kernel's WGSL from the files of kernels/primitives, and generates what depends on the variant:
+ *
+ *     WG, KIND, SUMS, DEPTH       constants
+ *     read3(at), write3(at, x)    slot 3's element as Bits, in its own dtype
+ *     load3(at), store3(at, x)    the same as the compute type T
+ *     evaluate(places)            the expression of a map or a reduction
+ *
+ * An empty slot reads as 0 and ignores writes, so that the files need no conditional compilation.
+ */
+#include "primitives/gpu/accel_kernel_text.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/fail.h"
+#include "primitives/map_table.h"
+
+extern const char st_primitives_parameters[], st_primitives_bits[], st_primitives_reals[], st_primitives_integers[],
+    st_primitives_expression[], st_primitives_map[], st_primitives_dropout[], st_primitives_update[], st_primitives_combine[],
+    st_primitives_reduce[], st_primitives_product[], st_primitives_rows[], st_primitives_indices[], st_primitives_gather[],
+    st_primitives_scatter[];
+
+enum { MOST_FILES = 3 };
+
+static const struct {
+    const char *name;
+    const char *files[MOST_FILES];
+} kernels[] = {
+    [ST_ACCEL_KERNEL_MAP] = {"map", {st_primitives_expression, st_primitives_map}},
+    [ST_ACCEL_KERNEL_DROPOUT] = {"dropout", {st_primitives_dropout, st_primitives_map}},
+    [ST_ACCEL_KERNEL_UPDATE] = {"update", {st_primitives_update}},
+    [ST_ACCEL_KERNEL_REDUCE] = {"reduce", {st_primitives_expression, st_primitives_combine, st_primitives_reduce}},
+    [ST_ACCEL_KERNEL_PRODUCT] = {"product", {st_primitives_product}},
+    [ST_ACCEL_KERNEL_ROWS] = {"rows", {st_primitives_rows}},
+    [ST_ACCEL_KERNEL_GATHER] = {"gather", {st_primitives_indices, st_primitives_gather}},
+    [ST_ACCEL_KERNEL_SCATTER] = {"scatter", {st_primitives_indices, st_primitives_combine, st_primitives_scatter}},
+};
+
+const char *st_accel_kernel_name(const st_accel_variant *variant) { return kernels[variant->kernel].name; }
+
+void st_accel_text_append(st_accel_text *text, const char *format, ...) {
+    const size_t room = text->length < text->capacity ? text->capacity - text->length : 0;
+    va_list arguments;
+    va_start(arguments, format);
+    text->length += (size_t)vsnprintf(room > 0 ? text->bytes + text->length : NULL, room, format, arguments);
+    va_end(arguments);
+}
+
+static int is_float(st_dtype dtype) { return st_category_of(dtype) == ST_CATEGORY_FLOAT; }
+
+/* Appends statements that convert the variable `x` with the functions of bits.wgsl. */
+static void append_conversion(st_accel_text *text, st_dtype from, st_dtype to) {
+    if (from == to) return;
+    if (is_float(from) && (to == ST_BOOL || to == ST_I32)) {
+        st_accel_text_append(text, " x = real_to_%s(x);", st_tensor_dtype_name(to));
+        return;
+    }
+    if (is_float(from) && !is_float(to)) st_accel_text_append(text, " x = real_to_i64(x);");
+    if (!is_float(from) && is_float(to)) st_accel_text_append(text, " x = %s_to_real(x);", from == ST_U64 ? "u64" : "i64");
+    if (to != ST_F32 && st_accel_size(to) == 4) st_accel_text_append(text, " x = to_%s(x);", st_tensor_dtype_name(to));
+}
+
+static void append_reader(st_accel_text *text, const st_accel_variant *variant, int slot) {
+    const int role = variant->slots[slot].role, array = role == ST_ROLE_ALIAS ? ST_SLOT_OUT : slot;
+    const st_dtype dtype = variant->slots[slot].dtype, through = variant->slots[slot].through;
+    st_accel_text_append(text, "fn read%d(at: u32) -> Bits { return ", slot);
+    if (role == ST_ROLE_NONE)
+        st_accel_text_append(text, "Bits(0u, 0u)");
+    else if (role == ST_ROLE_NUMBER)
+        st_accel_text_append(text, "Bits(parameters.first.%s[%d], parameters.upper.%s[%d])", slot < 4 ? "low" : "high", slot % 4,
+                             slot < 4 ? "low" : "high", slot % 4);
+    else if (role == ST_ROLE_RAMP)
+        st_accel_text_append(text, "widen(at)");
+    else if (st_accel_size(dtype) == 8)
+        st_accel_text_append(text, "array%d[at]", array);
+    else
+        st_accel_text_append(text, dtype == ST_I8 || dtype == ST_I16 || dtype == ST_I32 ? "widen(array%d[at])" : "Bits(array%d[at], 0u)",
+                             array);
+
+    st_accel_text_append(text, "; }\nfn load%d(at: u32) -> T { var x = read%d(at);", slot, slot);
+    if (role != ST_ROLE_NONE && role != ST_ROLE_NUMBER) {
+        if (through != 0) append_conversion(text, dtype, through);
+        append_conversion(text, through != 0 ? through : dtype, variant->type);
+    }
+    st_accel_text_append(text, " return unpack(x); }\n");
+}
+
+static void append_writer(st_accel_text *text, const st_accel_variant *variant, int slot) {
+    const int is_output = variant->slots[slot].role == ST_ROLE_OUTPUT;
+    const st_dtype dtype = variant->slots[slot].dtype;
+    st_accel_text_append(text, "fn write%d(at: u32, x: Bits) {", slot);
+    if (is_output) st_accel_text_append(text, " array%d[at] = x%s;", slot, st_accel_size(dtype) == 8 ? "" : ".x");
+    st_accel_text_append(text, " }\nfn store%d(at: u32, value: T) { var x = pack(value);", slot);
+    if (is_output && variant->type == ST_U8) append_conversion(text, ST_I64, ST_U8);
+    if (is_output) append_conversion(text, variant->type, dtype);
+    st_accel_text_append(text, " write%d(at, x); }\n", slot);
+}
+
+static void append_slots(st_accel_text *text, const st_accel_variant *variant) {
+    int binding = 2;
+    for (int role = ST_ROLE_OUTPUT; role <= ST_ROLE_INPUT; role++)
+        for (int slot = 0; slot < ST_SLOTS; slot++)
+            if (variant->slots[slot].role == role)
+                st_accel_text_append(text, "@group(0) @binding(%d) var<storage, %s> array%d: array<%s>;\n", binding++,
+                                     role == ST_ROLE_OUTPUT ? "read_write" : "read", slot,
+                                     st_accel_size(variant->slots[slot].dtype) == 8 ? "Bits" : "u32");
+    for (int slot = 0; slot < ST_SLOTS; slot++) append_reader(text, variant, slot);
+    for (int slot = ST_SLOT_THIRD; slot < ST_SLOTS; slot++) append_writer(text, variant, slot);
+}
+
+st_status st_accel_kernel_text(const st_accel_variant *variant, st_accel_text *text) {
+    const char *const *files = kernels[variant->kernel].files;
+    st_accel_text_append(text, "const WG = %uu;\nconst KIND = %uu;\nconst SUMS = %uu;\nconst DEPTH = %uu;\n", variant->threads,
+                         variant->kind, variant->sums, variant->depth);
+    st_accel_text_append(text, "%s%s%s", st_primitives_parameters, st_primitives_bits,
+                         variant->type == ST_F32 ? st_primitives_reals : st_primitives_integers);
+    append_slots(text, variant);
+    for (int i = 0; i < MOST_FILES && files[i] != NULL; i++) st_accel_text_append(text, "%s", files[i]);
+    const st_status status = files[0] == st_primitives_expression ? st_accel_expression_text(variant, text) : ST_OK;
+    if (status != ST_OK || text->length < text->capacity) return status;
+    return st_fail(ST_E_UNSUPPORTED, "the text of a %s kernel is too long", st_accel_kernel_name(variant));
+}

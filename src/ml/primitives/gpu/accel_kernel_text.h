@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* accel_kernel_text.h - the variants of the tensor kernels, and their WGSL. It needs no device. */
+#ifndef ST_PRIMITIVES_GPU_ACCEL_KERNEL_TEXT_H
+#define ST_PRIMITIVES_GPU_ACCEL_KERNEL_TEXT_H
+
+#include "primitives/accelerator.h"
+
+/* The files of kernels/primitives that define `run`. */
+enum {
+    ST_ACCEL_KERNEL_MAP,
+    ST_ACCEL_KERNEL_DROPOUT,
+    ST_ACCEL_KERNEL_UPDATE,
+    ST_ACCEL_KERNEL_REDUCE,
+    ST_ACCEL_KERNEL_PRODUCT,
+    ST_ACCEL_KERNEL_ROWS,
+    ST_ACCEL_KERNEL_GATHER,
+    ST_ACCEL_KERNEL_SCATTER
+};
+
+/* A kernel has up to 7 arrays, each in a slot. Inputs count up from 0, and outputs down from 6. */
+enum { ST_SLOTS = 7, ST_SLOT_OUT = 6, ST_SLOT_SECOND = 5, ST_SLOT_THIRD = 4 };
+
+/* What a slot holds. An alias is an input with the very elements of the main output, and is read through that binding. */
+enum { ST_ROLE_NONE, ST_ROLE_NUMBER, ST_ROLE_RAMP, ST_ROLE_ALIAS, ST_ROLE_OUTPUT, ST_ROLE_INPUT };
+
+/* All that a kernel's text depends on. No size or stride is among it. It has no padding, and is compared as bytes. */
+typedef struct st_accel_variant {
+    const char *formula;    /* the expression of a map or reduction, */
+    int16_t op, derivative; /* or its entry in elementwise_list.h */
+    uint16_t threads;
+    uint8_t kernel, kind;
+    uint8_t sums, depth; /* of a product's tile */
+    uint8_t type;        /* the compute type */
+    struct {
+        uint8_t role, dtype, through;
+    } slots[ST_SLOTS];
+} st_accel_variant;
+
+/* A string under construction. If it does not fit, `length` goes on counting. */
+typedef struct st_accel_text {
+    char *bytes;
+    size_t capacity, length;
+} st_accel_text;
+
+enum { ST_ACCEL_TEXT_BYTES = 1 << 16 };
+
+void st_accel_text_append(st_accel_text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/*
+ * Appends a variant's WGSL. Binding 0 is the uniform block, and binding 1 the faults. Then come the outputs, and then the inputs, each in
+ * the order of their slots. Returns ST_E_UNSUPPORTED if the expression needs the host, or is malformed.
+ */
+st_status st_accel_kernel_text(const st_accel_variant *variant, st_accel_text *text);
+
+/* Appends `fn evaluate` for a variant's expression, and the entries of elementwise_list.h that it uses. In accel_expression.c. */
+st_status st_accel_expression_text(const st_accel_variant *variant, st_accel_text *text);
+
+const char *st_accel_kernel_name(const st_accel_variant *variant);
+
+#endif

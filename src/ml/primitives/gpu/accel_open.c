@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* accel_open.c - attaches an accelerator to a GPU of a context. */
+#include "base/fork_detection.h"
+#include "base/memory.h"
+#include "engine/context_state.h"
+#include "gpu/device_memory.h"
+#include "primitives/gpu/accel_queue.h"
+
+static const st_launcher *launcher_for(const st_device_info *info) {
+    const int is_simt = info->caps.backend == ST_BACKEND_CUDA || info->caps.backend == ST_BACKEND_HIP;
+#ifdef ST_SIMT
+    if (is_simt) return &st_simt_launcher;
+#endif
+#ifdef ST_WGPU
+    if (!is_simt) return &st_wgpu_launcher;
+#endif
+    (void)is_simt;
+    return NULL;
+}
+
+/* Work that was never submitted is dropped. In a forked child, the lists may be inconsistent, so they are left alone. */
+static void close_accelerator(st_gpu_client *client) {
+    st_accelerator *device = (st_accelerator *)client;
+    const st_host host = device->host;
+    if (device->forks == st_forks()) {
+        for (int i = 0; i < ST_KERNEL_BUCKETS; i++)
+            for (st_accel_kernel *kernel = device->kernels[i], *next; kernel != NULL; kernel = next) {
+                next = kernel->next;
+                device->launcher->release(device->driver, &kernel->compiled);
+                st_release(&host, kernel, sizeof *kernel);
+            }
+        st_accel_pool_empty(device);
+        if (device->faults != NULL) device->calls->free(device->driver, device->faults);
+        pthread_mutex_destroy(&device->lock);
+    }
+    st_release(&host, device, sizeof *device);
+}
+
+static st_status create(const st_context *context, const st_registered *registered, st_accelerator **out) {
+    const st_gpu_self *gpu = registered->backend.self;
+    const uint64_t most_bound = (uint64_t)1 << 32; /* offsets in kernels have 32 bits */
+    const uint32_t no_faults = 0;
+    st_accelerator *device = st_allocate_zeroed(&gpu->host, sizeof *device);
+    if (device == NULL) return st_fail(ST_E_MEMORY, "no memory for the queue of device %s", registered->info.id);
+    device->client.close = close_accelerator;
+    device->host = gpu->host;
+    device->isa = context->resources.isa;
+    device->forks = st_forks();
+    device->calls = gpu->calls;
+    device->launcher = launcher_for(&registered->info);
+    device->driver = gpu->device;
+    device->info = registered->info;
+    device->batch = 1;
+    pthread_mutex_init(&device->lock, NULL);
+    st_status status = gpu->calls->open(gpu->device, &device->opened);
+    device->binding_bytes = device->opened.limits.binding_bytes < most_bound ? device->opened.limits.binding_bytes : most_bound;
+    if (status == ST_OK) status = gpu->calls->make(gpu->device, ST_BINDING_ALIGNMENT, &device->faults);
+    if (status == ST_OK) status = gpu->calls->upload(gpu->device, device->faults, 0, &no_faults, sizeof no_faults);
+    if (status == ST_OK)
+        *out = device;
+    else
+        close_accelerator(&device->client);
+    return status;
+}
+
+st_status st_accel_open(st_context *context, const char *id, st_accelerator **device) {
+    int32_t position;
+    *device = NULL;
+    if (context == NULL) return st_fail(ST_E_DEVICE, "device %s needs a context", id);
+    st_status status = st_device_find(context, id, &position);
+    if (status != ST_OK) return status;
+    const st_registered *registered = &context->registry.items[position];
+    if (registered->backend.memory == NULL || registered->backend.memory->create != st_gpu_memory_create)
+        return st_fail(ST_E_UNSUPPORTED, "device %s is not a GPU, and cannot hold tensors", registered->info.id);
+    st_gpu_self *gpu = registered->backend.self;
+    st_gpu_client *existing = atomic_load(&gpu->tensors);
+    if (existing == NULL) {
+        if ((status = create(context, registered, device)) != ST_OK) return status;
+        if (atomic_compare_exchange_strong(&gpu->tensors, &existing, &(*device)->client)) return ST_OK;
+        close_accelerator(&(*device)->client); /* another thread was first */
+    }
+    *device = (st_accelerator *)existing;
+    return ST_OK;
+}
+
+const st_device_info *st_accel_info(const st_accelerator *device) { return &device->info; }
+
+void st_accel_count(st_accelerator *device, st_accel_counts *counts) {
+    const int is_own = device->forks == st_forks();
+    if (is_own) pthread_mutex_lock(&device->lock);
+    *counts = device->counts;
+    if (is_own) pthread_mutex_unlock(&device->lock);
+}

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * accel_queue.h - the state of an accelerator: its queue of dispatches, its compiled kernels and its buffer pool.
+ *
+ * Dispatches collect in a batch, which is submitted when it is full, when it has enough work, or when the host needs a result. A buffer
+ * can go back to the pool while the batch still uses it, because later dispatches run later. An upload, however, bypasses the batch. So
+ * each buffer remembers the last batch that used it, and an upload first submits that batch if it is still open.
+ */
+#ifndef ST_PRIMITIVES_GPU_ACCEL_QUEUE_H
+#define ST_PRIMITIVES_GPU_ACCEL_QUEUE_H
+
+#include "base/fail.h"
+#include "gpu/gpu_run.h"
+#include "gpu/launcher.h"
+#include "primitives/gpu/accel_kernel_text.h"
+
+enum { ST_BATCH_DISPATCHES = 64, ST_BATCHES_IN_FLIGHT = 3, ST_KERNEL_BUCKETS = 256, ST_SIZE_CLASSES = 256 };
+
+/* Bindings begin at multiples of this, which is the most that a device may require. It is also the size of the smallest buffer. */
+enum { ST_BINDING_ALIGNMENT = 256 };
+
+/* The bits of the word that kernels report in. */
+enum { ST_FAULT_INDEX = 1, ST_FAULT_LABEL = 2, ST_FAULT_LOOP = 4 };
+
+/* The uniform block, as in kernels/primitives/parameters.wgsl. Lists of 8 have a word per slot, and one more. */
+typedef struct st_accel_parameters {
+    uint32_t count, groups_x, flags, two;
+    uint32_t ends[4], counts[4], args[12];
+    uint32_t first[8], upper[8], slowest[4][8], faster[ST_TENSOR_AXES - 1][8];
+} st_accel_parameters;
+
+_Static_assert(sizeof(st_accel_parameters) == ST_LAUNCH_PARAMETER_BYTES, "the launcher copies blocks of this size");
+
+struct st_accel_buffer {
+    void *handle;
+    uint64_t bytes;
+    uint64_t batch; /* the last one that used it */
+    int32_t size_class;
+    st_accel_buffer *next; /* in the pool */
+};
+
+typedef struct st_accel_kernel {
+    st_accel_variant variant;
+    st_launch_kernel compiled;
+    struct st_accel_kernel *next;
+} st_accel_kernel;
+
+struct st_accelerator {
+    st_gpu_client client; /* must be the first member */
+    st_host host;
+    st_isa isa;
+    uint32_t forks;
+    const st_gpu_calls *calls;
+    const st_launcher *launcher;
+    void *driver; /* the first argument of both */
+    st_gpu_opened opened;
+    uint64_t binding_bytes; /* the most that a kernel addresses of one array */
+    st_device_info info;
+    void *faults;
+
+    pthread_mutex_t lock;          /* guards the rest */
+    char broken[ST_MESSAGE_BYTES]; /* why queued work was lost; empty if none was */
+    st_accel_counts counts;
+    st_accel_kernel *kernels[ST_KERNEL_BUCKETS];
+    st_accel_buffer *idle[ST_SIZE_CLASSES];
+
+    uint64_t batch; /* the number of the open batch, from 1 */
+    uint32_t queued, started;
+    double work; /* of the open batch, in multiply-adds */
+    st_gpu_ticket tickets[ST_BATCHES_IN_FLIGHT];
+    st_launch launches[ST_BATCH_DISPATCHES];
+    st_accel_parameters parameters[ST_BATCH_DISPATCHES];
+};
+
+/* Takes the lock, unless the device is unusable. All functions below require the lock. */
+st_status st_accel_lock(st_accelerator *device);
+static inline st_status st_accel_unlock(st_accelerator *device, st_status status) {
+    pthread_mutex_unlock(&device->lock);
+    return status;
+}
+
+/* Finds or compiles a kernel, which lives as long as the device. */
+st_status st_accel_kernel_for(st_accelerator *device, const st_accel_variant *variant, const st_launch_kernel **kernel);
+
+/* Appends a dispatch. `buffers` are the `count` that it uses. */
+st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, const st_accel_parameters *parameters, double work, int count,
+                           st_accel_buffer *const *buffers);
+
+/* Submits the open batch, if it has any dispatches. After ST_E_MEMORY, the batch is still open. */
+st_status st_accel_flush(st_accelerator *device);
+
+/*
+ * Submits the open batch and waits for it. Then calls consume(argument, memory) with the bytes of a span, unless it is empty, and reports
+ * the kernels' faults.
+ */
+st_status st_accel_wait(st_accelerator *device, const st_gpu_span *span, void (*consume)(void *argument, const void *memory),
+                        void *argument);
+
+/* st_accel_take and st_accel_give, and freeing the idle buffers, which the open batch must not use. In accel_buffers.c. */
+st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t count, int for_upload, st_accel_buffer **buffer);
+void st_accel_pool_give(st_accelerator *device, st_accel_buffer *buffer);
+void st_accel_pool_empty(st_accelerator *device);
+
+#endif

@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* test_layouts.c - maps, reductions, scans, gathers and scatters on strided, overlapping, empty and split arrays, against the CPU. */
+#include <math.h>
+#include <string.h>
+
+#include "twins.h"
+
+static void subtract(twin a, twin b, twin out) {
+    const twin result = random_twin(ST_F32, 0, 1, out.array.axes, out.array.shape);
+    st_strided_map(cpu, &(st_map_call){.op = ST_MAP_SUB,
+                                       .derivative = ST_FORWARD,
+                                       .type = ST_F32,
+                                       .axes = out.array.axes,
+                                       .shape = out.array.shape,
+                                       .operands = {on_host(a), on_host(b)},
+                                       .out = on_host(result)});
+    st_strided_copy(cpu, on_host(result), on_host(out));
+    OK(st_accel_map(gpu,
+                    &(st_accel_map_call){
+                        .op = ST_MAP_SUB, .derivative = ST_FORWARD, .type = ST_F32, .operands = {&a.array, &b.array}, .out = &out.array}));
+    expect_same("a - b", out, 0, 0);
+}
+
+static void test_strides_and_overlaps(void **state) {
+    (void)state;
+    const twin x = random_twin(ST_F32, -1, 1, SHAPE(90, 90)), y = random_twin(ST_F32, -1, 1, SHAPE(90, 90));
+    const twin eight = strided(y, 5000, SHAPE(2, 3, 2, 2, 3, 2, 2, 3), SHAPE(1, -700, 13, 0, 301, -5, 47, 2));
+    subtract(strided(x, 8099, SHAPE(90, 90), SHAPE(-1, -90)), strided(x, 7, SHAPE(90), SHAPE(3)), y);
+    subtract(eight, random_twin(ST_F32, 0, 1, SHAPE(2, 1, 3)), random_twin(ST_F32, 0, 1, SHAPE(2, 3, 2, 2, 3, 2, 2, 3)));
+    subtract(x, y, x);
+    subtract(x, strided(x, 0, SHAPE(90, 90), SHAPE(1, 90)), x);
+    subtract(strided(x, 0, SHAPE(90), SHAPE(90)), strided(x, 5, SHAPE(1), SHAPE(1)), strided(x, 8011, SHAPE(90), SHAPE(-90)));
+    subtract(strided(x, 0, SHAPE(8099), SHAPE(1)), strided(y, 0, SHAPE(8099), SHAPE(1)), strided(x, 1, SHAPE(8099), SHAPE(1)));
+    subtract(strided(x, 8100, SHAPE(0, 90), SHAPE(90, 1)), strided(y, 0, SHAPE(90), SHAPE(1)), strided(y, 0, SHAPE(0, 90), SHAPE(90, 1)));
+}
+
+static void test_formulas_numbers_and_ramps(void **state) {
+    (void)state;
+    const twin x = random_twin(ST_F32, -1, 1, SHAPE(70, 60)), out = random_twin(ST_F32, -1, 1, SHAPE(70, 60));
+    const st_accel_array ramp = {.offset = -5, .dtype = ST_I64, .axes = 2, .shape = {70, 60}, .strides = {1, -1}},
+                         half = st_accel_real(0.5);
+    for (int i = 0; i < 70 * 60; i++)
+        *element_at(out, SHAPE(70, 60), i) += i / 60 - i % 60 >= 5 ? *element_at(x, SHAPE(70, 60), i) * 0.5f - 1e-2f : 3;
+    st_accel_map_call call = {.formula = "pick(b >= K(0), a * f - K(1e-2), K(3))",
+                              .type = ST_F32,
+                              .operands = {&x.array, &ramp, [5] = &half},
+                              .out = &out.array,
+                              .add = 1};
+    OK(st_accel_map(gpu, &call));
+    expect_same("formula", out, 0, 1e-6);
+
+    static const char *const wrong[] = {"a +", "a * c", "a < b", "(a < b) + a", "a b", "ERFC(a)"};
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        call.formula = wrong[i];
+        assert_int_equal(st_accel_map(gpu, &call), ST_E_UNSUPPORTED);
+    }
+    expect_same("after errors", out, 0, 1e-6);
+
+    const twin wide = random_twin(ST_I64, 0, 1, SHAPE(3));
+    const st_accel_array large = st_accel_integer(-0x123456789abcdef);
+    for (int i = 0; i < 3; i++) memcpy(wide.memory + 8 * i, &large.offset, 8);
+    OK(st_accel_copy(gpu, &large, &wide.array));
+    expect_same("fill", wide, 0, 0);
+}
+
+static void test_gradient_of_a_broadcast(void **state) {
+    (void)state;
+    const twin a = random_twin(ST_F32, -1, 1, SHAPE(40, 7, 30)), g = random_twin(ST_F32, -1, 1, SHAPE(40, 7, 30));
+    const twin out = random_twin(ST_F32, -1, 1, SHAPE(7, 1));
+    st_strided_map(cpu, &(st_map_call){.op = ST_MAP_MUL,
+                                       .derivative = 1,
+                                       .type = ST_F32,
+                                       .axes = 3,
+                                       .shape = a.array.shape,
+                                       .operands = {on_host(a), [ST_OPERAND_G] = on_host(g)},
+                                       .out = on_host(out),
+                                       .add = 1});
+    OK(st_accel_map(gpu, &(st_accel_map_call){.op = ST_MAP_MUL,
+                                              .derivative = 1,
+                                              .type = ST_F32,
+                                              .operands = {&a.array, [ST_OPERAND_G] = &g.array},
+                                              .out = &out.array,
+                                              .add = 1}));
+    expect_same("gradient", out, 0, 1e-4);
+}
+
+static void reduce(int32_t kind, twin x, uint32_t axes) {
+    const int is_search = kind == ST_REDUCE_ARGMAX || kind == ST_REDUCE_ARGMIN;
+    const st_dtype type = x.array.dtype == ST_F32 ? ST_F32 : ST_I64, dtype = is_search ? ST_I64 : kind >= ST_REDUCE_ANY ? ST_BOOL : type;
+    int64_t shape[ST_TENSOR_AXES] = {0};
+    for (int32_t axis = 0; axis < x.array.axes; axis++) shape[axis] = axes >> axis & 1 ? 1 : x.array.shape[axis];
+    const twin out = random_twin(dtype, 0, 2, x.array.axes, shape), values = random_twin(type, 0, 2, x.array.axes, shape);
+    st_strided_reduce(cpu, kind, on_host(x), axes, dtype, out.memory);
+    if (is_search) st_strided_reduce(cpu, kind - ST_REDUCE_ARGMAX + ST_REDUCE_MAX, on_host(x), axes, type, values.memory);
+    OK(st_accel_reduce(
+        gpu, &(st_accel_reduce_call){
+                 .kind = kind, .type = type, .operands = {&x.array}, .out = &out.array, .values = is_search ? &values.array : NULL}));
+    expect_same("reduction", out, kind <= ST_REDUCE_PROD ? 1e-4 : 0, 0);
+    expect_same("extremes", values, 0, 0);
+}
+
+static void test_reductions(void **state) {
+    (void)state;
+    const twin reals = random_twin(ST_F32, 0.99, 1.01, SHAPE(3, 700, 9)), integers = random_twin(ST_I64, -3, 30, SHAPE(3, 700, 9));
+    const twin turned = strided(reals, 8, SHAPE(9, 700, 3), SHAPE(-1, 9, 6300));
+    float specials[4 * 40];
+    for (int i = 0; i < 4 * 40; i++) specials[i] = i < 40 ? -INFINITY : i == 47 || i == 66 ? NAN : i == 90 ? INFINITY : (float)(i % 7);
+    for (int32_t kind = ST_REDUCE_SUM; kind <= ST_REDUCE_ALL; kind++) {
+        if (kind == ST_REDUCE_MEAN) continue;
+        for (uint32_t axes = 0; axes < 8; axes++) {
+            reduce(kind, axes % 2 ? reals : turned, axes);
+            reduce(kind, integers, axes);
+        }
+        reduce(kind, twin_of(ST_F32, specials, SHAPE(4, 40)), 2);
+        if (kind <= ST_REDUCE_PROD || kind >= ST_REDUCE_ANY) reduce(kind, random_twin(ST_F32, 0, 1, SHAPE(5, 0)), 2);
+    }
+}
+
+static void test_scans(void **state) {
+    (void)state;
+    static const int32_t kinds[] = {ST_REDUCE_SUM, ST_REDUCE_PROD, ST_REDUCE_LOGSUMEXP, ST_SCAN_LINEAR};
+    const twin x = random_twin(ST_F32, 0.9, 1.1, SHAPE(3, 37, 1)), factors = random_twin(ST_F32, 0, 1, SHAPE(3, 37, 1));
+    const twin out = random_twin(ST_F32, 0, 1, SHAPE(3, 37, 1));
+    for (int i = 0; i < 4 * 3 * 2; i++) {
+        const int32_t kind = kinds[i % 4], axis = i / 4 % 3;
+        st_strided_scan(cpu, kind, on_host(x), kind == ST_SCAN_LINEAR ? on_host(factors) : NULL, axis, i / 12, on_host(out));
+        OK(st_accel_scan(gpu, kind, &x.array, kind == ST_SCAN_LINEAR ? &factors.array : NULL, axis, i / 12, &out.array));
+        expect_same("scan", out, 1e-5, 0);
+    }
+}
+
+/* Takes the indexed elements, and then puts others there in every way. */
+static void index_by(twin frame, twin index, int64_t size, int64_t stride) {
+    static const int32_t kinds[] = {ST_REDUCE_SUM, ST_REDUCE_SET, ST_REDUCE_MAX};
+    const st_indexed host = {*on_host(frame), *on_host(index), size, stride};
+    const st_accel_indexed indexed = {frame.array, 1, 1, {{&index.array, size, stride}}};
+    const twin out = random_twin(frame.array.dtype, 0, 1, frame.array.axes, frame.array.shape);
+    st_strided_take(cpu, &host, out.memory);
+    OK(st_accel_gather(gpu, &indexed, &out.array));
+    expect_same("gather", out, 0, 0);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        const twin source = random_twin(frame.array.dtype, -99, 99, frame.array.axes, frame.array.shape);
+        st_strided_put(cpu, kinds[i], &host, on_host(source));
+        OK(st_accel_scatter(gpu, kinds[i], &indexed, &source.array));
+        expect_same("scatter", frame, 0, 0);
+    }
+}
+
+static void test_gather_and_scatter(void **state) {
+    (void)state;
+    const twin table = random_twin(ST_F32, -1, 1, SHAPE(500, 20)), counts = random_twin(ST_I64, 0, 9, SHAPE(7));
+    index_by(strided(table, 0, SHAPE(4, 30, 20), SHAPE(0, 0, 1)), random_twin(ST_I64, -500, 500, SHAPE(4, 30, 1)), 500, 20);
+    index_by(strided(table, 19, SHAPE(500, 6), SHAPE(20, 0)), random_twin(ST_I64, 0, 20, SHAPE(500, 6)), 20, -1);
+    index_by(strided(counts, 0, SHAPE(4200), SHAPE(0)), random_twin(ST_I64, 0, 7, SHAPE(4200)), 7, 1);
+}
+
+static void test_several_indices_and_bad_ones(void **state) {
+    (void)state;
+    const twin table = twin_of(ST_I32, (int32_t[]){0, 1, 2, 10, 11, 12}, SHAPE(2, 3)),
+               rows = twin_of(ST_U8, (uint8_t[]){1, 0, 1}, SHAPE(3));
+    const twin out = twin_of(ST_I32, (int32_t[]){12, 1, 10}, SHAPE(3)), good = twin_of(ST_I64, (int64_t[]){-1, 1, 0}, SHAPE(3));
+    const st_accel_array zero = st_accel_integer(0);
+    st_accel_indexed indexed = {strided(table, 0, SHAPE(3), SHAPE(0)).array, 2, 1, {{&rows.array, 2, 3}, {&good.array, 3, 1}}};
+    OK(st_accel_copy(gpu, &zero, &out.array));
+    OK(st_accel_gather(gpu, &indexed, &out.array));
+    expect_same("two indices", out, 0, 0);
+
+    static const int64_t bad[] = {3, -4, (int64_t)1 << 32, INT64_MIN};
+    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+        const twin columns = twin_of(ST_I64, &bad[i], SHAPE(1));
+        indexed.axes[1].index = &columns.array;
+        OK(i % 2 ? st_accel_gather(gpu, &indexed, &out.array) : st_accel_scatter(gpu, ST_REDUCE_SET, &indexed, &zero));
+        assert_int_equal(st_accel_finish(gpu), ST_E_RANGE);
+        expect_same("after a bad index", table, 0, 0);
+    }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {DEVICE_TEST(test_strides_and_overlaps),
+                                       SMALL_BINDINGS(test_strides_and_overlaps),
+                                       DEVICE_TEST(test_formulas_numbers_and_ramps),
+                                       SMALL_BINDINGS(test_formulas_numbers_and_ramps),
+                                       DEVICE_TEST(test_gradient_of_a_broadcast),
+                                       SMALL_BINDINGS(test_gradient_of_a_broadcast),
+                                       DEVICE_TEST(test_reductions),
+                                       SMALL_BINDINGS(test_reductions),
+                                       DEVICE_TEST(test_scans),
+                                       DEVICE_TEST(test_gather_and_scatter),
+                                       SMALL_BINDINGS(test_gather_and_scatter),
+                                       DEVICE_TEST(test_several_indices_and_bad_ones)};
+    return run_on_device(tests, sizeof tests / sizeof tests[0]);
+}
