@@ -97,6 +97,10 @@ if(ST_BUILD_TESTS)
     # What tests/nvrtc has NVIDIA's compiler look at.
     st_test_program(kernel_texts nvrtc/kernel_texts.c)
     set_target_properties(kernel_texts PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/nvrtc")
+    if(ST_BUILD_ML)
+        st_test_program(tensor_texts nvrtc/tensor_texts.c)
+        set_target_properties(tensor_texts PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/nvrtc")
+    endif()
 
     # A GPU for CUDA that is this processor: one library with the names of libcuda, NVRTC and NVML. It switches stacks, which
     # sanitizers do not follow, and runs kernels built by GCC. Switching is written for two processors.

@@ -1,34 +1,14 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Kernels for CUDA through NVIDIA's own compiler: those by hand keep to 64 registers, spill nothing, and pass elements by quickly."""
-import os
 import subprocess
 
 import pytest
 
 import compile_kernels
-import nvrtc
-from project_paths import BUILD, CACHE
+from project_paths import BUILD
 
 TEXTS = BUILD / "tests/nvrtc/kernel_texts"
 MOST_INSTRUCTIONS = {16: 7, 32: 10}  # for an element that the sweep of a long row passes over
-
-
-def compiler_in(folder):
-    try:
-        return nvrtc.Compiler(folder)
-    except FileNotFoundError as error:
-        pytest.skip(str(error))
-
-
-@pytest.fixture(scope="module")
-def compiler():
-    return compiler_in(os.environ.get("ST_TEST_NVRTC") or CACHE / "nvrtc")
-
-
-@pytest.fixture(scope="module")
-def older_compiler():
-    """For GPUs before Turing: it lies beside the other."""
-    return compiler_in(f"{os.environ.get('ST_TEST_NVRTC') or CACHE / 'nvrtc'}-12")
 
 
 @pytest.fixture(scope="module")

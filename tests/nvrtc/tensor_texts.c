@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* tensor_texts.c - writes typical variants of the tensor kernels into a folder, as NAME.wgsl and as NAME.cu. */
+#include <stdio.h>
+
+#include "gpu/translate.h"
+#include "primitives/gpu/accel_kernel_text.h"
+
+static const char *folder;
+
+static int write_file(const char *name, const char *ending, const char *text) {
+    char path[4096];
+    snprintf(path, sizeof path, "%s/%s.%s", folder, name, ending);
+    FILE *file = fopen(path, "w");
+    return file != NULL && (fputs(text, file) >= 0) + (fclose(file) == 0) == 2;
+}
+
+/* `slots` has a letter per slot: f32 (f) and i64 (i) inputs, the same in upper case for outputs, a number (n), a ramp (r), or a dot. */
+static int save(const char *name, st_accel_variant variant, const char *slots) {
+    static char wgsl[ST_ACCEL_TEXT_BYTES], translated[2 * ST_ACCEL_TEXT_BYTES];
+    st_accel_text text = {wgsl, sizeof wgsl, 0};
+    size_t length;
+    if (variant.type == 0) variant.type = ST_F32;
+    for (int i = 0; i < ST_SLOTS; i++) {
+        const char letter = slots[i];
+        if (letter == '.') continue;
+        variant.slots[i].role = letter == 'n'   ? ST_ROLE_NUMBER
+                                : letter == 'r' ? ST_ROLE_RAMP
+                                : letter < 'a'  ? ST_ROLE_OUTPUT
+                                                : ST_ROLE_INPUT;
+        variant.slots[i].dtype = letter == 'f' || letter == 'F' ? ST_F32 : ST_I64;
+    }
+    if (st_accel_kernel_text(&variant, &text) == ST_OK && st_gpu_translate(wgsl, translated, sizeof translated, &length) == ST_OK)
+        return write_file(name, "wgsl", wgsl) && write_file(name, "cu", translated);
+    fprintf(stderr, "%s: %s\n", name, st_last_message());
+    return 0;
+}
+
+#define VARIANT(KERNEL, THREADS, ...) ((st_accel_variant){.kernel = ST_ACCEL_KERNEL_##KERNEL, .threads = THREADS, __VA_ARGS__})
+
+int main(int count, char **words) {
+    static const char all_reals[] = "POW(SIN(a), b) + FMOD(COS(a), b) + TANH(a) + ATAN2(a, b) + ERF(a) + LOG1P(a) + LOG2(a) + LOG10(b) + "
+                                    "HYPOT(a, b) + EXPM1(b) + TRUNC_DIVIDE(a, b) + LOG(a)";
+    static const char *const row_slots[] = {"fr....F", "fn....F", "ff....F", "ff....F", "fi...FF", "fiff..F", "fff.FFF", "fffff.F"};
+    char name[64];
+    if (count != 2) {
+        fprintf(stderr, "usage: tensor_texts FOLDER\n");
+        return 2;
+    }
+    folder = words[1];
+    int is_ok = save("map-reals", VARIANT(MAP, 256, .formula = all_reals), "fi....F");
+    is_ok &= save("map-gelu_gradient", VARIANT(MAP, 256, .op = ST_MAP_GELU, .derivative = 0), "f....fF");
+    is_ok &=
+        save("map-integers", VARIANT(MAP, 256, .formula = "FLOOR_DIVIDE(a, b) + POW(a, b) * SHIFT_RIGHT(a, b)", .type = ST_I64), "fn....I");
+    is_ok &= save("dropout", VARIANT(DROPOUT, 256, .kind = 0), "fr....F");
+    is_ok &= save("update-adam", VARIANT(UPDATE, 256, .kind = ST_ACCEL_ADAM), "f...FFF");
+    is_ok &= save("reduce-dot", VARIANT(REDUCE, 64, .kind = ST_REDUCE_SUM, .formula = "a * b"), "ff...fF");
+    is_ok &= save("reduce-argmax", VARIANT(REDUCE, 64, .kind = ST_REDUCE_ARGMAX, .formula = "a"), "f...rFI");
+    is_ok &= save("gather", VARIANT(GATHER, 256, .kind = 0), "fi....F");
+    is_ok &= save("scatter", VARIANT(SCATTER, 64, .kind = ST_REDUCE_SUM), "fi....F");
+    for (int kind = 0; kind <= ST_ROWS_NORM_BACK; kind++) {
+        snprintf(name, sizeof name, "rows-%d", kind);
+        is_ok &= save(name, VARIANT(ROWS, kind % 2 ? 256 : 32, .kind = (uint8_t)kind), row_slots[kind]);
+    }
+    /* The tiles that products choose, with one axis of terms and with several. */
+    static const st_accel_tile tiles[] = {{256, 8, 8}, {64, 8, 8}, {64, 4, 16}};
+    for (int i = 0; i < 6; i++) {
+        const st_accel_tile tile = tiles[i / 2];
+        snprintf(name, sizeof name, "product-%d-%d-%d%s", tile.threads, tile.sums, tile.depth, i % 2 ? "-nested" : "");
+        is_ok &=
+            save(name, VARIANT(PRODUCT, (uint16_t)tile.threads, .kind = i & 1, .sums = (uint8_t)tile.sums, .depth = (uint8_t)tile.depth),
+                 "ff...fF");
+    }
+    return !is_ok;
+}
