@@ -49,6 +49,11 @@ def test_a_rank_that_leaves_does_not_hang_the_others(leaving, environment, tmp_p
     assert done.returncode != 0 and "barrier: rank 1 has exited" in done.stderr
 
 
+def test_a_failure_before_initialization_ends_the_job(environment, tmp_path):
+    done = start(2, as_torch(tmp_path, PRELUDE + "assert os.environ['RANK'] == '0'\ndist.init_process_group()"), **environment)
+    assert done.returncode != 0
+
+
 def test_a_timeout_ends_the_job(environment, tmp_path):
     script = PRELUDE + ("dist.init_process_group(timeout=datetime.timedelta(seconds=0.1))\n"
                         "try:\n    time.sleep(3600) if dist.get_rank() else dist.barrier()\n"

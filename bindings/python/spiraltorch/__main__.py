@@ -23,9 +23,9 @@ def _run_file() -> None:
     if not os.path.exists(sys.argv[0]):
         sys.exit(f"spiraltorch: there is no file {sys.argv[0]}")
     sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[0]))  # as for python FILE
-    launcher.imitate_torchrun()
     as_torch()
-    runpy.run_path(sys.argv[0], run_name="__main__")
+    with launcher.like_torchrun():
+        runpy.run_path(sys.argv[0], run_name="__main__")
 
 
 def _program() -> pathlib.Path | None:
