@@ -35,9 +35,9 @@ struct Parameters {
 const FLAG_ADD = 1u;
 const FLAG_BIAS = 2u;
 
-const FAULT_INDEX = 1u;
-const FAULT_LABEL = 2u;
-const FAULT_LOOP = 4u;
+const FAULT_LOOP = 2u;
+const FAULT_INDEX = 4u;
+const FAULT_LABEL = 8u;
 
 fn has_flag(flag: u32) -> bool {
     return (parameters.flags & flag) != 0u;

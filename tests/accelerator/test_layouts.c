@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "spiraltorch/rank.h"
 #include "twins.h"
 
 static void subtract(twin a, twin b, twin out) {
@@ -175,6 +176,42 @@ static void test_several_indices_and_bad_ones(void **state) {
     }
 }
 
+/* `x` is a matrix, and the positions are written transposed if lo is odd. */
+static void select_ranks(twin x, int descending, int64_t lo, int64_t hi) {
+    const int64_t rows = x.array.shape[0];
+    const twin found = random_twin(ST_I64, 0, 1, SHAPE(rows, hi - lo)), wanted = random_twin(ST_I64, 0, 1, SHAPE(rows, hi - lo));
+    const twin positions = lo % 2 ? strided(found, 0, SHAPE(rows, hi - lo), SHAPE(1, rows)) : found;
+    st_rank_request request;
+    st_plan plan;
+    st_rank_request_init(&request, ST_WINDOW, rows, x.array.shape[1], 0);
+    request.dtype = x.array.dtype;
+    request.outputs = ST_OUT_INDICES;
+    request.descending = descending;
+    request.lo = lo;
+    request.hi = hi;
+    request.row_stride = x.array.strides[0];
+    request.col_stride = x.array.strides[1];
+    OK(st_plan_request(context, &request, "cpu", NULL, &plan));
+    OK(st_execute_rank(context, &plan,
+                       &(st_rank_buffers){.struct_size = sizeof(st_rank_buffers), .input = on_host(x)->data, .indices = wanted.memory}));
+    st_strided_copy(cpu, on_host(wanted), on_host(positions));
+    const uint64_t waits = counts_now().waits;
+    OK(st_accel_select(gpu, &x.array, descending, lo, &positions.array));
+    assert_int_equal(counts_now().waits, waits);
+    expect_same("positions", found, 0, 0);
+}
+
+static void test_selection(void **state) {
+    (void)state;
+    const twin logits = random_twin(ST_F32, -9, 9, SHAPE(2, 50257)), ties = random_twin(ST_I8, -9, 9, SHAPE(40, 30));
+    select_ranks(strided(logits, 50257, SHAPE(1, 50257), SHAPE(50257, 1)), 1, 0, 50);
+    select_ranks(strided(logits, 3, SHAPE(2, 4096), SHAPE(4096, 1)), 0, 0, 4096);
+    select_ranks(logits, 0, 25128, 25129);
+    select_ranks(strided(ties, 0, SHAPE(30, 40), SHAPE(1, 30)), 1, 3, 20);
+    select_ranks(random_twin(ST_I64, -1e15, 1e15, SHAPE(3, 100)), 0, 0, 100);
+    select_ranks(twin_of(ST_F32, (float[]){1, NAN, -INFINITY, 1, 7}, SHAPE(1, 5)), 1, 0, 5);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {DEVICE_TEST(test_strides_and_overlaps),
                                        SMALL_BINDINGS(test_strides_and_overlaps),
@@ -185,6 +222,7 @@ int main(void) {
                                        DEVICE_TEST(test_reductions),
                                        SMALL_BINDINGS(test_reductions),
                                        DEVICE_TEST(test_scans),
+                                       DEVICE_TEST(test_selection),
                                        DEVICE_TEST(test_gather_and_scatter),
                                        SMALL_BINDINGS(test_gather_and_scatter),
                                        DEVICE_TEST(test_several_indices_and_bad_ones)};

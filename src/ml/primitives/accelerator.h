@@ -217,6 +217,14 @@ typedef struct st_accel_rows_call {
 /* A row with a negative label has a loss and a gradient of 0. ST_E_UNSUPPORTED for rows of more than 2^20 elements. */
 st_status st_accel_rows(st_accelerator *device, const st_accel_rows_call *call);
 
+/* ---- order ---- */
+
+/*
+ * Writes the positions of the ranks from `lo` on in the stable sort of x along its last axis, in which NaN is largest. `positions` has the
+ * leading axes of x, and one element per rank on its last. This runs the kernels of the selection engine (rank.h).
+ */
+st_status st_accel_select(st_accelerator *device, const st_accel_array *x, int descending, int64_t lo, const st_accel_array *positions);
+
 /* ---- indexing ---- */
 
 enum { ST_ACCEL_INDICES = 3 };

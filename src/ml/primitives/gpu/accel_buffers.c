@@ -9,7 +9,6 @@
 #include "base/memory.h"
 #include "primitives/cursor.h"
 #include "primitives/gpu/accel_queue.h"
-#include "primitives/map_table.h"
 
 /* The pool is emptied before it would hold more than twice the peak and this. */
 static const uint64_t SPARE_BYTES = (uint64_t)256 << 20;
@@ -127,21 +126,16 @@ st_status st_accel_trim(st_accelerator *device) {
 
 /* ---- copies ---- */
 
-/* The dtype whose host layout is the device's layout of another. */
-static st_dtype stored_as(st_dtype dtype) {
-    return st_tensor_dtype_size(dtype) >= 4 ? dtype : st_category_of(dtype) == ST_CATEGORY_FLOAT ? ST_F32 : ST_I32;
-}
-
 static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, const char *host) {
     const int64_t size = st_accel_size(dtype);
-    const size_t staging_bytes = stored_as(dtype) == dtype ? 0 : (size_t)(st_least(count, PIECE) * size);
+    const size_t staging_bytes = st_accel_stored_as(dtype) == dtype ? 0 : (size_t)(st_least(count, PIECE) * size);
     void *staging = st_allocate(&device->host, staging_bytes);
     if (staging_bytes > 0 && staging == NULL) return st_fail(ST_E_MEMORY, "no memory to convert elements for an upload");
     st_status status = buffer->batch == device->batch ? st_accel_flush(device) : ST_OK;
     for (int64_t done = 0, some; done < count && status == ST_OK; done += some) {
         const void *from = host + done * st_tensor_dtype_size(dtype);
         some = staging != NULL ? st_least(count - done, PIECE) : count;
-        if (staging != NULL) st_convert(device->isa, some, dtype, from, stored_as(dtype), staging);
+        if (staging != NULL) st_convert(device->isa, some, dtype, from, st_accel_stored_as(dtype), staging);
         status = device->calls->upload(device->driver, buffer->handle, (uint64_t)((offset + done) * size), staging != NULL ? staging : from,
                                        (uint64_t)(some * size));
         device->counts.uploaded += (uint64_t)(some * size);
@@ -166,7 +160,7 @@ typedef struct download_piece {
 
 static void store_piece(void *argument, const void *memory) {
     const download_piece *piece = argument;
-    st_convert(piece->isa, piece->count, stored_as(piece->dtype), memory, piece->dtype, piece->to);
+    st_convert(piece->isa, piece->count, st_accel_stored_as(piece->dtype), memory, piece->dtype, piece->to);
 }
 
 st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, void *host) {

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "primitives/cursor.h"
-#include "primitives/map_table.h"
 
 enum { ELEMENT_THREADS = 256, WINDOW_ARGUMENT = 7 /* args[1].w of indices.wgsl */ };
 
@@ -70,13 +69,6 @@ static void bind_array(st_accel_job *job, int slot, const st_accel_array *array,
     }
 }
 
-/* Dtypes that are read alike share kernels. */
-static st_dtype read_as(st_dtype dtype) {
-    if (st_accel_size(dtype) != 4) return dtype;
-    if (st_category_of(dtype) == ST_CATEGORY_FLOAT) return ST_F32;
-    return dtype == ST_U32 ? ST_U32 : ST_I32;
-}
-
 void st_job_read(st_accel_job *job, int slot, const st_accel_array *array, st_dtype through) {
     if (array == NULL) return;
     if (array->buffer == NULL && array->axes == 0) {
@@ -86,7 +78,7 @@ void st_job_read(st_accel_job *job, int slot, const st_accel_array *array, st_dt
         job->slots[slot].offset = (int64_t)bits_of_number(job, array->dtype == ST_F64 ? ST_F64 : ST_I64, number, through);
         return;
     }
-    bind_array(job, slot, array, array->buffer != NULL ? ST_ROLE_INPUT : ST_ROLE_RAMP, read_as(array->dtype));
+    bind_array(job, slot, array, array->buffer != NULL ? ST_ROLE_INPUT : ST_ROLE_RAMP, st_accel_stored_as(array->dtype));
     if (through == 0 || through == array->dtype || through == job->variant.type) return;
     if (st_accel_size(through) == 0) refuse_dtype(job, through);
     job->variant.slots[slot].through = (uint8_t)through;

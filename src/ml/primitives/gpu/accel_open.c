@@ -7,14 +7,13 @@
 #include "primitives/gpu/accel_queue.h"
 
 static const st_launcher *launcher_for(const st_device_info *info) {
-    const int is_simt = info->caps.backend == ST_BACKEND_CUDA || info->caps.backend == ST_BACKEND_HIP;
 #ifdef ST_SIMT
-    if (is_simt) return &st_simt_launcher;
+    if (st_accel_is_simt(info)) return &st_simt_launcher;
 #endif
 #ifdef ST_WGPU
-    if (!is_simt) return &st_wgpu_launcher;
+    if (!st_accel_is_simt(info)) return &st_wgpu_launcher;
 #endif
-    (void)is_simt;
+    (void)info;
     return NULL;
 }
 
@@ -36,13 +35,14 @@ static void close_accelerator(st_gpu_client *client) {
     st_release(&host, device, sizeof *device);
 }
 
-static st_status create(const st_context *context, const st_registered *registered, st_accelerator **out) {
+static st_status create(st_context *context, const st_registered *registered, st_accelerator **out) {
     const st_gpu_self *gpu = registered->backend.self;
     const uint64_t most_bound = (uint64_t)1 << 32; /* offsets in kernels have 32 bits */
     const uint32_t no_faults = 0;
     st_accelerator *device = st_allocate_zeroed(&gpu->host, sizeof *device);
     if (device == NULL) return st_fail(ST_E_MEMORY, "no memory for the queue of device %s", registered->info.id);
     device->client.close = close_accelerator;
+    device->context = context;
     device->host = gpu->host;
     device->isa = context->resources.isa;
     device->forks = st_forks();

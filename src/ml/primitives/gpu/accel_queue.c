@@ -122,8 +122,8 @@ static st_status report(st_accelerator *device, uint32_t faults) {
     const uint32_t none = 0;
     const st_status status = device->calls->upload(device->driver, device->faults, 0, &none, sizeof none);
     if (status != ST_OK) return status;
-    if (faults & ST_FAULT_LOOP)
-        return st_fail(ST_E_DEVICE, "the driver of device %s ended a loop early, so results since the last wait are wrong",
+    if (faults & (ST_FAULT_LANES | ST_FAULT_LOOP))
+        return st_fail(ST_E_DEVICE, "the driver of device %s did not run a kernel as written, so results since the last wait are wrong",
                        device->info.id);
     return st_fail(ST_E_RANGE, "%s was out of range in an earlier operation on device %s; run it on the CPU to find which",
                    faults & ST_FAULT_INDEX ? "an index" : "a class label", device->info.id);

@@ -20,7 +20,7 @@ enum { ST_BATCH_DISPATCHES = 64, ST_BATCHES_IN_FLIGHT = 3, ST_KERNEL_BUCKETS = 2
 enum { ST_BINDING_ALIGNMENT = 256 };
 
 /* The bits of the word that kernels report in. */
-enum { ST_FAULT_INDEX = 1, ST_FAULT_LABEL = 2, ST_FAULT_LOOP = 4 };
+enum { ST_FAULT_LANES = 1, ST_FAULT_LOOP = 2, ST_FAULT_INDEX = 4, ST_FAULT_LABEL = 8 };
 
 /* The uniform block, as in kernels/primitives/parameters.wgsl. Lists of 8 have a word per slot, and one more. */
 typedef struct st_accel_parameters {
@@ -47,6 +47,7 @@ typedef struct st_accel_kernel {
 
 struct st_accelerator {
     st_gpu_client client; /* must be the first member */
+    st_context *context;  /* owns the device */
     st_host host;
     st_isa isa;
     uint32_t forks;
@@ -71,6 +72,15 @@ struct st_accelerator {
     st_launch launches[ST_BATCH_DISPATCHES];
     st_accel_parameters parameters[ST_BATCH_DISPATCHES];
 };
+
+static inline int st_accel_is_simt(const st_device_info *info) {
+    return info->caps.backend == ST_BACKEND_CUDA || info->caps.backend == ST_BACKEND_HIP;
+}
+
+/* The dtype whose layout on the host is the layout of `dtype` on a device. */
+static inline st_dtype st_accel_stored_as(st_dtype dtype) {
+    return st_tensor_dtype_size(dtype) >= 4 ? dtype : dtype == ST_F16 || dtype == ST_BF16 ? ST_F32 : ST_I32;
+}
 
 /* Takes the lock, unless the device is unusable. All functions below require the lock. */
 st_status st_accel_lock(st_accelerator *device);

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * accel_select.c - selects ranks of device arrays with the planner and the kernels of the selection engine.
+ *
+ * The engine waits for each run, and repeats it with a more cautious plan if a WebGPU driver has misbehaved. A queue cannot wait, so it is
+ * cautious from the start, and the kernels report into its word of faults.
+ */
+#include "gpu/fit.h"
+#include "primitives/gpu/accel_queue.h"
+
+_Static_assert((int)ST_FAULT_LANES == ST_GPU_FLAG_LANES && (int)ST_FAULT_LOOP == ST_GPU_FLAG_LOOPS, "both kinds of kernels share a word");
+
+/* Beyond these, a selection's loops may be too long for lavapipe. */
+enum { MOST_RANKS_IN_SOFTWARE = 4096, MOST_COLUMNS_IN_SOFTWARE = 1 << 20 };
+
+static st_status submit_program(st_accelerator *device, const st_gpu_program *program, st_gpu_bindings *bindings) {
+    const st_gpu_calls *calls = device->calls;
+    st_gpu_buffer *scratch = NULL, *uniforms = NULL;
+    void *commands = NULL;
+    st_status status =
+        program->scratch_bytes > 0 ? calls->take(device->driver, ST_GPU_USE_STORAGE, program->scratch_bytes, &scratch) : ST_OK;
+    bindings->span[ST_GPU_SCRATCH] = (st_gpu_span){scratch != NULL ? scratch->handle : NULL, 0, program->scratch_bytes};
+    if (status == ST_OK) status = calls->begin(device->driver, &commands);
+    if (status == ST_OK) {
+        status = calls->record(device->driver, program, bindings, commands, &uniforms);
+        if (status == ST_OK)
+            status = calls->submit(device->driver, commands, "a selection", NULL);
+        else
+            calls->drop(device->driver, commands);
+    }
+    calls->give(device->driver, uniforms);
+    calls->give(device->driver, scratch);
+    device->counts.dispatches += status == ST_OK ? program->count : 0;
+    device->counts.submissions += status == ST_OK;
+    return status;
+}
+
+/* Both arrays are contiguous, and lie in different buffers. */
+static st_status run_plan(st_accelerator *device, const st_plan *plan, const st_accel_array *x, const st_accel_array *positions) {
+    const st_rank_request *request = &plan->request;
+    const uint32_t avoided = (st_accel_is_simt(&device->info) ? 0u : ST_GPU_FLAG_LANES) | (device->info.software ? ST_GPU_FLAG_LOOPS : 0u);
+    const st_choice choice = st_gpu_fit_to(plan, &device->opened.limits, avoided);
+    st_gpu_bindings bindings = {.span = {[ST_GPU_INPUT] = {x->buffer->handle, 0, x->buffer->bytes},
+                                         [ST_GPU_INDICES] = {positions->buffer->handle, 0, positions->buffer->bytes},
+                                         [ST_GPU_STATE] = {device->faults, 0, ST_GPU_STATE_WORDS * sizeof(uint32_t)}}};
+    st_gpu_layout layout = {.input_bytes = x->buffer->bytes,
+                            .indices_bytes = positions->buffer->bytes,
+                            .input_base = (uint64_t)x->offset,
+                            .row_stride = request->cols,
+                            .col_stride = 1,
+                            .indices_base = (uint64_t)positions->offset,
+                            .indices_stride = (uint64_t)(request->hi - request->lo)};
+    st_gpu_program program;
+    st_status status = st_accel_lock(device);
+    if (status != ST_OK) return status;
+    status = st_accel_flush(device);
+    for (; layout.first_row < (uint64_t)request->rows && status == ST_OK; layout.first_row += layout.output_rows) {
+        layout.output_rows = (uint64_t)request->rows - layout.first_row;
+        status = st_gpu_compose_some(request, &choice, &device->opened, 0, &layout, &program);
+        if (status == ST_OK) status = submit_program(device, &program, &bindings);
+    }
+    return st_accel_unlock(device, status);
+}
+
+/* A contiguous array of the same shape: the array itself if it is one and may be used, or else a new one, whose buffer is in *temporary. */
+static st_status stand_in(st_accelerator *device, const st_accel_array *array, st_dtype dtype, int may_use, st_accel_array *contiguous,
+                          st_accel_buffer **temporary) {
+    int64_t count = 1;
+    *contiguous = st_accel_contiguous(array->buffer, dtype, array->axes, array->shape);
+    for (int32_t axis = 0; axis < array->axes; axis++) {
+        may_use &= array->shape[axis] == 1 || array->strides[axis] == contiguous->strides[axis];
+        count *= array->shape[axis];
+    }
+    if (may_use) {
+        contiguous->offset = array->offset;
+        return ST_OK;
+    }
+    const st_status status = st_accel_take(device, dtype, count, 0, temporary);
+    contiguous->buffer = *temporary;
+    return status;
+}
+
+st_status st_accel_select(st_accelerator *device, const st_accel_array *x, int descending, int64_t lo, const st_accel_array *positions) {
+    const int64_t columns = x->shape[x->axes - 1], ranks = positions->shape[x->axes - 1];
+    int64_t rows = 1;
+    for (int32_t axis = 0; axis + 1 < x->axes; axis++) rows *= x->shape[axis];
+    if (rows == 0 || ranks == 0) return ST_OK;
+    if (st_accel_size(x->dtype) == 0) return st_fail(ST_E_UNSUPPORTED, "GPUs hold no %s tensors", st_tensor_dtype_name(x->dtype));
+    if (device->info.software && (ranks > MOST_RANKS_IN_SOFTWARE || columns > MOST_COLUMNS_IN_SOFTWARE))
+        return st_fail(ST_E_UNSUPPORTED, "device %s is software, and cannot sort rows this long", device->info.id);
+
+    st_rank_request request;
+    st_plan plan;
+    st_rank_request_init(&request, ST_WINDOW, rows, columns, 0);
+    request.dtype = st_accel_stored_as(x->dtype);
+    request.outputs = ST_OUT_INDICES;
+    request.descending = descending != 0;
+    request.lo = lo;
+    request.hi = lo + ranks;
+    st_status status = st_plan_request(device->context, &request, device->info.id, NULL, &plan);
+
+    st_accel_array from, to;
+    st_accel_buffer *copy = NULL, *result = NULL;
+    if (status == ST_OK) status = stand_in(device, x, request.dtype, x->buffer != NULL, &from, &copy);
+    if (status == ST_OK)
+        status = stand_in(device, positions, ST_I64, positions->dtype == ST_I64 && positions->buffer != x->buffer, &to, &result);
+    if (status == ST_OK && copy != NULL) status = st_accel_copy(device, x, &from);
+    if (status == ST_OK) status = run_plan(device, &plan, &from, &to);
+    if (status == ST_OK && result != NULL) status = st_accel_copy(device, &to, positions);
+    st_accel_give(device, copy);
+    st_accel_give(device, result);
+    return status;
+}
