@@ -45,7 +45,7 @@ include(st_ctest)
 
 # st_leave_out_ml(LIST): without ST_BUILD_ML, removes the tests and fuzz targets that call src/ml from a list of files.
 function(st_leave_out_ml sources)
-    set(names geometry hostile_[a-z]+ hypergrad_steps mesh npz patches safetensors tensor_arithmetic wave) # outside of tests/unit/ml
+    set(names geometry hostile_[a-z]+ hypergrad_steps mesh[_a-z]* npz patches safetensors tensor_arithmetic wave) # not in tests/unit/ml
     if(NOT ST_BUILD_ML)
         list(JOIN names "|" names)
         list(FILTER ${sources} EXCLUDE REGEX "/tests/unit/ml/|/(test|fuzz)_(${names})(\\.c)?$")

@@ -132,7 +132,11 @@ typedef struct st_agent_info {
     uint32_t struct_size; /* sizeof(st_agent_info) */
     int32_t neighbours, is_settled;
     int64_t numbers;
-    int64_t refused; /* messages rejected so far */
+    int64_t refused;      /* messages rejected so far */
+    int32_t is_joining;   /* it is waiting for a neighbor's values */
+    int32_t has_rejoined; /* it has adopted a neighbor's values because of sharing.rejoins */
+    double pace;          /* optimizer updates per second; 0 if it is paused, or for the first 32 steps */
+    double scale;         /* the current factor for local changes; see sharing.share */
 } st_agent_info;
 
 typedef struct st_neighbour_info {
@@ -142,11 +146,84 @@ typedef struct st_neighbour_info {
     int32_t is_settled;
     int64_t exchanges;
     double residual;
+    double pace;     /* as in st_agent_info; 0 with version 1 */
+    int32_t version; /* of the protocol on this link; 0 until the neighbor has answered */
+    int32_t has_share;
 } st_neighbour_info;
 
 /* Read the status of an agent, or of its neighbor at a 0-based index. Errors: ST_E_ARGUMENT. */
 ST_API st_status st_agent_get_info(const st_agent *agent, st_agent_info *info);
 ST_API st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st_neighbour_info *info);
+
+/* ---- agents that share arrays in place ---------------------------------------------------------------------------------------- */
+
+/*
+ * These agents suit large models. Two of them use version 2 of the protocol: they match arrays by name, send float32 in pieces of bounded
+ * size, and skip frozen arrays. With any other agent, or if either has part < 1, messages hold all arrays as one vector in the given order.
+ *
+ *     st_agent_begin_step(agent, data, 1, seconds);             after each optimizer update
+ *     for each received message:   st_agent_read(agent, message, size);
+ *     for each neighbor:           st_agent_write(...) and send, until the size is 0 or the neighbor's `awaits` is set
+ *     st_agent_end_step(agent, data);
+ *
+ * Outside a step, st_agent_read and taking back return ST_E_STATE.
+ */
+
+/* The maximum number of elements in a piece. */
+enum { ST_AGENT_PIECE = 1 << 17 };
+
+enum {
+    ST_SHARED_PARAMETER = 0,
+    ST_SHARED_STATISTIC = 1, /* not scaled by `share`; up to 2^80 in magnitude while no neighbor needs whole vectors */
+    ST_SHARED_FROZEN = 2     /* not read, written or sent until st_agent_begin_step receives its data */
+};
+
+typedef struct st_shared_array {
+    const char *name;  /* NULL in all arrays or in none. Arrays are matched by name if both agents have names, else by position */
+    int64_t count;     /* elements; 0 is allowed for a frozen array, which is then only compared */
+    uint64_t checksum; /* for a frozen array: any digest of its contents that all agents compute alike */
+    st_dtype dtype;    /* ST_F32 or ST_F64 */
+    int32_t role;
+} st_shared_array;
+
+/* All fields except struct_size default to 0. */
+typedef struct st_sharing_options {
+    uint32_t struct_size; /* sizeof(st_sharing_options) */
+    int32_t piece;        /* elements per message; 0 means ST_AGENT_PIECE */
+    int32_t takes_back;   /* 1 allows take_back in st_agent_drop, for 8 more bytes per element and neighbor */
+    /* 1: adopt the values of a neighbor that knew this id before a restart, has trained, and uses neither takes_back nor damping. */
+    int32_t rejoins;
+    /*
+     * This agent's weight in the joint objective, such as its number of examples. Each local change is multiplied by share / pace, divided
+     * by the largest such ratio in the mesh. With 0, changes are not scaled, and faster agents weigh more.
+     */
+    double share;
+} st_sharing_options;
+
+/*
+ * Creates an agent for 1 to 65,536 contiguous arrays, whose initial values are at data[i]. It keeps none of these pointers. `sharing` may
+ * be NULL. Free *agent with st_agent_destroy. Errors: those of st_agent_create.
+ */
+ST_API st_status st_agent_create_shared(st_context *context, int32_t count, const st_shared_array *arrays, void *const *data,
+                                        const st_agent_options *options, const st_sharing_options *sharing, st_agent **agent);
+
+/*
+ * st_agent_begin_step adds the changes made to the arrays since the last step. `updates` is the number of optimizer updates behind them,
+ * and `now` is in seconds on any monotonic clock. st_agent_end_step writes the agent's value to the arrays; leave them alone in between.
+ * data[i] is NULL for an array that is still frozen. Once its data is given, it is shared like a parameter, by all agents.
+ * Errors, after which nothing is modified:
+ * - ST_E_RANGE: an element is too large or not finite.
+ * - ST_E_STATE: the calls do not alternate, or the agent shares no arrays.
+ * - ST_E_ARGUMENT.
+ */
+ST_API st_status st_agent_begin_step(st_agent *agent, void *const *data, int64_t updates, double now);
+ST_API st_status st_agent_end_step(st_agent *agent, void *const *data);
+
+/*
+ * Returns 1 if a frozen array differs from a neighbor's, or a neighbor needs it. Unless its count is 0, exchanges pause until
+ * st_agent_begin_step receives its data. Returns 0 for any other index.
+ */
+ST_API int32_t st_agent_wants(const st_agent *agent, int32_t index);
 
 /* ---- a simulated network of agents in one process ---------------------------------------------------------------------------- */
 
@@ -166,7 +243,7 @@ ST_API void st_mesh_destroy(st_mesh *mesh); /* NULL is allowed; does not free th
 
 /*
  * Adds an agent. The caller still owns it, and must keep it alive until it is removed or the mesh is destroyed.
- * Errors: ST_E_ARGUMENT (duplicate id), ST_E_MEMORY.
+ * Errors: ST_E_ARGUMENT (duplicate id, or an agent that shares arrays), ST_E_MEMORY.
  */
 ST_API st_status st_mesh_register(st_mesh *mesh, st_agent *agent);
 

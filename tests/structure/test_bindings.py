@@ -38,7 +38,7 @@ NOT_BOUND = {
         "plans for other hardware and by rules that are tried: the program's work",
     r"st_rank_workspace": "the engine allocates what a call needs",
     r"st_trial_\w+|st_unit_\w+|st_process_memory": "for benchmarks of one's own, which Python has other means for",
-    r"st_complex_tensor_(?!(cols|data|destroy)$)\w+|st_tensor_(?!(view|view_shaped|data|rows|cols|row_stride|destroy|size|dtype|dtype_size|dtype_from_name|dtype_name|axes|count|elements)$)\w+|st_linear_model_\w+|st_mean_squared_error":
+    r"st_complex_tensor_(?!(cols|data|destroy)$)\w+|st_tensor_(?!(view|data|rows|cols|row_stride|destroy|size|dtype|dtype_size|dtype_from_name|dtype_name|axes|count|elements)$)\w+|st_linear_model_\w+|st_mean_squared_error":
         "matrices of the pure stack, which is for programs without NumPy",
     r"st_fractal_envelope_\w+|st_fractal_fold_coherence|st_palette_colours":
         "a fold without a ring, and one into a new tensor: fold() gives an array; a canvas shows the colours",
@@ -56,7 +56,7 @@ NOT_BOUND = {
     r"st_nearest_(open|open_with|add|finish|close)": "a database in blocks: numpy.memmap is searched in place",
     r"st_nearest_metric_from_name": "one metric's number; the extension goes through all names",
     r"st_bilevel_\w+": "for models of C: spiraltorch.bilevel has the same methods for tensors and modules",
-    r"st_mesh_\w+|st_agent_(create_for|step)": "a simulated network, and models of C: spiraltorch.mesh has sockets, and adds changes",
+    r"st_mesh_\w+|st_agent_(create|create_for|step|add|value)": "a simulated network, and tensors of C: spiraltorch.mesh shares arrays",
     r"st_causal_(run|plan_run|time_left|extend|observe)": "spiraltorch.causal runs stages itself, in Python's threads and event loops",
     r"st_causal_(decide|finish)": "scheduling without a plan: spiraltorch.causal uses st_causal_plan_advance",
     r"st_version_number": "Python has the version as text, in __version__",

@@ -60,6 +60,7 @@
 #define ST_LAST_st_rule_fit length
 #define ST_LAST_st_rule_fit_options show
 #define ST_LAST_st_rules_cost rules
+#define ST_LAST_st_sharing_options share
 #define ST_LAST_st_sketch_info nans
 #define ST_LAST_st_solving residual
 #define ST_LAST_st_spiralk_counts penalties

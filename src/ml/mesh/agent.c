@@ -29,8 +29,7 @@ static st_status check_tensor(const st_tensor *tensor, const char *name, size_t 
     return st_fail(ST_E_ARGUMENT, "%s: has %zu numbers, and the agent %zu", name, count_of(tensor), count);
 }
 
-/* A change as the topos lets it be. What it leaves alone keeps all its digits. */
-static double rewritten(const st_topos *topos, double change) {
+double st_agent_bounded(const st_topos *topos, double change) {
     float number = (float)change;
     return st_topos_rewrite_slice(topos, "change", 1, &number) != ST_OK || number == (float)change ? change : (double)number;
 }
@@ -43,7 +42,7 @@ static st_status add_tensor(st_agent *agent, const st_tensor *tensor, size_t fir
     for (size_t row = 0, at = first; row < tensor->rows && agent->values != NULL; row++)
         for (size_t col = 0; col < tensor->cols; col++, at++) {
             double change = float_at(tensor, row * tensor->row_stride + col) - (agent->last != NULL ? agent->last[at] : 0);
-            if (topos != NULL) change = rewritten(topos, change);
+            if (topos != NULL) change = st_agent_bounded(topos, change);
             if (!adds && !(fabs(change) <= 0x1p29 && fabs((double)(int64_t)agent->values[at] * ST_AGENT_UNIT + change) <= 0x1p28))
                 return st_fail(ST_E_RANGE, "number %zu would change by %g; an agent's values must be finite, and at most 2^28 in magnitude",
                                at, change);
@@ -67,22 +66,23 @@ static void write_tensor(const st_agent *agent, size_t first, st_tensor *tensor,
 
 static void free_numbers(st_agent *agent) {
     const st_host *host = &agent->resources->host;
-    st_release(host, agent->values, agent->count * sizeof *agent->values);
+    st_release(host, agent->values, agent->limbs * sizeof *agent->values);
     st_release(host, agent->last, agent->count * sizeof *agent->last);
     st_release(host, agent->sizes, agent->count * sizeof *agent->sizes);
     st_release(host, agent->chosen, agent->part * sizeof *agent->chosen);
     agent->values = NULL, agent->last = NULL, agent->sizes = NULL, agent->chosen = NULL;
-    agent->count = 0;
+    agent->count = agent->limbs = 0;
 }
 
 /* A number of a part takes 12 bytes, and one of all 8: from two thirds on all are fewer. */
-static st_status open_numbers(st_agent *agent, size_t count) {
+st_status st_agent_allocate_totals(st_agent *agent, size_t count, size_t wide) {
     const st_host *host = &agent->resources->host;
     const size_t part = (size_t)ceil(agent->options.part * (double)count);
     if (count == 0 || count > UINT32_MAX) return st_fail(ST_E_ARGUMENT, "%zu numbers; an agent has 1 to 2^32 - 1", count);
     agent->count = count;
+    agent->limbs = count + wide;
     agent->part = 3 * part < 2 * count ? part : count;
-    agent->values = st_allocate_zeroed(host, count * sizeof *agent->values);
+    agent->values = st_allocate_zeroed(host, agent->limbs * sizeof *agent->values);
     if (agent->model != NULL) agent->last = st_allocate_zeroed(host, count * sizeof *agent->last);
     if (agent->part < count) agent->sizes = st_allocate(host, count * sizeof *agent->sizes);
     if (agent->part < count) agent->chosen = st_allocate(host, agent->part * sizeof *agent->chosen);
@@ -93,7 +93,7 @@ static st_status open_numbers(st_agent *agent, size_t count) {
 
 /* ---- its life ----------------------------------------------------------------------------------------------------------------- */
 
-static st_status open_agent(st_context *context, const st_agent_options *options, st_agent **agent) {
+st_status st_agent_open(st_context *context, const st_agent_options *options, st_agent **agent) {
     if (options == NULL || options->struct_size != sizeof *options)
         return st_fail(ST_E_ARGUMENT, "options: begin with st_agent_options_init");
     if (!(options->damping >= 1e-6 && options->damping <= 1))
@@ -112,7 +112,7 @@ static st_status open_agent(st_context *context, const st_agent_options *options
     return status;
 }
 
-static st_status hand_over(st_status status, st_agent **agent) {
+st_status st_agent_hand_over(st_status status, st_agent **agent) {
     if (status == ST_OK) return ST_OK;
     st_agent_destroy(*agent);
     *agent = NULL;
@@ -124,10 +124,10 @@ st_status st_agent_create(st_context *context, const st_tensor *start, const st_
     if (agent == NULL) return st_fail(ST_E_ARGUMENT, "agent is NULL; give the address of a pointer");
     *agent = NULL;
     st_status status = check_tensor(start, "start", 0);
-    if (status == ST_OK) status = open_agent(context, options, agent);
-    if (status == ST_OK && *agent != NULL) status = open_numbers(*agent, count_of(start));
+    if (status == ST_OK) status = st_agent_open(context, options, agent);
+    if (status == ST_OK && *agent != NULL) status = st_agent_allocate_totals(*agent, count_of(start), 0);
     for (int adds = 0; adds < 2 && status == ST_OK && *agent != NULL; adds++) status = add_tensor(*agent, start, 0, NULL, adds);
-    return hand_over(status, agent);
+    return st_agent_hand_over(status, agent);
 }
 
 st_status st_agent_create_for(st_model *model, const st_agent_options *options, st_agent **agent) {
@@ -135,15 +135,16 @@ st_status st_agent_create_for(st_model *model, const st_agent_options *options, 
     if (agent == NULL) return st_fail(ST_E_ARGUMENT, "agent is NULL; give the address of a pointer");
     *agent = NULL;
     if (model == NULL) return st_fail(ST_E_ARGUMENT, "model is NULL; create one with st_model_create");
-    const st_status status = open_agent(st_context_of(model->resources), options, agent);
+    const st_status status = st_agent_open(st_context_of(model->resources), options, agent);
     if (*agent != NULL) (*agent)->model = model;
-    return hand_over(status, agent);
+    return st_agent_hand_over(status, agent);
 }
 
 void st_agent_destroy(st_agent *agent) {
     if (agent == NULL) return;
     for (size_t i = 0; i < agent->link_count; i++) st_link_clear(agent, &agent->links[i], 0);
     free_numbers(agent);
+    st_release(&agent->resources->host, agent->arrays, agent->array_count * sizeof *agent->arrays);
     st_context_destroy(agent->own_context);
     st_release(&agent->resources->host, agent->links, agent->link_room * sizeof *agent->links);
     st_release(&agent->resources->host, agent, sizeof *agent);
@@ -154,6 +155,7 @@ void st_agent_destroy(st_agent *agent) {
 st_status st_agent_add(st_agent *agent, const st_tensor *change) {
     ST_PLAIN_FLOATS;
     if (agent == NULL) return st_fail(ST_E_ARGUMENT, "agent is NULL");
+    if (agent->arrays != NULL) return st_fail(ST_E_STATE, "the agent shares arrays; change them, and call st_agent_begin_step");
     if (agent->model != NULL) return st_fail(ST_E_STATE, "the agent has a model; move its parameters, and call st_agent_step");
     st_status status = check_tensor(change, "change", agent->count);
     for (int adds = 0; adds < 2 && status == ST_OK; adds++) status = add_tensor(agent, change, 0, agent->options.topos, adds);
@@ -181,7 +183,7 @@ st_status st_agent_step(st_agent *agent) {
     const int is_first = agent->count == 0;
     if (!is_first && count != agent->count)
         return st_fail(ST_E_STATE, "the model has %zu numbers, and had %zu at the first step", count, agent->count);
-    st_status status = is_first ? open_numbers(agent, count) : ST_OK;
+    st_status status = is_first ? st_agent_allocate_totals(agent, count, 0) : ST_OK;
     if (status == ST_OK) status = add_model(agent, is_first ? NULL : agent->options.topos);
     if (status != ST_OK && is_first) free_numbers(agent);
     for (size_t i = 0, at = 0; i < agent->model->count && status == ST_OK && agent->last != NULL; i++) {
@@ -196,6 +198,9 @@ st_status st_agent_value(const st_agent *agent, st_tensor *value, double *residu
     ST_PLAIN_FLOATS;
     if (agent == NULL) return st_fail(ST_E_ARGUMENT, "agent is NULL");
     if (value != NULL && agent->count == 0) return st_fail(ST_E_STATE, "the agent has no value before its first st_agent_step");
+    for (size_t i = 0; i < agent->array_count && value != NULL; i++)
+        if (agent->arrays[i].is_frozen || agent->arrays[i].is_statistic)
+            return st_fail(ST_E_STATE, "the agent has frozen arrays or statistics; read its arrays after st_agent_end_step");
     const st_status status = value != NULL ? check_tensor(value, "value", agent->count) : ST_OK;
     if (status != ST_OK) return status;
     if (value != NULL) write_tensor(agent, 0, value, 0);

@@ -7,13 +7,15 @@
 #define ST_MESH_AGENT_H
 
 #include "base/resources.h"
+#include "mesh/fixed.h"
+#include "mesh/fixed_kernels.h"
 #include "mesh/message.h"
 #include "spiraltorch/mesh.h"
 
 #define ST_AGENT_UNIT 0x1p-32
 
 /* An agent is settled if all agents within ST_SETTLED hops have converged. */
-enum { ST_SETTLED = 32, ST_FORMER_LIVES = 4 };
+enum { ST_SETTLED = 32, ST_FORMER_LIVES = 4, ST_LOAD_REPORTS = 32 };
 
 /* A sparse vector of values and indices. It is dense if count equals the agent's element count. */
 typedef struct st_some_numbers {
@@ -21,6 +23,51 @@ typedef struct st_some_numbers {
     uint64_t *numbers;
     uint32_t *places;
 } st_some_numbers;
+
+/* One of the arrays of st_agent_create_shared. */
+typedef struct st_agent_array {
+    uint64_t name, checksum;
+    size_t first, first_high, count; /* where its totals start; where their second limbs start, if it is a statistic */
+    uint8_t is_double, is_statistic;
+    uint8_t is_frozen, is_wanted; /* it is not shared so far; a neighbor needs it to be */
+    uint8_t is_loaded;            /* its totals are in use */
+} st_agent_array;
+
+/* A neighbor's arrays, matched with this agent's. */
+typedef struct st_manifest {
+    uint32_t revision;   /* 0: none has arrived */
+    size_t count;        /* of the neighbor's arrays */
+    uint32_t *own_index; /* by the neighbor's index; array_count for an empty array that has no match */
+    uint8_t *traits;     /* of the neighbor's array, by this agent's index */
+} st_manifest;
+
+typedef struct st_piece {
+    int state;
+    uint32_t mode, runs; /* this and the rest: the responder's response, kept for resending */
+    double residual;
+    char *response;
+    size_t size, capacity;
+} st_piece;
+
+/* The latest exchange in pieces. */
+typedef struct st_round {
+    uint64_t number; /* from 1 */
+    st_piece *pieces;
+    size_t count, finished, copied;
+    size_t next, last_sent;
+    double residual; /* the largest so far */
+} st_round;
+
+typedef struct st_load_report {
+    uint64_t owner, stamp;
+    double load, expires;
+} st_load_report;
+
+typedef struct st_pace {
+    double now, updated_at;  /* seconds, on the caller's clock */
+    double seconds, updates; /* exponentially weighted sums */
+    st_load_report own, reports[ST_LOAD_REPORTS];
+} st_pace;
 
 typedef struct st_link {
     uint64_t id;
@@ -37,6 +84,17 @@ typedef struct st_link {
     uint64_t *shadow;     /* for sparse messages: the requester's values as both sides know them */
     st_some_numbers said; /* the last response or sparse request, kept for resending */
     size_t room;          /* capacity of `said` */
+
+    /* Version 2. */
+    int is_extended;   /* both sides know it */
+    int is_sparse;     /* either side sends sparse messages, so whole vectors are exchanged instead of pieces */
+    int is_returning;  /* the peer had another life before */
+    int owes_manifest; /* responder */
+    uint32_t other_traits, other_revision, other_seen;
+    st_manifest manifest;
+    st_round round;
+    uint64_t heard;                   /* messages received */
+    double other_pace, heard_at, gap; /* gap: the seconds between recent messages */
 } st_link;
 
 struct st_agent {
@@ -46,6 +104,7 @@ struct st_agent {
     st_model *model;
     uint64_t life, links_made;
     size_t count, part; /* elements in total, and per message */
+    size_t limbs;       /* count, and the second limbs of statistics, which come last */
     uint64_t *values;
     double *last; /* the model's parameters after the last step */
     float *sizes; /* for sparse messages: magnitudes of the differences */
@@ -56,7 +115,60 @@ struct st_agent {
     int is_settled;
     uint32_t rests; /* how often it has settled and then resumed */
     int64_t refused;
+
+    /* For st_agent_create_shared; `arrays` is NULL otherwise. */
+    st_sharing_options sharing;
+    const st_fixed_kernels *kernels;
+    st_agent_array *arrays;
+    size_t array_count, wanted; /* wanted: the nonempty arrays that are */
+    uint32_t revision;
+    int has_names, is_in_step, has_trained;
+    int is_rejoining, has_rejoined;
+    uint64_t source; /* the neighbor whose model it adopts on rejoining */
+    st_pace pace;
 };
+
+/* The totals of an array from element `first` on, within the agent's values or a link's flow. */
+static inline st_totals st_array_totals(uint64_t *limbs, const st_agent_array *array, size_t first) {
+    return (st_totals){limbs + array->first + first, array->is_statistic ? limbs + array->first_high + first : NULL};
+}
+
+/* Whether the agent itself needs the flow of its links. */
+static inline int st_agent_keeps_flow(const st_agent *agent) {
+    return agent->arrays == NULL || agent->sharing.takes_back || agent->options.damping < 1;
+}
+
+/* ---- agent.c ---- */
+
+/* Allocates an agent without values. Pass the final status to st_agent_hand_over, which destroys the agent on failure. */
+st_status st_agent_open(st_context *context, const st_agent_options *options, st_agent **agent);
+st_status st_agent_hand_over(st_status status, st_agent **agent);
+
+/* Allocates `count` totals, of which `wide` have a second limb. ST_E_ARGUMENT, ST_E_MEMORY. */
+st_status st_agent_allocate_totals(st_agent *agent, size_t count, size_t wide);
+
+/* Returns a change as a topos bounds it. A change within the bounds keeps all its digits. */
+double st_agent_bounded(const st_topos *topos, double change);
+
+/* ---- arrays.c ---- */
+
+/* Asks the caller for a frozen array. Does nothing for other arrays. */
+void st_agent_want(st_agent *agent, st_agent_array *array);
+
+/* Asks for all nonempty frozen arrays, which a whole vector includes. */
+void st_agent_want_all(st_agent *agent);
+
+/* ---- pace.c ---- */
+
+/* Records optimizer updates at the time agent->pace.now. */
+void st_pace_record(st_agent *agent, double updates);
+
+/* Return the updates per second (0 if unknown or paused), and the factor for local changes. */
+double st_pace_of(const st_agent *agent);
+double st_pace_scale(const st_agent *agent);
+
+void st_pace_write(const st_agent *agent, st_message_extension *extension);
+void st_pace_read(st_agent *agent, st_link *link, const st_message_extension *extension);
 
 /* ---- peers.c ---- */
 
@@ -74,6 +186,52 @@ st_status st_link_prepare(const st_agent *agent, st_link *link, size_t said, int
 
 /* Returns 0 while the agent is training or differs from a neighbor. Otherwise 1 + the minimum over its neighbors, up to ST_SETTLED. */
 int st_agent_calm(const st_agent *agent);
+
+/* Takes note of how close a neighbor is to having settled. */
+void st_link_hear_calm(st_agent *agent, st_link *link, const st_message_header *header);
+
+/* Discards the residuals of all links, including those of unfinished exchanges. */
+void st_agent_forget_residuals(st_agent *agent);
+
+/* Return the number of neighbors that have answered, and the larger of that and the sender's. */
+uint32_t st_agent_count_neighbours(const st_agent *agent);
+double st_agent_degree(const st_agent *agent, const st_message_header *header);
+
+/* Whether a link exchanges whole vectors, which have no second limbs and include frozen arrays; whether any link does or will. */
+static inline int st_link_sends_vectors(const st_link *link) { return !link->is_extended || link->is_sparse; }
+int st_agent_has_vector_link(const st_agent *agent);
+
+/* Whether the agent is joining and accepts this neighbor's values. Call st_agent_finish_joining once it has them all. */
+int st_agent_copies_from(const st_agent *agent, const st_link *link);
+void st_agent_finish_joining(st_agent *agent);
+
+/* ---- manifest.c ---- */
+
+/* Whether both sides have each other's current manifest, and this agent wants no array. */
+int st_link_is_agreed(const st_agent *agent, const st_link *link);
+
+/* Writes the agent's entries, and returns their size in bytes. */
+size_t st_manifest_write(const st_agent *agent, char *payload);
+
+/* Matches a MANIFEST's arrays with the agent's. ST_E_FORMAT, ST_E_MEMORY. st_manifest_accept moves the result to the link if it is new. */
+st_status st_manifest_parse(const st_agent *agent, const st_message *message, st_manifest *manifest);
+void st_manifest_accept(st_agent *agent, st_link *link, const st_message *message, st_manifest *manifest);
+void st_manifest_free(const st_agent *agent, st_manifest *manifest);
+
+/* ---- pieces.c ---- */
+
+/* Write the next piece to `payload`, and describe it in `message`. A response needs st_round_owes. ST_E_MEMORY. */
+st_status st_round_write_request(st_agent *agent, st_link *link, st_message *message, char *payload);
+void st_round_write_response(st_link *link, st_message *message, char *payload);
+int st_round_owes(st_link *link);
+
+/* Process a piece. ST_E_FORMAT, ST_E_MEMORY: no total changes. */
+st_status st_round_read_request(st_agent *agent, st_link *link, const st_message *message);
+st_status st_round_read_response(st_agent *agent, st_link *link, const st_message *message);
+
+/* Marks the unanswered pieces as unsent. */
+void st_round_resend(st_link *link);
+void st_round_free(const st_agent *agent, st_round *round);
 
 /* ---- averaging.c ---- */
 

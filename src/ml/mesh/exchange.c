@@ -12,6 +12,9 @@
  *
  * A message is applied only if it carries both sides' current names for the link. A late message thus has no effect after either side has
  * dropped the link or restarted. The new name tells the other side that this has happened.
+ *
+ * Between two agents that share arrays, MANIFESTs follow the first HELLO (manifest.c), and requests and responses come in pieces
+ * (pieces.c).
  */
 #include <string.h>
 
@@ -21,19 +24,30 @@
 
 static int is_same(st_link_name a, st_link_name b) { return a.life == b.life && a.number == b.number; }
 
-static uint64_t count_neighbours(const st_agent *agent) {
-    uint64_t count = 0;
-    for (size_t i = 0; i < agent->link_count; i++) count += agent->links[i].is_open && agent->links[i].other.number != 0;
-    return count;
+/* Whether a statistic is beyond the range of a message that holds a whole vector. */
+static int has_large_statistic(const st_agent *agent) {
+    uint64_t any = 0;
+    for (size_t i = agent->count; i < agent->limbs; i++) any |= agent->values[i];
+    return any != 0;
 }
 
-int64_t st_agent_message_size(const st_agent *agent) { return agent == NULL ? 0 : (int64_t)st_message_bytes(agent->count, agent->count); }
+int64_t st_agent_message_size(const st_agent *agent) {
+    if (agent == NULL) return 0;
+    const size_t headers = st_header_bytes(agent->arrays != NULL ? 2 : 1) + agent->array_count * sizeof(st_manifest_entry);
+    return (int64_t)(headers + st_vector_bytes(agent->count, agent->count));
+}
 
 /* ---- writing ----------------------------------------------------------------------------------------------------------------- */
 
-/* -1: there is nothing to say. */
-static int kind_for(const st_agent *agent, const st_link *link) {
+/* Returns the kind of the next message, or -1 if there is none. */
+static int kind_for(const st_agent *agent, st_link *link) {
+    if (link->is_extended && (link->asks ? !st_link_is_agreed(agent, link) : link->owes_manifest)) return ST_MANIFEST;
+    if (!st_link_sends_vectors(link)) {
+        if (link->asks) return agent->options.joins && link->other_joins ? ST_MANIFEST : ST_PIECE_REQUEST;
+        return st_round_owes(link) ? ST_PIECE_RESPONSE : -1;
+    }
     if (agent->count == 0 || (!link->asks && link->owes < 0)) return -1;
+    if (link->other.number != 0 && (agent->wanted > 0 || has_large_statistic(agent))) return -1;
     if (link->other.number == 0 || agent->options.joins) return ST_HELLO;
     return link->other_joins ? ST_START : link->asks ? ST_QUESTION : link->owes;
 }
@@ -54,6 +68,70 @@ static st_status find_question(const st_agent *agent, st_link *link, st_some_num
     return status;
 }
 
+static st_status write_vector(const st_agent *agent, st_link *link, st_message *message, char *payload) {
+    const int kind = message->header.kind;
+    st_some_numbers said = kind == ST_ANSWER ? link->said : (st_some_numbers){kind == ST_HELLO ? 0 : agent->count, agent->values, NULL};
+    const st_status status = kind == ST_QUESTION ? find_question(agent, link, &said) : ST_OK;
+    if (status != ST_OK) return status;
+    if (said.count > 0) memcpy(payload, said.numbers, said.count * sizeof *said.numbers);
+    if (said.count < agent->count && said.places != NULL)
+        memcpy(payload + said.count * sizeof *said.numbers, said.places, said.count * sizeof *said.places);
+    message->header.count = said.count;
+    message->header.residual = link->asks ? link->unsent : link->residual;
+    message->size = (size_t)st_vector_bytes(agent->count, said.count);
+    link->awaits = link->asks;
+    link->owes = -1;
+    return ST_OK;
+}
+
+static st_status write_payload(st_agent *agent, st_link *link, st_message *message, char *payload) {
+    switch (message->header.kind) {
+        case ST_MANIFEST:
+            message->extension.entries = (uint32_t)agent->array_count;
+            message->size = st_manifest_write(agent, payload);
+            link->awaits = link->asks;
+            link->owes_manifest = 0;
+            return ST_OK;
+        case ST_PIECE_REQUEST: return st_round_write_request(agent, link, message, payload);
+        case ST_PIECE_RESPONSE: st_round_write_response(link, message, payload); return ST_OK;
+        default: return write_vector(agent, link, message, payload);
+    }
+}
+
+static st_message_header header_for(const st_agent *agent, const st_link *link, int kind) {
+    return (st_message_header){
+        .magic = {'S', 'T', 'g', 'm'},
+        .version = link->is_extended ? 2 : 1,
+        .kind = (uint8_t)kind,
+        .flags = (uint8_t)((link->asks ? ST_ASKS : 0) | (agent->options.joins ? ST_JOINS : 0) | (link->took_back ? ST_TOOK_BACK : 0) |
+                           (agent->part < agent->count ? ST_SENDS_PARTS : 0) | (agent->arrays != NULL ? ST_KNOWS_VERSION_2 : 0)),
+        .calm = (uint8_t)st_agent_calm(agent),
+        .from = agent->options.id,
+        .to = link->id,
+        .run = agent->options.run,
+        .sender = link->own,
+        .addressee = link->other,
+        .question = link->exchanges + (uint64_t)link->asks,
+        .numbers = agent->count,
+        .neighbours = st_agent_count_neighbours(agent),
+        .rests = agent->rests,
+    };
+}
+
+static st_message_extension extension_for(const st_agent *agent, const st_link *link) {
+    const int offers_model =
+        link->is_returning && link->exchanges == 0 && agent->has_trained && !agent->options.joins && !st_agent_keeps_flow(agent);
+    st_message_extension extension = {
+        .revision = agent->revision,
+        .seen = link->manifest.revision,
+        .traits = (agent->has_names ? ST_HAS_NAMES : 0U) | (st_agent_keeps_flow(agent) ? ST_KEEPS_FLOW : 0U) |
+                  (agent->has_trained ? ST_HAS_TRAINED : 0U) | (agent->sharing.share > 0 ? ST_HAS_SHARE : 0U) |
+                  (offers_model ? ST_OFFERS_MODEL : 0U),
+    };
+    st_pace_write(agent, &extension);
+    return extension;
+}
+
 st_status st_agent_write(st_agent *agent, uint64_t neighbour, void *message, int64_t capacity, int64_t *size) {
     ST_PLAIN_FLOATS;
     if (agent == NULL || size == NULL) return st_fail(ST_E_ARGUMENT, "agent or size is NULL");
@@ -66,36 +144,14 @@ st_status st_agent_write(st_agent *agent, uint64_t neighbour, void *message, int
     if (message == NULL || capacity < st_agent_message_size(agent))
         return st_fail(ST_E_CAPACITY, "capacity: %lld bytes; a message may have %lld", (long long)capacity,
                        (long long)st_agent_message_size(agent));
-    st_some_numbers said = kind == ST_ANSWER ? link->said : (st_some_numbers){kind == ST_HELLO ? 0 : agent->count, agent->values, NULL};
-    const st_status status = kind == ST_QUESTION ? find_question(agent, link, &said) : ST_OK;
+    st_message draft = {.header = header_for(agent, link, kind)};
+    if (link->is_extended) draft.extension = extension_for(agent, link);
+    const size_t start = st_header_bytes(draft.header.version);
+    const st_status status = write_payload(agent, link, &draft, (char *)message + start);
     if (status != ST_OK) return status;
-    const st_message_header header = {
-        .magic = {'S', 'T', 'g', 'm'},
-        .version = ST_MESSAGE_VERSION,
-        .kind = (uint8_t)kind,
-        .flags = (uint8_t)((link->asks ? ST_ASKS : 0) | (agent->options.joins ? ST_JOINS : 0) | (link->took_back ? ST_TOOK_BACK : 0) |
-                           (agent->part < agent->count ? ST_SENDS_PARTS : 0)),
-        .calm = (uint8_t)st_agent_calm(agent),
-        .from = agent->options.id,
-        .to = neighbour,
-        .run = agent->options.run,
-        .sender = link->own,
-        .addressee = link->other,
-        .question = link->exchanges + (uint64_t)link->asks,
-        .numbers = agent->count,
-        .count = said.count,
-        .neighbours = (uint32_t)count_neighbours(agent),
-        .rests = agent->rests,
-        .residual = link->asks ? link->unsent : link->residual,
-    };
-    char *const numbers = (char *)message + sizeof header;
-    memcpy(message, &header, sizeof header);
-    if (said.count > 0) memcpy(numbers, said.numbers, said.count * sizeof *said.numbers);
-    if (said.count < agent->count && said.places != NULL)
-        memcpy(numbers + said.count * sizeof *said.numbers, said.places, said.count * sizeof *said.places);
-    link->awaits = link->asks;
-    link->owes = -1;
-    *size = (int64_t)st_message_bytes(agent->count, said.count);
+    memcpy(message, &draft.header, sizeof draft.header);
+    memcpy((char *)message + sizeof draft.header, &draft.extension, start - sizeof draft.header);
+    *size = (int64_t)(start + draft.size);
     return ST_OK;
 }
 
@@ -112,6 +168,9 @@ static st_status check_for(const st_agent *agent, const st_message_header *heade
     if (header->numbers != agent->count)
         return st_fail(ST_E_FORMAT, "agent %llu has %llu numbers, and this one %zu; give all the same model", from,
                        (unsigned long long)header->numbers, agent->count);
+    if ((header->flags & (ST_KNOWS_VERSION_2 | ST_SENDS_PARTS)) != ST_KNOWS_VERSION_2 && has_large_statistic(agent))
+        return st_fail(ST_E_FORMAT, "agent %llu uses protocol version 1 or sparse messages, which cannot hold a statistic above 2^28",
+                       from);
     const int is_whole = header->count == header->numbers || header->flags & ST_SENDS_PARTS;
     if (header->kind == ST_QUESTION ? header->flags & ST_ASKS && is_whole : header->kind != ST_ANSWER || !(header->flags & ST_ASKS))
         return ST_OK;
@@ -125,40 +184,26 @@ static int meet(st_agent *agent, st_link *link, const st_message_header *header)
     if (name.life == link->other.life && name.number < link->other.number) return 0;
     for (size_t i = 0; i < ST_FORMER_LIVES; i++)
         if (link->former[i] == name.life) return 0;
+    const int is_returning = name.life != link->other.life && link->other.life != 0;
     if (name.life != link->other.life) {
         memmove(link->former + 1, link->former, sizeof link->former - sizeof *link->former);
         link->former[0] = link->other.life;
     }
     st_link_clear(agent, link, header->flags & ST_TOOK_BACK);
     link->other = name;
+    link->is_returning |= is_returning;
     return 1;
-}
-
-/* A neighbour that was near rest with this agent, and has gone on, was settled. One that is ahead otherwise was there before this agent. */
-static void hear_calm(st_agent *agent, st_link *link, const st_message_header *header) {
-    const int32_t ahead = (int32_t)(header->rests - agent->rests);
-    const int has_rested = ahead > 0 || (ahead == 0 && header->calm >= ST_SETTLED);
-    if (has_rested && (agent->is_settled || (agent->tolerance >= 0 && link->other_calm >= ST_SETTLED / 2))) {
-        agent->is_settled = 1;
-        link->other_calm = ST_SETTLED;
-        return;
-    }
-    for (size_t i = 0; i < agent->link_count && ahead > 0; i++) agent->links[i].other_calm = 0;
-    if (ahead > 0) agent->rests = header->rests;
-    link->other_calm = ahead < 0 ? 0 : header->calm;
 }
 
 static st_status hear_question(st_agent *agent, st_link *link, const st_message_header *header, const char *numbers) {
     if (header->question == link->exchanges + 1) {
-        const uint64_t own = count_neighbours(agent);
         st_status status = st_link_prepare(agent, link, agent->part, agent->part < agent->count || header->flags & ST_SENDS_PARTS);
-        if (status == ST_OK)
-            status = st_link_move(agent, link, header, numbers, (double)(own > header->neighbours ? own : header->neighbours));
+        if (status == ST_OK) status = st_link_move(agent, link, header, numbers, st_agent_degree(agent, header));
         if (status != ST_OK) return status;
         link->exchanges++;
     }
     if (header->question != link->exchanges || link->exchanges == 0) return ST_OK;
-    hear_calm(agent, link, header);
+    st_link_hear_calm(agent, link, header);
     link->owes = ST_ANSWER;
     return ST_OK;
 }
@@ -170,41 +215,86 @@ static void hear_answer(st_agent *agent, st_link *link, const st_message_header 
     link->said.count = 0;
     link->awaits = 0;
     link->residual = header->residual;
-    hear_calm(agent, link, header);
+    st_link_hear_calm(agent, link, header);
 }
 
-static st_status hear(st_agent *agent, st_link *link, const st_message_header *header, const char *numbers) {
-    const int is_new = !is_same(header->sender, link->other), other_asks = header->flags & ST_ASKS;
-    if (!meet(agent, link, header)) return ST_OK;
-    if (link->asks && other_asks && link->exchanges == 0 && link->id < agent->options.id) {
-        link->asks = 0;
-        st_link_clear(agent, link, 0);
+static st_status hear_vector(st_agent *agent, st_link *link, const st_message *message) {
+    const st_message_header *header = &message->header;
+    const int is_ready = agent->wanted == 0, is_ours = is_same(header->addressee, link->own) && !agent->options.joins && is_ready;
+    if (header->kind == ST_START && is_ready && st_agent_copies_from(agent, link)) {
+        memset(agent->values, 0, agent->limbs * sizeof *agent->values);
+        memcpy(agent->values, message->payload, agent->count * sizeof *agent->values);
+        st_agent_finish_joining(agent);
+        link->awaits = 0;
     }
-    if (link->asks == other_asks) return ST_OK;
-    const int other_joins = (header->flags & ST_JOINS) != 0, is_ours = is_same(header->addressee, link->own) && !agent->options.joins;
-    if (is_new || other_joins != link->other_joins) link->awaits = 0;
-    link->other_joins = other_joins;
-    if (header->kind == ST_START && agent->options.joins) {
-        memcpy(agent->values, numbers, agent->count * sizeof *agent->values);
-        agent->options.joins = link->awaits = 0;
-    }
-    if (header->kind == ST_QUESTION && is_ours) return hear_question(agent, link, header, numbers);
-    if (header->kind == ST_ANSWER && is_ours) hear_answer(agent, link, header, numbers);
+    if (header->kind == ST_QUESTION && is_ours) return hear_question(agent, link, header, message->payload);
+    if (header->kind == ST_ANSWER && is_ours) hear_answer(agent, link, header, message->payload);
     if (!link->asks && link->owes < 0) link->owes = ST_HELLO;
     return ST_OK;
 }
 
+static void hear_extension(st_agent *agent, st_link *link, const st_message_extension *extension) {
+    link->other_traits = extension->traits;
+    if (extension->revision > link->other_revision) link->other_revision = extension->revision;
+    if (extension->seen > link->other_seen) link->other_seen = extension->seen;
+    st_pace_read(agent, link, extension);
+    if (extension->traits & ST_OFFERS_MODEL && agent->sharing.rejoins && !agent->options.joins && link->exchanges == 0) {
+        agent->options.joins = agent->is_rejoining = 1;
+        agent->source = link->id;
+    }
+}
+
+static st_status hear_extended(st_agent *agent, st_link *link, const st_message *message, st_manifest *manifest) {
+    const int kind = message->header.kind, is_ours = message->header.version == 2 && is_same(message->header.addressee, link->own);
+    if (is_ours) hear_extension(agent, link, &message->extension);
+    if (is_ours && kind == ST_MANIFEST) {
+        st_manifest_accept(agent, link, message, manifest);
+        if (link->asks && !(agent->options.joins && link->other_joins)) st_round_resend(link);
+    }
+    const int is_agreed = is_ours && st_link_is_agreed(agent, link);
+    if (!link->asks && (!is_agreed || kind == ST_MANIFEST)) link->owes_manifest = 1;
+    if (!is_ours || kind == ST_MANIFEST || !(is_agreed || link->asks)) return ST_OK;
+    if (link->is_sparse) return kind <= ST_ANSWER ? hear_vector(agent, link, message) : ST_OK;
+    if (kind == ST_PIECE_REQUEST) return st_round_read_request(agent, link, message);
+    return kind == ST_PIECE_RESPONSE ? st_round_read_response(agent, link, message) : ST_OK;
+}
+
+static st_status hear(st_agent *agent, st_link *link, const st_message *message, st_manifest *manifest) {
+    const st_message_header *header = &message->header;
+    const int is_new = !is_same(header->sender, link->other), other_asks = header->flags & ST_ASKS;
+    if (!meet(agent, link, header)) return ST_OK;
+    const int yields = link->asks && other_asks && link->exchanges == 0 && link->id < agent->options.id;
+    if (yields) {
+        link->asks = 0;
+        st_link_clear(agent, link, 0);
+    }
+    if (is_new || yields) {
+        link->is_extended = agent->arrays != NULL && (header->flags & ST_KNOWS_VERSION_2) != 0;
+        link->is_sparse = agent->part < agent->count || (header->flags & ST_SENDS_PARTS) != 0;
+        if (st_link_sends_vectors(link)) st_agent_want_all(agent);
+    }
+    if (link->asks == other_asks) return ST_OK;
+    const int other_joins = (header->flags & ST_JOINS) != 0;
+    if (is_new || other_joins != link->other_joins) link->awaits = 0;
+    link->other_joins = other_joins;
+    return link->is_extended ? hear_extended(agent, link, message, manifest) : hear_vector(agent, link, message);
+}
+
 st_status st_agent_read(st_agent *agent, const void *message, int64_t size) {
     ST_PLAIN_FLOATS;
-    st_message_header header;
+    st_message parsed;
+    st_manifest manifest = {.revision = 0};
     if (agent == NULL) return st_fail(ST_E_ARGUMENT, "agent is NULL");
+    if (agent->arrays != NULL && !agent->is_in_step) return st_fail(ST_E_STATE, "call st_agent_begin_step before reading messages");
     if (agent->count == 0) return ST_OK;
-    st_status status = st_message_check(message, size, &header);
-    if (status == ST_OK) status = check_for(agent, &header);
-    agent->refused += status != ST_OK;
-    st_link *link = status == ST_OK ? st_link_find(agent, header.from) : NULL;
-    if (status == ST_OK && header.flags & ST_ASKS) status = st_link_open(agent, header.from, &link);
-    if (status == ST_OK && link != NULL) status = hear(agent, link, &header, (const char *)message + sizeof header);
+    st_status status = st_message_parse(message, size, agent->arrays != NULL ? 2 : 1, &parsed);
+    if (status == ST_OK) status = check_for(agent, &parsed.header);
+    if (status == ST_OK && parsed.header.kind == ST_MANIFEST) status = st_manifest_parse(agent, &parsed, &manifest);
+    st_link *link = status == ST_OK ? st_link_find(agent, parsed.header.from) : NULL;
+    if (status == ST_OK && parsed.header.flags & ST_ASKS) status = st_link_open(agent, parsed.header.from, &link);
+    if (status == ST_OK && link != NULL) status = hear(agent, link, &parsed, &manifest);
+    st_manifest_free(agent, &manifest);
+    agent->refused += status == ST_E_FORMAT;
     agent->is_settled = st_agent_calm(agent) == ST_SETTLED;
     return status;
 }

@@ -1,27 +1,35 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * message.h - the wire format: this little-endian header, followed by `count` values.
+ * message.h - the wire format, which is little-endian.
  *
- * Values are 64-bit fixed-point numbers. If count is less than `numbers`, the message is sparse, and their 32-bit indices follow.
+ * Version 1 is a header followed by `count` values, as 64-bit fixed-point numbers. If count is less than `numbers`, the message is
+ * sparse, and their 32-bit indices follow.
  *
- *     HELLO      no values; the two sides exchange their names for the link
- *     START      all values, for an agent that is joining
- *     QUESTION   the requester's values, or those that have changed most
- *     ANSWER     the update that the responder applied
+ *     HELLO            no values; the two sides exchange their names for the link
+ *     START            all values, for an agent that is joining
+ *     QUESTION         the requester's values, or those that have changed most
+ *     ANSWER           the update that the responder applied
+ *
+ * Every link begins with a HELLO of version 1, because agents that know only that version reject any other. If both sides set
+ * ST_KNOWS_VERSION_2, later messages have an extension after the header. Sparse links keep the kinds above. These are new, with count 0:
+ *
+ *     MANIFEST         `entries` of st_manifest_entry: the sender's arrays
+ *     PIECE_REQUEST    `entries` of st_run, then the values of each run (none with ST_FETCH)
+ *     PIECE_RESPONSE   the same runs, with the moves that the responder applied (its values with ST_COPY)
  */
 #ifndef ST_MESH_MESSAGE_H
 #define ST_MESH_MESSAGE_H
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "spiraltorch/status.h"
 
-enum { ST_MESSAGE_VERSION = 1 };
-enum { ST_HELLO, ST_START, ST_QUESTION, ST_ANSWER };
+enum { ST_HELLO, ST_START, ST_QUESTION, ST_ANSWER, ST_MANIFEST, ST_PIECE_REQUEST, ST_PIECE_RESPONSE };
 
 /* Flags about the sender: it is the requester; it has no value yet; it undid the previous link's flow; it sends sparse messages. */
-enum { ST_ASKS = 1, ST_JOINS = 2, ST_TOOK_BACK = 4, ST_SENDS_PARTS = 8 };
+enum { ST_ASKS = 1, ST_JOINS = 2, ST_TOOK_BACK = 4, ST_SENDS_PARTS = 8, ST_KNOWS_VERSION_2 = 16 };
 
 /* One side's name for a link: the agent's incarnation, and a link counter that starts at 1. */
 typedef struct st_link_name {
@@ -40,11 +48,61 @@ typedef struct st_message_header {
     double residual;
 } st_message_header;
 
-static inline size_t st_message_bytes(uint64_t numbers, uint64_t count) {
-    return sizeof(st_message_header) + (size_t)count * (sizeof(int64_t) + (count < numbers ? sizeof(uint32_t) : 0));
+/* Traits of the sender. With ST_OFFERS_MODEL, it knew the recipient's id with another life, and has a trained model for it to adopt. */
+enum { ST_HAS_NAMES = 1, ST_KEEPS_FLOW = 2, ST_HAS_TRAINED = 4, ST_HAS_SHARE = 8, ST_OFFERS_MODEL = 16 };
+
+/* What a piece holds: values to move toward, or the moves; values to adopt; a request for such values. */
+enum { ST_MOVE, ST_COPY, ST_FETCH };
+
+typedef struct st_message_extension {
+    uint32_t revision, seen; /* of the sender's manifest, from 1; of the recipient's, as the sender has it */
+    uint32_t traits, entries;
+    uint32_t piece, pieces, mode, reserved;
+    double pace;                     /* the sender's updates per second, or 0 */
+    double load, load_seconds;       /* the largest share / pace that it knows, or 0; for how long that holds (pace.c) */
+    uint64_t load_owner, load_stamp; /* the life of the agent with that load, and its count of steps */
+} st_message_extension;
+
+/* Traits of an array. ST_IS_MATCHED is not sent. */
+enum { ST_IS_DOUBLE = 1, ST_IS_STATISTIC = 2, ST_IS_FROZEN = 4, ST_IS_MATCHED = 128 };
+enum { ST_MOST_ARRAYS = 1 << 16 };
+
+typedef struct st_manifest_entry {
+    uint64_t name, checksum; /* name: its 64-bit FNV-1a hash */
+    uint32_t count, traits;
+} st_manifest_entry;
+
+enum { ST_AS_F32, ST_AS_FIXED, ST_AS_F64 };
+
+/* Consecutive elements of an array, which is named by its index in the requester's manifest. */
+typedef struct st_run {
+    uint32_t array, first, count, format;
+} st_run;
+
+static inline st_run st_run_at(const char *payload, size_t i) {
+    st_run run;
+    memcpy(&run, payload + i * sizeof run, sizeof run);
+    return run;
 }
 
-/* Reads a header, and runs all checks that need no agent, including those of the indices. ST_E_FORMAT. */
-st_status st_message_check(const void *message, int64_t size, st_message_header *header);
+static inline size_t st_run_bytes(st_run run) { return (size_t)run.count * (run.format == ST_AS_F32 ? sizeof(float) : sizeof(uint64_t)); }
+
+/* The bytes of the values and indices in a message of the first four kinds. */
+static inline uint64_t st_vector_bytes(uint64_t numbers, uint64_t count) {
+    return count * (sizeof(int64_t) + (count < numbers ? sizeof(uint32_t) : 0));
+}
+
+static inline size_t st_header_bytes(int version) { return sizeof(st_message_header) + (version > 1 ? sizeof(st_message_extension) : 0); }
+
+/* A parsed message. The extension is all zeros in version 1. */
+typedef struct st_message {
+    st_message_header header;
+    st_message_extension extension;
+    const char *payload;
+    size_t size; /* of the payload */
+} st_message;
+
+/* Parses a message of a version up to `newest`, with all checks that need no agent. The payload points into `bytes`. ST_E_FORMAT. */
+st_status st_message_parse(const void *bytes, int64_t size, int newest, st_message *message);
 
 #endif

@@ -56,12 +56,19 @@ static void free_said(const st_agent *agent, st_link *link) {
 }
 
 void st_link_clear(st_agent *agent, st_link *link, int take_back) {
-    for (size_t i = 0; i < agent->count && take_back && link->flow != NULL; i++) agent->values[i] -= link->flow[i];
-    st_release(&agent->resources->host, link->flow, agent->count * sizeof *link->flow);
+    for (size_t i = 0; i < agent->limbs && take_back && link->flow != NULL; i++) agent->values[i] -= link->flow[i];
+    st_release(&agent->resources->host, link->flow, agent->limbs * sizeof *link->flow);
     st_release(&agent->resources->host, link->shadow, agent->count * sizeof *link->shadow);
     free_said(agent, link);
     link->flow = link->shadow = NULL;
-    link->exchanges = 0;
+    st_manifest_free(agent, &link->manifest);
+    st_round_free(agent, &link->round);
+    if (agent->is_rejoining && agent->source == link->id) agent->is_rejoining = agent->options.joins = 0;
+    link->is_returning &= link->exchanges == 0;
+    link->is_extended = link->is_sparse = link->owes_manifest = 0;
+    link->other_traits = link->other_revision = link->other_seen = 0;
+    link->other_pace = link->gap = 0;
+    link->exchanges = link->heard = 0;
     link->awaits = link->other_joins = link->other_calm = 0;
     link->owes = -1;
     link->residual = INFINITY;
@@ -70,9 +77,8 @@ void st_link_clear(st_agent *agent, st_link *link, int take_back) {
 
 st_status st_link_prepare(const st_agent *agent, st_link *link, size_t said, int has_shadow) {
     const st_host *host = &agent->resources->host;
-    const size_t bytes = agent->count * sizeof *link->flow;
-    if (link->flow == NULL) link->flow = st_allocate_zeroed(host, bytes);
-    if (link->shadow == NULL && has_shadow) link->shadow = st_allocate_zeroed(host, bytes);
+    if (link->flow == NULL) link->flow = st_allocate_zeroed(host, agent->limbs * sizeof *link->flow);
+    if (link->shadow == NULL && has_shadow) link->shadow = st_allocate_zeroed(host, agent->count * sizeof *link->shadow);
     if (said > link->room) {
         link->room = said;
         link->said.numbers = st_allocate(host, said * sizeof *link->said.numbers);
@@ -99,10 +105,40 @@ st_status st_agent_drop(st_agent *agent, uint64_t neighbour, int32_t take_back) 
     ST_PLAIN_FLOATS;
     st_link *link = agent != NULL ? st_link_find(agent, neighbour) : NULL;
     if (link == NULL) return st_fail(ST_E_ARGUMENT, "neighbour: %llu is not linked to this agent", (unsigned long long)neighbour);
+    if (take_back && !st_agent_keeps_flow(agent)) return st_fail(ST_E_ARGUMENT, "take_back: needs sharing.takes_back at creation");
+    if (take_back && agent->arrays != NULL && !agent->is_in_step) return st_fail(ST_E_STATE, "call st_agent_begin_step first");
     st_link_clear(agent, link, take_back);
     link->is_open = 0;
     link->took_back = take_back != 0;
     return ST_OK;
+}
+
+uint32_t st_agent_count_neighbours(const st_agent *agent) {
+    uint32_t count = 0;
+    for (size_t i = 0; i < agent->link_count; i++) count += agent->links[i].is_open && agent->links[i].other.number != 0;
+    return count;
+}
+
+double st_agent_degree(const st_agent *agent, const st_message_header *header) {
+    const uint32_t own = st_agent_count_neighbours(agent);
+    return own > header->neighbours ? own : header->neighbours;
+}
+
+int st_agent_has_vector_link(const st_agent *agent) {
+    int has_one = agent->part < agent->count;
+    for (size_t i = 0; i < agent->link_count; i++)
+        has_one |= agent->links[i].is_open && agent->links[i].other.number != 0 && st_link_sends_vectors(&agent->links[i]);
+    return has_one;
+}
+
+int st_agent_copies_from(const st_agent *agent, const st_link *link) {
+    return agent->options.joins && (!agent->is_rejoining || agent->source == link->id);
+}
+
+void st_agent_finish_joining(st_agent *agent) {
+    agent->has_rejoined |= agent->is_rejoining;
+    agent->has_trained |= agent->is_rejoining;
+    agent->options.joins = agent->is_rejoining = agent->sharing.rejoins = 0;
 }
 
 /* ---- coming to rest --------------------------------------------------------------------------------------------------------- */
@@ -121,16 +157,34 @@ int st_agent_calm(const st_agent *agent) {
     return has_heard ? ST_SETTLED : least + 1;
 }
 
+/* A neighbour that was near rest with this agent, and has gone on, was settled. One that is ahead otherwise was there before this agent. */
+void st_link_hear_calm(st_agent *agent, st_link *link, const st_message_header *header) {
+    const int32_t ahead = (int32_t)(header->rests - agent->rests);
+    const int has_rested = ahead > 0 || (ahead == 0 && header->calm >= ST_SETTLED);
+    if (has_rested && (agent->is_settled || (agent->tolerance >= 0 && link->other_calm >= ST_SETTLED / 2))) {
+        agent->is_settled = 1;
+        link->other_calm = ST_SETTLED;
+        return;
+    }
+    for (size_t i = 0; i < agent->link_count && ahead > 0; i++) agent->links[i].other_calm = 0;
+    if (ahead > 0) agent->rests = header->rests;
+    link->other_calm = ahead < 0 ? 0 : header->calm;
+}
+
+void st_agent_forget_residuals(st_agent *agent) {
+    for (size_t i = 0; i < agent->link_count; i++) {
+        agent->links[i].residual = agent->links[i].round.residual = INFINITY;
+        agent->links[i].other_calm = 0;
+    }
+}
+
 st_status st_agent_settle(st_agent *agent, double tolerance) {
     ST_PLAIN_FLOATS;
     if (agent == NULL || isnan(tolerance)) return st_fail(ST_E_ARGUMENT, "agent is NULL, or the tolerance is NaN");
     agent->rests += agent->is_settled != 0;
     agent->tolerance = tolerance;
     agent->is_settled = 0;
-    for (size_t i = 0; i < agent->link_count && tolerance >= 0; i++) {
-        agent->links[i].residual = INFINITY;
-        agent->links[i].other_calm = 0;
-    }
+    if (tolerance >= 0) st_agent_forget_residuals(agent);
     return ST_OK;
 }
 
@@ -138,7 +192,13 @@ st_status st_agent_get_info(const st_agent *agent, st_agent_info *info) {
     ST_PLAIN_FLOATS;
     if (agent == NULL || info == NULL) return st_fail(ST_E_ARGUMENT, "agent or info is NULL");
     const st_status status = ST_SIZED_CHECK(st_agent_info, info, "info");
-    st_agent_info own = {.is_settled = st_agent_calm(agent) == ST_SETTLED, .numbers = (int64_t)agent->count, .refused = agent->refused};
+    st_agent_info own = {.is_settled = st_agent_calm(agent) == ST_SETTLED,
+                         .numbers = (int64_t)agent->count,
+                         .refused = agent->refused,
+                         .is_joining = agent->options.joins != 0,
+                         .has_rejoined = agent->has_rejoined,
+                         .pace = st_pace_of(agent),
+                         .scale = st_pace_scale(agent)};
     for (size_t i = 0; i < agent->link_count; i++) own.neighbours += agent->links[i].is_open;
     if (status == ST_OK) ST_SIZED_WRITE(st_agent_info, info, &own);
     return status;
@@ -152,8 +212,15 @@ st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st_neighb
     for (size_t i = 0; i < agent->link_count && status == ST_OK; i++) {
         const st_link *link = &agent->links[i];
         if (!link->is_open || seen++ != index) continue;
-        const st_neighbour_info own = {
-            0, link->id, link->asks, link->awaits, link->other_calm >= ST_SETTLED, (int64_t)link->exchanges, link->residual};
+        const st_neighbour_info own = {.id = link->id,
+                                       .is_asked = link->asks,
+                                       .awaits = link->awaits,
+                                       .is_settled = link->other_calm >= ST_SETTLED,
+                                       .exchanges = (int64_t)link->exchanges,
+                                       .residual = link->residual,
+                                       .pace = link->other_pace,
+                                       .version = link->other.number == 0 ? 0 : 1 + link->is_extended,
+                                       .has_share = (link->other_traits & ST_HAS_SHARE) != 0};
         ST_SIZED_WRITE(st_neighbour_info, info, &own);
         return ST_OK;
     }

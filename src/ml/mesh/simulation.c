@@ -90,6 +90,7 @@ static member *find(st_mesh *mesh, uint64_t id) {
 st_status st_mesh_register(st_mesh *mesh, st_agent *agent) {
     ST_PLAIN_FLOATS;
     if (mesh == NULL || agent == NULL) return st_fail(ST_E_ARGUMENT, "mesh or agent is NULL");
+    if (agent->arrays != NULL) return st_fail(ST_E_ARGUMENT, "agent: it shares arrays, so only its owner can deliver its messages");
     member **place = place_of(mesh, agent->options.id);
     if (*place != NULL) return st_fail(ST_E_ARGUMENT, "the mesh has an agent %llu already", (unsigned long long)agent->options.id);
     if ((*place = st_allocate(mesh->host, sizeof **place)) == NULL) return st_fail(ST_E_MEMORY, "no memory for an agent of a mesh");

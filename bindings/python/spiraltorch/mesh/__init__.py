@@ -7,14 +7,15 @@
         agent.step()
     agent.settle()
 
-Connections to other machines need keys. Create them with ``python3 -m spiraltorch.mesh key FILE``.
+Connections to other machines need keys. Create them with ``python3 -m spiraltorch.mesh key FILE``. Browser tabs connect over
+WebSockets, which requires the websockets package.
 """
 from __future__ import annotations
 
 from .. import _moved
 from .agent import Agent, Neighbour
-from .keys import make_key
+from .keys import make_key, make_token
 
-__all__ = ["Agent", "Neighbour", "make_key"]
+__all__ = ["Agent", "Neighbour", "make_key", "make_token"]
 
 _moved.bind_old_submodules(__name__)

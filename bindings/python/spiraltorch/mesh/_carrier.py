@@ -1,38 +1,57 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The ZeroMQ transport between agents. One ROUTER socket listens, and one DEALER per neighbor connects. Connections are bidirectional."""
+"""The transport between agents. One ZeroMQ ROUTER socket listens, and one DEALER per neighbor connects. Connections are bidirectional.
+
+Browser tabs connect to a WebSocket listener instead (_websockets.py).
+"""
 from __future__ import annotations
 
 import contextlib
 import errno
-import ipaddress
 import socket as sockets
 import threading
+import time
 import typing
 
-from .keys import Key, load_zmq, public_keys, secret_key
+from ._dialing import Dialing
+from ._websockets import Access, Listener
+from .keys import Key, is_loopback, load_zmq, public_keys, secret_key
 
-_QUEUE = 4  # frames that wait in a connection, each way; further ones are lost, and said again
+_QUEUE = 4  # frames that may wait in a connection, each way, besides the pieces of one exchange; further ones are lost and resent
+PIECE = 1 << 17  # ST_AGENT_PIECE
+_LARGEST_PIECE = 3 << 20  # bytes: above any piece or manifest, which are all that browsers send
 _SLACK = 1024  # bytes beyond a message: for the handshake, the cipher and a refusal's text
 
 
 class Route(typing.NamedTuple):
-    """A connection: the remote address if it is outgoing, or the ROUTER's routing id (caller) if it is incoming."""
+    """A connection: the remote address if it is outgoing. Otherwise `caller` is the ROUTER's routing id or a WebSocket's number."""
 
     address: typing.Optional[str]
-    caller: bytes = b""
+    caller: typing.Union[bytes, int] = b""
 
 
 def _checked(address: str, name: str, has_key: bool) -> str:
     if not isinstance(address, str) or not address.startswith(("tcp://", "ipc://")):
         raise ValueError(f'{name}: {address!r} is not an address such as "tcp://127.0.0.1:7001"')
     address = address.replace("tcp://localhost:", "tcp://127.0.0.1:")
-    with contextlib.suppress(ValueError):
-        if address.startswith("ipc://") or ipaddress.ip_address(address[6:].rpartition(":")[0].strip("[]")).is_loopback:
-            return address
+    if address.startswith("ipc://") or is_loopback(address[6:].rpartition(":")[0]):
+        return address
     if not has_key:
         raise ValueError(f"{name}: {address} is beyond this machine, so anyone could read and change the model; give `key` and "
                          "`allowed`, which `python3 -m spiraltorch.mesh key FILE` makes")
     return address
+
+
+def _by_transport(listen: typing.Union[str, typing.Iterable[str], None], access: Access) -> tuple[list[str], list[str]]:
+    """Return the ZeroMQ addresses, and the WebSocket address if there is one."""
+    given: typing.Any = () if listen is None else listen
+    addresses = list(given) if isinstance(given, typing.Iterable) and not isinstance(given, (str, bytes)) else [given]
+    web = [each for each in addresses if isinstance(each, str) and each.startswith(("ws://", "wss://"))]
+    if len(web) > 1:
+        raise ValueError(f"listen: {web}; give at most one WebSocket address")
+    for name, value in vars(access).items():
+        if value is not None and not web:
+            raise ValueError(f'{name}: applies to WebSockets; add an address such as "ws://127.0.0.1:7002" to `listen`')
+    return [each for each in addresses if each not in web], web
 
 
 def _authenticate(zmq: typing.Any, socket: typing.Any, allowed: typing.Set[bytes]) -> None:
@@ -47,9 +66,11 @@ def _authenticate(zmq: typing.Any, socket: typing.Any, allowed: typing.Set[bytes
 class Carrier:
     """The sockets of one agent. Only `wait` blocks. libzmq's I/O thread transfers the data, and reconnects after a failure."""
 
-    def __init__(self, listen: typing.Optional[str], neighbours: typing.Mapping[str, typing.Optional[Key]], key: typing.Optional[Key],
-                 allowed: typing.Iterable[Key], largest: int) -> None:
-        self.zmq, self.largest = load_zmq(), largest
+    def __init__(self, listen: typing.Union[str, typing.Iterable[str], None], neighbours: typing.Mapping[str, typing.Optional[Key]],
+                 key: typing.Optional[Key], allowed: typing.Iterable[Key], largest: int, access: typing.Optional[Access] = None) -> None:
+        self.zmq, self.largest, self._queue = load_zmq(), largest, _QUEUE + largest // (8 * PIECE)
+        access = access or Access()
+        native, web = _by_transport(listen, access)
         __import__("zmq.utils.z85")
         self.secret = None if key is None else secret_key(key)
         dialled = {_checked(address, "neighbours", key is not None): [] if theirs is None else public_keys(theirs, "neighbours")
@@ -63,23 +84,33 @@ class Carrier:
             raise ValueError("allowed: is empty; give the public keys of those who may take part")
         self.context, self.poller = self.zmq.Context(), self.zmq.Poller()
         self.sockets: typing.Dict[typing.Optional[str], typing.Any] = {}  # None: the ROUTER
+        self.dialings = {address: Dialing(self.zmq, next(iter(theirs), None)) for address, theirs in dialled.items()}
+        self._web: typing.Optional[Listener] = None
         try:
-            self.address = None if listen is None else self._listen(_checked(listen, "listen", key is not None), known)
-            for address, theirs in dialled.items():
-                self._dial(address, theirs)
+            self.addresses = [self._listen(_checked(each, "listen", key is not None), known) for each in native]
+            for each in web:
+                self._web = Listener(each, access, key is not None, min(largest + _SLACK, _LARGEST_PIECE), self._queue)
+                self.poller.register(self._web.bell, self.zmq.POLLIN)
+                self.addresses.append(self._web.address)
+            self.address = next(iter(self.addresses), None)
+            for address in dialled:
+                self._dial(address)
         except BaseException:
             self.close()
             raise
 
-    @contextlib.contextmanager
-    def _opening(self, kind: int, address: str, name: str) -> typing.Iterator[typing.Any]:
-        socket = self.sockets[address if kind == self.zmq.DEALER else None] = self.context.socket(kind)
-        socket.sndhwm = socket.rcvhwm = _QUEUE
-        socket.maxmsgsize, socket.linger, socket.ipv6 = self.largest + _SLACK, 0, "[" in address
+    def _open(self, address: typing.Optional[str]) -> typing.Any:
+        socket = self.sockets[address] = self.context.socket(self.zmq.DEALER if address else self.zmq.ROUTER)
+        socket.sndhwm = socket.rcvhwm = self._queue
+        socket.maxmsgsize, socket.linger = self.largest + _SLACK, 0
         socket.tcp_keepalive, socket.tcp_keepalive_idle, socket.tcp_keepalive_intvl = 1, 30, 10  # a firewall may forget a connection
         self.poller.register(socket, self.zmq.POLLIN)
+        return socket
+
+    @contextlib.contextmanager
+    def _naming(self, address: str, name: str) -> typing.Iterator[None]:
         try:
-            yield socket
+            yield
         except self.zmq.ZMQError as error:
             raise OSError(error.errno, f"{name}: {address}: {self.zmq.strerror(error.errno)}") from None
 
@@ -89,24 +120,57 @@ class Carrier:
                 probe.settimeout(1)
                 if probe.connect_ex(address[6:]) == 0:
                     raise OSError(errno.EADDRINUSE, f"listen: {address}: Address already in use")
-        with self._opening(self.zmq.ROUTER, address, "listen") as socket:
-            if self.secret is not None:
+        with self._naming(address, "listen"):
+            is_first = None not in self.sockets
+            socket = self._open(None) if is_first else self.sockets[None]
+            if is_first and self.secret is not None:
                 judge = self.context.socket(self.zmq.REP)
                 judge.bind("inproc://zeromq.zap.01")
                 threading.Thread(target=_authenticate, args=(self.zmq, judge, allowed), daemon=True).start()
                 socket.curve_secretkey, socket.curve_server, socket.zap_domain = self.secret, True, b"mesh"
+            socket.ipv6 = "[" in address
             socket.bind(address)
             return str(socket.last_endpoint.decode())
 
-    def _dial(self, address: str, theirs: typing.List[bytes]) -> None:
-        with self._opening(self.zmq.DEALER, address, "neighbours") as socket:
+    def _dial(self, address: str) -> None:
+        with self._naming(address, "neighbours"):
+            socket = self._open(address)
+            socket.ipv6 = "[" in address
             if self.secret is not None:
                 socket.curve_secretkey, socket.curve_publickey = self.secret, self.zmq.curve_public(self.secret)
-                socket.curve_serverkey = theirs[0]
+                socket.curve_serverkey = self.dialings[address].server_key
+            self.dialings[address].watch(socket)
             socket.connect(address)
+
+    def _close_socket(self, address: typing.Optional[str], linger: int) -> None:
+        socket = self.sockets.pop(address)
+        self.poller.unregister(socket)
+        if address:
+            self.dialings[address].unwatch(socket)
+        socket.close(linger)
+
+    def maintain(self) -> typing.List[str]:
+        """Dial again where a connection has failed. Returns the current problems: failed handshakes, and rejected callers."""
+        problems = []
+        for address, dialing in self.dialings.items():
+            if dialing.needs_new_socket(time.monotonic()):
+                self._close_socket(address, 0)
+                self._dial(address)
+            if dialing.failure:
+                problems.append(f"the handshake with {address} failed, and will be retried: {dialing.failure}")
+        while self._web is not None and self._web.notices:
+            problems.append(self._web.notices.popleft())
+        return problems
+
+    def take_closed(self) -> typing.List[Route]:
+        """Return the WebSocket connections that have closed since the last call."""
+        return [] if self._web is None else [Route(None, number) for number in self._web.take_closed()]
 
     def send(self, route: Route, frame: typing.Any, envelope: typing.Sequence[bytes] = ()) -> None:
         """Send a frame, after those of `envelope`, as one multipart message. It is dropped if the queue is full."""
+        if self._web is not None and isinstance(route.caller, int):
+            self._web.send(route.caller, frame)
+            return
         caller = [] if route.address else [route.caller]
         with contextlib.suppress(self.zmq.Again):
             self.sockets[route.address].send_multipart([*caller, *envelope, frame], self.zmq.DONTWAIT)
@@ -118,13 +182,15 @@ class Carrier:
     def receive_with_envelopes(self) -> typing.Iterator[typing.Tuple[Route, memoryview, bytes]]:
         """Yield the route, the last frame and the joined envelope of waiting messages, a bounded number per connection."""
         for address, socket in self.sockets.items():
-            for _ in range(_QUEUE * (2 if address else 256)):
+            for _ in range(self._queue * (2 if address else 256)):
                 try:
                     frames = socket.recv_multipart(self.zmq.DONTWAIT, copy=False)
                 except self.zmq.Again:
                     break
                 caller = b"" if address else frames.pop(0).bytes
                 yield Route(address, caller), frames[-1].buffer, b"".join(each.bytes for each in frames[:-1])
+        for number, frame in self._web.receive() if self._web is not None else ():
+            yield Route(None, number), memoryview(frame), b""
 
     def wait(self, seconds: float) -> None:
         self.poller.poll(1000 * seconds)
@@ -132,5 +198,7 @@ class Carrier:
     def close(self) -> None:
         """Close the sockets, allowing each 200 ms to send its queued messages."""
         while self.sockets:
-            self.sockets.popitem()[1].close(200)
+            self._close_socket(next(iter(self.sockets)), 200)
         self.context.term()
+        if self._web is not None:
+            self._web.close()

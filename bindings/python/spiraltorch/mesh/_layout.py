@@ -6,6 +6,8 @@ dialer compares the digests with its own, and permutes the numbers of every mess
 
     dialer      cat[0] cat[1] dog[0]
     listener    dog[0] cat[0] cat[1]    which is also the order on the wire
+
+This applies to messages that hold the whole vector. Pieces name their tensors, which the agents match themselves.
 """
 from __future__ import annotations
 
@@ -20,6 +22,7 @@ from .._core.parameter_names import canonical
 
 _DIGEST_SIZE = 8  # no more than one number, so that all digests fit the frame limit of a peer with the same model
 _HEADER = struct.Struct("<72xQQ16x")  # `numbers` and `count` of st_message_header in src/ml/mesh/message.h
+_EXTENSION_SIZE = 72  # of st_message_extension, which follows it in version 2
 
 
 def _digest(data: bytes) -> bytes:
@@ -72,13 +75,13 @@ def _permuted(message: memoryview, blocks: typing.List[typing.Tuple[int, int, in
     numbers, count = _HEADER.unpack_from(message)
     if count == 0 or numbers != blocks[-1][0] + blocks[-1][2] or all(source == target for source, target, _ in blocks):
         return message  # the agent itself rejects a message of another size
-    result = memoryview(bytearray(message))
+    result, start = memoryview(bytearray(message)), _HEADER.size + (_EXTENSION_SIZE if message[4] > 1 else 0)
     if count == numbers:
-        old, new = (each[_HEADER.size:].cast("q") for each in (message, result))
+        old, new = (each[start:].cast("q") for each in (message, result))
         for source, target, size in blocks:
             new[target:target + size] = old[source:source + size]
     else:  # a sparse message has indices after its numbers
         sources, targets, _ = numpy.array(blocks).T
-        indices = numpy.frombuffer(result, "<u4", count, _HEADER.size + 8 * count)
+        indices = numpy.frombuffer(result, "<u4", count, start + 8 * count)
         indices[:] = indices + (targets - sources)[numpy.searchsorted(sources, indices, "right") - 1]
     return result

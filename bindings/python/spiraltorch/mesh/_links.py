@@ -23,11 +23,44 @@ import typing
 import warnings
 
 from .. import _engine
+from .._core.dtypes import numpy
 from ._carrier import Carrier, Route
 from ._layout import Layout, Permutation
 
 _NAMES = b"names"
 _FIRST_PAUSE, _LONGEST_TEXT = 0.25, 300  # seconds before something is said again, which double; bytes of a refusal
+_LARGE_FRAME = 1 << 16  # bytes from which a request is answered at once, so that requests and responses are not all in memory together
+_PIECE_REQUEST = b"\x02\x05"  # bytes 4 and 5 of such a message: its version and kind
+_MOST_PROBLEMS = 100  # that are reported, since any website can cause new ones
+
+
+class LinkStatus(typing.NamedTuple):
+    """As st_neighbour_info."""
+
+    id: int
+    awaits: bool
+    is_settled: bool
+    exchanges: int
+    residual: float
+    pace: float
+    has_share: bool
+
+
+class Status(typing.NamedTuple):
+    """As st_agent_info, with the size of the largest message, and the links by id."""
+
+    largest: int
+    is_settled: bool
+    is_joining: bool
+    has_rejoined: bool
+    pace: float
+    scale: float
+    links: typing.Dict[int, LinkStatus]
+
+
+def status_of(core: typing.Any) -> Status:
+    info = _engine.agent_info(core)
+    return Status(*info[:-1], {link[0]: LinkStatus(*link) for link in info[-1]})
 
 
 @dataclasses.dataclass
@@ -53,34 +86,54 @@ class Links:
         self.unanswered = {address: _Other(Route(address)) for address in carrier.sockets if address}
         self.found: typing.Dict[str, int] = {}  # who answered where
         self.former: typing.Dict[int, typing.Tuple[typing.Optional[int], float]] = {}  # each one's life before, and when it ended
-        self.message = memoryview(bytearray(carrier.largest))
+        self.message = memoryview(numpy.empty(carrier.largest, numpy.uint8))  # pieces touch only its start
+        self._problems: typing.Set[str] = set()
         self.now, self.alone = time.monotonic(), 0.0 if carrier.address else patience
+        self.has_had_tabs = False  # that were closed, which is no failure
         self.refused, self.refusal = 0, ""
         self.fatal = ""  # the latest exchange's refusal on a link that was dialled, which thus never comes to rest
 
-    def exchange(self) -> bool:
-        """Process received messages, and send those that are due. Returns whether the agent's value may have changed."""
+    def exchange(self) -> None:
+        """Process received messages, and send those that are due. The agent must be inside a step."""
         # What this agent slept through is not the others' silence: their answers may not have had time to come.
         before, self.now = self.now, time.monotonic()
         passed = min(self.now - before, self.patience / 8)
         self.alone, self.fatal = self.alone + passed, ""
         for other in (*self.others.values(), *self.unanswered.values()):
             other.silence += passed
-        came = [self._take(*each) for each in self.carrier.receive_with_envelopes()]
-        silent = [each for each, other in self.others.items() if other.silence > self.patience]
-        for each in silent:
-            self._drop(each)
-            self.lost.add(each)
+        for problem in self.carrier.maintain():
+            if problem not in self._problems and len(self._problems) < _MOST_PROBLEMS:
+                self._problems.add(problem)
+                warnings.warn(f"agent {self.id}: {problem}", RuntimeWarning, stacklevel=3)
+        for route, frame, envelope in self.carrier.receive_with_envelopes():
+            self._take(route, frame, envelope)
+        closed = self.carrier.take_closed()
+        for each, other in list(self.others.items()):
+            if other.silence > self.patience:
+                self._drop(each)
+                self.lost.add(each)
+            elif other.route in closed:
+                self._drop(each)
+                self.has_had_tabs = True
+        self.greet()
+        links = status_of(self.core).links
+        for each, other in self.others.items():
+            if not links[each].awaits:
+                other.due, other.pause = 0.0, _FIRST_PAUSE
+            if self._is_due(other):
+                self._flush(each, other.route)
+
+    def greet(self) -> None:
+        """Ask for the id of each dialed address that has not answered."""
         for other in self.unanswered.values():
             if self._is_due(other):
                 self.carrier.send(other.route, b"")
-        for each, awaits, *_ in _engine.agent_info(self.core)[2]:
-            other = self.others[each]
-            if not awaits:
-                other.due, other.pause = 0.0, _FIRST_PAUSE
-            if self._is_due(other) and (size := _engine.agent_write(self.core, each, self.message)):
-                self._send_message(other.route, self.message[:size])
-        return any(came) or bool(silent)
+
+    def _flush(self, neighbour: int, route: Route) -> None:
+        while size := _engine.agent_write(self.core, neighbour, self.message):
+            self._send_message(route, self.message[:size])
+            if status_of(self.core).links[neighbour].awaits:
+                break
 
     def expects_someone(self) -> bool:
         """Return whether the agent is still waiting, within its patience, for an address to answer or for a first caller."""
@@ -109,7 +162,7 @@ class Links:
             self.unanswered[address] = _Other(Route(address), silence=self.patience)
         return addresses
 
-    def _take(self, route: Route, frame: memoryview, envelope: bytes) -> bool:
+    def _take(self, route: Route, frame: memoryview, envelope: bytes) -> None:
         layout = self._layout
         is_for_another_layout = route.address is None and envelope != b"" and (layout is None or envelope != layout.tag)
         try:
@@ -118,15 +171,24 @@ class Links:
             elif bytes(frame[:2]) == b"id" and len(frame) in (10, len(self.greeting)):
                 self._hear_greeting(route, bytes(frame), envelope)
             elif bytes(frame[:2]) == b"no":
-                self._complain(route, f"refuses: {bytes(frame[2:_LONGEST_TEXT]).decode(errors='replace')!r}")
+                self._hear_refusal(route, bytes(frame[2:_LONGEST_TEXT]).decode(errors="replace"))
             else:
                 self._read(route, frame)
-                return True
         except (_engine.Error, ValueError) as error:
             self.refused += 1
             self.carrier.send(route, b"no" + str(error).encode())
             self._complain(route, f"is refused: {error}")
-        return False
+
+    def _hear_refusal(self, route: Route, reason: str) -> None:
+        if "uses protocol version 2, and this one 1" in reason and route.address in self.found:  # it restarted as an earlier release
+            self._reconnect(self.found[route.address])
+        else:
+            self._complain(route, f"refuses: {reason!r}")
+
+    def _reconnect(self, neighbour: int) -> None:
+        for address in self._drop(neighbour):
+            self._greet(Route(address), neighbour)
+            self.carrier.send(Route(address), b"")  # its layout may be another one now
 
     def _complain(self, route: Route, reason: str) -> None:
         text = f"{route.address or 'a caller'} {reason}"
@@ -168,12 +230,12 @@ class Links:
             return
         if neighbour in self.others and self.others[neighbour].life not in (None, life):  # it has started again, so it died
             self.former[neighbour] = self.others[neighbour].life, self.now
-            for address in self._drop(neighbour):
-                self._greet(Route(address), neighbour)
-                self.carrier.send(Route(address), b"")  # its layout may be another one now
+            self._reconnect(neighbour)
         permutation = self._permutations.get(route.address)
         _engine.agent_read(self.core, message if permutation is None else permutation.incoming(message))
-        if any(link[0] == neighbour for link in _engine.agent_info(self.core)[2]):
+        if neighbour in status_of(self.core).links:
             other = self.others.setdefault(neighbour, _Other(route))
             self.lost.discard(neighbour)
             other.route, other.life, other.silence, self.alone = route, life, 0.0, self.patience
+            if len(message) >= _LARGE_FRAME and message[4:6] == _PIECE_REQUEST:
+                self._flush(neighbour, route)

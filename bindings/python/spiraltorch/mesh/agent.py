@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import contextlib
+import enum
 import math
+import numbers
 import operator
 import os
 import time
@@ -12,16 +14,22 @@ import warnings
 import weakref
 
 from .. import _engine
-from .._core.dtypes import numpy
 from ._carrier import Carrier
 from ._layout import Layout
-from ._links import Links
+from ._links import Links, Status, status_of
+from ._websockets import Access, Certificate
 from ._weights import Weights
 from .keys import Key
 
 __all__ = ["Agent", "Neighbour"]
 
 _FINEST, _FAREWELL = 1e-8, 2.0  # of tolerances, some units of 2^-32; seconds that a settled agent stays for those who do not know yet
+_UNEQUAL_PACES = 3.0  # the ratio from which agents without a share warn
+_clock = time.monotonic  # for paces
+
+
+class _Joins(enum.Enum):
+    IF_RESTARTED = None  # the default, which means the same as None
 
 
 class Neighbour(typing.NamedTuple):
@@ -52,55 +60,84 @@ class Agent:
     """One peer in a gossip network. It is not thread-safe. It is closed by ``close()``, by leaving a ``with`` block, or at exit.
 
     model: a PyTorch or spiraltorch.nn module, whose parameters and running statistics are shared, or a list or dict of tensors or NumPy
-        arrays. They are updated in place. Values are sent as multiples of 2^-32, and must be below 2^28 in magnitude. Modules and dicts are
-        matched with a neighbor's by name, ignoring ``module.`` and ``_orig_mod.``; lists are matched by position.
+        arrays. They are updated in place, to multiples of 2^-32. Parameters must be below 2^28 in magnitude, and running statistics below
+        2^80. Integers stay local. A module's frozen parameters are sent only if they differ from a neighbor's, change, or are unfrozen.
+        Modules and dicts are matched with a neighbor's by name, ignoring ``module.`` and ``_orig_mod.``; lists are matched by position.
     id: an integer that differs from the ids of the neighbors.
-    listen: the address to listen on, such as "tcp://127.0.0.1:7003". With the port "*", ``address`` gives the chosen port. With None, the
-        agent makes only outgoing connections.
+    listen: an address to listen on, such as "tcp://127.0.0.1:7003", or a list of them. One may be "ws://..." or "wss://...", for browser
+        tabs. With the port "*", ``addresses`` gives the chosen port. With None, the agent makes only outgoing connections.
     neighbours: the addresses to connect to. Only one side of a link needs to list the other. With `key`, a dict from address to public key.
     key: the file with this agent's secret key. Required for addresses outside this machine.
     allowed: the public keys of other agents that may connect. Each is a 40-character string, or a file of such keys.
     run: identifies the training run. Agents with a different value are rejected.
     part: the fraction of the parameters in each message. Below 1, those that differ most are sent.
     damping: below 1, each model is only pulled toward nearby models, and the models stay different.
-    joins: start from the parameters of the first neighbor.
+    joins: True starts from the parameters of the first neighbor, and False never does. By default, or with None, the agent adopts a
+        neighbor's parameters, with a RuntimeWarning, if that neighbor knew its id before a restart, has trained, and uses neither
+        `take_back` nor `damping`.
     patience: the seconds after which a silent neighbor times out. It rejoins with its next message.
     take_back: undo the contribution of a neighbor that times out. Use this to average fixed values, not to train models.
+    share: this agent's weight in the joint objective, such as its number of examples. Give it to all agents. Local changes are then scaled
+        down so that a fast agent does not outweigh a slow one, and learning follows the slowest.
+    topos: a zspace.Topos that bounds each local change. A change that is not finite is then discarded instead of raising.
+    origins: the websites whose pages may connect over WebSockets, such as ["http://127.0.0.1:8400"]. Required with such an address.
+    tokens: the file of `make_token`. WebSocket callers must present one of its tokens. Required outside this machine, and with `key`.
+    certificate: for "wss://", a PEM file with the certificate chain and its private key, a pair of such files, or an ssl.SSLContext.
 
-    Raises ValueError or TypeError for an invalid argument, OSError if the address is in use, and ImportError if pyzmq is not installed.
+    Raises ValueError or TypeError for an invalid argument, OSError if an address is in use, and ImportError if pyzmq is not installed, or
+    websockets is needed and not installed.
     """
 
-    def __init__(self, model: typing.Any, id: int, listen: typing.Optional[str] = None,
+    def __init__(self, model: typing.Any, id: int, listen: typing.Union[str, typing.Iterable[str], None] = None,
                  neighbours: typing.Union[typing.Iterable[str], typing.Mapping[str, Key]] = (), *, key: typing.Optional[Key] = None,
                  allowed: typing.Union[Key, typing.Iterable[Key]] = (), run: int = 0, part: float = 1.0, damping: float = 1.0,
-                 joins: bool = False, patience: float = 60.0, take_back: bool = False) -> None:
+                 joins: typing.Union[bool, _Joins, None] = _Joins.IF_RESTARTED, patience: float = 60.0, take_back: bool = False,
+                 share: typing.Optional[float] = None, topos: typing.Any = None,
+                 origins: typing.Union[str, typing.Iterable[str], None] = None, tokens: typing.Optional[Key] = None,
+                 certificate: typing.Optional[Certificate] = None) -> None:
         if not patience > 0:
             raise ValueError(f"patience: {patience}; give seconds above 0")
-        self.id, self._weights = _number(id, "id"), Weights(model)
-        self._last, self._present = numpy.empty((2, self._weights.ends[-1]))
-        self._weights.read(self._last)
-        with self._naming(self._last):
-            self._core = _engine.agent_create(self._last, len(self._last), self.id, _number(run, "run"), damping, part, joins)
+        if share is not None and not (isinstance(share, numbers.Real) and 1e-30 <= float(share) <= 1e30):
+            raise ValueError(f"share: {share!r}; give a positive number, such as this agent's number of examples")
+        if origins is not None and part < 1:
+            raise ValueError(f"part: {part}; browser tabs exchange all values, so leave it out with a WebSocket address")
+        if topos is not None and not hasattr(topos, "_held"):
+            raise TypeError(f"topos: is a {type(topos).__name__}; give a spiraltorch.zspace.Topos")
+        self.id, self._weights, self._has_share = _number(id, "id"), Weights(model), share is not None
+        self._warned: typing.Set[str] = set()
+        rejoins = joins is None or joins is _Joins.IF_RESTARTED
+        buffers = self._weights.read(self._weights.tensors())
+        with self._naming(buffers):
+            self._core = _engine.agent_create(self._weights.describe(), buffers, self.id, _number(run, "run"), damping, part,
+                                              not rejoins and bool(joins), rejoins, take_back, float(share or 0), topos and topos._held)
         dialled = neighbours if isinstance(neighbours, typing.Mapping) else dict.fromkeys(
             [neighbours] if isinstance(neighbours, str) else neighbours)
         carrier = Carrier(listen, dialled, key, [allowed] if isinstance(allowed, (str, os.PathLike)) else allowed,
-                          _engine.agent_info(self._core)[0])
+                          status_of(self._core).largest, Access(origins, tokens, certificate))
         self._end = weakref.finalize(self, _close, carrier, os.getpid())
-        shapes = self._weights.shapes
-        layout = None if all(isinstance(name, int) for name in shapes) else Layout(shapes)
+        layout = Layout(self._weights.shapes) if self._weights.has_names else None
         self._links = Links(self._core, self.id, self._weights.checksum, carrier, min(patience, 1e9), take_back, layout)
-        self._joins = joins  # and has had no exchange yet
-        self._links.exchange()
+        self._links.greet()
 
     @property
     def address(self) -> typing.Optional[str]:
-        """The address that the agent listens on, or None."""
+        """The first of ``addresses``, or None."""
         return self._links.carrier.address
+
+    @property
+    def addresses(self) -> typing.List[str]:
+        """The addresses that the agent listens on. A WebSocket address comes last."""
+        return list(self._links.carrier.addresses)
+
+    @property
+    def scale(self) -> float:
+        """The factor by which `share` currently multiplies local changes, at most 1."""
+        return status_of(self._core).scale
 
     @property
     def neighbours(self) -> typing.List[Neighbour]:
         """The currently connected neighbors."""
-        return [Neighbour(each, exchanges, residual) for each, _, _, exchanges, residual in _engine.agent_info(self._core)[2]]
+        return [Neighbour(link.id, link.exchanges, link.residual) for link in status_of(self._core).links.values()]
 
     @property
     def refused(self) -> int:
@@ -108,36 +145,58 @@ class Agent:
         return self._links.refused
 
     @contextlib.contextmanager
-    def _naming(self, numbers: typing.Any) -> typing.Iterator[None]:
+    def _naming(self, buffers: typing.Sequence[typing.Any]) -> typing.Iterator[None]:
         try:
             yield
-        except _engine.Error:
-            worst = self._weights.name_of_worst(numbers)
-            raise ValueError(f"model: {worst}; numbers are finite and below 2^28. Nothing was shared") from None
+        except _engine.Error as error:
+            raise ValueError(f"model: {self._weights.name_of_worst(buffers) or error}. Nothing was shared") from None
 
-    def _add_changes(self) -> None:
+    def _warn_once(self, topic: str, text: str, stacklevel: int = 4) -> None:
+        if topic not in self._warned:
+            self._warned.add(topic)
+            warnings.warn(f"agent {self.id} {text}", RuntimeWarning, stacklevel=stacklevel)
+
+    @contextlib.contextmanager
+    def _stepping(self, updates: int, checks_frozen: bool = False) -> typing.Iterator[None]:
+        """Add the model's changes to the agent's value on entry, and write that value to the model on exit."""
         if not self._end.alive:
             raise ValueError("the agent is closed")
-        self._weights.read(self._present)
-        with self._naming(self._present):
-            _engine.agent_add(self._core, self._present - self._last)
-        self._last, self._present = self._present, self._last
+        tensors = self._weights.tensors()
+        for name in self._weights.thaw(tensors, lambda index: _engine.agent_wants(self._core, index), checks_frozen):
+            self._warn_once(f"frozen {name}", f"and a neighbor differ in {name!r}, which holds no floats and stays local", 5)
+        buffers = self._weights.read(tensors)
+        with self._naming(buffers):
+            _engine.agent_begin_step(self._core, buffers, updates, _clock())
+        try:
+            yield
+        finally:
+            _engine.agent_end_step(self._core, buffers)
+            self._weights.write(tensors)
 
-    def _give_value(self) -> None:
-        _engine.agent_value(self._core, self._present)
-        self._weights.write(self._present, self._last)
-        self._weights.read(self._last)  # as their type has rounded them
+    def _review(self, status: Status) -> None:
+        if status.has_rejoined:
+            self._warn_once("rejoined", "was restarted, and has adopted a neighbor's model; give joins=False to average its own instead")
+        for link in status.links.values():
+            slower, faster = sorted((status.pace, link.pace))
+            if link.has_share and not self._has_share:
+                self._warn_once("share", f"has no `share`, unlike agent {link.id}, so its changes are not scaled; give one to all agents")
+            elif not self._has_share and faster > _UNEQUAL_PACES * slower > 0:
+                self._warn_once("share", f"makes {status.pace:.3g} updates per second and agent {link.id} makes {link.pace:.3g}, so the "
+                                "faster one's data weighs more; give all agents `share`, such as their numbers of examples")
 
-    def step(self) -> None:
+    def step(self, updates: int = 1) -> None:
         """Apply received updates to the model, and send the local changes. Call it after each optimizer step. It never blocks.
+
+        updates: the number of optimizer steps since the last call, which gives the agent's pace.
 
         Raises ValueError if a parameter is not finite or too large. Nothing is sent in that case, and training can continue once the
         parameter is fixed.
         """
-        self._add_changes()
-        if self._links.exchange():
-            self._joins = self._joins and not any(each.exchanges for each in self.neighbours)
-            self._give_value()
+        if not hasattr(updates, "__index__") or not 0 <= operator.index(updates) < 1 << 63:
+            raise ValueError(f"updates: {updates!r}; give the number of optimizer steps since the last call")
+        with self._stepping(updates):
+            self._links.exchange()
+        self._review(status_of(self._core))
 
     def settle(self, tolerance: float = 1e-6, timeout: typing.Optional[float] = None) -> None:
         """Wait until all agents have called settle, and no parameter differs between neighbors by more than tolerance.
@@ -149,40 +208,51 @@ class Agent:
         """
         if not tolerance >= _FINEST:
             raise ValueError(f"tolerance: {tolerance}; give {_FINEST} at least, since numbers are multiples of 2^-32")
-        self._add_changes()
+        deadline = math.inf if timeout is None else time.monotonic() + timeout
+        patient_until, has_announced, is_done = time.monotonic() + self._links.patience, False, False
         try:
-            self._come_to_rest(tolerance, math.inf if timeout is None else time.monotonic() + timeout)
+            while not is_done:  # a new step begins whenever a neighbor needs a frozen parameter
+                with self._stepping(0, checks_frozen=True):
+                    has_announced, is_done = self._come_to_rest(tolerance, deadline, patient_until, has_announced)
         finally:
             _engine.agent_settle(self._core, -1.0)
-            self._give_value()
+        self._review(status_of(self._core))
+        self._report_missing()
 
-    def _come_to_rest(self, tolerance: float, deadline: float) -> None:
-        links, has_said, farewell = self._links, False, math.inf
-        patient_until = time.monotonic() + links.patience
-        while True:
-            if not has_said and not links.expects_someone():
+    def _come_to_rest(self, tolerance: float, deadline: float, patient_until: float, has_announced: bool) -> typing.Tuple[bool, bool]:
+        """Exchange until settled, or until a frozen parameter is wanted. Returns the new has_announced, and whether it has settled."""
+        links, farewell, frozen = self._links, math.inf, self._weights.frozen()
+        while not any(_engine.agent_wants(self._core, index) for index in frozen):
+            if not has_announced and not links.expects_someone():
                 _engine.agent_settle(self._core, tolerance)
-                has_said = True
+                has_announced = True
             links.exchange()
-            _, is_settled, others = _engine.agent_info(self._core)
-            farewell = min(farewell, links.now + _FAREWELL) if is_settled else math.inf
-            if is_settled and (links.now > farewell or all(other[2] for other in others)):
-                break
-            self._joins = self._joins and not any(other[3] for other in others)
-            if self._joins and links.now > patient_until and others:
+            status = status_of(self._core)
+            others = status.links.values()
+            farewell = min(farewell, links.now + _FAREWELL) if status.is_settled else math.inf
+            if status.is_settled and (links.now > farewell or all(other.is_settled for other in others)):
+                return has_announced, True
+            if status.is_joining and links.now > patient_until and others and not any(other.exchanges for other in others):
                 raise ConnectionError(f"agent {self.id} joins, and no neighbour has a model to begin with; start one without `joins`")
             if links.fatal:
                 raise ConnectionError(f"agent {self.id}: {links.fatal}")
             if links.now > deadline:
-                waited = [f"agent {other[0]} (difference {other[4]:.3g})" for other in others if not other[2]] + list(links.unanswered)
-                raise TimeoutError(f"agent {self.id} still waits for {', '.join(waited) or 'a first caller'}")
+                waited = [f"agent {other.id} (difference {other.residual:.3g})" for other in others if not other.is_settled]
+                raise TimeoutError(f"agent {self.id} still waits for {', '.join([*waited, *links.unanswered]) or 'a first caller'}")
             links.carrier.wait(0.05)
-            if has_said and not is_settled and any(other[4] <= tolerance for other in others):
+            if has_announced and not status.is_settled and any(other.residual <= tolerance for other in others):
                 time.sleep(0.002)  # some still train, perhaps for hours: no need to keep a processor busy
+        return has_announced, False
+
+    def _report_missing(self) -> None:
+        links = self._links
         missed = [f"agent {each} fell silent" for each in sorted(links.lost)]
-        missed += [f"nobody answers at {each} (is it running, and are address and keys right?)" for each in links.unanswered]
-        if missed or not others:
-            how = "has settled without some peers, whose models may differ" if others else "found no peers"
+        for address in links.unanswered:
+            why = links.carrier.dialings[address].failure
+            missed.append(f"nobody answers at {address} (is it running, and are address and keys right?){why and ': ' + why}")
+        has_company = bool(links.others or links.has_had_tabs)
+        if missed or not has_company:
+            how = "has settled without some peers, whose models may differ" if has_company else "found no peers"
             warnings.warn(f"agent {self.id} {how}: {'; '.join(missed) or 'nobody has called'}", RuntimeWarning, stacklevel=3)
 
     def close(self) -> None:

@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""CURVE keys in libzmq's format, 40 characters of Z85 (ZeroMQ RFC 32), and key files with one key per line."""
+"""CURVE keys in libzmq's format, 40 characters of Z85 (ZeroMQ RFC 32), key files with one key per line, and tokens for browsers."""
 from __future__ import annotations
 
+import hashlib
 import importlib
+import ipaddress
 import os
 import re
+import secrets
 import typing
 
-__all__ = ["make_key"]
+__all__ = ["make_key", "make_token"]
 
 Key = typing.Union[str, "os.PathLike[str]"]
 _Z85 = re.compile(r"[0-9a-zA-Z.\-:+=^!/*?&<>()\[\]{}@%$#]{40}")
@@ -20,6 +23,14 @@ def load_zmq() -> typing.Any:
         return importlib.import_module("zmq")
     except ImportError as error:
         raise ImportError('spiraltorch.mesh needs pyzmq: pip install pyzmq') from error
+
+
+def is_loopback(host: str) -> bool:
+    """Return whether a host is a loopback IP address, which needs neither keys nor tokens."""
+    try:
+        return ipaddress.ip_address(host.strip("[]")).is_loopback
+    except ValueError:
+        return False
 
 
 def make_key(path: Key) -> str:
@@ -71,3 +82,38 @@ def public_keys(given: Key, name: str) -> typing.List[bytes]:
             what = "is a secret key, which stays with its owner" if line.startswith(_SECRET) else "is not a 40-character key"
             raise ValueError(f"{name}: line {number} of {given} {what}; give those of FILE.pub")
     return found
+
+
+def token_digest(token: str) -> str:
+    """Return what a token file holds for a token."""
+    return hashlib.sha256(token.encode()).hexdigest()
+
+
+def token_digests(path: Key) -> typing.Set[str]:
+    """Return the digests in a token file. Raises ValueError if it cannot be read, or holds anything else."""
+    if not os.path.isfile(path):
+        raise ValueError("tokens: is not a file; give the FILE of `python3 -m spiraltorch.mesh token FILE`")
+    words = [(line.split() or ["#"])[0] for line in _lines(path, "tokens")]
+    for number, word in enumerate(words, 1):
+        if word != "#" and not re.fullmatch("[0-9a-f]{64}", word):
+            raise ValueError(f"tokens: line {number} of {path} is not a token's digest; use `python3 -m spiraltorch.mesh token FILE`")
+    return set(words) - {"#"}
+
+
+def make_token(path: Key, label: str = "") -> str:
+    """Create a token for a browser tab, and return it.
+
+    A line with its SHA-256 digest and the label is appended to the file, which is Agent's `tokens`. Delete the line to revoke the token.
+    Raises ValueError if the label has a line break, or the file exists and is not a token file.
+    """
+    if label.splitlines() not in ([], [label]):
+        raise ValueError(f"label: {label!r} has a line break")
+    if os.path.lexists(path):
+        token_digests(path)
+    token = secrets.token_urlsafe(32)
+    with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600), "r+b") as file:
+        old = file.read()
+        if old[:2] in (b"\xff\xfe", b"\xfe\xff"):
+            raise ValueError(f"tokens: {path} is in UTF-16; save it as UTF-8 to add a token")
+        file.write((b"" if old[-1:] in (b"", b"\n") else b"\n") + f"{token_digest(token)} {label}".rstrip().encode() + b"\n")
+    return token

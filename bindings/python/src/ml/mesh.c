@@ -4,8 +4,32 @@
 
 static const char type[] = "spiraltorch._engine.agent";
 
-static void destroy(void *agent) { st_agent_destroy(agent); }
-static int read_agent(PyObject *handle, void *agent) { return (*(st_agent **)agent = st_py_handle_object(handle, type)) != NULL; }
+/* An agent, with what is needed to check and hold the buffers of a call. */
+typedef struct holder {
+    st_agent *agent;
+    Py_ssize_t count;
+    st_shared_array *arrays; /* their names are valid only during creation */
+    Py_buffer *views;
+    void **data;
+} holder;
+
+static void destroy(void *object) {
+    holder *held = object;
+    st_agent_destroy(held->agent);
+    PyMem_Free(held->arrays);
+    PyMem_Free(held->views);
+    PyMem_Free((void *)held->data);
+    PyMem_Free(held);
+}
+
+static int read_holder(PyObject *handle, void *held) { return (*(holder **)held = st_py_handle_object(handle, type)) != NULL; }
+
+static int read_agent(PyObject *handle, void *agent) {
+    holder *held;
+    if (!read_holder(handle, (void *)&held)) return 0;
+    *(st_agent **)agent = held->agent;
+    return 1;
+}
 
 static PyObject *none_if_ok(PyObject *module, st_status status) {
     return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(st_py_state_of(module), status);
@@ -17,29 +41,74 @@ static st_agent_info info_of(const st_agent *agent) {
     return info;
 }
 
-/* A tensor of an array of `count` doubles. Any status will do for st_py_raise where an exception is set. */
-static st_status open_numbers(st_py_views *views, PyObject *array, int64_t count, int is_output, st_tensor **tensor) {
-    void *numbers = st_py_views_open(views, array, "numbers", count, sizeof(double), is_output);
-    return numbers == NULL ? ST_E_ARGUMENT : st_tensor_view_shaped(NULL, ST_F64, 1, &count, numbers, tensor);
+static void close_buffers(holder *held) {
+    for (Py_ssize_t i = 0; i < held->count; i++) {
+        if (held->data[i] != NULL) PyBuffer_Release(&held->views[i]);
+        held->data[i] = NULL;
+    }
+}
+
+/* Opens a list with a writable, contiguous buffer or None for each array. Returns 0 with an exception; call close_buffers either way. */
+static int open_buffers(holder *held, PyObject *buffers) {
+    for (Py_ssize_t i = 0; i < held->count; i++) {
+        PyObject *buffer = PyList_GetItem(buffers, i);
+        if (buffer == Py_None) continue;
+        if (buffer == NULL || PyObject_GetBuffer(buffer, &held->views[i], PyBUF_WRITABLE) < 0) return 0;
+        held->data[i] = held->views[i].buf;
+        if (held->views[i].len != held->arrays[i].count * (held->arrays[i].dtype == ST_F64 ? 8 : 4)) {
+            PyErr_Format(PyExc_ValueError, "buffer %zd does not have the size of its array", i);
+            return 0;
+        }
+    }
+    return 1;
+}
+
+/* Reads a list of (name, count, is_double, role, checksum). Returns NULL with an exception. */
+static holder *describe_arrays(PyObject *arrays) {
+    holder *held = PyMem_Calloc(1, sizeof *held);
+    if (held == NULL) return (holder *)PyErr_NoMemory();
+    held->count = PyList_Size(arrays);
+    held->arrays = PyMem_Calloc((size_t)held->count, sizeof *held->arrays);
+    held->views = PyMem_Calloc((size_t)held->count, sizeof *held->views);
+    held->data = (void **)PyMem_Calloc((size_t)held->count, sizeof *held->data);
+    int is_good = held->arrays != NULL && held->views != NULL && held->data != NULL;
+    if (!is_good) PyErr_NoMemory();
+    for (Py_ssize_t i = 0; i < held->count && is_good; i++) {
+        st_shared_array *array = &held->arrays[i];
+        unsigned int count = 0;
+        unsigned long long checksum = 0;
+        int is_double = 0;
+        is_good = PyArg_ParseTuple(PyList_GetItem(arrays, i), "zIpiK", &array->name, &count, &is_double, &array->role, &checksum);
+        array->count = count;
+        array->checksum = checksum;
+        array->dtype = is_double ? ST_F64 : ST_F32;
+    }
+    if (is_good) return held;
+    destroy(held);
+    return NULL;
 }
 
 static PyObject *create(PyObject *module, PyObject *arguments) {
-    PyObject *start;
-    long long count;
+    PyObject *arrays, *buffers, *topos;
     unsigned long long id, run;
     st_agent_options options;
+    st_sharing_options sharing = {.struct_size = sizeof sharing};
     st_agent_options_init(&options, 0);
-    if (!PyArg_ParseTuple(arguments, "OLKKddp", &start, &count, &id, &run, &options.damping, &options.part, &options.joins)) return NULL;
+    if (!PyArg_ParseTuple(arguments, "O!O!KKddpppdO", &PyList_Type, &arrays, &PyList_Type, &buffers, &id, &run, &options.damping,
+                          &options.part, &options.joins, &sharing.rejoins, &sharing.takes_back, &sharing.share, &topos))
+        return NULL;
     options.id = id;
     options.run = run;
-    st_py_views views = {.count = 0};
-    st_tensor *tensor = NULL;
-    st_agent *agent = NULL;
-    st_status status = open_numbers(&views, start, count, 0, &tensor);
-    if (status == ST_OK) status = st_agent_create(NULL, tensor, &options, &agent);
-    st_tensor_destroy(tensor);
-    st_py_views_close(&views);
-    return status == ST_OK ? st_py_handle_new(type, agent, destroy, NULL) : st_py_raise(st_py_state_of(module), status);
+    if (topos != Py_None && (options.topos = st_py_handle_object(topos, "spiraltorch.topos")) == NULL) return NULL;
+    holder *held = describe_arrays(arrays);
+    if (held == NULL) return NULL;
+    st_status status = ST_E_ARGUMENT; /* st_py_raise keeps an exception that is already set */
+    if (open_buffers(held, buffers))
+        status = st_agent_create_shared(NULL, (int32_t)held->count, held->arrays, held->data, &options, &sharing, &held->agent);
+    close_buffers(held);
+    if (status == ST_OK) return st_py_handle_new(type, held, destroy, topos);
+    destroy(held);
+    return st_py_raise(st_py_state_of(module), status);
 }
 
 static PyObject *connect_to(PyObject *module, PyObject *arguments) {
@@ -56,26 +125,31 @@ static PyObject *drop(PyObject *module, PyObject *arguments) {
     return none_if_ok(module, st_agent_drop(agent, id, take_back));
 }
 
-/* Adds the array, or where there is a residual to give, fills it. */
-static st_status with_numbers(PyObject *arguments, double *residual) {
-    st_agent *agent;
-    PyObject *array;
-    st_py_views views = {.count = 0};
-    st_tensor *tensor = NULL;
-    if (!PyArg_ParseTuple(arguments, "O&O", read_agent, &agent, &array)) return ST_E_ARGUMENT;
-    st_status status = open_numbers(&views, array, info_of(agent).numbers, residual != NULL, &tensor);
-    if (status == ST_OK) status = residual != NULL ? st_agent_value(agent, tensor, residual) : st_agent_add(agent, tensor);
-    st_tensor_destroy(tensor);
-    st_py_views_close(&views);
-    return status;
+static PyObject *begin_step(PyObject *module, PyObject *arguments) {
+    holder *held;
+    PyObject *buffers;
+    long long updates;
+    double now;
+    if (!PyArg_ParseTuple(arguments, "O&O!Ld", read_holder, &held, &PyList_Type, &buffers, &updates, &now)) return NULL;
+    const st_status status = open_buffers(held, buffers) ? st_agent_begin_step(held->agent, held->data, updates, now) : ST_E_ARGUMENT;
+    close_buffers(held);
+    return none_if_ok(module, status);
 }
 
-static PyObject *add(PyObject *module, PyObject *arguments) { return none_if_ok(module, with_numbers(arguments, NULL)); }
+static PyObject *end_step(PyObject *module, PyObject *arguments) {
+    holder *held;
+    PyObject *buffers;
+    if (!PyArg_ParseTuple(arguments, "O&O!", read_holder, &held, &PyList_Type, &buffers)) return NULL;
+    const st_status status = open_buffers(held, buffers) ? st_agent_end_step(held->agent, held->data) : ST_E_ARGUMENT;
+    close_buffers(held);
+    return none_if_ok(module, status);
+}
 
-static PyObject *value(PyObject *module, PyObject *arguments) {
-    double residual = 0;
-    const st_status status = with_numbers(arguments, &residual);
-    return status == ST_OK ? PyFloat_FromDouble(residual) : st_py_raise(st_py_state_of(module), status);
+static PyObject *wants(PyObject *module, PyObject *arguments) {
+    st_agent *agent;
+    int index;
+    (void)module;
+    return PyArg_ParseTuple(arguments, "O&i", read_agent, &agent, &index) ? PyBool_FromLong(st_agent_wants(agent, index)) : NULL;
 }
 
 static PyObject *write_message(PyObject *module, PyObject *arguments) {
@@ -125,22 +199,25 @@ static PyObject *describe(PyObject *module, PyObject *handle) {
     for (int32_t i = 0; i < info.neighbours && links != NULL; i++) {
         st_neighbour_info link = {.struct_size = sizeof link};
         (void)st_agent_get_neighbour(agent, i, &link);
-        PyObject *one = Py_BuildValue("KOOLd", (unsigned long long)link.id, flag(link.awaits), flag(link.is_settled),
-                                      (long long)link.exchanges, link.residual);
+        PyObject *one = Py_BuildValue("KOOLddO", (unsigned long long)link.id, flag(link.awaits), flag(link.is_settled),
+                                      (long long)link.exchanges, link.residual, link.pace, flag(link.has_share));
         if (one == NULL || PyList_SetItem(links, i, one) < 0) Py_CLEAR(links);
     }
-    return links == NULL ? NULL : Py_BuildValue("LON", (long long)st_agent_message_size(agent), flag(info.is_settled), links);
+    if (links == NULL) return NULL;
+    return Py_BuildValue("LOOOddN", (long long)st_agent_message_size(agent), flag(info.is_settled), flag(info.is_joining),
+                         flag(info.has_rejoined), info.pace, info.scale, links);
 }
 
 PyMethodDef st_py_agent_functions[] = {
-    {"agent_create", create, METH_VARARGS, "Create an agent from a float64 array of initial values."},
+    {"agent_create", create, METH_VARARGS, "Create an agent that shares arrays in place."},
     {"agent_connect", connect_to, METH_VARARGS, "Open a link to a neighbor."},
     {"agent_drop", drop, METH_VARARGS, "Ends a link."},
-    {"agent_add", add, METH_VARARGS, "Adds a change."},
-    {"agent_value", value, METH_VARARGS, "Copy the value to an array, and return the residual."},
+    {"agent_begin_step", begin_step, METH_VARARGS, "Add the local changes of the arrays."},
+    {"agent_end_step", end_step, METH_VARARGS, "Write the agent's value to the arrays."},
+    {"agent_wants", wants, METH_VARARGS, "Return whether a frozen array differs from a neighbor's, or a neighbor needs it."},
     {"agent_write", write_message, METH_VARARGS, "Write the next message for a neighbor to a buffer, and return its size."},
     {"agent_read", read_message, METH_VARARGS, "Process a received message."},
     {"agent_sender", sender, METH_O, "Return a message's sender id and incarnation."},
     {"agent_settle", settle, METH_VARARGS, "Announce that training has ended or resumed."},
-    {"agent_info", describe, METH_O, "The largest message's size, whether it is settled, and its links."},
+    {"agent_info", describe, METH_O, "Return the status of the agent and its links."},
     {NULL, NULL, 0, NULL}};
