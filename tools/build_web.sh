@@ -97,16 +97,16 @@ pack() {
     rm -rf "$work/site"
     mkdir "$work/site"
     cp -r "$package" "$work/site/spiraltorch"
-    cp -r web/index.html web/style.css web/icon.svg web/canvas web/mammals web/pictures web/tuner "$work/site/"
+    cp -r web/index.html web/style.css web/icon.svg web/canvas web/mammals web/mesh web/pictures web/tuner "$work/site/"
     node tools/pack_pictures.mjs "$work/site/pictures/fashion.bin"
     archive=$work/spiraltorch-$version.tgz
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$(git log -1 --format=%ct)" --mode=a+r -czf "$archive" package
     say "$archive: $(wc -c <"$archive") bytes"
 }
 
-[ $# -gt 0 ] || set -- spiraltorch spiraltorch-plain spiraltorch-threads spiraltorch-all
+[ $# -gt 0 ] || set -- spiraltorch spiraltorch-plain spiraltorch-threads spiraltorch-all spiraltorch-mesh
 # spiraltorch selects on the CPU; spiraltorch-plain does so without SIMD, and spiraltorch-threads with threads. spiraltorch-all adds the GPU
-# kernels, vector search, images and the tuner.
+# kernels, vector search, images and the tuner. spiraltorch-mesh has the agent of mesh.js.
 for module in "$@"; do
     case $module in
     spiraltorch) link "$module" "$simd $alone" "-DST_BROWSER -DST_SMALL" "web/src/selection.c src/core/spectral/fft_1d.c" ;;
@@ -118,8 +118,13 @@ for module in "$@"; do
         linking=
         ;;
     spiraltorch-all)
-        link "$module" "$simd $alone" "-DST_BROWSER -DST_JANSSON=\"2.14\" -I $jansson" "$(echo web/src/*.c | sed 's/web.src.\(posix_stubs\|printf_strtod\|threads\).c//g') $search" \
+        link "$module" "$simd $alone" "-DST_BROWSER -DST_JANSSON=\"2.14\" -I $jansson" "$(echo web/src/*.c | sed 's/web.src.\(posix_stubs\|printf_strtod\|threads\|mesh\).c//g') $search" \
             "$alone $jansson_flags -I $jansson" "$(find "$jansson" -name '*.c' | sort)"
+        ;;
+    spiraltorch-mesh)
+        agent=$(find src/ml/mesh -name '*.c' | sort | grep -vE '/simulation\.c$|_avx2\.c$')
+        link "$module" "$simd $alone" "-DST_BROWSER -DST_SMALL" \
+            "web/src/selection.c src/core/spectral/fft_1d.c web/src/mesh.c src/ml/zspace/topos.c $agent"
         ;;
     *)
         say "$module: no such module" >&2

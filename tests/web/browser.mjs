@@ -120,3 +120,66 @@ export async function open(browser, pages, { project, seconds = 240 } = {}) {
     }
     return results;
 }
+
+/** Returns a function that sends a command of the DevTools protocol over Chromium's pipes, and resolves to its result. */
+function commandsOf(child) {
+    const waiting = new Map();
+    let count = 0, text = '';
+    child.stdio[4].setEncoding('utf8').on('data', (part) => {
+        const messages = (text + part).split('\0');
+        text = messages.pop();
+        for (const { id, result, error } of messages.map((each) => JSON.parse(each))) {
+            waiting.get(id)?.[error ? 1 : 0](error ? new Error(error.message) : result);
+            waiting.delete(id);
+        }
+    });
+    for (const pipe of child.stdio.slice(3)) pipe.on('error', () => {}); // the exit is reported
+    child.on('exit', (code) => waiting.forEach(([, reject]) => reject(new Error(`chromium ended with ${code}`))));
+    return (method, params, sessionId) => new Promise((resolve, reject) => {
+        waiting.set(++count, [resolve, reject]);
+        child.stdio[3].write(`${JSON.stringify({ id: count, method, params, sessionId })}\0`);
+    });
+}
+
+async function openTab(send, url, deadline) {
+    const { targetId } = await send('Target.createTarget', { url }), { sessionId } = await send('Target.attachToTarget', { targetId, flatten: true });
+    const tab = {
+        async evaluate(expression) {
+            const { result, exceptionDetails } = await send('Runtime.evaluate', { expression, returnByValue: true }, sessionId);
+            if (exceptionDetails) throw new Error(`${expression}: ${result.description}`);
+            return result.value;
+        },
+        async until(expression) {
+            while (!await tab.evaluate(expression).catch(() => false)) { // it fails during navigation
+                if (Date.now() > deadline) throw new Error(`${expression} stayed false; the page says: ${await tab.evaluate('document.body.innerText')}`);
+                await new Promise((resolve) => setTimeout(resolve, 100));
+            }
+        },
+        async screenshot() {
+            await send('Emulation.setDeviceMetricsOverride', { width: 960, height: 900, deviceScaleFactor: 1, mobile: false }, sessionId);
+            return Buffer.from((await send('Page.captureScreenshot', {}, sessionId)).data, 'base64');
+        },
+        close: () => send('Target.closeTarget', { targetId }),
+    };
+    await tab.until(`location.href === ${JSON.stringify(url)} && document.readyState === 'complete'`);
+    return tab;
+}
+
+/** Runs `use` with a headless Chromium, as { origin, open(path) }. open resolves to a tab, with evaluate, until, screenshot and close. */
+export async function withTabs(use, seconds = 900) {
+    const profile = mkdtempSync(path.join(tmpdir(), 'spiraltorch-profile-')), server = serverOf(undefined, () => '', () => {});
+    await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+    const { port } = server.address(), origin = `http://127.0.0.1:${port}`, [program, words] = browsers.chromium(profile, port);
+    const child = spawn(program, [...words, '--disable-gpu', '--remote-debugging-pipe', 'about:blank'],
+        { detached: true, stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'], env: { ...process.env, HOME: profile } });
+    const ended = new Promise((resolve) => child.once('exit', resolve)), send = commandsOf(child), deadline = Date.now() + 1000 * seconds;
+    try {
+        await use({ origin, open: (page) => openTab(send, origin + page, deadline) });
+    } finally {
+        server.closeAllConnections?.();
+        server.close();
+        if (child.exitCode === null && child.signalCode === null) process.kill(-child.pid, 'SIGKILL');
+        await ended;
+        rmSync(profile, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
+    }
+}

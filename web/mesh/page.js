@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// page.js - starts the worker, and draws the decision regions of the model that it posts.
+import { accuracy, CLASSES, pointOf, POINTS, predict } from './classifier.js';
+
+const COLORS = [[11, 127, 138], [222, 122, 24], [134, 76, 191]], REACH = 2.2, CELLS = 56;
+const [form, canvas, status, warning, start, finish] = ['form', 'canvas', 'status', 'warning', 'start', 'finish'].map((id) => document.getElementById(id));
+const context = canvas.getContext('2d'), regions = new OffscreenCanvas(CELLS, CELLS);
+let worker;
+
+function drawRegions(model) {
+    const image = new ImageData(CELLS, CELLS), at = (cell) => ((cell + 0.5) / CELLS * 2 - 1) * REACH;
+    for (let cell = 0; cell < CELLS * CELLS; cell++) {
+        const probabilities = predict(model, [at(cell % CELLS), -at(Math.floor(cell / CELLS))]);
+        const mixed = [0, 1, 2].map((channel) => probabilities.reduce((sum, p, label) => sum + p * COLORS[label][channel], 0));
+        image.data.set([...mixed.map((value) => 0.35 * value + 0.65 * 255), 255], 4 * cell);
+    }
+    regions.getContext('2d').putImageData(image, 0, 0);
+    context.drawImage(regions, 0, 0, canvas.width, canvas.height);
+}
+
+function draw(model) {
+    context.fillStyle = '#f1efe8';
+    context.fillRect(0, 0, canvas.width, canvas.height);
+    if (model) drawRegions(model);
+    for (let label = 0; label < CLASSES; label++) {
+        const isOwn = label === Number(form.elements.label.value);
+        context.fillStyle = context.strokeStyle = `rgb(${COLORS[label]})`;
+        for (let i = 0; i < POINTS; i++) {
+            const [x, y] = pointOf(label, i);
+            context.beginPath();
+            context.arc((1 + x / REACH) * canvas.width / 2, (1 - y / REACH) * canvas.height / 2, isOwn ? 4 : 2.5, 0, 2 * Math.PI);
+            context[isOwn ? 'fill' : 'stroke']();
+        }
+    }
+}
+
+function show({ data }) {
+    if (data.warning) {
+        warning.value = data.warning;
+        return;
+    }
+    if (!document.hidden || data.state === 'settled') draw(data.model);
+    const measured = accuracy(data.model);
+    status.value = `${data.state} · ${data.steps} steps · ${(100 * measured).toFixed(1)}% accuracy on all three classes`;
+    dispatchEvent(new CustomEvent('report', { detail: { ...data, accuracy: measured } }));
+}
+
+form.addEventListener('submit', (event) => {
+    event.preventDefault();
+    worker?.terminate();
+    worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
+    worker.onmessage = show;
+    worker.postMessage({ address: form.elements.address.value, token: form.elements.token.value, label: Number(form.elements.label.value) });
+    warning.value = '';
+    start.textContent = 'Restart';
+    finish.disabled = false;
+});
+finish.addEventListener('click', () => worker.postMessage('finish'));
+form.elements.label.addEventListener('change', () => worker || draw());
+draw();

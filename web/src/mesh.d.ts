@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+export interface AgentOptions {
+    /** Must differ from the ids of the neighbors and of their other neighbors. Random by default. */
+    id?: number | bigint;
+    /** The addresses of Python agents, such as "ws://127.0.0.1:7002". Other machines need "wss://" and a token. */
+    neighbours?: string | string[];
+    /** From `python3 -m spiraltorch.mesh token FILE`. It is sent to each neighbor in the first message. */
+    token?: string;
+    /** Identifies the training run. Agents with a different value are rejected. 0 by default. */
+    run?: number | bigint;
+    /** This agent's weight in the joint objective, such as its number of examples. Give it to all agents, or to none. */
+    share?: number;
+    /** true: start from a neighbor's model. false: never. null, the default: only if a trained neighbor knew this id before a restart. */
+    joins?: boolean | null;
+    /** Below 1, each model is only pulled toward nearby models. Must be the same for all agents. */
+    damping?: number;
+    /** The seconds after which a silent neighbor is dropped and dialed again. 60 by default. */
+    patience?: number;
+    /** Receives each distinct warning once. console.warn by default. */
+    onWarning?: (text: string) => void;
+    /** spiraltorch-mesh.wasm, if it is not next to this script. */
+    wasm?: string | URL | BufferSource | WebAssembly.Module;
+}
+
+export interface Neighbour {
+    id: bigint;
+    /** The number of completed exchanges. */
+    exchanges: number;
+    /** The largest parameter difference in the latest exchange; Infinity before the first. */
+    residual: number;
+}
+
+/** A peer in a gossip network that trains one model. It only makes outgoing connections, and reconnects by itself. */
+export class Agent {
+    private constructor();
+    /** Loads the WebAssembly module, and starts dialing. The arrays are matched with a neighbor's by name and length, and updated in place. */
+    static create(model: Record<string, Float32Array> | Map<string, Float32Array>, options?: AgentOptions): Promise<Agent>;
+    readonly id: bigint;
+    readonly neighbours: Neighbour[];
+    /** The factor by which `share` currently multiplies local changes, at most 1. */
+    readonly scale: number;
+    /** Whether it is still waiting for a neighbor's model. */
+    readonly isJoining: boolean;
+    /**
+     * Applies received updates to the arrays, and sends the local changes. Call it after `updates` optimizer steps (1 by default), and yield
+     * to the event loop between calls, so that messages can arrive. Throws a RangeError if a value is not finite or beyond 2^28.
+     */
+    step(updates?: number): void;
+    /** Resolves once all agents are settling and agree within `tolerance` (1e-6). Rejects after `timeout` seconds, or if a neighbor refuses. */
+    settle(options?: { tolerance?: number; timeout?: number }): Promise<void>;
+    close(): void;
+}

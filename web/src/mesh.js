@@ -1,0 +1,290 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// mesh.js - a peer of the Ameba mesh for browsers: the agent of mesh.h, which dials Python agents over WebSockets. The frames are those of
+// spiraltorch/mesh/_links.py. mesh.d.ts documents the interface.
+import { optionsOf, show, whole } from './arrays.js';
+import { checkAddress, Dialer } from './dialer.js';
+import { compile, Instance, locate, textOf } from './module.js';
+
+const LIMIT = 2 ** 28, PIECE = 2 ** 17; // of mesh.h
+const FIRST_PAUSE = 0.25, LONGEST_PAUSE = 8; // seconds before an unanswered request is repeated; they double
+const FAREWELL = 2; // seconds that a settled agent stays for neighbors that do not know yet
+const UNEQUAL_PACES = 3; // the ratio from which agents without a share warn
+const OPTIONS = ['id', 'neighbours', 'token', 'run', 'share', 'joins', 'damping', 'patience', 'onWarning', 'wasm'];
+
+const now = () => performance.now() / 1000;
+const random = () => crypto.getRandomValues(new BigUint64Array(1))[0];
+const bytesOf = (text) => new TextEncoder().encode(text);
+
+function identifier(value, argument) {
+    if (!(Number.isSafeInteger(value) || typeof value === 'bigint') || value < 0 || value >= 2n ** 64n) {
+        throw new RangeError(`${argument}: expected an integer from 0 to below 2^64, got ${show(value)}`);
+    }
+    return BigInt(value);
+}
+
+function positive(value, argument) {
+    if (typeof value !== 'number' || !(value > 0)) throw new RangeError(`${argument}: expected a number above 0, got ${show(value)}`);
+    return value;
+}
+
+/** Returns [name, array] pairs, sorted by name as Python sorts a dict. */
+function entriesOf(model) {
+    const entries = model instanceof Map ? [...model] : typeof model === 'object' && model !== null && !(Symbol.iterator in model) ? Object.entries(model) : [];
+    if (entries.length === 0) throw new TypeError(`model: expected an object or a Map of Float32Arrays by name, got ${show(model)}`);
+    for (const [name, array] of entries) {
+        if (typeof name !== 'string' || name.includes('\0')) throw new TypeError(`model: ${show(name)} is not a valid name`);
+        if (array?.[Symbol.toStringTag] !== 'Float32Array' || array.length === 0) {
+            throw new TypeError(`model: "${name}" is ${show(array)}; expected a Float32Array that is not empty`);
+        }
+    }
+    const overlap = (a, b) => a.buffer === b.buffer && a.byteOffset < b.byteOffset + b.byteLength && b.byteOffset < a.byteOffset + a.byteLength;
+    entries.forEach(([name, array], i) => {
+        const other = entries.find((each, j) => j < i && overlap(each[1], array));
+        if (other) throw new RangeError(`model: "${other[0]}" and "${name}" overlap; list each element once`);
+    });
+    return entries.sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+export class Agent {
+    #instance;
+    #agent;
+    #arrays;
+    #data;
+    #message;
+    #fields;
+    #peers = [];
+    #patience;
+    #hasShare;
+    #onWarning;
+    #warned = new Set();
+    #wake = () => {};
+    #isSettling = false;
+    #steppedAt = now();
+
+    static async create(model, options) {
+        const { wasm = locate('spiraltorch-mesh.wasm', () => new URL('./spiraltorch-mesh.wasm', import.meta.url)) } = optionsOf(options, OPTIONS);
+        const instance = await Instance.create(await compile(wasm));
+        if (!instance.exports.agent_open) throw new TypeError('wasm: is not spiraltorch-mesh.wasm');
+        return new Agent(instance, entriesOf(model), options ?? {});
+    }
+
+    /** Use Agent.create. Each agent has its own instance of the module, whose memory goes with it. */
+    constructor(instance, entries, options) {
+        if (!(instance instanceof Instance)) throw new TypeError('use await Agent.create(model, options)');
+        const { id = random() >> 11n, neighbours = [], token = '', run = 0, share, joins = null, damping = 1, patience = 60 } = options;
+        if (typeof token !== 'string') throw new TypeError('token: expected a string');
+        if (joins !== null && typeof joins !== 'boolean') throw new TypeError(`joins: expected true, false or null, got ${show(joins)}`);
+        const addresses = new Set((Array.isArray(neighbours) ? neighbours : [neighbours]).map((address) => checkAddress(address, token)));
+        if (addresses.size > 0 && typeof WebSocket !== 'function') throw new TypeError('neighbours: WebSocket is missing here; use a browser, or Node 22');
+        this.#onWarning = options.onWarning ?? ((text) => console.warn(text));
+        if (typeof this.#onWarning !== 'function') throw new TypeError(`onWarning: expected a function, got ${show(options.onWarning)}`);
+        this.id = identifier(id, 'id');
+        this.#instance = instance;
+        this.#patience = positive(patience, 'patience');
+        this.#hasShare = share !== undefined;
+        this.#open(entries, identifier(run, 'run'), joins === null ? -1 : Number(joins), this.#hasShare ? positive(share, 'share') : 0, positive(damping, 'damping'));
+        const largest = instance.exports.agent_message_size(this.#agent);
+        this.#message = { address: instance.allocate(largest), largest };
+        this.#fields = instance.allocate(6 * 8);
+        const settings = { token, largest, queue: 8 + largest / (8 * PIECE), onActivity: () => this.#wake(), warn: (text) => this.#warn(text) };
+        this.#peers = [...addresses].map((address) => ({ dialer: new Dialer(address, settings), id: undefined, silence: 0, due: 0, pause: FIRST_PAUSE, refusal: '' }));
+    }
+
+    #open(entries, run, joins, share, damping) {
+        const instance = this.#instance, put = (array) => {
+            const address = instance.allocate(array.byteLength);
+            instance.view(array.constructor, address, array.length).set(array);
+            return address;
+        };
+        this.#arrays = entries.map(([name, array]) => ({ name, array, length: array.length, address: instance.allocate(array.byteLength) }));
+        this.#data = put(Uint32Array.from(this.#arrays, ({ address }) => address));
+        this.#copyIn();
+        this.#agent = instance.exports.agent_open(entries.length, put(bytesOf(entries.map(([name]) => `${name}\0`).join(''))),
+            put(Int32Array.from(this.#arrays, ({ length }) => length)), this.#data, this.id, run, random(), joins, share, damping);
+        if (this.#agent === 0) throw this.#outOfRange() ?? instance.failure();
+    }
+
+    get neighbours() {
+        return this.#links().map(({ id, exchanges, residual }) => ({ id, exchanges, residual }));
+    }
+
+    get scale() {
+        return this.#status().scale;
+    }
+
+    get isJoining() {
+        return this.#status().isJoining;
+    }
+
+    step(updates = 1) {
+        if (whole(updates, 'updates') < 0) throw new RangeError(`updates: ${updates} is below 0`);
+        this.#checkUsable();
+        this.#stepping(updates);
+    }
+
+    async settle(options) {
+        const { tolerance = 1e-6, timeout = Infinity } = optionsOf(options, ['tolerance', 'timeout']);
+        if (!(positive(tolerance, 'tolerance') >= 1e-8)) throw new RangeError(`tolerance: ${tolerance}; give at least 1e-8`);
+        const deadline = now() + positive(timeout, 'timeout');
+        this.#checkUsable();
+        this.#isSettling = true;
+        try {
+            await this.#comeToRest(tolerance, deadline);
+        } finally {
+            this.#isSettling = false;
+            if (this.#agent) this.#instance.exports.agent_settle(this.#agent, -1);
+        }
+    }
+
+    close() {
+        for (const { dialer } of this.#peers) dialer.close();
+        if (this.#agent) this.#instance.exports.agent_close(this.#agent);
+        this.#agent = 0;
+        this.#peers = [];
+        this.#wake();
+    }
+
+    #checkUsable() {
+        if (!this.#agent) throw new Error('the agent is closed');
+        if (this.#isSettling) throw new Error('the agent is settling; await settle() first');
+    }
+
+    #warn(text, topic = text) {
+        if (this.#warned.has(topic)) return;
+        this.#warned.add(topic);
+        this.#onWarning(`agent ${this.id}: ${text}`);
+    }
+
+    #status() {
+        this.#instance.exports.agent_status(this.#agent, this.#fields);
+        const [isSettled, isJoining, hasRejoined, scale, pace] = this.#instance.view(Float64Array, this.#fields, 5);
+        return { isSettled: !!isSettled, isJoining: !!isJoining, hasRejoined: !!hasRejoined, scale, pace };
+    }
+
+    #link(id) {
+        if (id === undefined || !this.#instance.exports.agent_link(this.#agent, id, this.#fields)) return undefined;
+        const [awaits, isSettled, exchanges, residual, pace, hasShare] = this.#instance.view(Float64Array, this.#fields, 6);
+        return { id, awaits, isSettled, exchanges, residual, pace, hasShare };
+    }
+
+    #links() {
+        return this.#peers.flatMap(({ id }) => this.#link(id) ?? []);
+    }
+
+    #copyIn() {
+        for (const { name, array, length, address } of this.#arrays) {
+            if (array.length !== length) throw new RangeError(`model: "${name}" was transferred or resized`);
+            this.#instance.view(Float32Array, address, length).set(array);
+        }
+    }
+
+    #outOfRange() {
+        for (const { name, array } of this.#arrays) {
+            const value = array.find((each) => !(Math.abs(each) <= LIMIT));
+            if (value !== undefined) return new RangeError(`model: "${name}" has ${value}; values must be finite and below 2^28. Nothing was shared`);
+        }
+        return undefined;
+    }
+
+    /** Adds the local changes, exchanges messages, and writes the result to the arrays. */
+    #stepping(updates) {
+        const instance = this.#instance, time = now();
+        this.#copyIn();
+        const status = instance.exports.agent_begin_step(this.#agent, this.#data, updates, time);
+        if (status !== 0) throw this.#outOfRange() ?? instance.failure(status);
+        const passed = Math.min(time - this.#steppedAt, this.#patience / 8); // this agent's own pause is not the others' silence
+        this.#steppedAt = time;
+        try {
+            for (const peer of this.#peers) this.#exchange(peer, time, passed);
+        } finally {
+            instance.exports.agent_end_step(this.#agent, this.#data);
+            for (const { array, length, address } of this.#arrays) array.set(instance.view(Float32Array, address, length));
+        }
+        this.#review();
+    }
+
+    #review() {
+        const { hasRejoined, pace } = this.#status(), links = this.#hasShare ? [] : this.#links();
+        for (const { dialer, refusal } of this.#peers) if (refusal) this.#warn(`${dialer.address} ${refusal}`);
+        if (hasRejoined) this.#warn("was restarted, and has adopted a neighbor's model; give joins: false to average its own instead");
+        for (const link of links) {
+            const slower = Math.min(pace, link.pace), faster = Math.max(pace, link.pace);
+            if (link.hasShare) this.#warn(`has no share, unlike agent ${link.id}, so its changes are not scaled; give one to all agents`, 'share');
+            else if (slower > 0 && faster > UNEQUAL_PACES * slower) this.#warn(`its pace differs much from that of agent ${link.id}; give all agents a share`, 'share');
+        }
+    }
+
+    #exchange(peer, time, passed) {
+        const instance = this.#instance, { address } = this.#message;
+        peer.silence += passed;
+        for (const frame of peer.dialer.inbox.splice(0)) this.#take(peer, frame);
+        if (peer.id !== undefined && peer.silence > this.#patience) {
+            this.#take(peer, null);
+            peer.dialer.restart();
+        }
+        const link = this.#link(peer.id);
+        if (!link) return;
+        if (!link.awaits) Object.assign(peer, { due: 0, pause: FIRST_PAUSE });
+        if (time < peer.due) return;
+        Object.assign(peer, { due: time + Math.min(peer.pause, this.#patience / 4), pause: Math.min(2 * peer.pause, LONGEST_PAUSE) });
+        for (let size; (size = instance.exports.agent_write(this.#agent, peer.id, address)) !== 0;) {
+            if (size < 0) throw instance.failure(size);
+            peer.dialer.send(instance.view(Uint8Array, address, size).slice());
+            if (this.#link(peer.id).awaits) break;
+        }
+    }
+
+    /** Handles a frame, or with null the end of a connection. */
+    #take(peer, frame) {
+        const instance = this.#instance, { address, largest } = this.#message, start = frame && String.fromCharCode(...frame.subarray(0, 2));
+        let status = 0;
+        if (frame === null) {
+            if (peer.id !== undefined) instance.exports.agent_drop(this.#agent, peer.id);
+            peer.id = undefined;
+        } else if (start === 'no') {
+            peer.refusal = `refuses: ${textOf(frame.subarray(2, 300))}`;
+        } else if (start === 'id' && frame.length >= 10) {
+            const id = new DataView(frame.buffer).getBigUint64(2, true);
+            if (peer.id !== undefined) return;
+            status = instance.exports.agent_connect(this.#agent, id);
+            if (status === 0) Object.assign(peer, { id, silence: 0, refusal: '' });
+        } else if (frame.length > largest + 1024) {
+            peer.refusal = `is refused: a message of ${frame.length} bytes is too large for this model`;
+        } else {
+            const [place] = frame.length > largest ? instance.lay([frame.length]) : [address];
+            instance.view(Uint8Array, place, frame.length).set(frame);
+            status = instance.exports.agent_read(this.#agent, place, frame.length);
+            if (status === 0) peer.silence = 0;
+        }
+        if (status !== 0) peer.refusal = `is refused: ${instance.failure(status).message}`;
+    }
+
+    async #comeToRest(tolerance, deadline) {
+        let hasAnnounced = false, farewell = Infinity;
+        for (const patientUntil = now() + this.#patience; ;) {
+            if (!this.#agent) throw new Error('the agent is closed');
+            const missing = this.#peers.filter(({ id }) => id === undefined);
+            if (!hasAnnounced && missing.every(({ silence }) => silence >= this.#patience)) {
+                this.#instance.exports.agent_settle(this.#agent, tolerance);
+                hasAnnounced = true;
+            }
+            this.#stepping(0);
+            const { isSettled, isJoining } = this.#status(), links = this.#links();
+            const refused = this.#peers.find(({ refusal, dialer }) => refusal || dialer.rejection);
+            if (refused) throw new Error(`agent ${this.id}: ${refused.dialer.rejection || `${refused.dialer.address} ${refused.refusal}`}`);
+            farewell = isSettled ? Math.min(farewell, now() + FAREWELL) : Infinity;
+            if (isSettled && (now() > farewell || links.every((link) => link.isSettled))) {
+                for (const { dialer } of missing) this.#warn(`has settled without ${dialer.address}, whose model may differ`);
+                return;
+            }
+            if (isJoining && now() > patientUntil && !links.some((link) => link.exchanges)) {
+                throw new Error(`agent ${this.id} joins, and no neighbor has a model to begin with`);
+            }
+            if (now() > deadline) throw new Error(`agent ${this.id} has not settled within the timeout`);
+            await new Promise((resolve) => {
+                const timer = setTimeout(resolve, 50);
+                this.#wake = () => resolve(clearTimeout(timer));
+            });
+        }
+    }
+}
