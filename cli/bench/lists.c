@@ -29,10 +29,10 @@ static int read_shape(const char *command, const char *option, const char *text,
     return st_cli_usage(command, "%s: '%s' is not ROWSxCOLS with both at least 1, such as 8x65536", option, text);
 }
 
-/* With transforms, or without. */
-static int read_kind(const char *command, const char *option, const char *text, int with_fft, st_list_entry *found) {
-    static const int32_t kinds[] = {ST_TOPK, ST_MIDK, ST_BOTTOMK, ST_FFT};
-    for (size_t i = 0; i < (with_fft ? 4 : 3); i++) {
+/* Only tune takes fft and matmul in a list. */
+static int read_kind(const char *command, const char *option, const char *text, int is_tuned, st_list_entry *found) {
+    static const int32_t kinds[] = {ST_TOPK, ST_MIDK, ST_BOTTOMK, ST_FFT, ST_MATMUL};
+    for (size_t i = 0; i < (is_tuned ? 5 : 3); i++) {
         if (strcmp(st_kind_name(kinds[i]), text) == 0) {
             found->first = kinds[i];
             return ST_CLI_OK;
@@ -41,7 +41,7 @@ static int read_kind(const char *command, const char *option, const char *text, 
     if (strcmp(text, st_kind_name(ST_FFT)) == 0) {
         return st_cli_usage(command, "%s: fft stands alone here; leave out the other kinds", option);
     }
-    return st_cli_usage(command, "%s: '%s' is not one of topk, midk, bottomk%s", option, text, with_fft ? ", fft" : "");
+    return st_cli_usage(command, "%s: '%s' is not one of topk, midk, bottomk%s", option, text, is_tuned ? ", fft, matmul" : "");
 }
 
 static int read_dtype(const char *command, const char *option, const char *text, st_list_entry *found) {

@@ -22,7 +22,8 @@ const char st_kdsl_notes[] =
     "fields:    mk mkd use_2ce (u2) wg kl ch tile ctile midk bottomk tile_cols radix segments, and algo\n"
     "mk is:     bitonic 0, shared 1, warp 2, radix 3; keep leaves a field undecided\n"
     "mkd is:    auto 0, heap 1, kway 2, bitonic 3, warp_heap 4, warp_bitonic 5, filter 6\n"
-    "request:   r c k (rows, columns, k), kc, eb, threads, float, int, topk, midk_kind, bottomk_kind, fft\n"
+    "request:   r c k (rows, columns, k), kc, eb, threads, float, int, topk, midk_kind, bottomk_kind, fft,\n"
+    "           matmul (only statements that mention it apply to matrix products)\n"
     "device:    sg sgc lanes wgmax smem cu, cpu, wgpu, cuda, hip, mps, device(\"key\")\n"
     "functions: sel(condition, a, b) log2 min max clamp(x, lo, hi) floor ceil band(x, lo, hi)\n"
     "operators: || && == != < <= > >= + - * / % !, loosest first, and parentheses\n";
@@ -118,7 +119,8 @@ static int check(int argc, char **argv) {
          &want.rows, 0, INT64_MAX, NULL, &want.has_rows},
         {"cols", 0, ST_OPTION_NUMBER, "C", "elements of a row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
         {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
-        {"kind", 0, ST_OPTION_WORD, "KIND", "topk (default), midk, bottomk, window or fft", &want.kind, 0, 0, st_setup_kinds(), NULL},
+        {"kind", 0, ST_OPTION_WORD, "KIND", "topk (default), midk, bottomk, window, fft or matmul", &want.kind, 0, 0, st_setup_kinds(),
+         NULL},
         {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "the elements: f32 (default) or another", &want.dtype, 0, 0, NULL, NULL},
         {"device", 0, ST_OPTION_TEXT, "ID", "the device: auto (default), or an id from spiraltorch devices",
          &want.device, 0, 0, NULL, NULL},

@@ -17,7 +17,7 @@ int st_cost_check(const char *command, const st_cost_wish *want) {
     if (missing) {
         return st_cli_usage(command, "%s: missing; as in spiraltorch kdsl check --rows 8 --cols 65536 -k 64 rules.kdsl", missing);
     }
-    if (want->k > want->cols) {
+    if (want->k > want->cols && ST_TOPK + want->kind != ST_MATMUL) {
         return st_cli_usage(command, "-k: %lld is more than --cols %lld; give at most %lld", (long long)want->k, (long long)want->cols,
                             (long long)want->cols);
     }

@@ -151,7 +151,7 @@ static int check(const wish *want) {
     if (is_fft && want->has_k) {
         return st_cli_usage(name, "-k: a transform selects nothing; leave it out");
     }
-    if (want->k > want->cols) {
+    if (want->k > want->cols && ST_TOPK + want->kind != ST_MATMUL) {
         return st_cli_usage(name, "-k: %lld is more than --cols %lld; give at most %lld", (long long)want->k,
                             (long long)want->cols, (long long)want->cols);
     }
@@ -228,7 +228,7 @@ int st_kdsl_eval(int argc, char **argv) {
         {"rows", 0, ST_OPTION_NUMBER, "R", "rows of the input", &want.rows, 0, INT64_MAX, NULL, &want.has_rows},
         {"cols", 0, ST_OPTION_NUMBER, "C", "elements of a row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
         {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
-        {"kind", 0, ST_OPTION_WORD, "KIND", "topk (default), midk, bottomk, window or fft", &want.kind, 0, 0, st_setup_kinds(),
+        {"kind", 0, ST_OPTION_WORD, "KIND", "topk (default), midk, bottomk, window, fft or matmul", &want.kind, 0, 0, st_setup_kinds(),
          NULL},
         {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "the elements: f32 (default) or another", &want.dtype, 0, 0, NULL, NULL},
         {"sg", 0, ST_OPTION_FLAG, NULL, "the device has subgroups", &want.sg, 0, 0, NULL, NULL},

@@ -149,8 +149,8 @@ static void print_warning(void *user, const char *text) {
 
 typedef struct wish {
     int32_t kind, nan_rule, descending, unsorted, explain, json, candidates, identity, wgsl;
-    int32_t has_kind, has_rows, has_cols, has_k, has_lo, has_hi;
-    int64_t rows, cols, k, lo, hi, threads;
+    int32_t has_kind, has_rows, has_cols, has_k, has_lo, has_hi, has_batch;
+    int64_t rows, cols, k, lo, hi, batch, threads;
     const char *dtype, *device, *caps;
 } wish;
 
@@ -173,6 +173,7 @@ static int check(const wish *want) {
     const char *missing = !want->has_kind ? "--kind" : !want->has_rows ? "--rows" : !want->has_cols ? "--cols" : NULL;
     int is_window = want->has_kind && ST_TOPK + want->kind == ST_WINDOW;
     int is_fft = want->has_kind && ST_TOPK + want->kind == ST_FFT;
+    int is_matmul = want->has_kind && ST_TOPK + want->kind == ST_MATMUL;
     if (!missing && is_window) {
         missing = !want->has_lo ? "--lo" : !want->has_hi ? "--hi" : NULL;
     } else if (!missing && !want->has_k && !is_fft) {
@@ -188,13 +189,20 @@ static int check(const wish *want) {
                             : want->has_hi ? "hi"
                                            : "descending");
     }
+    if (want->has_batch && !is_matmul) {
+        return st_cli_usage("plan", "--batch: is for --kind matmul alone; leave it out");
+    }
+    if (is_matmul && (want->wgsl || want->unsorted || want->nan_rule)) {
+        return st_cli_usage("plan", "--%s: does not go with --kind matmul; leave it out",
+                            want->wgsl ? "wgsl" : want->unsorted ? "unsorted" : "nan");
+    }
     if (is_fft && want->has_k) {
         return st_cli_usage("plan", "-k: a transform selects nothing; leave it out");
     }
     if (is_window && want->has_k) {
         return st_cli_usage("plan", "-k: a window is given by --lo and --hi; leave -k out");
     }
-    if (!is_window && want->k > want->cols) {
+    if (!is_window && !is_matmul && want->k > want->cols) {
         return st_cli_usage("plan", "-k: %lld is more than --cols %lld; give at most %lld", (long long)want->k,
                             (long long)want->cols, (long long)want->cols);
     }
@@ -244,8 +252,8 @@ int st_cli_plan(int argc, char **argv) {
     wish want = {0};
     st_array_file file = {.path = NULL};
     const st_option options[] = {
-        {"kind", 0, ST_OPTION_WORD, "KIND", "topk, midk, bottomk, window, or fft: transforms of R lines", &want.kind, 0, 0, st_setup_kinds(),
-         &want.has_kind},
+        {"kind", 0, ST_OPTION_WORD, "KIND", "topk, midk, bottomk, window; fft: transforms of R lines;\nmatmul: R x K times K x C on a GPU",
+         &want.kind, 0, 0, st_setup_kinds(), &want.has_kind},
         {"rows", 0, ST_OPTION_NUMBER, "R", "rows of the input", &want.rows, 0, INT64_MAX, NULL, &want.has_rows},
         {"cols", 0, ST_OPTION_NUMBER, "C", "elements of a row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
         {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
@@ -255,6 +263,7 @@ int st_cli_plan(int argc, char **argv) {
          &want.has_hi},
         {"descending", 0, ST_OPTION_FLAG, NULL, "window: ranks from the largest element down", &want.descending, 0, 0,
          NULL, NULL},
+        {"batch", 0, ST_OPTION_NUMBER, "N", "matmul: products in the batch (1)", &want.batch, 1, INT32_MAX, NULL, &want.has_batch},
         {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "the elements: f32 (default) or another", &want.dtype, 0, 0, NULL, NULL},
         {"nan", 0, ST_OPTION_WORD, "RULE", "where NaN ranks: greatest (default), least, last, error", &want.nan_rule, 0,
          0, st_setup_nan_rules, NULL},
@@ -287,6 +296,7 @@ int st_cli_plan(int argc, char **argv) {
                     "  spiraltorch plan --kind topk --rows 8 --cols 65536 -k 64 --caps wgpu:32,sg,256,smem=32768\n"
                     "  spiraltorch plan --kind topk --rows 8 --cols 65536 -k 64 --candidates\n"
                     "  spiraltorch plan --kind fft --rows 1024 --cols 16384 --explain\n"
+                    "  spiraltorch plan --kind matmul --rows 512 --cols 768 -k 3072 --caps wgpu:32,sg,256\n"
                     "  spiraltorch plan --kind fft --rows 1024 --cols 16384 --caps wgpu:32,sg,256 --wgsl\n",
         .options = options,
         .option_count = (int32_t)(sizeof options / sizeof options[0]),
@@ -311,7 +321,7 @@ int st_cli_plan(int argc, char **argv) {
                             want.dtype);
     }
     request.lo = want.lo;
-    request.hi = want.hi;
+    request.hi = want.has_batch ? want.batch : want.hi;
     request.descending = want.descending;
     request.nan_rule = want.nan_rule;
     request.order = want.unsorted ? ST_UNSORTED : ST_SORTED;

@@ -57,10 +57,10 @@ static void print_counts(const char *head, const char *const *words, const int64
 
 static void print_summary(const look *report, const char *file) {
     enum { DTYPES = ST_U64 + 1, WIDTHS = 5 };
-    const char *kinds[ST_FFT + 1], *dtypes[DTYPES + WIDTHS];
-    int64_t kind_counts[ST_FFT + 1] = {0}, dtype_counts[DTYPES + WIDTHS] = {0};
+    const char *kinds[ST_MATMUL + 1], *dtypes[DTYPES + WIDTHS];
+    int64_t kind_counts[ST_MATMUL + 1] = {0}, dtype_counts[DTYPES + WIDTHS] = {0};
     int64_t cols_min = INT64_MAX, cols_max = 0, k_max = 0, rows_min = INT64_MAX, rows_max = 0;
-    for (int32_t kind = 0; kind <= ST_FFT; kind++) {
+    for (int32_t kind = 0; kind <= ST_MATMUL; kind++) {
         kinds[kind] = kind_word(kind);
     }
     for (int32_t dtype = 0; dtype < DTYPES; dtype++) {
@@ -85,7 +85,7 @@ static void print_summary(const look *report, const char *file) {
     if (count == 0) {
         return;
     }
-    print_counts("kinds", kinds, kind_counts, ST_FFT + 1);
+    print_counts("kinds", kinds, kind_counts, ST_MATMUL + 1);
     print_counts("dtypes", dtypes, dtype_counts, DTYPES + WIDTHS);
     printf("  %-10s%lld to %lld\n", "rows", (long long)rows_min, (long long)rows_max);
     printf("  %-10s%lld to %lld\n", "columns", (long long)cols_min, (long long)cols_max);

@@ -42,7 +42,8 @@ static const char examples[] =
     "  spiraltorch tune --install\n"
     "  spiraltorch tune --budget 60 --kinds topk --dtypes f32 --threads 1\n"
     "  spiraltorch tune --shapes 1x1000000,64x4096 -k 10,100 --out mine.json\n"
-    "  spiraltorch tune --resume --budget 1800\n";
+    "  spiraltorch tune --resume --budget 1800\n"
+    "  spiraltorch tune --kinds matmul --device wgpu:0 --install\n";
 
 /*
  * One cell must not eat the budget of a hundred. Its rounds are cut short after the time at which the coarse grid takes half of
@@ -68,7 +69,8 @@ static int read_settings(int argc, char **argv, settings *chosen) {
          .about = "these numbers of elements kept of each row alone (a grid)"},
         st_array_file_axis_option(&chosen->file),
         {.name = "kinds", .kind = ST_OPTION_TEXT, .value = "KIND,...", .target = &chosen->kinds,
-         .about = "topk, midk, bottomk (these three; topk with a FILE), and fft, whose\nshapes are lines x numbers, of f32 and f64"},
+         .about = "topk, midk, bottomk (these three; topk with a FILE), and fft, whose\nshapes are lines x numbers, of f32 and f64; and on a GPU matmul,\n"
+                  "the product of R x K and K x C, of f32"},
         {.name = "dtypes", .kind = ST_OPTION_TEXT, .value = "DTYPE,...", .target = &chosen->dtypes,
          .about = "f32, f64, f16, bf16, i8, u8, ... u64 (f32,f64,f16,u8: one of each width,\nwhich stands for the others)"},
         {.name = "threads", .kind = ST_OPTION_TEXT, .value = "N,...", .target = &chosen->threads,
@@ -529,6 +531,7 @@ static int tune(const settings *chosen) {
         st_survey_counts(run.survey, &recorded, &coarse);
         const double share = 0.5 * (double)chosen->budget / (double)(coarse > 0 ? coarse : 1);
         status = open_tuner(&run, 1e9 * fmin(fmax(share, LEAST_CELL_SECONDS), MOST_CELL_SECONDS));
+        status = status == 0 ? st_tune_enable_kinds(&lists, run.tuner) : status;
         if (status == 0 && !reads_tables()) {
             fprintf(stderr, "spiraltorch tune: %s will be for other builds and the Python package; %s\n", chosen->out, st_last_message());
         }
@@ -549,8 +552,9 @@ static int take_file(settings *chosen) {
         return st_cli_usage("tune", "--%s: does not go with a FILE, here '%s'; leave one of them out", chosen->shapes ? "shapes" : "resume",
                             file->path);
     }
-    if (file->path && chosen->kinds && strstr(chosen->kinds, "fft")) {
-        return st_cli_usage("tune", "--kinds: the time of an FFT does not depend on the data; give --shapes instead of a FILE");
+    if (file->path && chosen->kinds && (strstr(chosen->kinds, "fft") || strstr(chosen->kinds, "matmul"))) {
+        return st_cli_usage("tune", "--kinds: the time of %s does not depend on the data; give --shapes instead of a FILE",
+                            strstr(chosen->kinds, "fft") ? "an FFT" : "matmul");
     }
     if (file->path && !chosen->k) {
         return st_cli_usage("tune", "-k: missing; give how many elements of each row of '%s' are kept, such as -k 8", file->path);

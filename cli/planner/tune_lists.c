@@ -55,11 +55,37 @@ static int64_t cell_bytes(const st_survey_cell *cell) {
     return input;
 }
 
+static int has_kind(const plan_lists *lists, int32_t kind) {
+    for (int32_t i = 0; i < lists->options.kind_count; i++) {
+        if (lists->kinds[i] == kind) {
+            return 1;
+        }
+    }
+    return 0;
+}
+
+/* The three matrices of a product must fit as well. */
+static int check_products(const plan_lists *lists) {
+    for (int32_t i = 0; i < lists->options.shape_count; i++) {
+        for (int32_t j = 0; j < lists->options.k_count; j++) {
+            const double rows = (double)lists->shapes[2 * i], cols = (double)lists->shapes[2 * i + 1], k = (double)lists->k[j];
+            if (sizeof(float) * (rows * k + k * cols + rows * cols) > MOST_BYTES) {
+                return st_cli_usage("tune", "--shapes: matmul of %.0fx%.0f with k %.0f takes more than %d MiB; give a smaller shape or k",
+                                    rows, cols, k, (int)(MOST_BYTES >> 20));
+            }
+        }
+    }
+    return ST_CLI_OK;
+}
+
 /* Shapes from the command line are refused where they do not fit; the grid leaves such cells out by itself. */
 static int check_shapes(const plan_lists *lists) {
-    int32_t kind = ST_TOPK;
-    for (int32_t i = 0; i < lists->options.kind_count; i++) {
-        kind = lists->kinds[i] == ST_FFT ? ST_FFT : kind;
+    const int32_t kind = has_kind(lists, ST_FFT) ? ST_FFT : ST_TOPK;
+    if (has_kind(lists, ST_MATMUL)) {
+        const int status = check_products(lists);
+        if (status != ST_CLI_OK || lists->options.kind_count == 1) {
+            return status;
+        }
     }
     for (int32_t i = 0; i < lists->options.shape_count; i++) {
         for (int32_t d = 0; d < lists->options.dtype_count; d++) {
@@ -120,4 +146,16 @@ int st_tune_read_lists(const settings *chosen, const char *threads, plan_lists *
         return status;
     }
     return chosen->file.path ? check_file(&chosen->file, lists) : check_shapes(lists);
+}
+
+int st_tune_enable_kinds(const plan_lists *lists, st_tuner *tuner) {
+    if (!has_kind(lists, ST_MATMUL)) {
+        return ST_CLI_OK;
+    }
+#ifdef ST_WITHOUT_ML
+    (void)tuner;
+    return st_cli_fail("tune", "--kinds: matmul is not available in this build; build with -DST_BUILD_ML=ON");
+#else
+    return st_tuner_enable_matmul(tuner) == ST_OK ? ST_CLI_OK : st_cli_fail("tune", "--%s", st_last_message());
+#endif
 }

@@ -4,6 +4,7 @@
 #define ST_CLI_TUNE_LISTS_H
 
 #include "io/array_file.h"
+#include "spiraltorch/measure.h"
 #include "spiraltorch/tune.h"
 
 enum { MOST_ENTRIES = 64, MOST_SERIES = 16 };
@@ -24,5 +25,8 @@ typedef struct plan_lists {
 
 /* Parses the lists. threads is the list of thread counts, or NULL if they do not matter. Prints errors, and returns an exit status. */
 int st_tune_read_lists(const settings *chosen, const char *threads, plan_lists *lists);
+
+/* Enables matmul in the tuner if the lists have it. Prints errors, and returns an exit status. */
+int st_tune_enable_kinds(const plan_lists *lists, st_tuner *tuner);
 
 #endif

@@ -24,8 +24,8 @@ const char st_setup_notes[] =
 const char *const st_setup_nan_rules[] = {"greatest", "least", "last", "error", NULL};
 
 const char *const *st_setup_kinds(void) {
-    static const char *names[ST_FFT + 1]; /* NULL ends them */
-    for (int32_t kind = ST_TOPK; kind <= ST_FFT; kind++) {
+    static const char *names[ST_MATMUL + 1]; /* NULL ends them */
+    for (int32_t kind = ST_TOPK; kind <= ST_MATMUL; kind++) {
         names[kind - ST_TOPK] = st_kind_name(kind);
     }
     return names;

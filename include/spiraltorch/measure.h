@@ -99,9 +99,17 @@ ST_API st_status st_tuner_measure(st_tuner *tuner, const st_survey_cell *cell, s
 
 /*
  * Makes the tuner measure on rows x cols contiguous elements instead of generated data. They are not copied, and must stay unchanged until
- * the tuner is destroyed. From then on, an FFT or a cell of another shape or dtype is an error. Errors: ST_E_ARGUMENT.
+ * the tuner is destroyed. From then on, an FFT, a matrix product or a cell of another shape or dtype is an error.
+ * Errors: ST_E_ARGUMENT.
  */
 ST_API st_status st_tuner_set_data(st_tuner *tuner, st_dtype dtype, int64_t rows, int64_t cols, const void *elements);
+
+/*
+ * Lets the tuner measure cells of ST_MATMUL, which otherwise fail with ST_E_STATE. Every tile's product is compared with the fallback's bit
+ * for bit. This links the tensor kernels into a program, so builds with ST_BUILD_ML=OFF do not have it. Errors: ST_E_ARGUMENT,
+ * ST_E_UNSUPPORTED if the tuner's device is not a GPU.
+ */
+ST_API st_status st_tuner_enable_matmul(st_tuner *tuner);
 
 /*
  * What tuning gains for a cell. DEFAULT, CURRENT: the winner is the plan that calls already use, which is the fallback or another one.

@@ -37,6 +37,12 @@ enum { ST_TOPK = 1, ST_MIDK = 2, ST_BOTTOMK = 3, ST_WINDOW = 4 };
  */
 enum { ST_FFT = 5 };
 
+/*
+ * Also planned only: the product of a `rows` x `k` and a `k` x `cols` matrix, as tensors compute it on a GPU. dtype is ST_F32, and `hi` is
+ * the number of products in a batch, where 0 counts as 1. Planning fails with ST_E_UNSUPPORTED for a CPU, or if ST_BUILD_ML is OFF.
+ */
+enum { ST_MATMUL = 6 };
+
 /* The name of a kind, such as "topk"; NULL for a number that is no kind. A static string. Thread-safe. */
 ST_API const char *st_kind_name(int32_t kind);
 
@@ -52,7 +58,7 @@ enum { ST_OUT_VALUES = 1, ST_OUT_INDICES = 2 };
 /* A request. Start from st_rank_request_init, which fills the defaults named below. */
 typedef struct st_rank_request {
     uint32_t struct_size; /* sizeof(st_rank_request) */
-    int32_t kind;         /* ST_TOPK, ST_MIDK, ST_BOTTOMK or ST_WINDOW; to plan alone also ST_FFT */
+    int32_t kind;         /* ST_TOPK, ST_MIDK, ST_BOTTOMK or ST_WINDOW; to plan alone also ST_FFT or ST_MATMUL */
     st_dtype dtype;       /* default ST_F32 */
     st_dtype index_dtype; /* ST_I64 (default), or ST_I32 where cols < 2^31 */
     int32_t nan_rule;     /* default ST_NAN_GREATEST */

@@ -86,6 +86,7 @@ typedef struct st_spiralk_facts {
     double topk, midk_kind, bottomk_kind;   /* 1 for the kind of the request; a window is none of them */
     double is_float, is_int;                /* 1 for the class of the dtype */
     double fft;                             /* 1 for a transform, whose lines are the rows */
+    double matmul;                          /* 1 for a matrix product; statements that do not read this are then skipped */
 } st_spiralk_facts;
 
 /*

@@ -33,7 +33,7 @@ typedef struct st_table_entry {
     int64_t cols_min, cols_max; /* columns that it is for, both included */
     int64_t k_min, k_max;       /* elements kept of a row that it is for, both included */
     int32_t sg;           /* 1: for devices whose lanes exchange registers; 0: for others */
-    int32_t kind;         /* ST_TOPK to ST_FFT; 0: any */
+    int32_t kind;         /* ST_TOPK to ST_MATMUL; 0: any but ST_MATMUL */
     int32_t dtype;        /* the dtype that was measured; 0: none in particular */
     int32_t bits;         /* 8, 16, 32 or 64: it is for all dtypes of this width; 0: for all */
     int32_t threads;      /* threads of the call; 0: any */

@@ -93,11 +93,11 @@ typedef struct st_survey_options {
     int32_t kind_count, dtype_count, thread_count; /* at least 1 */
     int32_t shape_count;  /* 0: a grid of shapes, made finer where neighbours differ */
     int32_t k_count;      /* 0: a grid of k, in the same way */
-    const int32_t *kinds; /* ST_TOPK, ST_MIDK, ST_BOTTOMK, ST_FFT; that has cells with k 0, and of ST_F32 and ST_F64 alone */
+    const int32_t *kinds; /* ST_TOPK, ST_MIDK, ST_BOTTOMK, ST_FFT (k 0; ST_F32 and ST_F64 only), ST_MATMUL (ST_F32 only) */
     const st_dtype *dtypes;
     const int32_t *threads; /* 0: whatever the call's, as on a GPU */
     const int64_t *shapes; /* shape_count pairs of rows, cols */
-    const int64_t *k;      /* those above a shape's columns are left out for it */
+    const int64_t *k;      /* those above a shape's columns are left out for it, except for ST_MATMUL */
     int64_t most_bytes;    /* the grid leaves cells out whose input and two sets of outputs take more */
 } st_survey_options;
 

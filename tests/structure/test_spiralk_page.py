@@ -39,7 +39,7 @@ def test_the_examples_print_what_the_page_says(tmp_path):
 
 def test_all_facts_are_listed():
     known = set(re.findall(r'FACT\("(\w+)"', (ROOT / "src/runtime/spiralk/names.c").read_text(encoding="utf-8")))
-    assert len(known) == 23 and sorted(named("variable")) == sorted(known)
+    assert len(known) == 24 and sorted(named("variable")) == sorted(known)
 
 
 def test_all_fields_are_listed():

@@ -93,7 +93,7 @@ def format(text: str) -> str:
     return _engine.kdsl_format(text)
 
 
-def eval(text: str, rows: int, cols: int, k: int, *, kind: Literal["topk", "midk", "bottomk", "window", "fft"] = "topk",
+def eval(text: str, rows: int, cols: int, k: int, *, kind: Literal["topk", "midk", "bottomk", "window", "fft", "matmul"] = "topk",
          dtype: str = "float32", threads: int = 0, device: str | None = "cpu", caps: dict[str, Any] | None = None) -> Verdict:
     """What a program says of a request.
 

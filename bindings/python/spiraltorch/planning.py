@@ -70,13 +70,14 @@ class Plan:
         return found
 
 
-def plan(rows: int, cols: int, k: int | None = None, *, kind: Literal["topk", "midk", "bottomk", "window", "fft"] = "topk",
+def plan(rows: int, cols: int, k: int | None = None, *, kind: Literal["topk", "midk", "bottomk", "window", "fft", "matmul"] = "topk",
          lo: int | None = None, hi: int | None = None, descending: bool = False, dtype: str = "float32", sorted: bool = True,
-         nan: _NanRule = "greatest", device: str | None = "auto", caps: dict[str, Any] | None = None) -> Plan:
+         nan: _NanRule = "greatest", device: str | None = "auto", caps: dict[str, Any] | None = None, batch: int | None = None) -> Plan:
     """How a request would be run, without running it; print the answer to see why.
 
-    rows, cols: the shape of the input. kind: "topk", "midk" or "bottomk", with k; "window", with lo, hi and descending; or "fft",
-        for transforms of so many lines of cols complex numbers.
+    rows, cols: the shape of the input. kind: "topk", "midk" or "bottomk", with k; "window", with lo, hi and descending; "fft",
+        for transforms of so many lines of cols complex numbers; or "matmul", for the product of a rows x k and a k x cols tensor on a GPU.
+        batch: the number of such products in one call, 1 by default.
     dtype: a name such as "float32"; for "fft" that of the real part. device: "auto", or an id of devices(). caps: hardware that need not
         be here, in place of a device: a dict with backend and, as far as they are known, lanes, subgroup, max_workgroup and shared_mem.
 
@@ -97,9 +98,11 @@ def plan(rows: int, cols: int, k: int | None = None, *, kind: Literal["topk", "m
             raise ValueError("k: a transform selects nothing; leave k, lo and hi out")
     elif k is None or lo is not None or hi is not None:
         raise ValueError(f"k: {kind} needs k, and neither lo nor hi")
+    if batch is not None and (kind != "matmul" or batch < 1):
+        raise ValueError(f'batch: {batch} with kind "{kind}"; it must be at least 1, and needs kind="matmul"')
     if caps is not None and device not in (None, "auto"):
         raise ValueError("caps: describes hardware, and device names one that is here; leave one of them out")
-    return Plan(_engine.plan(kind, rows, cols, k or 0, lo or 0, hi or 0, descending, dtype, sorted, nan, device, caps))
+    return Plan(_engine.plan(kind, rows, cols, k or 0, lo or 0, hi or batch or 0, descending, dtype, sorted, nan, device, caps))
 
 
 def explain(x: _Exporter | _Buffer | _Viewed, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *,

@@ -72,7 +72,7 @@ class Tuning(_Summary):
 
 
 # The defaults of tune(). They are compared by identity, because data changes the ones that the caller did not pass.
-_KINDS: Sequence[Literal["topk", "midk", "bottomk", "fft"]] = ("topk", "midk", "bottomk")
+_KINDS: Sequence[Literal["topk", "midk", "bottomk", "fft", "matmul"]] = ("topk", "midk", "bottomk")
 _DTYPES = ("float32", "float64", "float16", "uint8")
 _BUDGET = 600.0
 
@@ -105,7 +105,7 @@ class Bar:
 
 
 def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None = None, *,
-         kinds: Sequence[Literal["topk", "midk", "bottomk", "fft"]] = _KINDS,
+         kinds: Sequence[Literal["topk", "midk", "bottomk", "fft", "matmul"]] = _KINDS,
          dtypes: Sequence[str] = _DTYPES, threads: Sequence[int] | None = None,
          device: str | None = "auto", budget: float = _BUDGET, out: str | os.PathLike[str] = "tuner.json", install: bool = False,
          resume: bool = False, seed: int = 1, progress: bool | None = None, replace: bool = False,
@@ -118,6 +118,7 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
     shapes: pairs of rows and columns; k: how many are kept of a row; None is a grid that begins coarse, and grows finer where
         neighbours chose differently. kinds, dtypes: what is measured (float32 stands for all dtypes of its width, and so on).
         "fft" measures transforms of rows lines of cols complex numbers, whose parts are float32 or float64; k is not read for them.
+        "matmul" measures the float32 product of a rows x k and a k x cols tensor, and needs a GPU as the device.
     threads: of one call; None is 1 and all, and on a GPU they do not matter. budget: seconds.
     out: the table's file. install=True: contexts choose by what was found from now on, those of this process included, and by
         what earlier calls found; with replace=True by this call's findings alone. resume=True: goes on from what an earlier
@@ -227,8 +228,9 @@ def _check_with_data(shapes: object, k: Sequence[int] | None, kinds: Sequence[st
     for name, is_given in (("shapes", shapes is not None), ("dtypes", dtypes is not _DTYPES), ("resume", resume)):
         if is_given:
             raise ValueError(f"{name}: does not go with data; leave one of them out")
-    if "fft" in kinds:
-        raise ValueError("kinds: the time of an FFT does not depend on the data; pass shapes instead")
+    for kind, name in (("fft", "an FFT"), ("matmul", "matmul")):
+        if kind in kinds:
+            raise ValueError(f"kinds: the time of {name} does not depend on the data; pass shapes instead")
     if k is None or not hasattr(k, "__len__") or len(k) == 0:
         raise ValueError("k: with data, give a list of how many elements of each row are kept, such as k=[8]")
 

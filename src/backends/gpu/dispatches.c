@@ -55,6 +55,7 @@ static st_status check_plan(const st_plan *given, st_plan *plan) {
                        plan->caps.backend);
     const st_status status = st_request_check(&given->request, 1, &plan->request);
     if (status != ST_OK) return status;
+    if (st_is_matmul(plan->request.kind)) return st_fail(ST_E_ARGUMENT, "plan is for matmul; dispatches are made for selections");
     if (plan->request.kind == ST_FFT) return st_fail(ST_E_ARGUMENT, "plan is for a transform; dispatches are made for selections");
     if (!st_gpu_legal(plan->request.kind, plan->choice.mk, plan->choice.mkd))
         return st_fail(ST_E_ARGUMENT, "plan.choice has mk %d with mkd %d, which no GPU has for this kind", plan->choice.mk,

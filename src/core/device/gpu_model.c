@@ -9,7 +9,9 @@
 #include "device/caps.h"
 #include "device/choice_fields.h"
 #include "device/gpu_fft_model.h"
+#include "device/gpu_matmul_model.h"
 #include "device/gpu_rules.h"
+#include "rank/kinds.h"
 
 /* What a mid-range device of the backend reads per second; only ratios between plans matter until it is measured. */
 double st_gpu_bandwidth(const st_device_caps *caps) {
@@ -43,6 +45,10 @@ void st_gpu_describe(const st_rank_request *request, const st_choice *choice, co
     const int32_t mkd = strategy_of(choice);
     if (request->kind == ST_FFT) {
         st_gpu_transform_describe(request, choice, caps, name);
+        return;
+    }
+    if (st_is_matmul(request->kind)) {
+        st_gpu_matmul_describe(request, choice, caps, name);
         return;
     }
     snprintf(name, 64, "%s/%s%s%s", st_backend_name(caps->backend), st_mk_name(choice->mk),
@@ -81,6 +87,7 @@ static double clearing_ns(const st_rank_request *request, const st_device_caps *
 
 double st_gpu_estimate(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
     if (request->kind == ST_FFT) return st_gpu_transform_estimate(request, choice, caps);
+    if (st_is_matmul(request->kind)) return st_gpu_matmul_estimate(request, choice, caps);
     const double rows = (double)request->rows, cols = (double)request->cols;
     const double width = (double)(request->kind == ST_WINDOW ? request->hi - request->lo : request->k);
     if (rows == 0 || width == 0) return 0;
@@ -133,6 +140,7 @@ static int32_t leave_hopeless_out(const st_rank_request *request, const st_devic
 
 int32_t st_gpu_candidates(const st_rank_request *request, const st_device_caps *caps, st_choice *choices, int32_t capacity) {
     if (request->kind == ST_FFT) return st_gpu_transform_candidates(request, caps, choices, capacity);
+    if (st_is_matmul(request->kind)) return st_gpu_matmul_candidates(request, caps, choices, capacity);
     static const int32_t families[][2] = {
         {ST_MK_SHARED, ST_MKD_FILTER},  {ST_MK_SHARED, ST_MKD_HEAP},       {ST_MK_SHARED, ST_MKD_KWAY},
         {ST_MK_WARP, ST_MKD_WARP_HEAP}, {ST_MK_WARP, ST_MKD_WARP_BITONIC}, {ST_MK_BITONIC, ST_MKD_BITONIC},
@@ -175,6 +183,10 @@ static void best_by_model(const st_rank_request *request, const st_device_caps *
 void st_gpu_fallback(const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
     if (request->kind == ST_FFT) {
         st_gpu_transform_fallback(request, caps, choice);
+        return;
+    }
+    if (st_is_matmul(request->kind)) {
+        st_gpu_matmul_fallback(request, caps, choice);
         return;
     }
     if (st_caps_takes_turns(caps)) {

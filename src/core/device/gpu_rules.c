@@ -5,6 +5,8 @@
 #include "device/caps.h"
 #include "device/choice_fields.h"
 #include "device/gpu_fft_model.h"
+#include "device/gpu_matmul_model.h"
+#include "rank/kinds.h"
 #include "rank/window.h"
 
 enum { FROM_RANK_0 = 1 << ST_TOPK | 1 << ST_BOTTOMK, ANY_WINDOW = FROM_RANK_0 | 1 << ST_MIDK | 1 << ST_WINDOW };
@@ -24,6 +26,7 @@ int st_is_gpu(int32_t backend) { return backend >= ST_BACKEND_WGPU && backend <=
 
 int st_gpu_legal(int32_t kind, int32_t mk, int32_t mkd) {
     if (kind == ST_FFT) return st_gpu_transform_legal(mk, mkd);
+    if (st_is_matmul(kind)) return mk == ST_MK_SHARED && mkd == ST_MKD_AUTO;
     if (kind < ST_TOPK || kind > ST_WINDOW || mk < ST_MK_BITONIC || mk > ST_MK_RADIX) return 0;
     return mkd >= ST_MKD_AUTO && mkd <= ST_MKD_FILTER && (legal_kinds[mk][mkd] >> kind & 1);
 }
@@ -147,6 +150,10 @@ static void fit_tiles(const st_rank_request *request, const st_device_caps *caps
 void st_gpu_normalise(const st_rank_request *request, const st_device_caps *caps, st_choice *choice, st_changes *changes) {
     if (request->kind == ST_FFT) {
         st_gpu_transform_normalise(request, caps, choice, changes);
+        return;
+    }
+    if (st_is_matmul(request->kind)) {
+        st_gpu_matmul_normalise(request, caps, choice, changes);
         return;
     }
     fit_family(request, caps, choice, changes);

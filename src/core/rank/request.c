@@ -79,8 +79,8 @@ int64_t st_request_width(const st_rank_request *request) {
 
 const char *st_kind_name(int32_t kind) {
     static const char *const names[] = {[ST_TOPK] = "topk", [ST_MIDK] = "midk", [ST_BOTTOMK] = "bottomk", [ST_WINDOW] = "window",
-                                        [ST_FFT] = "fft"};
-    return kind >= ST_TOPK && kind <= ST_FFT ? names[kind] : NULL;
+                                        [ST_FFT] = "fft", [ST_MATMUL] = "matmul"};
+    return kind >= ST_TOPK && kind <= ST_MATMUL ? names[kind] : NULL;
 }
 
 void st_band_request_init(st_band_request *request, st_dtype dtype, int64_t rows, int64_t cols, const void *lower, const void *upper) {
@@ -149,6 +149,21 @@ static st_status check_transform(const st_rank_request *request, int32_t most_th
     return ST_OK;
 }
 
+/* The same for a matrix product. Its batch becomes at least 1. */
+static st_status check_matmul(const st_rank_request *request, st_rank_request *resolved) {
+    static const char *const names[] = {"rows", "cols", "k", "the batch (hi)"};
+    const int64_t sizes[] = {request->rows, request->cols, request->k, request->hi}, batch = request->hi > 0 ? request->hi : 1;
+    if (request->dtype != ST_F32) return st_fail(ST_E_ARGUMENT, "dtype: matmul is planned for f32, in which GPUs also multiply halves");
+    for (int i = 0; i < 4; i++)
+        if (sizes[i] < 0 || sizes[i] > (int64_t)1 << 31)
+            return st_fail(ST_E_ARGUMENT, "%s is %lld; for matmul it must be from 0 to 2^31", names[i], (long long)sizes[i]);
+    if (request->rows * request->cols > ((int64_t)1 << 62) / batch) return st_fail(ST_E_ARGUMENT, "the batch has more than 2^62 results");
+    st_rank_request_init(resolved, ST_MATMUL, request->rows, request->cols, request->k);
+    resolved->hi = batch;
+    resolved->threads = 1;
+    return check_threads(request->threads);
+}
+
 static st_status check_start(const st_rank_request *request) {
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
     if (request->struct_size != sizeof *request)
@@ -157,11 +172,13 @@ static st_status check_start(const st_rank_request *request) {
 }
 
 st_status st_selection_check(int32_t kind) {
+    if (st_is_matmul(kind)) return st_fail(ST_E_ARGUMENT, "kind is ST_MATMUL, which selects nothing; multiply tensors instead");
     return kind != ST_FFT ? ST_OK : st_fail(ST_E_ARGUMENT, "kind is ST_FFT, which selects nothing; run transforms with st_fft_run");
 }
 
 st_status st_planned_request_check(const st_rank_request *request, int32_t most_threads, st_rank_request *resolved) {
     const st_status status = check_start(request);
+    if (status == ST_OK && st_is_matmul(request->kind)) return check_matmul(request, resolved);
     if (status != ST_OK || request->kind != ST_FFT) return status != ST_OK ? status : st_request_check(request, most_threads, resolved);
     return check_transform(request, most_threads, resolved);
 }

@@ -3,6 +3,7 @@
 #ifndef ST_RANK_REQUEST_H
 #define ST_RANK_REQUEST_H
 
+#include "rank/kinds.h"
 #include "spiraltorch/band.h"
 #include "spiraltorch/order_statistics.h"
 #include "spiraltorch/rank.h"
@@ -18,7 +19,7 @@ st_status st_request_check(const st_rank_request *request, int32_t most_threads,
 /* ST_E_ARGUMENT for a kind that is planned, but that no selection runs. */
 st_status st_selection_check(int32_t kind);
 
-/* The same for what is planned and not run by selections: a transform's request (ST_FFT) passes too. */
+/* The same for what is planned and not run by selections: ST_FFT and ST_MATMUL pass too. */
 st_status st_planned_request_check(const st_rank_request *request, int32_t most_threads, st_rank_request *resolved);
 
 /*

@@ -166,7 +166,7 @@ st_status st_accel_scan(st_accelerator *device, int32_t kind, const st_accel_arr
 
 /* The tile of a product's workgroup. It changes the speed, but never a bit of the result. */
 typedef struct st_accel_tile {
-    int32_t threads; /* 64 or 256; 0: choose the tile by the shape */
+    int32_t threads; /* 64 or 256; 0: the planner chooses the tile (ST_MATMUL) */
     int32_t sums;    /* each thread keeps sums x sums results: 4 or 8 */
     int32_t depth;   /* terms that are staged at a time: 8 or 16 */
 } st_accel_tile;

@@ -10,10 +10,9 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "plan/consensus.h"
+#include "rank/kinds.h"
 #include "spiralk/lexer.h"
 #include "spiralk/softlogic.h"
-
-enum { EVERY_KIND = 1 << ST_TOPK | 1 << ST_MIDK | 1 << ST_BOTTOMK | 1 << ST_WINDOW | 1 << ST_FFT };
 
 /* The weight is the third argument of soft(field, value, weight, condition), and the second of penalty_if(condition, weight). */
 enum { SOFT_WEIGHT = 2, PENALTY_WEIGHT = 1 };
@@ -119,6 +118,6 @@ st_status st_weighted_program_compile(const st_weighted_program *program, const 
     size_t length = 0;
     *book = (st_rule_book){.soft = 1, .mode = ST_SOFT_SUM};
     st_status status = st_weighted_program_write(program, weights, program->scratch, ST_SPIRALK_BYTES, &length);
-    if (status == ST_OK) status = st_rule_book_add_file(program->host, book, "rules", EVERY_KIND, program->scratch, length);
+    if (status == ST_OK) status = st_rule_book_add_file(program->host, book, "rules", ST_EVERY_KIND, program->scratch, length);
     return status == ST_OK ? st_rule_book_keep_memory(program->host, book, st_consensus_bytes(book)) : status;
 }

@@ -11,7 +11,6 @@
 #include "base/struct_compat.h"
 #include "device/choice_fields.h"
 #include "engine/context_state.h"
-#include "engine/fft_trial.h"
 #include "engine/planning.h"
 #include "plan/fallback.h"
 #include "rank/reference.h"
@@ -42,7 +41,7 @@ struct contest {
     int32_t count;
     st_plan plans[ST_RACE_MOST];
     st_trial *trial;
-    st_transform_trial *transforms; /* for ST_FFT in place of the trial, and of the answers */
+    st_kernel_trial kernel; /* for ST_FFT and ST_MATMUL in place of the trial, and of the answers */
     struct answer expected, found;
     size_t values_bytes, bytes;
     int incumbent_is_wrong;
@@ -124,6 +123,12 @@ st_status st_tuner_prepare_data(st_tuner *tuner, const st_survey_cell *cell) {
     tuner->cols = cell->cols;
     tuner->dtype = cell->dtype;
     return status;
+}
+
+st_status st_tuner_open_kernel_trial(const st_tuner *tuner, const st_survey_cell *cell, st_kernel_trial *trial) {
+    trial->calls = cell->kind == ST_FFT ? &st_fft_trial_calls : tuner->matmul;
+    if (trial->calls == NULL) return st_fail(ST_E_STATE, "cell.kind is ST_MATMUL; call st_tuner_enable_matmul first");
+    return trial->calls->open(tuner->context, tuner->device, cell, &trial->state);
 }
 
 void st_cell_request(const st_survey_cell *cell, st_rank_request *request) {
@@ -278,14 +283,15 @@ static int32_t compare(struct contest *contest, int32_t candidate) {
     return ST_RACE_STOP;
 }
 
-/* Transforms by different Choices may differ in their last bits: they are compared within rounding errors. */
-static int32_t check_transform(struct contest *contest, int32_t candidate, double *ns) {
+/* A kernel trial verifies its own results: FFTs within rounding errors, and products bit for bit. */
+static int32_t check_kernel(struct contest *contest, int32_t candidate, double *ns) {
     char where[160];
     const st_plan *plan = &contest->plans[candidate];
-    st_status status = st_transform_trial_run(contest->transforms, &plan->choice, 1, ns);
-    if (status == ST_OK && plan->caps.backend != ST_BACKEND_CPU) status = st_transform_trial_run(contest->transforms, &plan->choice, 1, ns);
+    const st_kernel_trial *trial = &contest->kernel;
+    st_status status = trial->calls->run(trial->state, &plan->choice, 1, ns);
+    if (status == ST_OK && plan->caps.backend != ST_BACKEND_CPU) status = trial->calls->run(trial->state, &plan->choice, 1, ns);
     if (status == ST_E_UNSUPPORTED) return ST_RACE_REFUSED;
-    if (status == ST_OK) status = st_transform_trial_check(contest->transforms, where, sizeof where);
+    if (status == ST_OK) status = trial->calls->check(trial->state, where, sizeof where);
     if (status != ST_OK) return give_up(contest, status);
     if (where[0] == '\0') return ST_RACE_RIGHT;
     report_wrong(contest, candidate, where);
@@ -298,7 +304,7 @@ static int32_t check(void *user, int32_t candidate, double *ns) {
     const struct answer *answer = candidate == 0 ? &contest->expected : &contest->found;
     const st_plan *plan = &contest->plans[candidate];
     if (st_tuner_is_stopped(contest->tuner)) return ST_RACE_STOP;
-    if (contest->transforms != NULL) return check_transform(contest, candidate, ns);
+    if (contest->kernel.state != NULL) return check_kernel(contest, candidate, ns);
     st_status status = st_trial_run(contest->trial, plan, 1, ns);
     if (status == ST_OK && plan->caps.backend != ST_BACKEND_CPU) status = st_trial_run(contest->trial, plan, 1, ns);
     if (status == ST_E_UNSUPPORTED) return ST_RACE_REFUSED;
@@ -311,8 +317,8 @@ static int32_t measure(void *user, int32_t candidate, int64_t repetitions, doubl
     struct contest *contest = user;
     if (st_tuner_is_stopped(contest->tuner)) return ST_RACE_STOP;
     const st_plan *plan = &contest->plans[candidate];
-    const st_status status = contest->transforms != NULL ? st_transform_trial_run(contest->transforms, &plan->choice, repetitions, ns)
-                                                         : st_trial_run(contest->trial, plan, repetitions, ns);
+    const st_status status = contest->kernel.state != NULL ? contest->kernel.calls->run(contest->kernel.state, &plan->choice, repetitions, ns)
+                                                           : st_trial_run(contest->trial, plan, repetitions, ns);
     return status == ST_OK ? ST_RACE_RIGHT : give_up(contest, status);
 }
 
@@ -356,11 +362,11 @@ static st_status race(struct contest *contest, st_survey_finding *finding, int32
 static st_status enter(struct contest *contest, st_survey_finding *finding, int32_t *stopped) {
     st_tuner *tuner = contest->tuner;
     st_status status = gather(contest);
-    if (status == ST_E_UNSUPPORTED) return ST_OK; /* the device has no kernel for the cell's dtype or kind */
+    if (status == ST_E_UNSUPPORTED && contest->cell->kind != ST_MATMUL) return ST_OK; /* the device has no kernel for the cell's dtype or kind */
     const double least_ns = contest->plans[0].predicted_ns * LEAST_RUNS;
     if (status == ST_OK && tuner->options.leaves_out && tuner->options.limit_ns > 0 && least_ns > tuner->options.limit_ns) return ST_OK;
-    if (status == ST_OK && contest->cell->kind == ST_FFT) {
-        status = st_transform_trial_open(tuner->context, tuner->device, contest->cell, &contest->transforms);
+    if (status == ST_OK && st_has_kernel_trial(contest->cell)) {
+        status = st_tuner_open_kernel_trial(tuner, contest->cell, &contest->kernel);
         return status == ST_OK ? race(contest, finding, stopped) : status;
     }
     if (status == ST_OK) status = st_tuner_prepare_data(tuner, contest->cell);
@@ -376,7 +382,8 @@ st_status st_tuner_measure(st_tuner *tuner, const st_survey_cell *cell, st_surve
     *finding = (st_survey_finding){.struct_size = sizeof *finding, .cell = *cell};
     *stopped = 0;
     if (cell->rows < 1 || (cell->k < 1 && cell->kind != ST_FFT)) return st_fail(ST_E_ARGUMENT, "cell.%s is less than 1", cell->rows < 1 ? "rows" : "k");
-    if (cell->kind == ST_FFT && has_callers_data(tuner)) return st_fail(ST_E_ARGUMENT, "cell.kind is ST_FFT; the tuner's data is for selections");
+    if (st_has_kernel_trial(cell) && has_callers_data(tuner))
+        return st_fail(ST_E_ARGUMENT, "cell.kind is %s; the tuner's data is for selections", cell->kind == ST_FFT ? "ST_FFT" : "ST_MATMUL");
     const st_host *host = &tuner->context->resources.host;
     struct contest *contest = st_allocate_zeroed(host, sizeof *contest);
     if (contest == NULL) return st_fail(ST_E_MEMORY, "no memory for a cell");
@@ -384,7 +391,7 @@ st_status st_tuner_measure(st_tuner *tuner, const st_survey_cell *cell, st_surve
     contest->cell = cell;
     const st_status status = enter(contest, finding, stopped);
     st_trial_close(contest->trial);
-    st_transform_trial_close(contest->transforms);
+    st_kernel_trial_close(&contest->kernel);
     st_release(host, contest->expected.memory, contest->bytes);
     st_release(host, contest->found.memory, contest->bytes);
     st_release(host, contest, sizeof *contest);

@@ -12,13 +12,12 @@
 #include "base/memory.h"
 #include "io/state_folder.h"
 #include "plan/consensus.h"
+#include "rank/kinds.h"
 
 #ifdef __APPLE__ /* where shared libraries do not see environ */
 #include <crt_externs.h>
 #define environ (*_NSGetEnviron())
 #endif
-
-enum { EVERY_KIND = 1 << ST_TOPK | 1 << ST_MIDK | 1 << ST_BOTTOMK | 1 << ST_WINDOW | 1 << ST_FFT };
 
 /* Tells the host, and keeps the words for explanations as far as there is room. */
 static void tell(const st_host *host, st_rules *rules, const char *format, ...) __attribute__((format(printf, 3, 4)));
@@ -60,7 +59,7 @@ static st_status read_state_file(const st_host *host, st_rules *rules) {
     /* One byte more than a program may have: it is then refused as too long. */
     st_status status = st_state_read(host, "heur.kdsl", ST_SPIRALK_BYTES + 1, path, &text, &size, &count);
     if (status == ST_E_STATE) return ST_OK; /* nowhere for one to be */
-    if (status == ST_OK && text != NULL) status = st_rule_book_add_file(host, &rules->book, path, EVERY_KIND, text, count);
+    if (status == ST_OK && text != NULL) status = st_rule_book_add_file(host, &rules->book, path, ST_EVERY_KIND, text, count);
     st_release(host, text, size);
     return status;
 }
@@ -113,7 +112,7 @@ st_status st_rules_read(const st_host *host, const st_rule_book *like, const cha
     memset(rules, 0, sizeof *rules);
     rules->book.soft = like->soft;
     rules->book.mode = like->mode;
-    const st_status status = text == NULL ? ST_OK : st_rule_book_add(host, &rules->book, name, EVERY_KIND, text, bytes);
+    const st_status status = text == NULL ? ST_OK : st_rule_book_add(host, &rules->book, name, ST_EVERY_KIND, text, bytes);
     if (status == ST_OK) tell_doubts(host, rules);
     return finish(host, status, rules);
 }
@@ -123,8 +122,8 @@ st_status st_rules_load(const st_host *host, const st_settings *settings, st_rul
     const struct {
         const char *name, *text;
         uint32_t kinds;
-    } programs[] = {{"SPIRAL_HEUR_K", settings->rules_all, EVERY_KIND},
-                    {"SPIRAL_HEUR_K_LAB", settings->rules_over_all, EVERY_KIND},
+    } programs[] = {{"SPIRAL_HEUR_K", settings->rules_all, ST_EVERY_KIND},
+                    {"SPIRAL_HEUR_K_LAB", settings->rules_over_all, ST_EVERY_KIND},
                     {"SPIRAL_HEUR_MIDK", settings->rules_midk, 1 << ST_MIDK},
                     {"SPIRAL_HEUR_BOTTOMK", settings->rules_bottomk, 1 << ST_BOTTOMK}};
     st_status status = ST_OK;

@@ -10,7 +10,6 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "engine/fft_trial.h"
 #include "engine/measuring.h"
 #include "tuner/tuner_statistics.h"
 #include "tuner/tuner_survey.h"
@@ -27,7 +26,7 @@ static const double least_speedup = 1.01;
 struct duel {
     st_plan plans[SIDES];
     st_trial *trial;
-    st_transform_trial *transforms; /* replaces the trial for an FFT */
+    st_kernel_trial kernel; /* replaces the trial for an FFT or a matrix product */
 };
 
 static int is_same(const st_choice *a, const st_choice *b) { return memcmp(a, b, sizeof *a) == 0; }
@@ -69,8 +68,8 @@ static st_status pick_cells(const st_tuner *tuner, const st_survey *survey, st_t
 /* Writes the time of all runs, which is at least 1 ns. */
 static st_status run(const struct duel *duel, int side, int64_t runs, double *ns) {
     const st_plan *plan = &duel->plans[side];
-    const st_status status = duel->transforms != NULL ? st_transform_trial_run(duel->transforms, &plan->choice, runs, ns)
-                                                      : st_trial_run(duel->trial, plan, runs, ns);
+    const st_status status = duel->kernel.state != NULL ? duel->kernel.calls->run(duel->kernel.state, &plan->choice, runs, ns)
+                                                        : st_trial_run(duel->trial, plan, runs, ns);
     *ns = fmax(*ns, 1);
     return status;
 }
@@ -137,15 +136,15 @@ static st_status compare(st_tuner *tuner, st_tuner_gain *gain, int32_t *stopped)
     memcpy(gain->kernel_before, duel.plans[BEFORE].kernel, sizeof gain->kernel_before);
     memcpy(gain->kernel_after, duel.plans[AFTER].kernel, sizeof gain->kernel_after);
     if (is_same(&gain->before, &gain->after)) return keep_current(tuner, gain);
-    if (gain->cell.kind == ST_FFT) {
-        status = st_transform_trial_open(tuner->context, tuner->device, &gain->cell, &duel.transforms);
+    if (st_has_kernel_trial(&gain->cell)) {
+        status = st_tuner_open_kernel_trial(tuner, &gain->cell, &duel.kernel);
     } else {
         status = st_tuner_prepare_data(tuner, &gain->cell);
         if (status == ST_OK) status = st_trial_open(tuner->context, &duel.plans[AFTER], tuner->data, &duel.trial);
     }
     if (status == ST_OK) status = time_pairs(tuner, &duel, gain, stopped);
     st_trial_close(duel.trial);
-    st_transform_trial_close(duel.transforms);
+    st_kernel_trial_close(&duel.kernel);
     return status;
 }
 

@@ -52,7 +52,7 @@ int st_built_in_find(const st_rank_request *resolved, const char *backend, const
     if (resolved->kind == ST_FFT && resolved->col_stride != 1) return 0; /* FFTs are measured on contiguous data */
     for (int32_t number = 1; number <= st_table_entries; number++) {
         const st_table_key *key = st_table_key_of(number), *held = st_table_key_of(best);
-        if (!applies(key, resolved, backend, caps)) continue;
+        if (!applies(key, resolved, backend, caps) || !st_entry_reaches(key->kind, key->rows, resolved)) continue;
         const int nearer = best == 0 ? -1 : st_rows_nearer(rows, key->rows, held->rows);
         if (nearer < 0 || (nearer == 0 && (key->dtype == resolved->dtype || held->dtype != resolved->dtype))) best = number;
     }

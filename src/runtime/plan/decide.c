@@ -9,8 +9,10 @@
 
 #include "base/fail.h"
 #include "device/choice_fields.h"
+#include "device/gpu_rules.h"
 #include "plan/consensus.h"
 #include "plan/fallback.h"
+#include "rank/kinds.h"
 #include "table/identity.h"
 
 const char *st_source_name(int32_t source) {
@@ -58,8 +60,19 @@ static st_status has_no_kernel(const st_registered *device, int32_t kind) {
     return st_fail(ST_E_UNSUPPORTED, "device %s has no kernel for %s; use another", device->info.id, st_kind_name(kind));
 }
 
+static st_status check_matmul_device(const st_registered *device) {
+#ifdef ST_WITHOUT_ML
+    (void)device;
+    return st_fail(ST_E_UNSUPPORTED, "matmul is not available in this build; build with -DST_BUILD_ML=ON");
+#else
+    if (st_is_gpu(device->info.caps.backend)) return ST_OK;
+    return st_fail(ST_E_UNSUPPORTED, "device: matmul is planned only for GPUs, not for %s; name one, such as wgpu:0", device->info.id);
+#endif
+}
+
 st_status st_kind_check(const st_registered *device, const st_rank_request *request) {
     const int32_t backend = device->info.caps.backend;
+    if (st_is_matmul(request->kind)) return check_matmul_device(device);
     if (request->kind != ST_FFT || backend == ST_BACKEND_CPU) return ST_OK;
     if (backend == ST_BACKEND_CALLER) return device->backend.transform != NULL ? ST_OK : has_no_kernel(device, ST_FFT);
     if (request->dtype == ST_F32) return ST_OK;

@@ -7,7 +7,9 @@
 #include <string.h>
 
 #include "device/choice_fields.h"
+#include "device/gpu_matmul_model.h"
 #include "device/gpu_rules.h"
+#include "rank/kinds.h"
 
 static void say(char line[96], const char *format, ...) __attribute__((format(printf, 2, 3)));
 
@@ -180,10 +182,28 @@ static void gpu_transform_effect(const st_plan *plan, int32_t field, char line[9
     }
 }
 
+static void matmul_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
+    const st_choice *choice = &plan->choice;
+    const int32_t side = st_matmul_side(choice->wg, choice->kl);
+    *active = field != ST_FIELD_MK && st_choice_get(choice, field) != 0;
+    if (st_matmul_is_thin(plan->request.rows, plan->request.cols, plan->request.k))
+        say(line, "no effect: a thin product runs as a reduction, without a tile");
+    else if (field == ST_FIELD_WG)
+        say(line, "threads per workgroup, which computes a tile of %d x %d results", side, side);
+    else if (field == ST_FIELD_KL)
+        say(line, "each thread keeps %d x %d sums in registers", choice->kl, choice->kl);
+    else if (field == ST_FIELD_CTILE)
+        say(line, "terms staged in shared memory at a time");
+    else
+        say(line, "no effect on matmul");
+}
+
 void st_choice_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
     *active = 0;
     if (plan->caps.backend == ST_BACKEND_CALLER)
         say(line, "the registered backend decides");
+    else if (st_is_matmul(plan->request.kind))
+        matmul_effect(plan, field, line, active);
     else if (plan->request.kind == ST_FFT && st_is_gpu(plan->caps.backend))
         gpu_transform_effect(plan, field, line, active);
     else if (plan->request.kind == ST_FFT)

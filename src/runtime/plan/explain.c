@@ -184,7 +184,10 @@ void st_explain_text(const st_registered *device, const st_plan *plan, const st_
             request->descending ? "descending" : "ascending");
     else if (request->kind != ST_FFT)
         st_text_page_put(page, ", k %lld", (long long)st_request_width(request));
-    st_text_page_put(page, ", %d thread%s\n", request->threads, request->threads == 1 ? "" : "s");
+    if (st_is_matmul(request->kind))
+        st_text_page_put(page, ", batch %lld\n", (long long)request->hi);
+    else
+        st_text_page_put(page, ", %d thread%s\n", request->threads, request->threads == 1 ? "" : "s");
     char line[256];
     snprintf(line, sizeof line, "%s%s%s%s", plan->device, device->info.available ? "" : " (cannot run here)",
              device->info.name[0] == '\0' ? "" : ", ", device->info.name);

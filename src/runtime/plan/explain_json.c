@@ -79,6 +79,7 @@ st_status st_explain_json(const st_plan *plan, const st_decision *decision, st_t
     st_json_member_integer(&json, "rows", request->rows);
     st_json_member_integer(&json, "cols", request->cols);
     st_json_member_integer(&json, "k", st_request_width(request));
+    if (st_is_matmul(request->kind)) st_json_member_integer(&json, "batch", request->hi);
     if (request->kind == ST_WINDOW) {
         st_json_member_integer(&json, "lo", request->lo);
         st_json_member_integer(&json, "hi", request->hi);

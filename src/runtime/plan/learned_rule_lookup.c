@@ -5,10 +5,14 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "rank/kinds.h"
 #include "table/identity.h"
 
 /* Transforms are compared on lines along the memory, and for others another mk is several times as fast. */
-static int is_compared(const st_rank_request *resolved) { return resolved->kind != ST_FFT || resolved->col_stride == 1; }
+static int is_compared(const st_rank_request *resolved) {
+    if (st_is_matmul(resolved->kind)) return 0; /* matrix products are not tuned online */
+    return resolved->kind != ST_FFT || resolved->col_stride == 1;
+}
 
 #ifdef ST_BROWSER /* where nothing was learned */
 

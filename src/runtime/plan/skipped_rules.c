@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "rank/kinds.h"
 #include "spiralk/program.h"
 
 /* The line of the statement that a node belongs to: nodes stand in the order of the program. */
@@ -42,23 +43,32 @@ static int has_soft_rules(const st_spiralk *program) {
     return program->of_kind[ST_STATEMENT_SOFT] + program->of_kind[ST_STATEMENT_PENALTY] > 0;
 }
 
+static void note_not_for_matmul(const st_rule_text *text, st_decision *decision) {
+    int32_t count = 0, line = 0;
+    for (int32_t i = 0; i < text->program->statement_count; i++)
+        if (!text->program->statements[i].reads_matmul && count++ == 0) line = text->program->statements[i].line;
+    if (count > 0) st_note(decision, "%s:%d does not mention matmul, so it is skipped (%d skipped in all)", text->name, line, count);
+}
+
 /* What keeps the table's entries from the request: all of them may be for something else, or only for other columns and k. */
 static void note_table(const st_plan *plan, const st_sources *sources, st_decision *decision) {
     const st_table *table = sources->table->table;
     const st_rank_request *request = &plan->request;
     st_table_result found;
+    const int is_matmul = st_is_matmul(request->kind);
+    const char *other = is_matmul ? ", but for other shapes, and never for a batch" : ", but for other columns or k";
     int32_t akin = 0;
     if (table == NULL || table->count == 0) return;
     st_table_find(sources->table, request, &plan->caps, &found);
     if (found.measured != NULL || found.hint != NULL) return;
     for (int32_t i = 0; i < table->count; i++) {
         const st_table_entry *entry = &table->entries[i];
-        akin += (entry->kind == 0 || entry->kind == request->kind) && entry->sg == plan->caps.subgroup &&
+        akin += (entry->kind == request->kind || (entry->kind == 0 && !is_matmul)) && entry->sg == plan->caps.subgroup &&
                 (entry->dtype == 0 || st_dtype_size(entry->dtype) == st_dtype_size(request->dtype)) &&
                 (entry->threads == 0 || entry->threads == request->threads);
     }
     st_note(decision, "the table has no entry for this request: %d of its %d are for such a kind, dtype and number of threads%s", akin,
-            table->count, akin > 0 ? ", but for other columns or k" : "");
+            table->count, akin > 0 ? other : "");
 }
 
 void st_note_unheard(const st_registered *device, const st_plan *plan, const st_sources *sources, st_decision *decision) {
@@ -69,6 +79,7 @@ void st_note_unheard(const st_registered *device, const st_plan *plan, const st_
     for (int32_t i = 0; i < rules->count; i++) {
         if (!(rules->texts[i].kinds >> plan->request.kind & 1)) continue;
         soft |= has_soft_rules(rules->texts[i].program);
+        if (st_is_matmul(plan->request.kind)) note_not_for_matmul(&rules->texts[i], decision);
         if (is_known) note_other_devices(&rules->texts[i], key, decision);
     }
     if (soft && !rules->soft) st_note(decision, "soft rules are ignored because SPIRAL_HEUR_SOFT is off");

@@ -282,6 +282,7 @@ static st_status read_name(st_parser *parser, int32_t *node) {
     const int32_t fact = st_fact_of_name(name, token.length);
     if (fact >= 0) {
         *node = fact;
+        parser->reads_matmul |= fact == ST_FACT_MATMUL;
         st_parser_advance(parser);
         return ST_OK;
     }

@@ -21,8 +21,8 @@ st_status st_spiralk_facts_of(const st_rank_request *request, const st_device_ca
     st_status status = ST_SIZED_CHECK(st_spiralk_facts, facts, "facts");
     if (status != ST_OK) return status;
     if (st_dtype_size(request->dtype) == 0) return st_fail(ST_E_ARGUMENT, "request.dtype: %d is none", request->dtype);
-    if (request->kind < ST_TOPK || request->kind > ST_FFT)
-        return st_fail(ST_E_ARGUMENT, "request.kind: %d is none; use ST_TOPK to ST_FFT", request->kind);
+    if (request->kind < ST_TOPK || request->kind > ST_MATMUL)
+        return st_fail(ST_E_ARGUMENT, "request.kind: %d is none; use ST_TOPK to ST_MATMUL", request->kind);
     if ((status = st_caps_check(caps)) != ST_OK) return status;
     const int is_cpu = caps->backend == ST_BACKEND_CPU;
     const int is_float =
@@ -53,6 +53,7 @@ st_status st_spiralk_facts_of(const st_rank_request *request, const st_device_ca
     own.is_float = is_float;
     own.is_int = !is_float;
     own.fft = request->kind == ST_FFT;
+    own.matmul = request->kind == ST_MATMUL;
     ST_SIZED_WRITE(st_spiralk_facts, facts, &own);
     return ST_OK;
 }

@@ -22,7 +22,7 @@ static const struct {
     FACT("mps", mps),     FACT("topk", topk),
     FACT("midk_kind", midk_kind), FACT("bottomk_kind", bottomk_kind),
     FACT("float", is_float),      FACT("int", is_int),
-    FACT("fft", fft),
+    FACT("fft", fft),             [ST_FACT_MATMUL] = FACT("matmul", matmul),
 };
 
 static const struct {

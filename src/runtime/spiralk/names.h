@@ -10,7 +10,7 @@
 #include "spiraltorch/spiralk.h"
 
 /* The facts of st_spiralk_facts, by position. */
-enum { ST_FACTS = 23 };
+enum { ST_FACT_MATMUL = 23, ST_FACTS };
 
 /* Fields of the language: those of st_choice, and algo, the older spelling that can be set alone. */
 enum { ST_FIELD_ALGO = ST_FIELDS, ST_LANGUAGE_FIELDS };

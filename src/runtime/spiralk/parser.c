@@ -278,6 +278,7 @@ static st_status read_statement(st_parser *parser) {
     st_statement made = {.line = parser->line};
     parser->first = parser->program->node_count;
     parser->scope = ST_SCOPE_REQUEST;
+    parser->reads_matmul = 0;
     if (head.kind != ST_TOKEN_NAME) return st_parser_expected(parser, statement_words);
     if (parser->program->statement_count == ST_SPIRALK_STATEMENTS)
         return st_parser_refuse(parser, head.start, "", NULL, "a program has at most %d statements", ST_SPIRALK_STATEMENTS);
@@ -308,6 +309,7 @@ static st_status read_statement(st_parser *parser) {
     if (!st_prepare_can(parser->program))
         return st_parser_refuse(parser, head.start, "", NULL,
                                 "with this statement the program has more operations than any plan may wait for");
+    made.reads_matmul = parser->reads_matmul;
     return add_statement(parser, &made);
 }
 

@@ -21,6 +21,7 @@ typedef struct st_parser {
     int32_t parentheses, depth;
     int32_t first;  /* node of the present statement */
     int32_t scope;
+    int32_t reads_matmul; /* whether the present statement has read that fact */
     int32_t comments;    /* passed so far */
     int32_t starts_line; /* the token is the first of its line */
     size_t ended;        /* the end of the token before */

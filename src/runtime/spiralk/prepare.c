@@ -199,6 +199,7 @@ st_status st_prepare(const st_spiralk *program, const st_spiralk_facts *facts, v
     if (*work > ST_RULE_WORK) return refuse_work();
     for (int32_t i = 0; i < program->statement_count; i++) {
         const st_statement *statement = &program->statements[i];
+        if (prepared->values[ST_FACT_MATMUL] != 0 && !statement->reads_matmul) continue;
         if (statement->kind != ST_STATEMENT_HARD)
             add_rule(prepared, statement, &live);
         else if (isnan(prepared->values[statement->value]))

@@ -28,6 +28,7 @@ typedef struct st_statement {
     int32_t weight;     /* SOFT, PENALTY: the node of the weight */
     int32_t condition;  /* SOFT, PENALTY: the node of the condition */
     int32_t first, end; /* SOFT, PENALTY: nodes of the condition lie in [first, end) */
+    int32_t reads_matmul; /* Only then does it apply to matrix products, whose fields mean other things than a selection's. */
 } st_statement;
 
 struct st_spiralk {

@@ -4,6 +4,7 @@
 #define ST_PLAN_TABLE_H
 
 #include "base/show_text.h"
+#include "rank/kinds.h"
 #include "spiraltorch/json_parser.h"
 #include "spiraltorch/rank.h"
 #include "spiraltorch/table.h"
@@ -30,7 +31,7 @@ typedef struct st_band_group {
     int32_t first, count;
 } st_band_group;
 
-enum { ST_TABLE_WIDTHS = 5, ST_TABLE_KINDS = 6 };
+enum { ST_TABLE_WIDTHS = 5, ST_TABLE_KINDS = ST_MATMUL + 1 };
 
 struct st_table {
     st_host host;
@@ -117,6 +118,15 @@ void st_table_find(const st_table_view *view, const st_rank_request *resolved, c
 
 /* The same for a query, among all entries, whatever device they name: what a generated header answers. NULL: none. */
 const st_table_entry *st_table_find_any(const st_table *table, const st_table_query *query);
+
+/*
+ * Whether an entry that otherwise matches may be used. A tile suits a product if it fills the device, so an entry for ST_MATMUL holds only
+ * for single products with up to four times more or fewer rows. An entry of no kind is not meant for products.
+ */
+static inline int st_entry_reaches(int32_t kind, int64_t rows, const st_rank_request *resolved) {
+    if (!st_is_matmul(resolved->kind)) return 1;
+    return kind == ST_MATMUL && resolved->hi == 1 && rows <= 4 * resolved->rows && resolved->rows <= 4 * rows;
+}
 
 /* -1, 0 or 1: whether rows a are nearer to r than rows b, as near, or further. All from 1 to 2^31. */
 int st_rows_nearer(int64_t r, int64_t a, int64_t b);

@@ -61,6 +61,7 @@ struct search {
     const uint8_t *standings; /* NULL: entries of all sources are wanted */
     int sort;                 /* MEASURED, KINDRED or FOREIGN */
     st_table_query query;
+    const st_rank_request *request; /* of the query; NULL if standings is */
     int64_t rows;
     const st_band *best;
     int64_t best_rows;
@@ -68,6 +69,8 @@ struct search {
 
 static int wanted(const struct search *search, const st_band *band) {
     if (search->standings == NULL) return 1;
+    const st_table_entry *entry = &search->table->entries[band->entry];
+    if (!st_entry_reaches(entry->kind, entry->rows, search->request)) return 0;
     const int32_t standing = search->standings[band->source];
     return search->sort == (st_standing_counts(standing) ? MEASURED : standing == ST_STANDING_BACKEND ? FOREIGN : KINDRED);
 }
@@ -161,7 +164,7 @@ void st_table_find(const st_table_view *view, const st_rank_request *resolved, c
     if (view->table == NULL) return;
     /* A transform is measured on lines along the memory, and for others another mk is several times as fast. */
     if (resolved->kind == ST_FFT && resolved->col_stride != 1) return;
-    struct search search = {.table = view->table, .standings = view->standings, .query = query_of(resolved, caps)};
+    struct search search = {.table = view->table, .standings = view->standings, .query = query_of(resolved, caps), .request = resolved};
     search.sort = MEASURED;
     const st_band *measured = view->measured > 0 ? run_search(&search) : NULL;
     const st_band *hint = NULL;

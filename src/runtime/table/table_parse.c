@@ -123,9 +123,9 @@ static st_status read_kind(struct reader *reader, const char *field, const st_js
     char word[64];
     const st_status status = read_text(reader, field, value, word, sizeof word);
     if (status != ST_OK) return status;
-    for (entry->kind = ST_TOPK; entry->kind <= ST_FFT; entry->kind++)
+    for (entry->kind = ST_TOPK; entry->kind <= ST_MATMUL; entry->kind++)
         if (strcmp(word, st_kind_name(entry->kind)) == 0) return ST_OK;
-    return bad_word(reader, field, word, "topk, midk, bottomk, window or fft");
+    return bad_word(reader, field, word, "topk, midk, bottomk, window, fft or matmul");
 }
 
 static st_status read_dtype(struct reader *reader, const char *field, const st_json_value *value, st_table_entry *entry) {

@@ -7,6 +7,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "rank/kinds.h"
 #include "table/sort_positions.h"
 
 /* Findings so far: those that fit are kept, all are counted. */
@@ -119,9 +120,10 @@ static int32_t find_holes(const struct area *area, int64_t from, int64_t to, int
         next = most(next, band->k_max + 1);
     }
     if (next <= k_most) holes[count++] = (struct hole){next, k_most};
+    const int64_t largest = st_largest_k(area->group->kind, to);
     int32_t kept = 0;
     for (int32_t i = 0; i < count; i++)
-        if (holes[i].k_min <= to) holes[kept++] = (struct hole){holes[i].k_min, least(holes[i].k_max, to)};
+        if (holes[i].k_min <= largest) holes[kept++] = (struct hole){holes[i].k_min, least(holes[i].k_max, largest)};
     return kept;
 }
 

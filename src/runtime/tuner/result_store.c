@@ -14,6 +14,7 @@
 #include "base/show_text.h"
 #include "io/source.h"
 #include "io/state_folder.h"
+#include "rank/kinds.h"
 #include "table/table_text.h"
 #include "tuner/result_lines.h"
 #include "tuner/tuner_survey.h"
@@ -157,9 +158,10 @@ static st_status bad_line(const char *name, int64_t line, const char *what) {
 
 static int is_cell(const st_survey_cell *cell) {
     const int is_fft = cell->kind == ST_FFT;
-    return ((cell->kind >= ST_TOPK && cell->kind <= ST_BOTTOMK) || is_fft) && st_dtype_size(cell->dtype) > 0 && cell->threads >= 0 &&
-           cell->threads <= ST_TABLE_MOST_THREADS && cell->rows >= 1 && cell->rows <= ST_TABLE_MOST_ROWS && cell->k >= !is_fft &&
-           cell->k <= (is_fft ? 0 : cell->cols) && cell->cols >= 1 && cell->cols <= ST_TABLE_MOST_ROWS;
+    return ((cell->kind >= ST_TOPK && cell->kind <= ST_BOTTOMK) || is_fft || st_is_matmul(cell->kind)) && st_dtype_size(cell->dtype) > 0 &&
+           cell->threads >= 0 && cell->threads <= ST_TABLE_MOST_THREADS && cell->rows >= 1 && cell->rows <= ST_TABLE_MOST_ROWS &&
+           cell->k >= !is_fft && cell->k <= (is_fft ? 0 : st_largest_k(cell->kind, cell->cols)) && cell->cols >= 1 &&
+           cell->cols <= ST_TABLE_MOST_ROWS;
 }
 
 /* A line between the heading and the end; *device is that of the findings that follow. */

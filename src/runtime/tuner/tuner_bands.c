@@ -7,6 +7,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
+#include "rank/kinds.h"
 #include "tuner/tuner_statistics.h"
 #include "tuner/tuner_survey.h"
 
@@ -197,6 +198,10 @@ static int is_as_good(const struct builder *builder, const st_survey_finding *fi
     return behind >= 0 && behind <= builder->tolerance;
 }
 
+static int64_t largest_k(const struct builder *builder, int64_t cols) {
+    return st_largest_k(builder->survey->series[builder->series].kind, cols);
+}
+
 /* Whether no k was measured at a number of rows and of columns, but columns on both sides were. */
 static int is_between(const struct builder *builder, int32_t row_at, int32_t col_at) {
     const st_survey *survey = builder->survey;
@@ -204,7 +209,7 @@ static int is_between(const struct builder *builder, int32_t row_at, int32_t col
     int between = 0;
     for (int32_t at = 0; at < k->count; at++) {
         const st_place place = {builder->series, {row_at, col_at, at}};
-        if (!builder->used[ST_AXIS_K][at] || k->values[at] > survey->axes[ST_AXIS_COLS].values[col_at]) continue;
+        if (!builder->used[ST_AXIS_K][at] || k->values[at] > largest_k(builder, survey->axes[ST_AXIS_COLS].values[col_at])) continue;
         if (st_survey_found(survey, &place) != NULL) return 0;
         between = between || (next_along(survey, place, ST_AXIS_COLS, -1) != NULL && next_along(survey, place, ST_AXIS_COLS, 1) != NULL);
     }
@@ -223,7 +228,7 @@ static void find_column(const struct builder *builder, int32_t row_at, int32_t c
     if (is_between(builder, row_at, col_at)) return;
     for (int32_t at = 0; at < k->count; at++) {
         const st_place place = {builder->series, {row_at, col_at, at}};
-        if (!builder->used[ST_AXIS_K][at] || k->values[at] > cols->values[col_at]) continue;
+        if (!builder->used[ST_AXIS_K][at] || k->values[at] > largest_k(builder, cols->values[col_at])) continue;
         const st_survey_finding *finding = st_survey_found(survey, &place);
         if (finding == NULL) finding = fill_in(builder, &place);
         const st_choice *beside = before->count > 0 && before->findings[at] != NULL ? before->choices[at] : NULL;
@@ -285,17 +290,18 @@ static st_status put_band(struct builder *builder, const st_survey_band *band) {
 }
 
 static st_status put_column(struct builder *builder, int32_t row_at, const struct column *column, int64_t cols_min, int64_t cols_max) {
+    const int64_t k_max = largest_k(builder, cols_max);
     for (int32_t i = 0; i < column->count; i++) {
         const struct slice *slice = &column->slices[i];
         const double n = (double)slice->moments.n;
-        if (slice->k_min > cols_max) continue; /* k is at most the columns */
+        if (slice->k_min > k_max) continue;
         const int is_last = i == column->count - 1;
         st_survey_band band = {.series = builder->series_before + builder->series,
                                .rows = builder->survey->axes[ST_AXIS_ROWS].values[row_at],
                                .cols_min = cols_min,
                                .cols_max = cols_max,
                                .k_min = slice->k_min,
-                               .k_max = is_last && (column->cut_by_columns || slice->k_max > cols_max) ? cols_max : slice->k_max,
+                               .k_max = is_last && (column->cut_by_columns || slice->k_max > k_max) ? k_max : slice->k_max,
                                .choice = slice->choice,
                                .n = slice->moments.n,
                                .mean_log_ns = slice->moments.mean,

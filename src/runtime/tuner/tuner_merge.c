@@ -9,6 +9,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
+#include "rank/kinds.h"
 #include "spiraltorch/rank.h"
 #include "tuner/tuner_survey.h"
 
@@ -25,7 +26,8 @@ static void values_of(const st_survey_finding *const *findings, int64_t count, i
     values[ST_AXIS_ROWS] = cell->rows;
     values[ST_AXIS_COLS] = cell->cols;
     values[ST_AXIS_K] = cell->kind == ST_FFT ? 1 : cell->k; /* a transform has none */
-    if (cell->kind == ST_FFT || (cell->cols & (cell->cols - 1)) != 0 || cell->cols < 16 || cell->k != cell->cols - cell->cols / 4) {
+    if (cell->kind == ST_FFT || st_is_matmul(cell->kind) || (cell->cols & (cell->cols - 1)) != 0 || cell->cols < 16 ||
+        cell->k != cell->cols - cell->cols / 4) {
         return;
     }
     for (int64_t next = at + 1; next < count && same_shape(findings[at], findings[next]); next++) {

@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "base/struct_compat.h"
 #include "device/choice_fields.h"
+#include "rank/kinds.h"
 #include "spiraltorch/rank.h"
 
 /* The grid: powers of two, of which tuner_schedule.c takes coarse steps first. */
@@ -40,7 +41,7 @@ st_survey_cell st_survey_cell_of(const st_survey *survey, const st_place *place)
                             series->threads,
                             survey->axes[ST_AXIS_ROWS].values[place->at[ST_AXIS_ROWS]],
                             cols,
-                            survey->axes[ST_AXIS_K].is_grid && k == cols ? most_k(cols) : k};
+                            survey->axes[ST_AXIS_K].is_grid && k == cols && !st_is_matmul(series->kind) ? most_k(cols) : k};
 }
 
 const st_survey_finding *st_survey_found(const st_survey *survey, const st_place *place) {
@@ -93,9 +94,11 @@ static st_status read_options(const st_survey_options *given, st_survey_options 
         (status = check_list("shapes", options->shape_count, options->shapes, 0, ST_SURVEY_MOST_ENTRIES)) != ST_OK ||
         (status = check_list("k", options->k_count, options->k, 0, ST_SURVEY_MOST_ENTRIES)) != ST_OK)
         return status;
-    for (int32_t i = 0; i < options->kind_count; i++)
-        if ((options->kinds[i] < ST_TOPK || options->kinds[i] > ST_BOTTOMK) && options->kinds[i] != ST_FFT)
-            return st_fail(ST_E_ARGUMENT, "options.kinds has %d; use ST_TOPK, ST_MIDK, ST_BOTTOMK and ST_FFT", options->kinds[i]);
+    for (int32_t i = 0; i < options->kind_count; i++) {
+        const int32_t kind = options->kinds[i];
+        if ((kind < ST_TOPK || kind > ST_BOTTOMK) && kind != ST_FFT && !st_is_matmul(kind))
+            return st_fail(ST_E_ARGUMENT, "options.kinds has %d; use ST_TOPK, ST_MIDK, ST_BOTTOMK, ST_FFT and ST_MATMUL", kind);
+    }
     for (int32_t i = 0; i < options->dtype_count; i++)
         if (st_dtype_size(options->dtypes[i]) == 0)
             return st_fail(ST_E_ARGUMENT, "options.dtypes has %d, which is no dtype", options->dtypes[i]);
@@ -137,19 +140,33 @@ static void fill_series(st_survey *survey, const st_survey_options *options) {
     }
 }
 
+static int is_listed(const st_survey *survey, const st_survey_cell *cell) {
+    for (int32_t i = 0; i < survey->shape_count; i++)
+        if (survey->shapes[2 * i] == cell->rows && survey->shapes[2 * i + 1] == cell->cols) return 1;
+    return 0;
+}
+
+/* A grid leaves out products that are smaller than half a tile, and those whose three matrices take too much memory. */
+static int is_matmul_cell(const st_survey *survey, const st_survey_cell *cell) {
+    enum { LEAST_SIZE = 16 };
+    const int has_shapes = survey->shapes != NULL, has_k = !survey->axes[ST_AXIS_K].is_grid;
+    const double rows = (double)cell->rows, cols = (double)cell->cols, k = (double)cell->k;
+    if (cell->dtype != ST_F32 || (has_shapes ? !is_listed(survey, cell) : rows < LEAST_SIZE) || (!has_k && k < LEAST_SIZE)) return 0;
+    return (has_shapes && has_k) || sizeof(float) * (rows * k + k * cols + rows * cols) <= (double)survey->most_bytes;
+}
+
 /* A transform has no k, and so one cell for all of that axis. */
 static int is_cell(const st_survey *survey, const st_place *place) {
     const st_survey_cell cell = st_survey_cell_of(survey, place);
     const int is_fft = cell.kind == ST_FFT;
+    if (st_is_matmul(cell.kind)) return is_matmul_cell(survey, &cell);
     if (cell.k > cell.cols || (is_fft && (place->at[ST_AXIS_K] > 0 || (cell.dtype != ST_F32 && cell.dtype != ST_F64)))) return 0;
     if (survey->shapes == NULL) {
         /* A grid's rows and columns are below 2^31, and k is at most 2^31 here: nothing of this overflows. */
         const int64_t size = st_dtype_size(cell.dtype), row_bytes = cell.cols * size * (is_fft ? 6 : 1) + 2 * cell.k * (size + 8);
         return row_bytes <= survey->most_bytes / cell.rows;
     }
-    for (int32_t i = 0; i < survey->shape_count; i++)
-        if (survey->shapes[2 * i] == cell.rows && survey->shapes[2 * i + 1] == cell.cols) return 1;
-    return 0;
+    return is_listed(survey, &cell);
 }
 
 st_place st_survey_place_at(const st_survey *survey, size_t index) {
@@ -176,6 +193,9 @@ static st_status open_places(st_survey *survey) {
         cells += survey->places[i] == ST_PLACE_FREE;
     }
     if (cells > 0) return ST_OK;
+    if (st_is_matmul(survey->series[0].kind))
+        return st_fail(ST_E_ARGUMENT, survey->series[0].dtype != ST_F32 ? "options.dtypes: matmul is tuned for f32 only"
+                                                                        : "options.shapes: too large for a grid; give shapes and k");
     if (survey->series[0].kind == ST_FFT) return st_fail(ST_E_ARGUMENT, "options.dtypes: transforms have ST_F32 and ST_F64");
     return st_fail(ST_E_ARGUMENT, "options.k: every k is more than the columns of every shape; give a smaller one");
 }
@@ -242,7 +262,8 @@ static int find_place(const st_survey *survey, const st_survey_cell *cell, st_pl
     }
     const st_axis *k = &survey->axes[ST_AXIS_K];
     if (cell->kind == ST_FFT && cell->k == 0) values[ST_AXIS_K] = k->values[0];
-    if (k->is_grid && cell->k == most_k(cell->cols) && position_on(k, cell->cols) >= 0) values[ST_AXIS_K] = cell->cols;
+    if (k->is_grid && !st_is_matmul(cell->kind) && cell->k == most_k(cell->cols) && position_on(k, cell->cols) >= 0)
+        values[ST_AXIS_K] = cell->cols;
     int found = place->series >= 0;
     for (int axis = 0; axis < ST_AXES; axis++) {
         place->at[axis] = position_on(&survey->axes[axis], values[axis]);

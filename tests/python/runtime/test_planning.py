@@ -220,3 +220,14 @@ def test_tuning_installs(tmp_path):
 def test_tuning_refused(words, error, match, tmp_path):
     with pytest.raises(error, match=match):
         st.tune(**{**SMALL, "budget": 1, "out": tmp_path / "t.json", **words})
+
+
+def test_matmul_is_planned_for_gpus(tmp_path):
+    caps = {"backend": "wgpu", "lanes": 32, "max_workgroup": 256}
+    assert st.plan(64, 64, 128, kind="matmul", caps=caps).kernel == "wgpu/matmul-32x32x16-wg64"
+    assert st.plan(64, 64, 128, kind="matmul", caps=caps, batch=96).kernel == "wgpu/matmul-64x64x8-wg64"
+    assert st.kdsl.eval("wg: 64; kl: sel(matmul, 8, keep)", 64, 64, 128, kind="matmul", caps=caps).hard == {"kl": 8}
+    with pytest.raises(ValueError, match="^batch: "):
+        st.plan(64, 64, 8, batch=2)
+    with pytest.raises(st.Error, match="only for GPUs"):
+        st.tune([(64, 64)], [64], kinds=["matmul"], device="cpu", out=tmp_path / "tuner.json")

@@ -85,13 +85,13 @@ static uint32_t bits_of(char *cell, const char *const *names, int count) {
 }
 
 static const char *const backends[] = {NULL, "cpu", "wgpu", "cuda", "hip", "mps"};
-static const char *const kinds[] = {NULL, "topk", "midk", "bottomk", "window", "fft"};
+static const char *const kinds[] = {NULL, "topk", "midk", "bottomk", "window", "fft", "matmul"};
 static const char *const digits[] = {"0", "1", "2", "3", "4", "5", "6", "7", "8"};
 
 static void test_document_lists_what_is_legal(void **state) {
     (void)state;
     char *text = read_document(), *rest = NULL;
-    uint8_t listed[6][6][9][9] = {{{{0}}}};
+    uint8_t listed[6][7][9][9] = {{{{0}}}};
     int lines = 0, inside = 0;
     for (char *line = strtok_r(text, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest)) {
         if (strncmp(line, "| backend | kind | mk | mkd |", 29) == 0) {
@@ -105,11 +105,11 @@ static void test_document_lists_what_is_legal(void **state) {
             cells[i] = next_cell(&line);
             assert_non_null(cells[i]);
         }
-        const uint32_t of_backend = bits_of(cells[0], backends, 6), of_kind = bits_of(cells[1], kinds, 6);
+        const uint32_t of_backend = bits_of(cells[0], backends, 6), of_kind = bits_of(cells[1], kinds, 7);
         const uint32_t of_mk = bits_of(cells[2], digits, 9), of_mkd = bits_of(cells[3], digits, 9);
         assert_true(of_backend && of_kind && of_mk && of_mkd);
-        for (uint32_t i = 0; i < 6 * 6 * 9 * 9; i++) {
-            const uint32_t mkd = i % 9, mk = i / 9 % 9, kind = i / 81 % 6, backend = i / 486;
+        for (uint32_t i = 0; i < 6 * 7 * 9 * 9; i++) {
+            const uint32_t mkd = i % 9, mk = i / 9 % 9, kind = i / 81 % 7, backend = i / 567;
             if (of_backend >> backend & of_kind >> kind & of_mk >> mk & of_mkd >> mkd & 1) listed[backend][kind][mk][mkd] = 1;
         }
         for (int i = 0; i < 4; i++) free(cells[i]);
@@ -119,10 +119,10 @@ static void test_document_lists_what_is_legal(void **state) {
     assert_true(lines >= 2);
     for (int32_t number = ST_BACKEND_CPU; number <= ST_BACKEND_MPS; number++) {
         const st_backend *backend = &registry.items[number - 1].backend;
-        for (int32_t kind = -1; kind <= 6; kind++)
+        for (int32_t kind = -1; kind <= 7; kind++)
             for (int32_t mk = -1; mk <= 8; mk++)
                 for (int32_t mkd = -1; mkd <= 8; mkd++) {
-                    const int in_range = kind >= ST_TOPK && kind <= ST_FFT && mk >= 0 && mkd >= 0;
+                    const int in_range = kind >= ST_TOPK && kind <= ST_MATMUL && mk >= 0 && mkd >= 0;
                     const int expected = in_range && listed[number][kind][mk][mkd];
                     if ((backend->legal(backend->self, kind, mk, mkd) != 0) != expected)
                         fail_msg("%s: kind %d, mk %d, mkd %d: docs/tuning/kernel-configuration.md says %d", backends[number], kind, mk, mkd, expected);

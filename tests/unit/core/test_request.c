@@ -88,7 +88,7 @@ static void test_fields_out_of_domain(void **state) {
     } cases[] = {
         {offsetof(st_rank_request, struct_size), 8, "request.struct_size is 8"},
         {offsetof(st_rank_request, kind), 0, "kind is 0"},
-        {offsetof(st_rank_request, kind), 6, "kind is 6"},
+        {offsetof(st_rank_request, kind), 7, "kind is 7"},
         {offsetof(st_rank_request, kind), -1, "kind is -1"},
         {offsetof(st_rank_request, dtype), 0, "dtype is 0"},
         {offsetof(st_rank_request, dtype), 13, "dtype is 13"},
@@ -406,7 +406,7 @@ static void test_kind_names(void **state) {
     assert_string_equal(st_kind_name(ST_WINDOW), "window");
     assert_null(st_kind_name(0));
     assert_string_equal(st_kind_name(ST_FFT), "fft");
-    assert_null(st_kind_name(ST_FFT + 1));
+    assert_null(st_kind_name(ST_MATMUL + 1));
 }
 
 static void test_band(void **state) {

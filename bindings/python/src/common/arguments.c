@@ -107,7 +107,7 @@ int st_py_read_word(PyObject *value, const char *name, const char *const *words,
 }
 
 int st_py_read_kind(PyObject *value, const char *name, int32_t last, int32_t *kind) {
-    const char *words[ST_FFT + 1] = {NULL};
+    const char *words[ST_MATMUL + 1] = {NULL};
     int32_t position;
     for (int32_t i = ST_TOPK; i <= last; i++) words[i - ST_TOPK] = st_kind_name(i);
     if (st_py_read_word(value, name, words, &position) < 0) return -1;

@@ -129,7 +129,7 @@ PyObject *st_py_plan(PyObject *module, PyObject *arguments, PyObject *words) {
         return NULL;
     for (int i = 0; i < 5; i++)
         if (st_py_read_integer(integers[i], names[1 + i], numbers[i]) < 0) return NULL;
-    if (st_py_read_kind(kind, "kind", ST_FFT, &which) < 0) return NULL;
+    if (st_py_read_kind(kind, "kind", ST_MATMUL, &which) < 0) return NULL;
     st_rank_request_init(&request, which, rows, cols, k);
     request.lo = lo;
     request.hi = hi;

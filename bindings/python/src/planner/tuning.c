@@ -42,8 +42,8 @@ typedef struct lists {
 } lists;
 
 static int read_kind(PyObject *item, const char *name, int32_t *number) {
-    static const char *const words[] = {"topk", "midk", "bottomk", "fft", NULL};
-    static const int32_t kinds[] = {ST_TOPK, ST_MIDK, ST_BOTTOMK, ST_FFT};
+    static const char *const words[] = {"topk", "midk", "bottomk", "fft", "matmul", NULL};
+    static const int32_t kinds[] = {ST_TOPK, ST_MIDK, ST_BOTTOMK, ST_FFT, ST_MATMUL};
     int32_t position;
     if (st_py_read_word(item, name, words, &position) < 0) return -1;
     *number = kinds[position];
@@ -166,6 +166,8 @@ static PyObject *survey_new(PyTypeObject *type, PyObject *arguments, PyObject *w
         }
         if (status == ST_OK) status = st_survey_create(NULL, &options, &made->survey);
         if (status == ST_OK) status = open_tuner(made, id, options.shape_count == 0, budget, seed);
+        for (int32_t i = 0; i < options.kind_count && status == ST_OK; i++)
+            if (given.kinds[i] == ST_MATMUL) status = st_tuner_enable_matmul(made->tuner);
         if (status == ST_OK) return (PyObject *)made;
         raise_lists(state, status);
     }

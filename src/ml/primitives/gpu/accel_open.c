@@ -50,6 +50,7 @@ static st_status create(st_context *context, const st_registered *registered, st
     device->launcher = launcher_for(&registered->info);
     device->driver = gpu->device;
     device->info = registered->info;
+    device->position = (int32_t)(registered - context->registry.items);
     device->batch = 1;
     pthread_mutex_init(&device->lock, NULL);
     st_status status = gpu->calls->open(gpu->device, &device->opened);

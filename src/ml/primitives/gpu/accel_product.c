@@ -5,15 +5,12 @@
  * A product with only a few rows or columns is bound by memory, and runs as a reduction. Many terms are cut into pieces. How that is done
  * depends on the shape alone, so the tile changes no bit.
  */
+#include "device/gpu_matmul_model.h"
+#include "engine/planning.h"
 #include "primitives/cursor.h"
 #include "primitives/gpu/accel_job.h"
 
-enum {
-    THIN = 4,               /* rows or columns */
-    FEW_RESULTS = 1 << 16,  /* too few to fill a GPU: long sums are cut finely, and the pieces run side by side */
-    SHORT_PIECE = 512,      /* terms */
-    MOST_PARTIALS = 1 << 22 /* elements */
-};
+_Static_assert((int)ST_MATMUL_LONGEST_PIECE <= (int)ST_LONGEST_LOOP, "a piece is one loop");
 
 /* The most multiply-adds in one dispatch: a fraction of a second on an integrated GPU. */
 static const double MOST_WORK = 8e9;
@@ -41,17 +38,22 @@ static void swap_factors(st_accel_job *job) {
     }
 }
 
-static int64_t side_of(st_accel_tile tile) { return (tile.threads == 256 ? 16 : 8) * tile.sums; }
+static void set_tile(st_accel_job *job, st_accel_tile tile) {
+    job->variant.threads = (uint16_t)tile.threads;
+    job->variant.sums = (uint8_t)tile.sums;
+    job->variant.depth = (uint8_t)tile.depth;
+}
 
-/* The largest tile that is mostly inside the result, and that leaves two workgroups for each compute unit. */
-static st_accel_tile choose_tile(const st_accelerator *device, int64_t rows, int64_t columns, int64_t matrices) {
-    static const st_accel_tile tiles[] = {{256, 8, 8}, {64, 8, 8}, {64, 4, 16}};
-    const int64_t units = device->info.software ? 1 : device->opened.limits.units > 0 ? device->opened.limits.units : 16;
-    for (int i = 0; i < 2; i++) {
-        const int64_t side = side_of(tiles[i]), count = st_divide_up(rows, side) * st_divide_up(columns, side);
-        if (4 * rows * columns >= 3 * count * side * side && count * matrices >= 2 * units) return tiles[i];
-    }
-    return tiles[2];
+/* Takes the tile from the planner, which caches its plans. Halves of the job inherit it. */
+static st_status plan_tile(st_accel_job *job, int64_t rows, int64_t columns, int64_t terms, int64_t batch) {
+    st_target target = {.position = job->device->position, .caps = job->device->info.caps};
+    st_plan plan;
+    st_rank_request_init(&target.request, ST_MATMUL, rows, columns, terms);
+    target.request.hi = batch;
+    target.request.threads = 1;
+    const st_status status = st_target_plan(job->device->context, &target, &plan, NULL);
+    if (status == ST_OK) set_tile(job, (st_accel_tile){plan.choice.wg, plan.choice.kl, plan.choice.ctile});
+    return status;
 }
 
 static st_status run_as_reduction(st_accel_job *job) {
@@ -68,12 +70,8 @@ static st_status dispatch(st_accel_job *job, const st_accel_group groups[4], int
     const int64_t results = st_job_count(job, ~job->reduced), pieces = st_divide_up(end - first, piece);
     const int64_t matrices = st_job_count(job, groups[BATCHES].axes) * pieces;
     st_accel_job tiled = *job;
-    st_accel_tile tile = {job->variant.threads, job->variant.sums, job->variant.depth};
-    if (tile.threads == 0) tile = choose_tile(job->device, rows, columns, matrices);
-    const int64_t side = side_of(tile);
-    tiled.variant.threads = (uint16_t)tile.threads;
-    tiled.variant.sums = (uint8_t)tile.sums;
-    tiled.variant.depth = (uint8_t)(side == 128 ? 8 : tile.depth); /* 16 would exceed 16 KiB of workgroup memory */
+    const int64_t side = st_matmul_side(job->variant.threads, job->variant.sums);
+    if (side == 128) tiled.variant.depth = 8; /* 16 would exceed 16 KiB of workgroup memory */
     tiled.variant.kind = (uint8_t)st_job_is_nested(job, groups[TERMS]);
     if (job->variant.slots[ST_SLOT_SECOND].role == ST_ROLE_NONE) { /* a bias that is never read saves a variant */
         tiled.variant.slots[ST_SLOT_SECOND] = job->variant.slots[0];
@@ -99,15 +97,14 @@ static st_status plan_product(st_accel_job *job) {
         find_groups(job, groups);
     }
     const int64_t results = st_job_count(job, ~job->reduced), terms = st_job_count(job, job->reduced);
-    if (terms <= 1 || st_job_count(job, groups[ROWS].axes) <= THIN || st_job_count(job, groups[COLUMNS].axes) <= THIN)
-        return run_as_reduction(job);
+    const int64_t rows = st_job_count(job, groups[ROWS].axes), columns = st_job_count(job, groups[COLUMNS].axes);
+    if (st_matmul_is_thin(rows, columns, terms)) return run_as_reduction(job);
+    st_status status = job->variant.threads != 0 ? ST_OK : plan_tile(job, rows, columns, terms, st_job_count(job, groups[BATCHES].axes));
+    if (status != ST_OK) return status;
     if ((double)results * (double)st_least(terms, ST_LONGEST_LOOP) > MOST_WORK) return st_job_halve(job, ~job->reduced);
 
-    st_status status = ST_OK;
-    int64_t piece = results <= FEW_RESULTS && terms > 4 * SHORT_PIECE ? SHORT_PIECE : ST_LONGEST_LOOP;
-    while (piece < ST_LONGEST_LOOP && st_divide_up(terms, piece) * results > MOST_PARTIALS) piece *= 2;
-    const int64_t pieces = st_divide_up(terms, piece);
-    if (pieces > 1 && pieces * results <= MOST_PARTIALS && st_job_has_room(job, pieces)) {
+    const int64_t piece = st_matmul_piece(results, terms), pieces = st_divide_up(terms, piece);
+    if (pieces > 1 && pieces * results <= ST_MATMUL_MOST_PARTIALS && st_job_has_room(job, pieces)) {
         st_accel_job join;
         status = st_job_divert(job, pieces, &join);
         return status != ST_OK ? status : st_job_join(&join, dispatch(job, groups, 0, terms, piece));
@@ -126,9 +123,7 @@ st_status st_accel_product(st_accelerator *device, const st_accel_product_call *
         return st_fail(ST_E_ARGUMENT, "a tile has 64 or 256 threads, 4 or 8 sums a side, and a depth of 8 or 16");
     st_accel_job job;
     st_job_begin(&job, device, ST_ACCEL_KERNEL_PRODUCT, ST_REDUCE_SUM, ST_F32, plan_product);
-    job.variant.threads = (uint16_t)tile.threads;
-    job.variant.sums = (uint8_t)tile.sums;
-    job.variant.depth = (uint8_t)tile.depth;
+    set_tile(&job, tile);
     st_job_read(&job, 0, call->a, 0);
     st_job_read(&job, 1, call->b, 0);
     st_job_read(&job, ST_SLOT_SECOND, call->bias, 0);

@@ -57,6 +57,7 @@ struct st_accelerator {
     st_gpu_opened opened;
     uint64_t binding_bytes; /* the most that a kernel addresses of one array */
     st_device_info info;
+    int32_t position; /* of the device in the context */
     void *faults;
 
     pthread_mutex_t lock;          /* guards the rest */
