@@ -73,6 +73,10 @@ void st_convert(st_isa isa, int64_t count, st_dtype from_dtype, const void *from
     const st_dtype via = st_compute_type(from_dtype);
     if (from_dtype == to_dtype) {
         memcpy(to, from, (size_t)(count * st_tensor_dtype_size(to_dtype)));
+    } else if (from_dtype == ST_C64 && to_dtype == ST_C128) { /* the real kernels are vectorized */
+        st_typed_kernels_for(isa, ST_F64)->load[ST_F32](2 * (size_t)count, from, to);
+    } else if (from_dtype == ST_C128 && to_dtype == ST_C64) {
+        st_typed_kernels_for(isa, ST_F64)->store[ST_F32](2 * (size_t)count, from, to);
     } else if (st_compute_type(to_dtype) == to_dtype) {
         st_typed_kernels_for(isa, to_dtype)->load[from_dtype]((size_t)count, from, to);
     } else if (via == from_dtype) {

@@ -110,10 +110,12 @@ static void map_piece(void *argument, int64_t first, int64_t end) {
 /* ---- the order of traversal ---- */
 
 /*
- * Below LARGE elements, any order stays in the cache. An operand whose elements are FAR_STEP bytes apart along the last axis is read in
- * strips of STRIP columns, so that each cache line is used up before it is evicted. Copies turn rows of up to TINY_ROW into columns.
+ * Below LARGE elements, any order stays in the cache. An operand is transposed if its elements are FAR_STEP bytes apart along the last
+ * axis, but share cache lines along another. It is copied tile by tile into a buffer, so that each cache line is used up at once: with a
+ * step that is a power of two, the cache could hold only a few of them. Copies turn rows of up to TINY_ROW into columns.
  */
-enum { LARGE = 1 << 12, FAR_STEP = 256, STRIP = 64, TINY_ROW = 4 };
+enum { LARGE = 1 << 12, FAR_STEP = 256, CACHE_LINE = 64, TINY_ROW = 4 };
+enum { TILE_BYTES = 1 << 14, TILE_COLUMN_BYTES = 256, TILE_BUFFERS = 2 };
 
 /* A call whose arrays all have its shape, so that their axes can be reordered together. The last array is the output. */
 typedef struct aligned_call {
@@ -147,11 +149,22 @@ static void align(aligned_call *aligned, const st_map_call *call) {
     for (int32_t unsorted = out->axes; unsorted > 0; unsorted--) move_last(aligned, st_strided_slowest_axis(out, unsorted));
 }
 
-static int has_transposed_operand(const aligned_call *aligned) {
+static int64_t step_of(const st_ndarray *array, int32_t axis) { return array->strides[axis] * st_tensor_dtype_size(array->dtype); }
+
+static int is_transposed(const st_ndarray *array, int32_t near_axis) {
+    const int64_t near_step = llabs(step_of(array, near_axis));
+    return near_step > 0 && near_step < CACHE_LINE && llabs(step_of(array, array->axes - 1)) >= FAR_STEP;
+}
+
+/* Returns the axis along which a transposed operand shares cache lines, or -1 if there is no such operand. */
+static int32_t near_axis_of(const aligned_call *aligned) {
     const int32_t last = aligned->call.axes - 1;
-    for (int32_t i = 0; last > 0 && aligned->call.shape[last] > 2 * STRIP && i < aligned->count; i++)
-        if (llabs(aligned->arrays[i].strides[last]) * st_tensor_dtype_size(aligned->arrays[i].dtype) >= FAR_STEP) return 1;
-    return 0;
+    for (int32_t i = 0; last > 0 && i < aligned->count - 1; i++)
+        for (int32_t axis = 0; axis < last; axis++)
+            if (is_transposed(&aligned->arrays[i], axis) && aligned->call.shape[last] > LONG_ROW &&
+                aligned->call.shape[axis] * aligned->call.shape[last] >= LARGE / 4)
+                return axis;
+    return -1;
 }
 
 static int has_tiny_rows(const aligned_call *aligned) {
@@ -164,26 +177,108 @@ static int has_tiny_rows(const aligned_call *aligned) {
 
 typedef void piece_function(void *argument, int64_t first, int64_t end);
 
-typedef struct strips_job {
+/* Tiles cover the last two axes. They are numbered in row-major order. */
+typedef struct tiles_job {
     const map_job *job;
     const aligned_call *whole;
     piece_function *piece;
-} strips_job;
+    int64_t sizes[ST_TENSOR_AXES], counts[ST_TENSOR_AXES]; /* for each axis, the size of a tile and the number of tiles */
+} tiles_job;
 
-static void run_strips(void *argument, int64_t first, int64_t end) {
-    const strips_job *strips = argument;
-    const int32_t last = strips->whole->call.axes - 1;
-    aligned_call strip;
-    map_job job = *strips->job;
-    job.call = &strip.call;
-    for (int64_t start = first * STRIP; start < end * STRIP; start += STRIP) {
-        align(&strip, &strips->whole->call);
-        for (st_ndarray *array = strip.arrays; array < strip.arrays + strip.count; array++) {
-            array->data += start * array->strides[last] * st_tensor_dtype_size(array->dtype);
-            array->shape[last] = st_least(array->shape[last] - start, STRIP);
+#if defined(__clang__)
+#define SHUFFLE(a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__)
+#else
+#define SHUFFLE(a, b, ...) __builtin_shuffle(a, b, (quad){__VA_ARGS__})
+#endif
+
+/* Transposes 4 x 4 elements of 4 bytes. The steps are the bytes from one row to the next. */
+static inline void transpose_block(const char *from, int64_t from_step, char *to, int64_t to_step) {
+    typedef uint32_t quad __attribute__((vector_size(16)));
+    quad rows[4], mixed[4];
+    for (int i = 0; i < 4; i++) memcpy(&rows[i], from + i * from_step, sizeof(quad));
+    for (int round = 0; round < 2; round++) { /* two perfect shuffles */
+        for (int i = 0; i < 4; i += 2) {
+            mixed[i] = SHUFFLE(rows[i / 2], rows[i / 2 + 2], 0, 4, 1, 5);
+            mixed[i + 1] = SHUFFLE(rows[i / 2], rows[i / 2 + 2], 2, 6, 3, 7);
         }
-        strips->piece(&job, 0, st_strided_count(strip.call.out));
+        for (int i = 0; i < 4; i++) rows[i] = mixed[i];
     }
+    for (int i = 0; i < 4; i++) memcpy(to + i * to_step, &rows[i], sizeof(quad));
+}
+
+/* Copies a matrix into `buffer`, column by column, and makes `array` describe the copy. It is row-major if the elements allow that. */
+static void stage(st_ndarray *array, char *buffer) {
+    const int64_t size = st_tensor_dtype_size(array->dtype), rows = array->shape[0], columns = array->shape[1];
+    const int64_t down = step_of(array, 0), across = step_of(array, 1);
+    const char *from = array->data;
+    for (int64_t i = 0; i < columns; i++) { /* so that the cache misses overlap */
+        __builtin_prefetch(from + i * across);
+        __builtin_prefetch(from + i * across + rows / 2 * down);
+        __builtin_prefetch(from + i * across + (rows - 1) * down);
+    }
+    const int has_blocks = size == 4 && down == 4 && rows % 4 == 0 && columns % 4 == 0;
+    if (has_blocks)
+        for (int64_t i = 0; i < columns; i += 4)
+            for (int64_t j = 0; j < rows; j += 4)
+                transpose_block(from + i * across + j * 4, across, buffer + (j * columns + i) * 4, columns * 4);
+    else
+        for (int64_t i = 0; i < columns; i++) st_copy_run(rows, size, from + i * across, down, buffer + i * rows * size, size);
+    array->data = buffer;
+    array->strides[0] = has_blocks ? columns : 1;
+    array->strides[1] = has_blocks ? 1 : rows;
+}
+
+/* Returns the matrix that a tile covers in one array. */
+static st_ndarray tile_of(const tiles_job *tiles, const st_ndarray *array, int64_t number) {
+    st_ndarray tile = {.data = array->data, .dtype = array->dtype, .axes = 2};
+    for (int32_t axis = array->axes - 1, own = 1; axis >= 0; number /= tiles->counts[axis--], own--) {
+        const int64_t start = number % tiles->counts[axis] * tiles->sizes[axis];
+        tile.data += start * step_of(array, axis);
+        if (own < 0) continue;
+        tile.shape[own] = st_least(array->shape[axis] - start, tiles->sizes[axis]);
+        tile.strides[own] = array->strides[axis];
+    }
+    return tile;
+}
+
+static void run_tiles(void *argument, int64_t first, int64_t end) {
+    const tiles_job *tiles = argument;
+    _Alignas(32) char buffers[TILE_BUFFERS][TILE_BYTES];
+    st_ndarray operands[ST_KERNEL_OPERANDS], out;
+    st_map_call call = tiles->whole->call;
+    map_job job = *tiles->job;
+    job.call = &call;
+    call.axes = 2;
+    call.shape = out.shape;
+    call.out = &out;
+    for (int64_t number = first; number < end; number++) {
+        out = tile_of(tiles, tiles->whole->call.out, number);
+        for (int i = 0, staged = 0; i < ST_KERNEL_OPERANDS; i++) {
+            if (call.operands[i] == NULL) continue;
+            operands[i] = tile_of(tiles, tiles->whole->call.operands[i], number);
+            call.operands[i] = &operands[i];
+            if (staged < TILE_BUFFERS && is_transposed(&operands[i], 0)) stage(&operands[i], buffers[staged++]);
+        }
+        tiles->piece(&job, 0, out.shape[0] * out.shape[1]);
+    }
+}
+
+static void traverse_in_tiles(const st_resources *resources, const map_job *job, aligned_call *aligned, int32_t near_axis,
+                              piece_function *piece) {
+    const int32_t last = aligned->call.axes - 1;
+    move_last(aligned, near_axis);
+    move_last(aligned, last - 1);
+    int64_t size = 1, count = 1;
+    for (int32_t i = 0; i < aligned->count; i++)
+        if (is_transposed(&aligned->arrays[i], last - 1) && st_tensor_dtype_size(aligned->arrays[i].dtype) > size)
+            size = st_tensor_dtype_size(aligned->arrays[i].dtype);
+    const int64_t rows = st_least(aligned->call.shape[last - 1], TILE_COLUMN_BYTES / size), columns = TILE_BYTES / size / rows;
+    tiles_job tiles = {.job = job, .whole = aligned, .piece = piece};
+    for (int32_t axis = 0; axis <= last; axis++) {
+        tiles.sizes[axis] = axis == last ? columns : axis == last - 1 ? rows : 1;
+        count *= tiles.counts[axis] = (aligned->call.shape[axis] - 1) / tiles.sizes[axis] + 1;
+    }
+    st_run_in_pieces(resources, count, 2 * (double)(rows * columns), run_tiles, &tiles);
 }
 
 /* Runs `piece` over all elements of a job. If output elements repeat, one thread goes through them in row-major order. */
@@ -199,10 +294,9 @@ static void traverse(const st_resources *resources, const map_job *given, piece_
     aligned_call aligned;
     align(&aligned, call);
     job.call = &aligned.call;
-    const int32_t last = aligned.call.axes - 1;
-    if (has_transposed_operand(&aligned)) {
-        const int64_t strips = (aligned.call.shape[last] + STRIP - 1) / STRIP;
-        st_run_in_pieces(resources, strips, 2 * (double)count / (double)strips, run_strips, &(strips_job){&job, &aligned, piece});
+    const int32_t last = aligned.call.axes - 1, near_axis = near_axis_of(&aligned);
+    if (near_axis >= 0) {
+        traverse_in_tiles(resources, &job, &aligned, near_axis, piece);
         return;
     }
     if (is_copy && has_tiny_rows(&aligned)) move_last(&aligned, last - 1);
