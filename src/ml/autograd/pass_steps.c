@@ -337,6 +337,17 @@ static void deliver_to_leaf(st_pass *pass, st_node *node) {
     st_hooks_notify(pass, node);
 }
 
+/* An empty value has no gradient to propagate, but the loss still depends on its inputs. Their gradients are zeros, not absent. */
+static void pass_through_empty(const st_pass *pass, const st_node *node) {
+    const st_value *value = node->value;
+    for (int32_t i = 0; i < value->input_count; i++) {
+        const st_node *input = st_pass_find(pass, value->inputs[i]);
+        if (input == NULL) continue;
+        ST_LOCK_VALUE(input->value);
+        st_gradient_rows(input->tape, input->value);
+    }
+}
+
 int st_pass_visit(st_pass *pass, st_node *node) {
     st_value *value = node->value;
     const int has_gradient = node->buffer != NULL || node->gradient != NULL || node->parts != NULL;
@@ -351,6 +362,7 @@ int st_pass_visit(st_pass *pass, st_node *node) {
         deliver_to_leaf(pass, node);
         rewrite_leaf(node->tape, value);
     }
+    if (st_count_of(value) == 0 && node->is_pinned && !pass->records && value->operation->step == NULL) pass_through_empty(pass, node);
     if (!has_gradient || !node->is_passed) return has_gradient;
     if (!node->is_pinned)
         st_pass_report_spent(value);
