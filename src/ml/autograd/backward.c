@@ -18,7 +18,7 @@ static st_status check_root(const st_value *value) {
     const st_status status = usable(value);
     if (status != ST_OK) return status;
     if (value->is_spent)
-        return st_fail(ST_E_STATE, "the graph of this value was freed by an earlier backward pass; run the forward pass again");
+        return st_fail(ST_E_STATE, "the graph was freed by an earlier backward pass; run the forward pass again, or retain the graph");
     if (value->wants_gradient) return ST_OK;
     return st_fail(ST_E_ARGUMENT, "this value depends on no parameter or variable, or the tape is not in training mode");
 }

@@ -276,7 +276,8 @@ st_status st_value_number(const st_value *value, double *number) {
     if (number == NULL) return st_fail(ST_E_ARGUMENT, "number is NULL; give the address of a double");
     const st_status status = st_value_check(value);
     if (status != ST_OK) return status;
-    if (st_count_of(value) != 1) return st_fail(ST_E_ARGUMENT, "value has %zu elements; a number has one", st_count_of(value));
+    if (st_count_of(value) != 1)
+        return st_fail(ST_E_ARGUMENT, "the tensor has %zu elements, so it is not a single number", st_count_of(value));
     if (st_is_complex_dtype(value->tensor.dtype)) return st_fail(ST_E_ARGUMENT, "value is complex; read it with st_value_read");
     *number = st_load_number(value->tensor.dtype, value->tensor.elements);
     return ST_OK;

@@ -42,7 +42,7 @@ def test_out():
 
 
 def test_functions_return_tensors_or_explain():
-    assert isinstance(st.cumsum(numpy.arange(3), 0), st.Tensor) and isinstance(st.add(numpy.ones(2), numpy.ones(2)), st.Tensor)
+    assert isinstance(st.cumsum(numpy.arange(3), 0), st.Tensor) and isinstance(st.fmod(numpy.ones(2), numpy.ones(2)), st.Tensor)
     with pytest.raises(TypeError, match="flatten: expected a tensor, but got list"):
         st.flatten([1, 2])
     with pytest.raises(AttributeError, match="SpiralTorch does not implement it"):

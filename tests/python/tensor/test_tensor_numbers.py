@@ -157,7 +157,7 @@ def test_what_is_no_tensor_is_not_optimised():
 
 
 def test_a_layer_names_the_dtype():
-    with pytest.raises(ValueError, match=r"float64 and float32, as layers have.*x\.float\(\)"):
+    with pytest.raises(ValueError, match=r"mix float64 and float32.*x\.float\(\)"):
         nn.Linear(2, 2)(torch.tensor(numpy.ones((1, 2))))
 
 

@@ -102,6 +102,12 @@ class TensorBase(_engine.Value):
         """Return the position of the first element in the memory that this tensor is a view of."""
         return self._storage_offset
 
+    def data_ptr(self) -> int:
+        """Return the address of the first element, or 0 if there is none. The tensor must be on the CPU."""
+        if not self.is_cpu:
+            raise TypeError(f"data_ptr: a tensor on {self.device} has no address; call x.cpu() first")
+        return int(self._stored().ctypes.data) if all(self._shape) else 0
+
     def is_contiguous(self, memory_format: typing.Any = None) -> bool:
         """Return whether the elements are contiguous in row-major order, or with axis 1 last for ``channels_last``."""
         devices.check_memory_format(memory_format)

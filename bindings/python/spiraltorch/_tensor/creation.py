@@ -10,7 +10,7 @@ from .. import _engine
 from .._core import devices, dtypes, torch_mode
 from .._core.dtypes import OF_ARRAYS, bool_, complex64, complex128, dtype, dtype_of, float64, imported_dtype, int64, numpy, real_array
 from .base import DLPACK_CODES, DLPACK_UNSIGNED, Size
-from .operators.primitives import Number, Operand, as_tensor, positions
+from .operators.primitives import NARROW_RANGES, Number, Operand, as_tensor, check_range, positions
 from .operators.table import op
 from .ops import Tensor, _sizes, _wrap
 
@@ -73,6 +73,8 @@ def tensor(data: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = 
         if kind is None and kinds and (float64 in kinds or (len(kinds) == 1 and len(scalars) == numpy.size(data))):
             kind = float64 if float64 in kinds else kinds.pop()
     array = real_array(data, torch_mode.torch_meaning if kind is None else kind.is_complex)
+    if kind is not None and kind.name in NARROW_RANGES and array.dtype.kind == "i" and array.size and not hasattr(data, "dtype"):
+        check_range(kind, int(array.min()), int(array.max()))
     if kind is None and not hasattr(data, "dtype") and array.dtype in _PYTHON_NUMBERS:
         kind = _dtype_of_number(_PYTHON_NUMBERS[array.dtype])
     return _wrap(array, kind or imported_dtype(array), requires_grad)

@@ -66,6 +66,8 @@ class GradMethods(TensorMethods):
         """
         if inputs is not None:
             backward(self, gradient, retain_graph, create_graph, inputs)
+        elif not self.requires_grad:
+            raise ValueError("this tensor does not require a gradient: none of its inputs does, or it was computed under no_grad()")
         elif create_graph:
             GradMethods._has_grad_graphs = True
             hooks.run_pass(self._backward_recorded, gradient)

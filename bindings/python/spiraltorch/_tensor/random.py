@@ -12,7 +12,7 @@ from .._core.devices import check_device
 from .._core.dtypes import dtype, dtype_of, finfo, int64, numpy
 from .._core.exports import set_module
 from .creation import check_placement, finish
-from .operators.primitives import Number, Operand, float_dtype
+from .operators.primitives import Number, Operand, check_range, float_dtype
 from .operators.shapes import broadcast_shapes
 from .operators.table import op
 from .ops import Tensor, _empty, _sizes, _wrap
@@ -172,6 +172,7 @@ def randint(low: int = 0, high: typing.Any = None, size: typing.Any = None, *, g
     elif high is None:
         low, high = 0, low
     numbers, low, high = _numpy_rng(generator), int(low), int(high)
+    check_range(dtype_of(dtype), low, high - 1)
     return finish(_drawn(tuple(size), dtype_of(dtype) or int64, lambda count: numbers.integers(low, high, count)), requires_grad)
 
 

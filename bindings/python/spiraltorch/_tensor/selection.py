@@ -10,7 +10,7 @@ from .._core.grad_mode import tracks_grad
 from .operators.joining import stack
 from .operators.primitives import real_only
 from .operators.scatter import gather_or_zero
-from .operators.sorting import quantiles
+from .operators.sorting import quantiles, rankable
 from .operators.table import write_out
 from .ops import _LINEAR_TOPK, _ROWS, _cast, _run, _wrap
 from .tensor import Tensor
@@ -18,7 +18,7 @@ from .tensor import Tensor
 
 def _array(x: Tensor) -> typing.Any:
     """Return the elements as an array that the selection engine can rank."""
-    return real_only("x", x.long() if x._kind == "bool" else x).numpy()
+    return real_only("x", rankable(x)).numpy()
 
 
 def _statistic(found: typing.Any, x: Tensor) -> Tensor:
@@ -35,6 +35,7 @@ def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any 
     if not x._shape and not axes and dim in (0, -1):
         values, indices = _select(x.reshape(1), kind, descending, axes, k=k, lo=lo, hi=hi, **words)
         return _engine.TopK(values.squeeze(), indices.squeeze())
+    x = rankable(x)
     array = _array(x)
     if axes:
         select = {"topk": _engine.topk2d, "midk": _engine.midk2d, "bottomk": _engine.bottomk2d}[kind]

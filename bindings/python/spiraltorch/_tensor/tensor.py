@@ -18,7 +18,7 @@ from .._core.exports import keep_old_module, set_module
 from . import indexing, numpy_protocol, views
 from .grad_methods import GradMethods
 from .legacy_types import FloatTensor
-from .operators.complex_numbers import imag, real
+from .operators.complex_numbers import imag, real, view_as_real
 from .operators.comparisons import where as where
 from .operators.products import matmul as matmul
 from .ops import _wrap
@@ -103,12 +103,23 @@ class Tensor(GradMethods):
         """The real parts. For a real tensor, this is the tensor itself."""
         return real(self)
 
+    @real.setter
+    def real(self, value: typing.Any) -> None:
+        if self.dtype.is_complex:
+            view_as_real(self)[..., 0] = value
+        else:
+            self[...] = value
+
     @property
     def imag(self) -> "Tensor":
         """The imaginary parts. A real tensor raises AttributeError."""
         if not self.dtype.is_complex:
             raise AttributeError(f"imag: a tensor of {self.dtype} has no imaginary parts")
         return imag(self)
+
+    @imag.setter
+    def imag(self, value: typing.Any) -> None:
+        view_as_real(self)[..., 1] = value
 
 
 _engine.set_tensor_type(Tensor)

@@ -7,7 +7,7 @@ import typing
 from .._core.dtypes import numpy
 from .._core.exports import set_module
 from .._core.grad_mode import enable_grad
-from .._tensor.backward import grad
+from .._tensor.backward import grad, listed
 from .._tensor.creation import tensor
 from .._tensor.tensor import Tensor
 
@@ -62,4 +62,28 @@ def gradcheck(func: typing.Callable[..., typing.Any], inputs: typing.Any, *, eps
     return True
 
 
-set_module("spiraltorch.autograd", gradcheck)
+@enable_grad()
+def gradgradcheck(func: typing.Callable[..., typing.Any], inputs: typing.Any, grad_outputs: typing.Any = None, *, eps: float = 1e-6,
+                  atol: float = 1e-5, rtol: float = 1e-3, raise_exception: bool = True) -> bool:
+    """Apply ``gradcheck`` to the backward pass of ``func(*inputs)``, which checks the second derivatives.
+
+    `grad_outputs` has a gradient for each output that requires one. By default, these are fixed pseudorandom numbers.
+    """
+    inputs = tuple(inputs) if isinstance(inputs, (tuple, list)) else (inputs,)
+
+    def outputs_of(given: typing.Sequence[typing.Any]) -> typing.List[Tensor]:
+        return [each for each in _flat_outputs(func, given) if each.requires_grad]
+
+    def gradients(*given: typing.Any) -> typing.Tuple[Tensor, ...]:
+        own, seeds = given[:len(inputs)], [each.reshape(-1) for each in given[len(inputs):]]
+        wanted = [each for each in own if isinstance(each, Tensor) and each.requires_grad]
+        return grad(outputs_of(own), wanted, seeds, create_graph=True, materialize_grads=True)
+
+    if grad_outputs is None:
+        generator = numpy.random.default_rng(0)
+        grad_outputs = [tensor(generator.uniform(-1, 1, each.numel()), dtype=each.dtype, requires_grad=True) for each in outputs_of(inputs)]
+    return gradcheck(gradients, (*inputs, *listed(grad_outputs, "grad_outputs")), eps=eps, atol=atol, rtol=rtol,
+                     raise_exception=raise_exception)
+
+
+set_module("spiraltorch.autograd", gradcheck, gradgradcheck)

@@ -325,6 +325,14 @@ class Module:
         """Convert the floating-point parameters and buffers to float64, and return this module."""
         return self.to(dtype="float64")
 
+    def half(self: _Own) -> _Own:
+        """Convert the floating-point parameters and buffers to float16, and return this module."""
+        return self.to(dtype="float16")
+
+    def bfloat16(self: _Own) -> _Own:
+        """Convert the floating-point parameters and buffers to bfloat16, and return this module."""
+        return self.to(dtype="bfloat16")
+
 
 def _overrides(module: Module, method: str) -> bool:
     return getattr(getattr(module, method), "__func__", None) is not getattr(Module, method)

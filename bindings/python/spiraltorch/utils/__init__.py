@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Training utilities, compatible with ``torch.utils``."""
+from .._tensor.operators.table import absent as _absent
 from . import checkpoint as checkpoint, data as data, hooks as hooks
 
 __all__ = ["checkpoint", "data", "hooks"]
+__getattr__ = _absent("utils")

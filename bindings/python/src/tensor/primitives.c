@@ -52,6 +52,17 @@ static int read_number(PyObject *object, st_operand *number) {
     return overflows && PyErr_Occurred() ? -1 : 0;
 }
 
+/* Rejects a Python int that would wrap around if it were stored as `dtype`. As in PyTorch, uint8 also takes negative numbers to -255. */
+static int check_range(const st_operand *number, st_dtype dtype) {
+    const int64_t most = dtype == ST_I8 ? INT8_MAX : dtype == ST_U8 ? UINT8_MAX : dtype == ST_I16 ? INT16_MAX : INT32_MAX;
+    const int is_narrow = dtype == ST_I8 || dtype == ST_U8 || dtype == ST_I16 || dtype == ST_I32;
+    if (!is_narrow || number->value != NULL || number->dtype != ST_I64) return 0;
+    if (number->integer <= most && number->integer >= -most - (dtype != ST_U8)) return 0;
+    PyErr_Format(PyExc_OverflowError, "%lld is out of range for %s; use a wider dtype", (long long)number->integer,
+                 st_tensor_dtype_name(dtype));
+    return -1;
+}
+
 /* The values that a call uses, for st_py_begin. */
 typedef struct inputs {
     st_py_state *state;
@@ -162,6 +173,10 @@ static PyObject *map(PyObject *module, PyObject *const *arguments, Py_ssize_t co
     st_py_call call;
     int32_t op;
     if (expect_arguments("map", count, 2, 1 + ST_MAP_OPERANDS) < 0 || read_map(&all, arguments, count, &op, operands) < 0) return NULL;
+    if (op == ST_MAP_WHERE && count == 4) {
+        const st_dtype dtype = st_result_type(2, operands + 1, default_float(all.state));
+        if (check_range(&operands[1], dtype) < 0 || check_range(&operands[2], dtype) < 0) return NULL;
+    }
     const int32_t promoting = all.count > 1 ? promoting_scalar(all.state, count - 1, arguments + 1) : -1;
     if (begin(&call, &all, all.count > 1 ? broadcast_work(all.state, count, arguments) : all.largest) < 0) return NULL;
     return st_py_finish(&call, run_map(call.tape, NULL, op, (int32_t)count - 1, operands, promoting, default_float(all.state)));
@@ -198,6 +213,7 @@ static PyObject *map_into(PyObject *module, PyObject *const *arguments, Py_ssize
         read_tensor(&all, arguments[0]) < 0)
         return NULL;
     PyObject *out = arguments[0];
+    if (op == ST_MAP_COPY && check_range(&operands[0], st_py_own(out)->dtype) < 0) return NULL;
     const int32_t operand_count = (int32_t)count - 2, promoting = promoting_scalar(all.state, count - 2, arguments + 2);
     const int is_recorded = st_py_write_is_recorded(all.state, out, all.wants_gradient);
     if (is_recorded < 0 || begin(&call, &all, all.largest) < 0) return NULL;
@@ -257,7 +273,8 @@ static PyObject *full(PyObject *module, PyObject *const *arguments, Py_ssize_t c
         if (read_int64(PyTuple_GetItem(arguments[0], axis), &shape[axis]) < 0) return NULL;
         if (__builtin_mul_overflow(work, shape[axis], &work)) work = 0;
     }
-    if (axes < 0 || read_int32(arguments[1], &dtype) < 0 || read_number(arguments[2], &number) < 0 || begin(&call, &none, work) < 0)
+    if (axes < 0 || read_int32(arguments[1], &dtype) < 0 || read_number(arguments[2], &number) < 0 || check_range(&number, dtype) < 0 ||
+        begin(&call, &none, work) < 0)
         return NULL;
     st_value *result = st_tape_space(call.tape, dtype, axes, shape, 0);
     st_value_map_into(result, ST_MAP_COPY, 1, &number, 0);
@@ -387,6 +404,7 @@ static PyObject *put_elements(PyObject *module, PyObject *const *arguments, Py_s
     if (expect_arguments("put", count, 6, 6) < 0 || read_int32(arguments[4], &kind) < 0 || read_flag(arguments[5], &is_in_place) < 0 ||
         read_indexing(&all, arguments, &indexing, &work) < 0 || read_operand(&all, arguments[3], &source) < 0)
         return NULL;
+    if (check_range(&source, st_py_own(arguments[0])->dtype) < 0) return NULL;
     const int copies = is_in_place ? st_py_write_is_recorded(all.state, arguments[0], all.wants_gradient) : 1;
     if (copies < 0 || begin(&call, &all, copies && all.largest > work ? all.largest : work) < 0) return NULL;
     st_value *result = copies ? st_value_put(all.values[0], &indexing, &source, kind) : NULL;

@@ -159,7 +159,7 @@ static int read_inputs(st_py_state *state, PyObject *tensors, call *c) {
         }
     }
     if (is_double && is_single)
-        return PyErr_Format(PyExc_ValueError, "tensors of float64 and float32, as layers have, do not go together; give x.float()"), -1;
+        return PyErr_Format(PyExc_ValueError, "the operands mix float64 and float32; convert one with x.float() or x.double()"), -1;
     c->inputs = (int32_t)count;
     c->numbers = is_double ? ST_F64 : is_single ? ST_F32 : ST_I64;
     return 0;
@@ -212,8 +212,10 @@ PyObject *st_py_operate(PyObject *module, PyObject *const *arguments, Py_ssize_t
     const Py_ssize_t integers = PyTuple_Size(arguments[2]), numbers = PyTuple_Size(arguments[3]);
     if (integers > MOST_NUMBERS || numbers > 4)
         return PyErr_Format(PyExc_ValueError, "%zd integers and %zd numbers are too many", integers, numbers);
-    for (Py_ssize_t i = 0; i < integers; i++) c.i[i] = PyLong_AsLongLong(PyTuple_GetItem(arguments[2], i));
-    for (Py_ssize_t i = 0; i < numbers; i++) c.d[i] = PyFloat_AsDouble(PyTuple_GetItem(arguments[3], i));
+    for (Py_ssize_t i = 0; i < integers; i++)
+        if ((c.i[i] = PyLong_AsLongLong(PyTuple_GetItem(arguments[2], i))) == -1 && PyErr_Occurred()) return NULL;
+    for (Py_ssize_t i = 0; i < numbers; i++)
+        if ((c.d[i] = PyFloat_AsDouble(PyTuple_GetItem(arguments[3], i))) == -1 && PyErr_Occurred()) return NULL;
     c.integers = (int32_t)integers;
     if (PyErr_Occurred() || (c.tape = st_py_tape(state)) == NULL || read_inputs(state, arguments[1], &c) < 0) return NULL;
     const int is_view = may_be_view(operation) && c.x[0] != NULL;

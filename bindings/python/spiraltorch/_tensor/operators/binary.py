@@ -8,7 +8,7 @@ import typing
 from ..._core import torch_mode
 from ..._core.dtypes import complex128, float64, numpy
 from ..ops import Tensor
-from .primitives import NARROW_RANGES, Number, Operand, as_tensor, binary, elementwise, in_floats, in_place, promoted
+from .primitives import NARROW_RANGES, Number, Operand, as_tensor, binary, divided, elementwise, in_floats, in_place, promoted
 from .table import op
 
 binary("atan2 arctan2", "Return the angle of the point (other, x) in radians, from -pi to pi.")
@@ -18,7 +18,7 @@ binary("bitwise_or", "Return ``x | other`` for integers or bools.")
 binary("bitwise_right_shift", "Return ``x >> other`` for integers. The sign is preserved.", "shift_right")
 binary("bitwise_xor", "Return ``x ^ other`` for integers or bools.")
 binary("copysign", "Return the magnitudes of `x` with the signs of `other`.")
-binary("floor_divide", "Return ``x // other``, the quotient rounded down. An integer division by zero gives 0.")
+binary("floor_divide", "Return ``x // other``, the quotient rounded down. An integer division by zero warns, and gives 0.")
 binary("fmax", "Return the elementwise maximum. If one of two elements is NaN, the result is the other.", inplace=False)
 binary("fmin", "Return the elementwise minimum. If one of two elements is NaN, the result is the other.", inplace=False)
 binary("fmod", "Return the remainder of the division by `other`, with the sign of `x`.")
@@ -87,14 +87,15 @@ def _div_in_place(x: Tensor, other: Operand, *, rounding_mode: typing.Optional[s
 @op("div divide", inplace=_div_in_place)
 def div(x: Tensor, other: Operand, *, rounding_mode: typing.Optional[str] = None) -> Tensor:
     """Return ``x / other``, with broadcasting. `rounding_mode` "floor" or "trunc" rounds the quotient down or toward zero."""
-    return elementwise(_division(rounding_mode), x, other)
+    return divided(_division(rounding_mode), x, other)
 
 
 def power(x: typing.Any, exponent: typing.Any) -> Tensor:
     """Implement ``x ** exponent``."""
     if isinstance(exponent, (int, numpy.integer)) and exponent < 0:
         exponent = float(exponent)
-    return elementwise("pow", x, exponent)
+    result = elementwise("pow", x, exponent)
+    return result.long() if result._kind == "bool" and not torch_mode.torch_meaning else result
 
 
 @op("pow", method=False, inplace=True, keywords={"self": "x"})

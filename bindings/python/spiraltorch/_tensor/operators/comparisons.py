@@ -32,7 +32,7 @@ def isclose(x: Tensor, other: Tensor, rtol: Number = 1e-5, atol: Number = 1e-8, 
     close = x == other
     if equal_nan:
         close = close | (x.isnan() & other.isnan())
-    if rtol == 0 and atol == 0:
+    if all(isinstance(each, (int, float)) and each == 0 for each in (rtol, atol)):
         return close
     kind = computing_dtype(float_dtype(x, other)) if torch_mode.torch_meaning or promoted(x, other)._category > 1 else "float64"
     x, other = x.data.to(kind), other.data.to(kind)

@@ -2,8 +2,10 @@
 """The engine's primitives, and the handling of arguments that the families of operators share."""
 from __future__ import annotations
 
+import inspect
 import operator
 import typing
+import warnings
 
 from ... import _engine
 from ..._core import dtypes, torch_mode
@@ -22,13 +24,15 @@ SET, SUM, MEAN, PROD, MAX, MIN, ARGMAX, ARGMIN, ANY, ALL, LOGSUMEXP = (
     _engine.REDUCTIONS[name] for name in "set sum mean prod max min argmax argmin any all logsumexp".split())
 COMPLEX = ("complex64", "complex128")
 NARROW_RANGES = {name: (iinfo(name).min, iinfo(name).max) for name in ("int8", "uint8", "int16", "int32")}
+_INTEGER_DIVISIONS = ("floor_divide", "trunc_divide", "remainder", "fmod")
+_LISTS_ARE_FLOATS = ("add", "sub", "mul", "pow", "maximum", "minimum")  # as in 0.2.0; PyTorch rejects lists
 _map, _map_into = _engine.map, _engine.map_into
 
 
 # ---- elementwise maps ---------------------------------------------------------------------------------------------------
 
 
-def operands(given: typing.Sequence[typing.Any], compares: bool = False) -> typing.List[typing.Any]:
+def operands(given: typing.Sequence[typing.Any], compares: bool = False, primitive: str = "") -> typing.List[typing.Any]:
     """Convert arrays, lists and NumPy scalars to tensors and Python numbers.
 
     An array of floats takes the floating-point dtype of the tensors, except in a comparison, which must be exact.
@@ -39,7 +43,8 @@ def operands(given: typing.Sequence[typing.Any], compares: bool = False) -> typi
         each = each.item() if isinstance(each, (numpy.number, numpy.bool_)) else each
         if not isinstance(each, (Tensor, int, float, complex)):
             array = real_array(each)
-            each = ops._wrap(array, kind if array.dtype.kind == "f" else None)
+            is_float = array.dtype.kind == "f" or (primitive in _LISTS_ARE_FLOATS and not isinstance(each, numpy.ndarray))
+            each = ops._wrap(array, kind if is_float else None)
         result.append(each)
     return result
 
@@ -49,11 +54,35 @@ def elementwise(name: str, *given: typing.Any) -> Tensor:
     try:
         return _map(ELEMENTWISE[name], *given)
     except TypeError:
-        return _map(ELEMENTWISE[name], *operands(given))
+        return _map(ELEMENTWISE[name], *operands(given, primitive=name))
+
+
+def _warn_of_zeros(divisor: typing.Any) -> None:
+    """Warn if an integer division had a divisor of 0. A tensor on a GPU is not checked, because that would wait for the device."""
+    if (divisor.is_cpu and not _engine.reduce(ALL, divisor, None, False).item()) if isinstance(divisor, Tensor) else divisor == 0:
+        frame, level = inspect.currentframe(), 1
+        while frame is not None and frame.f_globals.get("__name__", "").startswith("spiraltorch."):
+            frame, level = frame.f_back, level + 1
+        warnings.warn("integer division by zero; the result is 0", RuntimeWarning, stacklevel=level)
+
+
+def divided(name: str, x: typing.Any, divisor: typing.Any) -> Tensor:
+    """Apply a division or remainder of the elementwise list. Bools count as int64, and an integer division by zero warns."""
+    try:
+        result = _map(ELEMENTWISE[name], x, divisor)
+    except TypeError:
+        x, divisor = operands((x, divisor))
+        result = _map(ELEMENTWISE[name], x, divisor)
+    if result.dtype._category >= 2:
+        return result
+    _warn_of_zeros(divisor)
+    return result.long() if result._kind == "bool" else result
 
 
 def in_place(name: str, x: Tensor, *others: typing.Any) -> bool:
     """Store ``name(x, *others)`` in x without a temporary, if no gradient and no conversion is involved. Return whether it did."""
+    if name in _INTEGER_DIVISIONS and x.dtype._category < 2:  # the general path checks the divisor
+        return False
     if is_recording():
         for each in (x, *others):
             if getattr(each, "requires_grad", False):
@@ -88,13 +117,18 @@ def binary_function(primitive: str, compares: bool = False) -> typing.Callable[[
         try:
             return _map(code, x, other)
         except TypeError:
-            return _map(code, *operands((x, other), compares))
+            return _map(code, *operands((x, other), compares, primitive))
+
+    def division(x: Tensor, other: Operand) -> Tensor:
+        return divided(primitive, x, other)
 
     def comparison(x: Tensor, other: Operand) -> Tensor:
+        if primitive in ("eq", "ne") and (other is None or isinstance(other, str)):  # unequal to each element
+            return x.new_full(x._shape, primitive == "ne", dtype="bool")
         is_beyond = type(other) is int and not 0 <= other < 128 and getattr(x, "_kind", "") in NARROW_RANGES
         return function(x.long() if is_beyond else x, other)  # the number must not wrap around
 
-    return comparison if compares else function
+    return comparison if compares else division if primitive in _INTEGER_DIVISIONS else function
 
 
 def binary(names: str, doc: str, primitive: str = "", inplace: bool = True, compares: bool = False) -> typing.Callable[..., Tensor]:
@@ -133,6 +167,13 @@ def as_tensor(x: typing.Any, kind: dtype) -> Tensor:
     if isinstance(x, (int, float, complex)):
         return _engine.full((), kind._code, x)
     return ops._cast(x, kind)
+
+
+def check_range(kind: typing.Optional[dtype], *numbers: int) -> None:
+    """Raise OverflowError if an integer would wrap around in a narrow integer dtype."""
+    if kind is not None and kind.name in NARROW_RANGES:
+        for each in numbers:
+            as_tensor(each, kind)
 
 
 def in_floats(function: typing.Callable[..., Tensor], *given: typing.Any) -> Tensor:

@@ -7,12 +7,12 @@ import typing
 
 from ... import _engine
 from ..._core import torch_mode
-from ..._core.dtypes import float64, int32, int64
+from ..._core.dtypes import dtype, float64, int32, int64
 from ..._core.grad_mode import tracks_grad
 from ..._engine import TopK
+from .. import ops, views
 from ..ops import Tensor
-from .joining import cat
-from .primitives import Number, Operand, along, as_tensor, elementwise, operands, positions, promoted
+from .primitives import MAX, Number, Operand, along, as_tensor, elementwise, operands, positions, promoted
 from .reductions import with_values
 from .table import op, result_type
 
@@ -24,6 +24,11 @@ def _ranks(x: Tensor, dim: int, descending: bool = False, first: int = 0, last: 
     """Return the elements with ranks from `first` to before `last` along `dim`. A scalar counts as a vector."""
     rows, axis = along(x, dim)
     return TopK(*_engine.sort(rows, axis, descending, first, rows._shape[axis] if last is None else last))
+
+
+def rankable(x: Tensor) -> Tensor:
+    """Return x as ``topk`` and ``median`` see it: bools count as int64."""
+    return x.long() if x._kind == "bool" else x
 
 
 def _length(name: str, x: Tensor, dim: int) -> int:
@@ -57,7 +62,7 @@ def msort(x: Tensor) -> Tensor:
 def topk(x: Tensor, k: int, dim: int = -1, largest: bool = True, sorted: bool = True) -> TopK[Tensor]:
     """Return the values and indices of the `k` largest or smallest elements along `dim`. See ``spiraltorch.topk``."""
     if type(k) is type(dim) is int and type(largest) is type(sorted) is bool and x._shape and 0 <= k <= x._shape[x._axis(dim)] and sorted:
-        return _ranks(x, dim, largest, 0, k)
+        return _ranks(rankable(x), dim, largest, 0, k)
     return _engine.topk(x, k, dim, largest, sorted)
 
 
@@ -69,11 +74,11 @@ def kthvalue(x: Tensor, k: int, dim: int = -1, keepdim: bool = False) -> TopK[Te
     return with_values(x, dim, _ranks(x.data, dim, False, k - 1, k).indices, keepdim)
 
 
-def _located(x: Tensor, values: Tensor, dim: typing.Optional[int], keepdim: bool) -> typing.Any:
+def _located(x: Tensor, values: Tensor, dim: typing.Optional[int], keepdim: bool, has_nan: bool = True) -> typing.Any:
     """Return the elements of x that equal `values`, one for each slice along `dim`, so that gradients reach them."""
     if dim is None and not tracks_grad(x):
         return values.reshape(())
-    matches = (x == values) | (x.isnan() & values.isnan())
+    matches = (x == values) | (x.isnan() & values.isnan()) if has_nan else elementwise("eq", x, values)
     if dim is not None:
         return with_values(x, dim, matches.argmax(dim, True), keepdim)
     if not torch_mode.torch_meaning:
@@ -90,12 +95,14 @@ def median(x: Tensor, dim: typing.Optional[int] = None, keepdim: bool = False) -
     """
     if dim is None and not x.numel() and x.is_floating_point():
         return x.sum() * math.nan
+    x = rankable(x)
     rows, axis = (x.data.flatten(), 0) if dim is None else (x.data, dim)
     middle = (_length("median", rows, axis) - 1) // 2
     values = _ranks(rows, axis, False, middle, middle + 1).values
-    if x.is_floating_point():
+    has_nan = x.is_floating_point() and x.numel() > 0 and math.isnan(_engine.reduce(MAX, rows, None, False).item())
+    if has_nan:
         values = values.masked_fill(rows.amax(axis, True).isnan(), math.nan)
-    return _located(x, values if x._shape else values.reshape(()), dim, keepdim)
+    return _located(x, values if x._shape else values.reshape(()), dim, keepdim, has_nan)
 
 
 @op()
@@ -150,8 +157,9 @@ def _starts(ordered: Tensor, axis: int) -> Tensor:
     size = ordered._shape[axis]
     if size == 0:
         return ordered.bool()
+    later, earlier = (views.view(ops._SLICE, ordered, (axis, start, start + size - 1)) for start in (1, 0))
     first = ordered.new_ones(ordered._shape[:axis] + (1,) + ordered._shape[axis + 1:], dtype="bool")
-    return cat([first, ordered.narrow(axis, 1, size - 1) != ordered.narrow(axis, 0, size - 1)], axis)
+    return _engine.concatenate((first, elementwise("ne", later, earlier)), axis)
 
 
 @op()
@@ -210,6 +218,12 @@ def unique_consecutive(x: Tensor, return_inverse: bool = False, return_counts: b
 # ---- searching and counting ---------------------------------------------------------------------------------------------
 
 
+def _holding(*given: typing.Any) -> dtype:
+    """Return the dtype in which to compare operands. A Python int must not wrap around."""
+    kind = promoted(*given)
+    return int64 if kind._category == 1 and any(type(each) is int for each in given) else kind
+
+
 @op(method=False, keywords={"self": "x"})
 def searchsorted(sorted_sequence: Tensor, x: Operand, *, out_int32: bool = False, right: bool = False, side: typing.Optional[str] = None,
                  sorter: typing.Optional[Tensor] = None) -> Tensor:
@@ -221,7 +235,7 @@ def searchsorted(sorted_sequence: Tensor, x: Operand, *, out_int32: bool = False
     if side not in (None, "left", "right") or (side == "left" and right):
         raise ValueError(f'side: {side!r} with right={right}; expected "left" or "right", and no contradiction')
     sequence = sorted_sequence if sorter is None else sorted_sequence.gather(-1, sorter)
-    values = x if isinstance(x, Tensor) else as_tensor(x, promoted(sequence, x))
+    values = x if isinstance(x, Tensor) else as_tensor(x, _holding(sequence, x))
     found = _engine.searchsorted(sequence, values, right or side == "right")
     return found.to(int32) if out_int32 else found
 
@@ -235,7 +249,7 @@ def bucketize(x: Operand, boundaries: Tensor, *, out_int32: bool = False, right:
 @op(method=False)
 def isin(elements: Operand, test_elements: Operand, *, assume_unique: bool = False, invert: bool = False) -> Tensor:
     """Return whether each element occurs in `test_elements`. `assume_unique` is a hint that is not needed."""
-    kind = promoted(elements, test_elements)
+    kind = _holding(elements, test_elements)
     values, known = (as_tensor(each, kind).data for each in operands((elements, test_elements)))
     known = known.flatten().sort().values
     if not len(known):

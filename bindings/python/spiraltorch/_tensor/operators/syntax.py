@@ -5,7 +5,6 @@ from __future__ import annotations
 import typing
 
 from ..._core import torch_mode
-from ..._core.dtypes import bool_
 from .. import indexing, ops, views
 from ..ops import Tensor
 from .binary import power as raise_to
@@ -35,13 +34,13 @@ def _arithmetic(name: str, primitive: str, always_writes: bool = False) -> None:
     op(f"__i{name}__", function=False)(augmented)
 
 
-def _equality(name: str, of_unrelated: bool) -> None:
+def _equality(name: str) -> None:
     """Declare ``==`` or ``!=``. None and strings are unequal to each element, or to the tensor as a whole after as_torch()."""
     function = binary_function(name, compares=True)
 
     def compare(x: Tensor, other: typing.Any) -> Tensor:
-        if other is None or isinstance(other, str):
-            return typing.cast(Tensor, NotImplemented) if torch_mode.torch_meaning else x.new_full(x._shape, of_unrelated, dtype=bool_)
+        if torch_mode.torch_meaning and (other is None or isinstance(other, str)):
+            return typing.cast(Tensor, NotImplemented)
         return function(x, other)
 
     op(f"__{name}__", function=False)(compare)
@@ -54,8 +53,8 @@ for _name, _primitive in {"floordiv": "floor_divide", "mod": "remainder", "and":
     _arithmetic(_name, _primitive)
 for _name in ("lt", "le", "gt", "ge"):
     op(f"__{_name}__", function=False)(binary_function(_name, compares=True))
-_equality("eq", False)
-_equality("ne", True)
+_equality("eq")
+_equality("ne")
 
 
 @op(function=False)

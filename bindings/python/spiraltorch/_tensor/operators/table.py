@@ -15,10 +15,12 @@ from __future__ import annotations
 
 import collections
 import inspect
+import operator
 import sys
 import types
 import typing
 
+from ..._core import torch_mode
 from ..._core.dtypes import can_cast, float32, numpy
 from ..._core.exports import not_implemented, set_module
 from ..._engine import Value
@@ -37,6 +39,11 @@ _RELEASED_PARAMETERS = {
                     "ne neg norm numel permute reshape squeeze std sub sum t transpose unsqueeze var".split(), ("self",)),
     **dict.fromkeys(("matmul", "maximum", "minimum"), ("a", "b")),
     "split": ("x", "split_size_or_sections"), "where": ("condition", "a", "b"),
+}
+# Without as_torch(), these functions apply Python's operator to a first argument that is not a tensor, so arrays give arrays.
+_PYTHON_OPERATORS: typing.Dict[str, _Function] = {
+    **{name: getattr(operator, name) for name in "add sub mul neg eq ne lt le gt ge".split()},
+    "div": operator.truediv, "mm": operator.matmul, "bmm": operator.matmul, "squeeze": numpy.squeeze,
 }
 _NUMPY_KEYWORDS = {"axis": "dim", "keepdims": "keepdim"}
 
@@ -73,6 +80,8 @@ class Form:
 
     def call_with_other_input(self, first: typing.Any, /, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
         """Call a function whose first argument is not a tensor. An array becomes one, and some operators take numbers."""
+        if self.name in _PYTHON_OPERATORS and not keywords and not torch_mode.torch_meaning:
+            return _PYTHON_OPERATORS[self.name](first, *args)
         if isinstance(first, numpy.ndarray):  # as in ``array + x``, floats follow the tensor
             follows = first.dtype.kind == "f" and any(isinstance(each, Value) and each._kind != "float64" for each in args)
             first = ops._wrap(first, float32 if follows else None)
@@ -174,9 +183,10 @@ def op(names: str = "", *, function: bool = True, method: bool = True, inplace: 
         parameters, doc, functions = _parameters(implementation), implementation.__doc__, []
         aliases = {alias: to for alias, to in _NUMPY_KEYWORDS.items() if to in parameters and alias not in parameters}
         aliases.update(keywords or {})
+        checks_input = parameters[:1] == ("x",) if module == "nn.functional" else method and not module
         for name in names.split() or [implementation.__name__]:
             if function:
-                functions.append(_function(implementation, name, module, aliases, checks_input=method and not module))
+                functions.append(_function(implementation, name, module, aliases, checks_input))
             if module:
                 continue
             if function:

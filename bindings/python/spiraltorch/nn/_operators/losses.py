@@ -11,7 +11,7 @@ import warnings
 
 from ..._core import torch_mode
 from ..._tensor import ops
-from ..._tensor.operators.primitives import elementwise
+from ..._tensor.operators.primitives import elementwise, operands
 from ..._tensor.tensor import Tensor
 from .activations import logsigmoid
 from .arguments import OptionalTensor, functional, one_of, rounds_once, with_gradient_of
@@ -38,6 +38,7 @@ def check_target(x: Tensor, target: Tensor) -> None:
 
 def _errors(x: Tensor, target: Tensor) -> Tensor:
     """Return ``x - target``. Different shapes raise ValueError, or only warn after as_torch(), which broadcasts."""
+    target = target if isinstance(target, Tensor) else operands((x, target))[1]
     if not torch_mode.torch_meaning:
         check_target(x, target)
     elif x._shape != target._shape:
