@@ -56,7 +56,8 @@ def test_weights_by_their_definition():
     ({"weights": [0, 0, 0]}, ValueError, "add up to 0"), ({"weights": [1, np.nan, 1]}, ValueError, "NaN"),
     ({"weights": ["a", "b", "c"]}, TypeError, "weights: "), ({"weights": [1, 1, 1], "method": "linear"}, ValueError, "method: 'linear'"),
     ({"weights": [1, 1, 1], "method": "lower"}, ValueError, "method: 'lower'"), ({"axis": (0, 0)}, ValueError, r"axis: \(0, 0\)"),
-    ({"dim": (1,)}, ValueError, r"dim: \(1,\)"), ({"dim": ()}, ValueError, r"dim: \(\)")])
+    ({"dim": (1,)}, ValueError, r"dim: \(1,\)"), ({"dim": ()}, ValueError, r"dim: \(\)"),
+    ({"axis": ("y", "x")}, TypeError, r"axis: expected an integer or a tuple of integers, got \('y', 'x'\)")])
 def test_what_is_refused(words, error, said):
     with pytest.raises(error, match=said):
         st.quantile(np.arange(3.0), 0.3, **words)
@@ -94,6 +95,21 @@ def test_times_with_a_zone_come_back_as_utc():
     assert st.median(x, nan="omit") == np.datetime64("2026-01-01T11:00")
     with pytest.raises(ValueError, match="weights: has other labels"):
         st.median(x, weights=pandas.Series([1, 1, 5], index=[2, 1, 0]))
+
+
+@pytest.mark.parametrize("library, kind", [("polars", "Series"), ("polars", "DataFrame"), ("pyarrow", "array"), ("pandas", "DataFrame")])
+@pytest.mark.parametrize("dtype", ["M8[us]", "m8[ms]"])
+def test_times_in_containers_without_a_numpy_dtype(library, kind, dtype):
+    times = np.array([7, "NaT", 1, 3], object).astype(dtype)
+    x = getattr(pytest.importorskip(library), kind)({"time": times} if kind == "DataFrame" else times)
+    assert st.median(x, nan="omit") == times[3] and np.isnat(st.median(x))
+    assert st.median(x, 0, weights=[5, 1, 1, 1], nan="omit") == times[0]
+    assert np.array_equal(st.topk(x, 2, 0, nan="last").values.ravel(), times[[0, 3]])
+
+
+def test_the_advice_for_a_list_keeps_masks():
+    with pytest.raises(TypeError, match=r"numpy.ma.stack\(x\) to keep the masks"):
+        st.topk([np.ma.masked_equal([1, 9], 9)] * 2, 1)
 
 
 def test_times_that_are_centuries_apart():

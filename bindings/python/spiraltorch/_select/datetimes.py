@@ -10,8 +10,11 @@ from .._core.masks import unmasked_array
 
 
 def is_time(x: Any) -> bool:
-    """Return whether a NumPy, pandas, xarray or Dask object has a datetime or timedelta dtype."""
-    return getattr(getattr(x, "dtype", None), "kind", None) in ("M", "m") and "numpy" in sys.modules
+    """Return whether an array, column or data frame holds datetimes or timedeltas."""
+    kind = getattr(getattr(x, "dtype", None), "kind", None)
+    if kind is None and hasattr(type(x), "to_numpy") and hasattr(type(x), "__array__") and hasattr(type(x), "__len__"):
+        kind = getattr(x, "iloc", x)[:0].__array__().dtype.kind  # polars, Arrow and data frames have no NumPy dtype
+    return kind in ("M", "m") and "numpy" in sys.modules
 
 
 def array_of(x: Any) -> Any:
@@ -19,6 +22,8 @@ def array_of(x: Any) -> Any:
     np = sys.modules["numpy"]
     if np.ma.isMaskedArray(x):
         raise TypeError("x: is a masked array, whose mask would be ignored; give x.filled() with NaT")
+    if not hasattr(getattr(x, "dtype", None), "kind"):
+        x = np.asarray(x)
     arrow = getattr(x.dtype, "pyarrow_dtype", None)
     x = x.astype(f"datetime64[{arrow.unit}, UTC]") if arrow is not None and getattr(arrow, "tz", None) else x
     found = unmasked_array(x, "x", f"M8[{x.dtype.unit}]" if hasattr(x.dtype, "tz") else None)

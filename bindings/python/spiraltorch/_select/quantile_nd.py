@@ -109,7 +109,7 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: An
     wanted = points.reshape(-1).tolist()
     frames = Frames(x) if are_frames(x) else None
     if frames is None and not hasattr(x, "shape"):
-        x = _engine.as_numpy(x)
+        x = datetimes.array_of(x) if datetimes.is_time(x) else _engine.as_numpy(x)
     shape = tuple(x.shape) if frames is None else (len(x), *frames.shape)
     axes = axes_of(dim, axis, len(shape))
     # Other arguments are shaped like the whole stack, and the error for NaN names a row of it.

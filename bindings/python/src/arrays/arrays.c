@@ -129,9 +129,20 @@ int st_py_array_align(st_py_array *array, const char *name, int writable, const 
     return 1;
 }
 
+/* Whether a list or tuple holds one of NumPy's masked arrays. */
+static int has_masked_item(PyObject *items) {
+    const int is_list = PyList_Check(items);
+    for (Py_ssize_t i = 0; i < (is_list ? PyList_Size(items) : PyTuple_Size(items)); i++) {
+        PyObject *item = is_list ? PyList_GetItem(items, i) : PyTuple_GetItem(items, i);
+        if (!PyFloat_Check(item) && !PyLong_Check(item) && PyObject_HasAttrString((PyObject *)Py_TYPE(item), "recordmask")) return 1;
+    }
+    return 0;
+}
+
 static void refuse_object(const char *name, PyObject *object, int writable) {
     const int is_list = !writable && (PyList_Check(object) || PyTuple_Check(object));
-    PyObject *fix = is_list ? PyUnicode_FromFormat("; give numpy.array(%s)", name) : PyUnicode_FromString("");
+    const char *advice = is_list && has_masked_item(object) ? "; give numpy.ma.stack(%s) to keep the masks" : "; give numpy.array(%s)";
+    PyObject *fix = is_list ? PyUnicode_FromFormat(advice, name) : PyUnicode_FromString("");
     if (fix != NULL)
         PyErr_Format(PyExc_TypeError, "%s: expected an array (of NumPy, torch or another library with DLPack, a buffer such as array.array, or "
                      "what NumPy can view), got %R%U", name, Py_TYPE(object), fix);
