@@ -139,6 +139,19 @@ INLINE size_t best_in_two_passes(format f, const scoring *s, const char *from, s
     return first_lane(lanes) * f.size;
 }
 
+/* lane_maxima of the whole chunk `c`, which is at `from`. For 16-bit floats, one test for NaN is faster than giving each its score. */
+INLINE vec chunk_maxima(format f, const scoring *s, const chunk *c, const char *from) {
+    if (f.compared != AS_MAPPED_FLOAT || f.size != 2) return lane_maxima(f, c);
+    vec best = s->lowest, largest = v_zero();
+#pragma GCC unroll 4
+    for (size_t i = 0; i < CHUNK_VECTORS; i++) {
+        const vec bits = v_load(from + i * VECTOR_BYTES) ^ s->flip, magnitude = bits & ~s->lowest, number = with_sign_16(magnitude, bits);
+        best = i == 0 ? number : maximum(f, best, number);
+        largest = i == 0 ? magnitude : maximum(f, largest, magnitude);
+    }
+    return __builtin_expect(v_any(greater(f, largest, s->infinity)), 0) ? lane_maxima(f, c) : best;
+}
+
 INLINE size_t best_in_chunks(format f, const scoring *s, const char *from, size_t bytes) {
     const format numbers = {f.size, AS_INTEGER};
     const size_t last = bytes - CHUNK_BYTES;
@@ -148,7 +161,7 @@ INLINE size_t best_in_chunks(format f, const scoring *s, const char *from, size_
         const chunk c = load_chunk(f, s, from + at, CHUNK_BYTES, CHUNK_VECTORS);
         if (__builtin_expect(has_nan(f, &c), 0)) return s->nan_first ? at + search(f, &c, NULL) : HAS_NAN;
         st_fetch_ahead(from + at, CHUNK_BYTES);
-        const vec maxima = lane_maxima(f, &c);
+        const vec maxima = chunk_maxima(f, s, &c, from + at);
         where = choose(f.size, greater(f, maxima, best), number, where);
         best = maximum(f, maxima, best);
         number = v_sub(f.size, number, v_splat(f.size, 1));

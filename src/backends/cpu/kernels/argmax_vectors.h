@@ -71,6 +71,16 @@ INLINE vec choose(size_t size, vec mask, vec a, vec b) {
     return v_select(mask, a, b);
 }
 
+/* Negates the 16-bit magnitudes of those lanes of `bits` that have the sign bit. */
+INLINE vec with_sign_16(vec magnitude, vec bits) {
+#if VECTOR_BYTES == 32
+    return _mm256_sign_epi16(magnitude, bits);
+#else
+    const vec negative = (vec)((vec_i16)bits >> 15);
+    return v_sub(2, magnitude ^ negative, negative);
+#endif
+}
+
 INLINE vec maximum(format f, vec a, vec b) {
     if (lane_type(f) != ST_F32) return v_max(lane_type(f), a, b);
 #if VECTOR_BYTES > 16
