@@ -2,7 +2,7 @@
 /*
  * split.c - the search for a window in one row: a sample says between which two keys the window should lie, and one pass
  * counts the keys before them and collects those between. The counts say whether the window is all there. Where it is not, or
- * where too many elements share its keys, radix counting finds its first and its last key, and of elements with these keys
+ * where too many elements lie between the two keys, radix counting finds its first and its last key. Of elements with these keys
  * only those whose turn by index it is are collected.
  */
 #include "cpu/split.h"
@@ -353,6 +353,39 @@ static int collect_exactly(struct search *search, size_t before_low, size_t befo
 
 /* ---- the search ------------------------------------------------------------------------------------------------------- */
 
+/*
+ * For a range of several keys that contains the window but overflows, usually because its ends have many ties. Counts those, and drops each
+ * end that the window does not reach. Sets *before_high if low and high are now the window's first and last key; otherwise it is SIZE_MAX.
+ */
+static int drop_tied_ends(struct search *search, size_t *before, size_t *between, size_t *before_high) {
+    const size_t items = items_of(search->row->length);
+    if (!pass(search, items, count_equal_item)) return 0;
+    const struct counts ties = add_up(counts_of(search), items);
+    size_t start = *before, end = start + *between;
+    const size_t after_low = start + ties.first, at_high = end - ties.last;
+    const int has_low = search->lo < after_low, has_high = at_high < search->hi;
+    *before_high = SIZE_MAX;
+    if (ties.first + ties.last > *between) return 1; /* the row has changed */
+    if (search->hi <= after_low) {
+        search->high = search->low;
+        end = after_low;
+        *before_high = start;
+    } else if (search->lo >= at_high) {
+        search->low = search->high;
+        *before_high = start = at_high;
+    } else if (has_low && has_high) {
+        *before_high = at_high;
+    } else if (search->high - search->low > 1) {
+        search->low += (uint64_t)!has_low;
+        search->high -= (uint64_t)!has_high;
+        start = has_low ? start : after_low;
+        end = has_high ? end : at_high;
+    }
+    *before = start;
+    *between = end - start;
+    return 1;
+}
+
 /* Collects elements with the window among them; *before come before these. */
 static int collect_window(struct search *search, size_t *before) {
     const size_t capacity = search->split->capacity;
@@ -362,7 +395,8 @@ static int collect_window(struct search *search, size_t *before) {
     const int missed = *before > search->lo || between < search->hi - *before;
     if (!missed && between <= capacity) return 1;
     size_t before_high = *before;
-    if (missed || search->low != search->high) {
+    if (!missed && search->low != search->high && !drop_tied_ends(search, before, &between, &before_high)) return 0;
+    if (missed || (before_high == SIZE_MAX && between > capacity)) {
         if (!count_digits(search)) return 0;
         *before = search->ends[0].before;
         before_high = search->ends[1].before;
