@@ -94,10 +94,13 @@ static void test_plans_for_caps(void **state) {
     refused(st_plan_request(context, &request, NULL, &caps, &plan), ST_E_ARGUMENT, "caps.lanes is -3");
 }
 
-/* A network pays where sixteen rows share its registers: not without vectors, and not where the order is free. */
+/*
+ * A network pays where sixteen rows share its registers: not without vectors, and not where the order is free. Tiny rows have
+ * their own kernel in that family, which needs no vectors.
+ */
 static void test_short_rows_without_lanes(void **state) {
     (void)state;
-    static const int64_t cols[] = {3, 6, 12, 20, 36, 64, 100, 128}, wanted[] = {1, 2, 4, 8, 32};
+    static const int64_t cols[] = {6, 12, 20, 36, 64, 100, 128}, wanted[] = {1, 2, 4, 8, 32};
     static const st_dtype dtypes[] = {ST_F32, ST_F64, ST_F16, ST_I8};
     st_device_caps caps = st_caps_cpu();
     st_rank_request request;
@@ -114,8 +117,11 @@ static void test_short_rows_without_lanes(void **state) {
                         passes(st_plan_request(context, &request, NULL, &caps, &plan));
                         assert_int_not_equal(plan.choice.mk, ST_MK_BITONIC);
                     }
-    st_rank_request_init(&request, ST_TOPK, 7000, 36, 4);
     caps.lanes = 1;
+    st_rank_request_init(&request, ST_TOPK, 7000, 3, 2);
+    passes(st_plan_request(context, &request, NULL, &caps, &plan));
+    assert_int_equal(plan.choice.mk, ST_MK_BITONIC);
+    st_rank_request_init(&request, ST_TOPK, 7000, 36, 4);
     passes(st_plan_request(context, &request, NULL, &caps, &plan));
     assert_int_equal(plan.choice.mk, ST_MK_SHARED);
     assert_int_equal(plan.choice.mkd, ST_MKD_FILTER);
