@@ -179,6 +179,33 @@ static void test_family(void **state) {
     }
 }
 
+/* The sampler itself must answer for every number: falling back to the other methods would hide its mistakes. */
+static void test_single_ranks_by_value(void **state) {
+    static struct scene scene;
+    (void)state;
+    for (int round = 0; round < 1200 / ST_SLOWER; round++) {
+        instruction_set = (st_isa)(round % (ST_ISA_AVX512 + 1));
+        if (!(processor.isas & (1u << instruction_set))) continue;
+        st_cpu_kernels_fill(processor.isas & ((2u << instruction_set) - 1), &table);
+        const size_t length = 64 + st_random_below(&rng, round % 5 == 0 ? MOST - 64 : 600);
+        open_scene(&scene, ST_CPU_LANES, any_dtype(), (st_data)st_random_below(&rng, ST_DATA_COUNT), length, round % 7 == 0 ? -2 : 1);
+        assert_int_equal(st_order_dtype(&scene.row.order), scene.dtype);
+        scene.shape.block = 16384;
+        scene.lo = length / 8 + st_random_below(&rng, length - length / 8);
+        scene.hi = scene.lo + 1;
+        const st_cpu_selection selection = st_cpu_prepare(&scene.row, &scene.shape, scene.lo, scene.hi);
+        const size_t bytes = (selection.layout.bytes + 15) / 16 * 16;
+        char *scratch = st_guarded_place(&scratch_pages, bytes, 1);
+        void *window = NULL;
+        assert_true(selection.by_sampler);
+        assert_int_equal(st_cpu_select(&scene.row, &selection, scratch, &window), 1);
+        const st_wide found = entry_at(&scene, window, 0), wanted = scene.sorted[scene.lo];
+        if (found.key != wanted.key || found.index != wanted.index) complain(&scene, "single rank");
+        const int is_nan = scene.row.order.negative_zero != 0 && wanted.key == scene.row.order.nan_key;
+        if (!is_nan && window != scratch) complain(&scene, "the sampler gave up");
+    }
+}
+
 /* Every (mk, mkd) that names a family reaches it, and its name says so. */
 static void test_choices_name_families(void **state) {
     (void)state;
@@ -282,6 +309,6 @@ int main(void) {
         FAMILY_TEST("heap", ST_CPU_HEAP),             FAMILY_TEST("bitonic", ST_CPU_BITONIC),
         FAMILY_TEST("radix", ST_CPU_RADIX),           cmocka_unit_test(test_choices_name_families),
         cmocka_unit_test(test_scratch_grows_with_the_row), cmocka_unit_test(test_scratch_does_not_wrap),
-        cmocka_unit_test(test_keep)};
+        cmocka_unit_test(test_single_ranks_by_value), cmocka_unit_test(test_keep)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -140,6 +140,29 @@ static size_t NAME(between)(const st_cpu_row *row, const st_cpu_selection *selec
     return *skipped + held >= selection->hi ? held : 0;
 }
 
+/*
+ * narrow_one_rank, wide_one_rank
+ * Finds the value of rank lo without indices, and then reads the row up to the right element with that value. Returns 0 if the element is
+ * NaN, or the sampler gives up.
+ */
+static size_t NAME(one_rank)(const st_cpu_row *row, const st_cpu_selection *selection, ENTRY *entries) {
+    const size_t block = selection->shape.block < TIE_BLOCK ? selection->shape.block : TIE_BLOCK;
+    uint64_t key;
+    size_t ties_before, count;
+    if (!key_of_rank(row, selection->lo, entries, &key, &ties_before)) return 0;
+    for (size_t done = 0, leg = first_leg(row); goes_on(row, done, &leg); done += count) {
+        const size_t from = NAME(next_block)(row, done, block, &count);
+        size_t ties = ties_before < MIN_COUNTED_TIES ? SIZE_MAX : count_key(row, from, count, key);
+        if (ties > ties_before) ties = NAME(collect)(row, from, count, key, key, entries);
+        if (ties > ties_before) {
+            entries[0] = entries[row->mask == 0 ? ties_before : ties - 1 - ties_before];
+            return 1;
+        }
+        ties_before -= ties;
+    }
+    return 0;
+}
+
 /* narrow_heap, wide_heap: the root of a heap of the best is the bound. */
 static size_t NAME(heap)(const st_cpu_row *row, size_t hi, size_t block, ENTRY *entries) {
     ENTRY *candidates = entries + hi;
@@ -269,6 +292,10 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
     if (selection->by_argmax) {
         *window = entries;
         return NAME(collect)(row, best_column(row), 1, 0, row->order.mask, entries);
+    }
+    if (selection->by_sampler && NAME(one_rank)(row, selection, entries) == 1) {
+        *window = entries;
+        return 1;
     }
     switch (shape->family) {
         case ST_CPU_LANES:

@@ -140,6 +140,9 @@ static double row_ns(const st_rank_request *request, const st_choice *choice, do
         case ST_CPU_LANES: {
             if (lanes >= FEW_SIDE_BY_SIDE && st_dtype_size(request->dtype) == 4 && st_cpu_pieces(request, choice) == 1 && st_cpu_ranks_few(request))
                 return scan + few_ns(request, n, hi);
+            const size_t size = (size_t)st_dtype_size(request->dtype);
+            if (width < hi && n == (double)request->cols && st_cpu_suits_sampler(size, (size_t)n, (size_t)(hi - width), (size_t)hi))
+                return 330 + scan + (wide ? 0.3 : 0.15) * (n + fmin(n, 8192));
             const double picks = width < hi ? (double)st_cpu_picks((size_t)n, (size_t)(hi - width), (size_t)hi) : 0;
             if (picks > 0) /* about as many lie between the bounds */
                 return 200 + scan + 0.18 * n + picks * 1.4 * (1 + costs.select) + width * costs.select + sort_ns(costs, width) + writing;

@@ -47,6 +47,11 @@ struct st_sampler {
         size_t numbers;
         int64_t below, above;
     } point; /* the last result of st_quantile_place */
+    struct {
+        st_ranked_value *found; /* NULL: quantiles are wanted */
+        size_t rank;
+        int nan_is_least;
+    } by_rank; /* the arguments of st_sampler_find_rank */
 };
 
 /* The counts of one range in a long row, which threads add to. */

@@ -107,6 +107,11 @@ static void locate(st_sampler *sampler, double q) {
 static int set_rank(st_sampler *sampler, size_t nans, target *wanted) {
     sampler->has_nan = nans > 0;
     sampler->numbers = sampler->has_nan && !sampler->spec.omits_nan ? 0 : sampler->row.count - nans;
+    if (sampler->by_rank.found != NULL) {
+        wanted->rank = sampler->by_rank.rank - (sampler->by_rank.nan_is_least ? nans : 0); /* wraps around if it is among them */
+        if (wanted->rank >= sampler->numbers) sampler->numbers = 0;
+        return sampler->numbers != 0;
+    }
     if (sampler->numbers == 0) return 0;
     locate(sampler, wanted->q);
     wanted->rank = (size_t)sampler->point.below;
@@ -217,6 +222,12 @@ static st_key_range side_of(const st_sampler *sampler, st_key_range range, const
     return (st_key_range){step_key(range.high, 1), sampler->all_keys.high};
 }
 
+/* For st_sampler_find_rank. The counts are those of the answer's key. The search of the row ends last, after those of its samples. */
+static void note_ties(const st_sampler *sampler, st_range_counts counts, size_t rank) {
+    sampler->by_rank.found->ties = counts.inside;
+    sampler->by_rank.found->ties_below = rank - counts.below;
+}
+
 typedef enum progress { ENDED, FOUND, CONTINUES } progress;
 
 /* Counts the copies of each end of the range. Unless one of them is the answer, the new range has the target but neither end. */
@@ -228,6 +239,7 @@ static progress exclude_ends(st_sampler *sampler, span from, target *wanted, st_
         if (!search_pass(sampler, from, (st_key_range){key, key}, ONLY_COUNT, wanted, &counts)) return ENDED;
         if (contains(&counts, wanted->rank)) {
             *found = (found_keys){key, key, contains(&counts, wanted->rank + 1)};
+            if (sampler->by_rank.found != NULL) note_ties(sampler, counts, wanted->rank);
             return FOUND;
         }
         if (wanted->rank < counts.below) {
@@ -246,6 +258,8 @@ static int search(st_sampler *sampler, span from, target wanted, st_sampler_aren
             const int has_next = wanted.rank + 1 < from.count;
             const st_key_range keys = sampler->kernels->pick(from.elements, from.count, wanted.rank, wanted.rank + (size_t)has_next).keys;
             *found = (found_keys){keys.low, keys.high, has_next};
+            if (sampler->by_rank.found == NULL) return 1;
+            note_ties(sampler, sampler->kernels->filter(from.elements, from.count, (st_key_range){keys.low, keys.low}, NULL), wanted.rank);
             return 1;
         }
         st_key_range range;
@@ -355,8 +369,8 @@ static void begin_row(st_sampler *sampler, const char *elements, ptrdiff_t strid
     sampler->lacks_negative_zero = 0;
 }
 
-st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
-                                  ptrdiff_t value_stride) {
+/* Begins a row that is searched on its own. A short one is converted only once. Returns the memory that remains. */
+INLINE st_sampler_arena load_row(st_sampler *sampler, const char *elements, ptrdiff_t stride, size_t cols) {
     begin_row(sampler, elements, stride, cols);
     st_sampler_arena memory = sampler->memory;
     if (cols <= ST_SAMPLER_SHORT_ROW && (sampler->row.is_narrow || stride != 1)) {
@@ -366,6 +380,12 @@ st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptr
                                   copy + first * sampler->lane_size);
         sampler->row = (st_sampled_row){copy, 1, cols, 0};
     }
+    return memory;
+}
+
+st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
+                                  ptrdiff_t value_stride) {
+    const st_sampler_arena memory = load_row(sampler, elements, stride, cols);
     for (size_t i = 0; i < sampler->spec.count; i++) {
         char *to = (char *)values + (ptrdiff_t)i * value_stride * st_dtype_size(sampler->result);
         found_keys found;
@@ -373,6 +393,25 @@ st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptr
         if (!finish_quantile(sampler, is_found, &found, memory, to)) return ST_SAMPLER_GAVE_UP;
     }
     return sampler->has_nan ? ST_SAMPLER_DONE_WITH_NAN : ST_SAMPLER_DONE;
+}
+
+int st_sampler_find_rank(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, size_t rank, int nan_is_least,
+                         st_ranked_value *found) {
+    const st_sampler_arena memory = load_row(sampler, elements, stride, cols);
+    found_keys keys;
+    int is_found = 0;
+    sampler->by_rank.found = found;
+    sampler->by_rank.rank = rank;
+    sampler->by_rank.nan_is_least = nan_is_least;
+    sampler->lacks_negative_zero = 1;
+    for (sampler->attempt = 0; !is_found && sampler->attempt < MAX_ATTEMPTS && sampler->numbers != 0; sampler->attempt++) {
+        /* The first attempt assumes that there is no NaN. Later ones know the count. */
+        const size_t among_numbers = nan_is_least ? rank - (cols - sampler->numbers) : rank;
+        const target wanted = {UNKNOWN_RANK, ((double)among_numbers + 0.5) / (double)sampler->numbers};
+        is_found = search(sampler, whole_row(sampler), wanted, memory, &keys);
+    }
+    sampler->by_rank.found = NULL;
+    return is_found && store_element(sampler, keys.key, rank, &found->element);
 }
 
 /* ---- Bands of rows ---- */

@@ -50,4 +50,17 @@ st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptr
 st_sampler_outcome st_sampler_run_band(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, size_t rows, void *values,
                                        ptrdiff_t value_row_stride, ptrdiff_t value_stride);
 
+/* The value of a rank, and the rank's place among the elements with that value. */
+typedef struct st_ranked_value {
+    uint64_t element; /* in the first bytes; +0 stands for both zeros */
+    size_t ties, ties_below;
+} st_ranked_value;
+
+/*
+ * Finds an ascending rank of a row, in which NaN counts as the least value or else as the greatest. The spec must omit NaN, and its
+ * quantiles are not used. Returns 0 if the element is NaN, or the sampler gives up.
+ */
+int st_sampler_find_rank(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, size_t rank, int nan_is_least,
+                         st_ranked_value *found);
+
 #endif

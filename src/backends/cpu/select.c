@@ -11,6 +11,7 @@
  *
  * In place of elements the code compares keys, of which the smaller one comes first (rank/order.h). An entry is a key and its column
  * (rank/entry.h). Rows that do not suit blocks get their bound from a sample. A window in the middle gets a bound on either side.
+ * A single rank there, such as a median, is found by value (sample_select.h), and its column in a second pass.
  * A Choice may name other families, which select.h lists. families.inc has them all.
  */
 #include "cpu/select.h"
@@ -22,12 +23,16 @@
 #include "base/checked.h"
 #include "cpu/argmax.h"
 #include "cpu/entry_sort.h"
+#include "cpu/sample_select.h"
 
 /*
  * Columns of the first block that the filter collects from. The block is short, since its bound may be loose, or be the key of most of the
  * row. Where there is a bound and more than a few are wanted, that is rare, and a longer block is worth its start.
  */
 enum { FIRST_BLOCK = 512, FIRST_BOUNDED = 2048 };
+
+/* The search for one of many equal elements reads so many columns at a time. It only counts them while it has to skip so many. */
+enum { TIE_BLOCK = 512, MIN_COUNTED_TIES = 16 };
 
 /* Candidates that are held beside the window before it is cut back, where the window is small. */
 enum { SLACK = 32 };
@@ -63,6 +68,12 @@ size_t st_cpu_picks(size_t length, size_t lo, size_t hi) {
     if (lo == 0 || length < 4 * (size_t)FIRST_BLOCK / 3 || length > INT32_MAX) return 0;
     const double picks = cbrt(6.25 * (double)length * (double)length), between = 3 * (double)length / sqrt(picks);
     return (double)lo > 1.5 * between && hi - lo < length / 4 ? (size_t)picks : 0;
+}
+
+/* The sampler widens 8- and 16-bit elements, which costs more than it saves on long rows. */
+int st_cpu_suits_sampler(size_t size, size_t length, size_t lo, size_t hi) {
+    enum { MIN_LENGTH = 64 };
+    return hi - lo == 1 && lo >= length / 8 && length >= MIN_LENGTH && (size >= 4 || length <= ST_SAMPLER_SHORT_ROW);
 }
 
 /* Most blocks of a row, whose least keys are some 512 KiB: what is read again soon should be in L2 still. */
@@ -185,6 +196,30 @@ static size_t best_column(const st_cpu_row *row) {
     return (size_t)column;
 }
 
+static st_sampler_spec sampler_spec_of(const st_cpu_row *row) {
+    return (st_sampler_spec){
+        .isa = row->kernels->isa, .dtype = st_order_dtype(&row->order), .omits_nan = 1, .max_cols = row->length, .workers = 1};
+}
+
+/* The key of a rank, and how many elements with that key come before it. Returns 0 if st_sampler_find_rank does. */
+static int key_of_rank(const st_cpu_row *row, size_t rank, void *scratch, uint64_t *key, size_t *ties_before) {
+    const st_sampler_spec spec = sampler_spec_of(row);
+    st_sampler *sampler = st_sampler_init(&spec, (char *)scratch + (64 - (uintptr_t)scratch % 64) % 64);
+    const int descending = (int)(row->order.flip & 1), nan_first = row->order.nan_key == 0;
+    st_ranked_value found;
+    if (!st_sampler_find_rank(sampler, row->elements, row->stride, row->length, descending ? row->length - 1 - rank : rank,
+                              nan_first != descending, &found))
+        return 0;
+    *key = st_key_of(&row->order, st_element_bits(&found.element, row->order.bits));
+    *ties_before = descending ? found.ties - 1 - found.ties_below : found.ties_below;
+    return 1;
+}
+
+static size_t count_key(const st_cpu_row *row, size_t from, size_t count, uint64_t key) {
+    const char *elements = (const char *)row->elements + (ptrdiff_t)from * row->stride * (ptrdiff_t)(row->order.bits / 8);
+    return row->kernels->count(&row->order, elements, row->stride, count, key, key);
+}
+
 /*
  * Keys of a sample on both sides of a window in the middle. A rank's place in a sample of p has a deviation of up to half the
  * root of p.
@@ -284,6 +319,10 @@ st_cpu_selection st_cpu_prepare(const st_cpu_row *row, const st_cpu_shape *shape
     if (shape->family != ST_CPU_LANES) return selection;
     selection.by_argmax = hi == 1 && row->mask == 0;
     if (selection.by_argmax) return selection;
+    if (st_cpu_suits_sampler(row->order.bits / 8, row->length, lo, hi)) {
+        const st_sampler_spec spec = sampler_spec_of(row);
+        selection.by_sampler = st_sampler_bytes(&spec) < selection.layout.bytes - 64; /* it borrows the entries' memory */
+    }
     if (row->stride == 1) selection.columns = block_of(row->length, hi, row->order.bits, shape->block, row->kernels->lists_fast);
     if (selection.columns == 0) selection.sample = sample_of(row->length, hi, selection.layout.words);
     selection.picks = st_cpu_picks(row->length, lo, hi);

@@ -66,6 +66,7 @@ typedef struct st_cpu_selection {
     size_t lo, hi;
     st_cpu_layout layout;
     int by_argmax;  /* whether argmax.h's kernel finds the one element */
+    int by_sampler; /* whether sample_select.h finds its value */
     size_t columns; /* of the blocks that give the first bound; 0: the sample gives it */
     st_cpu_sample sample;
     size_t picks; /* st_cpu_picks */
@@ -73,6 +74,9 @@ typedef struct st_cpu_selection {
 
 /* Elements of the sample that bounds ranks [lo, hi) from both sides, for `lanes`; 0 where a bound from one side does as well. */
 size_t st_cpu_picks(size_t length, size_t lo, size_t hi);
+
+/* Whether `lanes` finds ranks [lo, hi) of a row of `size`-byte elements by value first. That suits a single rank far from the ends. */
+int st_cpu_suits_sampler(size_t size, size_t length, size_t lo, size_t hi);
 
 /* Scratch bytes for ranks [lo, hi) of rows of at most `length` elements; SIZE_MAX where it overflows. */
 size_t st_cpu_select_bytes(const st_cpu_shape *shape, int wide, size_t length, size_t hi);

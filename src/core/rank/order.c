@@ -30,6 +30,13 @@ st_order st_order_of(st_dtype dtype, int descending, int32_t nan_rule) {
     return order;
 }
 
+st_dtype st_order_dtype(const st_order *order) {
+    static const st_dtype integers[2][4] = {{ST_U8, ST_U16, ST_U32, ST_U64}, {ST_I8, ST_I16, ST_I32, ST_I64}};
+    const uint64_t is_signed = (order->flip >> (order->bits - 1) ^ order->flip) & 1;
+    if (order->negative_zero == 0) return integers[is_signed][__builtin_ctz(order->bits / 8)];
+    return order->bits == 64 ? ST_F64 : order->bits == 32 ? ST_F32 : order->infinity == 0x7c00u ? ST_F16 : ST_BF16;
+}
+
 st_order st_order_reversed(st_order order) {
     order.flip ^= order.mask;
     order.nan_key ^= order.mask;

@@ -26,6 +26,9 @@ typedef struct st_order {
 /* The order of a dtype in one direction under a NaN rule (ST_NAN_ERROR orders as ST_NAN_GREATEST). */
 st_order st_order_of(st_dtype dtype, int descending, int32_t nan_rule);
 
+/* The dtype that an order was made for. */
+st_dtype st_order_dtype(const st_order *order);
+
 /* The complement: what came last comes first. With complemented indices too, the reverse of the whole order. */
 st_order st_order_reversed(st_order order);
 
