@@ -12,6 +12,7 @@ import threading
 import time
 import typing
 
+from .._core.dtypes import numpy
 from ._dialing import Dialing
 from ._websockets import Access, Listener
 from .keys import Key, is_loopback, load_zmq, public_keys, secret_key
@@ -54,6 +55,15 @@ def _by_transport(listen: typing.Union[str, typing.Iterable[str], None], access:
     return [each for each in addresses if each not in web], web
 
 
+def _keep_freed_frames(size: int) -> None:
+    """Have glibc reuse the memory of libzmq's frames, instead of returning it to the kernel and faulting it in again for each exchange.
+
+    It keeps up to twice the size of the largest block that was freed so far, counting only blocks below 32 MiB (see M_MMAP_THRESHOLD in
+    mallopt(3)). The block here is never touched, and has no effect with other allocators.
+    """
+    numpy.empty(min(size, 31 << 20), numpy.uint8)
+
+
 def _authenticate(zmq: typing.Any, socket: typing.Any, allowed: typing.Set[bytes]) -> None:
     """Serve ZAP authentication requests (ZeroMQ RFC 27) until the context ends. Without this handler, libzmq accepts any key."""
     with socket, contextlib.suppress(zmq.ContextTerminated):
@@ -69,6 +79,7 @@ class Carrier:
     def __init__(self, listen: typing.Union[str, typing.Iterable[str], None], neighbours: typing.Mapping[str, typing.Optional[Key]],
                  key: typing.Optional[Key], allowed: typing.Iterable[Key], largest: int, access: typing.Optional[Access] = None) -> None:
         self.zmq, self.largest, self._queue = load_zmq(), largest, _QUEUE + largest // (8 * PIECE)
+        _keep_freed_frames(largest // 2)
         access = access or Access()
         native, web = _by_transport(listen, access)
         __import__("zmq.utils.z85")
@@ -171,6 +182,8 @@ class Carrier:
         if self._web is not None and isinstance(route.caller, int):
             self._web.send(route.caller, frame)
             return
+        if isinstance(frame, memoryview) and isinstance(frame.obj, self.zmq.Frame) and len(frame) == len(frame.obj):
+            frame = frame.obj  # libzmq already owns this memory, and sends it without a copy
         caller = [] if route.address else [route.caller]
         with contextlib.suppress(self.zmq.Again):
             self.sockets[route.address].send_multipart([*caller, *envelope, frame], self.zmq.DONTWAIT)

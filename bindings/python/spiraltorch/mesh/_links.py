@@ -29,7 +29,7 @@ from ._layout import Layout, Permutation
 
 _NAMES = b"names"
 _FIRST_PAUSE, _LONGEST_TEXT = 0.25, 300  # seconds before something is said again, which double; bytes of a refusal
-_LARGE_FRAME = 1 << 16  # bytes from which a request is answered at once, so that requests and responses are not all in memory together
+_LARGE_FRAME = 1 << 16  # bytes from which a request is answered at once, and in its own memory
 _PIECE_REQUEST = b"\x02\x05"  # bytes 4 and 5 of such a message: its version and kind
 _MOST_PROBLEMS = 100  # that are reported, since any website can cause new ones
 
@@ -129,9 +129,14 @@ class Links:
             if self._is_due(other):
                 self.carrier.send(other.route, b"")
 
-    def _flush(self, neighbour: int, route: Route) -> None:
+    def _flush(self, neighbour: int, route: Route, spare: typing.Optional[memoryview] = None) -> None:
+        """Send what the agent has for a neighbor. `spare` is a received frame, whose memory may carry one message of the same size."""
         while size := _engine.agent_write(self.core, neighbour, self.message):
-            self._send_message(route, self.message[:size])
+            message = self.message[:size]
+            if spare is not None and len(spare) == size and not spare.readonly:
+                spare[:] = message
+                message, spare = spare, None
+            self._send_message(route, message)
             if status_of(self.core).links[neighbour].awaits:
                 break
 
@@ -238,4 +243,4 @@ class Links:
             self.lost.discard(neighbour)
             other.route, other.life, other.silence, self.alone = route, life, 0.0, self.patience
             if len(message) >= _LARGE_FRAME and message[4:6] == _PIECE_REQUEST:
-                self._flush(neighbour, route)
+                self._flush(neighbour, route, spare=message)
