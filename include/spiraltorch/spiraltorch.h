@@ -63,6 +63,7 @@
 #include "tensor_dtype.h"
 #include "topos.h"
 #include "tune.h"
+#include "value_devices.h"
 #include "value_views.h"
 #include "view.h"
 #include "wave_encoder.h"

@@ -50,8 +50,9 @@ typedef struct st_storage_info {
     uint32_t struct_size;
     int32_t is_shared;     /* another value, a gradient or the caller has the memory too */
     int32_t is_superseded; /* a recorded write moved the value to a copy; the other members describe the memory that it left */
-    void *first;           /* the lowest address of the memory that the value and its views share */
+    void *first;           /* the lowest address of the memory that the value and its views share; on a GPU, only a name for it */
     int64_t bytes;
+    int64_t offset;   /* in bytes, from `first` to the value's first element */
     uint64_t version; /* increases with each write that is announced, as by st_value_changed */
 } st_storage_info;
 

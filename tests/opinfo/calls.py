@@ -33,8 +33,8 @@ def find(torch, path):
 
 
 def array_of(tensor):
-    """Return a tensor's elements, in its own memory if NumPy has the dtype."""
-    tensor = tensor.detach()
+    """Return a tensor's elements, in its own memory if that is on the CPU and NumPy has the dtype."""
+    tensor = tensor.detach().cpu()
     if dtype_name(tensor.dtype) == "bfloat16":
         tensor = tensor.float()
     if hasattr(tensor, "resolve_conj"):
@@ -46,27 +46,27 @@ def data_of(tensor):
     return Data(numpy.array(array_of(tensor)), dtype_name(tensor.dtype), tensor.requires_grad)
 
 
-def tensor_of(torch, data, strided=False):
+def tensor_of(torch, data, strided=False, device="cpu"):
     """Return a new tensor. A strided one has a gap after each element, filled with a value that spoils the result if it is read."""
     if strided and data.array.ndim:
         wide = numpy.full((*data.array.shape, 2), numpy.nan if data.array.dtype.kind in "fc" else 113, data.array.dtype)
         wide[..., 1] = data.array
-        tensor = torch.from_numpy(wide[..., 1])
+        tensor = torch.from_numpy(wide[..., 1]) if device == "cpu" else torch.tensor(wide, device=device)[..., 1]
     else:
-        tensor = torch.tensor(data.array)
+        tensor = torch.tensor(data.array, device=device)
     return tensor.to(torch.bfloat16) if data.dtype == "bfloat16" else tensor
 
 
 class Unpacker:
     """Turns stored arguments into those of one library, and remembers the tensors among them."""
 
-    def __init__(self, torch, strided=False, gradients=True):
-        self.torch, self.strided, self.gradients = torch, strided, gradients
+    def __init__(self, torch, strided=False, gradients=True, device="cpu"):
+        self.torch, self.strided, self.gradients, self.device = torch, strided, gradients, device
         self.tensors = []  # pairs of a tensor and its Data
 
     def __call__(self, x):
         if isinstance(x, Data):
-            tensor = tensor_of(self.torch, x, self.strided)
+            tensor = tensor_of(self.torch, x, self.strided, self.device)
             self.tensors.append((tensor, x))
             return tensor.requires_grad_() if x.requires_grad and self.gradients else tensor
         if isinstance(x, Name):
@@ -79,7 +79,7 @@ class Unpacker:
         if isinstance(x, Partial):
             return functools.partial(self(x.function), *self(x.args), **self(x.kwargs))
         if isinstance(x, dict):
-            return {name: self(each) for name, each in x.items()}
+            return {name: self.device if name == "device" and each is not None else self(each) for name, each in x.items()}
         return type(x)(map(self, x)) if isinstance(x, (tuple, list)) else x
 
 
@@ -93,20 +93,20 @@ def backpropagate(torch, results):
         if isinstance(result, torch.Tensor) and result.requires_grad:
             angles = numpy.arange(result.numel()).reshape(tuple(result.shape)) + 0.5 + number
             weights = numpy.exp(1j * angles) if "complex" in dtype_name(result.dtype) else numpy.cos(angles)
-            result.backward(torch.tensor(numpy.asarray(weights)).to(result.dtype), retain_graph=True)
+            result.backward(torch.tensor(numpy.asarray(weights)).to(result.device, result.dtype), retain_graph=True)
 
 
 def call_with_out(torch, function, args, kwargs):
     """Call with `out` tensors that have other contents, and return those."""
     first = function(*args, **kwargs)
-    out = tuple(torch.ones(tuple(each.shape), dtype=each.dtype) for each in leaves_of(first))
+    out = tuple(torch.ones(tuple(each.shape), dtype=each.dtype, device=each.device) for each in leaves_of(first))
     function(*args, **kwargs, out=out[0] if isinstance(first, torch.Tensor) else out)
     return out
 
 
-def run(torch, form, function, sample, canonical, strided=False):
+def run(torch, form, function, sample, canonical, strided=False, device="cpu"):
     """Return the Outcome of a call. `canonical` removes from the list of results whatever the operator leaves open, such as signs."""
-    unpack = Unpacker(torch, strided, gradients=form != "out" and not (strided and form == "in-place"))
+    unpack = Unpacker(torch, strided, gradients=form != "out" and not (strided and form == "in-place"), device=device)
     function, (args, kwargs) = unpack(function), unpack(sample)
     inputs = [array_of(tensor) for tensor, _ in unpack.tensors]
     contents = [array.tobytes() for array in inputs]
@@ -117,7 +117,9 @@ def run(torch, form, function, sample, canonical, strided=False):
     else:
         results = leaves_of(call_with_out(torch, function, args, kwargs) if form == "out" else function(*args, **kwargs))
     shares = any(numpy.may_share_memory(array_of(each), array) for each in results if isinstance(each, torch.Tensor) for array in inputs)
-    mutates = contents != [array.tobytes() for array in inputs]
+    mutates = contents != [array_of(tensor).tobytes() for tensor, _ in unpack.tensors]
+    if unpack.tensors and any(each.device.type != device for each in results if isinstance(each, torch.Tensor)):
+        raise RuntimeError(f"a result is not on {device}")
     results = canonical(results)
     values = [data_of(each) if isinstance(each, torch.Tensor) else each for each in results]
     backpropagate(torch, results)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Checks SpiralTorch's operators against PyTorch's own test samples, the OpInfo database.
 
-    python tests/opinfo/run.py [-v] [--update] [PATTERN ...]
+    python tests/opinfo/run.py [-v] [--update] [--device NAME] [--dtypes NAMES] [PATTERN ...]
 
 PATTERN selects operators, as in `cumsum` or `'linalg.*'`. The first run needs PyTorch and expecttest, and records PyTorch's results in the
 cache directory. Later runs import neither.
@@ -14,6 +14,10 @@ aliases and with `out=`. Values, dtypes, shapes, gradients and the sharing of me
     wrong     if any call returns something else than PyTorch does;
     missing   if it does not exist;
     untested  if none of its samples could be recorded.
+
+With --device, the tensors are on a GPU, where the sharing of memory is not compared. An operator that would be whole is then
+
+    host      if a call with float32, int64 or bool fell back to the CPU, which is an error in strict mode.
 """
 import argparse
 import collections
@@ -38,9 +42,10 @@ from rules import READ_STRIDES, difference
 
 HERE = Path(__file__).resolve().parent
 PASSING = HERE / "passing.txt"
+PASSING_ON_GPUS = HERE / "passing_on_gpus.txt"
 PAGE = HERE.parents[1] / "docs/ml/operators.md"
 TABLE_HEADER = "| Namespace | Complete | Reject some samples | Missing |\n|---|---|---|---|\n"
-VERDICTS = ("whole", "partial", "wrong", "missing", "untested")
+VERDICTS = ("whole", "host", "partial", "wrong", "missing", "untested")
 
 
 def recordings():
@@ -70,31 +75,38 @@ def brief(x):
     return f"({', '.join(map(brief, x))})" if isinstance(x, (tuple, list)) else repr(x)
 
 
-def check(torch, name, cases, verbose=False):
+def check(torch, name, cases, verbose=False, device="cpu"):
     """Return the verdict on an operator, and a description of one failing call for each kind of failure."""
-    wrong, rejected, exists = {}, {}, False
+    wrong, rejected, fallbacks, exists = {}, {}, [], False
     for case in cases:
+        if device != "cpu" and any(isinstance(each, str) and each == "cpu" for each in case.sample[0]):
+            continue  # as in x.to("cpu")
         has_strided_run = case.dtype in MAIN_DTYPES and case.form in ("function", "in-place") and name not in READ_STRIDES
         for strided in (False, True) if has_strided_run else (False,):
+            before = torch.accelerator.counts().fallbacks if device != "cpu" else 0
             try:
-                outcome = run(torch, case.form, case.function, case.sample, canonical_form(name), strided)
+                outcome = run(torch, case.form, case.function, case.sample, canonical_form(name), strided, device)
             except Exception as error:
                 exists |= not isinstance(error, AttributeError)
                 notes, note = rejected, f"{type(error).__name__}: {error}"[:150] if case.dtype in MAIN_DTYPES else None
                 kind, details = (note or "")[:32], "\n" + traceback.format_exc(-4) if verbose and note else ""
             else:
                 exists = True
+                if device != "cpu":
+                    outcome = outcome._replace(shares=case.expected.shares)
+                    if case.dtype in MAIN_DTYPES and torch.accelerator.counts().fallbacks > before:
+                        fallbacks.append(f"fallback <- {'strided ' * strided}{case.form} {brief(case.sample)[:200]}")
                 notes, note = wrong, difference(name, case, outcome, strided)
                 kind, details = ((note or "").partition(":")[0], case.dtype in MAIN_DTYPES), ""
             if note and kind not in notes:
                 notes[kind] = f"{note} <- {'strided ' * strided}{case.form} {brief(case.sample)[:200]}{details}"
     if not any(case.dtype in MAIN_DTYPES for case in cases) and not wrong:
         return "untested", []
-    verdict = "wrong" if wrong else "missing" if not exists else "partial" if rejected else "whole"
-    return verdict, [*wrong.values(), *rejected.values()]
+    verdict = "wrong" if wrong else "missing" if not exists else "partial" if rejected else "host" if fallbacks else "whole"
+    return verdict, [*wrong.values(), *rejected.values(), *fallbacks[:1]]
 
 
-def check_all(patterns, verbose):
+def check_all(patterns, verbose, device=None, dtypes=None):
     """Check the operators that match, print the failures and a summary, and return each operator's verdict."""
     folder = recordings()
     index = json.loads((folder / "index.json").read_text(encoding="utf-8"))
@@ -103,22 +115,23 @@ def check_all(patterns, verbose):
         sys.exit(f"no operator matches {' '.join(patterns)}")
     import spiraltorch
 
-    spiraltorch.as_torch()
-    verdicts, dropped = {}, collections.Counter()
+    spiraltorch.as_torch(cuda=device)
+    verdicts, dropped, calls = {}, collections.Counter(), 0
     for label in labels:
-        cases = pickle.loads((folder / index[label]["file"]).read_bytes())
-        verdicts[label], notes = check(spiraltorch, label.partition(":")[0], cases, verbose)
+        cases = [each for each in pickle.loads((folder / index[label]["file"]).read_bytes()) if dtypes is None or each.dtype in dtypes]
+        verdicts[label], notes = check(spiraltorch, label.partition(":")[0], cases, verbose, "cpu" if device is None else "cuda")
+        calls += len(cases)
         dropped.update(index[label]["dropped"])
         if verdicts[label] in ("partial", "wrong") or (patterns and verdicts[label] != "whole"):
             print(verdicts[label], label, *(f"\n    {note}" for note in notes[:4]), flush=True)
     counts = collections.Counter(verdicts.values())
-    print(f"{sum(index[label]['cases'] for label in labels)} calls; dropped:", dict(dropped) or "none")
+    print(f"{calls} calls; dropped:", dict(dropped) or "none")
     print(", ".join(f"{counts[verdict]} {verdict}" for verdict in VERDICTS))
     return verdicts
 
 
-def passing():
-    return set(PASSING.read_text(encoding="utf-8").split())
+def passing(path=PASSING):
+    return set(path.read_text(encoding="utf-8").split())
 
 
 def page_with(verdicts):
@@ -144,19 +157,25 @@ def main():
     parser.add_argument("-v", "--verbose", action="store_true", help="print a traceback for each error")
     parser.add_argument("--update", action="store_true", help="add the whole operators to passing.txt, and rewrite the manual's table")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write each operator's verdict to FILE")
+    parser.add_argument("--device", metavar="NAME", help="run on a GPU, such as wgpu; its list is passing_on_gpus.txt")
+    parser.add_argument("--dtypes", type=lambda names: names.split(","), metavar="NAMES", help="only these dtypes, separated by commas")
     options = parser.parse_args()
     if options.update and options.patterns:
         parser.error("--update needs the verdicts of all operators; give no PATTERN")
     faulthandler.enable()
     warnings.simplefilter("ignore")
-    verdicts = check_all(options.patterns, options.verbose)
+    verdicts = check_all(options.patterns, options.verbose, options.device, options.dtypes)
+    path = PASSING if options.device is None else PASSING_ON_GPUS
     if options.json:
         options.json.write_text(json.dumps(verdicts), encoding="utf-8")
     if options.update:
-        whole = passing() | {label for label, verdict in verdicts.items() if verdict == "whole"}
-        PASSING.write_text("".join(f"{label}\n" for label in sorted(whole)), encoding="utf-8")
+        whole = passing(path) | {label for label, verdict in verdicts.items() if verdict == "whole"}
+        path.write_text("".join(f"{label}\n" for label in sorted(whole)), encoding="utf-8")
+    if options.update and options.device is None:
         PAGE.write_text(page_with(verdicts), encoding="utf-8")
-    regressed = sorted(label for label in passing() & set(verdicts) if verdicts[label] != "whole")
+    regressed = sorted(label for label in passing(path) & set(verdicts) if verdicts[label] not in ("whole", "untested"))
+    if options.device is not None:  # what the CPU accepts must at least fall back
+        regressed += sorted(label for label in passing() & set(verdicts) - passing(path) if verdicts[label] == "partial")
     if regressed:
         print("no longer whole:", *regressed)
     return int(bool(regressed) or "wrong" in verdicts.values())

@@ -12,6 +12,7 @@ NOT_BOUND = {
     r"st_value_(add|subtract|multiply|divide|maximum|minimum|pow|where|scale|exp|log|sqrt|tanh|sigmoid|relu|gelu|gelu_tanh|silu|abs|sin|cos"
     r"|clamp|less|less_equal|equal|sum|mean|max|argmax|gather|concatenate|cast)": "special cases of the primitives, which are called",
     r"st_value_max_pool2d": "is st_value_max_pool2d_padded with a padding of 0",
+    r"st_model_to": "Module.to moves each tensor with st_value_to",
     r"st_quantile": "short form of st_quantiles, which is called",
     r"st_group_(rank|quantiles)": "groups that lie one behind the other, as databases have them; pandas groups by itself",
     r"st_context_create|st_table_read_file": "the same with a parser of JSON, which are called",

@@ -19,4 +19,4 @@ def test_unit_tests_are_in_a_group():
 
 def test_python_tests_are_in_a_folder_that_ctest_runs():
     folders = re.search(r"set\(python_test_folders (.*?)\)", (TESTS / "CMakeLists.txt").read_text(encoding="utf-8"))[1].split()
-    assert files_outside("python", [*folders, "interop", "clusters", "pretrained"]) == []
+    assert files_outside("python", [*folders, "interop", "clusters", "gpu", "pretrained"]) == []

@@ -15,16 +15,16 @@ ROOT = "spiraltorch"
 
 # Top-level modules and subpackages, lowest first. Each may import only from the lines above its own.
 LAYERS = """
-    _engine _moved amp backends wgpu_native
-    causal cuda kdsl torch transformers tuning
+    _engine _moved amp wgpu_native
+    causal kdsl torch transformers tuning
     _core
-    _search accelerator statistics
+    _search statistics
     _select
     dask planning
     _gpu _tensor xarray
     distributed
-    _hyperbolic _io autograd distributions fft linalg mesh on_cuda return_types special utils
-    lorentz poincare zspace
+    _hyperbolic _io accelerator autograd backends distributions fft linalg mesh on_cuda return_types special utils
+    cuda lorentz poincare zspace
     nn optim
     bilevel func models
     __init__ __main__
@@ -109,7 +109,8 @@ def test_the_extension_imports_modules_that_exist():
 def test_users_of_tensor_functions_import_the_class():
     """Importing _tensor.tensor registers the class with the engine. The modules below it cannot do that without a cycle."""
     users = {unit_of(name) for name, targets in GRAPH.items() if f"{ROOT}._tensor" in targets}
-    assert users <= {unit_of(name) for name, targets in GRAPH.items() if f"{ROOT}._tensor.tensor" in targets}
+    with_class = {f"{ROOT}._tensor.tensor", *(name for name, targets in GRAPH.items() if f"{ROOT}._tensor.tensor" in targets)}
+    assert users <= {unit_of(name) for name, targets in GRAPH.items() if with_class & {name, *targets}}
 
 
 def test_public_modules_declare_their_names():

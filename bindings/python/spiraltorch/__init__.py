@@ -93,6 +93,7 @@ if TYPE_CHECKING:
     )
     from ._tensor.random import Generator as Generator
     from ._tensor.tensor import Tensor as Tensor
+    from .accelerator import synchronize as synchronize
     from .amp import autocast as autocast
     from .nn._operators.top_level import (
         constant_pad_nd as constant_pad_nd, grid_sampler as grid_sampler, grid_sampler_2d as grid_sampler_2d,
@@ -153,6 +154,7 @@ _LEARNING = {name: module for module, names in {
     "_tensor.random": "Generator",
     "_tensor.tensor": "Tensor",
     "amp": "autocast",
+    "accelerator": "synchronize",
     "nn._operators.top_level": "constant_pad_nd grid_sampler grid_sampler_2d grid_sampler_3d native_batch_norm native_group_norm "
                                "native_layer_norm",
     "nn.functional": "adaptive_avg_pool1d avg_pool1d bilinear celu channel_shuffle conv1d conv2d conv3d conv_transpose1d conv_transpose2d "

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """usage: python -m spiraltorch FILE.py ARGUMENTS    run an unmodified PyTorch script with SpiralTorch in place of torch
+       python -m spiraltorch --cuda DEVICE FILE.py ARGUMENTS
+                                                  the same, with a GPU such as wgpu in place of "cuda"
        python -m spiraltorch COMMAND ARGUMENTS    run the spiraltorch CLI; --help lists its commands"""
 from __future__ import annotations
 
@@ -18,12 +20,15 @@ from ._core.torch_mode import as_torch
 _NAME = "spiraltorch.exe" if sys.platform == "win32" else "spiraltorch"
 
 
-def _run_file() -> None:
-    del sys.argv[0]
+def _run_file(options: int = 0, cuda: str | None = None) -> None:
+    del sys.argv[:1 + options]
     if not os.path.exists(sys.argv[0]):
         sys.exit(f"spiraltorch: there is no file {sys.argv[0]}")
     sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[0]))  # as for python FILE
-    as_torch()
+    try:
+        as_torch(cuda)
+    except ValueError as error:
+        sys.exit(f"spiraltorch: --{error}")
     with launcher.like_torchrun():
         runpy.run_path(sys.argv[0], run_name="__main__")
 
@@ -56,7 +61,13 @@ def main() -> None:
     """Run a PyTorch script if the first argument ends in .py, and the CLI otherwise."""
     if len(sys.argv) < 2:
         sys.exit(__doc__)
-    if sys.argv[1].endswith(".py"):
+    option, is_joined, cuda = sys.argv[1].partition("=")
+    if option == "--cuda":
+        options = 1 if is_joined else 2
+        if len(sys.argv) < 2 + options:
+            sys.exit("spiraltorch: --cuda needs a device and a script, as in --cuda wgpu main.py")
+        _run_file(options, cuda if is_joined else sys.argv[2])
+    elif sys.argv[1].endswith(".py"):
         _run_file()
     else:
         _run_program()

@@ -81,7 +81,7 @@ static int execute(PyObject *module) {
         PyModule_AddFunctions(module, st_py_fractal_functions) < 0 || PyModule_AddFunctions(module, st_py_index_functions) < 0 ||
         PyModule_AddFunctions(module, st_py_sketch_functions) < 0 || PyModule_AddFunctions(module, st_py_agent_functions) < 0 || PyModule_AddFunctions(module, st_py_stage_functions) < 0)
         return -1;
-    if (st_py_add_primitives(module) < 0) return -1;
+    if (st_py_add_primitives(module) < 0 || st_py_add_device_functions(module) < 0) return -1;
     return PyModule_AddStringConstant(module, "__version__", st_version());
 }
 
@@ -105,6 +105,7 @@ static int traverse(PyObject *module, visitproc visit, void *arg) {
     Py_VISIT(state->survey);
     Py_VISIT(state->value);
     Py_VISIT(state->tensor);
+    Py_VISIT(state->on_fallback);
     Py_VISIT(state->optimiser);
     Py_VISIT(state->torch.type);
     Py_VISIT(state->torch.is_grad_enabled);
@@ -128,6 +129,7 @@ static int clear(PyObject *module) {
     Py_CLEAR(state->survey);
     Py_CLEAR(state->value);
     Py_CLEAR(state->tensor);
+    Py_CLEAR(state->on_fallback);
     Py_CLEAR(state->optimiser);
     for (int i = 0; i <= ST_C128; i++) Py_CLEAR(state->kinds[i]);
     Py_CLEAR(state->torch.type);

@@ -11,17 +11,21 @@
 #include "base/checked.h"
 #include "base/memory.h"
 
-enum { LINE = 64, FIRST_CHUNK = 1 << 20 };
+enum { LINE = ST_BLOCK_HEADER, FIRST_CHUNK = 1 << 20 };
 
 /* Bounds the search in one class, so that many small free blocks do not slow every allocation. */
 enum { MOST_CANDIDATES = 64 };
 
 struct st_block {
-    _Alignas(LINE) size_t size;      /* header included */
-    st_block *below;                 /* the one before it in its chunk; NULL: it is the first */
-    st_block *next_free, *last_free; /* of its class */
-    st_block *next_chunk;            /* of a first block */
-    void *from_host;                 /* of a first block: what to give back */
+    _Alignas(LINE) union {
+        _Atomic(void *) attachment; /* while it is in use; must be the first member */
+        st_block *next_free;        /* otherwise: of its class */
+    };
+    st_block *last_free;
+    size_t size;          /* header included */
+    st_block *below;      /* the one before it in its chunk; NULL: it is the first */
+    st_block *next_chunk; /* of a first block */
+    void *from_host;      /* of a first block: what to give back */
     size_t host_size;
     int32_t is_free, is_last;
 };
@@ -97,6 +101,7 @@ void *st_arena_alloc(st_arena *arena, size_t size) {
         put(arena, rest);
     }
     arena->used += block->size;
+    atomic_init(&block->attachment, NULL);
     return block + 1;
 }
 
@@ -125,9 +130,11 @@ void st_arena_free(st_arena *arena, void *memory) {
     put(arena, block);
 }
 
-void st_arena_destroy(st_arena *arena) {
+void st_arena_destroy(st_arena *arena, void (*detach)(const st_host *host, void *attachment)) {
     for (st_block *block = arena->chunks; block != NULL;) {
         st_block *next = block->next_chunk;
+        for (const st_block *each = block; each != NULL; each = above(each))
+            if (!each->is_free && each->attachment != NULL) detach(arena->host, each->attachment);
         st_release(arena->host, block->from_host, block->host_size);
         block = next;
     }

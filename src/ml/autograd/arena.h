@@ -6,6 +6,7 @@
 #ifndef ST_AUTOGRAD_ARENA_H
 #define ST_AUTOGRAD_ARENA_H
 
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -13,7 +14,10 @@
 
 typedef struct st_block st_block;
 
-enum { ST_BLOCK_CLASSES = 48 };
+enum { ST_BLOCK_CLASSES = 48, ST_BLOCK_HEADER = 64 };
+
+/* A pointer in the header of allocated memory, for the owner's use. It starts as NULL. */
+static inline _Atomic(void *) *st_attachment_of(const void *memory) { return (_Atomic(void *) *)((uintptr_t)memory - ST_BLOCK_HEADER); }
 
 typedef struct st_arena {
     const st_host *host;
@@ -29,7 +33,7 @@ typedef struct st_arena {
 void *st_arena_alloc(st_arena *arena, size_t size);
 void st_arena_free(st_arena *arena, void *memory); /* NULL is allowed */
 
-/* Returns all memory to the host, including blocks still in use. */
-void st_arena_destroy(st_arena *arena);
+/* Returns all memory to the host, including blocks still in use, whose attachments it passes to `detach`. */
+void st_arena_destroy(st_arena *arena, void (*detach)(const st_host *host, void *attachment));
 
 #endif

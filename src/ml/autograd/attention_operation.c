@@ -6,6 +6,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
 
@@ -164,7 +165,7 @@ st_value *st_value_attention(st_value *q, st_value *k, st_value *v, int32_t head
     st_tape *tape;
     st_value *result, *const inputs[] = {q, k, v};
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT], third[ST_SHAPE_TEXT];
-    if (!st_inputs_ready("attention", 3, 3, inputs, 0, &tape, &result)) return result;
+    if (!st_inputs_fused("attention", 3, 3, inputs, 0, &tape, &result)) return result;
     if (q->tensor.axes != 3 || k->tensor.axes != 3 || !st_same_shape(k, v) || q->tensor.shape[0] != k->tensor.shape[0] ||
         q->tensor.cols != k->tensor.cols || k->tensor.shape[1] < 1)
         return st_tape_set_error(
@@ -182,6 +183,7 @@ st_value *st_value_attention(st_value *q, st_value *k, st_value *v, int32_t head
     if (st_is_error_value(result) || st_count_of(result) == 0) return result;
     result->sizes[0] = heads;
     result->sizes[1] = causal;
+    if (result->device != NULL && st_run_on_device(&st_device_attention, result, 3, inputs)) return st_result_or_error(result);
     attention a = attention_of(result, q, k, v, heads, causal);
     a.y = result->tensor.elements;
     if (!open_workspaces(tape, &a)) return st_error_value(tape);

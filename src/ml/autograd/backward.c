@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* backward.c - the public calls that run a backward pass (pass.h), and the search for the source of a non-finite gradient. */
+#include "autograd/device/placement.h"
 #include "autograd/pass.h"
 #include "base/fp_env.h"
 #include "spiraltorch/gradient_callbacks.h"
@@ -37,7 +38,7 @@ static st_status check_start(st_value *value, st_value *by) {
         return st_fail(ST_E_ARGUMENT, "value is %s, and the upstream gradient %s; the shapes must match",
                        st_shape_text(value->tensor.axes, value->tensor.shape, text),
                        st_shape_text(by->tensor.axes, by->tensor.shape, other));
-    return st_make_dense(by) ? ST_OK : st_tape_status(value->tape);
+    return by->device != NULL || st_make_dense(by) ? ST_OK : st_tape_status(value->tape);
 }
 
 static st_status check_input(const st_tape *tape, const st_value *input, int32_t number) {
@@ -52,8 +53,8 @@ static st_status check_input(const st_tape *tape, const st_value *input, int32_t
 /* Names the first value with a non-finite element. Its inputs have none. */
 static st_status blame_value(const st_tape *tape) {
     char text[ST_SHAPE_TEXT];
-    for (const st_value *value = tape->graph->first; value != NULL; value = value->after)
-        if (!st_elements_are_finite(value, st_count_of(value), value->tensor.elements))
+    for (st_value *value = tape->graph->first; value != NULL; value = value->after)
+        if ((value->device == NULL || st_make_dense(value)) && !st_elements_are_finite(value, st_count_of(value), value->tensor.elements))
             return st_fail(ST_E_RANGE, "the loss is not finite: %s, %s, is the first with an infinite element or a NaN",
                            value->operation == NULL ? "an input" : value->operation->name,
                            st_shape_text(value->tensor.axes, value->tensor.shape, text));
@@ -71,8 +72,14 @@ static int gradient_is_finite(const st_value *parameter) {
 
 /* If a parameter that a finished pass reached has a non-finite gradient, or with `always`, clears the gradients of all. Returns whether. */
 static int clear_parameters(const st_pass *pass, int always) {
+    st_gradient_sum faults = {.formula = "K(1) - ISFINITE(a)"};
     int clears = always;
-    for (size_t i = 0; i < pass->count && !clears; i++) clears = pass->nodes[i].is_parameter && !gradient_is_finite(pass->nodes[i].value);
+    for (size_t i = 0; i < pass->count && !clears; i++) {
+        const st_node *node = &pass->nodes[i];
+        clears = node->is_parameter && !st_gradient_sum_add(&faults, node->value) && !gradient_is_finite(node->value);
+    }
+    if (st_gradient_sum_finish(&faults) != ST_OK) st_tape_adopt_error(pass->tape, "backward", faults.status);
+    clears |= faults.total > 0;
     for (size_t i = 0; i < pass->count && clears; i++)
         if (pass->nodes[i].is_parameter) st_gradient_forget(pass->nodes[i].value);
     return clears;
@@ -96,7 +103,7 @@ static st_status backward(st_value *value, const void *seed) {
     status = st_pass_run(&pass);
     const int is_faulty = status == ST_OK && !tape->options.any && !tape->options.held && clear_parameters(&pass, 0);
     st_pass_free(&pass);
-    if (!is_faulty) return status;
+    if (!is_faulty) return status != ST_OK ? status : st_tape_status(tape);
     /* Repeats the pass, and checks each step. */
     pass = (st_pass){.root = value, .seed = seed, .blames = 1};
     st_pass_run(&pass);

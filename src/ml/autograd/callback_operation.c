@@ -78,7 +78,7 @@ static const st_operation output_operation = {.name = "callback", .step = step_o
 static st_value *new_node(const st_callback *callback, int32_t input_count, st_value *const *inputs, int32_t output_count) {
     st_tape *tape;
     st_value *node;
-    if (!st_inputs_any("callback", 0, inputs != NULL ? input_count : 0, inputs, &tape, &node)) return node;
+    if (!st_inputs_anywhere("callback", 0, inputs != NULL ? input_count : 0, inputs, &tape, &node)) return node;
     if (callback->backward == NULL || output_count < 1 || !tape->options.held)
         return st_tape_set_error(tape, "callback", ST_E_ARGUMENT,
                                  "it needs struct_size, a backward function, at least one output, and a tape with the option `held`");
@@ -103,7 +103,7 @@ st_value *st_value_callback(const st_callback *given, int32_t input_count, st_va
 st_value *st_value_callback_output(st_value *node, int32_t number, st_value *result) {
     st_tape *tape;
     st_value *output;
-    if (!st_inputs_any("callback", 2, 2, (st_value *[]){node, result}, &tape, &output)) return output;
+    if (!st_inputs_anywhere("callback", 2, 2, (st_value *[]){node, result}, &tape, &output)) return output;
     if (node->operation != &node_operation || number < 0 || number >= node->sizes[OUTPUT_COUNT] || result->tape == NULL)
         return st_tape_set_error(tape, "callback", ST_E_ARGUMENT, "node is no callback node with an output %d, or result is on no tape",
                                  number);

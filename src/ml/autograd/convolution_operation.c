@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "autograd/convolution.h"
+#include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "autograd/padded_planes.h"
 #include "base/fp_env.h"
@@ -495,7 +496,7 @@ st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias};
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
-    if (!st_inputs_ready("conv2d", 2, 3, inputs, 0, &tape, &result)) return result;
+    if (!st_inputs_fused("conv2d", 2, 3, inputs, 0, &tape, &result)) return result;
     const int64_t *in = x->tensor.shape, *by = weight->tensor.shape;
     if (x->tensor.axes != 4 || weight->tensor.axes != 4 || in[1] != by[1] || by[2] < 1 || by[3] < 1)
         return st_tape_set_error(
@@ -518,6 +519,7 @@ st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t
     if (st_is_error_value(result) || st_count_of(result) == 0) return result;
     result->sizes[0] = stride;
     result->sizes[1] = padding;
+    if (result->device != NULL && st_run_on_device(&st_device_conv2d, result, 3, inputs)) return st_result_or_error(result);
     const st_convolution c = st_convolution_of(tape, x, weight, result, stride, padding);
     return st_convolve(tape, &c, bias != NULL ? bias->tensor.elements : NULL, result->tensor.elements) ? st_finish(result)
                                                                                                        : st_error_value(tape);

@@ -15,14 +15,14 @@ st_value *st_value_convert(st_value *x, st_dtype dtype) {
     st_tape *tape;
     st_value *result;
     st_ndarray from, to;
-    if (!st_inputs_any("convert", 1, 1, &x, &tape, &result)) return result;
+    if (!st_inputs_placed("convert", 1, 1, &x, &tape, &result)) return result;
     result = st_record_typed(tape, &convert_operation, 1, &x, dtype, x->tensor.axes, x->tensor.shape);
     if (st_is_error_value(result)) return result;
     result->reads = ST_READS_SOME;
     st_strided_of(x, &from);
     st_strided_of(result, &to);
-    st_strided_copy(tape->resources, &from, &to);
-    return st_finish(result);
+    st_placed_copy(tape, convert_operation.name, &from, &to);
+    return result->device != NULL ? st_result_or_error(result) : st_finish(result);
 }
 
 /* ---- concatenation: sizes[0] is the axis, and `kept` has each input's position on it ---- */
@@ -30,7 +30,7 @@ st_value *st_value_convert(st_value *x, st_dtype dtype) {
 /* The part of a contiguous array like `whole` that belongs to one input. */
 static void part_of(const st_value *whole, void *elements, const st_value *input, int64_t start, st_ndarray *part) {
     const int64_t axis = whole->sizes[0];
-    st_strided_contiguous(part, elements, whole->tensor.dtype, whole->tensor.axes, whole->tensor.shape);
+    st_block_like(whole, elements, part);
     part->data += start * part->strides[axis] * (int64_t)st_size_of(whole);
     part->shape[axis] = input->tensor.shape[axis];
 }
@@ -54,7 +54,7 @@ static st_value *join_rule(st_value *y, st_value *dy, int32_t input) {
     return st_as_dtype(st_value_slice(dy, axis, start, start + part->shape[axis]), part->dtype);
 }
 
-static const st_operation join_operation = {.name = "concatenate", .back = back_join, .rule = join_rule};
+static const st_operation join_operation = {.name = "concatenate", .back = back_join, .rule = join_rule, .is_placed = 1};
 
 /* Computes the shape of the result. Returns 0 after storing an error. */
 static int joined_shape(st_tape *tape, int32_t count, st_value *const *values, int32_t axis, int64_t *shape) {
@@ -80,7 +80,7 @@ st_value *st_value_join(int32_t count, st_value *const *values, int32_t axis) {
     int64_t shape[ST_TENSOR_AXES], start = 0;
     st_dtype dtype = 0;
     if (values == NULL || count < 1) return st_fail(ST_E_ARGUMENT, "concatenate: values is empty; give at least one"), NULL;
-    if (!st_inputs_any(join_operation.name, count, count, values, &tape, &result)) return result;
+    if (!st_inputs_placed(join_operation.name, count, count, values, &tape, &result)) return result;
     if ((axis = st_axis_of(tape, join_operation.name, values[0], axis)) < 0 || !joined_shape(tape, count, values, axis, shape))
         return result;
     for (int32_t i = 0; i < count; i++) dtype = st_promote_types(dtype, values[i]->tensor.dtype);
@@ -90,15 +90,16 @@ st_value *st_value_join(int32_t count, st_value *const *values, int32_t axis) {
     result->sizes[0] = axis;
     if (result->wants_gradient && (result->kept = st_tape_alloc(tape, join_operation.name, (size_t)count * sizeof start)) == NULL)
         return st_abandon_result(result);
+    if (result->device != NULL) st_device_reserve(result);
     for (int32_t i = 0; i < count; start += values[i++]->tensor.shape[axis]) {
         if (result->kept != NULL) ((int64_t *)result->kept)[i] = start;
         if (st_count_of(values[i]) == 0) continue;
         st_ndarray from, to;
         st_strided_of(values[i], &from);
         part_of(result, result->tensor.elements, values[i], start, &to);
-        st_strided_copy(tape->resources, &from, &to);
+        st_placed_copy(tape, join_operation.name, &from, &to);
     }
-    return st_finish(result);
+    return result->device != NULL ? st_result_or_error(result) : st_finish(result);
 }
 
 /* ---- ranges ---- */

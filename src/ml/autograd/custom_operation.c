@@ -76,8 +76,8 @@ st_value *st_value_apply(const st_apply *given, int32_t count, st_value *const *
         if (apply->release != NULL) apply->release(apply->user);
         return st_error_value(tape);
     }
-    *own =
-        (own_operation){{apply->name, plain.back, release_apply, apply->record_backward != NULL ? apply_rule : NULL, NULL, NULL}, *apply};
+    *own = (own_operation){{apply->name, plain.back, release_apply, apply->record_backward != NULL ? apply_rule : NULL, NULL, NULL, 0},
+                           *apply};
     result->operation = &own->operation;
     const st_tensor *tensors[ST_APPLY_INPUTS];
     for (int32_t i = 0; i < count; i++) tensors[i] = &inputs[i]->tensor;

@@ -25,17 +25,10 @@ st_value *st_norm_formula(const st_value *y, st_value *const *x) {
 
 static st_value *channel_means(st_value *x) { return st_value_mean(row_means(x), 0); }
 
-/* sizes[0]: the statistics were the running ones, and `kept` has their means, then 1 / deviations. */
-st_value *st_batch_norm_formula(const st_value *y, st_value *const *x) {
+st_value *st_batch_norm_with(const st_value *y, st_value *const *x, st_value *means, st_value *scales) {
     const size_t channels = (size_t)y->tensor.shape[1];
     st_value *planes = st_value_reshape(x[0], 3, (int64_t[]){y->tensor.shape[0], y->tensor.shape[1], -1}), *normal;
-    if (y->sizes[0]) {
-        st_value *means = st_zeros(y->tape, 0, 2, (int64_t[]){(int64_t)channels, 1});
-        st_value *scales = st_zeros(y->tape, 0, 2, (int64_t[]){(int64_t)channels, 1});
-        for (size_t i = 0; i < channels; i++) {
-            st_set_number(means, i, ((const double *)y->kept)[i]);
-            st_set_number(scales, i, ((const double *)y->kept)[channels + i]);
-        }
+    if (means != NULL) {
         normal = st_value_multiply(st_value_subtract(planes, means), scales);
     } else {
         st_value *apart = st_value_subtract(planes, channel_means(planes));
@@ -43,6 +36,19 @@ st_value *st_batch_norm_formula(const st_value *y, st_value *const *x) {
     }
     st_value *weight = x[1] != NULL ? st_as_rows(x[1], channels, 1) : NULL, *bias = x[2] != NULL ? st_as_rows(x[2], channels, 1) : NULL;
     return st_shaped_like(weighed(normal, weight, bias), y);
+}
+
+/* sizes[0]: the statistics were the running ones, and `kept` has their means, then 1 / deviations. */
+st_value *st_batch_norm_formula(const st_value *y, st_value *const *x) {
+    const size_t channels = (size_t)y->tensor.shape[1];
+    if (!y->sizes[0]) return st_batch_norm_with(y, x, NULL, NULL);
+    st_value *means = st_zeros(y->tape, 0, 2, (int64_t[]){(int64_t)channels, 1});
+    st_value *scales = st_zeros(y->tape, 0, 2, (int64_t[]){(int64_t)channels, 1});
+    for (size_t i = 0; i < channels; i++) {
+        st_set_number(means, i, ((const double *)y->kept)[i]);
+        st_set_number(scales, i, ((const double *)y->kept)[channels + i]);
+    }
+    return st_batch_norm_with(y, x, means, scales);
 }
 
 /* ---- attention ------------------------------------------------------------------------------------------------------------ */

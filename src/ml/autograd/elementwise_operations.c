@@ -9,7 +9,7 @@ static st_value *apply(const st_operation *operation, int32_t op, int32_t count,
     st_tape *tape;
     st_value *result;
     st_operand operands[ST_MAP_OPERANDS];
-    if (!st_inputs_ready(operation->name, count, count, inputs, indices, &tape, &result)) return result;
+    if (!st_inputs_fused(operation->name, count, count, inputs, indices, &tape, &result)) return result;
     const int is_comparison = st_map_entries[op].class_of >= ST_CLASS_TEST;
     if (is_comparison && inputs[0]->tensor.dtype != inputs[count - 1]->tensor.dtype)
         return st_tape_set_error(tape, operation->name, ST_E_ARGUMENT, "elements of %s and of %s; both must have the same type",
@@ -21,7 +21,7 @@ static st_value *apply(const st_operation *operation, int32_t op, int32_t count,
 
 /* Errors name these operations as their functions are named. */
 #define NAMED(NAME)                                                                                                                        \
-    { .name = (NAME), .back = st_map_back, .rule = st_map_rule }
+    { .name = (NAME), .back = st_map_back, .rule = st_map_rule, .is_placed = 1 }
 static const st_operation scale_operation = NAMED("scale");
 static const st_operation operations[] = {
     [ST_MAP_EXP] = NAMED("exp"),         [ST_MAP_LOG] = NAMED("log"),
@@ -80,10 +80,10 @@ st_value *st_value_pow(st_value *x, st_value *power) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, power};
-    if (!st_inputs_ready("pow", 2, 2, inputs, 0, &tape, &result)) return result;
+    if (!st_inputs_fused("pow", 2, 2, inputs, 0, &tape, &result)) return result;
     /* Squares and cubes are much faster as products, and have the same bits. */
-    const double number =
-        power->tensor.axes == 0 && !power->wants_gradient ? st_load_number(power->tensor.dtype, power->tensor.elements) : 0;
+    const int is_number = power->tensor.axes == 0 && !power->wants_gradient && power->device == NULL;
+    const double number = is_number ? st_load_number(power->tensor.dtype, power->tensor.elements) : 0;
     return apply(&operations[ST_MAP_POW], ST_MAP_POW, number == 2 || number == 3 ? 1 : 2, inputs, 0, (double[2]){number});
 }
 
@@ -92,7 +92,7 @@ st_value *st_value_clamp(st_value *x, double least, double most) {
     if (least == least && most == most) return apply(&operations[ST_MAP_CLAMP], ST_MAP_CLAMP, 1, &x, 0, (double[]){least, most});
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_ready("clamp", 1, 1, &x, 0, &tape, &result)) return result;
+    if (!st_inputs_fused("clamp", 1, 1, &x, 0, &tape, &result)) return result;
     return st_tape_set_error(tape, "clamp", ST_E_ARGUMENT, "%s is NaN; give a number, or an infinity for none",
                              least == least ? "most" : "least");
 }

@@ -2,7 +2,7 @@
 /* gather_operation.c - gather along the last axis. */
 #include <string.h>
 
-#include "autograd/higher_order.h"
+#include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 #include "spiraltorch/selection.h"
 
@@ -41,12 +41,22 @@ static void back_gather(st_value *value) {
 
 static const st_operation gather_operation = {.name = "gather", .back = back_gather, .rule = st_gather_rule};
 
+static st_value *gather_on_device(st_tape *tape, st_value *x, st_value *indices) {
+    const st_scope scope = st_scope_open(tape);
+    const st_operand index = {.value = indices}, zero = {.dtype = ST_I64};
+    st_value *inside = st_value_map(tape, ST_MAP_CLAMP_MIN, 2, (st_operand[]){index, zero}, 0);
+    const st_indexing along = {.struct_size = sizeof along, .axis = -1, .count = 1, .along = 1, .indices = &inside};
+    const st_operand is_there = {.value = st_value_map(tape, ST_MAP_GE, 2, (st_operand[]){index, zero}, 0)};
+    const st_operand taken = {.value = st_value_take(st_tape_use(tape, x), &along)};
+    return st_scope_return(tape, scope, st_value_map(tape, ST_MAP_WHERE, 3, (st_operand[]){is_there, taken, zero}, 0));
+}
+
 st_value *st_value_gather(st_value *x, st_value *indices) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, indices};
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
-    if (!st_inputs_ready("gather", 2, 2, inputs, 3, &tape, &result)) return result;
+    if (!st_inputs_fused("gather", 2, 2, inputs, 3, &tape, &result)) return result;
     const int32_t axes = x->tensor.axes;
     if (indices->tensor.dtype != ST_I64)
         return st_tape_set_error(tape, "gather", ST_E_ARGUMENT, "indices are %s; they must be i64", st_dtype_name(indices->tensor.dtype));
@@ -56,11 +66,15 @@ st_value *st_value_gather(st_value *x, st_value *indices) {
         return st_tape_set_error(tape, "gather", ST_E_ARGUMENT, "x is %s and indices %s; their shapes must match except on the last axis",
                                  st_shape_text(axes, x->tensor.shape, first),
                                  st_shape_text(indices->tensor.axes, indices->tensor.shape, second));
+    const size_t known = st_value_is_on_host(indices) ? st_count_of(indices) : 0;
+    if (known > 0 && !st_make_dense(indices)) return result;
     const int64_t *columns = indices->tensor.elements;
-    for (size_t i = 0; i < st_count_of(indices); i++)
+    for (size_t i = 0; i < known; i++)
         if (columns[i] < -1 || columns[i] >= x->tensor.shape[axes - 1])
             return st_tape_set_error(tape, "gather", ST_E_ARGUMENT, "index %zu is %lld; the rows have %zu elements", i,
                                      (long long)columns[i], x->tensor.cols);
+    if (st_device_of(2, inputs) != NULL && x->tensor.cols > 0) return gather_on_device(tape, x, indices);
+    if (!st_fall_back(tape, "gather", 2, inputs, 1)) return result;
     result = st_record(tape, &gather_operation, 2, inputs, x->tensor.dtype, axes, indices->tensor.shape);
     result->reads = ST_READS_INDICES;
     if (st_is_error_value(result)) return result;

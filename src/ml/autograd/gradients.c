@@ -2,6 +2,8 @@
 /* gradients.c - the memory of gradients: where backward kernels accumulate, and how the gradients of leaves are read and cleared. */
 #include <string.h>
 
+#include "autograd/device/mirror.h"
+#include "autograd/device/placement.h"
 #include "autograd/locks.h"
 #include "autograd/pass.h"
 #include "base/fp_env.h"
@@ -14,13 +16,19 @@ void st_gradient_point(st_value *value, void *elements) {
     st_shape_tensor(&value->gradient, value->tensor.resources, value->tensor.dtype, value->tensor.axes, value->tensor.shape, elements);
 }
 
+void st_gradient_copy(st_value *leaf, void *block) {
+    st_ndarray from;
+    st_block_like(leaf, leaf->gradient.elements, &from);
+    st_accumulate_placed(leaf->tape, &from, leaf, block, 0);
+}
+
 /* Copy on write: a recorded gradient may be read by later backward passes, so accumulate into a copy. Returns 0 if memory runs out. */
 static int leave_recorded(st_value *input, size_t bytes) {
     const st_value *shared = input->shared_gradient;
     if (shared == NULL || !shared->wants_gradient || input->gradient.elements == NULL) return 1;
     void *copy = st_tape_alloc(input->tape, "gradient", bytes);
     if (copy == NULL) return 0;
-    memcpy(copy, input->gradient.elements, bytes);
+    st_gradient_copy(input, copy);
     st_gradient_free(input);
     st_point_tensor(&input->gradient, copy);
     return 1;
@@ -30,7 +38,8 @@ static void *gradient_memory(st_tape *tape, st_value *input) {
     const size_t bytes = st_bytes_of(input);
     if (!leave_recorded(input, bytes)) return NULL;
     if (input->gradient.elements == NULL) {
-        void *memory = input->tape != NULL ? st_tape_alloc(tape, "gradient", bytes) : st_allocate(&input->tensor.resources->host, bytes);
+        void *memory =
+            input->tape != NULL ? st_tape_alloc(tape, "gradient", bytes) : st_block_allocate(&input->tensor.resources->host, bytes);
         if (memory == NULL) st_tape_set_error(tape, "gradient", ST_E_MEMORY, "no memory for %zu bytes", bytes);
         st_gradient_point(input, memory);
         input->is_clean = 0;
@@ -80,19 +89,33 @@ int st_node_adopt(st_node *node, void *buffer) {
     return 1;
 }
 
+void *st_host_gradient(st_tape *tape, st_node *node, int *add) {
+    void *memory = st_node_gradient(tape, node, add);
+    const st_status status = node->value->device != NULL ? st_mirror_claim(memory, *add) : ST_OK;
+    return status == ST_OK ? memory : (st_tape_adopt_error(tape, "gradient", status), NULL);
+}
+
 void *st_gradient_for(st_tape *tape, st_value *input, int *add) {
     st_node *node = st_pass_find(st_call_of(tape)->mode.pass, input);
     *add = 0;
-    return node != NULL ? st_node_gradient(tape, node, add) : NULL;
+    return node != NULL ? st_host_gradient(tape, node, add) : NULL;
+}
+
+int st_gradient_array(st_value *value, int32_t input, st_ndarray *gradient, int *add) {
+    st_node *node = input < value->input_count ? st_pass_find(st_call_of(value->tape)->mode.pass, value->inputs[input]) : NULL;
+    void *memory = node != NULL ? st_node_gradient(value->tape, node, add) : NULL;
+    if (memory != NULL) st_block_like(node->value, memory, gradient);
+    return memory != NULL;
 }
 
 void *st_gradient_rows(st_tape *tape, st_value *input) {
     st_node *node = st_pass_find(st_call_of(tape)->mode.pass, input);
     if (node == NULL || st_count_of(input) == 0) return NULL;
-    if (node->is_direct) open_rows(tape, input);
-    if (!node->is_direct || input->touched == NULL) {
+    const int may_be_sparse = node->is_direct && input->device == NULL;
+    if (may_be_sparse) open_rows(tape, input);
+    if (!may_be_sparse || input->touched == NULL) {
         int add;
-        void *memory = st_node_gradient(tape, node, &add);
+        void *memory = st_host_gradient(tape, node, &add);
         if (memory != NULL && !add) memset(memory, 0, st_bytes_of(input));
         return memory;
     }
@@ -107,12 +130,20 @@ void st_gradient_pass(st_value *value, st_value *input) {
     st_node *node = st_pass_find(st_call_of(value->tape)->mode.pass, input);
     int add;
     if (node == NULL) return;
-    if (st_node_adopt(node, value->gradient.elements)) {
+    if (value->device == input->device && st_node_adopt(node, value->gradient.elements)) {
         value->gradient.elements = NULL;
         return;
     }
     void *to = st_node_gradient(value->tape, node, &add);
-    if (to != NULL) st_accumulate(value->tape, input->tensor.dtype, st_count_of(input), value->gradient.elements, to, add);
+    if (to == NULL) return;
+    st_ndarray from;
+    st_block_reshaped(value, value->gradient.elements, input->tensor.dtype, input->tensor.axes, input->tensor.shape, &from);
+    st_accumulate_placed(value->tape, &from, input, to, add);
+}
+
+void st_gradient_make_whole(st_value *leaf) {
+    if (leaf->gradient_state == ST_SOME_ROWS) leaf->gradient_state = ST_WHOLE_GRADIENT;
+    leaf->is_clean = 0;
 }
 
 /* ---- clearing --------------------------------------------------------------------------------------------------------- */
@@ -158,15 +189,18 @@ static int has_gradient(const st_value *value) { return value->gradient_state !=
 
 st_status st_value_gradient(const st_value *value, const st_tensor **gradient) {
     if (gradient == NULL) return st_fail(ST_E_ARGUMENT, "gradient is NULL; give the address of a pointer");
-    const st_status status = st_value_check(value);
+    st_status status = st_value_check(value);
+    if (status == ST_OK && value->device != NULL && has_gradient(value)) status = st_mirror_fetch(value->gradient.elements);
     *gradient = status == ST_OK && has_gradient(value) ? &value->gradient : NULL;
     return status;
 }
 
-static st_value *copy_gradient(st_value *value) {
+st_value *st_gradient_as_copy(st_value *value) {
     st_value *copy = st_tape_space(value->tape, value->tensor.dtype, value->tensor.axes, value->tensor.shape, 0);
-    if (!st_is_error_value(copy)) memcpy(copy->tensor.elements, value->gradient.elements, st_bytes_of(value));
-    return copy;
+    if (st_is_error_value(copy)) return copy;
+    copy->device = value->device;
+    st_gradient_copy(value, copy->tensor.elements);
+    return st_result_or_error(copy);
 }
 
 static st_value *share_gradient(st_value *value) {
@@ -175,6 +209,7 @@ static st_value *share_gradient(st_value *value) {
         st_value *made = st_new_value(value->tape, "gradient", tensor->dtype, tensor->axes, tensor->shape, tensor->elements);
         if (made == NULL) return st_error_value(value->tape);
         made->owned = tensor->elements;
+        made->device = value->device;
         made->gradient_of = value;
         if (made->is_temporary) st_value_retain(made);
         value->shared_gradient = made;
@@ -198,7 +233,7 @@ static st_status gradient_as_value(st_value *value, st_value *(*make)(st_value *
 }
 
 st_status st_value_share_gradient(st_value *value, st_value **gradient) { return gradient_as_value(value, share_gradient, gradient); }
-st_status st_value_copy_gradient(st_value *value, st_value **gradient) { return gradient_as_value(value, copy_gradient, gradient); }
+st_status st_value_copy_gradient(st_value *value, st_value **gradient) { return gradient_as_value(value, st_gradient_as_copy, gradient); }
 
 st_status st_value_set_gradient(st_value *value, const st_tensor *gradient) {
     ST_PLAIN_FLOATS;
@@ -213,6 +248,7 @@ st_status st_value_set_gradient(st_value *value, const st_tensor *gradient) {
     void *to = st_leaf_gradient(value->tape, value, &add);
     if (to == NULL) return st_count_of(value) == 0 ? ST_OK : st_tape_status(value->tape);
     memmove(to, gradient->elements, st_bytes_of(value));
+    st_mirror_outdate(to, 1);
     return ST_OK;
 }
 
@@ -224,7 +260,7 @@ st_status st_parameter_open(const st_resources *resources, st_dtype dtype, int32
     const st_status status = st_shape_check("shape", axes, shape, st_dtype_size(dtype), &count);
     if (status != ST_OK) return status;
     const size_t bytes = (size_t)(count * st_dtype_size(dtype));
-    void *elements = st_allocate_zeroed(&resources->host, bytes);
+    void *elements = st_block_allocate(&resources->host, bytes);
     if (elements == NULL && bytes > 0) return st_fail(ST_E_MEMORY, "no memory for a parameter's %zu bytes", bytes);
     *value = (st_value){.wants_gradient = trained != 0};
     value->inputs = value->few;
@@ -235,8 +271,8 @@ st_status st_parameter_open(const st_resources *resources, st_dtype dtype, int32
 
 void st_parameter_close(st_value *value) {
     const st_host *host = &value->tensor.resources->host;
-    st_release(host, value->tensor.elements, value->tensor.owned);
-    if (value->gradient.elements != NULL) st_release(host, value->gradient.elements, value->tensor.owned);
+    st_block_release(host, value->tensor.elements, value->tensor.owned);
+    st_block_release(host, value->gradient.elements, value->tensor.owned);
     if (value->touched != NULL) {
         const size_t rows = value->tensor.rows;
         st_release(host, value->touched->rows, rows * sizeof(int64_t));

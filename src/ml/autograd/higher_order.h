@@ -18,6 +18,7 @@ st_value *st_input_of(const st_value *y, int32_t input);
 
 /* Creates constant zeros; dtype 0 is the tape's. st_set_number sets one element, and ignores the error value. */
 st_value *st_zeros(st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape);
+st_value *st_zeros_like(st_tape *tape, const st_value *like); /* on its device */
 void st_set_number(st_value *constant, size_t place, double number);
 static inline int64_t *st_integers_of(const st_value *value) { return value->tensor.elements; }
 
@@ -50,6 +51,9 @@ st_value *st_scatter_add(st_value *x, st_value *places, const st_value *like);
 /* The weight gradient of conv2d, from its input and output gradient; in convolution_gradients.c. */
 st_value *st_convolution_by_weight(st_value *image, st_value *dy, const st_value *weight, int64_t stride, int64_t padding);
 
+/* The state of splitmix64 before element 0 of a dropout mask. */
+static inline uint64_t st_dropout_start(uint64_t seed, uint64_t draw) { return seed + 0xd1b54a32d192ed03 * draw; }
+
 /* ---- rules ---------------------------------------------------------------------------------------------------------------- */
 
 typedef st_value *st_rule(st_value *y, st_value *dy, int32_t input);
@@ -58,6 +62,7 @@ st_rule st_reshape_rule, st_permute_rule, st_concatenate_rule, st_rows_rule, st_
 st_rule st_sum_rule, st_max_rule;
 st_rule st_matmul_rule, st_linear_rule, st_softmax_rule, st_cross_entropy_rule, st_entropy_rule; /* layer_rules.c */
 st_rule st_likelihood_rule, st_squared_error_rule;
+st_rule st_dropout_rule;                          /* norm_operations.c */
 st_rule st_conv2d_rule, st_conv_transpose2d_rule; /* convolution_gradients.c */
 
 /* ---- decompositions of fused operations, evaluated on x in place of their inputs; in decompositions.c ---- */
@@ -66,5 +71,8 @@ typedef st_value *st_formula(const st_value *y, st_value *const *x);
 
 st_formula st_norm_formula, st_batch_norm_formula, st_attention_formula, st_recurrent_formula, st_weighted_rows_formula;
 st_formula st_expert_linear_formula;
+
+/* Batch norm with fixed means and 1 / deviations of the shape (channels, 1), or with those of the batch if they are NULL. */
+st_value *st_batch_norm_with(const st_value *y, st_value *const *x, st_value *means, st_value *scales);
 
 #endif

@@ -2,7 +2,7 @@
 /* higher_order_parts.c - building blocks for differentiable backward rules: constants, reshapes and index lists. */
 #include <string.h>
 
-#include "autograd/higher_order.h"
+#include "autograd/primitive_support.h"
 
 st_value *st_input_of(const st_value *y, int32_t input) {
     st_value *x = input < y->input_count ? y->inputs[input] : NULL;
@@ -13,6 +13,16 @@ st_value *st_zeros(st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *s
     st_value *zeros = st_tape_space(tape, dtype, axes, shape, 0);
     if (!st_is_error_value(zeros) && st_count_of(zeros) > 0) memset(zeros->tensor.elements, 0, st_bytes_of(zeros));
     return zeros;
+}
+
+st_value *st_zeros_like(st_tape *tape, const st_value *like) {
+    st_value *zeros = st_tape_space(tape, like->tensor.dtype, like->tensor.axes, like->tensor.shape, 0);
+    st_ndarray array;
+    if (st_is_error_value(zeros)) return zeros;
+    zeros->device = like->device;
+    st_strided_of(zeros, &array);
+    st_placed_clear(tape, "zeros", &array);
+    return st_result_or_error(zeros);
 }
 
 void st_set_number(st_value *constant, size_t place, double number) {

@@ -2,6 +2,7 @@
 /* layer_rules.c - differentiable backward rules for matrix products, softmax and losses. */
 #include <math.h>
 
+#include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 
 /* Of y = op(a) op(b), as back_matmul has it. One matrix that went with many gets the sum of theirs from the caller. */
@@ -30,17 +31,20 @@ st_value *st_softmax_rule(st_value *y, st_value *dy, int32_t input) {
     return st_value_multiply(y, st_value_subtract(dy, st_sum_keeping(st_value_multiply(dy, y), -1)));
 }
 
-/* softmax - 1 at the label, in the rows that count; numbers[0] is the share of each. */
+/* softmax - 1 at the label, in the rows that count, which have equal shares. */
 st_value *st_cross_entropy_rule(st_value *y, st_value *dy, int32_t input) {
     const size_t rows = y->inputs[0]->tensor.rows, cols = y->inputs[0]->tensor.cols;
+    if (!st_fall_back(y->tape, "cross_entropy", 1, &y->inputs[1], 1)) return st_error_value(y->tape);
     const int64_t *labels = st_integers_of(y->inputs[1]);
+    size_t counted = 0;
+    for (size_t row = 0; row < rows; row++) counted += (uint64_t)labels[row] < cols;
     st_value *scores = st_as_rows(st_input_of(y, input), rows, cols);
     st_value *right = st_zeros(y->tape, 0, 2, (int64_t[]){(int64_t)rows, (int64_t)cols});
     st_value *shares = st_zeros(y->tape, 0, 2, (int64_t[]){(int64_t)rows, 1});
     for (size_t row = 0; row < rows; row++) {
         if ((uint64_t)labels[row] >= cols) continue;
         st_set_number(right, row * cols + (size_t)labels[row], 1);
-        st_set_number(shares, row, y->numbers[0]);
+        st_set_number(shares, row, 1 / (double)counted);
     }
     st_value *each = st_value_multiply(shares, dy);
     return st_shaped_like(st_value_multiply(st_value_subtract(st_value_softmax(scores), right), each), y->inputs[0]);

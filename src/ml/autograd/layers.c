@@ -18,7 +18,7 @@ typedef struct layer {
 /* Whether x can have a layer: 0 puts what is wrong on the tape, and *result is what to return. */
 static int open_layer(layer *made, st_model *model, const char *kind, const char *name, st_value *x, int32_t least_axes,
                       st_value **result) {
-    if (!st_inputs_ready(kind, 1, 1, &x, 1, &made->tape, result)) return 0;
+    if (!st_inputs_fused(kind, 1, 1, &x, 1, &made->tape, result)) return 0;
     if (model == NULL || name == NULL) {
         st_tape_set_error(made->tape, kind, ST_E_ARGUMENT, "%s is NULL", model == NULL ? "model" : "name");
         return 0;

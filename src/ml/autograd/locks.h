@@ -15,9 +15,10 @@
 
 enum { ST_LOCK_FORK_SHIFT = 48 };
 
-static inline uint64_t st_lock_token(const st_graph *graph) {
-    return graph->forks << ST_LOCK_FORK_SHIFT | ((uint64_t)(uintptr_t)st_thread_call() >> 3 & (((uint64_t)1 << ST_LOCK_FORK_SHIFT) - 1));
+static inline uint64_t st_thread_token(void) {
+    return (uint64_t)(uintptr_t)st_thread_call() >> 3 & (((uint64_t)1 << ST_LOCK_FORK_SHIFT) - 1);
 }
+static inline uint64_t st_lock_token(const st_graph *graph) { return graph->forks << ST_LOCK_FORK_SHIFT | st_thread_token(); }
 
 /* st_lock_try returns whether this thread holds the lock now. st_lock_wait takes it, and returns 0 if this thread held it already. */
 int st_lock_try(st_lock *lock, uint64_t token);

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
 #include "primitives/real_functions.h"
@@ -68,16 +69,19 @@ st_value *st_value_cross_entropy(st_value *scores, st_value *labels) {
     st_tape *tape;
     st_value *result, *const inputs[] = {scores, labels};
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
-    if (!st_inputs_ready("cross_entropy", 2, 2, inputs, 2, &tape, &result)) return result;
+    if (!st_inputs_fused("cross_entropy", 2, 2, inputs, 2, &tape, &result)) return result;
     const size_t rows = scores->tensor.rows, cols = scores->tensor.cols;
     if (scores->tensor.axes < 1 || labels->tensor.dtype != ST_I64 || st_count_of(labels) != rows || cols == 0)
         return st_tape_set_error(tape, "cross_entropy", ST_E_ARGUMENT,
                                  "scores are %s, labels %s of %s; each row of scores needs one label of i64",
                                  st_shape_text(scores->tensor.axes, scores->tensor.shape, first),
                                  st_shape_text(labels->tensor.axes, labels->tensor.shape, second), st_dtype_name(labels->tensor.dtype));
+    /* Labels that only a device has are checked and counted there. */
+    const int is_known = st_value_is_on_host(labels);
+    if (is_known && !st_make_dense(labels)) return result;
     const int64_t *label = labels->tensor.elements;
     size_t counted = 0;
-    for (size_t row = 0; row < rows; row++) {
+    for (size_t row = 0; is_known && row < rows; row++) {
         if (label[row] >= (int64_t)cols)
             return st_tape_set_error(tape, "cross_entropy", ST_E_ARGUMENT, "label %zu is %lld; there are %zu classes, from 0 on", row,
                                      (long long)label[row], cols);
@@ -85,7 +89,12 @@ st_value *st_value_cross_entropy(st_value *scores, st_value *labels) {
     }
     result = st_record(tape, &cross_entropy_operation, 2, inputs, 0, 0, NULL);
     if (st_is_error_value(result)) return result;
-    result->numbers[0] = counted > 0 ? 1 / (double)counted : 0;
+    result->numbers[0] = !is_known ? -1 : counted > 0 ? 1 / (double)counted : 0;
+    if (result->device != NULL && st_run_on_device(&st_device_cross_entropy, result, 2, inputs)) return st_result_or_error(result);
+    if (!is_known) { /* they have been downloaded now */
+        if (tape->options.held) st_value_release(result);
+        return st_value_cross_entropy(scores, labels);
+    }
     result->kept = st_tape_alloc(tape, "cross_entropy", st_count_of(scores) * tape->size);
     if (result->kept == NULL && rows > 0) return st_error_value(tape);
     rows_forward r = {.tape = tape, .cols = cols, .x = scores->tensor.elements, .logs = result->kept};
@@ -182,18 +191,19 @@ static const st_operation entropy_operation = {.name = "binary_cross_entropy", .
                           likelihood_operation = {.name = "binary_cross_entropy", .back = back_likelihood, .rule = st_likelihood_rule},
                           squared_operation = {.name = "mean_squared_error", .back = back_squared, .rule = st_squared_error_rule};
 
-static st_value *mean_loss(const st_operation *operation, st_value *x, st_value *y) {
+static st_value *mean_loss(const st_operation *operation, const st_device_kernel *on_device, st_value *x, st_value *y) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, y};
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
-    if (!st_inputs_ready(operation->name, 2, 2, inputs, 0, &tape, &result)) return result;
+    if (!st_inputs_fused(operation->name, 2, 2, inputs, 0, &tape, &result)) return result;
     if (!st_same_shape(x, y) || st_count_of(x) == 0)
         return st_tape_set_error(tape, operation->name, ST_E_ARGUMENT, "%s and %s; both must have the same shape, and some elements",
                                  st_shape_text(x->tensor.axes, x->tensor.shape, first),
                                  st_shape_text(y->tensor.axes, y->tensor.shape, second));
     result = st_record(tape, operation, 2, inputs, 0, 0, NULL);
     if (st_is_error_value(result)) return result;
+    if (result->device != NULL && st_run_on_device(on_device, result, 2, inputs)) return st_result_or_error(result);
     const int single = tape->size == sizeof(float);
     double (*const sum)(size_t, const void *, const void *) = operation == &entropy_operation ? (single ? entropy_f32 : entropy_f64)
                                                               : operation == &likelihood_operation
@@ -204,8 +214,10 @@ static st_value *mean_loss(const st_operation *operation, st_value *x, st_value 
     return result;
 }
 
-st_value *st_value_binary_cross_entropy(st_value *scores, st_value *targets) { return mean_loss(&entropy_operation, scores, targets); }
-st_value *st_value_binary_cross_entropy_of_probabilities(st_value *x, st_value *targets) {
-    return mean_loss(&likelihood_operation, x, targets);
+st_value *st_value_binary_cross_entropy(st_value *scores, st_value *targets) {
+    return mean_loss(&entropy_operation, &st_device_entropy, scores, targets);
 }
-st_value *st_value_mean_squared_error(st_value *a, st_value *b) { return mean_loss(&squared_operation, a, b); }
+st_value *st_value_binary_cross_entropy_of_probabilities(st_value *x, st_value *targets) {
+    return mean_loss(&likelihood_operation, &st_device_likelihood, x, targets);
+}
+st_value *st_value_mean_squared_error(st_value *a, st_value *b) { return mean_loss(&squared_operation, &st_device_squared_error, a, b); }

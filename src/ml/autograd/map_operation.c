@@ -114,6 +114,10 @@ static void run_plan(const st_tape *tape, plan *p, const st_ndarray *out) {
         st_strided_map(tape->resources, &call);
 }
 
+static int run_plan_on_device(st_tape *tape, const char *name, const plan *p, const st_ndarray *out) {
+    return p->call.op == ST_MAP_COPY ? st_device_copy(tape, name, &p->arrays[0], out, 0) : st_device_map(tape, name, &p->call, out, 0);
+}
+
 /* ---- recording ---- */
 
 static void save_for_backward(st_value *result, const plan *p, const st_operand *operands) {
@@ -151,12 +155,13 @@ st_value *st_map_as(st_tape *tape, const st_operation *operation, int32_t op, co
     st_value *result = st_record_typed(tape, operation, count, inputs, dtype != 0 ? dtype : p.result, p.call.axes, p.shape);
     if (st_is_error_value(result)) return result;
     if (result->wants_gradient) save_for_backward(result, &p, operands);
-    st_strided_contiguous(&out, result->tensor.elements, result->tensor.dtype, p.call.axes, p.shape);
+    st_block_like(result, result->tensor.elements, &out);
+    if (result->device != NULL && run_plan_on_device(tape, operation->name, &p, &out)) return st_result_or_error(result);
     run_plan(tape, &p, &out);
     return st_finish(result);
 }
 
-#define OPERATION(NAME, ...) {.name = st_map_entries[ST_MAP_##NAME].name, .back = st_map_back, .rule = st_map_rule},
+#define OPERATION(NAME, ...) {.name = st_map_entries[ST_MAP_##NAME].name, .back = st_map_back, .rule = st_map_rule, .is_placed = 1},
 static const st_operation operations[] = {ST_ELEMENTWISE_LIST(OPERATION)};
 
 /* Validates the arguments of a public call. `out` may be NULL. */
@@ -180,7 +185,8 @@ static int check_call(st_tape *tape, int32_t op, int32_t count, const st_operand
             st_tape_set_error(tape, name, ST_E_ARGUMENT, "operand %d needs a value, or the dtype ST_BOOL, ST_I64, ST_F64 or ST_C128", i);
     }
     inputs[count] = out;
-    if (has_values) st_inputs_any(name, 0, count + 1, inputs, &own, &unused);
+    if (has_values && st_inputs_placed(name, 0, count + 1, inputs, &own, &unused) && out != NULL)
+        st_check_target(tape, name, out, count, inputs);
     if (own != NULL && own->graph != tape->graph) st_tape_set_error(tape, name, ST_E_ARGUMENT, "the operands are on another tape");
     return !st_tape_failed(tape);
 }
@@ -194,14 +200,26 @@ st_value *st_value_map(st_tape *tape, int32_t op, int32_t count, const st_operan
 
 /* ---- in place ---- */
 
+/* Whether the result must be rounded to its own dtype before it is converted to that of `out`. */
+static int rounds_twice(const plan *p, const st_ndarray *out) {
+    const int is_exact = p->call.op == ST_MAP_COPY || p->result == p->call.type || returns_bool(p->call.op);
+    return !is_exact && p->result != out->dtype;
+}
+
 /* Whether writing straight to `out` could overwrite operands before they are read, or skip the rounding to the result's dtype. */
 static int needs_temporary(const plan *p, const st_ndarray *out) {
-    const int is_exact = p->call.op == ST_MAP_COPY || p->result == p->call.type || returns_bool(p->call.op);
-    if (!is_exact && p->result != out->dtype) return 1;
+    if (rounds_twice(p, out)) return 1;
     if (st_strided_may_repeat(out)) return 1;
     for (int32_t i = 0; i < st_map_entries[p->call.op].operands; i++)
         if (!st_strided_is_same(&p->arrays[i], out) && st_strided_may_overlap(&p->arrays[i], out)) return 1;
     return 0;
+}
+
+/* Returns 0 if the host has to write. A device handles overlapping operands by itself. */
+static int write_on_device(st_tape *tape, const char *name, const plan *p, const st_ndarray *out) {
+    if (!rounds_twice(p, out) && !st_strided_may_repeat(out)) return run_plan_on_device(tape, name, p, out);
+    const st_ndarray *const *in = p->call.operands;
+    return !st_arrays_fall_back(tape, name, ST_MAP_OPERANDS + 1, (const st_ndarray *[]){in[0], in[1], in[2], in[3], out}, 0);
 }
 
 static void write_plan(st_tape *tape, const char *name, plan *p, st_value *target) {
@@ -212,7 +230,9 @@ static void write_plan(st_tape *tape, const char *name, plan *p, st_value *targe
     if (st_count_of(target) == 0 || (p->call.op == ST_MAP_COPY && st_strided_is_same(&p->arrays[0], &out))) return;
     p->call.axes = out.axes;
     memcpy(p->shape, out.shape, (size_t)out.axes * sizeof *out.shape);
-    if (needs_temporary(p, &out)) {
+    if (out.device != NULL && write_on_device(tape, name, p, &out)) {
+        if (st_tape_failed(tape)) return;
+    } else if (needs_temporary(p, &out)) {
         const st_dtype dtype = p->call.op == ST_MAP_COPY ? out.dtype : p->result;
         void *memory = st_tape_alloc(tape, name, st_count_of(target) * (size_t)st_tensor_dtype_size(dtype));
         if (memory == NULL) return;
@@ -265,7 +285,7 @@ static void back_to_operand(st_value *value, int32_t input) {
         describe_operand(&p, i, &operand);
     }
     st_strided_of(value, &p.arrays[ST_OPERAND_Y]);
-    st_strided_contiguous(&p.arrays[ST_OPERAND_G], value->gradient.elements, value->tensor.dtype, p.call.axes, p.call.shape);
+    st_block_like(value, value->gradient.elements, &p.arrays[ST_OPERAND_G]);
     for (int32_t i = ST_OPERAND_Y; i <= ST_OPERAND_G; i++) p.call.operands[i] = reads >> i & 1 ? &p.arrays[i] : NULL;
     st_map_gradient(value, input, &p.call);
 }

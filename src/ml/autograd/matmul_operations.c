@@ -2,6 +2,7 @@
 /* matmul_operations.c - matrix products and linear layers. */
 #include <string.h>
 
+#include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
 
@@ -67,7 +68,7 @@ st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {a, b};
-    if (!st_inputs_ready("matmul", 2, 2, inputs, 0, &tape, &result)) return result;
+    if (!st_inputs_fused("matmul", 2, 2, inputs, 0, &tape, &result)) return result;
     const st_tensor *left = &a->tensor, *right = &b->tensor, *batch = left->axes >= right->axes ? left : right;
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     int fit = left->axes >= 2 && right->axes >= 2 && st_tensor_size(left, turn_a ? -2 : -1) == st_tensor_size(right, turn_b ? -1 : -2);
@@ -88,6 +89,7 @@ st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32
     const int64_t terms = st_tensor_size(left, turn_a ? -2 : -1);
     const int64_t sizes[] = {turn_a, turn_b, rows, cols, terms};
     memcpy(result->sizes, sizes, sizeof sizes);
+    if (result->device != NULL && st_run_on_device(&st_device_matmul, result, 2, inputs)) return st_result_or_error(result);
     st_product product = {.dtype = result->tensor.dtype,
                           .rows = (size_t)rows,
                           .cols = (size_t)cols,
@@ -171,7 +173,7 @@ st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias) {
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias};
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
-    if (!st_inputs_ready("linear", 2, 3, inputs, 0, &tape, &result)) return result;
+    if (!st_inputs_fused("linear", 2, 3, inputs, 0, &tape, &result)) return result;
     if (x->tensor.axes < 1 || weight->tensor.axes != 2 || x->tensor.cols != weight->tensor.cols)
         return st_tape_set_error(
             tape, "linear", ST_E_ARGUMENT, "x is %s and weight %s; weight is outputs x inputs, with as many inputs as x's last axis",
@@ -186,6 +188,7 @@ st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias) {
     result = st_record(tape, &linear_operation, 3, inputs, 0, x->tensor.axes, shape);
     result->reads = ST_READS_FACTORS;
     if (st_is_error_value(result)) return result;
+    if (result->device != NULL && st_run_on_device(&st_device_linear, result, 3, inputs)) return st_result_or_error(result);
     const size_t rows = result->tensor.rows, row_bytes = outputs * tape->size;
     for (size_t row = 0; bias != NULL && row < rows; row++)
         memcpy((char *)result->tensor.elements + row * row_bytes, bias->tensor.elements, row_bytes);

@@ -2,6 +2,7 @@
 /* model_file.c - saves and loads a model's parameters. Tensors of other dtypes are preserved unchanged. */
 #include <string.h>
 
+#include "autograd/device/mirror.h"
 #include "autograd/parameters.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
@@ -17,6 +18,7 @@ static st_status check(const st_model *model) {
 st_status st_model_save(const st_model *model, const char *path) {
     ST_PLAIN_FLOATS;
     st_status status = check(model);
+    for (size_t i = 0; status == ST_OK && i < model->count; i++) status = st_mirror_fetch(model->parameters[i]->value.tensor.elements);
     if (status != ST_OK) return status;
     const st_host *host = &model->resources->host;
     const size_t count = model->count + model->kept_count, bytes = (count + 1) * sizeof(st_stored_tensor);
@@ -113,11 +115,13 @@ static void arrive(const loading *from) {
         const st_value *old = from->arrivals[i].old;
         if (old == NULL) {
             made->is_loaded = 1;
+            made->value.device = model->device;
             model->parameters[model->count++] = made;
             continue;
         }
         /* In their old place, where tapes and others may look. */
         if (old->tensor.owned > 0) memcpy(old->tensor.elements, made->value.tensor.elements, old->tensor.owned);
+        st_mirror_outdate(old->tensor.elements, 1);
         end_parameter(host, made);
     }
 }

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
 
@@ -45,10 +46,11 @@ static st_value *softmax(const st_operation *operation, st_value *x, int logs) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_ready(operation->name, 1, 1, &x, 0, &tape, &result)) return result;
+    if (!st_inputs_fused(operation->name, 1, 1, &x, 0, &tape, &result)) return result;
     result = st_record(tape, operation, 1, &x, 0, x->tensor.axes, x->tensor.shape);
     if (st_is_error_value(result) || st_count_of(x) == 0) return result;
     result->sizes[0] = logs;
+    if (result->device != NULL && st_run_on_device(&st_device_softmax, result, 1, &x)) return st_result_or_error(result);
     row_pass p = {.tape = tape, .cols = x->tensor.cols, .x = x->tensor.elements, .out = result->tensor.elements, .logs = logs};
     st_tape_parallel_for(tape, x->tensor.rows, 3 * (double)p.cols, softmax_rows, &p);
     return st_finish(result);
@@ -132,7 +134,7 @@ static st_value *norm_over_rows(const st_operation *operation, int centred, st_v
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias};
-    if (!st_inputs_ready(operation->name, 1, 3, inputs, 0, &tape, &result)) return result;
+    if (!st_inputs_fused(operation->name, 1, 3, inputs, 0, &tape, &result)) return result;
     for (int i = 1; i < 3; i++)
         if (inputs[i] != NULL && (inputs[i]->tensor.axes != 1 || inputs[i]->tensor.cols != x->tensor.cols))
             return st_tape_set_error(tape, operation->name, ST_E_ARGUMENT,
@@ -145,6 +147,7 @@ static st_value *norm_over_rows(const st_operation *operation, int centred, st_v
     if (st_is_error_value(result) || st_count_of(x) == 0) return result;
     result->sizes[0] = centred;
     result->numbers[0] = epsilon;
+    if (result->device != NULL && st_run_on_device(&st_device_norm, result, 3, inputs)) return st_result_or_error(result);
     result->kept = st_tape_alloc(tape, operation->name, 2 * x->tensor.rows * tape->size);
     if (result->kept == NULL) return st_error_value(tape);
     norm n = {.tape = tape,
@@ -300,7 +303,7 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias}, *const all[] = {x, running_mean, running_variance, weight, bias};
-    if (!st_inputs_ready("batch_norm", 3, 5, all, 0, &tape, &result)) return result;
+    if (!st_inputs_fused("batch_norm", 3, 5, all, 0, &tape, &result)) return result;
     if (x->tensor.axes < 2 || (st_count_of(x) == 0 && st_tape_is_training(tape)))
         return st_tape_set_error(tape, "batch_norm", ST_E_ARGUMENT,
                                  "x has %d axes and %zu elements; it needs images and channels, and in training some elements",
@@ -314,10 +317,12 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
                                  "epsilon %g, momentum %g; the first is at least 0, the second from 0 to 1", epsilon, momentum);
     result = st_record(tape, &batch_norm_operation, 3, inputs, 0, x->tensor.axes, x->tensor.shape);
     if (st_is_error_value(result) || st_count_of(x) == 0) return result;
-    double *means = result->kept = st_tape_alloc(tape, "batch_norm", 2 * (size_t)x->tensor.shape[1] * sizeof(double));
-    if (means == NULL) return st_error_value(tape);
     result->sizes[0] = !st_tape_is_training(tape);
     result->numbers[0] = epsilon;
+    result->numbers[1] = momentum;
+    if (result->device != NULL && st_run_on_device(&st_device_batch_norm, result, 5, all)) return st_result_or_error(result);
+    double *means = result->kept = st_tape_alloc(tape, "batch_norm", 2 * (size_t)x->tensor.shape[1] * sizeof(double));
+    if (means == NULL) return st_error_value(tape);
     channels c = channels_of(x, means);
     find_statistics(tape, &c, running_mean, running_variance, momentum, epsilon, means);
     for (int i = 1; i < 3 && st_tape_is_training(tape); i++) st_write_back(all[i]);
@@ -333,7 +338,7 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
 
 /* Bits for element i of draw `draw`: splitmix64 (Steele, Lea, Flood 2014) as a function of the counter, so that threads do not matter. */
 static uint64_t bits_for(uint64_t seed, uint64_t draw, uint64_t i) {
-    uint64_t bits = seed + 0x9e3779b97f4a7c15 * (i + 1) + 0xd1b54a32d192ed03 * draw;
+    uint64_t bits = st_dropout_start(seed, draw) + 0x9e3779b97f4a7c15 * (i + 1);
     bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
     bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
     return bits ^ bits >> 31;
@@ -373,25 +378,25 @@ static void back_dropout(st_value *value) {
     if (d.to != NULL) st_tape_parallel_for(value->tape, st_count_of(value), 3, drop_some, &d);
 }
 
-static st_rule dropout_rule;
-static const st_operation dropout_operation = {.name = "dropout", .back = back_dropout, .rule = dropout_rule};
+static const st_operation dropout_operation = {.name = "dropout", .back = back_dropout, .rule = st_dropout_rule};
 
 static st_value *record_dropout(st_value *x, uint64_t draw, uint64_t below, double factor, st_tape *tape) {
     st_value *result = st_record(tape, &dropout_operation, 1, &x, 0, x->tensor.axes, x->tensor.shape);
     result->reads = ST_READS_INDICES;
     if (st_is_error_value(result)) return result;
-    drop d = {.tape = tape, .draw = draw, .below = below, .factor = factor, .from = x->tensor.elements, .to = result->tensor.elements};
     result->sizes[0] = (int64_t)draw;
     result->sizes[1] = (int64_t)below;
     result->numbers[0] = factor;
+    if (result->device != NULL && st_run_on_device(&st_device_dropout, result, 1, &x)) return st_result_or_error(result);
+    drop d = {.tape = tape, .draw = draw, .below = below, .factor = factor, .from = x->tensor.elements, .to = result->tensor.elements};
     st_tape_parallel_for(tape, st_count_of(x), 3, drop_some, &d);
     return st_finish(result);
 }
 
 /* The gradient loses the same elements. */
-static st_value *dropout_rule(st_value *y, st_value *dy, int32_t input) {
+st_value *st_dropout_rule(st_value *y, st_value *dy, int32_t input) {
     (void)input;
-    if (!st_make_dense(dy)) return st_error_value(y->tape);
+    if (dy->device == NULL && !st_make_dense(dy)) return st_error_value(y->tape);
     return record_dropout(dy, (uint64_t)y->sizes[0], (uint64_t)y->sizes[1], y->numbers[0], y->tape);
 }
 
@@ -399,7 +404,7 @@ static st_value *dropout_rule(st_value *y, st_value *dy, int32_t input) {
 static st_value *drop_out(st_value *x, double probability, const uint64_t *draw) {
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_ready("dropout", 1, 1, &x, 0, &tape, &result)) return result;
+    if (!st_inputs_fused("dropout", 1, 1, &x, 0, &tape, &result)) return result;
     if (!(probability >= 0 && probability <= 1))
         return st_tape_set_error(tape, "dropout", ST_E_ARGUMENT, "a probability of %g; it must be from 0 to 1", probability);
     if (!st_tape_is_training(tape) || probability == 0) return st_value_reshape(x, x->tensor.axes, x->tensor.shape);

@@ -5,7 +5,9 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/device/mirror.h"
 #include "autograd/locks.h"
+#include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
 
@@ -152,7 +154,7 @@ int32_t st_optimiser_tensors(int32_t kind) { return kind == ST_OPTIMISER_PLAIN ?
 /* Zeros of a parameter's shape, which are the optimiser's. */
 static int open_tensor(const st_host *host, const st_value *value, st_tensor *tensor) {
     const size_t bytes = st_count_of(value) * (size_t)st_dtype_size(value->tensor.dtype);
-    void *elements = st_allocate_zeroed(host, bytes);
+    void *elements = st_block_allocate(host, bytes);
     if (elements == NULL && bytes > 0) return 0;
     *tensor = value->tensor;
     tensor->elements = elements;
@@ -173,9 +175,19 @@ st_status st_remembered_open(const st_optimiser *optimiser, st_remembered *memor
 
 void st_remembered_close(const st_optimiser *optimiser, st_remembered *memory) {
     const st_host *host = &optimiser->resources->host;
-    st_release(host, memory->mean.elements, memory->mean.owned);
-    st_release(host, memory->square.elements, memory->square.owned);
-    memory->mean.elements = memory->square.elements = NULL;
+    st_tensor *const tensors[] = {&memory->mean, &memory->square};
+    for (int i = 0; i < 2; i++) {
+        if (memory->shared[i] == NULL) st_block_release(host, tensors[i]->elements, tensors[i]->owned);
+        st_value_release(memory->shared[i]);
+        memory->shared[i] = NULL;
+        tensors[i]->elements = NULL;
+    }
+}
+
+void *st_remembered_block(const st_remembered *memory, int32_t which) {
+    const st_value *shared = memory->shared[which];
+    if (shared != NULL) return shared->device != NULL ? st_block_of(shared) : NULL;
+    return which == 0 ? memory->mean.elements : memory->square.elements;
 }
 
 /* ---- steps ------------------------------------------------------------------------------------------------------------ */
@@ -222,6 +234,13 @@ static void move_rows(void *argument, int64_t piece, int32_t worker) {
     for (size_t i = first; i < end; i++) move(s, (size_t)s->value->touched->rows[i] * cols, cols);
 }
 
+/* A gradient on a GPU is dense, so the rows that were used are recognized by their elements. */
+static void move_nonzero_rows(const one_step *s) {
+    const size_t cols = s->value->tensor.cols;
+    for (size_t first = 0; first < s->count; first += cols)
+        if (s->kernels->squares(cols, (const char *)s->value->gradient.elements + first * s->size) != 0) move(s, first, cols);
+}
+
 /* Whether rows that have no gradient may stay as they are: plain descent does nothing there, and sparse Adam is meant so. */
 static int leaves_rows(const st_optimiser_options *options) {
     return (options->kind == ST_OPTIMISER_PLAIN && options->weight_decay == 0) || options->kind == ST_OPTIMISER_SPARSE_ADAM;
@@ -251,22 +270,27 @@ static st_value *value_at(const void *first, size_t step, size_t number) {
     return *(st_value *const *)(const void *)((const char *)first + number * step);
 }
 
-/* Of values whose pointers are `step` bytes apart. Returns how long their gradients were. */
-static double limit_norm(size_t count, const void *first, size_t step, double largest) {
-    double squares = 0;
+/* Of values whose pointers are `step` bytes apart. Sets *norm to how long their gradients were. */
+static st_status limit_norm(size_t count, const void *first, size_t step, double largest, double *norm) {
+    st_gradient_sum squares = {.formula = "a * a"};
     for (size_t i = 0; i < count; i++) {
         st_value *value = value_at(first, step, i);
         ST_LOCK_VALUE(value);
-        squares += squares_of(st_real_kernels_for(value->tensor.resources->isa, value->tensor.dtype), value);
+        if (!st_gradient_sum_add(&squares, value))
+            squares.total += squares_of(st_real_kernels_for(value->tensor.resources->isa, value->tensor.dtype), value);
     }
-    const double norm = sqrt(squares), factor = largest / (norm + 1e-6);
-    for (size_t i = 0; !(factor >= 1) && i < count; i++) {
+    st_status status = st_gradient_sum_finish(&squares);
+    *norm = sqrt(squares.total);
+    const double factor = largest / (*norm + 1e-6);
+    for (size_t i = 0; !(factor >= 1) && i < count && status == ST_OK; i++) {
         st_value *value = value_at(first, step, i);
         ST_LOCK_VALUE(value);
-        const st_real_kernels *kernels = st_real_kernels_for(value->tensor.resources->isa, value->tensor.dtype);
-        if (value->gradient_state != ST_NO_GRADIENT) shorten(kernels, value, factor);
+        if (value->gradient_state == ST_NO_GRADIENT) continue;
+        if (value->device != NULL && (status = st_device_scale_gradient(value, factor)) != ST_E_UNSUPPORTED) continue;
+        status = st_mirror_claim(value->gradient.elements, 1);
+        if (status == ST_OK) shorten(st_real_kernels_for(value->tensor.resources->isa, value->tensor.dtype), value, factor);
     }
-    return norm;
+    return status;
 }
 
 st_status st_gradients_limit(int64_t count, st_value *const *values, double largest_norm, double *norm) {
@@ -276,14 +300,14 @@ st_status st_gradients_limit(int64_t count, st_value *const *values, double larg
     for (int64_t i = 0; i < count; i++)
         if (values[i] == NULL || (values[i]->tape != NULL && st_is_error_value(values[i])))
             return st_fail(ST_E_ARGUMENT, "values: item %lld is not a parameter or variable", (long long)i);
-    const st_status status = check_dtypes(count, values);
-    if (status != ST_OK) return status;
-    const double found = limit_norm((size_t)count, values, sizeof(void *), largest_norm);
-    if (norm != NULL) *norm = found;
-    return ST_OK;
+    double found = 0;
+    st_status status = check_dtypes(count, values);
+    if (status == ST_OK) status = limit_norm((size_t)count, values, sizeof(void *), largest_norm, &found);
+    if (status == ST_OK && norm != NULL) *norm = found;
+    return status;
 }
 
-static st_status step_parameter(const st_optimiser *optimiser, st_remembered *of) {
+static st_status step_on_host(const st_optimiser *optimiser, st_remembered *of) {
     st_value *value = of->value;
     const st_optimiser_options *options = &optimiser->options;
     const int some = value->gradient_state == ST_SOME_ROWS;
@@ -307,11 +331,46 @@ static st_status step_parameter(const st_optimiser *optimiser, st_remembered *of
                            .momentum_share = 1 - pow(options->momentum, (double)of->steps),
                            .memory_share = 1 - pow(options->memory, (double)of->steps)}};
     const int64_t each = PIECE / (int64_t)value->tensor.cols + 1;
-    if (some && leaves_rows(options))
+    if (value->device != NULL && options->kind == ST_OPTIMISER_SPARSE_ADAM && value->tensor.axes > 1)
+        move_nonzero_rows(&s);
+    else if (some && leaves_rows(options))
         st_resources_run(optimiser->resources, (value->touched->count + each - 1) / each, move_rows, &s);
     else
         st_resources_run(optimiser->resources, (int64_t)((s.count + PIECE - 1) / PIECE), move_piece, &s);
     return ST_OK;
+}
+
+static st_status step_on_device(const st_optimiser *optimiser, const st_remembered *of) {
+    st_ndarray state[2];
+    const int32_t count = st_optimiser_tensors(optimiser->options.kind);
+    for (int32_t i = 0; i < count; i++)
+        if (of->shared[i] != NULL)
+            st_strided_of(of->shared[i], &state[i]);
+        else
+            st_block_like(of->value, st_remembered_block(of, i), &state[i]);
+    return st_device_update(of->value, &optimiser->options, of->steps + 1, count, state);
+}
+
+static st_status step_parameter(const st_optimiser *optimiser, st_remembered *of) {
+    st_value *value = of->value;
+    for (int i = 0; i < 2; i++)
+        if (of->shared[i] != NULL && of->shared[i]->device != value->device)
+            return st_fail(ST_E_DEVICE, "a parameter has moved away from the state that the optimizer shares; share it again");
+    st_status status = value->device != NULL && of->step == NULL ? step_on_device(optimiser, of) : ST_E_UNSUPPORTED;
+    if (status != ST_E_UNSUPPORTED) {
+        of->steps += status == ST_OK;
+        return status;
+    }
+    if (value->device != NULL && value->tape != NULL && !st_count_fallback(value->tape, "optimizer step"))
+        return st_tape_status(value->tape);
+    status = st_mirror_fetch(value->gradient.elements);
+    for (int i = 0; i < 2 && status == ST_OK; i++) status = st_mirror_claim(st_remembered_block(of, i), 1);
+    if (status == ST_OK && value->device != NULL) status = st_mirror_fetch(st_block_of(value));
+    if (status != ST_OK) return status;
+    if (!st_make_dense(value)) return st_tape_status(value->tape);
+    status = step_on_host(optimiser, of);
+    st_write_back(value);
+    return status;
 }
 
 static st_status step_all(st_optimiser *optimiser, int forget) {
@@ -325,18 +384,18 @@ static st_status step_all(st_optimiser *optimiser, int forget) {
             status = st_remembered_open(optimiser, of);
     }
     if (status != ST_OK) return status;
+    double norm;
     if (optimiser->options.largest_norm > 0) /* a memory begins with its value */
-        limit_norm(optimiser->count, optimiser->memories, sizeof *optimiser->memories, optimiser->options.largest_norm);
+        status = limit_norm(optimiser->count, optimiser->memories, sizeof *optimiser->memories, optimiser->options.largest_norm, &norm);
     for (size_t i = 0; i < optimiser->count && status == ST_OK; i++) {
         st_value *value = optimiser->memories[i].value;
         ST_LOCK_VALUE(value);
         if (value->gradient_state == ST_NO_GRADIENT) continue;
-        if (!st_make_dense(value)) return st_tape_status(value->tape);
         st_remembered *of = &optimiser->memories[i];
         if (of->step == NULL && of->mean.elements == NULL) status = st_remembered_open(optimiser, of); /* another thread's first gradient */
         if (status == ST_OK) status = step_parameter(optimiser, of);
-        st_write_back(value);
         st_value_changed(value);
+        for (int j = 0; j < 2; j++) st_value_changed(of->shared[j]);
         if (forget) st_gradient_forget(value);
     }
     return status;

@@ -6,11 +6,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "autograd/device/mirror.h"
 #include "autograd/optimiser.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/show_text.h"
 #include "checkpoint/tensor_archive.h"
+#include "spiraltorch/shared_values.h"
+#include "spiraltorch/value_devices.h"
 
 static const double MOST_STEPS = 0x1p53; /* doubles count that far */
 
@@ -25,6 +28,12 @@ static st_status find(const st_optimiser *optimiser, int64_t index) {
     return st_fail(ST_E_ARGUMENT, "index: %" PRId64 "; the optimiser has %zu parameters", index, optimiser->count);
 }
 
+/* Downloads the state of a parameter that is, or was, on a GPU. */
+static st_status fetch(const st_remembered *memory) {
+    const st_status status = st_mirror_fetch(st_remembered_block(memory, 0));
+    return status == ST_OK ? st_mirror_fetch(st_remembered_block(memory, 1)) : status;
+}
+
 st_status st_optimiser_get_state(const st_optimiser *optimiser, int64_t index, int64_t *steps, const st_tensor **mean,
                                  const st_tensor **square) {
     ST_PLAIN_FLOATS;
@@ -36,6 +45,7 @@ st_status st_optimiser_get_state(const st_optimiser *optimiser, int64_t index, i
     if (status == ST_OK && optimiser->model != NULL && index >= (int64_t)optimiser->count && index < (int64_t)optimiser->model->count)
         return ST_OK;
     if (status == ST_OK) status = find(optimiser, index);
+    if (status == ST_OK && (mean != NULL || square != NULL)) status = fetch(&optimiser->memories[index]);
     if (status != ST_OK) return status;
     const st_remembered *memory = &optimiser->memories[index];
     if (steps != NULL) *steps = memory->steps;
@@ -56,19 +66,54 @@ static st_status check_tensor(const char *name, const st_tensor *given, const st
                    st_dtype_name(given->dtype), st_shape_text(own->axes, own->shape, wanted), st_dtype_name(own->dtype));
 }
 
-st_status st_optimiser_set_state(st_optimiser *optimiser, int64_t index, int64_t steps, const st_tensor *mean, const st_tensor *square) {
-    ST_PLAIN_FLOATS;
+/* Validates a new state for a parameter, and sets *needed to its number of tensors. */
+static st_status check_state(st_optimiser *optimiser, int64_t index, int64_t steps, const st_tensor *mean, const st_tensor *square,
+                             int32_t *needed) {
     st_status status = check(optimiser);
     if (status == ST_OK) status = st_optimiser_join(optimiser);
     if (status == ST_OK) status = find(optimiser, index);
     if (status != ST_OK) return status;
-    st_remembered *memory = &optimiser->memories[index], made = {.value = memory->value, .steps = steps};
-    const int32_t needed = steps > 0 ? st_optimiser_tensors(optimiser->options.kind) : 0;
+    const st_remembered *memory = &optimiser->memories[index];
+    *needed = steps > 0 ? st_optimiser_tensors(optimiser->options.kind) : 0;
     if (steps < 0 || (double)steps > MOST_STEPS) return st_fail(ST_E_ARGUMENT, "steps: %" PRId64 "; they are counted from 0 on", steps);
     if (memory->step != NULL) return st_fail(ST_E_ARGUMENT, "index: parameter %" PRId64 " has a step of its own, and no state here", index);
-    status = check_tensor("mean", mean, memory->value, needed > 0);
-    if (status == ST_OK) status = check_tensor("square", square, memory->value, needed > 1);
-    if (status == ST_OK && needed > 0) status = st_remembered_open(optimiser, &made);
+    status = check_tensor("mean", mean, memory->value, *needed > 0);
+    return status == ST_OK ? check_tensor("square", square, memory->value, *needed > 1) : status;
+}
+
+st_status st_optimiser_share_state(st_optimiser *optimiser, int64_t index, int64_t steps, st_value *mean, st_value *square) {
+    ST_PLAIN_FLOATS;
+    st_value *const given[] = {mean, square};
+    int32_t needed = 0;
+    st_status status =
+        check_state(optimiser, index, steps, mean != NULL ? &mean->tensor : NULL, square != NULL ? &square->tensor : NULL, &needed);
+    if (status != ST_OK) return status;
+    st_remembered *memory = &optimiser->memories[index], made = {.value = memory->value, .steps = steps};
+    st_tensor *const tensors[] = {&made.mean, &made.square};
+    for (int32_t i = 0; i < 2 && i < needed && status == ST_OK; i++) {
+        if (given[i] == NULL || given[i]->tape == NULL || !given[i]->tape->options.held || given[i]->gaps != NULL ||
+            given[i]->device != memory->value->device) {
+            status =
+                st_fail(ST_E_ARGUMENT, "the state must be contiguous, on the parameter's device, and on a tape with the option `held`");
+            break;
+        }
+        made.shared[i] = st_value_share(given[i]); /* the value itself may get other elements */
+        status = st_tape_status(given[i]->tape);
+        *tensors[i] = made.shared[i]->tensor;
+        tensors[i]->owned = st_bytes_of(given[i]);
+    }
+    st_remembered_close(optimiser, status == ST_OK ? memory : &made);
+    if (status == ST_OK) *memory = made;
+    return status;
+}
+
+st_status st_optimiser_set_state(st_optimiser *optimiser, int64_t index, int64_t steps, const st_tensor *mean, const st_tensor *square) {
+    ST_PLAIN_FLOATS;
+    int32_t needed = 0;
+    st_status status = check_state(optimiser, index, steps, mean, square, &needed);
+    if (status != ST_OK) return status;
+    st_remembered *memory = &optimiser->memories[index], made = {.value = memory->value, .steps = steps};
+    if (needed > 0) status = st_remembered_open(optimiser, &made);
     if (status != ST_OK) return status;
     if (made.mean.owned > 0) memcpy(made.mean.elements, mean->elements, made.mean.owned);
     if (made.square.owned > 0) memcpy(made.square.elements, square->elements, made.square.owned);
@@ -131,6 +176,7 @@ st_status st_optimiser_save(const st_optimiser *optimiser, const char *path) {
         const st_remembered *memory = &optimiser->memories[i];
         const st_tensor *const parts[] = {NULL, &memory->mean, &memory->square};
         if (memory->steps == 0) continue;
+        status = fetch(memory);
         steps[i] = (double)memory->steps;
         add_number(&tensors[count++], name_of(optimiser, i, 0, name), &steps[i]);
         for (int what = 1; what <= st_optimiser_tensors(optimiser->options.kind); what++)

@@ -157,6 +157,7 @@ st_status st_model_add(st_model *model, const char *name, const st_parameter_opt
     }
     memcpy(made->name, name, strlen(name) + 1);
     fill(model, options, made);
+    made->value.device = model->device;
     model->parameters[model->count++] = made;
     *parameter = &made->value;
     return ST_OK;

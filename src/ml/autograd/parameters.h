@@ -18,6 +18,7 @@ typedef struct st_parameter {
 struct st_model {
     const st_resources *resources;
     uint64_t seed;
+    st_accelerator *device;    /* of all parameters; NULL: the CPU */
     st_parameter **parameters; /* each has a stable address */
     size_t count, bytes;       /* bytes of the list */
     st_stored_tensor *kept;    /* loaded tensors of other dtypes; the model owns their elements */

@@ -102,9 +102,14 @@ int st_elements_are_finite(const st_value *like, size_t count, const void *eleme
 
 /* ---- gradients.c. The caller holds the lock of a leaf. ---- */
 
-/* Return the buffer for a gradient, as st_gradient_for does. */
+/* Return the block for a gradient, as st_gradient_for does. Only st_host_gradient prepares it for a write by the host. */
 void *st_leaf_gradient(st_tape *tape, st_value *leaf, int *add);
 void *st_node_gradient(st_tape *tape, st_node *node, int *add);
+void *st_host_gradient(st_tape *tape, st_node *node, int *add);
+
+/* Copy the gradient of a leaf on a tape to a block on its device, or to a new value. */
+void st_gradient_copy(st_value *leaf, void *block);
+st_value *st_gradient_as_copy(st_value *value);
 
 /* Makes a buffer of the tape's memory the node's gradient. Returns 0 if the node has one already. */
 int st_node_adopt(st_node *node, void *buffer);

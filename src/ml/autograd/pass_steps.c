@@ -2,9 +2,10 @@
 /* pass_steps.c - what a backward pass does at one node: it runs a kernel, a rule or a decomposition, and delivers gradients. */
 #include <string.h>
 
-#include "autograd/higher_order.h"
+#include "autograd/device/mirror.h"
 #include "autograd/locks.h"
 #include "autograd/pass.h"
+#include "autograd/primitive_support.h"
 #include "autograd/region.h"
 #include "autograd/storage.h"
 
@@ -38,6 +39,7 @@ static const st_operation sum_operation = {.name = "add", .rule = sum_rule};
 
 /* a + b, or a copy of a if b is NULL. */
 static st_value *sum_of(st_value *a, st_value *b) {
+    if (a->device != NULL) return b != NULL ? st_map2(ST_MAP_ADD, a, b) : st_value_convert(a, a->tensor.dtype);
     if (!st_make_dense(a) || (b != NULL && !st_make_dense(b))) return st_error_value(a->tape);
     st_value *sum = st_record(a->tape, &sum_operation, 2, (st_value *[]){a, b}, a->tensor.dtype, a->tensor.axes, a->tensor.shape);
     sum->reads = ST_READS_SOME;
@@ -67,15 +69,20 @@ static int is_disposable(const st_value *value) {
 }
 
 static void add_to_buffer(st_node *node, st_value *gradient, int is_last) {
+    st_ndarray from, sum;
     int add;
-    if (!st_make_dense(gradient)) return;
+    if (gradient->device == NULL && !st_make_dense(gradient)) return;
     ST_LOCK_VALUE(node->value);
     if (is_last && is_disposable(gradient) && st_node_adopt(node, gradient->owned)) {
         gradient->owned = NULL;
         return;
     }
     void *to = st_node_gradient(node->tape, node, &add);
-    if (to != NULL) st_accumulate(node->tape, gradient->tensor.dtype, st_count_of(gradient), gradient->tensor.elements, to, add);
+    if (to == NULL) return;
+    st_strided_of(gradient, &from);
+    st_block_like(node->value, to, &sum);
+    if (gradient->device != NULL && st_device_copy(node->tape, "gradient", &from, &sum, add)) return;
+    if (st_make_dense(gradient)) st_accumulate(node->tape, from.dtype, st_count_of(gradient), gradient->tensor.elements, to, add);
 }
 
 void st_node_receive(st_pass *pass, st_node *node, st_value *gradient, int is_last) {
@@ -88,6 +95,7 @@ void st_node_receive(st_pass *pass, st_node *node, st_value *gradient, int is_la
     }
     const scopes opened = open_scopes(pass);
     st_value *fitted = fit(st_tape_use(node->tape, gradient), node->value);
+    if (fitted->device != node->value->device) fitted = st_value_move(fitted, node->value->device);
     if (!st_pass_failed(pass) && pass->records) st_add_gradient(&node->gradient, fitted);
     if (!st_pass_failed(pass) && !pass->records) add_to_buffer(node, fitted, is_last || fitted != gradient);
     close_scopes(&opened);
@@ -101,6 +109,7 @@ st_value *st_node_take(st_node *node) {
     gradient = st_new_value(node->tape, "gradient", like->dtype, like->axes, like->shape, node->buffer);
     if (gradient == NULL) return NULL;
     gradient->owned = node->buffer;
+    gradient->device = node->value->device;
     node->buffer = NULL;
     return reference_to(gradient);
 }
@@ -108,7 +117,7 @@ st_value *st_node_take(st_node *node) {
 void st_pass_seed(st_pass *pass, st_node *root) {
     const st_tensor *like = &root->value->tensor;
     int add;
-    if (pass->records) {
+    if (pass->records || (pass->recorded_seed != NULL && pass->recorded_seed->device != NULL)) {
         const scopes opened = open_scopes(pass);
         st_value *seed = pass->recorded_seed != NULL ? pass->recorded_seed : st_zeros(root->tape, like->dtype, like->axes, like->shape);
         if (pass->recorded_seed == NULL && !st_is_error_value(seed)) st_store_number(like->dtype, seed->tensor.elements, 1);
@@ -119,7 +128,7 @@ void st_pass_seed(st_pass *pass, st_node *root) {
     double one[2];
     st_store_number(like->dtype, one, 1);
     ST_LOCK_VALUE(root->value);
-    void *to = st_node_gradient(root->tape, root, &add);
+    void *to = st_host_gradient(root->tape, root, &add);
     if (to != NULL) st_accumulate(root->tape, like->dtype, st_count_of(root->value), pass->seed != NULL ? pass->seed : one, to, add);
 }
 
@@ -167,6 +176,7 @@ static void blame_if_not_finite(st_pass *pass, const st_value *value) {
         const st_node *input = st_pass_find(pass, value->inputs[i]);
         if (input == NULL) continue;
         const void *gradient = input->is_direct ? input->value->gradient.elements : input->buffer;
+        if (input->value->device != NULL && st_mirror_fetch(gradient) != ST_OK) continue;
         if (!st_elements_are_finite(input->value, st_count_of(input->value), gradient)) pass->blamed = value->operation->name;
     }
 }
@@ -206,8 +216,18 @@ static void divert_leaves(const st_pass *pass, const st_value *value, int divert
     }
 }
 
+/* Downloads all that a kernel of the host may read. Returns 0 after storing an error. */
+static int prepare_for_host(const st_node *node) {
+    st_value *value = node->value;
+    if (!st_fall_back(value->tape, value->operation->name, value->input_count, value->inputs, 1) || !st_make_dense(value)) return 0;
+    const st_status status = st_mirror_claim(node->buffer, 1);
+    if (status != ST_OK) st_tape_adopt_error(value->tape, value->operation->name, status);
+    return status == ST_OK;
+}
+
 static void step_by_kernel(st_pass *pass, st_node *node) {
     st_value *value = node->value;
+    if (value->device != NULL && !value->operation->is_placed && !prepare_for_host(node)) return;
     const st_graph *graph = value->tape->graph;
     const uint64_t token = graph->is_shared ? st_lock_token(graph) : 0;
     if (graph->is_shared) lock_step(pass, value, token);
@@ -286,13 +306,12 @@ static void propagate(st_pass *pass, st_node *node) {
 
 /* Makes a node's gradient the result for each input that names it. Each result is a value of its own. */
 static void deliver_to_inputs(st_pass *pass, st_node *node) {
-    const st_tensor *like = &node->value->tensor;
     st_value *gradient = st_node_take(node);
     int is_used = node->is_passed != 0;
     for (int32_t i = 0; i < pass->input_count; i++) {
         if (pass->inputs[i] != node->value) continue;
         if (gradient == NULL)
-            pass->gradients[i] = reference_to(st_zeros(node->tape, like->dtype, like->axes, like->shape));
+            pass->gradients[i] = reference_to(st_zeros_like(node->tape, node->value));
         else if (pass->records || is_used)
             pass->gradients[i] = reference_to(pass->records ? st_shaped_like(gradient, node->value) : sum_of(gradient, NULL));
         else
@@ -307,10 +326,7 @@ static void deliver_to_inputs(st_pass *pass, st_node *node) {
 static void add_recorded(st_value *leaf, st_value *gradient) {
     ST_LOCK_VALUE(leaf);
     st_value *before = leaf->shared_gradient;
-    if (before == NULL && leaf->gradient_state != ST_NO_GRADIENT) {
-        before = st_tape_space(leaf->tape, leaf->tensor.dtype, leaf->tensor.axes, leaf->tensor.shape, 0);
-        st_accumulate(leaf->tape, leaf->tensor.dtype, st_count_of(before), leaf->gradient.elements, before->tensor.elements, 0);
-    }
+    if (before == NULL && leaf->gradient_state != ST_NO_GRADIENT) before = st_gradient_as_copy(leaf);
     if (st_tape_failed(leaf->tape)) return;
     st_value *sum = before != NULL ? sum_of(before, gradient) : sum_of(gradient, NULL);
     if (st_is_error_value(sum)) return;

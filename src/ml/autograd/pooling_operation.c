@@ -2,6 +2,7 @@
 /* pooling_operation.c - 2-D max pooling. */
 #include <string.h>
 
+#include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
 #include "tensor/conv_kernels.h"
@@ -121,7 +122,7 @@ st_value *st_value_max_pool2d_padded(st_value *x, int64_t window, int64_t stride
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_ready("max_pool2d", 1, 1, &x, 0, &tape, &result)) return result;
+    if (!st_inputs_fused("max_pool2d", 1, 1, &x, 0, &tape, &result)) return result;
     const int32_t axes = x->tensor.axes;
     char text[ST_SHAPE_TEXT];
     if (padding < 0 || (padding > 0 && padding > window / 2))
@@ -142,6 +143,7 @@ st_value *st_value_max_pool2d_padded(st_value *x, int64_t window, int64_t stride
     result->sizes[0] = window;
     result->sizes[1] = stride;
     result->sizes[2] = padding;
+    if (result->device != NULL && st_run_on_device(&st_device_max_pool2d, result, 1, &x)) return st_result_or_error(result);
     pooling p = pooling_of(x, result);
     p.places = result->kept =
         st_tape_alloc(tape, "max_pool2d", st_count_of(result) * (is_of_fours(&p) ? sizeof(uint8_t) : sizeof(int32_t)));

@@ -46,12 +46,12 @@ static void accumulate_converted(st_tape *tape, st_map_call *call, const st_ndar
 }
 
 void st_map_gradient(st_value *value, int32_t input, st_map_call *call) {
-    int add;
-    void *memory = st_gradient_of(value, input, &add);
-    if (memory == NULL) return;
-    const st_value *x = value->inputs[input];
     st_ndarray gradient;
-    st_strided_contiguous(&gradient, memory, x->tensor.dtype, x->tensor.axes, x->tensor.shape);
+    int add;
+    if (!st_gradient_array(value, input, &gradient, &add)) return;
+    if ((value->device != NULL || gradient.device != NULL) && st_device_map(value->tape, value->operation->name, call, &gradient, add))
+        return;
+    const st_value *x = value->inputs[input];
     size_t count = 1;
     for (int32_t axis = 0; axis < call->axes; axis++) count *= (size_t)call->shape[axis];
     call->add = add || count != st_count_of(x);
@@ -59,7 +59,7 @@ void st_map_gradient(st_value *value, int32_t input, st_map_call *call) {
         accumulate_converted(value->tape, call, &gradient, add);
         return;
     }
-    if (call->add && !add) memset(memory, 0, st_bytes_of(x));
+    if (call->add && !add) memset(gradient.data, 0, st_bytes_of(x));
     call->out = &gradient;
     st_strided_map(value->tape->resources, call);
     call->out = NULL;

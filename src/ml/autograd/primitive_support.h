@@ -3,6 +3,7 @@
 #ifndef ST_AUTOGRAD_PRIMITIVE_SUPPORT_H
 #define ST_AUTOGRAD_PRIMITIVE_SUPPORT_H
 
+#include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "primitives/map_table.h"
 #include "primitives/strided.h"
@@ -14,6 +15,7 @@ static inline void st_strided_of(const st_value *x, st_ndarray *array) {
     array->axes = x->tensor.axes;
     for (int32_t axis = 0; axis < array->axes; axis++) array->shape[axis] = x->tensor.shape[axis];
     st_strides_of(x, array->strides);
+    if ((array->device = x->device) != NULL) st_place_array(x, array);
 }
 
 /* Returns x itself if it has the dtype, otherwise a converted copy. */

@@ -40,7 +40,7 @@ void st_spread_gradient(st_value *value, int64_t axes, int64_t divisor) {
     int64_t shape[ST_TENSOR_AXES];
     for (int32_t axis = 0; axis < x->axes; axis++) shape[axis] = axes >> axis & 1 ? 1 : x->shape[axis];
     st_ndarray gradient, by;
-    st_strided_contiguous(&gradient, value->gradient.elements, x->dtype, x->axes, shape);
+    st_block_reshaped(value, value->gradient.elements, x->dtype, x->axes, shape, &gradient);
     st_strided_contiguous(&by, &divisor, ST_I64, 0, NULL);
     /* With respect to their first operand, these operators have the derivatives g and g / b. */
     st_map_call call = {
@@ -101,8 +101,8 @@ static st_value *extreme_rule(st_value *y, st_value *dy, int32_t input) {
 /* ---- the operation ---- */
 
 static const st_operation operations[] = {
-    [ST_REDUCE_SUM] = {.name = "sum", .back = back_sum, .rule = sum_rule},
-    [ST_REDUCE_MEAN] = {.name = "mean", .back = back_sum, .rule = sum_rule},
+    [ST_REDUCE_SUM] = {.name = "sum", .back = back_sum, .rule = sum_rule, .is_placed = 1},
+    [ST_REDUCE_MEAN] = {.name = "mean", .back = back_sum, .rule = sum_rule, .is_placed = 1},
     [ST_REDUCE_PROD] = {.name = "prod", .rule = product_rule},
     [ST_REDUCE_MAX] = {.name = "max", .rule = extreme_rule},
     [ST_REDUCE_MIN] = {.name = "min", .rule = extreme_rule},
@@ -137,7 +137,7 @@ st_value *st_value_reduce(st_value *x, int32_t kind, int32_t count, const int32_
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_any("reduce", 1, 1, &x, &tape, &result)) return result;
+    if (!st_inputs_placed("reduce", 1, 1, &x, &tape, &result)) return result;
     if (kind < 0 || kind > ST_REDUCE_ALL) return st_tape_set_error(tape, "reduce", ST_E_ARGUMENT, "kind %d is not a reduction", kind);
     const char *name = operations[kind].name;
     const st_dtype dtype = reduced_dtype(kind, x->tensor.dtype);
@@ -159,8 +159,12 @@ st_value *st_value_reduce(st_value *x, int32_t kind, int32_t count, const int32_
     result->reads = operations[kind].back != NULL ? ST_READS_SOME : ST_READS_ALL;
     result->sizes[0] = kind;
     result->sizes[1] = bits;
-    st_ndarray array;
+    st_ndarray array, out;
     st_strided_of(x, &array);
+    if (x->device != NULL) {
+        st_strided_of(result, &out);
+        if (st_device_reduce(tape, name, kind, &array, (uint32_t)bits, &out)) return st_result_or_error(result);
+    }
     st_strided_reduce(tape->resources, kind, &array, (uint32_t)bits, dtype, result->tensor.elements);
     return st_finish(result);
 }

@@ -35,6 +35,12 @@ static st_value *begin(const st_operation *operation, st_value *x, int32_t axis,
     return result;
 }
 
+/* On a device, the primitive takes over. */
+static int is_on_device(const st_value *x) { return x != NULL && x->device != NULL && x->tensor.dtype == ST_F32; }
+static st_value *reduce(st_value *x, int32_t kind, int32_t axis) {
+    return st_value_reduce(x, kind, 1, axis == ST_ALL_AXES ? NULL : &axis, 0);
+}
+
 /* ---- sums ------------------------------------------------------------------------------------------------------------- */
 
 /* numbers[0] is the divisor: 1 for a sum, the number of terms for a mean. */
@@ -42,11 +48,12 @@ static void back_sum(st_value *value) {
     st_spread_gradient(value, value->sizes[0] == ST_ALL_AXES ? -1 : 1 << value->sizes[0], (int64_t)value->numbers[0]);
 }
 
-static const st_operation sum_operation = {.name = "sum", .back = back_sum, .rule = st_sum_rule},
-                          mean_operation = {.name = "mean", .back = back_sum, .rule = st_sum_rule};
+static const st_operation sum_operation = {.name = "sum", .back = back_sum, .rule = st_sum_rule, .is_placed = 1},
+                          mean_operation = {.name = "mean", .back = back_sum, .rule = st_sum_rule, .is_placed = 1};
 
 static st_value *sum(const st_operation *operation, st_value *x, int32_t axis) {
     ST_PLAIN_FLOATS;
+    if (is_on_device(x)) return reduce(x, operation == &mean_operation ? ST_REDUCE_MEAN : ST_REDUCE_SUM, axis);
     st_tape *tape;
     cut by;
     st_value *result = begin(operation, x, axis, 0, &tape, &by);
@@ -154,6 +161,7 @@ st_value *st_value_max(st_value *x, int32_t axis) {
 
 st_value *st_value_argmax(st_value *x, int32_t axis) {
     ST_PLAIN_FLOATS;
+    if (is_on_device(x)) return reduce(x, ST_REDUCE_ARGMAX, axis);
     st_tape *tape;
     cut by = {0, 0, 0};
     st_value *result = begin(&argmax_operation, x, axis, ST_I64, &tape, &by);

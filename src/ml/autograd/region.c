@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "autograd/higher_order.h"
+#include "autograd/primitive_support.h"
 
 static const char name[] = "view";
 
@@ -156,26 +156,45 @@ void st_region_clear(st_tape *tape, const st_region *region, void *whole) {
 
 /* ---- operations ------------------------------------------------------------------------------------------------------- */
 
-void st_region_back(st_value *value) {
-    int add;
-    void *to = st_gradient_of(value, 0, &add);
-    if (to == NULL) return;
-    if (!add) memset(to, 0, st_bytes_of(value->inputs[0]));
-    st_region_add(value->tape, value->kept, value->gradient.elements, to);
+/* whole (+)= part at the region, for arrays anywhere. */
+static void spread(st_tape *tape, const st_region *region, const st_ndarray *part, const st_ndarray *whole, int add) {
+    if (st_either_is_placed(part, whole) && st_device_region_add(tape, region, part, whole, add)) return;
+    if (!add) memset(whole->data, 0, (size_t)(st_strided_count(whole) * st_tensor_dtype_size(whole->dtype)));
+    st_region_add(tape, region, part->data, whole->data);
 }
+
+void st_region_back_to(st_value *value, const st_region *region) {
+    st_ndarray part, whole;
+    int add;
+    if (!st_gradient_array(value, 0, &whole, &add)) return;
+    st_block_like(value, value->gradient.elements, &part);
+    spread(value->tape, region, &part, &whole, add);
+}
+
+void st_region_back(st_value *value) { st_region_back_to(value, value->kept); }
 
 st_value *st_region_rule(st_value *y, st_value *dy, int32_t input) { return st_spread(dy, y->kept, y->inputs[input]); }
 static st_value *spread_rule(st_value *y, st_value *dy, int32_t input) { return st_collect(dy, y->kept, y->inputs[input]); }
 static st_value *cleared_rule(st_value *y, st_value *dy, int32_t input) { return (void)input, st_cleared(dy, y->kept); }
 
 static const st_operation spread_operation = {.name = "spread", .rule = spread_rule};
-static const st_operation collect_operation = {.name = "collect", .back = st_region_back, .rule = st_region_rule};
+static const st_operation collect_operation = {.name = "collect", .back = st_region_back, .rule = st_region_rule, .is_placed = 1};
 static const st_operation cleared_operation = {.name = "clear", .rule = cleared_rule};
 
-/* Records an operation on x, with a copy of the region. Returns 0 if there is nothing to compute, after an error or for an empty result. */
-static int record_on(const st_operation *operation, st_value *x, const st_region *region, const st_value *like, st_value **result) {
+/*
+ * Records an operation on x, with a copy of the region, and describes the contiguous elements of x and of the result. Returns 0 if there is
+ * nothing to compute, after an error or for an empty result.
+ */
+static int record_on(const st_operation *operation, st_value *x, const st_region *region, const st_value *like, st_value **result,
+                     st_ndarray *from, st_ndarray *to) {
     st_tape *tape;
-    if (!st_inputs_any(operation->name, 1, 1, &x, &tape, result) || !st_make_dense(x)) return 0;
+    if (!st_inputs_placed(operation->name, 1, 1, &x, &tape, result)) return 0;
+    if (x->device != NULL && x->gaps != NULL) x = st_value_convert(x, x->tensor.dtype); /* a temporary of the rule */
+    if (st_is_error_value(x) || (x->device == NULL && !st_make_dense(x))) return 0;
+    if (x->device != NULL)
+        st_strided_of(x, from);
+    else
+        st_block_like(x, x->tensor.elements, from);
     st_value *value = st_record(tape, operation, 1, &x, like->tensor.dtype, like->tensor.axes, like->tensor.shape);
     value->reads = ST_READS_SOME;
     if (value->wants_gradient) {
@@ -183,35 +202,39 @@ static int record_on(const st_operation *operation, st_value *x, const st_region
         if (value->kept != NULL) memcpy(value->kept, region, bytes_for(region->listed));
     }
     *result = st_tape_failed(tape) ? st_abandon_result(value) : value;
+    st_block_like(*result, (*result)->tensor.elements, to);
     return st_count_of(*result) > 0;
 }
 
 st_value *st_spread(st_value *part, const st_region *region, const st_value *like) {
     st_value *result;
-    if (!record_on(&spread_operation, part, region, like, &result)) return result;
-    memset(result->tensor.elements, 0, st_bytes_of(result));
-    st_region_add(result->tape, region, part->tensor.elements, result->tensor.elements);
-    return result;
+    st_ndarray from, to;
+    if (!record_on(&spread_operation, part, region, like, &result, &from, &to)) return result;
+    spread(result->tape, region, &from, &to, 0);
+    return st_result_or_error(result);
 }
 
 st_value *st_collect(st_value *whole, const st_region *region, const st_value *like) {
     st_value *result;
-    if (record_on(&collect_operation, whole, region, like, &result))
-        st_region_take(result->tape, region, whole->tensor.elements, result->tensor.elements, 0);
-    return result;
+    st_ndarray from, to;
+    if (!record_on(&collect_operation, whole, region, like, &result, &from, &to)) return result;
+    if (to.device == NULL || !st_device_region_take(result->tape, region, &from, &to, 0))
+        st_region_take(result->tape, region, from.data, to.data, 0);
+    return st_result_or_error(result);
 }
 
 st_value *st_cleared(st_value *whole, const st_region *region) {
     st_value *result;
-    if (!record_on(&cleared_operation, whole, region, whole, &result)) return result;
-    memcpy(result->tensor.elements, whole->tensor.elements, st_bytes_of(result));
-    st_region_clear(result->tape, region, result->tensor.elements);
-    return result;
+    st_ndarray from, to;
+    if (!record_on(&cleared_operation, whole, region, whole, &result, &from, &to)) return result;
+    st_placed_copy(result->tape, cleared_operation.name, &from, &to);
+    if (to.device == NULL || !st_device_region_clear(result->tape, region, &to)) st_region_clear(result->tape, region, to.data);
+    return st_result_or_error(result);
 }
 
 st_value *st_sum_to_shape(st_value *x, const st_value *like) {
     const st_tensor *small = &like->tensor;
-    if (x->tensor.dtype == ST_F32 || x->tensor.dtype == ST_F64) {
+    if (x->device == NULL && (x->tensor.dtype == ST_F32 || x->tensor.dtype == ST_F64)) {
         while (x->tensor.axes > small->axes) x = st_value_sum(x, 0);
         for (int32_t axis = 0; axis < x->tensor.axes && x->tensor.axes == small->axes; axis++)
             if (small->shape[axis] == 1 && x->tensor.shape[axis] != 1) x = st_sum_keeping(x, axis);

@@ -41,6 +41,7 @@ st_value *st_sum_to_shape(st_value *x, const st_value *like);
 
 /* The backward kernel and rule of an operation that selects the region in `kept` from its input. */
 void st_region_back(st_value *value);
+void st_region_back_to(st_value *value, const st_region *region); /* for another region */
 st_value *st_region_rule(st_value *y, st_value *dy, int32_t input);
 
 #endif

@@ -17,7 +17,7 @@ static const st_operation scan_operation = {.name = "scan", .rule = scan_rule};
 static st_value *scan(int32_t kind, st_value *x, st_value *factors, int32_t axis, int32_t reverse) {
     st_tape *tape;
     st_value *result, *const inputs[] = {x, factors};
-    if (!st_inputs_any("scan", 1, 2, inputs, &tape, &result)) return result;
+    if (!st_inputs_placed("scan", 1, 2, inputs, &tape, &result)) return result;
     const int is_inexact = st_has_gradient(x->tensor.dtype) && kind != ST_REDUCE_ARGMAX && kind != ST_REDUCE_ARGMIN;
     result = st_record(tape, &scan_operation, 2, inputs, is_inexact ? x->tensor.dtype : ST_I64, x->tensor.axes, x->tensor.shape);
     if (st_is_error_value(result)) return result;
@@ -29,6 +29,8 @@ static st_value *scan(int32_t kind, st_value *x, st_value *factors, int32_t axis
     st_strided_of(x, &from);
     st_strided_of(result, &to);
     if (factors != NULL) st_strided_of(factors, &by);
+    if (result->device != NULL && st_device_scan(tape, kind, &from, factors != NULL ? &by : NULL, axis, reverse, &to))
+        return st_result_or_error(result);
     st_strided_scan(tape->resources, kind, &from, factors != NULL ? &by : NULL, axis, reverse, &to);
     return st_finish(result);
 }
@@ -69,7 +71,7 @@ st_value *st_value_scan(st_value *x, int32_t kind, int32_t axis, int32_t reverse
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_any("scan", 1, 1, &x, &tape, &result) || (axis = st_axis_of(tape, "scan", x, axis)) < 0) return result;
+    if (!st_inputs_placed("scan", 1, 1, &x, &tape, &result) || (axis = st_axis_of(tape, "scan", x, axis)) < 0) return result;
     if ((kind < 0 || kind > ST_REDUCE_ARGMIN) && kind != ST_REDUCE_LOGSUMEXP)
         return st_tape_set_error(tape, "scan", ST_E_ARGUMENT, "kind %d is not a scan", kind);
     const st_dtype dtype = x->tensor.dtype;

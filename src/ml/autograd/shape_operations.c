@@ -2,7 +2,7 @@
 /* shape_operations.c - operations that only move elements. */
 #include <string.h>
 
-#include "autograd/higher_order.h"
+#include "autograd/primitive_support.h"
 #include "autograd/region.h"
 #include "autograd/storage.h"
 #include "base/fp_env.h"
@@ -21,6 +21,18 @@ static void permute_strides(int32_t axes, const int64_t *shape, const int32_t *o
     }
 }
 
+/* Fills a new value on a device with strided elements of x, from number `first` on. */
+static st_value *copy_on_device(st_value *result, const st_value *x, const int64_t *shape, const int64_t *strides, int64_t first) {
+    st_ndarray from, to;
+    st_strided_of(x, &from);
+    from.data += first * (int64_t)st_size_of(x);
+    memcpy(from.shape, shape, (size_t)from.axes * sizeof *shape);
+    memcpy(from.strides, strides, (size_t)from.axes * sizeof *strides);
+    st_block_reshaped(result, result->tensor.elements, from.dtype, from.axes, shape, &to);
+    st_placed_copy(result->tape, result->operation->name, &from, &to);
+    return st_result_or_error(result);
+}
+
 /* The elements of x from number `first` on, so far apart along each axis: shared where tapes have views, and else copied. */
 static st_value *take(const st_operation *operation, st_value *x, const int64_t *shape, const int64_t *strides, int64_t first) {
     if (x->tape->graph->views) return st_record_view(operation, x, x->tensor.axes, shape, strides, first);
@@ -28,21 +40,22 @@ static st_value *take(const st_operation *operation, st_value *x, const int64_t 
     const char *elements = st_elements_of(x);
     st_value *value = st_record(x->tape, operation, 1, &x, x->tensor.dtype, x->tensor.axes, shape);
     value->reads = ST_READS_INDICES;
-    if (!st_is_error_value(value) && st_count_of(value) > 0)
-        st_copy_strided(x->tape, size, x->tensor.axes, shape, strides, elements + first * (int64_t)size, value->tensor.elements);
+    if (st_is_error_value(value) || st_count_of(value) == 0) return value;
+    if (x->device != NULL) return copy_on_device(value, x, shape, strides, first);
+    st_copy_strided(x->tape, size, x->tensor.axes, shape, strides, elements + first * (int64_t)size, value->tensor.elements);
     return value;
 }
 
 /* ---- another shape ---------------------------------------------------------------------------------------------------- */
 
 static void back_reshape(st_value *value) { st_gradient_pass(value, value->inputs[0]); }
-static const st_operation reshape_operation = {.name = "reshape", .back = back_reshape, .rule = st_reshape_rule};
+static const st_operation reshape_operation = {.name = "reshape", .back = back_reshape, .rule = st_reshape_rule, .is_placed = 1};
 
 st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_any("reshape", 1, 1, &x, &tape, &result)) return result;
+    if (!st_inputs_placed("reshape", 1, 1, &x, &tape, &result)) return result;
     if (axes < 0 || axes > ST_TENSOR_AXES || (given == NULL && axes > 0))
         return st_tape_set_error(tape, "reshape", ST_E_ARGUMENT, "%d axes; tensors have 0 to %d, with a size for each", axes,
                                  ST_TENSOR_AXES);
@@ -73,8 +86,9 @@ st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
     if (x->gaps == NULL || st_strides_fit(x, axes, shape, strides)) return st_record_view(&reshape_operation, x, axes, shape, strides, 0);
     result = st_record(tape, &reshape_operation, 1, &x, x->tensor.dtype, axes, shape);
     result->reads = ST_READS_INDICES;
-    if (!st_is_error_value(result))
-        st_copy_strided(tape, st_size_of(x), x->tensor.axes, x->tensor.shape, x->gaps->strides, x->gaps->elements, result->tensor.elements);
+    if (st_is_error_value(result)) return result;
+    if (x->device != NULL) return copy_on_device(result, x, x->tensor.shape, x->gaps->strides, 0);
+    st_copy_strided(tape, st_size_of(x), x->tensor.axes, x->tensor.shape, x->gaps->strides, x->gaps->elements, result->tensor.elements);
     return result;
 }
 
@@ -84,27 +98,28 @@ static void back_permute(st_value *value) {
     st_tape *tape = value->tape;
     const int32_t axes = value->tensor.axes;
     int32_t back[ST_TENSOR_AXES] = {0};
+    st_ndarray from, gradient;
     int add;
-    void *to = st_gradient_of(value, 0, &add);
-    if (to == NULL) return;
+    if (!st_gradient_array(value, 0, &gradient, &add)) return;
     for (int32_t axis = 0; axis < axes; axis++) back[value->sizes[axis]] = axis;
-    void *turned = add ? st_tape_alloc(tape, "permute", st_bytes_of(value)) : to;
+    st_block_like(value, value->gradient.elements, &from);
+    permute_strides(axes, value->tensor.shape, back, from.strides, from.shape);
+    if (st_either_is_placed(&from, &gradient) && st_device_copy(tape, "permute", &from, &gradient, add)) return;
+    void *to = gradient.data, *turned = add ? st_tape_alloc(tape, "permute", st_bytes_of(value)) : to;
     if (turned == NULL) return;
-    int64_t strides[ST_TENSOR_AXES], sizes[ST_TENSOR_AXES];
-    permute_strides(axes, value->tensor.shape, back, strides, sizes);
-    st_copy_strided(tape, st_size_of(value), axes, sizes, strides, value->gradient.elements, turned);
+    st_copy_strided(tape, st_size_of(value), axes, from.shape, from.strides, from.data, turned);
     if (!add) return;
     st_accumulate(tape, value->tensor.dtype, st_count_of(value), turned, to, 1);
     st_tape_free(tape, turned);
 }
 
-static const st_operation permute_operation = {.name = "permute", .back = back_permute, .rule = st_permute_rule};
+static const st_operation permute_operation = {.name = "permute", .back = back_permute, .rule = st_permute_rule, .is_placed = 1};
 
 st_value *st_value_permute(st_value *x, int32_t axes, const int32_t *order) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_any("permute", 1, 1, &x, &tape, &result)) return result;
+    if (!st_inputs_placed("permute", 1, 1, &x, &tape, &result)) return result;
     if (axes != x->tensor.axes || (order == NULL && axes > 0))
         return st_tape_set_error(tape, "permute", ST_E_ARGUMENT, "an order of %d axes; the value has %d", axes, x->tensor.axes);
     int64_t shape[ST_TENSOR_AXES], old[ST_TENSOR_AXES], strides[ST_TENSOR_AXES];
@@ -160,12 +175,7 @@ static st_layout sliced_layout(const st_value *value) {
 }
 
 static void back_slice(st_value *value) {
-    const st_region region = {.dtype = value->tensor.dtype, .layout = sliced_layout(value)};
-    int add;
-    void *to = st_gradient_of(value, 0, &add);
-    if (to == NULL) return;
-    if (!add) memset(to, 0, st_bytes_of(value->inputs[0]));
-    st_region_add(value->tape, &region, value->gradient.elements, to);
+    st_region_back_to(value, &(st_region){.dtype = value->tensor.dtype, .layout = sliced_layout(value)});
 }
 
 static st_value *slice_rule(st_value *y, st_value *dy, int32_t input) {
@@ -173,7 +183,7 @@ static st_value *slice_rule(st_value *y, st_value *dy, int32_t input) {
     return st_spread(dy, &region, y->inputs[input]);
 }
 
-static const st_operation slice_operation = {.name = "slice", .back = back_slice, .rule = slice_rule};
+static const st_operation slice_operation = {.name = "slice", .back = back_slice, .rule = slice_rule, .is_placed = 1};
 
 /* `count` pieces of an axis from `first` on, so many apart. */
 static st_value *cut_out(st_value *x, int32_t axis, int64_t first, int64_t count, int64_t step) {
@@ -195,7 +205,7 @@ st_value *st_value_slice(st_value *x, int32_t axis, int64_t first, int64_t last)
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_any("slice", 1, 1, &x, &tape, &result)) return result;
+    if (!st_inputs_placed("slice", 1, 1, &x, &tape, &result)) return result;
     if ((axis = st_axis_of(tape, "slice", x, axis)) < 0) return result;
     const int64_t size = x->tensor.shape[axis];
     if (first >= 0 && first <= last && last <= size) return cut_out(x, axis, first, last - first, 1);
@@ -207,7 +217,7 @@ st_value *st_value_every(st_value *x, int32_t axis, int64_t step) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_any("every", 1, 1, &x, &tape, &result)) return result;
+    if (!st_inputs_placed("every", 1, 1, &x, &tape, &result)) return result;
     if ((axis = st_axis_of(tape, "every", x, axis)) < 0) return result;
     if (step < 1) return st_tape_set_error(tape, "every", ST_E_ARGUMENT, "step is %lld; it must be at least 1", (long long)step);
     const int64_t size = x->tensor.shape[axis];
@@ -237,11 +247,12 @@ st_value *st_value_concatenate(int32_t count, st_value *const *values, int32_t a
         st_fail(ST_E_ARGUMENT, "concatenate: %d values; give at least one", count);
         return NULL;
     }
-    if (!st_inputs_any("concatenate", count, count, values, &tape, &result)) return result;
+    if (!st_inputs_placed("concatenate", count, count, values, &tape, &result)) return result;
     if ((axis = st_axis_of(tape, "concatenate", values[0], axis)) < 0) return result;
     int64_t shape[ST_TENSOR_AXES];
     memcpy(shape, values[0]->tensor.shape, sizeof shape);
     shape[axis] = 0;
+    const int is_on_device = st_device_of(count, values) != NULL;
     for (int32_t i = 0; i < count; i++) {
         int same = values[i]->tensor.axes == values[0]->tensor.axes && values[i]->tensor.dtype == values[0]->tensor.dtype;
         for (int32_t other = 0; same && other < values[0]->tensor.axes; other++)
@@ -252,9 +263,10 @@ st_value *st_value_concatenate(int32_t count, st_value *const *values, int32_t a
                                      "value %d is %s, and the first %s; all axes but number %d, and the dtypes, must be the same", i,
                                      st_shape_text(values[i]->tensor.axes, values[i]->tensor.shape, text),
                                      st_shape_text(values[0]->tensor.axes, values[0]->tensor.shape, first), axis);
-        if (!st_make_dense(values[i])) return result;
+        if (!is_on_device && !st_make_dense(values[i])) return result;
         shape[axis] += values[i]->tensor.shape[axis];
     }
+    if (is_on_device) return st_value_join(count, values, axis);
     result = st_record(tape, &concatenate_operation, count, values, values[0]->tensor.dtype, values[0]->tensor.axes, shape);
     result->reads = ST_READS_INDICES;
     if (st_is_error_value(result)) return result;
@@ -286,22 +298,30 @@ static void back_rows(st_value *value) {
 
 static const st_operation rows_operation = {.name = "rows", .back = back_rows, .rule = st_rows_rule};
 
+static st_value *rows_on_device(st_tape *tape, st_value *table, st_value *indices) {
+    const st_scope scope = st_scope_open(tape);
+    const st_indexing indexing = {.struct_size = sizeof indexing, .count = 1, .indices = &indices};
+    return st_scope_return(tape, scope, st_value_take(st_tape_use(tape, table), &indexing));
+}
+
 st_value *st_value_rows(st_value *table, st_value *indices) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {table, indices};
-    if (!st_inputs_ready("rows", 2, 2, inputs, 2, &tape, &result)) return result;
+    if (!st_inputs_fused("rows", 2, 2, inputs, 2, &tape, &result)) return result;
     const int32_t axes = indices->tensor.axes;
     if (table->tensor.axes != 2 || indices->tensor.dtype != ST_I64 || axes == ST_TENSOR_AXES)
         return st_tape_set_error(tape, "rows", ST_E_ARGUMENT,
                                  "a table has 2 axes, and this one %d; indices are i64 of up to %d axes, and these %s of %d",
                                  table->tensor.axes, ST_TENSOR_AXES - 1, st_dtype_name(indices->tensor.dtype), axes);
+    const size_t count = st_value_is_on_host(indices) ? st_count_of(indices) : 0, bytes = table->tensor.cols * tape->size;
+    if (count > 0 && !st_make_dense(indices)) return result;
     const int64_t *rows = indices->tensor.elements;
-    const size_t count = st_count_of(indices), bytes = table->tensor.cols * tape->size;
     for (size_t i = 0; i < count; i++)
         if (rows[i] < 0 || rows[i] >= table->tensor.shape[0])
             return st_tape_set_error(tape, "rows", ST_E_ARGUMENT, "index %zu is %lld; the table has %lld rows", i, (long long)rows[i],
                                      (long long)table->tensor.shape[0]);
+    if (st_device_of(2, inputs) != NULL) return rows_on_device(tape, table, indices);
     int64_t shape[ST_TENSOR_AXES];
     memcpy(shape, indices->tensor.shape, sizeof shape);
     shape[axes] = table->tensor.shape[1];

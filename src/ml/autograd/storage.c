@@ -4,9 +4,13 @@
 
 #include <string.h>
 
+#include "autograd/device/mirror.h"
+#include "autograd/device/placement.h"
 #include "autograd/locks.h"
+#include "autograd/primitive_support.h"
 #include "autograd/value_layout.h"
 #include "spiraltorch/shared_values.h"
+#include "spiraltorch/value_devices.h"
 #include "spiraltorch/value_views.h"
 
 /* ---- the list of saved values ----------------------------------------------------------------------------------------- */
@@ -85,6 +89,7 @@ void st_elements_free(st_value *value) {
 }
 
 void st_value_changed(st_value *value) {
+    if (value != NULL && value->device != NULL) st_mirror_outdate(st_block_of(value), 0);
     if (value == NULL || value->tape == NULL || st_is_error_value(value)) return;
     st_storage *storage = value->storage;
     atomic_store(storage != NULL ? &storage->changed : &value->changed, st_tape_tick(value->tape));
@@ -125,6 +130,9 @@ static int update_dense_copy(st_value *value, st_gaps *gaps) {
 
 int st_make_dense(st_value *value) {
     st_gaps *gaps = value->gaps;
+    const st_status status = value->device != NULL ? st_mirror_fetch(st_block_of(value)) : ST_OK;
+    if (status != ST_OK && value->tape != NULL) st_tape_adopt_error(value->tape, "download", status);
+    if (status != ST_OK) return 0;
     if (gaps == NULL) return 1;
     const int is_taken = st_lock_take(value->tape->graph, &gaps->lock), is_made = update_dense_copy(value, gaps);
     st_lock_leave(&gaps->lock, is_taken);
@@ -133,6 +141,7 @@ int st_make_dense(st_value *value) {
 
 void st_write_back(st_value *value) {
     const st_gaps *gaps = value->gaps;
+    if (value->device != NULL) st_mirror_outdate(st_block_of(value), 0);
     if (gaps == NULL) return;
     st_move_strided(value->tape, st_size_of(value), value->tensor.axes, value->tensor.shape, gaps->dense, NULL, gaps->elements,
                     gaps->strides);
@@ -163,7 +172,9 @@ st_value *st_alias(const char *name, st_value *x, st_dtype dtype, int32_t axes, 
     char *elements = st_elements_of(x);
     if (storage == NULL) return st_error_value(x->tape);
     if (elements != NULL && first != 0) elements += first * st_tensor_dtype_size(dtype);
-    return view_of(x->tape, name, storage, dtype, axes, shape, strides, elements);
+    st_value *view = view_of(x->tape, name, storage, dtype, axes, shape, strides, elements);
+    if (!st_is_error_value(view)) view->device = x->device;
+    return view;
 }
 
 st_value *st_same_elements(const char *name, st_value *x) {
@@ -182,11 +193,16 @@ st_value *st_record_view(const st_operation *operation, st_value *x, int32_t axe
 st_value *st_value_share(st_value *x) {
     st_tape *tape;
     st_value *result;
-    return st_inputs_any("share", 1, 1, &x, &tape, &result) ? st_same_elements("share", x) : result;
+    return st_inputs_placed("share", 1, 1, &x, &tape, &result) ? st_same_elements("share", x) : result;
+}
+
+static st_status refuse_address(const st_value *value) {
+    return st_fail(ST_E_DEVICE, "the elements are on %s, and have no address on the host; move them to the CPU", st_value_device(value));
 }
 
 st_status st_value_view(const st_value *value, st_dtype *dtype, void **elements, st_view *view) {
     if (value == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is NULL, or the result of a failed operation");
+    if (elements != NULL && value->device != NULL) return refuse_address(value);
     if (dtype != NULL) *dtype = value->tensor.dtype;
     if (elements != NULL) *elements = st_elements_of(value);
     if (view == NULL) return ST_OK;
@@ -203,6 +219,7 @@ st_status st_value_storage(const st_value *value, st_storage_info *info) {
     const int is_foreign = (storage != NULL ? storage->owned : place->owned) == NULL && st_count_of(place) > 0;
     info->first = storage != NULL ? storage->first : place->tensor.elements;
     info->bytes = (int64_t)(storage != NULL ? storage->bytes : st_bytes_of(place));
+    info->offset = (int64_t)((uintptr_t)st_elements_of(place) - (uintptr_t)info->first);
     info->version = st_version_of(place);
     info->is_shared = is_foreign || value->gradient_of != NULL || (storage != NULL && storage->holders > 1);
     info->is_superseded = value->successor != NULL;
@@ -224,21 +241,33 @@ static st_value *next_to_preserve(st_graph *graph, const st_storage *storage) {
     return value;
 }
 
+/* Returns a contiguous copy of the elements in a block of its own. An error is stored on the tape. */
+static void *take_copy(st_value *value) {
+    st_ndarray from, to;
+    if (value->gaps != NULL && value->device == NULL) {
+        if (!st_make_dense(value)) return NULL;
+        void *dense = value->gaps->dense;
+        value->gaps->dense = NULL;
+        st_point_tensor(&value->tensor, NULL);
+        return dense;
+    }
+    st_strided_of(value, &from);
+    st_block_like(value, st_tape_alloc(value->tape, "write", st_bytes_of(value)), &to);
+    if (to.data != NULL) st_placed_copy(value->tape, "write", &from, &to);
+    return to.data;
+}
+
 static int move_to_copy(st_value *value) {
     st_tape *tape = value->tape;
-    if (!st_make_dense(value)) return 0;
     st_value *successor = st_same_elements("write", value);
     if (st_is_error_value(successor)) return 0;
     if (successor->is_temporary) st_value_retain(successor);
-    void *copy = value->gaps != NULL ? value->gaps->dense : st_tape_alloc(tape, "write", st_bytes_of(value));
+    void *copy = take_copy(value);
     if (st_tape_failed(tape)) {
+        st_tape_free(tape, copy);
         st_value_drop(successor);
         return 0;
     }
-    if (value->gaps != NULL)
-        value->gaps->dense = NULL;
-    else if (copy != NULL)
-        memcpy(copy, value->tensor.elements, st_bytes_of(value));
     value->changed = st_version_of(value);
     st_elements_free(value);
     value->storage = NULL;
@@ -273,15 +302,26 @@ static st_status check_source(const st_value *value, const st_value *source) {
     return st_tape_status(value->tape);
 }
 
+/* The gradient stays behind. */
+static void change_device(st_value *value, st_accelerator *device) {
+    ST_LOCK_VALUE(value);
+    st_gradient_forget(value);
+    st_gradient_free(value);
+    st_tape_free(value->tape, value->touched);
+    value->touched = NULL;
+    value->device = device;
+}
+
 st_status st_value_set_elements(st_value *value, st_value *source) {
     const st_status status = check_source(value, source);
     if (status != ST_OK) return status;
     /* Swaps the value's elements with those of a new view of source. Releasing the view then frees the old ones. */
     st_value *view = st_same_elements("set_elements", source);
-    if (st_is_error_value(view) || !st_make_dense(view)) {
+    if (st_is_error_value(view) || (view->device == NULL && !st_make_dense(view))) {
         st_value_release(view);
         return st_tape_status(value->tape);
     }
+    if (value->device != source->device) change_device(value, source->device);
     st_storage *storage = value->storage;
     st_gaps *gaps = value->gaps;
     if (storage != NULL) leave_storage(value, storage);
@@ -349,6 +389,7 @@ st_status st_value_lend(st_value *value) {
     st_status status;
     if (value == NULL || value->tape == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is not on a tape");
     if (st_is_replaced(value)) return st_fail(ST_E_STATE, "value " ST_REPLACED);
+    if (value->device != NULL) return refuse_address(value);
     st_storage *storage = checked_storage(value, &status);
     if (storage != NULL && !storage->is_lent) storage->is_lent = 1;
     return status;

@@ -11,8 +11,7 @@
  *
  * The fused kernels see only contiguous data: st_make_dense makes the dense copy on first use, and refreshes it after the storage changes.
  *
- * Operations reach elements only through st_elements_of and st_make_dense, and announce writes only through st_value_changed. A second
- * place for the elements, such as a device's buffer, therefore belongs in st_storage, with those three deciding which copy is current.
+ * The elements of a value on a GPU are in the mirror of this memory (device/mirror.h).
  */
 #ifndef ST_AUTOGRAD_STORAGE_H
 #define ST_AUTOGRAD_STORAGE_H

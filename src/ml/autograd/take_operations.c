@@ -16,7 +16,7 @@ enum { MOST_INPUTS = 2 + ST_TENSOR_AXES };
 /* Appends the indices to inputs[0 .. before), and validates all but their shapes and elements. Sets *checked with a nonnegative axis. */
 static int check_inputs(const char *name, int32_t before, st_value **inputs, const st_indexing *given, st_indexing *checked, st_tape **tape,
                         st_value **result) {
-    if (!st_inputs_any(name, 1, before, inputs, tape, result)) return 0;
+    if (!st_inputs_placed(name, 1, before, inputs, tape, result)) return 0;
     if (given == NULL || given->struct_size != sizeof *given || given->indices == NULL)
         return st_tape_set_error(*tape, name, ST_E_ARGUMENT, "indexing needs its struct_size and indices"), 0;
     *checked = *given;
@@ -29,7 +29,7 @@ static int check_inputs(const char *name, int32_t before, st_value **inputs, con
         if (index == NULL || (!st_is_error_value(index) && st_category_of(index->tensor.dtype) != ST_CATEGORY_INTEGER))
             return st_tape_set_error(*tape, name, ST_E_ARGUMENT, "index %d must be a value with an integer dtype", i), 0;
     }
-    return st_inputs_any(name, 1, before + given->count, inputs, tape, result);
+    return st_inputs_placed(name, 1, before + given->count, inputs, tape, result);
 }
 
 static int frame_along(st_tape *tape, const char *name, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed) {
@@ -72,6 +72,7 @@ static int check_ranges(st_tape *tape, const char *name, const st_ndarray *x, co
         st_ndarray index;
         int64_t bad;
         st_strided_of(indexing->indices[i], &index);
+        if (!st_is_on_host(&index)) continue; /* the device reports it at the next wait */
         if (st_strided_check_index(tape->resources, &index, indexing->along ? 0 : -x->shape[axis], x->shape[axis], &bad)) continue;
         st_tape_set_error(tape, name, ST_E_RANGE, "index %lld is out of range for axis %d of size %lld", (long long)bad, axis,
                           (long long)x->shape[axis]);
@@ -80,14 +81,10 @@ static int check_ranges(st_tape *tape, const char *name, const st_ndarray *x, co
     return 1;
 }
 
-/*
- * Describes the indexed elements of x. One i64 index is used in place. Other indices are combined into offsets in *scratch, which the
- * caller frees. Returns 0 after storing an error.
- */
-static int resolve(st_tape *tape, const char *name, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed, void **scratch) {
-    st_ndarray *index = &indexed->index, each;
+/* Describes the indexed elements of x, and checks the indices. Returns 0 after storing an error. */
+static int find_frame(st_tape *tape, const char *name, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed) {
+    st_ndarray *index = &indexed->index;
     int64_t count;
-    *scratch = NULL;
     indexed->frame = *x;
     indexed->size = x->shape[indexing->axis];
     indexed->stride = x->strides[indexing->axis];
@@ -96,8 +93,14 @@ static int resolve(st_tape *tape, const char *name, const st_ndarray *x, const s
     if (st_shape_check("indexed elements", indexed->frame.axes, indexed->frame.shape, 1, &count) != ST_OK ||
         st_shape_check("indices", index->axes, index->shape, sizeof(int64_t), &count) != ST_OK)
         return st_tape_adopt_error(tape, name, ST_E_ARGUMENT), 0;
-    if (count > 0 && !check_ranges(tape, name, x, indexing)) return 0;
+    return count == 0 || check_ranges(tape, name, x, indexing);
+}
 
+/* One i64 index is used in place. Others are combined into offsets in *scratch, which the caller frees. Returns 0 if memory runs out. */
+static int find_offsets(st_tape *tape, const char *name, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed,
+                        void **scratch) {
+    st_ndarray *index = &indexed->index, each;
+    const int64_t count = st_strided_count(index);
     if (count > 0 && (indexing->count > 1 || index->dtype != ST_I64 || st_strided_may_overlap(index, x))) {
         if ((*scratch = st_tape_alloc(tape, name, (size_t)count * sizeof(int64_t))) == NULL) return 0;
         st_strided_contiguous(index, memset(*scratch, 0, (size_t)count * sizeof(int64_t)), ST_I64, index->axes, index->shape);
@@ -110,6 +113,22 @@ static int resolve(st_tape *tape, const char *name, const st_ndarray *x, const s
     }
     for (int32_t axis = indexing->axis + indexing->count; !indexing->along && axis < x->axes; axis++) st_strided_append_axis(index, 1, 0);
     return 1;
+}
+
+/* Takes the elements that find_frame described into the contiguous array `other` if kind is ST_TAKE, and otherwise puts `other` there. */
+static void transfer(st_tape *tape, int32_t kind, const st_ndarray *x, const st_indexing *indexing, st_indexed *indexed,
+                     const st_ndarray *other) {
+    const char *name = kind == ST_TAKE ? "take" : "put";
+    void *scratch = NULL;
+    if (st_either_is_placed(x, other) &&
+        (st_device_index(tape, kind, x, indexing, &indexed->frame, other) || !check_ranges(tape, name, x, indexing)))
+        return;
+    if (!find_offsets(tape, name, x, indexing, indexed, &scratch)) return;
+    if (kind == ST_TAKE)
+        st_strided_take(tape->resources, indexed, other->data);
+    else
+        st_strided_put(tape->resources, kind, indexed, other);
+    st_tape_free(tape, scratch);
 }
 
 static void save_indexing(st_value *result, const st_indexing *indexing) {
@@ -149,45 +168,42 @@ static void back_take(st_value *value) {
     const st_value *x = value->inputs[0];
     const st_indexing indexing = saved_indexing(value, 1);
     const int takes_rows = x->tensor.axes == 2 && indexing.axis == 0 && indexing.count == 1 && !indexing.along;
-    int add = 1;
-    void *scratch, *memory = takes_rows ? gradient_of_rows(value) : st_gradient_of(value, 0, &add);
-    if (memory == NULL) return;
-    if (!add) memset(memory, 0, st_bytes_of(x));
     st_ndarray to, from;
     st_indexed indexed;
-    st_strided_contiguous(&to, memory, x->tensor.dtype, x->tensor.axes, x->tensor.shape);
-    st_strided_contiguous(&from, value->gradient.elements, x->tensor.dtype, value->tensor.axes, value->tensor.shape);
-    if (resolve(value->tape, "take", &to, &indexing, &indexed, &scratch))
-        st_strided_put(value->tape->resources, ST_REDUCE_SUM, &indexed, &from);
-    st_tape_free(value->tape, scratch);
+    int add = 1;
+    if (takes_rows && value->device == NULL && x->device == NULL)
+        st_block_like(x, gradient_of_rows(value), &to);
+    else if (!st_gradient_array(value, 0, &to, &add))
+        return;
+    if (to.data == NULL) return;
+    if (!add) st_placed_clear(value->tape, "take", &to);
+    st_block_like(value, value->gradient.elements, &from);
+    if (find_frame(value->tape, "take", &to, &indexing, &indexed)) transfer(value->tape, ST_REDUCE_SUM, &to, &indexing, &indexed, &from);
 }
 
 static st_value *take_rule(st_value *y, st_value *dy, int32_t input) {
-    const st_tensor *x = &y->inputs[input]->tensor;
     const st_indexing indexing = saved_indexing(y, 1);
-    return st_value_put(st_zeros(y->tape, x->dtype, x->axes, x->shape), &indexing, &(st_operand){.value = dy}, ST_REDUCE_SUM);
+    return st_value_put(st_zeros_like(y->tape, y->inputs[input]), &indexing, &(st_operand){.value = dy}, ST_REDUCE_SUM);
 }
 
-static const st_operation take_operation = {.name = "take", .back = back_take, .rule = take_rule};
+static const st_operation take_operation = {.name = "take", .back = back_take, .rule = take_rule, .is_placed = 1};
 
 st_value *st_value_take(st_value *x, const st_indexing *indexing) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *inputs[MOST_INPUTS] = {x};
     st_indexing checked;
-    st_ndarray from;
+    st_ndarray from, to;
     st_indexed indexed;
-    void *scratch;
     if (!check_inputs("take", 1, inputs, indexing, &checked, &tape, &result)) return result;
     st_strided_of(x, &from);
-    if (!resolve(tape, "take", &from, &checked, &indexed, &scratch)) return result;
+    if (!find_frame(tape, "take", &from, &checked, &indexed)) return result;
     result = st_record(tape, &take_operation, 1 + checked.count, inputs, from.dtype, indexed.frame.axes, indexed.frame.shape);
-    if (!st_is_error_value(result)) {
-        save_indexing(result, &checked);
-        st_strided_take(tape->resources, &indexed, result->tensor.elements);
-    }
-    st_tape_free(tape, scratch);
-    return st_is_error_value(result) ? result : st_finish(result);
+    if (st_is_error_value(result)) return result;
+    save_indexing(result, &checked);
+    st_block_like(result, result->tensor.elements, &to);
+    transfer(tape, ST_TAKE, &from, &checked, &indexed, &to);
+    return st_tape_failed(tape) ? st_abandon_result(result) : st_finish(result);
 }
 
 /* ---- put ---- */
@@ -238,13 +254,10 @@ static int check_put(st_tape *tape, const st_operand *source, int32_t kind, st_d
 static void put_elements(st_tape *tape, st_value *target, const st_indexing *indexing, const st_value *source, int32_t kind) {
     st_ndarray to, from;
     st_indexed indexed;
-    void *scratch;
     st_strided_of(target, &to);
     st_strided_of(source, &from);
-    if (resolve(tape, "put", &to, indexing, &indexed, &scratch) &&
-        st_broadcasts_to(tape, "put", &from, indexed.frame.axes, indexed.frame.shape))
-        st_strided_put(tape->resources, kind, &indexed, &from);
-    st_tape_free(tape, scratch);
+    if (find_frame(tape, "put", &to, indexing, &indexed) && st_broadcasts_to(tape, "put", &from, indexed.frame.axes, indexed.frame.shape))
+        transfer(tape, kind, &to, indexing, &indexed, &from);
 }
 
 static st_value *put_into_copy(st_tape *tape, st_value *const *inputs, const st_indexing *indexing, int32_t kind) {
@@ -256,8 +269,8 @@ static st_value *put_into_copy(st_tape *tape, st_value *const *inputs, const st_
     if (kind == ST_REDUCE_MAX || kind == ST_REDUCE_MIN) result->reads = ST_READS_ALL;
     result->sizes[2] = kind;
     st_strided_of(result, &to);
-    st_strided_copy(tape->resources, &from, &to);
-    put_elements(tape, result, indexing, inputs[1], kind);
+    st_placed_copy(tape, "put", &from, &to);
+    if (!st_tape_failed(tape)) put_elements(tape, result, indexing, inputs[1], kind);
     return st_tape_failed(tape) ? st_abandon_result(result) : st_finish(result);
 }
 
@@ -269,6 +282,7 @@ static st_value *put(st_value *x, const st_indexing *indexing, const st_operand 
     st_indexing checked;
     if (!check_inputs("put", 2, inputs, indexing, &checked, &tape, &result) || !check_put(tape, source, kind, x->tensor.dtype))
         return result;
+    if (is_in_place && !st_check_target(tape, "put", x, 2 + checked.count, inputs)) return result;
     inputs[1] = source_value(tape, source, x);
     if (!st_tape_failed(tape) && is_in_place) {
         put_elements(tape, x, &checked, inputs[1], kind);

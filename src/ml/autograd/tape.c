@@ -5,6 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "autograd/device/mirror.h"
+#include "autograd/device/placement.h"
 #include "autograd/locks.h"
 #include "autograd/pass.h"
 #include "autograd/storage.h"
@@ -48,6 +50,7 @@ st_status st_tape_create(st_context *context, const st_tape_options *given, st_t
     }
     graph->call.mode.recording = graph->call.mode.training = options.training;
     graph->arena.host = &resources->host;
+    graph->devices = context;
     graph->clock = &graph->own_clock;
     *tape = st_tape_for(graph->tapes, options.dtype);
     return ST_OK;
@@ -77,7 +80,7 @@ void st_tape_destroy(st_tape *tape) {
         st_hooks_free(value);
         st_elements_free(value);
     }
-    st_arena_destroy(&graph->arena);
+    st_arena_destroy(&graph->arena, st_mirror_free);
     st_release(&tape->resources->host, graph, sizeof *graph);
 }
 
@@ -170,7 +173,7 @@ static st_tape *tape_of_inputs(int32_t count, st_value *const *inputs) {
     return found;
 }
 
-int st_inputs_any(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result) {
+int st_inputs_anywhere(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result) {
     *result = NULL;
     *tape = tape_of_inputs(count, inputs);
     if (*tape == NULL) {
@@ -194,9 +197,20 @@ int st_inputs_any(const char *name, int32_t required, int32_t count, st_value *c
     return call->status == ST_OK;
 }
 
-int st_inputs_ready(const char *name, int32_t required, int32_t count, st_value *const *inputs, uint32_t indices, st_tape **tape,
+int st_inputs_placed(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result) {
+    return st_inputs_anywhere(name, required, count, inputs, tape, result) &&
+           (st_device_of(count, inputs) == NULL || st_check_devices(*tape, name, count, inputs));
+}
+
+int st_inputs_any(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result) {
+    return st_inputs_placed(name, required, count, inputs, tape, result) &&
+           (st_device_of(count, inputs) == NULL || st_fall_back(*tape, name, count, inputs, 0));
+}
+
+int st_inputs_fused(const char *name, int32_t required, int32_t count, st_value *const *inputs, uint32_t indices, st_tape **tape,
                     st_value **result) {
-    if (!st_inputs_any(name, required, count, inputs, tape, result)) return 0;
+    if (!st_inputs_placed(name, required, count, inputs, tape, result)) return 0;
+    const int is_on_cpu = st_device_of(count, inputs) == NULL;
     for (int32_t i = 0; i < count; i++) {
         if (inputs[i] == NULL) continue;
         const st_dtype dtype = inputs[i]->tensor.dtype, own = (*tape)->options.dtype;
@@ -205,9 +219,15 @@ int st_inputs_ready(const char *name, int32_t required, int32_t count, st_value 
                               st_dtype_name(own));
             return 0;
         }
-        if (!st_make_dense(inputs[i])) return 0;
+        if (is_on_cpu && !st_make_dense(inputs[i])) return 0;
     }
     return 1;
+}
+
+int st_inputs_ready(const char *name, int32_t required, int32_t count, st_value *const *inputs, uint32_t indices, st_tape **tape,
+                    st_value **result) {
+    return st_inputs_fused(name, required, count, inputs, indices, tape, result) &&
+           (st_device_of(count, inputs) == NULL || st_fall_back(*tape, name, count, inputs, 1));
 }
 
 int32_t st_axis_of(st_tape *tape, const char *name, const st_value *x, int32_t axis) {
@@ -235,6 +255,8 @@ void *st_tape_alloc(st_tape *tape, const char *name, size_t size) {
 
 void st_tape_free(st_tape *tape, void *memory) {
     if (memory == NULL) return;
+    void *mirror = atomic_load_explicit(st_attachment_of(memory), memory_order_relaxed);
+    if (mirror != NULL) st_mirror_free(&tape->resources->host, mirror);
     const int is_taken = st_lock_take(tape->graph, &tape->graph->lock);
     st_arena_free(&tape->graph->arena, memory);
     st_lock_leave(&tape->graph->lock, is_taken);

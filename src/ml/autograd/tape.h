@@ -13,6 +13,8 @@
  *     st_value     a dtype, a layout, the operation that made it, and a leaf's gradient
  *     st_storage   memory that several values address (storage.h)
  *     st_pass      the gradients in flight during one backward pass (pass.h)
+ *
+ * device/placement.h explains how values live on GPUs.
  */
 #ifndef ST_AUTOGRAD_TAPE_H
 #define ST_AUTOGRAD_TAPE_H
@@ -33,6 +35,7 @@ typedef struct st_gaps st_gaps;
 typedef struct st_pass st_pass;
 typedef struct st_node st_node;
 typedef struct st_hook_link st_hook_link;
+typedef struct st_accelerator st_accelerator;
 
 /* 0, or a token of the thread that holds it (locks.h). */
 typedef _Atomic uint64_t st_lock;
@@ -49,6 +52,8 @@ typedef struct st_operation {
     st_value *(*formula)(const st_value *y, st_value *const *x);
     /* Replaces all of the above for nodes that call user code (callback_operation.c). */
     void (*step)(st_pass *pass, st_node *node);
+    /* Whether `back` takes values on a GPU. Otherwise the pass downloads them first. */
+    int is_placed;
 } st_operation;
 
 /* The rows of a sparse gradient that a step has touched. */
@@ -92,6 +97,7 @@ struct st_value {
     int64_t sizes[ST_KEPT_SIZES];
 
     /* The elements (storage.h). */
+    st_accelerator *device;          /* NULL: the CPU */
     void *owned;                     /* memory that the value frees, unless it has a storage */
     _Atomic(st_storage *) storage;   /* NULL: no other value shares the elements */
     st_gaps *gaps;                   /* NULL: contiguous */
@@ -154,6 +160,11 @@ struct st_graph {
     _Atomic uint64_t own_clock, *clock; /* orders creations and writes; joined tapes have one clock */
     st_tape *peer;                      /* the joined tape (cast_operation.c), or NULL */
     st_value *first, *last;
+    st_context *devices;        /* where GPUs are looked up, or NULL */
+    _Atomic uint64_t gpu_forks; /* 1 + `forks` when the first GPU was opened; 0: none was */
+    _Atomic uint64_t fallbacks; /* see st_tape_on_fallback */
+    st_status (*on_fallback)(void *user, const char *operation);
+    void *fallback_user;
     st_call call; /* unless is_shared */
 };
 
@@ -213,6 +224,8 @@ typedef struct st_scope {
 } st_scope;
 st_scope st_scope_open(const st_tape *tape);
 void st_scope_close(const st_tape *tape, st_scope scope);
+/* The same, but returns one of its temporaries as if it had been created outside the scope. */
+st_value *st_scope_return(const st_tape *tape, st_scope scope, st_value *result);
 
 /* Returns the error that prevents reading a value, or ST_OK. */
 st_status st_value_check(const st_value *value);
@@ -227,13 +240,15 @@ void st_parameter_close(st_value *value);
 void st_gradient_forget(st_value *parameter);
 /* Frees the gradient of a value on a tape. */
 void st_gradient_free(st_value *value);
+/* Stops treating a leaf's gradient as sparse. */
+void st_gradient_make_whole(st_value *leaf);
 
 /* ---- for operations --------------------------------------------------------------------------------------------------- */
 
 /*
  * Validates an operation's inputs, which may have any dtypes and strides: they must be present and on one tape. Inputs from number
  * `required` on may be NULL. On success, sets *tape to the handle of the first f32 or f64 input, if there is one. On failure, stores the
- * error on the tape. *result is always set to the value to return after a failure.
+ * error on the tape. *result is always set to the value to return after a failure. Inputs on a GPU are downloaded.
  */
 int st_inputs_any(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result);
 
@@ -244,7 +259,27 @@ int st_inputs_any(const char *name, int32_t required, int32_t count, st_value *c
 int st_inputs_ready(const char *name, int32_t required, int32_t count, st_value *const *inputs, uint32_t indices, st_tape **tape,
                     st_value **result);
 
-/* Creates an uninitialized result; dtype 0 is the tape's. Trailing NULL inputs are dropped. Returns the error value on failure. */
+/*
+ * For operations that can run on a GPU. st_inputs_placed and st_inputs_fused are like st_inputs_any and st_inputs_ready, but leave the
+ * inputs as they are if one is on a GPU. st_inputs_anywhere is for those that read no elements, and allows any mix of devices.
+ */
+int st_inputs_placed(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result);
+int st_inputs_fused(const char *name, int32_t required, int32_t count, st_value *const *inputs, uint32_t indices, st_tape **tape,
+                    st_value **result);
+int st_inputs_anywhere(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result);
+
+/* The GPU of the first input that is on one, or NULL. Inputs may be NULL. */
+static inline st_accelerator *st_device_of(int32_t count, st_value *const *inputs) {
+    for (int32_t i = 0; i < count; i++)
+        if (inputs[i] != NULL && inputs[i]->device != NULL) return inputs[i]->device;
+    return NULL;
+}
+#define ST_REWRITE_ON_DEVICE "a tape with a `rewrite` callback computes on the CPU only"
+
+/*
+ * Creates an uninitialized result on the device of its inputs; dtype 0 is the tape's. Trailing NULL inputs are dropped. Returns the error
+ * value on failure.
+ */
 st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count, st_value *const *inputs, st_dtype dtype, int32_t axes,
                     const int64_t *shape);
 
@@ -269,7 +304,7 @@ char *st_elements_of(const st_value *x);
 void st_strides_of(const st_value *x, int64_t strides[ST_TENSOR_AXES]);
 void st_dense_strides(int32_t axes, const int64_t *shape, int64_t *strides);
 
-/* Makes value->tensor.elements contiguous and current, by a copy if necessary. Returns 0 if memory runs out, and stores the error. */
+/* Makes value->tensor.elements contiguous and current, by a download or a copy if necessary. Returns 0 after storing an error. */
 int st_make_dense(st_value *value);
 /* Call after writing to value->tensor.elements. If that is a dense copy, it is written back to the view. */
 void st_write_back(st_value *value);

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* value.c - creates, records, reads and frees values. */
+#include "autograd/device/mirror.h"
+#include "autograd/device/placement.h"
 #include "autograd/pass.h"
 #include "autograd/storage.h"
 #include "base/fp_env.h"
@@ -73,6 +75,12 @@ void st_value_unpin(st_value *value, int spends) {
     free_values(ended);
 }
 
+static void add_temporary(st_call *call, st_value *value) {
+    value->is_temporary = 1;
+    value->next_temporary = call->temporaries;
+    call->temporaries = value;
+}
+
 st_scope st_scope_open(const st_tape *tape) {
     st_call *call = st_call_of(tape);
     const st_scope scope = {call->temporaries, call->mode.collects};
@@ -89,6 +97,15 @@ void st_scope_close(const st_tape *tape, st_scope scope) {
         value->is_temporary = 0;
         st_value_drop(value);
     }
+}
+
+st_value *st_scope_return(const st_tape *tape, st_scope scope, st_value *result) {
+    st_call *call = st_call_of(tape);
+    const int is_kept = result->is_temporary != 0;
+    if (is_kept) st_value_retain(result);
+    st_scope_close(tape, scope);
+    if (is_kept && call->mode.collects) add_temporary(call, result);
+    return result;
 }
 
 /* ---- new values ------------------------------------------------------------------------------------------------------- */
@@ -115,11 +132,7 @@ st_value *st_new_value(st_tape *tape, const char *name, st_dtype dtype, int32_t 
     if (value == NULL) return NULL;
     *value = (st_value){.tape = st_tape_for(tape, dtype), .number = st_tape_tick(tape), .holders = 1, .inputs = value->few, .pins = 1};
     st_shape_tensor(&value->tensor, tape->resources, dtype, axes, shape, elements);
-    if (call->mode.collects) {
-        value->is_temporary = 1;
-        value->next_temporary = call->temporaries;
-        call->temporaries = value;
-    }
+    if (call->mode.collects) add_temporary(call, value);
     if (graph->is_shared) return value;
     value->before = graph->last;
     *(graph->last != NULL ? &graph->last->after : &graph->first) = value;
@@ -154,6 +167,7 @@ st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count,
     if (st_shape_check("result", axes, shape, size, &elements) != ST_OK) return st_tape_adopt_error(tape, operation->name, ST_E_ARGUMENT);
     st_value *value = st_new_value(tape, operation->name, dtype, axes, shape, NULL);
     if (value == NULL) return st_error_value(tape);
+    value->device = st_device_of(count, inputs);
     value->owned = st_tape_alloc(tape, operation->name, (size_t)(elements * size));
     st_point_tensor(&value->tensor, value->owned);
     if ((value->owned == NULL && elements > 0) || !st_connect(value, operation, count, inputs, st_call_of(tape)->mode.recording))
@@ -232,7 +246,7 @@ st_value *st_tape_number(st_tape *tape, double number) {
 
 static void back_use(st_value *value) { st_gradient_pass(value, value->inputs[0]); }
 static st_value *use_rule(st_value *y, st_value *dy, int32_t input) { return (void)y, (void)input, dy; }
-static const st_operation use_operation = {.name = "use", .back = back_use, .rule = use_rule};
+static const st_operation use_operation = {.name = "use", .back = back_use, .rule = use_rule, .is_placed = 1};
 
 st_value *st_tape_use(st_tape *tape, st_value *parameter) {
     ST_PLAIN_FLOATS;
@@ -246,8 +260,11 @@ st_value *st_tape_use(st_tape *tape, st_value *parameter) {
     if (!st_tape_takes(tape, tensor->dtype))
         return st_tape_set_error(tape, "use", ST_E_ARGUMENT, "the parameter has elements of %s; the tape's are %s",
                                  st_dtype_name(tensor->dtype), st_dtype_name(tape->options.dtype));
+    if (parameter->device != NULL && tape->options.rewrite != NULL)
+        return st_tape_set_error(tape, "use", ST_E_UNSUPPORTED, ST_REWRITE_ON_DEVICE);
     st_value *value = st_new_value(tape, "use", tensor->dtype, tensor->axes, tensor->shape, tensor->elements);
     if (value == NULL) return st_error_value(tape);
+    value->device = parameter->device;
     st_connect(value, &use_operation, 1, &parameter, st_call_of(tape)->mode.recording);
     return value;
 }
@@ -266,6 +283,7 @@ st_status st_value_check(const st_value *value) {
 st_status st_value_read(const st_value *value, const st_tensor **tensor) {
     if (tensor == NULL) return st_fail(ST_E_ARGUMENT, "tensor is NULL; give the address of a pointer");
     st_status status = st_value_check(value);
+    if (status == ST_OK && value->device != NULL) status = st_mirror_fetch(st_block_of(value));
     if (status == ST_OK && !st_make_dense((st_value *)(uintptr_t)value)) status = st_tape_status(value->tape); /* a copy is made aside */
     *tensor = status == ST_OK ? &value->tensor : NULL;
     return status;
@@ -274,11 +292,12 @@ st_status st_value_read(const st_value *value, const st_tensor **tensor) {
 st_status st_value_number(const st_value *value, double *number) {
     ST_PLAIN_FLOATS;
     if (number == NULL) return st_fail(ST_E_ARGUMENT, "number is NULL; give the address of a double");
-    const st_status status = st_value_check(value);
+    st_status status = st_value_check(value);
     if (status != ST_OK) return status;
     if (st_count_of(value) != 1)
         return st_fail(ST_E_ARGUMENT, "the tensor has %zu elements, so it is not a single number", st_count_of(value));
     if (st_is_complex_dtype(value->tensor.dtype)) return st_fail(ST_E_ARGUMENT, "value is complex; read it with st_value_read");
+    if (value->device != NULL && (status = st_mirror_fetch(st_block_of(value))) != ST_OK) return status;
     *number = st_load_number(value->tensor.dtype, value->tensor.elements);
     return ST_OK;
 }

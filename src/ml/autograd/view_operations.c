@@ -6,7 +6,7 @@
 #include "autograd/storage.h"
 #include "spiraltorch/value_views.h"
 
-static const st_operation view_operation = {.name = "view", .back = st_region_back, .rule = st_region_rule};
+static const st_operation view_operation = {.name = "view", .back = st_region_back, .rule = st_region_rule, .is_placed = 1};
 
 /* Makes a view the result of an operation that selects `region` from x. A NULL region means that memory ran out. */
 static st_value *select_from(st_value *view, st_value *x, st_region *region) {
@@ -27,7 +27,7 @@ typedef struct layouts {
 } layouts;
 
 static int open_layouts(const char *name, st_value *x, layouts *both, st_value **result) {
-    if (!st_inputs_any(name, 1, 1, &x, &both->tape, result)) return 0;
+    if (!st_inputs_placed(name, 1, 1, &x, &both->tape, result)) return 0;
     both->of[0] = st_layout_of(x);
     both->of[1] = st_dense_layout_of(x);
     return 1;
@@ -136,7 +136,7 @@ st_value *st_value_as_strided(st_value *x, const st_view *view) {
     st_tape *tape;
     st_value *result;
     int64_t count, span[2];
-    if (!st_inputs_any("as_strided", 1, 1, &x, &tape, &result)) return result;
+    if (!st_inputs_placed("as_strided", 1, 1, &x, &tape, &result)) return result;
     if (view == NULL || view->struct_size != sizeof *view)
         return st_tape_set_error(tape, "as_strided", ST_E_ARGUMENT, "view: begin with st_view_init");
     const int64_t size = (int64_t)st_size_of(x);
@@ -162,7 +162,7 @@ st_value *st_value_as_strided(st_value *x, const st_view *view) {
 st_value *st_value_rebase(st_value *view, st_value *base) {
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_any("rebase", 2, 2, (st_value *[]){view, base}, &tape, &result)) return result;
+    if (!st_inputs_anywhere("rebase", 2, 2, (st_value *[]){view, base}, &tape, &result)) return result;
     if (view->tape == NULL || base->tape == NULL) return st_tape_set_error(tape, "rebase", ST_E_ARGUMENT, "parameters have no views");
     st_value *part = view->successor != NULL ? view->successor : view, *whole = base->successor != NULL ? base->successor : base;
     result = st_same_elements("rebase", part);
@@ -200,13 +200,14 @@ static st_value *reinterpret_rule(st_value *y, st_value *dy, int32_t input) {
     return st_spread(dy, &all, y->inputs[input]);
 }
 
-static const st_operation reinterpret_operation = {.name = "reinterpret", .back = back_reinterpret, .rule = reinterpret_rule};
+static const st_operation reinterpret_operation = {
+    .name = "reinterpret", .back = back_reinterpret, .rule = reinterpret_rule, .is_placed = 1};
 
 st_value *st_value_reinterpret(st_value *x, st_dtype dtype) {
     const char *name = reinterpret_operation.name;
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_any(name, 1, 1, &x, &tape, &result)) return result;
+    if (!st_inputs_placed(name, 1, 1, &x, &tape, &result)) return result;
     const st_dtype own = x->tensor.dtype;
     const int64_t from = (int64_t)st_size_of(x), to = st_tensor_dtype_size(dtype);
     if (to == 0) return st_tape_set_error(tape, name, ST_E_ARGUMENT, "dtype %d is not a dtype of tensors", dtype);

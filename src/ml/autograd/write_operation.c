@@ -15,15 +15,19 @@
 #include <string.h>
 
 #include "autograd/locks.h"
-#include "autograd/region.h"
+#include "autograd/primitive_support.h"
 #include "autograd/storage.h"
 #include "spiraltorch/value_views.h"
 
 static void back_write(st_value *value) {
+    st_tape *tape = value->tape;
+    st_ndarray whole, part;
     int add;
-    void *to = st_gradient_of(value, 1, &add);
-    if (to != NULL) st_region_take(value->tape, value->kept, value->gradient.elements, to, add);
-    st_region_clear(value->tape, value->kept, value->gradient.elements);
+    st_block_like(value, value->gradient.elements, &whole);
+    if (st_gradient_array(value, 1, &part, &add) &&
+        !(st_either_is_placed(&whole, &part) && st_device_region_take(tape, value->kept, &whole, &part, add)))
+        st_region_take(tape, value->kept, whole.data, part.data, add);
+    if (whole.device == NULL || !st_device_region_clear(tape, value->kept, &whole)) st_region_clear(tape, value->kept, whole.data);
     st_gradient_pass(value, value->inputs[0]);
 }
 
@@ -31,7 +35,7 @@ static st_value *write_rule(st_value *y, st_value *dy, int32_t input) {
     return input == 0 ? st_cleared(dy, y->kept) : st_collect(dy, y->kept, y->inputs[1]);
 }
 
-static const st_operation write_operation = {.name = "write", .back = back_write, .rule = write_rule};
+static const st_operation write_operation = {.name = "write", .back = back_write, .rule = write_rule, .is_placed = 1};
 
 /* What a write needs. All of it is acquired before the first element changes. */
 typedef struct writing {
@@ -95,6 +99,17 @@ static int stage_source(writing *w) {
     return 1;
 }
 
+/* Returns 0 if the host has to copy. */
+static int copy_on_device(writing *w) {
+    st_ndarray from, to;
+    st_strided_of(w->source, &from);
+    st_strided_of(w->target, &to);
+    const int is_done = w->offsets == NULL ? st_device_copy(w->tape, "write", &from, &to, 0)
+                                           : !st_arrays_fall_back(w->tape, "write", 2, (const st_ndarray *[]){&from, &to}, 1);
+    if (is_done) st_value_changed(w->target);
+    return is_done || !stage_source(w);
+}
+
 static void copy_elements(const writing *w) {
     const st_layout from = st_layout_of(w->source), to = st_layout_of(w->target);
     const char *source = w->staged != NULL ? w->staged : st_elements_of(w->source);
@@ -134,7 +149,8 @@ static st_value *record_write(const writing *w, st_value *base) {
 st_value *st_value_write(st_value *base, st_value *target, st_value *source, st_value *places) {
     st_tape *tape;
     st_value *result;
-    if (!st_inputs_any("write", 3, 4, (st_value *[]){base, target, source, places}, &tape, &result) ||
+    st_value *const inputs[] = {base, target, source, places};
+    if (!st_inputs_placed("write", 3, 4, inputs, &tape, &result) || !st_check_target(tape, "write", target, 4, inputs) ||
         !check_write(tape, base, target, places, source))
         return result;
     const st_value *like = places != NULL ? places : target;
@@ -143,11 +159,12 @@ st_value *st_value_write(st_value *base, st_value *target, st_value *source, st_
                  .target = st_same_elements("write", target),
                  .source = is_broadcast ? st_value_expand(source, like->tensor.axes, like->tensor.shape) : source,
                  .count = (int64_t)st_count_of(like)};
-    if (!st_tape_failed(tape) && (places == NULL || find_offsets(&w, places)) && stage_source(&w)) {
+    if (!st_tape_failed(tape) && (places == NULL || find_offsets(&w, places)) && (target->device != NULL || stage_source(&w))) {
         const int is_recorded = st_call_of(tape)->mode.recording && (base->wants_gradient || source->wants_gradient);
         if (!is_recorded) st_value_hold(base);
         result = is_recorded ? record_write(&w, base) : base;
-        if (!st_is_error_value(result)) copy_elements(&w);
+        if (!st_is_error_value(result) && (target->device == NULL || !copy_on_device(&w))) copy_elements(&w);
+        if (!st_is_error_value(result)) result = st_result_or_error(result);
     }
     st_tape_free(tape, w.staged);
     st_tape_free(tape, w.offsets);

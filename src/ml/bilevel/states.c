@@ -46,6 +46,7 @@ static st_status find_parameters(st_bilevel *problem) {
 static st_status count_trained(const st_bilevel *problem, const st_model *model, st_value **list, int32_t *count, size_t numbers[2]) {
     *count = 0;
     numbers[0] = numbers[1] = 0;
+    if (model->device != NULL) return st_fail(ST_E_DEVICE, "a model is on a GPU; bilevel problems need it on the CPU");
     for (size_t i = 0; i < model->count; i++) {
         st_value *value = &model->parameters[i]->value;
         if (value->tensor.dtype != problem->tape->options.dtype)

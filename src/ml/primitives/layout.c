@@ -6,6 +6,7 @@
 
 void st_strided_contiguous(st_ndarray *array, void *data, st_dtype dtype, int32_t axes, const int64_t *shape) {
     array->data = data;
+    array->device = NULL;
     array->dtype = dtype;
     array->axes = axes;
     uint64_t stride = 1; /* may wrap around if another axis is empty */

@@ -17,6 +17,10 @@ typedef struct st_ndarray {
     int32_t axes;
     int64_t shape[ST_TENSOR_AXES];
     int64_t strides[ST_TENSOR_AXES]; /* in elements; may be 0 or negative */
+    /* For callers that keep arrays on GPUs; these kernels ignore it. Unless device is NULL, it has a copy of the block that data is in. */
+    struct st_accelerator *device;
+    void *block;
+    size_t block_bytes;
 } st_ndarray;
 
 /* ---- layouts, in layout.c ---- */

@@ -146,7 +146,7 @@ st_value *st_value_linear_topk(st_value *x, st_value *weight, st_value *bias, in
     if (!is_ready || !fits(tape, x, weight, bias, k)) return result;
     memcpy(shape, x->tensor.shape, sizeof shape);
     shape[x->tensor.axes - 1] = k;
-    st_value *places = inputs[3] = st_record(tape, &places_operation, 0, NULL, ST_I64, x->tensor.axes, shape);
+    st_value *places = inputs[3] = st_record(tape, &places_operation, 1, &x, ST_I64, x->tensor.axes, shape);
     if (st_is_error_value(places)) return result;
     result = st_record(tape, &linear_topk_operation, 4, inputs, 0, x->tensor.axes, shape);
     int is_done = !st_is_error_value(result);

@@ -2,6 +2,7 @@
 /* sort_op.c - sorts, or selects a window of ranks, along any axis of a value of any real dtype. */
 #include <string.h>
 
+#include "autograd/device/task.h"
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 #include "primitives/cursor.h"
@@ -28,6 +29,19 @@ static void select_rows(st_tape *tape, const st_ndarray *x, st_rank_request *req
     st_tape_free(tape, copy.data);
 }
 
+/* Returns 0 if the host has to select (autograd/device/placement.h). */
+static int select_on_device(st_tape *tape, const st_ndarray *x, int descending, int64_t lo, const st_ndarray *positions) {
+    const st_ndarray *const arrays[] = {x, positions};
+    st_task task = st_task_open(tape->resources, x->device);
+    if (st_is_index_work(2, arrays)) task.status = ST_E_UNSUPPORTED;
+    const st_accel_array from = st_task_read(&task, x), to = st_task_write(&task, positions, 0);
+    const int is_dense = st_is_dense(to.axes, to.shape, to.strides);
+    const st_accel_array found = is_dense ? to : st_task_scratch(&task, ST_I64, to.axes, to.shape);
+    ST_TASK_RUN(&task, st_accel_select, &from, descending, lo, &found);
+    if (!is_dense) ST_TASK_RUN(&task, st_accel_copy, &found, &to);
+    return st_task_finish(&task, tape, "sort") || !st_arrays_fall_back(tape, "sort", 2, arrays, 0);
+}
+
 static void find_positions(st_tape *tape, const st_value *x, int32_t axis, int32_t descending, int64_t lo, st_value *positions) {
     st_ndarray from, to, found;
     st_rank_request request;
@@ -35,6 +49,7 @@ static void find_positions(st_tape *tape, const st_value *x, int32_t axis, int32
     st_strided_of(positions, &to);
     st_strided_move_last(&from, axis);
     st_strided_move_last(&to, axis);
+    if (x->device != NULL && select_on_device(tape, &from, descending != 0, lo, &to)) return;
     const int64_t length = x->tensor.shape[axis];
     st_rank_request_init(&request, ST_WINDOW, (int64_t)st_count_of(x) / length, length, 0);
     request.dtype = from.dtype == ST_BOOL ? ST_U8 : from.dtype;
@@ -60,7 +75,7 @@ st_value *st_value_sort(st_value *x, int32_t axis, int32_t descending, int64_t l
     st_value *result;
     int64_t shape[ST_TENSOR_AXES];
     if (indices != NULL) *indices = NULL;
-    if (!st_inputs_any("sort", 1, 1, &x, &tape, &result) || (axis = st_axis_of(tape, "sort", x, axis)) < 0) return result;
+    if (!st_inputs_placed("sort", 1, 1, &x, &tape, &result) || (axis = st_axis_of(tape, "sort", x, axis)) < 0) return result;
     if (st_is_complex_dtype(x->tensor.dtype)) return st_tape_set_error(tape, "sort", ST_E_ARGUMENT, "complex numbers have no order");
     if (lo < 0 || hi < lo || hi > x->tensor.shape[axis])
         return st_tape_set_error(tape, "sort", ST_E_ARGUMENT, "ranks [%lld, %lld) are not within an axis of size %lld", (long long)lo,

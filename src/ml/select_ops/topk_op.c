@@ -88,6 +88,7 @@ st_value *st_value_select(st_value *x, const st_rank_request *request, st_value 
     shape[x->tensor.axes - 1] = width;
     st_value *places = st_record(tape, &places_operation, 0, NULL, ST_I64, x->tensor.axes, shape);
     if (st_is_error_value(places)) return result;
+    places->device = x->device;
     if (st_selection_run(tape, "select", &asked, x->tensor.elements, places->tensor.elements)) result = st_value_gather(x, places);
     if (indices != NULL && !st_is_error_value(result))
         *indices = places;

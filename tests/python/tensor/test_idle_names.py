@@ -38,7 +38,7 @@ def test_there_is_no_accelerator():
     assert not torch.backends.mps.is_available() and not torch.backends.cudnn.is_available() and not torch.backends.cuda.is_built()
     torch.cuda.manual_seed_all(1)
     torch.backends.cuda.matmul.allow_tf32 = torch.backends.cudnn.benchmark = True
-    with pytest.raises(ValueError, match="tensors are always on the CPU"):
+    with pytest.raises(ValueError, match="is not available; the devices are cpu"):
         torch.ones(2).to("cuda")
 
 

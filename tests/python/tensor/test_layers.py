@@ -70,7 +70,7 @@ def test_another_dtype():
     assert model.to("cpu", torch.float32)[0].bias.dtype == torch.float32
     assert nn.Linear(1, 1, dtype=torch.float64).bias.dtype == torch.float64
     for wrong in ("cuda", 0):
-        with pytest.raises(ValueError, match="modules are always on the CPU"):
+        with pytest.raises(ValueError, match="is not available; the devices are cpu"):
             model.to(wrong)
     with pytest.raises(TypeError, match="parameters have float32 or float64"):
         model.to(torch.int64)

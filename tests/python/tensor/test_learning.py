@@ -227,7 +227,7 @@ def test_mistakes_name_the_operation_and_pass():
         F.cross_entropy(x, torch.tensor([0, 7]))
     with pytest.raises(ValueError, match="must be a single number"):
         torch.ones(2, requires_grad=True).exp().backward()
-    with pytest.raises(ValueError, match="tensors are always on the CPU"):
+    with pytest.raises(ValueError, match="is not available; the devices are cpu"):
         x.to("cuda")
     assert (x + x).tolist() == [[2, 2, 2]] * 2
 

@@ -70,7 +70,7 @@ static st_value *map(st_tape *t, st_value **x) {
     return st_value_map(t, ST_MAP_LERP, 3, (st_operand[]){{.value = x[0]}, {.dtype = ST_I64, .integer = 2}, {.value = x[1]}}, 0);
 }
 static st_value *scan_and_reduce(st_tape *t, st_value **x) {
-    st_value *joined = st_value_join(2, (st_value *[]){x[0], st_value_convert(x[1], ST_C128)}, -1);
+    st_value *joined = st_value_join(2, (st_value *[]){x[0], st_value_convert(st_value_to(x[1], "cpu"), ST_C128)}, -1);
     st_value *products = st_value_reduce(st_value_scan(joined, ST_REDUCE_PROD, 1, 1), ST_REDUCE_MEAN, 2, (int32_t[]){0, 2}, 0);
     return (void)t, st_value_convert(products, st_result_type(1, &(st_operand){.value = x[0]}, ST_F32));
 }

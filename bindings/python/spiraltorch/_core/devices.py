@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""PyTorch-compatible ``device`` and ``compile``. Tensor operations always run eagerly on the CPU."""
+"""PyTorch-compatible ``device`` and ``compile``. Tensor operations always run eagerly."""
 from __future__ import annotations
 
 import re
@@ -59,12 +59,6 @@ class memory_format(_Constant):
 strided = layout("strided")
 contiguous_format, preserve_format, channels_last, channels_last_3d = map(
     memory_format, ("contiguous_format", "preserve_format", "channels_last", "channels_last_3d"))
-
-
-def check_device(name: typing.Any) -> None:
-    """Raise ValueError unless `name` is None or names the CPU."""
-    if name is not None and str(name).partition(":")[0] != "cpu":
-        raise ValueError(f"device: {name!r}; tensors are always on the CPU")
 
 
 def check_memory_format(given: typing.Any) -> None:

@@ -18,10 +18,12 @@ import types
 import typing
 
 from .. import _engine
+from . import placement
 from .exports import set_module
 
 # Read as torch_mode.torch_meaning at each use: a copy that another module made by `from` would not follow the switch.
 torch_meaning: bool = False
+has_cuda_alias: bool = False
 
 
 class _TorchAliasFinder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
@@ -44,18 +46,24 @@ def _own_name(name: str) -> str:
     return "spiral" + name
 
 
-def as_torch() -> None:
+def as_torch(cuda: typing.Any = None) -> None:
     """Make ``import torch`` import this package, and enable PyTorch semantics where the two libraries differ.
 
     For example, slices, ``transpose`` and ``detach`` then share memory with their source, and autograd tracks in-place writes. The switch
     applies to the whole process and cannot be undone.
 
-    Call it before any import of ``torch``. Raises RuntimeError if PyTorch has already been imported.
+    `cuda` names a GPU, such as "wgpu", that the device "cuda" then stands for. It may be a software adapter.
+
+    Call it before any import of ``torch``. Raises RuntimeError if PyTorch has already been imported, and ValueError for an unknown GPU.
     """
-    global torch_meaning
+    global has_cuda_alias, torch_meaning
     package = sys.modules["spiraltorch"]
-    if sys.modules.setdefault("torch", package) is not package:
+    if sys.modules.get("torch", package) is not package:
         raise RuntimeError("PyTorch is imported already; call spiraltorch.as_torch() before anything imports it")
+    if cuda is not None:
+        placement.call_it_cuda(cuda)
+        has_cuda_alias = True
+    sys.modules["torch"] = package
     if not torch_meaning:
         sys.meta_path.insert(0, _TorchAliasFinder())
         _engine.set_views()

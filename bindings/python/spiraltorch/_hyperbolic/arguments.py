@@ -10,6 +10,7 @@ from .._core.dtypes import float32, float64, numpy
 from .._core.grad_mode import tracks_grad
 from .._core.masks import unmasked_array
 from .._tensor.creation import ones
+from .._tensor.fallback import on_host
 from .._tensor.ops import _POINCARE_ADD, _POINCARE_DISTANCE, _POINCARE_EXP, _POINCARE_LOG, _cast, _run, _wrap
 from .._tensor.tensor import Tensor
 
@@ -22,7 +23,7 @@ def elements(x: typing.Any, name: str = "x", kind: str = "") -> typing.Any:
     if isinstance(x, Tensor):
         if tracks_grad(x):
             raise TypeError(f"{name}: has a gradient, which would be lost here; give {name}.detach()")
-        x = x._elements()
+        x = on_host("hyperbolic geometry", x)._elements()
     elif type(x).__module__.partition(".")[0] == "torch":
         x = x.detach().cpu()
     array = unmasked_array(x, name)
@@ -34,7 +35,7 @@ def elements(x: typing.Any, name: str = "x", kind: str = "") -> typing.Any:
 def alike(x: typing.Any, made: typing.Any) -> typing.Any:
     """Convert a NumPy array to the library of x: spiraltorch, PyTorch or NumPy."""
     if isinstance(x, Tensor):
-        return _wrap(made)
+        return _wrap(made).to(x.device)
     if type(x).__module__.partition(".")[0] == "torch":
         return sys.modules["torch"].from_numpy(made)
     return made if made.ndim else made[()]
@@ -46,7 +47,7 @@ def _run_tracked(operation: int, curvature: float, inputs: typing.Sequence[typin
     tensors = [None if x is None else _cast(x, kind) for x in inputs]
     shapes = {x.shape for x in tensors if x is not None}
     if len(shapes) > 1 and (all(len(shape) > 1 for shape in shapes) or len({shape[-1] for shape in shapes}) > 1):
-        whole = ones(numpy.broadcast_shapes(*shapes), dtype=kind)
+        whole = ones(numpy.broadcast_shapes(*shapes), dtype=kind, device=next(x.device for x in inputs if isinstance(x, Tensor)))
         tensors = [None if x is None else x * whole for x in tensors]
     return _run(operation, *tensors, numbers=(curvature,))
 

@@ -29,7 +29,7 @@ def content(tensors: typing.Mapping[str, Tensor]) -> bytes:
     with zipfile.ZipFile(file, "w") as archive:
         for name, each in tensors.items():
             with archive.open(name + _SUFFIX, "w", force_zip64=True) as member:
-                numpy.lib.format.write_array(member, each.numpy(), allow_pickle=False)
+                numpy.lib.format.write_array(member, each.numpy(force=True), allow_pickle=False)
     return file.getvalue()
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import errno
+import functools
 import io
 import os
 import typing
@@ -12,8 +13,9 @@ import zipfile
 import zlib
 
 from .. import _engine
-from .._core import torch_mode
+from .._core import placement, torch_mode
 from .._core.exports import set_module
+from .._tensor.fallback import map_tensors, to_device
 from .._tensor.tensor import Tensor
 from . import npz, safetensors, torch_load, torch_save
 
@@ -125,27 +127,35 @@ def _read(file: typing.BinaryIO, name: str) -> typing.Any:
         raise ValueError(f"{name}: is not a readable {what}: {mistake}") from None
 
 
+def _move(gpu: str, x: Tensor) -> Tensor:
+    x.data = to_device(x.data, gpu)
+    return x
+
+
 def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, *, f: typing.Any = _NOT_GIVEN,
          weights_only: typing.Optional[bool] = None, mmap: typing.Optional[bool] = None) -> typing.Any:
     """Load a file from ``save`` or ``torch.save``, or any .safetensors or .npz file. The format is detected from the content.
 
-    `path` can also be an open binary file, and `f` is PyTorch's name for it. Tensors are loaded on the CPU. float16 and bfloat16 become
+    `path` can also be an open binary file, and `f` is PyTorch's name for it. float16 and bfloat16 become
     float32, and all integer types become int64.
 
     No code in the file is ever run, regardless of `weights_only`. Only tensors, numbers, strings and plain containers are loaded from
     PyTorch's format. `mmap` is ignored.
 
-    Raises ValueError if the file is invalid, or if `map_location` names a device other than the CPU.
+    Files do not record devices, so tensors are loaded on the CPU. `map_location` moves them: it is a device, or a dict whose entry for
+    "cpu" is one. A function in its place is not called.
+
+    Raises ValueError if the file is invalid, or if `map_location` names an unknown device.
     """
     path = _either("path", path, "f", f)
-    for place in map_location.values() if isinstance(map_location, dict) else [map_location]:
-        if place is not None and not callable(place) and str(place).partition(":")[0] != "cpu":
-            raise ValueError(f"map_location: {place!r}; tensors are always on the CPU")
+    places = map_location if isinstance(map_location, dict) else {"cpu": None if callable(map_location) else map_location}
+    gpu = {name: placement.resolve(each, "map_location") for name, each in places.items()}.get("cpu")
     if isinstance(path, io.TextIOBase):
         raise TypeError('path: is a file opened in text mode; open it with "rb"')
     is_open = hasattr(path, "read")
     with contextlib.nullcontext(path) if is_open else open(os.fspath(path), "rb") as file:
-        return _read(file, str(getattr(path, "name", "the open file")) if is_open else os.fsdecode(path))
+        loaded = _read(file, str(getattr(path, "name", "the open file")) if is_open else os.fsdecode(path))
+    return loaded if gpu is None else map_tensors(functools.partial(_move, gpu), loaded)
 
 
 set_module("spiraltorch", save, load)

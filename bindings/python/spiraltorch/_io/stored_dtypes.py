@@ -81,4 +81,4 @@ def read_into(file: typing.Any, kind: str, tensor: Tensor, order: str = "<") -> 
 
 def bytes_of(tensor: Tensor) -> memoryview:
     """Return the elements as row-major bytes. This is zero-copy for a contiguous tensor."""
-    return memoryview(numpy.ascontiguousarray(tensor._stored()).reshape(-1).view("u1"))
+    return memoryview(numpy.ascontiguousarray(tensor.cpu()._stored()).reshape(-1).view("u1"))

@@ -79,7 +79,7 @@ class _Pickler:
         self.written: typing.List[typing.Any] = []  # keeps ids and addresses unique, if a container creates its items on demand
 
     def tensor(self, tensor: Tensor) -> bytes:
-        elements, shape = tensor._stored(), tensor.shape
+        elements, shape = tensor.cpu()._stored(), tensor.shape
         key = self.keys.setdefault((elements.ctypes.data, elements.shape, elements.strides, tensor.dtype), len(self.storages))
         if key == len(self.storages):
             self.storages.append(stored_dtypes.bytes_of(tensor))

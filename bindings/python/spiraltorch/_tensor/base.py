@@ -6,7 +6,7 @@ import math
 import typing
 
 from .. import _engine
-from .._core import devices, torch_mode
+from .._core import devices, placement, torch_mode
 from .._core.dtypes import DTYPES, dtype as dtype, float32, numpy
 from .._core.exports import set_module
 
@@ -47,8 +47,8 @@ class TensorBase(_engine.Value):
 
     @property
     def device(self) -> devices.device:
-        """The device that stores the tensor, which is always the CPU."""
-        return devices.CPU
+        """The device that stores the tensor."""
+        return devices.CPU if self._device is None else placement.opened[self._device]
 
     @property
     def layout(self) -> devices.layout:
@@ -57,13 +57,13 @@ class TensorBase(_engine.Value):
 
     @property
     def is_cuda(self) -> bool:
-        """Always False: tensors are stored on the CPU."""
-        return False
+        """Whether the device's type is "cuda"."""
+        return self.device.type == "cuda"
 
     @property
     def is_cpu(self) -> bool:
-        """Always True: tensors are stored on the CPU."""
-        return True
+        """Whether the tensor is on the CPU."""
+        return self._device is None
 
     @property
     def is_sparse(self) -> bool:
@@ -113,7 +113,11 @@ class TensorBase(_engine.Value):
         devices.check_memory_format(memory_format)
         if memory_format is devices.channels_last or memory_format is devices.channels_last_3d:
             axes = 4 if memory_format is devices.channels_last else 5
-            return self.ndim == axes and numpy.moveaxis(self._stored(), 1, -1).flags.c_contiguous
+            if self.ndim != axes:
+                return False
+            order = (0, *range(2, axes), 1)
+            shape, strides = (tuple(each[axis] for axis in order) for each in (self._shape, self._strides))
+            return self._share()._as_strided(shape, strides, self._storage_offset)._is_dense
         return self._is_dense
 
     def _axis(self, dim: typing.Any, more: int = 0) -> int:
@@ -144,17 +148,23 @@ class TensorBase(_engine.Value):
         return format(self.item(), how) if (how or torch_mode.torch_meaning) and not self._shape else format(str(self), how)
 
     def __repr__(self) -> str:
-        text = numpy.array2string(self.numpy(), separator=", ", precision=4, prefix="tensor(")
-        more = "" if self._kind in ("float32", "float64", "int64", "bool") else f", dtype={self.dtype}"
+        text = numpy.array2string(self.numpy(force=True), separator=", ", precision=4, prefix="tensor(")
+        more = "" if self._device is None else f", device='{self.device}'"
+        more += "" if self._kind in ("float32", "float64", "int64", "bool") else f", dtype={self.dtype}"
         more += ", requires_grad=True" if self.requires_grad else ""
         return f"tensor({text}{more})"
 
     def numpy(self, *, force: bool = False) -> typing.Any:
         """Return the elements as a NumPy array that shares the tensor's memory. NumPy has no bfloat16, so that gives a float32 copy.
 
-        Unlike in PyTorch, the tensor may require a gradient, whatever `force` says. Autograd does not detect writes through the array.
+        A tensor on a GPU raises TypeError, unless `force` is True, which returns a copy. Unlike in PyTorch, the tensor may always require a
+        gradient. Autograd does not detect writes through the array.
         """
-        return self._elements()
+        if self._device is None:
+            return self._elements()
+        if not force:
+            raise TypeError(f"a tensor on {self.device} cannot be converted to NumPy; call x.cpu() first")
+        return self._share()._to("cpu")._elements()
 
     def _elements(self) -> typing.Any:
         """Return the elements as an array. It is zero-copy, except for bfloat16."""
@@ -171,6 +181,8 @@ class TensorBase(_engine.Value):
         """Export the tensor through DLPack. This is zero-copy."""
         if self.requires_grad:
             raise BufferError("a tensor with requires_grad cannot be exported; pass x.detach()")
+        if self._device is not None:
+            raise BufferError(f"a tensor on {self.device} cannot be exported; pass x.cpu()")
         if self._kind not in DLPACK_CODES:
             return self._stored().__dlpack__(**words)
         capsule = self._stored().view(f"u{self.itemsize}").__dlpack__(**words)
@@ -182,7 +194,7 @@ class TensorBase(_engine.Value):
 
     def tolist(self) -> typing.Any:
         """Return the elements as nested lists, or as a Python number if the tensor is a scalar."""
-        return self.numpy().tolist()
+        return self.numpy(force=True).tolist()
 
 
 set_module("spiraltorch", Size)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Functions that create tensors from data, or fill them with constants and ranges. Tensors are always created on the CPU."""
+"""Functions that create tensors from data, or fill them with constants and ranges."""
 from __future__ import annotations
 
 import math
@@ -7,9 +7,10 @@ import operator
 import typing
 
 from .. import _engine
-from .._core import devices, dtypes, torch_mode
+from .._core import devices, dtypes, placement as places, torch_mode
 from .._core.dtypes import OF_ARRAYS, bool_, complex64, complex128, dtype, dtype_of, float64, imported_dtype, int64, numpy, real_array
 from .base import DLPACK_CODES, DLPACK_UNSIGNED, Size
+from .fallback import to_device
 from .operators.primitives import NARROW_RANGES, Number, Operand, as_tensor, check_range, positions
 from .operators.table import op
 from .ops import Tensor, _sizes, _wrap
@@ -20,10 +21,8 @@ _PLAIN = {int, float, bool}
 _PYTHON_NUMBERS = {numpy.dtype(kind): kind(0) for kind in (int, float, complex)}  # by the dtype that NumPy gives them
 
 
-def check_placement(device: typing.Any, others: typing.Mapping[str, typing.Any]) -> None:
-    """Check the options that say where a new tensor is stored: `device`, and ``layout``, ``memory_format`` and ``pin_memory``."""
-    if device is not None:
-        devices.check_device(device)
+def check_placement(device: typing.Any, others: typing.Mapping[str, typing.Any]) -> typing.Optional[str]:
+    """Check `device`, ``layout``, ``memory_format`` and ``pin_memory`` of a new tensor. Return the id of its GPU, or None."""
     for name, value in others.items():
         if name == "memory_format":
             devices.check_memory_format(value)
@@ -31,9 +30,17 @@ def check_placement(device: typing.Any, others: typing.Mapping[str, typing.Any])
             raise ValueError(f"layout: {value!r}; tensors are always strided")
         elif name not in ("layout", "pin_memory"):  # pinning speeds up only transfers to a GPU
             raise TypeError(f"unexpected keyword argument {name!r}")
+    return None if device is None else places.resolve(device)
 
 
-def finish(result: Tensor, requires_grad: bool) -> Tensor:
+def device_like(x: Tensor, device: typing.Any) -> typing.Any:
+    """Return the device for a tensor like x: the given one, or else that of x."""
+    return x.device if device is None and getattr(x, "_device", None) else device
+
+
+def finish(result: Tensor, requires_grad: bool, gpu: typing.Optional[str] = None) -> Tensor:
+    """Move a new tensor to a GPU, if one is given, and make it a leaf that requires a gradient."""
+    result = result if gpu is None else to_device(result, gpu)
     return result.requires_grad_() if requires_grad else result
 
 
@@ -62,10 +69,10 @@ def tensor(data: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = 
 
     Raises TypeError for non-numeric or masked elements. Without ``as_torch()``, complex elements need a complex `dtype`.
     """
-    check_placement(device, placement)
+    gpu = check_placement(device, placement)
     kind = dtype_of(dtype)
     if isinstance(data, Tensor):
-        return finish(_engine.cast(data._share(), kind._code if kind else data._code), requires_grad)
+        return finish(data.data.to(device, kind, copy=True), requires_grad)
     if torch_mode.torch_meaning and isinstance(data, (list, tuple)) and not _PLAIN.issuperset(map(type, data)):
         scalars: typing.List[typing.Any] = []
         data = _unwrap_scalars(data, scalars)
@@ -77,7 +84,7 @@ def tensor(data: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = 
         check_range(kind, int(array.min()), int(array.max()))
     if kind is None and not hasattr(data, "dtype") and array.dtype in _PYTHON_NUMBERS:
         kind = _dtype_of_number(_PYTHON_NUMBERS[array.dtype])
-    return _wrap(array, kind or imported_dtype(array), requires_grad)
+    return finish(_wrap(array, kind or imported_dtype(array)), requires_grad, gpu)
 
 
 def _unwrap_scalars(data: typing.Any, found: typing.List[typing.Any]) -> typing.Any:
@@ -137,11 +144,10 @@ def from_dlpack(array: typing.Any) -> Tensor:
 @op("as_tensor asarray", method=False, keywords={"obj": "data"})
 def as_tensor_(data: typing.Any, dtype: typing.Any = None, device: typing.Any = None) -> Tensor:
     """Convert `data` to a tensor, without a copy if possible. A tensor keeps its computation graph, and an array goes to ``from_numpy``."""
-    devices.check_device(device)
     if isinstance(data, Tensor):
-        return data.to(dtype=dtype)
+        return data.to(device, dtype=dtype)
     is_shared = isinstance(data, numpy.ndarray) and dtype_of(dtype) in (None, imported_dtype(data))
-    return from_numpy(data) if is_shared else tensor(data, dtype=dtype)
+    return (from_numpy(data) if is_shared else tensor(data, dtype=dtype)).to(device)
 
 
 # ---- constants ----------------------------------------------------------------------------------------------------------
@@ -151,29 +157,29 @@ def as_tensor_(data: typing.Any, dtype: typing.Any = None, device: typing.Any = 
 def full(size: typing.Any, fill_value: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
          **placement: typing.Any) -> Tensor:
     """Return a tensor of shape `size` filled with `fill_value`. The default dtype is bool, int64 or float32, following its type."""
-    check_placement(device, placement)
+    gpu = check_placement(device, placement)
     shape = tuple(size) if isinstance(size, (tuple, list)) else (size,)
     if not isinstance(fill_value, (int, float, complex, Tensor)) and numpy.size(fill_value) != 1:  # NumPy's full broadcasts an array
-        return finish(_wrap(fill_value, dtype_of(dtype) or dtypes.default_float).expand(shape).contiguous(), requires_grad)
+        return finish(_wrap(fill_value, dtype_of(dtype) or dtypes.default_float).expand(shape).contiguous(), requires_grad, gpu)
     number = _number(fill_value)
     kind = dtype_of(dtype) or _dtype_of_number(number)
-    return finish(_engine.full(shape, kind._code, float(number) if kind._category == 2 else number), requires_grad)
+    return finish(_engine.full(shape, kind._code, float(number) if kind._category == 2 else number, gpu), requires_grad)
 
 
 @op("zeros empty", method=False)
 def zeros(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
           **placement: typing.Any) -> Tensor:
     """Return a tensor of zeros with the given shape, float32 by default. ``empty`` is the same: no memory is left uninitialized."""
-    check_placement(device, placement)
-    return finish(_engine.full(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 0), requires_grad)
+    gpu = check_placement(device, placement)
+    return finish(_engine.full(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 0, gpu), requires_grad)
 
 
 @op(method=False)
 def ones(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
          **placement: typing.Any) -> Tensor:
     """Return a tensor of ones with the given shape, float32 by default."""
-    check_placement(device, placement)
-    return finish(_engine.full(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 1), requires_grad)
+    gpu = check_placement(device, placement)
+    return finish(_engine.full(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 1, gpu), requires_grad)
 
 
 @op(method=False)
@@ -203,28 +209,28 @@ def empty_permuted(size: typing.Sequence[int], physical_layout: typing.Sequence[
 def zeros_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
                **placement: typing.Any) -> Tensor:
     """Return zeros with the shape of `x` and, by default, its dtype."""
-    return zeros(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **placement)
+    return zeros(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device_like(x, device), **placement)
 
 
 @op(method=False)
 def ones_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
               **placement: typing.Any) -> Tensor:
     """Return ones with the shape of `x` and, by default, its dtype."""
-    return ones(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **placement)
+    return ones(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device_like(x, device), **placement)
 
 
 @op(method=False)
 def full_like(x: Tensor, fill_value: typing.Any, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
               **placement: typing.Any) -> Tensor:
     """Return a tensor filled with `fill_value`, with the shape of `x` and, by default, its dtype."""
-    return full(x.shape, fill_value, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **placement)
+    return full(x.shape, fill_value, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device_like(x, device), **placement)
 
 
 @op(function=False)
 def new_tensor(x: Tensor, data: typing.Any, *, dtype: typing.Any = None, device: typing.Any = None, requires_grad: bool = False,
                **placement: typing.Any) -> Tensor:
     """Return a tensor with a copy of `data`, by default with this tensor's dtype."""
-    return tensor(data, dtype=dtype or x.dtype, device=device, requires_grad=requires_grad, **placement)
+    return tensor(data, dtype=dtype or x.dtype, device=device_like(x, device), requires_grad=requires_grad, **placement)
 
 
 def of_sizes_or_data(kind: dtype, given: typing.Tuple[typing.Any, ...]) -> Tensor:
@@ -244,26 +250,26 @@ def new(x: Tensor, *data: typing.Any) -> Tensor:
 def new_full(x: Tensor, size: typing.Any, fill_value: typing.Any, *, dtype: typing.Any = None, device: typing.Any = None,
              requires_grad: bool = False, **placement: typing.Any) -> Tensor:
     """Return a tensor of shape `size` filled with `fill_value`, by default with this tensor's dtype."""
-    return full(size, fill_value, dtype=dtype or x.dtype, device=device, requires_grad=requires_grad, **placement)
+    return full(size, fill_value, dtype=dtype or x.dtype, device=device_like(x, device), requires_grad=requires_grad, **placement)
 
 
 @op("new_zeros new_empty", function=False)
 def new_zeros(x: Tensor, *sizes: typing.Any, size: typing.Any = (), **options: typing.Any) -> Tensor:
     """Return zeros of the given shape, by default with this tensor's dtype."""
-    return new_full(x, _sizes(sizes or (size,)), 0, **options) if options else _engine.full(_sizes(sizes or (size,)), x._code, 0)
+    return new_full(x, _sizes(sizes or (size,)), 0, **options) if options else _engine.full(_sizes(sizes or (size,)), x._code, 0, x._device)
 
 
 @op(function=False)
 def new_ones(x: Tensor, *sizes: typing.Any, size: typing.Any = (), **options: typing.Any) -> Tensor:
     """Return ones of the given shape, by default with this tensor's dtype."""
-    return new_full(x, _sizes(sizes or (size,)), 1, **options) if options else _engine.full(_sizes(sizes or (size,)), x._code, 1)
+    return new_full(x, _sizes(sizes or (size,)), 1, **options) if options else _engine.full(_sizes(sizes or (size,)), x._code, 1, x._device)
 
 
 @op(function=False)
 def new_empty_strided(x: Tensor, size: typing.Sequence[int], stride: typing.Sequence[int], *, dtype: typing.Any = None,
                       **options: typing.Any) -> Tensor:
     """Return zeros with the given shape and strides, by default with this tensor's dtype."""
-    return empty_strided(size, stride, dtype=dtype or x.dtype, **options)
+    return empty_strided(size, stride, dtype=dtype or x.dtype, device=device_like(x, options.pop("device", None)), **options)
 
 
 @op(method=False)
@@ -285,7 +291,7 @@ def arange(start: Operand = 0, end: typing.Optional[Operand] = None, step: Opera
 
     The default dtype is int64 if all arguments are integers, and float32 otherwise.
     """
-    check_placement(device, placement)
+    gpu = check_placement(device, placement)
     first, last, stride = (_number(each) + 0 for each in ((0, start, step) if end is None else (start, end, step)))
     if stride == 0 or not math.isfinite(last - first):
         raise ValueError(f"arange: needs finite bounds and a step other than 0, but got {first}, {last} and {stride}")
@@ -294,7 +300,7 @@ def arange(start: Operand = 0, end: typing.Optional[Operand] = None, step: Opera
     kind = dtype_of(dtype) or (int64 if is_integral else dtypes.default_float)
     if kind._category == 1 and torch_mode.torch_meaning:
         first, stride = int(first), int(stride)
-    return finish(_engine.arange(max(count, 0), kind._code, first, stride), requires_grad)
+    return finish(_engine.arange(max(count, 0), kind._code, first, stride), requires_grad, gpu)
 
 
 def _evenly_spaced(start: Operand, end: Operand, steps: int, given_dtype: typing.Any) -> typing.Tuple[Tensor, dtype]:
@@ -314,15 +320,15 @@ def _evenly_spaced(start: Operand, end: Operand, steps: int, given_dtype: typing
 def linspace(start: Operand, end: Operand, steps: int, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
              **placement: typing.Any) -> Tensor:
     """Return `steps` evenly spaced numbers from `start` to `end`, both included."""
-    check_placement(device, placement)
+    gpu = check_placement(device, placement)
     numbers, kind = _evenly_spaced(start, end, steps, dtype)
-    return finish(numbers.to(kind), requires_grad)
+    return finish(numbers.to(kind), requires_grad, gpu)
 
 
 @op(method=False)
 def logspace(start: Operand, end: Operand, steps: int, base: Number = 10.0, *, dtype: typing.Any = None, requires_grad: bool = False,
              device: typing.Any = None, **placement: typing.Any) -> Tensor:
     """Return ``base ** linspace(start, end, steps)``."""
-    check_placement(device, placement)
+    gpu = check_placement(device, placement)
     exponents, kind = _evenly_spaced(start, end, steps, dtype)
-    return finish((float(base)**exponents).to(kind), requires_grad)
+    return finish((float(base)**exponents).to(kind), requires_grad, gpu)

@@ -10,7 +10,6 @@ from .. import _engine
 from .._core.exports import set_module
 from .._core.grad_mode import is_grad_enabled, no_grad
 from .backward import SavedTensor
-from .creation import zeros
 
 if typing.TYPE_CHECKING:
     from .tensor import Tensor
@@ -73,13 +72,14 @@ class _Backpropagation:
     def __init__(self, function: typing.Type[Function], ctx: FunctionCtx, inputs: typing.Sequence[typing.Any],
                  outputs: typing.Sequence[typing.Any]) -> None:
         self.function, self.ctx = function, ctx
-        self.inputs, self.outputs = ([(x._shape, x.dtype) if isinstance(x, Tensor) else None for x in side] for side in (inputs, outputs))
+        self.inputs = [(x._shape, x.dtype) if isinstance(x, Tensor) else None for x in inputs]
+        self.outputs = [(x._shape, x._code, 0, x._device) if isinstance(x, Tensor) else None for x in outputs]  # to fill with zeros
 
     def __call__(self, node: _engine.Value, given: typing.Tuple[typing.Optional[Tensor], ...],
                  needed: bytes) -> typing.Tuple[typing.Any, ...]:
         ctx, function = self.ctx, self.function
         if ctx._materializes_grads:
-            given = tuple(zeros(like[0], dtype=like[1]) if each is None and like is not None else each
+            given = tuple(_engine.full(*like) if each is None and like is not None else each
                           for each, like in zip(given, self.outputs, strict=True))
         outer, ctx._node = ctx._node, node
         try:

@@ -51,8 +51,10 @@ class GradMethods(TensorMethods):
             self._retained = gradient
         elif gradient is None:
             self._forget_gradient()
-        else:
+        elif not isinstance(gradient, TensorMethods) or gradient._device == self._device:
             self._set_gradient(gradient)
+        else:
+            raise RuntimeError(f"grad: is on {gradient.device}, but the tensor is on {self.device}")
 
     def backward(self: "Tensor", gradient: typing.Optional["Tensor"] = None, retain_graph: typing.Optional[bool] = None,
                  create_graph: bool = False, inputs: typing.Any = None) -> None:
@@ -127,6 +129,7 @@ class GradMethods(TensorMethods):
         """A tensor that shares this tensor's memory but is detached from the computation graph.
 
         After ``x.data = y``, x shares the memory of y. Unlike in PyTorch, y must have the shape and dtype of x, or ValueError is raised.
+        If y is on another device, x and its gradient move there.
         """
         return self._share()  # type: ignore[return-value] # a Tensor
 
@@ -134,8 +137,11 @@ class GradMethods(TensorMethods):
     def data(self: "Tensor", source: "Tensor") -> None:
         if source.shape != self.shape or source.dtype is not self.dtype:
             raise ValueError(f"data: is {source.dtype} of shape {source.shape}; expected {self.dtype} of shape {self.shape}")
+        gradient: typing.Any = self._gradient() if source._device != self._device else None
         if not self._set_elements(source):  # the elements of a gradient stay where its parameter has them
             self.data.copy_(source.data)
+        elif gradient is not None and self.requires_grad:
+            self._set_gradient(gradient)
 
     def detach(self: "Tensor") -> "Tensor":
         """Return a copy that is detached from the computation graph. After ``as_torch()``, it shares this tensor's memory."""

@@ -16,6 +16,7 @@ from .._core.dtypes import int64, numpy, real_array
 from .._core.grad_mode import no_grad, tracks_grad
 from .._core.masks import unmasked_array
 from . import ops, views
+from .fallback import to_device
 from .ops import Tensor
 
 _Index = typing.Tuple[typing.Any, ...]
@@ -194,11 +195,12 @@ def read(x: Tensor, index: typing.Any) -> Tensor:
 
 
 def _as_value(x: Tensor, value: typing.Any, axes: int) -> typing.Any:
-    """Convert an assigned value to a number, or to a tensor with at most `axes` axes if it has leading axes of size 1."""
+    """Convert an assigned value to a number, or to a tensor on x's device, with at most `axes` axes if it has leading axes of size 1."""
     if not isinstance(value, Tensor):
         if type(value) in (float, bool) or (type(value) is int and -2**63 <= value < 2**63):
             return value
         value = ops._wrap(real_array(value, x.dtype.is_complex), x.dtype)
+    value = to_device(value, x._device)
     extra = len(value._shape) - axes
     return value.reshape(value._shape[extra:]) if extra > 0 and set(value._shape[:extra]) == {1} else value
 

@@ -8,10 +8,11 @@ import operator
 import typing
 
 from .._core import dtypes
-from .._core.devices import check_device
 from .._core.dtypes import dtype, dtype_of, finfo, int64, numpy
 from .._core.exports import set_module
-from .creation import check_placement, finish
+from .._core.placement import resolve
+from .creation import check_placement, device_like, finish
+from .fallback import on_host
 from .operators.primitives import Number, Operand, check_range, float_dtype
 from .operators.shapes import broadcast_shapes
 from .operators.table import op
@@ -24,11 +25,11 @@ _STATE_WORDS = (2, 2, 4, 4, 1, 1)  # of 32 bits: the seed, dropout's count, and 
 class Generator:
     """An independent random number generator, based on NumPy's PCG64.
 
-    A new generator starts with a fixed seed. Its numbers differ from those of ``torch.Generator``. `device` must be the CPU.
+    A new generator starts with a fixed seed. Its numbers differ from those of ``torch.Generator``. It draws on the CPU for any `device`.
     """
 
     def __init__(self, device: typing.Any = "cpu") -> None:
-        check_device(device)
+        resolve(device)
         self.manual_seed(67280421310721)
 
     def manual_seed(self, seed: int) -> "Generator":
@@ -145,63 +146,63 @@ def _float_dtype(name: str, given: typing.Any) -> dtype:
 def rand(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[Generator] = None, dtype: typing.Any = None,
          requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
     """Return samples from the uniform distribution on [0, 1), float32 by default."""
-    check_placement(device, placement)
+    gpu = check_placement(device, placement)
     kind, numbers = _float_dtype("rand", dtype), _numpy_rng(generator)
     below = 1 - finfo(kind).eps / 2  # rounded to float32, a number near 1 would be 1
     draw = _of_parts(kind, lambda count: numpy.minimum(numbers.random(count), below))
-    return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad)
+    return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad, gpu)
 
 
 @op(method=False)
 def randn(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[Generator] = None, dtype: typing.Any = None,
           requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
     """Return samples from the standard normal distribution, float32 by default."""
-    check_placement(device, placement)
+    gpu = check_placement(device, placement)
     kind = dtype_of(dtype) or dtypes.default_float
     draw = _of_parts(kind, _numpy_rng(generator).standard_normal, math.sqrt(0.5))
-    return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad)
+    return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad, gpu)
 
 
 @op(method=False)
 def randint(low: int = 0, high: typing.Any = None, size: typing.Any = None, *, generator: typing.Optional[Generator] = None,
             dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
     """Return uniform random integers in [low, high). ``randint(high, size)`` samples from [0, high)."""
-    check_placement(device, placement)
+    gpu = check_placement(device, placement)
     if size is None:
         low, high, size = 0, low, high
     elif high is None:
         low, high = 0, low
     numbers, low, high = _numpy_rng(generator), int(low), int(high)
     check_range(dtype_of(dtype), low, high - 1)
-    return finish(_drawn(tuple(size), dtype_of(dtype) or int64, lambda count: numbers.integers(low, high, count)), requires_grad)
+    return finish(_drawn(tuple(size), dtype_of(dtype) or int64, lambda count: numbers.integers(low, high, count)), requires_grad, gpu)
 
 
 @op(method=False)
 def rand_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
               **options: typing.Any) -> Tensor:
     """Like ``rand``, with the shape of `x` and, by default, its dtype."""
-    return rand(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **options)
+    return rand(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device_like(x, device), **options)
 
 
 @op(method=False)
 def randn_like(x: Tensor, *, dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None,
                **options: typing.Any) -> Tensor:
     """Like ``randn``, with the shape of `x` and, by default, its dtype."""
-    return randn(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device, **options)
+    return randn(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device_like(x, device), **options)
 
 
 @op(method=False)
 def randint_like(x: Tensor, low: int = 0, high: typing.Optional[int] = None, *, dtype: typing.Any = None, **options: typing.Any) -> Tensor:
     """Like ``randint``, with the shape of `x` and, by default, its dtype."""
-    return randint(low, high, x.shape, dtype=dtype or x.dtype, **options)
+    return randint(low, high, x.shape, dtype=dtype or x.dtype, device=device_like(x, options.pop("device", None)), **options)
 
 
 @op(method=False)
 def randperm(n: int, *, generator: typing.Optional[Generator] = None, dtype: typing.Any = None, requires_grad: bool = False,
              device: typing.Any = None, **placement: typing.Any) -> Tensor:
     """Return a random permutation of the integers from 0 to n - 1."""
-    check_placement(device, placement)
-    return _wrap(_numpy_rng(generator).permutation(operator.index(n)), dtype_of(dtype) or int64, requires_grad)
+    gpu = check_placement(device, placement)
+    return finish(_wrap(_numpy_rng(generator).permutation(operator.index(n)), dtype_of(dtype) or int64), requires_grad, gpu)
 
 
 @op(method=False)
@@ -215,7 +216,7 @@ def normal(mean: Operand = 0.0, std: Operand = 1.0, size: typing.Any = None, *, 
     if (given[1] < 0).any() if isinstance(std, Tensor) else given[1] < 0:
         raise ValueError("std: must not be negative")
     result = randn(broadcast_shapes(*shapes) if size is None else size, generator=generator, dtype=dtype or float_dtype(*given),
-                   device=device, **placement)
+                   device=device_like(given[0], device_like(given[1], device)), **placement)
     return finish(result.mul_(given[1]).add_(given[0]), requires_grad)
 
 
@@ -228,7 +229,7 @@ def bernoulli(x: Tensor, p: typing.Optional[Number] = None, *, generator: typing
 @op(method=False)
 def poisson(x: Tensor, generator: typing.Optional[Generator] = None) -> Tensor:
     """Return samples from Poisson distributions with the rates in `x`."""
-    return _wrap(numpy.asarray(_numpy_rng(generator).poisson(x.numpy())), x.dtype)
+    return _wrap(numpy.asarray(_numpy_rng(generator).poisson(on_host("poisson", x).numpy())), x.dtype).to(x.device)
 
 
 @op(keywords={"input": "weights"})
@@ -239,7 +240,7 @@ def multinomial(weights: Tensor, num_samples: int, replacement: bool = False, *,
     """
     if weights.ndim > 2:
         raise ValueError(f"weights: has {weights.ndim} axes, but must be a vector or a matrix; give weights.flatten(0, -2)")
-    rows, numbers = numpy.atleast_2d(weights.numpy().astype(float)), _numpy_rng(generator)
+    rows, numbers = numpy.atleast_2d(on_host("multinomial", weights).numpy().astype(float)), _numpy_rng(generator)
     sums = rows.sum(1, keepdims=True)
     if not ((rows >= 0).all() and (sums > 0).all() and (sums < numpy.inf).all()):
         raise ValueError("weights: has a row with NaN, infinite or negative weights, or with no positive weight")
@@ -250,7 +251,7 @@ def multinomial(weights: Tensor, num_samples: int, replacement: bool = False, *,
         drawn = [row.searchsorted(numbers.random(num_samples), "right") for row in shares]
     else:
         drawn = [numbers.choice(len(row), num_samples, False, row) for row in rows]
-    return _wrap(numpy.asarray(drawn, int).reshape(*weights.shape[:-1], num_samples))
+    return _wrap(numpy.asarray(drawn, int).reshape(*weights.shape[:-1], num_samples)).to(weights.device)
 
 
 # ---- in place -----------------------------------------------------------------------------------------------------------
@@ -278,7 +279,7 @@ def bernoulli_(x: Tensor, p: Operand = 0.5, *, generator: typing.Any = None) -> 
     probabilities = p if isinstance(p, Tensor) else _wrap(p)
     if not ((probabilities >= 0) & (probabilities <= 1)).all():
         raise ValueError("p: probabilities must be from 0 to 1")
-    return x.fill_(rand(x._shape, dtype="float32", generator=generator) < probabilities)
+    return x.fill_(rand(x._shape, dtype="float32", generator=generator, device=probabilities.device) < probabilities)
 
 
 @op(function=False, keywords={"from": "low", "to": "high"})

@@ -7,6 +7,7 @@ import typing
 from .. import _engine
 from .._core.dtypes import dtype, float32, float64, numpy
 from .._core.grad_mode import tracks_grad
+from .fallback import on_host, with_retry
 from .operators.joining import stack
 from .operators.primitives import real_only
 from .operators.scatter import gather_or_zero
@@ -18,12 +19,19 @@ from .tensor import Tensor
 
 def _array(x: Tensor) -> typing.Any:
     """Return the elements as an array that the selection engine can rank."""
-    return real_only("x", rankable(x)).numpy()
+    return real_only("x", on_host("selection", rankable(x))).numpy()
 
 
 def _statistic(found: typing.Any, x: Tensor) -> Tensor:
     """Return the engine's result as a tensor. It has the dtype of x unless the statistic needed a wider one."""
-    return _wrap(found, x.dtype if x._kind != "bool" and found.dtype == x.numpy().dtype else None)
+    return _wrap(found, x.dtype if x._kind != "bool" and found.dtype == x.new_empty(0, device="cpu").numpy().dtype else None).to(x.device)
+
+
+def _ranks_plainly(x: Tensor, lo: typing.Any, hi: typing.Any, dim: int, words: typing.Mapping[str, typing.Any]) -> bool:
+    """Whether a selection is a valid range of the order that ``sort`` gives, which a GPU can compute."""
+    usual = {"nan": "greatest", "sorted": words.get("sorted"), "device": words.get("device") and "auto"}
+    is_usual = all(each is None or (name in usual and each == usual[name]) for name, each in words.items())
+    return is_usual and -x.ndim <= dim < x.ndim and 0 <= lo <= hi <= x._shape[dim] and not x.dtype.is_complex
 
 
 def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any = 0, lo: typing.Any = 0, hi: typing.Any = 0,
@@ -36,6 +44,8 @@ def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any 
         values, indices = _select(x.reshape(1), kind, descending, axes, k=k, lo=lo, hi=hi, **words)
         return _engine.TopK(values.squeeze(), indices.squeeze())
     x = rankable(x)
+    if x._device is not None and kind != "midk" and not axes and dim is not None and _ranks_plainly(x, lo, hi or k, dim, words):
+        return _engine.TopK(*_engine.sort(x, dim, descending, lo, hi or k))
     array = _array(x)
     if axes:
         select = {"topk": _engine.topk2d, "midk": _engine.midk2d, "bottomk": _engine.bottomk2d}[kind]
@@ -44,7 +54,7 @@ def _select(x: Tensor, kind: str, descending: bool, axes: int, *, k: typing.Any 
         found = _engine.rank_window(array, lo, hi, dim, descending, **words)
     else:
         found = _engine.topk(array, k, dim, descending, **words)
-    indices = _wrap(found.indices)
+    indices = _wrap(found.indices).to(x.device)
     return _engine.TopK(gather_or_zero(x if dim is not None else x.reshape(-1), -1 if dim is None else dim, indices), indices)
 
 
@@ -59,13 +69,13 @@ def _rows(x: Tensor, dim: typing.Optional[int]) -> Tensor:
 def _mean_of(rows: Tensor, lo: int, hi: int, nan: str, weights: typing.Optional[typing.Sequence[float]] = None) -> Tensor:
     """Return the mean, or the weighted sum, of the elements with ranks in [lo, hi). Rows with NaN give NaN."""
     found = _select(rows, "window", False, 0, lo=lo, hi=hi, sorted=weights is not None).values
-    result = found.mean(-1) if weights is None else (found * _wrap(numpy.asarray(weights), rows.dtype)).sum(-1)
-    holes = numpy.isnan(rows.numpy()).any(-1)
+    result = found.mean(-1) if weights is None else (found * rows.new_tensor(weights)).sum(-1)
+    holes = rows.isnan().any(-1).numpy(force=True)
     if not holes.any():
         return result
     if nan == "omit":
         raise ValueError('nan: "omit" is not differentiable for rows with NaN; remove these rows, or pass x.detach()')
-    return result + _wrap(numpy.where(holes, numpy.nan, 0), rows.dtype)
+    return result + rows.new_tensor(numpy.where(holes, numpy.nan, 0))
 
 
 def _quantile(x: Tensor, q: typing.Any, dim: typing.Optional[int] = None, *, method: typing.Any = "linear", nan: typing.Any = "propagate",
@@ -105,7 +115,8 @@ def _band_compact(x: Tensor, lower: typing.Any, upper: typing.Any, dim: typing.O
     found = _engine.band_compact(_array(x), lower, upper, dim, axis=axis, **words)
     rows = _rows(x, dim if axis is ... else axis)
     starts = numpy.repeat(numpy.arange(numpy.size(found.counts)) * rows.shape[-1], numpy.reshape(found.counts, -1))
-    return _engine.Band(rows.take(_wrap(starts + found.indices)), _wrap(found.indices), _wrap(numpy.asarray(found.counts)))
+    indices, counts = (_wrap(numpy.asarray(each)).to(x.device) for each in (found.indices, found.counts))
+    return _engine.Band(rows.take(_wrap(starts + found.indices)), indices, counts)
 
 
 def _result_dtype(*arrays: typing.Any) -> dtype:
@@ -129,6 +140,7 @@ def _normalized(rows: Tensor) -> Tensor:
     return rows / norms.masked_fill(norms == 0, 1)
 
 
+@with_retry
 def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.Any = "l2", **words: typing.Any) -> "_engine.TopK[Tensor]":
     """Find the neighbors with the engine, then recompute only their distances or similarities with gradient tracking."""
     kind = _result_dtype(queries, database)

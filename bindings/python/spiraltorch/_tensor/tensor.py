@@ -12,10 +12,11 @@ from __future__ import annotations
 import typing
 
 from .. import _engine
-from .._core import torch_mode
+from .._core import placement, torch_mode
 from .._core.dtypes import DTYPES, bool_ as bool_, dtype as dtype, numpy, widened_dtype
 from .._core.exports import keep_old_module, set_module
 from . import indexing, numpy_protocol, views
+from .fallback import to_device
 from .grad_methods import GradMethods
 from .legacy_types import FloatTensor
 from .operators.complex_numbers import imag, real, view_as_real
@@ -24,14 +25,15 @@ from .operators.products import matmul as matmul
 from .ops import _wrap
 
 
-def _rebuild(array: typing.Any, requires_grad: bool, is_parameter: bool, kind: typing.Optional[str] = None) -> "Tensor":
-    made = _wrap(array, None if kind is None else DTYPES[kind], requires_grad)
+def _rebuild(array: typing.Any, requires_grad: bool, is_parameter: bool, kind: typing.Optional[str] = None,
+             device: typing.Optional[str] = None) -> "Tensor":
+    made: Tensor = to_device(_wrap(array, None if kind is None else DTYPES[kind]), placement.resolve(device)).requires_grad_(requires_grad)
     made._is_parameter = is_parameter
     return made
 
 
 class Tensor(GradMethods):
-    """A multidimensional array on the CPU, with automatic differentiation and a PyTorch-compatible API.
+    """A multidimensional array on the CPU or a GPU, with automatic differentiation and a PyTorch-compatible API.
 
     A tensor has up to 8 axes. Create one with ``tensor``, ``zeros``, ``randn`` or a similar function. ``Tensor(...)`` itself works like
     ``FloatTensor(...)``.
@@ -59,7 +61,9 @@ class Tensor(GradMethods):
         """Support pickle and copy. A non-leaf tensor raises TypeError, because it would lose its computation graph."""
         if self.requires_grad and not self.is_leaf:
             raise TypeError("a tensor with a computation graph cannot be copied or pickled; use x.detach()")
-        array = numpy.array(self.numpy())
+        array = numpy.array(self.numpy(force=True))
+        if self._device is not None:
+            return _rebuild, (array, self.requires_grad, self._is_parameter, self._kind, str(self.device))
         named = () if widened_dtype(array) is self.dtype else (self._kind,)  # earlier releases read the dtypes that they had
         return _rebuild, (array, self.requires_grad, self._is_parameter, *named)
 

@@ -17,7 +17,7 @@ import typing
 
 from .._core.grad_mode import enable_grad
 from .._tensor.backward import grad, listed
-from .._tensor.functions import ones_like, stack, zeros, zeros_like
+from .._tensor.functions import ones_like, stack, zeros_like
 from .._tensor.tensor import Tensor
 
 __all__ = ["hessian", "hvp", "jacobian", "jvp", "vhp", "vjp"]
@@ -111,7 +111,7 @@ def _rows(output: Tensor, inputs: _Tuple, create_graph: bool, strict: bool) -> _
         unit[place] = 1
         rows.append(_back((flat,), inputs, (unit,), create_graph, strict))
     return tuple(stack([row[number] for row in rows]).reshape((*output.shape, *each.shape)) if rows
-                 else zeros((*output.shape, *each.shape), dtype=each.dtype) for number, each in enumerate(inputs))
+                 else each.new_zeros((*output.shape, *each.shape)) for number, each in enumerate(inputs))
 
 
 @enable_grad()

@@ -2,11 +2,13 @@
 """Compatibility stub for ``torch.backends.cuda``. The flags of ``matmul`` have no effect."""
 import types
 
+from .._tensor import self_check
+
 __all__ = ["is_built", "matmul"]
 
 matmul = types.SimpleNamespace(allow_tf32=False, allow_fp16_reduced_precision_reduction=False, allow_bf16_reduced_precision_reduction=False)
 
 
 def is_built() -> bool:
-    """Return False: tensors cannot be placed on a CUDA device."""
-    return False
+    """Return ``cuda.is_available()``: the backend is always built, but loads the driver only at run time."""
+    return self_check.usable("cuda") > 0

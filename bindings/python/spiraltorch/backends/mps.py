@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Compatibility stub for ``torch.backends.mps``, PyTorch's backend for Apple GPUs."""
+"""``torch.backends.mps``: Apple's GPUs, which SpiralTorch reaches through WebGPU."""
+import sys
+
+from .._tensor import self_check
 
 __all__ = ["is_available", "is_built"]
 
 
 def is_available() -> bool:
-    """Return False: tensors cannot be placed on an Apple GPU. ``is_built`` is an alias."""
-    return False
+    """Return whether a PyTorch script should use "mps". This needs ``as_torch()``, and a GPU that passes a short self-check."""
+    return self_check.usable("mps") > 0
 
 
-is_built = is_available
+def is_built() -> bool:
+    """Return whether this system can have an "mps" device, which means macOS."""
+    return sys.platform == "darwin"

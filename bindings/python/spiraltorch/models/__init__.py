@@ -14,6 +14,7 @@ import typing
 import warnings
 
 from .. import _moved
+from .._core import placement
 from ..nn.parameter import unset_parameters
 from ._source import Source
 from .bert import Bert
@@ -36,15 +37,18 @@ def _family_of(config: typing.Mapping[str, typing.Any]) -> typing.Type[Family]:
                      f"{', '.join(DEPTHS)}")
 
 
-def load(name: typing.Union[str, "os.PathLike[str]"], *, revision: typing.Optional[str] = None) -> typing.Any:
+def load(name: typing.Union[str, "os.PathLike[str]"], *, revision: typing.Optional[str] = None,
+         device: typing.Any = None) -> typing.Any:
     """Load a pretrained GPT2, Bert or ResNet, and return it in eval mode. Code that ships with a model is never run.
 
     name: a Hub name such as "distilbert/distilgpt2", which huggingface_hub downloads and caches; or a directory with config.json and either
         model.safetensors or pytorch_model.bin.
     revision: a branch, tag or commit on the Hub. It is resolved once, so all files come from the same commit.
+    device: where the model is to compute, such as "wgpu" or "cuda". The default is the CPU.
 
     Raises OSError if a file is unavailable. Raises ValueError if the architecture is unsupported, or the weights do not match config.json.
     """
+    placement.resolve(device)  # before any download
     source = Source(name, revision)
     config = source.json("config.json")
     try:
@@ -64,4 +68,4 @@ def load(name: typing.Union[str, "os.PathLike[str]"], *, revision: typing.Option
     if passed.unexpected_keys:
         warnings.warn(f"{source}: {type(model).__name__} has no parameter for {', '.join(passed.unexpected_keys[:4])}"
                       f"{' and others' * (len(passed.unexpected_keys) > 4)}, which are left out", stacklevel=2)
-    return model.eval()
+    return model.to(device).eval()

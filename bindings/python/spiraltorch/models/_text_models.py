@@ -72,7 +72,7 @@ def tokens_of(name: str, given: typing.Any, vocabulary: int, most: int) -> Tenso
         raise ValueError(f"{name}: is {tokens.dtype} of shape {tokens.shape}; expected nonempty int64 of shape (batch, sequence)")
     if tokens.shape[1] > most:
         raise ValueError(f"{name}: has {tokens.shape[1]} tokens per sequence; the model accepts at most {most}")
-    numbers = tokens.numpy()
+    numbers = tokens.numpy(force=True)
     if numbers.min() < 0 or numbers.max() >= vocabulary:
         raise ValueError(f"{name}: has the token {numbers.min() if numbers.min() < 0 else numbers.max()}; there are 0 to {vocabulary - 1}")
     return tokens

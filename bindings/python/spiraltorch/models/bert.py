@@ -69,7 +69,8 @@ class _Embeddings(nn.Module):
         self.dropout = nn.Dropout(config.share("hidden_dropout_prob", 0.1))
 
     def forward(self, tokens: Tensor, places: Tensor, types: typing.Any) -> Tensor:
-        x = self.word_embeddings(tokens) + self.token_type_embeddings(_wrap(types)) + self.position_embeddings(places)
+        types = types.long() if isinstance(types, Tensor) else _wrap(types)
+        x = self.word_embeddings(tokens) + self.token_type_embeddings(types) + self.position_embeddings(places)
         return typing.cast(Tensor, self.dropout(self.LayerNorm(x)))
 
 
@@ -155,6 +156,7 @@ class Bert(TextModel):
         for name, each in (("attention_mask", attention_mask), ("token_type_ids", token_type_ids)):
             if each is not None and numpy.shape(each) != tokens.shape:
                 raise ValueError(f"{name}: has shape {numpy.shape(each)}; input_ids have {tokens.shape}")
+        attention_mask = attention_mask.cpu() if isinstance(attention_mask, Tensor) else attention_mask
         real = numpy.asarray(True if attention_mask is None else attention_mask) != 0
         seen = None if real.all() else _wrap(real | ~real.any(1, keepdims=True))  # a text without tokens would be NaN
         types = 0 if token_type_ids is None else token_type_ids
@@ -226,7 +228,7 @@ class Bert(TextModel):
         tokens = self._tokens("sentences", numpy.concatenate(sentences)[None], sum(lengths))
         places = _wrap(numpy.concatenate([numpy.arange(length) for length in lengths]))
         with no_grad():
-            found = self._encode(tokens, places, 0, functools.partial(_attend_by_runs, lengths)).numpy()[0]
+            found = self._encode(tokens, places, 0, functools.partial(_attend_by_runs, lengths)).numpy(force=True)[0]
         return numpy.split(found, numpy.cumsum(lengths[:-1], dtype="int64"))
 
     def _pool(self, states: typing.Any, excluded: int) -> typing.Any:

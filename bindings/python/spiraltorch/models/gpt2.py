@@ -137,7 +137,7 @@ class GPT2(TextModel):
         with no_grad():
             while len(generated) < count:
                 last = self.transformer([generated[-1:] if cache else prompt + generated], cache)[0, -1]
-                logits = linear(last, self.transformer.wte.weight).numpy()
+                logits = linear(last, self.transformer.wte.weight)
                 token = int(sample(logits, prompt=prompt, generated=generated, step=len(generated), **options).tokens)
                 if token == self.config.get("eos_token_id", 50256):
                     break

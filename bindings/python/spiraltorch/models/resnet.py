@@ -70,7 +70,7 @@ class ResNet(Family):
 
         The classification head is the attribute fc. Raises ValueError for any other shape.
         """
-        x = x if isinstance(x, Tensor) else _wrap(x, self.conv1.weight.dtype)
+        x = x if isinstance(x, Tensor) else _wrap(x, self.conv1.weight.dtype).to(self.conv1.weight)
         if x.ndim != 4 or x.shape[1] != 3:
             raise ValueError(f"x: has shape {x.shape}; expected (batch, 3, height, width), as prepare() returns")
         x = self.maxpool(self.bn1(self.conv1(x))).relu()  # the same as the other way round, with a quarter of the numbers
@@ -108,4 +108,4 @@ class ResNet(Family):
             found.append(numpy.asarray(each.convert("RGB").resize((width, height), way).crop((left, top, left + size, top + size))))
         shares = numpy.asarray(found, "float32").reshape(-1, size, size, 3) / 255
         mean, deviation = (numpy.asarray(config.get(name, usual), "float32") for name, usual in (("mean", _MEAN), ("std", _DEVIATION)))
-        return _wrap(((shares - mean) / deviation).transpose(0, 3, 1, 2), self.conv1.weight.dtype)
+        return _wrap(((shares - mean) / deviation).transpose(0, 3, 1, 2), self.conv1.weight.dtype).to(self.conv1.weight)

@@ -7,7 +7,7 @@ import os
 import typing
 import warnings
 
-from .._core import torch_mode
+from .._core import placement, torch_mode
 from .._core.dtypes import dtype_of
 from .._core.masks import unmasked_array
 from .._tensor.creation import zeros_like
@@ -240,7 +240,8 @@ class Module:
             self._exchange({id(each): _in_place_of(each, state[name]) for name, each in given.items() if name in tensors})
         for name, each in given.items():
             if not (assign and name in tensors):
-                each._write(Ellipsis, unmasked_array(state[name], "state"))
+                source = state[name]
+                each._write(Ellipsis, source.data if isinstance(source, Tensor) else unmasked_array(source, "state"))
         passed.missing_keys.extend(_load_extra_state(extras, state, strict))
         return passed
 
@@ -283,39 +284,48 @@ class Module:
         return self
 
     def to(self: _Own, *given: typing.Any, device: typing.Any = None, dtype: typing.Any = None, non_blocking: bool = False) -> _Own:
-        """Convert the floating-point parameters and buffers to a dtype, and return this module.
+        """Move the parameters and buffers to a device, convert the floating-point ones to a dtype, or both. Returns this module.
 
-        Unlike in PyTorch, converted parameters are new objects. Existing optimizers switch to them automatically.
-        A device other than the CPU raises ValueError.
+        Parameters that only move stay the same objects. Unlike in PyTorch, converted ones are new objects. Existing optimizers switch to
+        them automatically. An unknown device raises ValueError.
         """
-        for each in (*given, device):
+        for each in given:
             if isinstance(each, Tensor):
-                dtype = each.dtype
+                device, dtype = each.device, each.dtype
             elif isinstance(each, str) or type(each) is int:
-                if str(each).partition(":")[0] != "cpu":
-                    raise ValueError(f"device: {each!r}; modules are always on the CPU")
+                device = each
             elif each is not None and not isinstance(each, bool):
                 dtype = each
         kind = dtype_of(dtype)
-        if kind is not None:
-            if not kind.is_floating_point:
-                raise TypeError(f"dtype: {kind}; parameters have float32 or float64")
-            self._convert(kind)
+        if kind is not None and not kind.is_floating_point:
+            raise TypeError(f"dtype: {kind}; parameters have float32 or float64")
+        placement.resolve(device)
+        if kind is not None or device is not None:
+            self._apply(lambda x: x.to(device=device, dtype=kind if x.dtype.is_floating_point else None))
         return self
 
-    def _convert(self, kind: typing.Any) -> None:
-        others = [each for each in (*self.parameters(), *self.buffers()) if each.dtype.is_floating_point and each.dtype is not kind]
-        for each in others:
-            each._successor = _in_place_of(each, _wrap(each.numpy(), kind))
-        self._exchange({id(each): typing.cast(Tensor, each._successor) for each in others})
+    def _apply(self: _Own, fn: typing.Callable[[Tensor], Tensor], recurse: bool = True) -> _Own:
+        """Replace the elements of each parameter and buffer with ``fn`` of them. A subclass can override this to convert other tensors."""
+        for child in _outermost_overriding(self, "_apply") if recurse else ():
+            child._apply(fn)
+        replaced = []
+        for each in (*self.parameters(recurse), *self.buffers(recurse)):
+            new = fn(old := each.data)
+            if new.dtype is not old.dtype or new.shape != old.shape:
+                each._successor = _in_place_of(each, new)
+                replaced.append(each)
+            elif new is not old:
+                each.data = new
+        self._exchange({id(each): typing.cast(Tensor, each._successor) for each in replaced})
+        return self
 
     def cpu(self: _Own) -> _Own:
-        """Return this module, which is always on the CPU."""
-        return self
+        """Move the parameters and buffers to the CPU, and return this module."""
+        return self.to("cpu")
 
     def cuda(self: _Own, device: typing.Any = None) -> _Own:
-        """Raise ValueError: modules run only on the CPU."""
-        return self.to("cuda")
+        """Move the parameters and buffers to a CUDA device, and return this module. Raises ValueError if there is no such device."""
+        return self.to("cuda" if device is None else device)
 
     def float(self: _Own) -> _Own:
         """Convert the floating-point parameters and buffers to float32, and return this module."""
@@ -336,6 +346,11 @@ class Module:
 
 def _overrides(module: Module, method: str) -> bool:
     return getattr(getattr(module, method), "__func__", None) is not getattr(Module, method)
+
+
+def _outermost_overriding(module: Module, method: str) -> typing.Iterator[Module]:
+    for child in module.children():
+        yield from [child] if _overrides(child, method) else _outermost_overriding(child, method)
 
 
 def _prefixed_modules(module: Module, prefix: str) -> typing.Iterator[typing.Tuple[str, Module]]:

@@ -32,7 +32,7 @@ class Parameter(metaclass=_IsParameter):
     def __new__(cls, data: Tensor, requires_grad: bool = True) -> typing.Any:
         if torch_mode.torch_meaning:
             return _marked(data.detach().requires_grad_(requires_grad))
-        return _marked(_wrap(data.numpy(), data.dtype, requires_grad))
+        return _marked(data.data.clone().requires_grad_(requires_grad))
 
 
 def _marked(tensor: Tensor) -> typing.Any:

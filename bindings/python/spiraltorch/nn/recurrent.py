@@ -6,7 +6,7 @@ import math
 import typing
 
 from .._tensor import ops as _ops
-from .._tensor.functions import cat, stack, zeros
+from .._tensor.functions import cat, stack
 from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
 from .activations import dropout as drop
@@ -107,7 +107,7 @@ def run(module: Module, kind: int, steps: Tensor, state: typing.Optional[Tensor]
     by_step, by_state = (getattr(module, name + ending) for name in ("weight_ih", "weight_hh"))
     biases = [getattr(module, name + ending, None) for name in ("bias_ih", "bias_hh")]
     if state is None:
-        state = zeros(steps.shape[1], by_state.shape[1] * (1 + (kind == _LSTM)), dtype=steps.dtype)
+        state = steps.new_zeros(steps.shape[1], by_state.shape[1] * (1 + (kind == _LSTM)))
     return _run(_ops._RECURRENT, linear(steps, by_step, biases[0]), by_state, biases[1], state, integers=(kind, is_turned))
 
 

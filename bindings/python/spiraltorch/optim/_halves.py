@@ -16,11 +16,11 @@ class _WideningOptimizer:
         self._wide = tuple(each.data.float().requires_grad_() if _is_half(each) else each for each in params)
         self._pairs = [(own, wide) for own, wide in zip(params, self._wide, strict=True) if own is not wide]
         self._engine = _engine.Optimiser(self._wide, options)
-        self.get_state = self._engine.get_state
+        self.get_state, self.get_steps = self._engine.get_state, self._engine.get_steps
 
     def step(self, options: typing.Any) -> None:
         for own, wide in self._pairs:
-            wide.data.copy_(own.data)
+            wide.data = own.data.float()  # on its current device
             wide.grad = None if (gradient := own.grad) is None else gradient.data.float()
         self._engine.step(options)
         for own, wide in self._pairs:
@@ -29,6 +29,11 @@ class _WideningOptimizer:
 
     def set_state(self, place: int, steps: int, first: typing.Optional[Tensor], second: typing.Optional[Tensor]) -> None:
         self._engine.set_state(place, steps, first, second)
+
+    def share_state(self, place: int, steps: int, first: typing.Optional[Tensor], second: typing.Optional[Tensor]) -> None:
+        if first is not None:
+            self._wide[place].data = self._wide[place].data.to(first.device)
+        self._engine.share_state(place, steps, first, second)
 
 
 def _is_half(param: object) -> bool:

@@ -10,7 +10,7 @@ from .. import _engine
 from .._core import torch_mode
 from .._core.dtypes import numpy
 from .._core.grad_mode import enable_grad
-from .._tensor.creation import zeros_like
+from .._tensor.creation import as_tensor_, zeros_like
 from .._tensor.operators.primitives import computing_dtype
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
@@ -35,6 +35,19 @@ def refuse(group: Group) -> None:
     for name in ("amsgrad", "dampening", "maximize"):
         if group.get(name):
             raise ValueError(f"{name}: {group[name]!r}; this option is not supported, pass 0 or False")
+
+
+def _array(state: typing.Any) -> typing.Any:
+    return state.numpy(force=True) if isinstance(state, Tensor) else numpy.asarray(state)
+
+
+def _store(entry: typing.Dict[str, typing.Any], name: str, new: Tensor) -> None:
+    """Set an item of a parameter's state, in place if it is a matching tensor, so that references to that stay current."""
+    old = entry.get(name)
+    if isinstance(old, Tensor) and old.shape == new.shape and old.dtype is new.dtype and not old.requires_grad:
+        old.copy_(new)
+    else:
+        entry[name] = new
 
 
 def _latest(param: Tensor) -> Tensor:
@@ -71,8 +84,8 @@ class Optimizer:
     def state(self) -> _State:
         """The state of each parameter, under PyTorch's names. Edits, in place or by assignment, apply to the next step.
 
-        After that step the returned dict is a snapshot: read ``state`` again to edit it. After as_torch() it stays current instead, and
-        every later step copies the state twice.
+        The averages are ordinary tensors on the parameter's device. After that step the returned dict is a snapshot: read ``state`` again
+        to edit it. After as_torch() it stays current instead, and steps update these tensors in place.
         """
         if "state" in vars(self):
             return typing.cast(typing.Dict[Tensor, typing.Any], vars(self)["state"])
@@ -133,7 +146,7 @@ class Optimizer:
                     self._exposed[_latest(each)] = self._exposed.pop(each)
 
     def _apply_exposed(self) -> None:
-        """Copy the dict that ``state`` returned back to the C library. Raises ValueError for an entry that does not fit."""
+        """Give the dict that ``state`` returned back to the C library. Raises ValueError for an entry that does not fit."""
         if self._exposed is None:
             return
         for moving, opened in zip(self._moving, self._opened, strict=True):
@@ -143,19 +156,18 @@ class Optimizer:
                     warnings.warn(f"state: {type(self).__name__} does not keep {name!r}; store it outside the optimizer", stacklevel=3)
                     del entry[name]
                 self._check_entry("state", entry)
-                self._restore(typing.cast(_engine.Optimiser, moving), place, entry, param)
+                (self._share if torch_mode.torch_meaning else self._restore)(typing.cast(_engine.Optimiser, moving), place, entry, param)
 
     def _update_exposed(self, exposed: _State) -> None:
-        """Copy the C library's state into `exposed`, in place where it has matching tensors, so that references to them stay current."""
-        for number, opened in enumerate(self._opened):
+        """Add the C library's state to the entries that have no tensors yet, and update the step counts of the others."""
+        for number, (moving, opened) in enumerate(zip(self._moving, self._opened, strict=True)):
             for place, param in enumerate(opened):
                 entry = exposed[param]
-                for name, new in self._memory(number, place).items():
-                    old = entry.get(name)
-                    if isinstance(old, Tensor) and old.shape == new.shape and old.dtype is new.dtype and not old.requires_grad:
-                        old.copy_(new)
-                    else:
-                        entry[name] = new
+                if entry.get(self._words[0]) is None or int(entry.get("step", 1)) == 0:
+                    for name, new in self._memory(number, place).items():
+                        _store(entry, name, new if name == "step" else new.to(param.device))
+                elif "step" in entry:
+                    _store(entry, "step", _wrap(numpy.float32(typing.cast(_engine.Optimiser, moving).get_steps(place))))
 
     def _memory(self, number: int, place: int) -> typing.Dict[str, Tensor]:
         """Return a copy of one parameter's optimizer state, under PyTorch's names."""
@@ -258,12 +270,20 @@ class Optimizer:
         if names - {"step"} and not needed <= names <= needed | {"step"}:
             raise ValueError(f"{argument}: has {sorted(names)} for a parameter, and {type(self).__name__} keeps {sorted(needed)}; give "
                              "exactly these, or none")
-        if "step" in names and int(entry["step"]) == 0 and any(numpy.asarray(entry[word]).any() for word in names - {"step"}):
+        if "step" in names and int(entry["step"]) == 0 and any(_array(entry[word]).any() for word in names - {"step"}):
             raise ValueError(f"{argument}: has step 0 with nonzero averages, which is not supported; zero them too, or keep the step")
 
     def _restore(self, moving: _engine.Optimiser, place: int, known: typing.Mapping[str, typing.Any], param: Tensor) -> None:
-        tensors = [_wrap(numpy.asarray(known[word]), computing_dtype(param.dtype)) for word in self._words if known.get(word) is not None]
+        tensors = [_wrap(_array(known[word]), computing_dtype(param.dtype)) for word in self._words if known.get(word) is not None]
         if tensors:
             moving.set_state(place, int(known.get("step", 1)), tensors[0], tensors[1] if len(tensors) > 1 else None)
         else:
             moving.set_state(place, 0, None, None)
+
+    def _share(self, moving: _engine.Optimiser, place: int, entry: typing.Dict[str, typing.Any], param: Tensor) -> None:
+        """Like _restore, without copies. Items that are not contiguous tensors like the parameter are first replaced with such."""
+        words = [word for word in self._words if entry.get(word) is not None]
+        for word in words:
+            entry[word] = as_tensor_(entry[word], computing_dtype(param.dtype), param.device).contiguous()
+        first, second, *_ = *(entry[word] for word in words), None, None
+        moving.share_state(place, int(entry.get("step", 1)) if words else 0, first, second)

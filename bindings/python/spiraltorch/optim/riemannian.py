@@ -5,6 +5,7 @@ from __future__ import annotations
 import typing
 
 from .._core.dtypes import float32, float64
+from .._tensor.fallback import on_host
 from .._tensor.tensor import Tensor
 from .optimizer import _latest
 
@@ -48,7 +49,7 @@ class Hypergrad:
             gradient = each.grad
             if gradient is None:
                 continue
-            numbers = gradient.cpu().float().numpy()
+            numbers = on_host("Hypergrad", gradient).float().numpy()
             rows = numbers.any(1).nonzero()[0]
             tape.set_lr(float(typing.cast(float, self.param_groups[0]["lr"])))
             tape.reset()

@@ -77,6 +77,8 @@ typedef struct st_py_state {
     uint64_t writes;                       /* recorded in-place writes so far */
     _Atomic(struct st_py_loan *) returned; /* loans that the tape no longer needs */
     struct st_py_loan *retired;            /* loans that end when long_calls is 0 */
+    PyObject *on_fallback;                 /* tensor_devices.c; NULL until tensors use GPUs */
+    _Atomic int forbids_fallback;
     int32_t is_returning;
     int32_t has_views;                  /* since as_torch(): parts of tensors share their memory */
     int32_t long_calls, has_long_calls; /* calls that have released the GIL: now, and ever */

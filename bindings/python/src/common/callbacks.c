@@ -59,6 +59,14 @@ int st_py_is_tensor(const st_py_state *state, PyObject *object) {
     return state->tensor != NULL && PyObject_TypeCheck(object, state->tensor);
 }
 
+int st_py_is_gpu_tensor(const st_py_state *state, PyObject *object) {
+    if (state->on_fallback == NULL || !st_py_is_tensor(state, object)) return 0;
+    PyObject *device = PyObject_GetAttrString(object, "_device");
+    const int is_on_gpu = device != Py_None;
+    Py_XDECREF(device);
+    return is_on_gpu;
+}
+
 PyObject *st_py_call_for_tensors(const char *function, PyObject *arguments, PyObject *words) {
     return st_py_call_in(ST_PY_TENSOR_SELECTION, function, arguments, words);
 }

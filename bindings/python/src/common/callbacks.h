@@ -22,6 +22,7 @@ int st_py_warn_of_lazy(PyObject *x, const char *name);
 
 /* Tests for a spiraltorch.Tensor; and forwards a selection on one to _tensor/selection.py, with the same arguments. */
 int st_py_is_tensor(const st_py_state *state, PyObject *object);
+int st_py_is_gpu_tensor(const st_py_state *state, PyObject *object);
 PyObject *st_py_call_for_tensors(const char *function, PyObject *arguments, PyObject *words);
 #define ST_PY_TENSOR_SELECTION "spiraltorch._tensor.selection"
 

@@ -7,6 +7,7 @@
 
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
+#include "common/callbacks.h"
 #include "common/narrow.h"
 #include "search/sampling_options.h"
 
@@ -196,6 +197,8 @@ PyObject *st_py_sample(PyObject *module, PyObject *arguments, PyObject *words) {
                                      &order.temperature_last, &given.prompt, &given.generated, &given.bias, &given.repetition,
                                      &given.frequency, &given.presence))
         return NULL;
+    if (st_py_is_gpu_tensor(st_py_state_of(module), logits))
+        return st_py_call_in("spiraltorch._tensor.sampling", "sample", arguments, words);
     return answer(st_py_state_of(module), logits, &given, order, draw);
 }
 

@@ -179,11 +179,37 @@ static PyObject *optimiser_set_state(PyObject *self, PyObject *arguments) {
     return failed ? NULL : Py_NewRef(Py_None);
 }
 
+/* share_state(index, steps, mean, square) */
+static PyObject *optimiser_share_state(PyObject *self, PyObject *arguments) {
+    optimiser_object *optimiser = (optimiser_object *)self;
+    st_py_state *state = optimiser->state;
+    long long index, steps;
+    PyObject *first, *second;
+    if (!PyArg_ParseTuple(arguments, "LLOO:share_state", &index, &steps, &first, &second) || lock(optimiser) < 0) return NULL;
+    st_value *mean = st_py_value_of(state, first), *square = st_py_value_of(state, second);
+    const int failed =
+        PyErr_Occurred() || st_py_check(state, st_optimiser_share_state(optimiser->optimiser, index, steps, mean, square)) < 0;
+    PyThread_release_lock(optimiser->lock);
+    return failed ? NULL : Py_NewRef(Py_None);
+}
+
+static PyObject *optimiser_get_steps(PyObject *self, PyObject *index) {
+    optimiser_object *optimiser = (optimiser_object *)self;
+    const long long number = PyLong_AsLongLong(index);
+    int64_t steps = 0;
+    if ((number == -1 && PyErr_Occurred()) || lock(optimiser) < 0) return NULL;
+    const st_status status = st_optimiser_get_state(optimiser->optimiser, number, &steps, NULL, NULL);
+    PyThread_release_lock(optimiser->lock);
+    return st_py_check(optimiser->state, status) < 0 ? NULL : PyLong_FromLongLong(steps);
+}
+
 PyTypeObject *st_py_optimiser_type(PyObject *module) {
     static PyMethodDef methods[] = {
         {"step", optimiser_step, METH_O, "Update the tensors from their gradients, with the given options."},
         {"get_state", optimiser_get_state, METH_O, "Return a tensor's optimizer state: step count, first and second moment."},
         {"set_state", optimiser_set_state, METH_VARARGS, "Set a tensor's optimizer state from a copy of the arguments."},
+        {"share_state", optimiser_share_state, METH_VARARGS, "Like set_state, but keep the state in the arguments' memory."},
+        {"get_steps", optimiser_get_steps, METH_O, "Return a tensor's step count."},
         {NULL, NULL, 0, NULL}};
     static PyType_Slot slots[] = {{Py_tp_new, (void *)optimiser_new},
                                   {Py_tp_dealloc, (void *)optimiser_dealloc},

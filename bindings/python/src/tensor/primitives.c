@@ -114,6 +114,7 @@ static int end(st_py_call *call, st_value *result) {
     const st_status status = st_tape_status(call->tape);
     if (status != ST_OK) st_value_release(result);
     if (st_py_end_with(call, status) == 0) return 0;
+    if (status == ST_OK) st_value_release(result); /* a warning was raised as an exception */
     if (status == ST_E_RANGE) PyErr_SetString(PyExc_IndexError, st_last_message());
     return -1;
 }
@@ -267,7 +268,9 @@ static PyObject *full(PyObject *module, PyObject *const *arguments, Py_ssize_t c
     st_operand number;
     st_dtype dtype;
     int64_t shape[ST_TENSOR_AXES], work = 1;
-    if (expect_arguments("full", count, 3, 3) < 0) return NULL;
+    if (expect_arguments("full", count, 3, 4) < 0) return NULL;
+    const char *device = count > 3 && arguments[3] != Py_None ? PyUnicode_AsUTF8AndSize(arguments[3], NULL) : "cpu";
+    if (device == NULL) return NULL;
     const int32_t axes = tuple_size("shape", arguments[0], ST_TENSOR_AXES);
     for (int32_t axis = 0; axis < axes; axis++) {
         if (read_int64(PyTuple_GetItem(arguments[0], axis), &shape[axis]) < 0) return NULL;
@@ -276,7 +279,7 @@ static PyObject *full(PyObject *module, PyObject *const *arguments, Py_ssize_t c
     if (axes < 0 || read_int32(arguments[1], &dtype) < 0 || read_number(arguments[2], &number) < 0 || check_range(&number, dtype) < 0 ||
         begin(&call, &none, work) < 0)
         return NULL;
-    st_value *result = st_tape_space(call.tape, dtype, axes, shape, 0);
+    st_value *result = st_tape_space_on(call.tape, device, dtype, axes, shape);
     st_value_map_into(result, ST_MAP_COPY, 1, &number, 0);
     return st_py_finish(&call, result);
 }
@@ -473,7 +476,7 @@ static PyMethodDef functions[] = {
     FUNCTION(set_default_float, "dtype, /", "Set the dtype of Python floats, and of floating-point functions of integers."),
     FUNCTION(result_type, "*operands", "Return the common dtype of tensors and numbers."),
     FUNCTION(cast, "x, dtype, /", "Return a contiguous copy in the given dtype."),
-    FUNCTION(full, "shape, dtype, number, /", "Return a tensor filled with a number."),
+    FUNCTION(full, "shape, dtype, number, device=None, /", "Return a tensor filled with a number."),
     FUNCTION(arange, "count, dtype, start, step, /", "Return start + i * step for i in range(count)."),
     FUNCTION(concatenate, "tensors, axis, /", "Join tensors along an axis, in their common dtype."),
     FUNCTION(reduce, "kind, x, axes, keepdim, /", "Apply one of REDUCTIONS over an axis, a tuple of axes, or all axes (None)."),

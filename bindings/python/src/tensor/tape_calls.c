@@ -152,7 +152,8 @@ static void end_long_call(const st_py_call *call) {
 
 int st_py_end_with(st_py_call *call, st_status status) {
     if (call->is_long) end_long_call(call);
-    const int outcome = st_py_check(call->state, status);
+    int outcome = st_py_check(call->state, status);
+    if (outcome == 0 && call->state->on_fallback != NULL) outcome = st_py_report_fallback(call->state);
     st_py_return_loans(call->state);
     return outcome;
 }
@@ -160,7 +161,9 @@ int st_py_end_with(st_py_call *call, st_status status) {
 int st_py_end(st_py_call *call, st_value *result) {
     const st_status stored = st_tape_status(call->tape), status = stored == ST_OK && result == NULL ? ST_E_ARGUMENT : stored;
     if (status != ST_OK) st_value_release(result);
-    return st_py_end_with(call, status);
+    const int outcome = st_py_end_with(call, status);
+    if (status == ST_OK && outcome < 0) st_value_release(result); /* a warning was raised as an exception */
+    return outcome;
 }
 
 PyObject *st_py_finish(st_py_call *call, st_value *result) { return st_py_end(call, result) < 0 ? NULL : st_py_wrap(call->state, result); }

@@ -25,7 +25,8 @@ typedef struct st_py_value {
     uint64_t generation;      /* how often `value` was replaced; for a view, the base's count when it was derived */
     uint64_t checked;         /* state->writes when `value` was last known to be current */
     /* Cached metadata. */
-    void *elements;
+    void *elements; /* NULL on a GPU */
+    int32_t is_on_gpu;
     int64_t count;
     st_dtype dtype;
     int32_t axes;
@@ -147,6 +148,11 @@ int st_py_lend(st_py_value *value, Py_buffer *view);
 PyObject *st_py_value_share(PyObject *self, PyObject *unused);
 PyObject *st_py_value_set_elements(PyObject *self, PyObject *other);
 PyObject *st_py_value_memory(PyObject *self, PyObject *unused);
+
+/* tensor_devices.c. st_py_report_fallback warns if this thread's last call fell back to the host; it returns -1 if that raised. */
+PyObject *st_py_value_device(PyObject *self, void *unused);
+PyObject *st_py_value_to(PyObject *self, PyObject *device);
+int st_py_report_fallback(st_py_state *state);
 
 /* gradients.c */
 PyObject *st_py_value_copy_gradient(PyObject *self, PyObject *unused);

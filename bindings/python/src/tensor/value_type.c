@@ -41,7 +41,9 @@ int st_py_read_sizes(PyObject *sizes, const char *name, int32_t *count, int64_t 
 
 void st_py_describe(st_py_value *value) {
     st_view view;
-    st_value_view(value->value, &value->dtype, &value->elements, &view);
+    value->elements = NULL;
+    value->is_on_gpu = value->state->on_fallback != NULL && strcmp(st_value_device(value->value), "cpu") != 0;
+    st_value_view(value->value, &value->dtype, value->is_on_gpu ? NULL : &value->elements, &view);
     const int64_t size = st_tensor_dtype_size(value->dtype);
     value->axes = view.dimensions;
     value->count = 1;
@@ -167,7 +169,7 @@ static PyObject *value_storage_offset(PyObject *self, void *unused) {
     st_storage_info info = {.struct_size = sizeof info};
     (void)unused;
     st_value_storage(value->value, &info);
-    return PyLong_FromLongLong((int64_t)((uintptr_t)value->elements - (uintptr_t)info.first) / st_tensor_dtype_size(value->dtype));
+    return PyLong_FromLongLong(info.offset / st_tensor_dtype_size(value->dtype));
 }
 
 static PyObject *value_version(PyObject *self, void *unused) {
@@ -209,6 +211,12 @@ static PyObject *value_changed(PyObject *self, PyObject *unused) {
     return value == NULL ? NULL : Py_NewRef(Py_None);
 }
 
+static PyObject *item_of_copy(PyObject *self) {
+    PyObject *copy = PyObject_CallMethod(self, "_to", "s", "cpu"), *item = copy != NULL ? PyObject_CallMethod(copy, "item", NULL) : NULL;
+    Py_XDECREF(copy);
+    return item;
+}
+
 static PyObject *value_item(PyObject *self, PyObject *unused) {
     st_py_value *object = st_py_own(self);
     const st_value *value = st_py_current(object);
@@ -216,6 +224,7 @@ static PyObject *value_item(PyObject *self, PyObject *unused) {
     double number;
     (void)unused;
     if (value == NULL) return NULL;
+    if (object->count == 1 && object->is_on_gpu) return item_of_copy(self);
     if (object->count == 1 && object->dtype == ST_C64)
         return PyComplex_FromDoubles((double)((const float *)element)[0], (double)((const float *)element)[1]);
     if (object->count == 1 && object->dtype == ST_C128)
@@ -241,6 +250,7 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_set_gradient", st_py_value_set_gradient, METH_O, "Set the gradient to a copy of the argument."},
         {"_share", st_py_value_share, METH_NOARGS, "Return the same elements, detached from the computation graph."},
         {"_set_elements", st_py_value_set_elements, METH_O, "Share another tensor's elements. Returns False if that is not possible."},
+        {"_to", st_py_value_to, METH_O, "Return a contiguous copy on the device with the given id."},
         {"_share_gradient", st_py_value_share_gradient, METH_NOARGS, "Return the gradient without a copy, or None."},
         {"_memory", st_py_value_memory, METH_NOARGS, "Return a memoryview of the elements. bfloat16 appears as uint16."},
         {"_expand", st_py_value_expand, METH_O, "Return a view that is broadcast to a shape."},
@@ -272,6 +282,7 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_is_dense", value_is_dense, NULL, "Whether the elements are contiguous.", NULL},
         {"_kind", value_kind, NULL, "NumPy's name of the elements' dtype.", NULL},
         {"_code", value_code, NULL, "The st_dtype of the elements.", NULL},
+        {"_device", st_py_value_device, NULL, "The id of the GPU that has the elements, or None.", NULL},
         {"_base", value_base, NULL, "The tensor that this one is a view of, or None.", NULL},
         {"_storage_offset", value_storage_offset, NULL, "The offset of the first element in its storage.", NULL},
         {"_overlaps", st_py_value_overlaps, NULL, "Whether an axis has a stride of 0, so that elements share memory.", NULL},

@@ -23,4 +23,7 @@ void st_py_tape_close(st_py_state *state);
 /* The name of an opcode of st_py_operate, or NULL beyond the last. */
 const char *st_py_fused_name(int32_t operation);
 
+/* Adds the functions of tensor_devices.c to the module. */
+int st_py_add_device_functions(PyObject *module);
+
 #endif

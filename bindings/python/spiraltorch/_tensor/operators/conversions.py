@@ -6,10 +6,11 @@ import math
 import typing
 
 from ... import _engine
-from ..._core import dtypes, torch_mode
-from ..._core.devices import channels_last, check_device, check_memory_format, contiguous_format, preserve_format
+from ..._core import dtypes, placement, torch_mode
+from ..._core.devices import channels_last, check_memory_format, contiguous_format, preserve_format
 from ..._core.dtypes import DTYPES, dtype, dtype_of
 from .. import indexing
+from ..fallback import to_device
 from ..ops import Tensor
 from .primitives import Operand, promoted
 from .table import op
@@ -37,25 +38,28 @@ def _in_format(x: Tensor, memory_format: typing.Any) -> Tensor:
 @op(function=False)
 def to(x: Tensor, *given: typing.Any, dtype: typing.Any = None, device: typing.Any = None, non_blocking: typing.Any = False,
        copy: typing.Any = False, memory_format: typing.Any = None) -> Tensor:
-    """Convert to a dtype, or to the dtype of another tensor.
+    """Move to a device, convert to a dtype, or both. Another tensor stands for its device and dtype.
 
-    Returns this tensor if the dtype already matches, unless `copy` is True. A device other than the CPU raises ValueError. Copies are
-    synchronous, whatever `non_blocking` says.
+    Returns this tensor if nothing changes, unless `copy` is True. An unknown device raises ValueError. `non_blocking` is ignored: this
+    tensor may be modified as soon as the call returns.
     """
     flags = []
-    for each in given:
+    for number, each in enumerate(given):
         if isinstance(each, dtypes.dtype):
             dtype = each
-        elif (isinstance(each, str) and each not in DTYPES) or (type(each) is int and each is given[0]):
-            check_device(each)
+        elif (isinstance(each, str) and each not in DTYPES) or (type(each) is int and number == 0):
+            device = each
         elif isinstance(each, int):
             flags.append(each)
+        elif isinstance(each, Tensor):
+            device, dtype = each.device, each._kind
         elif each is not None:
-            dtype = each._kind if isinstance(each, Tensor) else each
-    if device is not None:
-        check_device(device)
-    kind = dtype_of(dtype) or x.dtype
-    result = _engine.cast(x, kind._code) if kind._code != x._code or copy or any(flags[1:]) else x
+            dtype = each
+    kind, place = dtype_of(dtype) or x.dtype, x._device if device is None else placement.resolve(device)
+    result = x if place is not None else to_device(x, None)  # a dtype is converted on the CPU if that is at either end
+    if kind._code != x._code or ((copy or any(flags[1:])) and place == x._device):
+        result = _engine.cast(result, kind._code)
+    result = to_device(result, place)
     return result if memory_format is None else _in_format(result, memory_format)
 
 
@@ -84,20 +88,26 @@ def type_(x: Tensor, dtype: typing.Any = None) -> typing.Any:
 
 @op(function=False)
 def type_as(x: Tensor, other: Tensor) -> Tensor:
-    """Convert to the dtype of `other`."""
-    return x.to(other.dtype)
+    """Convert to the dtype and device of `other`."""
+    return x.to(other)
 
 
-@op("cpu pin_memory", function=False)
+@op(function=False)
 def cpu(x: Tensor) -> Tensor:
-    """Return this tensor, which is always in the CPU's ordinary memory."""
+    """Return a copy on the CPU, or this tensor if it is already there."""
+    return x if x._device is None else x._to("cpu")
+
+
+@op(function=False)
+def pin_memory(x: Tensor) -> Tensor:
+    """Return this tensor: uploads go through the driver's own pinned memory."""
     return x
 
 
 @op(function=False)
 def cuda(x: Tensor, device: typing.Any = None, non_blocking: bool = False) -> Tensor:
-    """Raise ValueError: tensors are always on the CPU."""
-    return x.to("cuda")
+    """Return a copy on a CUDA device, or this tensor if it is already there. Raises ValueError if there is no such device."""
+    return x.to(device="cuda" if device is None else device)
 
 
 # ---- copies and writes --------------------------------------------------------------------------------------------------
@@ -127,12 +137,13 @@ def _overwrite(x: Tensor, source: Operand) -> bool:
 
 @op(function=False, keywords={"src": "source", "other": "source"})
 def copy_(x: Tensor, source: typing.Any, non_blocking: bool = False) -> Tensor:
-    """Copy `source` into this tensor, with broadcasting, and return this tensor.
+    """Copy `source`, from any device, into this tensor, with broadcasting, and return this tensor.
 
     By default autograd does not track the write, and a source that requires a gradient raises TypeError outside ``no_grad``. After
     ``as_torch()``, the write is tracked, as in PyTorch.
     """
-    if isinstance(source, Tensor) and not (x.requires_grad or source.requires_grad) and _overwrite(x, source):
+    is_plain = isinstance(source, Tensor) and source._device == x._device and not (x.requires_grad or source.requires_grad)
+    if is_plain and _overwrite(x, source):
         return x
     (indexing.write if torch_mode.torch_meaning else indexing.write_untracked)(x, (), source)
     return x

@@ -10,6 +10,7 @@ import typing
 from ... import _engine
 from ..._core.dtypes import DTYPES
 from .. import ops
+from ..fallback import on_host
 from ..function import Function
 from .joining import cat
 from .primitives import COMPLEX, computing_dtype, float_dtype, integers, positions
@@ -38,7 +39,7 @@ class _Transform(Function):
     def forward(ctx: typing.Any, x: Tensor, kind: int, lengths: _Integers, axes: _Integers, norm: typing.Optional[str],
                 where: _Where) -> Tensor:
         ctx.adjoint, ctx.kind, ctx.is_real = (lengths, axes, _OPPOSITE_NORMS[norm], where), kind, x._kind not in COMPLEX
-        array = _engine.fourier(kind, x.cpu().numpy(), lengths, axes, norm, False, where[0], 0, 1, where[1], None)
+        array = _engine.fourier(kind, on_host("fft", x).numpy(), lengths, axes, norm, False, where[0], 0, 1, where[1], None)
         return ops._wrap(array, DTYPES[array.dtype.name]).to(x.device)
 
     @staticmethod

@@ -11,6 +11,7 @@ from ..._core.dtypes import numpy
 from ..._core.exports import set_module
 from ..._engine import Value
 from .. import ops
+from ..fallback import on_host
 from ..function import Function
 from .joining import cat
 
@@ -42,7 +43,7 @@ def call(function: typing.Callable[..., typing.Any], problem: str, *tensors: Ten
     """Apply a NumPy function to the elements of tensors, and return tensors like the first. `problem` is the message if LAPACK fails."""
     try:
         with numpy.errstate(all="ignore"):
-            result = function(*(each.cpu().numpy() for each in tensors))
+            result = function(*(on_host(function.__name__, each).numpy() for each in tensors))
     except numpy.linalg.LinAlgError:
         raise LinAlgError(problem) from None
     results = tuple(ops._wrap(numpy.asarray(each), tensors[0].dtype).to(tensors[0].device)

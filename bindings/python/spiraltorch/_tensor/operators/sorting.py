@@ -127,7 +127,7 @@ def quantiles(x: Tensor, q: typing.Any, dim: typing.Optional[int], keepdim: bool
     shape = [1 if axis in reduced else size for axis, size in enumerate(x._shape) if keepdim or axis not in reduced]
     rows = (x.flatten() if dim is None or not x._shape else x.movedim(dim, -1)).sort().values
     last, holes = _length("quantile", rows, -1) - 1, rows.isnan().sum(-1, True)
-    ranks = levels.flatten() * (last - holes).clamp(min=0)
+    ranks = levels.flatten().to(x.device) * (last - holes).clamp(min=0)
     ranks = ranks if omits_nan else ranks.masked_fill(holes > 0, last)
     below = (ranks.round() if interpolation == "nearest" else ranks.ceil() if interpolation == "higher" else ranks.floor()).long()
     result = rows.gather(-1, below)

@@ -23,8 +23,8 @@ import typing
 from ..._core import torch_mode
 from ..._core.dtypes import can_cast, float32, numpy
 from ..._core.exports import not_implemented, set_module
-from ..._engine import Value
-from .. import numpy_protocol, ops
+from ..._engine import Error, Value
+from .. import fallback, numpy_protocol, ops
 
 _Function = typing.Callable[..., typing.Any]
 _Declared = typing.TypeVar("_Declared", bound=_Function)
@@ -108,7 +108,7 @@ def write_out(out: typing.Any, result: typing.Any) -> typing.Any:
             raise TypeError(f"out: has {target.dtype}, which cannot hold a result of {each.dtype}")
     for target, each in zip(targets, results, strict=True):
         if target._shape != each._shape:
-            target._become(each.to(target.dtype, copy=True))
+            target._become(each.to(target.device, target.dtype, copy=True))
         else:
             target.copy_(each)
     if hasattr(result, "_fields"):  # a named tuple
@@ -135,9 +135,12 @@ def _wrapper(form: Form, checks_input: bool = False) -> _Function:
     def call(*args: typing.Any, **keywords: typing.Any) -> typing.Any:
         if checks_input and args and not isinstance(args[0], Value):
             return form.call_with_other_input(*args, **keywords)
-        if not keywords:
-            return implementation(*args)
-        return implementation(*args, **keywords) if is_plain(keywords) else form(*args, **keywords)
+        try:
+            if not keywords:
+                return implementation(*args)
+            return implementation(*args, **keywords) if is_plain(keywords) else form(*args, **keywords)
+        except Error as error:
+            return fallback.retry(error, form.name, form, args, keywords)
 
     call.__wrapped__ = form  # type: ignore[attr-defined]
     return call

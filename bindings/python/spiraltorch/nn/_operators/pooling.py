@@ -285,7 +285,7 @@ def _fractional_max(x: Tensor, dims: int, kernel_size: Sizes, output_size: _Stri
     if output_size is None:
         ratios = output_ratio if isinstance(output_ratio, (tuple, list)) else (output_ratio,) * dims
         output_size = [int(size * ratio) for size, ratio in zip(sizes, ratios, strict=True)]
-    samples = T.rand(math.prod(x._shape[:-dims]), dims) if samples is None else samples.detach().reshape(-1, dims)
+    samples = T.rand(math.prod(x._shape[:-dims]), dims, device=x.device) if samples is None else samples.detach().reshape(-1, dims)
     for dim, (size, kernel, count) in enumerate(zip(sizes, kernels, per_axis("output_size", output_size, dims, 1), strict=True)):
         if count + kernel - 1 > size:
             raise ValueError(f"output_size: {count} windows of {kernel} elements do not fit an axis of {size}")

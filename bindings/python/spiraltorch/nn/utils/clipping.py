@@ -25,7 +25,7 @@ def clip_grad_norm_(parameters: typing.Union[Tensor, typing.Iterable[Tensor]], m
     if norm_type == 2 and not error_if_nonfinite and all(getattr(each, "itemsize", 4) > 2 for each in params):  # it takes no halves
         return _wrap(_engine.limit_gradients(params, max_norm), float32)
     gradients = [(each, each.grad) for each in params if each.grad is not None]
-    norms = [_wrap(gradient.numpy(), float64).norm(norm_type).item() for _, gradient in gradients]
+    norms = [_wrap(gradient.numpy(force=True), float64).norm(norm_type).item() for _, gradient in gradients]
     norm = _wrap(norms, float64).norm(norm_type).item() if norms else 0.0
     if error_if_nonfinite and not math.isfinite(norm):
         raise RuntimeError(f"parameters: the norm of their gradients is {norm}; nothing was changed")

@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The GPUs that tensors live on: their names, and the count and warning of operations that fall back to the host.
+
+The engine knows a GPU by an id such as "wgpu:0". Programs may use other names for it: PyTorch calls AMD's GPUs "cuda" and Apple's "mps",
+and ``as_torch(cuda=...)`` gives any GPU the name "cuda". Tensors report the name that the program knows.
+"""
+from __future__ import annotations
+
+import os
+import sys
+import typing
+import warnings
+
+from .. import _engine
+from .devices import CPU, device
+from .exports import set_module
+
+opened: typing.Dict[str, device] = {}  # the name of each id that is in use
+aliases: typing.Dict[str, str] = {}  # the id of a name such as "cuda:0"
+on_first_gpu: typing.List[typing.Callable[[], None]] = []  # prepares higher layers
+default_index: typing.Dict[str, int] = {}  # by the device's type; see cuda.set_device
+allows_fallback = True
+fallbacks = 0  # those of Python code; the engine counts its own
+_warned: typing.Set[str] = set()
+_PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
+
+
+class FallbackWarning(RuntimeWarning):
+    """An operation on GPU tensors has no GPU kernel, and ran on the CPU. It is issued once for each operation."""
+
+
+def find(type: str) -> typing.List[typing.Dict[str, typing.Any]]:
+    """Return the GPUs that PyTorch's name `type` stands for, or for any other name those of that backend."""
+    gpus = [each for each in _engine.devices() if each["id"] != "cpu" and each["available"]]
+    for backend in ("cuda", "hip") if type == "cuda" else ("mps", "wgpu") if type == "mps" and sys.platform == "darwin" else (type,):
+        if found := [each for each in gpus if each["id"].partition(":")[0] == backend]:
+            return found
+    return []
+
+
+def resolve(given: typing.Any, argument: str = "device") -> typing.Optional[str]:
+    """Return the id of the GPU that a name stands for, and open it. Returns None for the CPU, and raises ValueError for unknown names."""
+    if given is None or given is CPU or given == "cpu":
+        return None
+    kind, _, number = (f"cuda:{given}" if type(given) is int else str(given)).partition(":")
+    if kind == "cpu":
+        return None
+    name = f"{kind}:{number or default_index.get(kind, 0)}"
+    if aliases.get(name) in opened:
+        return aliases[name]
+    index = name.partition(":")[2]
+    found = aliases.get(name) or next((each["id"] for each in find(kind) if each["id"].partition(":")[2] == index), None)
+    if found is None:
+        known = ", ".join(each["id"] for each in _engine.devices() if each["available"])
+        raise ValueError(f"{argument}: {given!r} is not available; the devices are {known}")
+    _engine.use_gpus(warn_of_fallback)
+    _engine.device_counts(found)
+    while on_first_gpu:
+        on_first_gpu.pop()()
+    opened.setdefault(found, device(next((alias for alias, each in aliases.items() if each == found), name)))
+    aliases[name] = found
+    return found
+
+
+def call_it_cuda(given: typing.Any) -> None:
+    """Make "cuda" the name of a GPU."""
+    found = resolve(given, "cuda")
+    if found is None:
+        raise ValueError(f'cuda: {given!r} is not a GPU; give a name such as "wgpu", or None')
+    if aliases.setdefault("cuda:0", found) != found:
+        raise RuntimeError(f'cuda: {given!r}; "cuda" already stands for {aliases["cuda:0"]}')
+    opened[found] = device("cuda:0")
+
+
+def warn_of_fallback(operation: str) -> None:
+    """Warn at the first line outside this package, unless that has been done for this operation."""
+    if operation in _warned:
+        return
+    _warned.add(operation)
+    frame, level = sys._getframe(), 1
+    while frame.f_back is not None and frame.f_code.co_filename.startswith(_PACKAGE):
+        frame, level = frame.f_back, level + 1
+    warnings.warn(f"{operation}: there is no GPU kernel for these operands, so it runs on the CPU", FallbackWarning, stacklevel=level)
+
+
+def count_fallback(operation: str) -> None:
+    """Call this before downloading tensors to compute on the host. Raises Error if fallbacks are not allowed."""
+    global fallbacks
+    if not allows_fallback:
+        error = _engine.Error(f"{operation}: there is no GPU kernel for these operands, and host fallbacks are not allowed")
+        error.status, error.message = "ST_E_UNSUPPORTED", error.args[0]
+        raise error
+    fallbacks += 1
+    warn_of_fallback(operation)
+
+
+set_module("spiraltorch.accelerator", FallbackWarning)

@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Decides which GPUs a PyTorch script is told about: hardware that gives the CPU's results in a short training step."""
+from __future__ import annotations
+
+import functools
+import typing
+import warnings
+
+from .. import _engine
+from .._core import placement, torch_mode
+from .._core.dtypes import float32, numpy
+from .._core.grad_mode import enable_grad
+from . import ops
+from .fallback import to_device
+from .tensor import Tensor
+
+
+def _results(device: typing.Optional[str]) -> typing.Dict[str, Tensor]:
+    """Compute with each kind of kernel, and with the inputs that drivers are known to get wrong."""
+    numbers = numpy.random.default_rng(0)
+    table, weight = (to_device(ops._wrap(numbers.normal(size=shape), float32), device).requires_grad_() for shape in ((11, 24), (7, 24)))
+    tokens, labels = (to_device(ops._wrap(numbers.integers(0, count, 37)), device) for count in (11, 7))
+    edges = to_device(ops._wrap([-200.0, -2.0, 0.0, 200.0, numpy.nan], float32), device)
+    with enable_grad():
+        hidden = ops._run(ops._LAYER_NORM, table[tokens].tanh(), numbers=(1e-5,))
+        loss = ops._run(ops._CROSS_ENTROPY, ops._run(ops._LINEAR, hidden, weight), labels)
+        loss.backward()
+    ones = edges.new_ones(1, 70000)
+    return {"a loss": loss.data, "a gradient": typing.cast(Tensor, table.grad), "tanh of large numbers": edges.tanh(),
+            "a maximum with NaN": edges.clamp(min=0), "a long dot product": ops._run(ops._LINEAR, ones, ones)}
+
+
+@functools.lru_cache(maxsize=None)
+def passes(name: str) -> bool:
+    """Return whether a GPU agrees with the CPU. If it does not, warn once."""
+    try:
+        found, expected = _results(placement.resolve(name)), _results(None)
+        faults = [f"it gives another result than the CPU for {what}" for what, each in found.items()
+                  if not numpy.allclose(each.numpy(force=True), expected[what].numpy(), 1e-4, 1e-5, equal_nan=True)]
+    except (_engine.Error, MemoryError) as error:
+        faults = [str(error)]
+    if faults:
+        warnings.warn(f"{name} is not used, because it failed a self-check: {faults[0]}", RuntimeWarning, stacklevel=2)
+    return not faults
+
+
+def usable(type: str) -> int:
+    """Return how many GPUs of a type, from number 0 on, a script can use. Without as_torch(), there are none."""
+    if not torch_mode.torch_meaning:
+        return 0
+    if type == "cuda" and torch_mode.has_cuda_alias:
+        return int(passes("cuda:0"))
+    gpus = placement.find(type)
+    return next((number for number, each in enumerate(gpus) if each["software"] or not passes(f"{type}:{number}")), len(gpus))

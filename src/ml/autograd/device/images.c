@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * images.c - convolutions, max pooling and batch norm on a device.
+ *
+ * None has a kernel of its own. The windows of an image are overlapping strides of a padded copy, so a convolution is one product, and
+ * pooling one reduction. Their input gradients add overlapping windows, which takes one dispatch for each position in the window.
+ */
+#include <math.h>
+#include <string.h>
+
+#include "autograd/device/task.h"
+#include "autograd/primitive_support.h"
+
+/* How windows slide over the last two axes. */
+typedef struct windows {
+    int64_t size[2], padding[2], stride;
+} windows;
+
+/* Returns x with a border on its last two axes. */
+static st_accel_array padded(st_task *task, st_accel_array x, const windows *w, double border) {
+    int64_t shape[ST_TENSOR_AXES];
+    if (w->padding[0] == 0 && w->padding[1] == 0) return x;
+    memcpy(shape, x.shape, sizeof shape);
+    for (int32_t i = 0; i < 2; i++) shape[x.axes - 2 + i] += 2 * w->padding[i];
+    const st_accel_array all = st_task_scratch(task, x.dtype, x.axes, shape);
+    st_accel_array inner = all;
+    for (int32_t i = 0; i < 2; i++) inner = st_narrow_axis(inner, x.axes - 2 + i, w->padding[i], x.shape[x.axes - 2 + i], 1);
+    st_task_fill(task, border, &all);
+    ST_TASK_RUN(task, st_accel_copy, &x, &inner);
+    return all;
+}
+
+/* Replaces the last two axes of a padded x by (rows of `out`, columns of `out`, rows of a window, columns of a window). */
+static st_accel_array windows_of(st_task *task, st_accel_array x, const windows *w, const st_accel_array *out) {
+    x = st_task_unsqueeze(task, st_task_unsqueeze(task, x, 0), 0);
+    for (int32_t i = 0, axis = x.axes - 4; i < 2 && task->status == ST_OK; i++, axis++) {
+        x.shape[axis + 2] = w->size[i];
+        x.strides[axis + 2] = x.strides[axis];
+        x = st_narrow_axis(x, axis, 0, out->shape[out->axes - 2 + i], w->stride);
+    }
+    return x;
+}
+
+/*
+ * Narrows an image to the elements that one position of the window meets, and `count` arrays of the output's shape to the windows in which
+ * that position is not in the padding. Returns 0 if there are none.
+ */
+static int at_position(const windows *w, int64_t position, st_accel_array *image, int32_t count, st_accel_array *outputs) {
+    for (int32_t i = 0, axis = image->axes - 2; i < 2; i++, axis++) {
+        const int64_t shift = (i == 0 ? position / w->size[1] : position % w->size[1]) - w->padding[i];
+        const int64_t first = shift < 0 ? (w->stride - 1 - shift) / w->stride : 0;
+        const int64_t inside = (image->shape[axis] - shift + w->stride - 1) / w->stride;
+        const int64_t end = inside < outputs->shape[axis] ? inside : outputs->shape[axis];
+        if (end <= first) return 0;
+        *image = st_narrow_axis(*image, axis, first * w->stride + shift, end - first, w->stride);
+        for (int32_t j = 0; j < count; j++) outputs[j] = st_narrow_axis(outputs[j], axis, first, end - first, 1);
+    }
+    return 1;
+}
+
+/* One number per channel, for an array of `axes` axes whose second has the channels. */
+static st_accel_array per_channel(st_task *task, st_accel_array x, int64_t channels, int32_t axes) {
+    int64_t shape[ST_TENSOR_AXES];
+    for (int32_t axis = 0; axis < axes; axis++) shape[axis] = axis == 1 ? channels : 1;
+    return st_task_reshape(task, x, axes, shape);
+}
+
+/* ---- convolutions: sizes[0] is the stride, and sizes[1] the padding ---- */
+
+static windows sliding(const st_value *y, const st_accel_array *weight) {
+    return (windows){{weight->shape[2], weight->shape[3]}, {y->sizes[1], y->sizes[1]}, y->sizes[0]};
+}
+
+/* The three arrays of a convolution on the axes (image, output channel, input channel, y, x, row, column). */
+typedef struct terms {
+    st_accel_array image, weight, out;
+} terms;
+
+static terms terms_of(st_task *task, st_accel_array image, st_accel_array weight, st_accel_array out, const windows *w) {
+    return (terms){.image = st_task_unsqueeze(task, windows_of(task, padded(task, image, w, 0), w, &out), 5),
+                   .weight = st_task_unsqueeze(task, st_task_unsqueeze(task, weight, 2), 2),
+                   .out = st_task_unsqueeze(task, st_task_unsqueeze(task, st_task_unsqueeze(task, out, 2), 0), 0)};
+}
+
+/* out (+)= conv2d(image, weight) + bias. The bias may be NULL. */
+static void convolve(st_task *task, st_accel_array image, st_accel_array weight, const st_value *bias, st_accel_array out, const windows *w,
+                     int add) {
+    const terms t = terms_of(task, image, weight, out, w);
+    const st_accel_array shift = per_channel(task, st_task_optional(task, bias, 0), out.shape[1], t.out.axes);
+    st_task_product(
+        task, &(st_accel_product_call){.a = &t.weight, .b = &t.image, .out = &t.out, .bias = bias != NULL ? &shift : NULL, .add = add});
+}
+
+static void convolve_for_weight(st_task *task, st_accel_array image, st_accel_array weight, st_accel_array out, const windows *w, int add) {
+    const terms t = terms_of(task, image, weight, out, w);
+    st_task_product(task, &(st_accel_product_call){.a = &t.out, .b = &t.image, .out = &t.weight, .add = add});
+}
+
+/* image (+)= the transpose of the convolution, applied to `out`. With a stride of 1, that is a convolution with the flipped weights. */
+static void convolve_back(st_task *task, st_accel_array image, st_accel_array weight, st_accel_array out, const windows *w, int add) {
+    const windows full = {{w->size[0], w->size[1]}, {w->size[0] - 1 - w->padding[0], w->size[1] - 1 - w->padding[1]}, 1};
+    if (w->stride == 1 && full.padding[0] >= 0 && full.padding[1] >= 0) {
+        for (int32_t i = 0; i < 2; i++) weight = st_narrow_axis(weight, 2 + i, w->size[i] - 1, w->size[i], -1);
+        convolve(task, out, st_swap_axes(weight, 0, 1), NULL, image, &full, add);
+        return;
+    }
+    if (!add) st_task_fill(task, 0, &image);
+    for (int64_t position = 0; position < w->size[0] * w->size[1]; position++) {
+        st_accel_array to = image, from = out;
+        if (!at_position(w, position, &to, 1, &from)) continue;
+        const st_accel_array by = st_narrow_axis(st_narrow_axis(weight, 2, position / w->size[1], 1, 1), 3, position % w->size[1], 1, 1);
+        from = st_task_unsqueeze(task, from, 2);
+        to = st_task_unsqueeze(task, to, 3);
+        st_task_product(task, &(st_accel_product_call){.a = &by, .b = &from, .out = &to, .add = 1});
+    }
+}
+
+static void back_to_bias(st_task *task, st_value *y, const st_accel_array *dy) {
+    st_accel_array to;
+    int add;
+    if (!st_task_gradient(task, y, 2, &to, &add)) return;
+    to = per_channel(task, to, dy->shape[1], dy->axes);
+    st_task_map(task, "a", ST_OPERANDS(dy), &to, add);
+}
+
+static void conv2d(st_task *task, st_value *y, st_value *const *x) {
+    const st_accel_array image = st_task_input(task, x[0]), weight = st_task_input(task, x[1]);
+    const windows w = sliding(y, &weight);
+    convolve(task, image, weight, x[2], st_task_result(task, y), &w, 0);
+}
+
+static void back_conv2d(st_task *task, st_value *y) {
+    const st_accel_array image = st_task_input(task, y->inputs[0]), weight = st_task_input(task, y->inputs[1]), dy = st_task_dy(task, y);
+    const windows w = sliding(y, &weight);
+    st_accel_array to;
+    int add;
+    if (st_task_gradient(task, y, 0, &to, &add)) convolve_back(task, to, weight, dy, &w, add);
+    if (st_task_gradient(task, y, 1, &to, &add)) convolve_for_weight(task, image, to, dy, &w, add);
+    back_to_bias(task, y, &dy);
+}
+
+static void conv_transpose2d(st_task *task, st_value *y, st_value *const *x) {
+    const st_accel_array in = st_task_input(task, x[0]), weight = st_task_input(task, x[1]), image = st_task_result(task, y);
+    const st_accel_array bias = per_channel(task, st_task_optional(task, x[2], 0), image.shape[1], 4);
+    const windows w = sliding(y, &weight);
+    if (x[2] != NULL) ST_TASK_RUN(task, st_accel_copy, &bias, &image);
+    convolve_back(task, image, weight, in, &w, x[2] != NULL);
+}
+
+static void back_conv_transpose2d(st_task *task, st_value *y) {
+    const st_accel_array in = st_task_input(task, y->inputs[0]), weight = st_task_input(task, y->inputs[1]), dy = st_task_dy(task, y);
+    const windows w = sliding(y, &weight);
+    st_accel_array to;
+    int add;
+    if (st_task_gradient(task, y, 0, &to, &add)) convolve(task, dy, weight, NULL, to, &w, add);
+    if (st_task_gradient(task, y, 1, &to, &add)) convolve_for_weight(task, dy, to, in, &w, add);
+    back_to_bias(task, y, &dy);
+}
+
+const st_device_kernel st_device_conv2d = {ST_DEVICE_OPERATION("conv2d", .rule = st_conv2d_rule), conv2d, back_conv2d};
+const st_device_kernel st_device_conv_transpose2d = {ST_DEVICE_OPERATION("conv_transpose2d", .rule = st_conv_transpose2d_rule),
+                                                     conv_transpose2d, back_conv_transpose2d};
+
+/* ---- max pooling: `sizes` has the window, the stride and the padding. The position of each maximum in its window is saved. ---- */
+
+static windows pooling(const st_value *y) { return (windows){{y->sizes[0], y->sizes[0]}, {y->sizes[2], y->sizes[2]}, y->sizes[1]}; }
+
+/* Adds the two axes of a window to an array of the output's shape. */
+static st_accel_array per_window(st_task *task, st_accel_array x) { return st_task_unsqueeze(task, st_task_unsqueeze(task, x, 0), 0); }
+
+static void max_pool2d(st_task *task, st_value *y, st_value *const *x) {
+    const windows w = pooling(y);
+    const st_accel_array image = padded(task, st_task_input(task, x[0]), &w, -(double)INFINITY), out = st_task_result(task, y);
+    const st_accel_array in = windows_of(task, image, &w, &out), values = per_window(task, out);
+    const st_accel_array positions = per_window(task, st_task_save(task, y, 0, ST_I32, out.axes, out.shape));
+    const st_accel_reduce_call call = {.kind = ST_REDUCE_ARGMAX, .type = ST_F32, .operands = {&in}, .out = &positions, .values = &values};
+    ST_TASK_RUN(task, st_accel_reduce, &call);
+}
+
+static void back_max_pool2d(st_task *task, st_value *y) {
+    static const char formula[] = "WHERE(EQ(a, b), c, K(0))";
+    const windows w = pooling(y);
+    const st_accel_array dy = st_task_dy(task, y), positions = st_saved_array(y, 0);
+    st_accel_array dx;
+    int add;
+    if (!st_task_gradient(task, y, 0, &dx, &add)) return;
+    if (!add) st_task_fill(task, 0, &dx);
+    if (w.stride >= w.size[0] && w.padding[0] == 0) { /* the windows do not overlap */
+        const st_accel_array to = windows_of(task, dx, &w, &dy), own = st_accel_contiguous(NULL, ST_I64, 2, w.size);
+        const st_accel_array chosen = per_window(task, positions), from = per_window(task, dy);
+        st_task_map(task, formula, ST_OPERANDS(&chosen, &own, &from), &to, 1);
+        return;
+    }
+    for (int64_t position = 0; position < w.size[0] * w.size[1]; position++) {
+        st_accel_array to = dx, from[] = {positions, dy};
+        const st_accel_array own = st_accel_integer(position);
+        if (at_position(&w, position, &to, 2, from)) st_task_map(task, formula, ST_OPERANDS(&from[0], &own, &from[1]), &to, 1);
+    }
+}
+
+/* Higher derivatives need the host's list of positions. */
+static st_value *max_pool2d_formula(const st_value *y, st_value *const *x) {
+    if (!st_count_fallback(y->tape, "max_pool2d")) return st_error_value(y->tape);
+    return st_value_move(st_value_max_pool2d_padded(st_value_move(x[0], NULL), y->sizes[0], y->sizes[1], y->sizes[2]), y->device);
+}
+
+const st_device_kernel st_device_max_pool2d = {ST_DEVICE_OPERATION("max_pool2d", .formula = max_pool2d_formula), max_pool2d,
+                                               back_max_pool2d};
+
+/*
+ * ---- batch norm: the inputs are x, the running mean and variance, weight and bias. sizes[0] says whether the running statistics are used,
+ * and `numbers` has epsilon and the momentum. The means and 1 / deviations are saved. ----
+ */
+
+static st_accel_array channel_input(st_task *task, const st_value *y, const st_value *x, double otherwise) {
+    return per_channel(task, st_task_optional(task, x, otherwise), y->tensor.shape[1], y->tensor.axes);
+}
+
+static st_accel_array channel_scratch(st_task *task, const st_value *y) {
+    return per_channel(task, st_task_scratch(task, ST_F32, 1, &y->tensor.shape[1]), y->tensor.shape[1], y->tensor.axes);
+}
+
+static double per_channel_count(const st_value *y) { return (double)st_count_of(y) / (double)y->tensor.shape[1]; }
+
+/* Moves a running statistic toward factor * the batch's. */
+static void update_running(st_task *task, const st_value *y, st_value *running, const st_accel_array *own, double factor) {
+    st_ndarray array;
+    st_strided_of(running, &array);
+    if (array.device != task->device && task->status == ST_OK) task->status = ST_E_UNSUPPORTED;
+    const st_accel_array to = st_task_write(task, &array, 1), from = st_task_reshape(task, *own, to.axes, to.shape);
+    const st_accel_array momentum = st_accel_real(y->numbers[1]), by = st_accel_real(factor);
+    st_task_map(task, "a + c * (b * d - a)", ST_OPERANDS(&to, &from, &momentum, &by), &to, 0);
+}
+
+static void batch_norm(st_task *task, st_value *y, st_value *const *x) {
+    const int64_t *channels = &y->tensor.shape[1];
+    const double count = per_channel_count(y);
+    const st_accel_array in = st_task_input(task, x[0]), epsilon = st_accel_real(y->numbers[0]);
+    const st_accel_array means = per_channel(task, st_task_save(task, y, 0, ST_F32, 1, channels), *channels, in.axes);
+    const st_accel_array scales = per_channel(task, st_task_save(task, y, 1, ST_F32, 1, channels), *channels, in.axes);
+    const st_accel_array weight = channel_input(task, y, x[3], 1), bias = channel_input(task, y, x[4], 0), out = st_task_result(task, y);
+    const st_accel_array mean = y->sizes[0] ? channel_input(task, y, x[1], 0) : means;
+    const st_accel_array variance = y->sizes[0] ? channel_input(task, y, x[2], 1) : channel_scratch(task, y);
+    if (!y->sizes[0]) {
+        st_task_sum(task, "a", ST_OPERANDS(&in), 1 / count, &mean, 0);
+        st_task_sum(task, "SQUARE(a - b)", ST_OPERANDS(&in, &mean), 1 / count, &variance, 0);
+    }
+    st_task_map(task, "(a - b) * (RSQRT(c + d) * e) + f", ST_OPERANDS(&in, &mean, &variance, &epsilon, &weight, &bias), &out, 0);
+    if (y->wants_gradient) st_task_map(task, "RSQRT(a + b)", ST_OPERANDS(&variance, &epsilon), &scales, 0);
+    if (y->wants_gradient && y->sizes[0]) ST_TASK_RUN(task, st_accel_copy, &mean, &means);
+    if (y->sizes[0]) return;
+    update_running(task, y, x[1], &mean, 1);
+    update_running(task, y, x[2], &variance, count > 1 ? count / (count - 1) : 1);
+    for (int32_t i = 1; i < 3 && task->status == ST_OK; i++)
+        if (x[i]->gaps != NULL) st_value_changed(x[i]);
+}
+
+static void back_batch_norm(st_task *task, st_value *y) {
+    const int64_t channels = y->tensor.shape[1];
+    const st_accel_array in = st_task_input(task, y->inputs[0]), dy = st_task_dy(task, y), share = st_accel_real(1 / per_channel_count(y));
+    const st_accel_array means = per_channel(task, st_saved_array(y, 0), channels, in.axes);
+    const st_accel_array scales = per_channel(task, st_saved_array(y, 1), channels, in.axes);
+    const st_accel_array weight = channel_input(task, y, y->input_count > 1 ? y->inputs[1] : NULL, 1);
+    const st_accel_array sums[] = {channel_scratch(task, y), channel_scratch(task, y)}; /* the gradients of weight and bias */
+    st_accel_array to;
+    int add;
+    st_task_sum(task, "a * (b - c) * d", ST_OPERANDS(&dy, &in, &means, &scales), 1, &sums[0], 0);
+    st_task_sum(task, "a", ST_OPERANDS(&dy), 1, &sums[1], 0);
+    for (int32_t i = 0; i < 2; i++) {
+        if (!st_task_gradient(task, y, 1 + i, &to, &add)) continue;
+        to = per_channel(task, to, channels, in.axes);
+        st_task_map(task, "a", ST_OPERANDS(&sums[i]), &to, add);
+    }
+    if (!st_task_gradient(task, y, 0, &to, &add)) return;
+    if (y->sizes[0]) {
+        st_task_map(task, "a * b * c", ST_OPERANDS(&dy, &weight, &scales), &to, add);
+        return;
+    }
+    const st_accel_array slope = channel_scratch(task, y), shift = channel_scratch(task, y), factor = channel_scratch(task, y);
+    const st_accel_array one = st_accel_real(1);
+    st_task_map(task, "a * b * c", ST_OPERANDS(&sums[0], &share, &scales), &slope, 0);
+    st_task_map(task, "a * b * c", ST_OPERANDS(&sums[1], &share, &one), &shift, 0);
+    st_task_map(task, "a * b * c", ST_OPERANDS(&weight, &scales, &one), &factor, 0);
+    st_task_map(task, "(a - b - (c - d) * e) * f", ST_OPERANDS(&dy, &shift, &in, &means, &slope, &factor), &to, add);
+}
+
+/* A saved statistic as a value of the shape (channels, 1). */
+static st_value *saved_statistic(const st_value *y, int32_t slot) {
+    const st_accel_array saved = st_saved_array(y, slot);
+    st_value *value = st_tape_space(y->tape, ST_F32, 2, (int64_t[]){saved.shape[0], 1}, 0);
+    if (st_is_error_value(value)) return value;
+    value->device = y->device;
+    st_task task = st_task_open(y->tape->resources, y->device);
+    const st_accel_array from = st_task_unsqueeze(&task, saved, 0), to = st_task_result(&task, value);
+    ST_TASK_RUN(&task, st_accel_copy, &from, &to);
+    return st_task_close(&task) == ST_OK ? value : st_tape_adopt_error(y->tape, "batch_norm", task.status);
+}
+
+static st_value *batch_norm_formula(const st_value *y, st_value *const *x) {
+    return y->sizes[0] ? st_batch_norm_with(y, x, saved_statistic(y, 0), saved_statistic(y, 1)) : st_batch_norm_with(y, x, NULL, NULL);
+}
+
+const st_device_kernel st_device_batch_norm = {ST_DEVICE_OPERATION("batch_norm", .formula = batch_norm_formula), batch_norm,
+                                               back_batch_norm};

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * mirror.h - the device's copy of a block of memory.
+ *
+ * The elements of a value on a GPU have a block of host memory, like those of any other value. Views, gradients and ownership are all
+ * expressed in host addresses, so they need no second implementation. The block's header points to its mirror: a device buffer, and a note
+ * of which of the two copies is current. Pages of the block are touched only if the elements are downloaded.
+ *
+ *                          host      device
+ *     no mirror            current   -          a new block, or the result of a host fallback
+ *     st_mirror_acquire    current   current    uploads if necessary
+ *     st_mirror_set        stale     current    a kernel writes
+ *     st_mirror_fetch      current   current    downloads if necessary
+ *     st_mirror_outdate    current   stale      the host has written
+ *
+ * A block is the start of an allocation of st_tape_alloc or st_block_allocate. Freeing it frees its mirror. NULL is an empty block.
+ */
+#ifndef ST_AUTOGRAD_DEVICE_MIRROR_H
+#define ST_AUTOGRAD_DEVICE_MIRROR_H
+
+#include "autograd/tape.h"
+#include "primitives/accelerator.h"
+
+/* Which copies of a block are current. */
+enum { ST_ON_HOST = 1, ST_ON_DEVICE = 2 };
+
+/* Zeroed blocks that outlive tapes: parameters, their gradients and optimizer state. Returns NULL if size is 0 or memory runs out. */
+void *st_block_allocate(const st_host *host, size_t size);
+void st_block_release(const st_host *host, void *block, size_t size);
+
+/* Frees the attachment of a block (arena.h). */
+void st_mirror_free(const st_host *host, void *mirror);
+
+int st_mirror_state(const void *block);
+
+/* Sets the state of a block that has been acquired. */
+void st_mirror_set(void *block, int state);
+
+/* What a buffer is for: a kernel replaces all elements; it needs the current ones; st_accel_upload replaces all. */
+enum { ST_OVERWRITE, ST_KEEP, ST_UPLOAD };
+
+/*
+ * Finds the buffer of array->block on array->device, in the device's format for array->dtype.
+ * A buffer of another format may still be bound by the caller, so it is returned in *replaced, to be given back afterward.
+ */
+st_status st_mirror_acquire(const st_host *host, const st_ndarray *array, int access, st_accel_buffer **buffer, st_accel_buffer **replaced);
+
+/* Makes the host's copy current. */
+st_status st_mirror_fetch(const void *block);
+
+/* Notes that the host has written to a block. That requires its copy to be current, unless it has replaced `all` elements. */
+void st_mirror_outdate(void *block, int all);
+
+/* Prepares a block for a write by the host: st_mirror_fetch if the write `keeps` some elements, then st_mirror_outdate. */
+st_status st_mirror_claim(void *block, int keeps);
+
+/* Like st_mirror_fetch, and frees the mirror. No other thread may use the block. */
+st_status st_mirror_remove(const st_host *host, void *block);
+
+#endif

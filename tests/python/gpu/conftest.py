@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Tests of tensors on the GPU that ST_TEST_DEVICE names, such as wgpu:0. They are skipped without one."""
+import os
+
+import pytest
+
+
+@pytest.fixture
+def device():
+    """The GPU's name. A fallback to the CPU is an error during the test."""
+    name = os.environ.get("ST_TEST_DEVICE") or pytest.skip("ST_TEST_DEVICE names no GPU")
+    pytest.importorskip("numpy")
+    st = pytest.importorskip("spiraltorch")
+    st.manual_seed(0)
+    with st.accelerator.allow_fallback(False):
+        yield name

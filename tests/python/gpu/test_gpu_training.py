@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Models train on a GPU as on the CPU, within budgets of dispatches, waits and buffers."""
+import copy
+import functools
+
+import pytest
+
+numpy = pytest.importorskip("numpy")
+st = pytest.importorskip("spiraltorch")
+torch_mode = pytest.importorskip("spiraltorch._core.torch_mode")
+nn, F = st.nn, st.nn.functional
+
+
+class Block(nn.Module):
+    def __init__(self, width, heads):
+        super().__init__()
+        self.heads, self.before_attention, self.before_mlp = heads, nn.LayerNorm(width), nn.LayerNorm(width)
+        self.project, self.mix = nn.Linear(width, 3 * width), nn.Linear(width, width)
+        self.mlp = nn.Sequential(nn.Linear(width, 4 * width), nn.GELU("tanh"), nn.Linear(4 * width, width))
+
+    def forward(self, x):
+        parts = self.project(self.before_attention(x)).chunk(3, 2)
+        query, key, value = (each.reshape(*x.shape[:2], self.heads, -1).transpose(1, 2) for each in parts)
+        x = x + self.mix(F.scaled_dot_product_attention(query, key, value, is_causal=True).transpose(1, 2).reshape(x.shape))
+        return x + self.mlp(self.before_mlp(x))
+
+
+class GPT(nn.Module):
+    def __init__(self, words=256, positions=32, width=64, heads=4):
+        super().__init__()
+        self.words, self.positions = (nn.Parameter(st.randn(count, width) * 0.05) for count in (words, positions))
+        self.blocks, self.norm = nn.Sequential(Block(width, heads), Block(width, heads)), nn.LayerNorm(width)
+
+    def forward(self, tokens):
+        positions = self.positions if tokens.shape[1] == len(self.positions) else self.positions[:tokens.shape[1]]
+        return F.linear(self.norm(self.blocks(F.embedding(tokens, self.words) + positions)), self.words).flatten(0, 1)
+
+
+def train(model, device, x, y, steps, optimizer=st.optim.AdamW, clips=False):
+    """Return the trained copy of a model, its losses, and what each step cost."""
+    model, losses, costs = copy.deepcopy(model), [], []
+    optimizer = optimizer(model.parameters())
+    model.to(device)
+    st.manual_seed(1)
+    for _ in range(steps):
+        before = st.accelerator.counts(device)
+        optimizer.zero_grad()
+        loss = F.cross_entropy(model(x.to(device)), y.to(device))
+        loss.backward()
+        if clips:
+            nn.utils.clip_grad_norm_(model.parameters(), 0.1)
+        optimizer.step()
+        losses.append(loss.item())
+        costs.append(st.accelerator.counts(device) - before)
+    return model, losses, costs
+
+
+def assert_trains_alike(model, device, *arguments, **options):
+    (ours, losses, costs), (expected, expected_losses, _) = (train(model, each, *arguments, **options) for each in (device, "cpu"))
+    numpy.testing.assert_allclose(losses, expected_losses, 1e-4)
+    assert all(each.device == device for each in ours.state_dict().values())
+    return ours, expected, costs
+
+
+def test_mlp_step_is_within_its_budget(device):
+    model = nn.Sequential(nn.Linear(784, 256), nn.ReLU(), nn.Linear(256, 10))
+    costs = assert_trains_alike(model, device, st.randn(64, 784), st.randint(10, (64,)), 12, lambda params: st.optim.AdamW(params, 1e-4))[2]
+    for cost in costs[9:]:
+        assert cost.dispatches <= 20 and (cost.waits, cost.fallbacks, cost.buffers) == (1, 0, 0), cost
+
+
+def test_gpt_step_is_within_its_budget(device):
+    model, tokens = GPT(), st.randint(256, (8, 33))
+    costs = assert_trains_alike(model, device, tokens[:, :-1], tokens[:, 1:].flatten(), 3)[2]
+    assert costs[-1].dispatches <= 150 and costs[-1].submissions <= 3 and costs[-1].waits == 1, costs[-1]
+    assert sum(each.kernels for each in costs) <= 30
+    assert train(model, device, tokens[:, :19], tokens[:, 1:20].flatten(), 1)[2][0].kernels <= 2
+
+
+def test_two_runs_give_the_same_bits(device):
+    model, tokens = GPT(19, 8, 16, 2), st.randint(19, (2, 9))
+    first, second = (train(model, device, tokens[:, :-1], tokens[:, 1:].flatten(), 2)[0] for _ in range(2))
+    assert all(st.equal(a.cpu(), b.cpu()) for a, b in zip(first.parameters(), second.parameters(), strict=True))
+
+
+def test_convolutional_network_with_dropout_and_clipping(device):
+    model = nn.Sequential(nn.Conv2d(2, 4, 3, padding=1, bias=False), nn.BatchNorm2d(4), nn.ReLU(), nn.MaxPool2d(3, 2, 1),
+                          nn.ConvTranspose2d(4, 3, 2, 2), nn.Conv2d(3, 5, 3, 2, 1), nn.MaxPool2d(2), nn.Dropout(0.3),
+                          nn.AdaptiveAvgPool2d(1), nn.Flatten(), nn.Linear(5, 3))
+    x = st.randn(4, 2, 9, 8)
+    ours, expected, _ = assert_trains_alike(model, device, x, st.randint(3, (4,)), 3, lambda params: st.optim.SGD(params, 0.5), clips=True)
+    for name, each in expected.state_dict().items():
+        numpy.testing.assert_allclose(ours.state_dict()[name].cpu().numpy(), each.numpy(), 1e-4, 1e-5, err_msg=name)
+    numpy.testing.assert_allclose(ours.eval()(x.to(device)).cpu().numpy(), expected.eval()(x).numpy(), 1e-4, 1e-5)
+
+
+@pytest.mark.parametrize("name, options", [
+    ("SGD", {"lr": 0.1, "weight_decay": 0.1}), ("SGD", {"lr": 0.1, "momentum": 0.9, "nesterov": True}),
+    ("Adam", {"lr": 0.05, "weight_decay": 0.1}), ("Adadelta", {"lr": 20})])
+def test_optimizers(device, name, options):
+    optimizer = functools.partial(getattr(st.optim, name), **options)
+    assert_trains_alike(nn.Linear(5, 3), device, st.randn(6, 5), st.randint(3, (6,)), 4, optimizer)
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+def test_sparse_adam_leaves_unused_rows(device):
+    def trained(where):
+        table = st.arange(8.0, device=where).reshape(4, 2).clone().requires_grad_()
+        optimizer = st.optim.SparseAdam([table], 0.1)
+        for rows in ([0, 1], [2]):
+            optimizer.zero_grad()
+            F.embedding(st.tensor(rows), table).square().sum().backward()
+            optimizer.step()
+        return table.tolist()
+
+    with st.accelerator.allow_fallback(True):
+        numpy.testing.assert_allclose(trained(device), trained("cpu"), 1e-6)
+
+
+def test_optimizer_state_is_tensors_on_the_device(device, monkeypatch):
+    monkeypatch.setattr(torch_mode, "torch_meaning", True)
+    weight = st.ones(3, device=device, requires_grad=True)
+    optimizer = st.optim.Adam([weight], betas=(0.5, 0.5))
+    (weight * 4).sum().backward()
+    optimizer.step()
+    state = optimizer.state[weight]
+    average, before = state["exp_avg"], st.accelerator.counts(device)
+    optimizer.step()
+    average.mul_(2)
+    optimizer.step()
+    assert (st.accelerator.counts(device) - before).waits == 0
+    assert (average.device, average.tolist(), state["step"].item()) == (device, [5, 5, 5], 3)
+    assert optimizer.state_dict()["state"][0]["exp_avg"].tolist() == [5, 5, 5]
+
+
+def test_training_continues_after_a_move_and_a_checkpoint(device, tmp_path):
+    x, first = st.randn(6, 4), nn.Linear(4, 2)
+
+    def trained(places):
+        model = copy.deepcopy(first)
+        optimizer = st.optim.Adam(model.parameters(), 0.1)
+        for number, place in enumerate(places):
+            model(x.to(model.weight.device)).square().mean().backward()
+            model.to(place)  # with its gradients
+            optimizer.step()
+            optimizer.zero_grad()
+            if number == 1:
+                st.save({"model": model.state_dict(), "optimizer": optimizer.state_dict()}, tmp_path / "checkpoint.pt")
+                saved = st.load(tmp_path / "checkpoint.pt", map_location=place)
+                assert saved["model"]["weight"].device == place
+                model.load_state_dict(saved["model"])
+                optimizer.load_state_dict(saved["optimizer"])
+        return model.weight.tolist()
+
+    numpy.testing.assert_allclose(trained(["cpu", device, device, "cpu"]), trained(["cpu"] * 4), 1e-5, 1e-6)
