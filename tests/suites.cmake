@@ -114,6 +114,7 @@ if(TARGET spiraltorch_python)
     if(lavapipe)
         set(tensors_on_wgpu ENV ${lavapipe} ${minimum_limits} ST_TEST_DEVICE=wgpu:0)
         st_add_pytest(wgpu/python ARGS tests/python/gpu SIZE ci COST 90 ${tensors_on_wgpu})
+        st_add_pytest(wgpu/data_parallel ARGS tests/mpi/test_data_parallel.py -k gpu SIZE ci ${tensors_on_wgpu})
         st_add_pytest(wgpu/pretrained ARGS tests/python/pretrained/test_pretrained_on_gpus.py COST 90 ${tensors_on_wgpu}
             "HF_HOME=${test_cache}/huggingface")
     endif()

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """spiraltorch.distributed and DistributedDataParallel on two processes, which communicate over the loopback interface."""
 import importlib.util
+import os
 import re
 import sys
 from pathlib import Path
@@ -40,6 +41,30 @@ def test_collectives_and_training(mode, environment):
 def test_the_example_of_the_manual(environment, tmp_path):
     example, = python_blocks(ROOT / "docs/ml/data-parallel-training.md")
     assert launch(2, as_torch(tmp_path, example.text), **environment) == "weight 3.00, bias 1.00\n"
+
+
+ON_A_GPU = PRELUDE + """
+dist.init_process_group("nccl")
+rank = int(os.environ["LOCAL_RANK"])
+torch.cuda.set_device(rank)
+torch.manual_seed(0)
+alone, x = torch.nn.Linear(3, 2), torch.randn(8, 3)
+torch.manual_seed(rank)
+model = torch.nn.parallel.DistributedDataParallel(torch.nn.Linear(3, 2).to(f"cuda:{rank}"), device_ids=[rank])
+for each, batch in [(alone, x), (model, x[rank::2])]:
+    optimizer = torch.optim.SGD(each.parameters(), lr=0.1)
+    for _ in range(3):
+        optimizer.zero_grad()
+        each(batch).square().mean().backward()
+        optimizer.step()
+assert model.module.weight.grad.is_cuda and torch.allclose(model.module.weight.cpu(), alone.weight, atol=1e-5)
+"""
+
+
+def test_ranks_share_a_gpu(environment, tmp_path):
+    device = os.environ.get("ST_TEST_DEVICE") or pytest.skip("ST_TEST_DEVICE names no GPU")
+    *python, script = as_torch(tmp_path, ON_A_GPU)
+    launch(2, [*python, "--cuda", device, script], **environment)
 
 
 @pytest.mark.parametrize("leaving", ["1 / 0", "sys.exit(0)", "dist.destroy_process_group()"])

@@ -25,11 +25,11 @@ def _run_file(options: int = 0, cuda: str | None = None) -> None:
     if not os.path.exists(sys.argv[0]):
         sys.exit(f"spiraltorch: there is no file {sys.argv[0]}")
     sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[0]))  # as for python FILE
-    try:
-        as_torch(cuda)
-    except ValueError as error:
-        sys.exit(f"spiraltorch: --{error}")
     with launcher.like_torchrun():
+        try:
+            as_torch(cuda)
+        except ValueError as error:
+            sys.exit(f"spiraltorch: --{error}")
         runpy.run_path(sys.argv[0], run_name="__main__")
 
 

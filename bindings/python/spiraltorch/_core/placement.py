@@ -21,6 +21,7 @@ on_first_gpu: typing.List[typing.Callable[[], None]] = []  # prepares higher lay
 default_index: typing.Dict[str, int] = {}  # by the device's type; see cuda.set_device
 allows_fallback = True
 fallbacks = 0  # those of Python code; the engine counts its own
+_is_cuda_renamed = False  # see call_it_cuda
 _warned: typing.Set[str] = set()
 _PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 
@@ -45,6 +46,8 @@ def resolve(given: typing.Any, argument: str = "device") -> typing.Optional[str]
     kind, _, number = (f"cuda:{given}" if type(given) is int else str(given)).partition(":")
     if kind == "cpu":
         return None
+    if kind == "cuda" and _is_cuda_renamed and number.isdecimal():  # each rank of a job asks for cuda:LOCAL_RANK
+        number = "0"
     name = f"{kind}:{number or default_index.get(kind, 0)}"
     if aliases.get(name) in opened:
         return aliases[name]
@@ -63,13 +66,14 @@ def resolve(given: typing.Any, argument: str = "device") -> typing.Optional[str]
 
 
 def call_it_cuda(given: typing.Any) -> None:
-    """Make "cuda" the name of a GPU."""
+    """Make "cuda", with any index, the name of a GPU."""
+    global _is_cuda_renamed
     found = resolve(given, "cuda")
     if found is None:
         raise ValueError(f'cuda: {given!r} is not a GPU; give a name such as "wgpu", or None')
     if aliases.setdefault("cuda:0", found) != found:
         raise RuntimeError(f'cuda: {given!r}; "cuda" already stands for {aliases["cuda:0"]}')
-    opened[found] = device("cuda:0")
+    opened[found], _is_cuda_renamed = device("cuda:0"), True
 
 
 def warn_of_fallback(operation: str) -> None:
