@@ -81,6 +81,13 @@ typedef struct st_rules_cost {
  */
 ST_API st_status st_plan_rules_cost(st_context *context, const st_rank_request *request, const st_plan_place *place, st_rules_cost *cost);
 
+/*
+ * Makes the tensors on the GPUs of `context` plan their matrix products with the rules and table of `planner`; NULL restores its own. This
+ * applies new tuning results without moving any tensor. `planner` must live until it is replaced, or until no more products are computed.
+ * When the call returns, the previous planner is no longer in use. Thread-safe. Builds with ST_BUILD_ML=OFF do not have it.
+ */
+ST_API void st_context_plan_matmul_with(st_context *context, st_context *planner);
+
 #ifdef __cplusplus
 }
 #endif

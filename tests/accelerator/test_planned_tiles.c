@@ -26,10 +26,10 @@ static product product_of(int64_t batch, int64_t rows, int64_t cols, int64_t ter
 static void set_rules(const char *text) { OK(st_context_set_rules(context, "rules", text, strlen(text))); }
 
 /* Multiplies, checks that the first dispatch has the tile of the public plan, and returns that plan. */
-static st_plan multiply(const product *x) {
+static st_plan multiply(const product *x, st_context *planner) {
     const st_accel_array zero = st_accel_real(0);
     st_plan plan;
-    OK(st_plan_request(context, &x->request, st_accel_info(gpu)->id, NULL, &plan));
+    OK(st_plan_request(planner, &x->request, st_accel_info(gpu)->id, NULL, &plan));
     OK(st_accel_copy(gpu, &zero, &x->out.array));
     OK(st_accel_finish(gpu));
     OK(st_accel_product(gpu, &(st_accel_product_call){.a = &x->a.array, .b = &x->b.array, .out = &x->out.array}));
@@ -49,7 +49,7 @@ static void test_a_rule_selects_each_candidate_and_changes_no_bit(void **state) 
         st_choice choices[16];
         int32_t count = 0;
         set_rules("");
-        assert_int_equal(multiply(x).source, ST_SOURCE_FALLBACK);
+        assert_int_equal(multiply(x, context).source, ST_SOURCE_FALLBACK);
         OK(st_accel_download(gpu, x->out.array.buffer, ST_F32, 0, x->out.count, x->out.memory));
         OK(st_rank_candidates(context, &x->request, st_accel_info(gpu)->id, choices, 16, &count));
         assert_int_equal(count, 7);
@@ -58,12 +58,27 @@ static void test_a_rule_selects_each_candidate_and_changes_no_bit(void **state) 
             snprintf(rules, sizeof rules, "wg: sel(matmul, %d, keep); kl: sel(matmul, %d, keep); ctile: sel(matmul, %d, keep)",
                      choices[i].wg, choices[i].kl, choices[i].ctile);
             set_rules(rules);
-            const st_plan plan = multiply(x);
+            const st_plan plan = multiply(x, context);
             assert_memory_equal(&plan.choice, &choices[i], sizeof plan.choice);
             expect_same(plan.kernel, x->out, 0, 0);
         }
     }
     set_rules("");
+}
+
+static void test_another_context_can_plan(void **state) {
+    (void)state;
+    static const char rules[] = "kl: sel(matmul, 8, keep)";
+    const st_context_options options = {.struct_size = sizeof options, .threads = 1, .heuristics = ST_HEURISTICS_NONE};
+    const product x = product_of(1, 9, 9, 9);
+    st_context *other;
+    OK(st_context_create(&options, &other));
+    OK(st_context_set_rules(other, "rules", rules, strlen(rules)));
+    st_context_plan_matmul_with(context, other);
+    assert_int_equal(multiply(&x, other).choice.kl, 8);
+    st_context_plan_matmul_with(context, NULL);
+    st_context_destroy(other);
+    assert_int_equal(multiply(&x, context).choice.kl, 4);
 }
 
 static void test_the_tuner_needs_matmul_enabled(void **state) {
@@ -83,6 +98,6 @@ static void test_the_tuner_needs_matmul_enabled(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {DEVICE_TEST(test_a_rule_selects_each_candidate_and_changes_no_bit),
-                                       DEVICE_TEST(test_the_tuner_needs_matmul_enabled)};
+                                       DEVICE_TEST(test_another_context_can_plan), DEVICE_TEST(test_the_tuner_needs_matmul_enabled)};
     return run_on_device(tests, sizeof tests / sizeof tests[0]);
 }

@@ -72,6 +72,7 @@ typedef struct st_py_state {
     /* The tape and the calls on it; see tape_calls.c. */
     st_tape *tape; /* NULL: not needed yet */
     st_py_context *tape_context;
+    st_py_context *gpu_context; /* owns the GPUs of tensors, whose products `context` plans; NULL until they use one */
     struct st_py_state *next_with_tape;
     int64_t live_values, lent_objects;
     uint64_t writes;                       /* recorded in-place writes so far */

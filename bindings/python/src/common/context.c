@@ -127,6 +127,7 @@ static int replace(st_py_state *state, int32_t threads) {
         state->threads = before;
         return -1;
     }
+    if (state->gpu_context != NULL) st_context_plan_matmul_with(state->gpu_context->engine, made->engine);
     if (state->context != NULL) drop(state->context);
     state->context = made;
     state->generation++;
@@ -201,6 +202,7 @@ PyObject *st_py_generation(PyObject *module, PyObject *unused) {
 }
 
 void st_py_context_close(st_py_state *state) {
+    if (state->gpu_context != NULL) st_context_plan_matmul_with(state->gpu_context->engine, NULL);
     if (state->context != NULL) drop(state->context);
     state->context = NULL;
 }

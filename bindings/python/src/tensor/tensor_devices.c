@@ -39,6 +39,7 @@ static PyObject *use_gpus(PyObject *module, PyObject *on_fallback) {
     if (context == NULL) return NULL;
     if (state->on_fallback != NULL) return st_py_context_leave(context) < 0 ? NULL : Py_NewRef(Py_None);
     st_tape_use_devices_of(state->tape, st_py_context_engine(context)); /* never left */
+    state->gpu_context = context;
     st_tape_on_fallback(state->tape, note_fallback, state);
     state->on_fallback = Py_NewRef(on_fallback);
     Py_RETURN_NONE;

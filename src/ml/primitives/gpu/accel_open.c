@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* accel_open.c - attaches an accelerator to a GPU of a context. */
 #include "base/fork_detection.h"
+#include "base/fp_env.h"
 #include "base/memory.h"
 #include "engine/context_state.h"
 #include "gpu/device_memory.h"
 #include "primitives/gpu/accel_queue.h"
+#include "spiraltorch/plan.h"
 
 static const st_launcher *launcher_for(const st_device_info *info) {
 #ifdef ST_SIMT
@@ -64,6 +66,10 @@ static st_status create(st_context *context, const st_registered *registered, st
     return status;
 }
 
+static int is_gpu(const st_registered *registered) {
+    return registered->backend.memory != NULL && registered->backend.memory->create == st_gpu_memory_create;
+}
+
 st_status st_accel_open(st_context *context, const char *id, st_accelerator **device) {
     int32_t position;
     *device = NULL;
@@ -71,8 +77,7 @@ st_status st_accel_open(st_context *context, const char *id, st_accelerator **de
     st_status status = st_device_find(context, id, &position);
     if (status != ST_OK) return status;
     const st_registered *registered = &context->registry.items[position];
-    if (registered->backend.memory == NULL || registered->backend.memory->create != st_gpu_memory_create)
-        return st_fail(ST_E_UNSUPPORTED, "device %s is not a GPU, and cannot hold tensors", registered->info.id);
+    if (!is_gpu(registered)) return st_fail(ST_E_UNSUPPORTED, "device %s is not a GPU, and cannot hold tensors", registered->info.id);
     st_gpu_self *gpu = registered->backend.self;
     st_gpu_client *existing = atomic_load(&gpu->tensors);
     if (existing == NULL) {
@@ -82,6 +87,20 @@ st_status st_accel_open(st_context *context, const char *id, st_accelerator **de
     }
     *device = (st_accelerator *)existing;
     return ST_OK;
+}
+
+void st_context_plan_matmul_with(st_context *context, st_context *planner) {
+    ST_PLAIN_FLOATS;
+    if (context == NULL) return;
+    atomic_store(&context->matmul_planner, planner);
+    for (int32_t i = 0; i < context->registry.count; i++) {
+        if (!is_gpu(&context->registry.items[i])) continue;
+        st_gpu_self *gpu = context->registry.items[i].backend.self;
+        st_accelerator *device = (st_accelerator *)atomic_load(&gpu->tensors);
+        if (device == NULL || device->forks != st_forks()) continue;
+        pthread_mutex_lock(&device->lock); /* waits for a product that is planning with the previous one */
+        pthread_mutex_unlock(&device->lock);
+    }
 }
 
 const st_device_info *st_accel_info(const st_accelerator *device) { return &device->info; }
