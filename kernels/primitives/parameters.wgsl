@@ -49,6 +49,9 @@ fn stepped(at: Places, strides: Places, steps: u32) -> Places {
 
 // Advances to a row-major position within an axis group.
 fn walk(start: Places, axis_group: u32, position: u32) -> Places {
+    if (IS_FLAT) {
+        return stepped(start, parameters.slowest[axis_group], position);
+    }
     var at = start;
     var rest = position;
     var axis = 0u;

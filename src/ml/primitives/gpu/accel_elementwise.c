@@ -11,7 +11,7 @@ st_status st_accel_map(st_accelerator *device, const st_accel_map_call *call) {
     job.variant.formula = call->formula;
     if (call->formula == NULL && (call->derivative == ST_FORWARD || st_map_reads(call->op, call->derivative) != 1u << ST_OPERAND_G)) {
         job.variant.op = (int16_t)call->op;
-        job.variant.derivative = (int16_t)call->derivative;
+        job.variant.derivative = (int8_t)call->derivative;
     } else if (call->formula == NULL) { /* all derivatives that pass the gradient on share a kernel */
         job.variant.derivative = 0;
     }

@@ -217,11 +217,15 @@ st_status st_job_dispatch(const st_accel_job *job, const st_accel_group groups[4
     st_launch launch = {.groups = {(uint32_t)st_divide_up(workgroups, down), (uint32_t)down},
                         .spans = {{device->faults, 0, sizeof(uint32_t)}}};
     st_accel_parameters parameters = {.count = (uint32_t)count, .groups_x = launch.groups[0], .flags = job->flags, .two = 2};
-    st_status status = st_accel_kernel_for(device, &job->variant, &launch.kernel);
+    for (int i = 0; i < 4; i++) encode_group(job, groups[i], i, &parameters);
+
+    /* Products and row kernels decode a position only once per row, which is not worth a variant. */
+    st_accel_variant variant = job->variant;
+    variant.is_flat = parameters.ends[3] == 0 && variant.kernel != ST_ACCEL_KERNEL_PRODUCT && variant.kernel != ST_ACCEL_KERNEL_ROWS;
+    st_status status = st_accel_kernel_for(device, &variant, &launch.kernel);
     if (status != ST_OK) return status;
 
     memcpy(parameters.args, job->args, sizeof parameters.args);
-    for (int i = 0; i < 4; i++) encode_group(job, groups[i], i, &parameters);
     for (int slot = 0; slot <= ST_SLOTS; slot++) {
         const uint64_t bits = slot < ST_SLOTS ? (uint64_t)job->slots[slot].offset : job->scale;
         parameters.first[slot] = (uint32_t)bits;

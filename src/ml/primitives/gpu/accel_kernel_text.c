@@ -2,7 +2,7 @@
 /*
  * accel_kernel_text.c - assembles a kernel's WGSL from the files of kernels/primitives, and generates what depends on the variant:
  *
- *     WG, KIND, SUMS, DEPTH       constants
+ *     WG, KIND, IS_FLAT...        constants
  *     read3(at), write3(at, x)    slot 3's element as Bits, in its own dtype
  *     load3(at), store3(at, x)    the same as the compute type T
  *     evaluate(places)            the expression of a map or a reduction
@@ -114,6 +114,7 @@ st_status st_accel_kernel_text(const st_accel_variant *variant, st_accel_text *t
     const char *const *files = kernels[variant->kernel].files;
     st_accel_text_append(text, "const WG = %uu;\nconst KIND = %uu;\nconst SUMS = %uu;\nconst DEPTH = %uu;\n", variant->threads,
                          variant->kind, variant->sums, variant->depth);
+    st_accel_text_append(text, "const IS_FLAT = %s;\n", variant->is_flat ? "true" : "false");
     st_accel_text_append(text, "%s%s%s", st_primitives_parameters, st_primitives_bits,
                          variant->type == ST_F32 ? st_primitives_reals : st_primitives_integers);
     append_slots(text, variant);

@@ -25,9 +25,11 @@ enum { ST_ROLE_NONE, ST_ROLE_NUMBER, ST_ROLE_RAMP, ST_ROLE_ALIAS, ST_ROLE_OUTPUT
 
 /* All that a kernel's text depends on. No size or stride is among it. It has no padding, and is compared as bytes. */
 typedef struct st_accel_variant {
-    const char *formula;    /* the expression of a map or reduction, */
-    int16_t op, derivative; /* or its entry in elementwise_list.h */
+    const char *formula; /* the expression of a map or reduction, */
+    int16_t op;          /* or its entry in elementwise_list.h */
     uint16_t threads;
+    int8_t derivative;
+    uint8_t is_flat; /* no axis group has more than one axis, so a position needs no division */
     uint8_t kernel, kind;
     uint8_t sums, depth; /* of a product's tile */
     uint8_t type;        /* the compute type */
