@@ -41,7 +41,11 @@ template <class T> struct alignas(4 * sizeof(T)) vec4 { // so that one instructi
     vec4() = default;
     ST_CONSTANT vec4(T x, T y, T z, T w) : x(x), y(y), z(z), w(w) {}
     ST_CONSTANT explicit vec4(T all) : x(all), y(all), z(all), w(all) {}
-    ST_CONSTANT T operator[](u32 i) const { return i == 0 ? x : i == 1 ? y : i == 2 ? z : w; }
+    // It selects among values. Selecting among addresses would make AMD's compiler copy a uniform block to private memory.
+    ST_CONSTANT T operator[](u32 i) const {
+        const T a = x, b = y, c = z, d = w;
+        return i == 0 ? a : i == 1 ? b : i == 2 ? c : d;
+    }
 };
 
 #define ST_OPERATOR(op)                                                                                                                    \

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Compiles kernels with AMD's own compiler, which needs no GPU, and prints what they take.
 
-    python3 tests/nvrtc/compile_hip.py [--texts build/release/tests/nvrtc/kernel_texts] [--hip libamdhip64.so.5]
+    python3 tests/nvrtc/compile_hip.py [--texts build/release/tests/nvrtc/kernel_texts] [--hip libamdhip64.so.5] [--tensors]
 
 Each kind of kernel is compiled once for a GPU with 64 threads a warp and one with 32. For each:
 the vector registers of a thread, and the bytes that found none. Debian's libamdhip64-5 has the compiler; from ROCm 7 on it is in
@@ -49,14 +49,18 @@ def main():
     parser.add_argument("--texts", type=pathlib.Path, default=ROOT / "build/release/tests/nvrtc/kernel_texts",
                         help="the program that writes the texts")
     parser.add_argument("--hip", default="libamdhip64.so.5", help="the library that has the compiler")
+    parser.add_argument("--tensors", action="store_true", help="compile the tensor kernels instead, by the program tensor_texts")
     given = parser.parse_args()
     library, first = ctypes.CDLL(given.hip), (ROOT / "kernels/simt/hip.h").read_text(encoding="utf-8")
     kernels = refused = 0
     for architecture, lanes in ARCHITECTURES.items():
         with tempfile.TemporaryDirectory() as folder:
-            subprocess.run([given.texts.resolve(), folder, "kinds", "1", str(lanes)], check=True)
-            for path in sorted(pathlib.Path(folder).iterdir()):
-                _, name, bits, *hand = path.stem.split("-")
+            if given.tensors:
+                subprocess.run([given.texts.resolve().with_name("tensor_texts"), folder], check=True)
+            else:
+                subprocess.run([given.texts.resolve(), folder, "kinds", "1", str(lanes)], check=True)
+            for path in sorted(path for path in pathlib.Path(folder).iterdir() if path.suffix != ".wgsl"):
+                _, name, bits, *hand = ("", path.stem, "") if given.tensors else path.stem.split("-")
                 kind = name + "-hand" * bool(hand)
                 code, log = compile_text(library, first + path.read_text(encoding="utf-8"), architecture)
                 if code:
