@@ -143,7 +143,7 @@ if(ST_BUILD_TESTS)
                 st_cmocka_program(${part} ${name} "${source}")
             endforeach()
         endforeach()
-        if(ST_BUILD_ML)
+        if(ST_BUILD_ML AND NOT WIN32) # Windows builds have no GPU backend
             file(GLOB part_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/accelerator/test_*.c")
             foreach(source IN LISTS part_sources)
                 get_filename_component(name "${source}" NAME_WE)

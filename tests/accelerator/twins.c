@@ -126,7 +126,7 @@ float *element_at(twin x, int32_t axes, const int64_t *shape, int64_t position) 
 
 static int is_close(float got, float wanted, double relative, double absolute) {
     if (isnan(got) || isnan(wanted)) return isnan(got) && isnan(wanted);
-    if (relative == 0 && absolute == 0) return memcmp(&got, &wanted, sizeof got) == 0;
+    if (relative == 0 && absolute == 0) return got == wanted && !signbit(got) == !signbit(wanted);
     return got == wanted || (isfinite(wanted) && fabs((double)got - (double)wanted) <= absolute + relative * fabs((double)wanted));
 }
 

@@ -88,7 +88,7 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
         *link = (*buffer)->next;
     } else {
         const st_status status = allocate(device, bytes < most ? bytes : most, size_class, buffer);
-        if (status != ST_OK) return status;
+        if (*buffer == NULL) return status;
     }
     device->counts.used_bytes += (*buffer)->bytes;
     if (device->counts.used_bytes > device->counts.peak_bytes) device->counts.peak_bytes = device->counts.used_bytes;

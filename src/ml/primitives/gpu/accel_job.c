@@ -132,6 +132,8 @@ typedef struct extent {
     int64_t first, count; /* in elements */
 } extent;
 
+static int64_t element_size(const st_accel_job *job, int slot) { return st_accel_size(job->variant.slots[slot].dtype) == 8 ? 8 : 4; }
+
 /* The part of its buffer that a slot addresses. For an empty array, that is the buffer's first element, since a binding needs one. */
 static extent extent_of(const st_accel_job *job, int slot) {
     const st_accel_slot *array = &job->slots[slot];
@@ -142,13 +144,13 @@ static extent extent_of(const st_accel_job *job, int slot) {
         *(length < 0 ? &low : &high) += length;
     }
     /* An array whose indexed axis is empty has no element at its offset. */
-    const int64_t capacity = (int64_t)array->buffer->bytes / st_accel_size(job->variant.slots[slot].dtype);
+    const int64_t capacity = (int64_t)array->buffer->bytes / element_size(job, slot);
     return low < 0 || high >= capacity ? (extent){0, 1} : (extent){low, high - low + 1};
 }
 
 /* The most elements of a slot that fit in a binding, wherever they begin. */
 static int64_t most_bound(const st_accel_job *job, int slot) {
-    return (int64_t)(job->device->binding_bytes - ST_BINDING_ALIGNMENT) / st_accel_size(job->variant.slots[slot].dtype);
+    return (int64_t)(job->device->binding_bytes - ST_BINDING_ALIGNMENT) / element_size(job, slot);
 }
 
 static int has_binding(const st_accel_job *job, int slot) { return job->variant.slots[slot].role >= ST_ROLE_OUTPUT; }
@@ -204,7 +206,7 @@ int st_job_is_nested(const st_accel_job *job, st_accel_group group) {
 
 /* Binds a part of a slot's buffer, and makes the slot's offset relative to the binding. Returns the number of bound elements. */
 static uint32_t bind_extent(const st_accel_job *job, int slot, extent part, st_gpu_span *span, st_accel_parameters *parameters) {
-    const int64_t size = st_accel_size(job->variant.slots[slot].dtype), start = part.first - part.first % (ST_BINDING_ALIGNMENT / size);
+    const int64_t size = element_size(job, slot), start = part.first - part.first % (ST_BINDING_ALIGNMENT / size);
     const int64_t count = part.first + part.count - start;
     *span = (st_gpu_span){job->slots[slot].buffer->handle, (uint64_t)(start * size), (uint64_t)(count * size)};
     parameters->first[slot] = (uint32_t)(job->slots[slot].offset - start);
@@ -247,7 +249,7 @@ st_status st_job_dispatch(const st_accel_job *job, const st_accel_group groups[4
 
     /* All windows but the last end where a binding can begin, so that none overlap. */
     const extent whole = extent_of(job, windowed);
-    const int64_t unit = ST_BINDING_ALIGNMENT / st_accel_size(job->variant.slots[windowed].dtype), end = whole.first + whole.count;
+    const int64_t unit = ST_BINDING_ALIGNMENT / element_size(job, windowed), end = whole.first + whole.count;
     for (int64_t first = whole.first, next; first < end && status == ST_OK; first = next) {
         next = st_least(end, (first + most_bound(job, windowed)) / unit * unit);
         parameters.args[WINDOW_ARGUMENT] =
@@ -320,7 +322,7 @@ static int can_alias(const st_accel_job *job, int slot) {
     const st_accel_slot *input = &job->slots[slot], *out = &job->slots[ST_SLOT_OUT];
     return job->planner == st_plan_elements && job->variant.kernel != ST_ACCEL_KERNEL_GATHER && input->buffer == out->buffer &&
            input->offset == out->offset && memcmp(input->strides, out->strides, sizeof out->strides) == 0 &&
-           st_accel_size(job->variant.slots[slot].dtype) == st_accel_size(job->variant.slots[ST_SLOT_OUT].dtype);
+           element_size(job, slot) == element_size(job, ST_SLOT_OUT);
 }
 
 /* Moves an input to a temporary buffer: its elements or its whole extent, whichever is less. */

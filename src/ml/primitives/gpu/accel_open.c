@@ -81,7 +81,8 @@ st_status st_accel_open(st_context *context, const char *id, st_accelerator **de
     st_gpu_self *gpu = registered->backend.self;
     st_gpu_client *existing = atomic_load(&gpu->tensors);
     if (existing == NULL) {
-        if ((status = create(context, registered, device)) != ST_OK) return status;
+        status = create(context, registered, device);
+        if (*device == NULL) return status;
         if (atomic_compare_exchange_strong(&gpu->tensors, &existing, &(*device)->client)) return ST_OK;
         close_accelerator(&(*device)->client); /* another thread was first */
     }

@@ -38,6 +38,7 @@ static st_status submit_program(st_accelerator *device, const st_gpu_program *pr
 /* Both arrays are contiguous, and lie in different buffers. */
 static st_status run_plan(st_accelerator *device, const st_plan *plan, const st_accel_array *x, const st_accel_array *positions) {
     const st_rank_request *request = &plan->request;
+    if (x->buffer == NULL || positions->buffer == NULL) return st_fail(ST_E_ARGUMENT, "a selection needs arrays in device memory");
     const uint32_t avoided = (st_accel_is_simt(&device->info) ? 0u : ST_GPU_FLAG_LANES) | (device->info.software ? ST_GPU_FLAG_LOOPS : 0u);
     const st_choice choice = st_gpu_fit_to(plan, &device->opened.limits, avoided);
     st_gpu_bindings bindings = {.span = {[ST_GPU_INPUT] = {x->buffer->handle, 0, x->buffer->bytes},
