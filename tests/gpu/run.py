@@ -3,7 +3,7 @@
 """Builds, times and checks the GPU backends on a machine with a GPU, in one go, and prints a short table.
 
     python3 tests/gpu/run.py [--device cuda:0] [--build build/gpu] [--out FOLDER] [--seconds 540] [--quick] [--all]
-                             [--tune SECONDS] [--sanitize SECONDS]
+                             [--tune SECONDS] [--sanitize SECONDS] [--no-tensors]
 
 It builds the library, and tries what drivers do not promise: host memory may change behind an upload, and on CUDA memory and plans may
 go while runs use them, and pointers of other contexts are refused. It times TopK of data that lies on the device, f32 and bf16, beside
@@ -11,6 +11,9 @@ all that is installed of torch.topk, CuPy, CUB's sort, RAFT and FlashInfer, and 
 counts bytes read and written, ours the bytes read. Then transforms of complex f32 lines, beside torch.fft, which count bytes read and
 written once. Each answer is compared with the CPU's. Then it runs random configurations strictly on the device (never a fallback) for as
 long as --seconds leaves, which count from the start.
+
+Last, outside of that time, it checks tensors on the device against the CPU, and times training steps, beside PyTorch if that finds a GPU
+(tensors.py). This needs Python's headers, and uses cmocka and pytest if they are installed. --no-tensors leaves it out.
 
 --tune measures candidates for these cases first, so that the plans are those of a tuned table, and says at the end what the engine's
 choice costs against the best candidate. --sanitize runs random configurations under compute-sanitizer: memcheck, then racecheck.
@@ -34,6 +37,7 @@ import time
 
 import numpy
 import peers
+import tensors
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -223,6 +227,7 @@ def main():
     parser.add_argument("--all", action="store_true", help="time every candidate, not the plan alone")
     parser.add_argument("--tune", type=int, default=0, metavar="SECONDS", help="measure candidates first, and choose by what was found")
     parser.add_argument("--sanitize", type=int, default=0, metavar="SECONDS", help="random configurations under compute-sanitizer")
+    parser.add_argument("--no-tensors", action="store_true", help="check selections and transforms only")
     given = parser.parse_args()
     sys.stdout.reconfigure(line_buffering=True)  # what was found stays, however the run ends
     folder = given.build.resolve()
@@ -250,6 +255,8 @@ def main():
         passed &= check(folder, given.device, 20 if given.quick else 20000, left)
     else:
         print("no time was left for random configurations")
+    if not given.no_tensors:
+        passed &= tensors.check(folder, given.device, given.quick)
     print("all answers right" if passed else "NOT all answers right")
     return 0 if passed else 1
 
