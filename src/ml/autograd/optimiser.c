@@ -363,7 +363,7 @@ static st_status step_parameter(const st_optimiser *optimiser, st_remembered *of
     }
     if (value->device != NULL && value->tape != NULL && !st_count_fallback(value->tape, "optimizer step"))
         return st_tape_status(value->tape);
-    status = st_mirror_fetch(value->gradient.elements);
+    status = value->device != NULL ? st_mirror_fetch(value->gradient.elements) : ST_OK;
     for (int i = 0; i < 2 && status == ST_OK; i++) status = st_mirror_claim(st_remembered_block(of, i), 1);
     if (status == ST_OK && value->device != NULL) status = st_mirror_fetch(st_block_of(value));
     if (status != ST_OK) return status;
@@ -395,7 +395,7 @@ static st_status step_all(st_optimiser *optimiser, int forget) {
         if (of->step == NULL && of->mean.elements == NULL) status = st_remembered_open(optimiser, of); /* another thread's first gradient */
         if (status == ST_OK) status = step_parameter(optimiser, of);
         st_value_changed(value);
-        for (int j = 0; j < 2; j++) st_value_changed(of->shared[j]);
+        for (int j = 0; j < 2 && of->shared[j] != NULL; j++) st_value_changed(of->shared[j]);
         if (forget) st_gradient_forget(value);
     }
     return status;

@@ -79,10 +79,12 @@ static void add_to_buffer(st_node *node, st_value *gradient, int is_last) {
     }
     void *to = st_node_gradient(node->tape, node, &add);
     if (to == NULL) return;
-    st_strided_of(gradient, &from);
-    st_block_like(node->value, to, &sum);
-    if (gradient->device != NULL && st_device_copy(node->tape, "gradient", &from, &sum, add)) return;
-    if (st_make_dense(gradient)) st_accumulate(node->tape, from.dtype, st_count_of(gradient), gradient->tensor.elements, to, add);
+    if (gradient->device != NULL) {
+        st_strided_of(gradient, &from);
+        st_block_like(node->value, to, &sum);
+        if (st_device_copy(node->tape, "gradient", &from, &sum, add) || !st_make_dense(gradient)) return;
+    }
+    st_accumulate(node->tape, gradient->tensor.dtype, st_count_of(gradient), gradient->tensor.elements, to, add);
 }
 
 void st_node_receive(st_pass *pass, st_node *node, st_value *gradient, int is_last) {

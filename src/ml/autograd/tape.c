@@ -173,7 +173,9 @@ static st_tape *tape_of_inputs(int32_t count, st_value *const *inputs) {
     return found;
 }
 
-int st_inputs_anywhere(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result) {
+/* The checks that do not concern devices. It is inlined, because small operations spend much of their time here. */
+__attribute__((always_inline)) static inline int check_inputs(const char *name, int32_t required, int32_t count, st_value *const *inputs,
+                                                              st_tape **tape, st_value **result) {
     *result = NULL;
     *tape = tape_of_inputs(count, inputs);
     if (*tape == NULL) {
@@ -197,8 +199,12 @@ int st_inputs_anywhere(const char *name, int32_t required, int32_t count, st_val
     return call->status == ST_OK;
 }
 
+int st_inputs_anywhere(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result) {
+    return check_inputs(name, required, count, inputs, tape, result);
+}
+
 int st_inputs_placed(const char *name, int32_t required, int32_t count, st_value *const *inputs, st_tape **tape, st_value **result) {
-    return st_inputs_anywhere(name, required, count, inputs, tape, result) &&
+    return check_inputs(name, required, count, inputs, tape, result) &&
            (st_device_of(count, inputs) == NULL || st_check_devices(*tape, name, count, inputs));
 }
 

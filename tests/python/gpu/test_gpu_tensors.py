@@ -223,11 +223,12 @@ def test_an_unchanged_script_runs_with_the_cuda_option(device, tmp_path):
         row = y[1]
         row.mul_(row)
         y.t()[0] += 1
+        y[2] = 0
         y.sum().backward()
         torch.cuda.synchronize()
         print(device, y.device, y.is_cuda, torch.accelerator.current_accelerator(), y[1, 0].item(), x.grad[:, 0].sum().item(), sys.argv[1])
     """), encoding="utf-8")
-    assert run_python("-W", "error", "-m", "spiraltorch", "--cuda", device, script, "-x") == "cuda cuda:0 True cuda 5.0 12.0 -x".split()
+    assert run_python("-W", "error", "-m", "spiraltorch", "--cuda", device, script, "-x") == "cuda cuda:0 True cuda 5.0 10.0 -x".split()
 
 
 def test_software_adapters_and_faulty_drivers_leave_a_script_on_the_cpu(device):

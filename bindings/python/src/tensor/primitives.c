@@ -2,6 +2,8 @@
 /* primitives.c - converts the arguments of the primitives. All are positional, and dtypes are given by their st_dtype numbers. */
 #include "tensor/primitives.h"
 
+#include <string.h>
+
 #include "tensor/value_object.h"
 #include "tensor/values.h"
 
@@ -191,6 +193,11 @@ static int fit_result(st_value **result, int32_t op, const st_py_value *out) {
     st_view view;
     if (st_value_view(*result, &dtype, NULL, &view) != ST_OK) return 1;
     if (op != ST_MAP_COPY && category_of(dtype) > category_of(out->dtype)) return 0;
+    if (out->is_on_gpu && strcmp(st_value_device(*result), "cpu") == 0) { /* of numbers alone */
+        st_value *numbers = *result;
+        *result = st_value_to(numbers, st_value_device(out->value));
+        st_value_release(numbers);
+    }
     int64_t shape[ST_TENSOR_AXES];
     int has_shape = view.dimensions == out->axes;
     for (int32_t axis = 0; axis < out->axes; axis++) has_shape &= (shape[axis] = out->sizes[axis]) == view.extents[axis];
@@ -269,8 +276,8 @@ static PyObject *full(PyObject *module, PyObject *const *arguments, Py_ssize_t c
     st_dtype dtype;
     int64_t shape[ST_TENSOR_AXES], work = 1;
     if (expect_arguments("full", count, 3, 4) < 0) return NULL;
-    const char *device = count > 3 && arguments[3] != Py_None ? PyUnicode_AsUTF8AndSize(arguments[3], NULL) : "cpu";
-    if (device == NULL) return NULL;
+    const char *device = count > 3 && arguments[3] != Py_None ? PyUnicode_AsUTF8AndSize(arguments[3], NULL) : NULL;
+    if (count > 3 && arguments[3] != Py_None && device == NULL) return NULL;
     const int32_t axes = tuple_size("shape", arguments[0], ST_TENSOR_AXES);
     for (int32_t axis = 0; axis < axes; axis++) {
         if (read_int64(PyTuple_GetItem(arguments[0], axis), &shape[axis]) < 0) return NULL;
@@ -279,7 +286,8 @@ static PyObject *full(PyObject *module, PyObject *const *arguments, Py_ssize_t c
     if (axes < 0 || read_int32(arguments[1], &dtype) < 0 || read_number(arguments[2], &number) < 0 || check_range(&number, dtype) < 0 ||
         begin(&call, &none, work) < 0)
         return NULL;
-    st_value *result = st_tape_space_on(call.tape, device, dtype, axes, shape);
+    st_value *result =
+        device != NULL ? st_tape_space_on(call.tape, device, dtype, axes, shape) : st_tape_space(call.tape, dtype, axes, shape, 0);
     st_value_map_into(result, ST_MAP_COPY, 1, &number, 0);
     return st_py_finish(&call, result);
 }
