@@ -115,6 +115,8 @@ if(TARGET spiraltorch_python)
         set(tensors_on_wgpu ENV ${lavapipe} ${minimum_limits} ST_TEST_DEVICE=wgpu:0)
         st_add_pytest(wgpu/python ARGS tests/python/gpu SIZE ci COST 90 ${tensors_on_wgpu})
         st_add_pytest(wgpu/data_parallel ARGS tests/mpi/test_data_parallel.py -k gpu SIZE ci ${tensors_on_wgpu})
+        st_add_pytest(wgpu/opinfo_sample ARGS tests/opinfo/test_on_gpus.py -k sample SIZE ci COST 40 ${tensors_on_wgpu})
+        st_add_pytest(wgpu/opinfo ARGS tests/opinfo/test_on_gpus.py -k every COST 600 ${tensors_on_wgpu})
         st_add_pytest(wgpu/pretrained ARGS tests/python/pretrained/test_pretrained_on_gpus.py COST 90 ${tensors_on_wgpu}
             "HF_HOME=${test_cache}/huggingface")
     endif()
