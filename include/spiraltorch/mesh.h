@@ -174,7 +174,7 @@ enum { ST_AGENT_PIECE = 1 << 17 };
 
 enum {
     ST_SHARED_PARAMETER = 0,
-    ST_SHARED_STATISTIC = 1, /* not scaled by `share`; up to 2^80 in magnitude while no neighbor needs whole vectors */
+    ST_SHARED_STATISTIC = 1, /* not scaled by `share` or clipped by `topos`; up to 2^80 while no neighbor needs whole vectors */
     ST_SHARED_FROZEN = 2     /* not read, written or sent until st_agent_begin_step receives its data */
 };
 

@@ -24,7 +24,10 @@ static double change_at(const st_agent *agent, const st_agent_array *array, cons
     const double total = st_total_get(st_array_totals(agent->values, array, 0), i);
     *before = array->is_double ? total : (double)(float)total;
     const double change = (array->is_double ? ((const double *)data)[i] : (double)((const float *)data)[i]) - *before;
-    return agent->options.topos != NULL && array->is_loaded ? st_agent_bounded(agent->options.topos, change) : change;
+    if (agent->options.topos == NULL || !array->is_loaded) return change;
+    /* A statistic has the scale of the data, not of the weights. Clipping it would make the model normalize wrongly in evaluation. */
+    if (array->is_statistic) return fabs(*before + change) <= ST_WIDE_TOTAL_LIMIT ? change : 0;
+    return st_agent_bounded(agent->options.topos, change);
 }
 
 static int has_kernels(const st_agent *agent, const st_agent_array *array) {

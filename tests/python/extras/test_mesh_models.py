@@ -162,6 +162,14 @@ def test_a_topos_absorbs_nan_and_bounds_changes(make):
     assert values.tolist() == [1, 11, 1.5]
 
 
+def test_a_topos_does_not_clip_running_statistics(make):
+    model = st.nn.BatchNorm1d(3)
+    agent = make(model, 0, topos=st.zspace.Topos(saturation=10.0))
+    model.running_var[:] = st.tensor([9e8, numpy.nan, 1e30])
+    agent.step()
+    assert model.running_var.tolist() == [9e8, 1, 1]
+
+
 def train_at_two_paces(make, monkeypatch, shares, updates=1):
     """Site 0 steps five times as often as site 1, on a simulated clock. Each step adds 1 to the site's own element."""
     clock, values = types.SimpleNamespace(now=0.0), numpy.zeros((2, 2))
@@ -225,7 +233,7 @@ def test_a_rejected_key_is_explained_and_tried_again(make, tmp_path):
 
 
 @pytest.mark.parametrize("options, error, text", [
-    ({"share": 0}, ValueError, "share: 0"), ({"share": "1"}, ValueError, "share: '1'"), ({"topos": 1}, TypeError, "topos: is a int"),
+    ({"share": 0}, ValueError, "share: 0"), ({"share": "1"}, ValueError, "share: '1'"), ({"topos": 1}, TypeError, "topos: .* got int"),
     ({"model": [numpy.zeros(1), numpy.zeros(1, complex)]}, TypeError, "complex128"),
 ])
 def test_invalid_options(options, error, text):

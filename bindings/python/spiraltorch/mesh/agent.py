@@ -79,7 +79,8 @@ class Agent:
     take_back: undo the contribution of a neighbor that times out. Use this to average fixed values, not to train models.
     share: this agent's weight in the joint objective, such as its number of examples. Give it to all agents. Local changes are then scaled
         down so that a fast agent does not outweigh a slow one, and learning follows the slowest.
-    topos: a zspace.Topos that bounds each local change. A change that is not finite is then discarded instead of raising.
+    topos: a zspace.Topos that bounds each local change, except to running statistics. A change that is not finite is then discarded
+        instead of raising.
     origins: the websites whose pages may connect over WebSockets, such as ["http://127.0.0.1:8400"]. Required with such an address.
     tokens: the file of `make_token`. WebSocket callers must present one of its tokens. Required outside this machine, and with `key`.
     certificate: for "wss://", a PEM file with the certificate chain and its private key, a pair of such files, or an ssl.SSLContext.
@@ -102,7 +103,7 @@ class Agent:
         if origins is not None and part < 1:
             raise ValueError(f"part: {part}; browser tabs exchange all values, so leave it out with a WebSocket address")
         if topos is not None and not hasattr(topos, "_held"):
-            raise TypeError(f"topos: is a {type(topos).__name__}; give a spiraltorch.zspace.Topos")
+            raise TypeError(f"topos: expected a spiraltorch.zspace.Topos, but got {type(topos).__name__}")
         self.id, self._weights, self._has_share = _number(id, "id"), Weights(model), share is not None
         self._warned: typing.Set[str] = set()
         rejoins = joins is None or joins is _Joins.IF_RESTARTED
