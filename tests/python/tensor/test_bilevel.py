@@ -43,6 +43,7 @@ def test_examples_hold():
                                              ("unrolled", {"rate": 0.4, "momentum": 0.2, "steps": 160, "last": 150})])
 def test_ridge(method, options, by_step):
     w, penalty = variable(BEST), variable(0.3)
+    options = {name: each for name, each in options.items() if not (by_step and name in ("rate", "momentum"))}
     with st.no_grad():
         found, report = bilevel.gradient(None if by_step else inner, outer, w, penalty, method,
                                          step=uneven_step if by_step else None, **options)
@@ -111,6 +112,8 @@ def writes(w, penalty):
     (inner, {"first_order": True}, ValueError, "weight_decay and first_order are for"),
     (inner, {"method": "unrolled", "steps": 2, "first_order": True}, ValueError, "first_order ignores its use in the inner loss"),
     (None, {"method": "unrolled", "steps": 2, "step": uneven_step, "first_order": True}, ValueError, "step: defines the whole update"),
+    (inner, {"method": "unrolled", "steps": 2, "optimiser": "adam", "momentum": 1}, ValueError, "momentum: 1 .* below 1"),
+    (inner, {"method": "unrolled", "steps": 2, "weight_decay": -1}, ValueError, "weight_decay: -1"),
     (inner, {"steps": 3}, ValueError, "unrolled"),
     (inner, {"method": "newton"}, ValueError, "method: 'newton'"),
 ])
@@ -124,8 +127,8 @@ def test_refusals(loss, options, error, text):
 def one_unrolled_step(first, **options):
     weights = {name: st.zeros(1, requires_grad=True) for name in "ab"}
     inner = None if options else lambda w, h: (w["a"] ** 2 + w["b"] ** 2).sum()
-    found, _ = bilevel.gradient(inner, lambda w, h: (3 * w["a"] ** 2 + w["b"] ** 2).sum(), weights, first, "unrolled", steps=1, rate=0.1,
-                                momentum=0, first=first, **options)
+    found, _ = bilevel.gradient(inner, lambda w, h: (3 * w["a"] ** 2 + w["b"] ** 2).sum(), weights, first, "unrolled", steps=1,
+                                first=first, **(options or {"rate": 0.1, "momentum": 0}))
     return {name[-1]: each.item() for name, each in found.items()}
 
 
@@ -218,3 +221,23 @@ def test_a_short_neumann_series_warns_unless_it_was_asked_for():
     with warnings.catch_warnings():
         warnings.simplefilter("error")
         assert run(terms=100) == truncated and run(rate=0.4) == pytest.approx(RIGHT)
+
+
+@pytest.mark.parametrize("options, unused", [
+    ({}, {"optimiser": "adamw", "rate": 0.5, "momentum": 0}),
+    ({"method": "neumann", "terms": 3, "rate": 0.1}, {"guess": numpy.ones(5), "momentum": 0}),
+    ({"method": "unrolled", "steps": 2, "rate": 0.1}, {"tolerance": 0.1, "damping": 1, "terms": 2}),
+    ({"method": "unrolled", "steps": 2, "step": uneven_step}, {"optimiser": "adam", "rate": 0.5}),
+])
+def test_options_without_effect_warn(options, unused):
+    def gradient(**more):
+        return bilevel.gradient(None if "step" in options else inner, outer, variable(GOAL), variable(0.3), **options, **more)[0].item()
+
+    with pytest.warns(UserWarning, match="has no effect") as caught:
+        assert gradient(**unused) == gradient()
+    assert [(str(each.message).split(":")[0], each.filename) for each in caught] == [(name, __file__) for name in unused]
+
+
+def test_training_with_a_step_warns_about_a_rate():
+    with pytest.warns(UserWarning, match="rate: has no effect, because `step`"):
+        bilevel.train(None, variable(GOAL), variable(0.3), 1, step=uneven_step, rate=0.5)

@@ -126,6 +126,7 @@ def in_python(method, steps, settings):
         settings = {**settings, "steps": steps}
     else:
         st.bilevel.train(inner, w, h, steps, **{name: settings[name] for name in ("rate", "momentum") if name in settings})
+        settings = {name: each for name, each in settings.items() if name != "momentum" and (name, method) != ("rate", "cg")}
     gradient, report = st.bilevel.gradient(inner, outer, w, h, method, **settings)
     return w.detach().numpy(), gradient.numpy(), report
 

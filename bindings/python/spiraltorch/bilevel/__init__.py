@@ -25,6 +25,21 @@ _moved.bind_old_submodules(__name__)
 
 _Loss = typing.Callable[..., typing.Any]
 _WARNING_RESIDUAL = 1e-3
+_DEFAULTS = {"damping": 0.0, "optimiser": "sgd", "rate": 0.01, "momentum": 0.9}  # the others are None
+_UPDATE_OPTIONS = ("optimiser", "rate", "momentum")
+_METHOD_OPTIONS = {"cg": ("tolerance", "damping", "terms", "guess"), "neumann": ("tolerance", "damping", "terms", "rate"),
+                   "unrolled": _UPDATE_OPTIONS}
+
+
+def _warn_of_unused(method: str, has_step: bool, **options: typing.Any) -> None:
+    """Warn about each option that differs from its default, but has no effect."""
+    for name, value in options.items():
+        if value is None or (isinstance(value, (int, float, str)) and value == _DEFAULTS.get(name)):
+            continue
+        if name not in _METHOD_OPTIONS[method]:
+            warnings.warn(f'{name}: has no effect with method "{method}"; leave it out', stacklevel=4)
+        elif has_step and name in _UPDATE_OPTIONS:
+            warnings.warn(f"{name}: has no effect, because `step` defines the whole update; leave it out", stacklevel=4)
 
 
 @enable_grad()
@@ -36,6 +51,7 @@ def train(inner: typing.Optional[_Loss], weights: typing.Any, hyper: typing.Any,
     become non-finite. After any error, the weights are restored.
     """
     problem = Problem(inner, step, weights, hyper)
+    _warn_of_unused("unrolled", step is not None, optimiser=optimiser, rate=rate, momentum=momentum)
     with problem.restoring():
         _unrolled.Training(problem, optimiser, rate, momentum, weight_decay).run(steps, 0)
 
@@ -74,15 +90,18 @@ def gradient(inner: typing.Optional[_Loss], outer: _Loss, weights: typing.Any, h
     Returns (gradients, Report). The gradients have the structure of hyper; a module gives a dict by name. No ``grad`` attribute changes.
 
     Raises ConvergenceError if the tolerance is not met, the series diverges, or the Hessian is not positive definite. Raises ValueError if
-    a loss is not a scalar or modifies a weight, or if a hyperparameter is unused. After any error, the weights are restored.
+    a loss is not a scalar or modifies a weight, or if a hyperparameter is unused. After any error, the weights are restored. An option that
+    has no effect with the method, or with `step`, causes a warning.
     """
-    if method not in ("cg", "neumann", "unrolled"):
+    if method not in _METHOD_OPTIONS:
         raise ValueError(f'method: {method!r}; give "cg", "neumann" or "unrolled"')
     if method != "unrolled" and (steps is not None or last is not None or first is not None):
         raise ValueError(f'steps, last and first are for method "unrolled"; {method!r} takes the weights as they are: train them before')
     if method != "unrolled" and (weight_decay is not None or first_order):
         raise ValueError(f'weight_decay and first_order are for method "unrolled"; {method!r} differentiates the inner loss as it is')
     problem = Problem(inner, step, weights, hyper)
+    _warn_of_unused(method, step is not None, tolerance=tolerance, damping=damping, terms=terms, guess=guess, optimiser=optimiser,
+                    rate=rate, momentum=momentum)
     with problem.restoring():
         if method == "unrolled":
             begin = None if first is None else problem.matched(first, "first")

@@ -45,6 +45,8 @@ class Training:
             raise ValueError(f'optimiser: {optimiser!r}; give "sgd", "adam" or "adamw", or a step of your own')
         if problem.step is not None and (optimiser == "adamw" or weight_decay is not None or first_order):
             raise ValueError('step: defines the whole update, so "adamw", weight_decay and first_order do not apply; give inner instead')
+        if isinstance(weight_decay, (int, float)) and not 0 <= weight_decay < math.inf:
+            raise ValueError(f"weight_decay: {weight_decay}; expected a finite number of at least 0")
         self.problem, self.first_order = problem, first_order
         self.is_adam, self.is_decoupled = optimiser != "sgd", optimiser == "adamw"
         decay = _ADAMW_DECAY if weight_decay is None and self.is_decoupled else weight_decay
@@ -72,6 +74,8 @@ class Training:
         with set_grad_enabled(create_graph):
             rate, momentum, decay = (_single(problem.call(each, name, step) if callable(each) else each, name)
                                      for name, each in self.settings.items())
+            if self.is_adam and momentum == 1:
+                raise ValueError("momentum: 1 makes Adam's bias correction divide by zero; give a value below 1")
             after = [*problem.weights, *moments]
             for i, slope in enumerate(slopes):
                 if slope is None:
