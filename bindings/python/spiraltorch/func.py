@@ -36,6 +36,11 @@ def _slots(module: Module) -> typing.Dict[str, _Slot]:
             for name, value in vars(owner).items() if value is None or isinstance(value, Tensor)}
 
 
+def _type_name(value: typing.Any) -> str:
+    """Return the qualified name of the type, which tells PyTorch's classes from those of the same name here."""
+    return f"{type(value).__module__}.{type(value).__name__}".removeprefix("builtins.")
+
+
 def _merged(dicts: typing.Union[_Tensors, typing.Sequence[_Tensors]]) -> typing.Dict[str, typing.Optional[Tensor]]:
     merged: typing.Dict[str, typing.Optional[Tensor]] = {}
     for each in dicts if isinstance(dicts, collections.abc.Sequence) else [dicts]:
@@ -43,7 +48,7 @@ def _merged(dicts: typing.Union[_Tensors, typing.Sequence[_Tensors]]) -> typing.
             raise TypeError(f"parameter_and_buffer_dicts: expected a dict or a sequence of dicts, but got {type(each).__name__}")
         for name, value in each.items():
             if value is not None and not isinstance(value, Tensor):
-                raise TypeError(f"parameter_and_buffer_dicts: {name!r} is {type(value).__name__}; expected a tensor")
+                raise TypeError(f"parameter_and_buffer_dicts: {name!r} is {_type_name(value)}; expected a spiraltorch tensor")
             if name in merged:
                 raise ValueError(f"parameter_and_buffer_dicts: {name!r} is in more than one dict; give it once")
             merged[name] = value
@@ -92,6 +97,8 @@ def functional_call(module: Module, parameter_and_buffer_dicts: typing.Union[_Te
 
     The module is modified during the call, so other threads must not use it. It is restored afterward, also after an error.
     """
+    if not isinstance(module, Module):
+        raise TypeError(f"module: expected a spiraltorch.nn.Module, but got {_type_name(module)}")
     given, slots = _merged(parameter_and_buffer_dicts), _slots(module)
     given = _tied(given, slots) if tie_weights else given
     _check_names(given, slots, strict)

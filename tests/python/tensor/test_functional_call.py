@@ -66,6 +66,15 @@ def test_errors_leave_the_module_unchanged(given, options, error, message):
     assert model.a is before and model.b is before
 
 
+@pytest.mark.torch
+def test_objects_of_pytorch_are_named_as_such():
+    torch = pytest.importorskip("torch")
+    with pytest.raises(TypeError, match=r"module: expected a spiraltorch.nn.Module, but got torch\..*Linear"):
+        functional_call(torch.nn.Linear(1, 1), {"bias": st.ones(1)}, torch.ones(1))
+    with pytest.raises(TypeError, match=r"'bias' is torch\.Tensor; expected a spiraltorch tensor"):
+        functional_call(nn.Linear(1, 1), {"bias": torch.ones(1)}, st.ones(1))
+
+
 def test_an_unknown_name_warns():
     with pytest.warns(UserWarning, match="module.a"):
         assert functional_call(Tied(), {"module.a": st.tensor(2.0)}).item() == 111
