@@ -74,6 +74,13 @@ def test_a_rank_that_leaves_does_not_hang_the_others(leaving, environment, tmp_p
     assert done.returncode != 0 and "barrier: rank 1 has exited" in done.stderr
 
 
+def test_unequal_numbers_of_batches_are_explained(environment, tmp_path):
+    script = PRELUDE + ("dist.init_process_group()\nmodel = torch.nn.parallel.DistributedDataParallel(torch.nn.Linear(1, 1))\n"
+                        "for _ in range(2 - dist.get_rank()):\n    model(torch.ones(1)).sum().backward()")
+    done = start(2, as_torch(tmp_path, script), **environment)
+    assert done.returncode != 0 and re.search("average the gradients: .*rank 1 has exited.*same number of backward passes", done.stderr)
+
+
 def test_a_failure_before_initialization_ends_the_job(environment, tmp_path):
     done = start(2, as_torch(tmp_path, PRELUDE + "assert os.environ['RANK'] == '0'\ndist.init_process_group()"), **environment)
     assert done.returncode != 0

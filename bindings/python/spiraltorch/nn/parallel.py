@@ -104,7 +104,11 @@ class DistributedDataParallel(DataParallel):
         parameters = list(self.parameters())
         with no_grad():
             is_used = tensor([each.requires_grad and each._share_gradient() is not None for each in parameters])
-            distributed.all_reduce(is_used, distributed.ReduceOp.MAX)
+            try:
+                distributed.all_reduce(is_used, distributed.ReduceOp.MAX)
+            except RuntimeError as error:
+                raise RuntimeError(f"DistributedDataParallel could not average the gradients: {error}. Each rank must run the same number "
+                                   "of backward passes, and each pass must reach a parameter") from None
             for bucket in _buckets(itertools.compress(parameters, is_used.tolist()), self.bucket_bytes_cap):
                 flat = _flattened([zeros_like(each) if (gradient := each.grad) is None else gradient for each in bucket])
                 distributed.all_reduce(flat, distributed.ReduceOp.AVG)
