@@ -109,14 +109,12 @@ fn real_to_i32(a: Bits) -> Bits {
 
 // ---- conversions to floats, which round to nearest even ----
 
-// The bits below the leading 32 matter only as a sticky bit.
+// WGSL's own conversion may round either way, so it gets only 24 bits. The bits below the leading 31 matter only as a sticky bit.
 fn u64_to_real(a: Bits) -> Bits {
-    if (a.y == 0u) {
-        return Bits(bits_of(f32(a.x)), 0u);
-    }
-    let zeros = countLeadingZeros(a.y);
+    let zeros = select(countLeadingZeros(a.y), 32u + countLeadingZeros(a.x | 1u), a.y == 0u);
     let aligned = wide_left(a, zeros);
-    return Bits(bits_of(f32(aligned.y | u32(aligned.x != 0u))) + ((32u - zeros) << 23u), 0u);
+    let mantissa = rounded_off((aligned.y >> 1u) | u32(((aligned.y & 1u) | aligned.x) != 0u), 7u) >> 7u;
+    return Bits(select(bits_of(f32(mantissa)) + ((40u - zeros) << 23u), 0u, mantissa == 0u), 0u);
 }
 
 fn i64_to_real(a: Bits) -> Bits {
