@@ -87,3 +87,10 @@ def test_a_group_has_one_process(monkeypatch):
     with pytest.raises(RuntimeError, match="world_size: 4; several processes need mpi4py"):
         group.init_process_group("nccl")
     assert not group.is_initialized()
+
+
+def test_an_unavailable_device_gives_the_reason():
+    missing = next((each for each in torch.devices() if not each.available), None) or pytest.skip("every backend has a device")
+    with pytest.raises(ValueError) as caught:
+        torch.ones(2).to(missing.id)
+    assert str(caught.value).endswith(f"({missing.reason})")

@@ -55,7 +55,8 @@ def resolve(given: typing.Any, argument: str = "device") -> typing.Optional[str]
     found = aliases.get(name) or next((each["id"] for each in find(kind) if each["id"].partition(":")[2] == index), None)
     if found is None:
         known = ", ".join(each["id"] for each in _engine.devices() if each["available"])
-        raise ValueError(f"{argument}: {given!r} is not available; the devices are {known}")
+        reason = next((f" ({each['reason']})" for each in _engine.devices() if each["id"] == name and each["reason"]), "")
+        raise ValueError(f"{argument}: {given!r} is not available; the devices are {known}{reason}")
     _engine.use_gpus(warn_of_fallback)
     _engine.device_counts(found)
     while on_first_gpu:
