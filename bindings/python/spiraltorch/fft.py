@@ -16,8 +16,8 @@ float16, float32 and complex64 are transformed in single precision, and other dt
 other inputs give NumPy arrays. All functions are thread-safe. Invalid arguments raise ValueError or TypeError; so does a PyTorch tensor
 that requires grad.
 
-After as_torch(), SpiralTorch's tensors give tensors with gradients, as in torch.fft. Complex tensors and those that require a gradient
-always do.
+After as_torch(), SpiralTorch's tensors give tensors with gradients, as in torch.fft. Complex tensors, GPU tensors and those that
+require a gradient always do.
 
 The cosine, sine and Hankel transforms call SciPy, which must be installed for them.
 
@@ -134,8 +134,12 @@ def _integer(value: typing.Any, name: str) -> int:
         raise TypeError(f"{name}: expected an integer, and got {value!r}") from None
 
 
+def _is_on_gpu(x: _Array) -> bool:
+    return isinstance(x, _engine.Value) and x._device is not None
+
+
 def _gives_tensor(x: _Array) -> bool:
-    return isinstance(x, _engine.Value) and (torch_mode.torch_meaning or x.requires_grad or x._kind.startswith("complex"))
+    return isinstance(x, _engine.Value) and (torch_mode.torch_meaning or x.requires_grad or x._kind.startswith("complex") or _is_on_gpu(x))
 
 
 def _of_tensor(what: int, x: _Array, lengths: typing.Any, axes: typing.Any, norm: _Norm, workers: typing.Optional[int], device: _Device,
@@ -146,7 +150,7 @@ def _of_tensor(what: int, x: _Array, lengths: typing.Any, axes: typing.Any, norm
     result = fourier.transform(what, x, lengths, axes, norm, (threads, device))
     if isinstance(out, numpy.ndarray) and not result.requires_grad:
         _check_out(out)
-        return _deliver(result.numpy(), out)
+        return _deliver(result.numpy(force=True), out)
     return result if out is None else table.write_out(out, result)
 
 
@@ -386,7 +390,7 @@ def differint(x: _Array, order: float, step: float = 1.0, axis: int = -1, *, met
     if method not in ("sum", "spectral"):
         raise ValueError(f'method: {method!r}; give "sum" or "spectral"')
     what = _DIFFERINT if method == "sum" else _SPECTRAL_DIFFERINT
-    if numpy.iscomplexobj(x):
+    if x.is_complex() if _is_on_gpu(x) else numpy.iscomplexobj(x):
         if not hasattr(x, "real"):
             x = unmasked_array(x, "x")
         return _turned(what, x.real, order, step, axis, workers) + 1j * _turned(what, x.imag, order, step, axis, workers)
@@ -394,6 +398,11 @@ def differint(x: _Array, order: float, step: float = 1.0, axis: int = -1, *, met
 
 
 def _turned(what: int, x: _Array, order: float, step: float, axis: int, workers: typing.Optional[int]) -> _Array:
+    if _is_on_gpu(x):
+        from ._tensor import fallback, ops
+
+        array = numpy.asarray(_turned(what, fallback.on_host("fft", x), order, step, axis, workers))
+        return ops._wrap(array, dtypes.DTYPES[array.dtype.name]).to(x.device)
     threads = _workers.get() if workers is None else _count(workers)
     axis = _integer(axis, "axis")
     made = _engine.fourier(what, x, None, axis, None, False, threads, order, step, None, None)

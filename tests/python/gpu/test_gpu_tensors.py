@@ -135,9 +135,52 @@ def test_sampling_gives_the_token_of_the_cpu(device, options):
     there = logits.to(device) + 0
     for seed in range(3):
         before = counts()
-        assert st.sample(there, seed=seed, **options) == st.sample(logits, seed=seed, **options)
+        found, expected = ([each.item() for each in st.sample(x, seed=seed, **options)] for x in (there, logits))
+        assert found == expected
         cost = counts() - before
         assert cost.waits == 1 and (cost.downloaded_bytes < 1024 or not options)
+
+
+def test_sampling_takes_and_returns_tensors_on_the_device(device):
+    logits, prompt = st.randn(2, 90), st.tensor([[3, 7], [1, 2]])
+    options = {"top_k": 3, "seed": 1, "repetition_penalty": 2}
+    found, expected = st.sample(logits.to(device), prompt=prompt.to(device), **options), st.sample(logits, prompt=prompt, **options)
+    assert [(each.device, each.dtype, each.tolist()) for each in found] == [(device, each.dtype, each.tolist()) for each in expected]
+
+
+def test_functions_for_arrays_ask_for_a_cpu_tensor(device):
+    with pytest.raises(st.Error, match=r"logits: is on a GPU.*logits\.cpu\(\)"):
+        st.candidates(st.ones(4, device=device))
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+@pytest.mark.parametrize("name, arguments", [
+    ("rfft", ()), ("ifft2", ()), ("fftshift", ()), ("frft", (0.5,)), ("dfrft", (0.5,)), ("differint", (0.5,))])
+def test_transforms_stay_on_the_device(device, name, arguments):
+    x, transform = st.randn(2, 8), getattr(st.fft, name)
+    with st.accelerator.allow_fallback(True):
+        found = transform(x.to(device), *arguments)
+    assert found.device == device
+    numpy.testing.assert_allclose(found.numpy(force=True), transform(x.numpy(), *arguments), 2e-5, 2e-6)
+
+
+@pytest.mark.parametrize("name", ["qr", "svd", "eigh", "eigvalsh"])
+def test_a_factorization_that_falls_back_is_named(device, name):
+    with pytest.raises(st.Error, match=f"^{name}: there is no GPU kernel"):
+        getattr(st.linalg, name)(st.eye(2, device=device))
+
+
+def test_legacy_types_have_a_device(device):
+    x = st.ones(2, device=device)
+    assert [each.device for each in (x.new(), x.new(3), x.new([1, 2]), st.ones(2).type(x.type()), x.type(st.int64))] == [device] * 5
+    assert x.type(st.LongTensor).type() == x.type("torch.LongTensor").type() == "torch.LongTensor"
+    assert (x.get_device(), x.cpu().get_device()) == (x.device.index, -1)
+    assert run_python("-c", textwrap.dedent(f"""
+        import spiraltorch as st
+        st.as_torch(cuda={device!r})
+        x = st.cuda.LongTensor([1, 2])
+        print(x.type(), st.ones(2).type(st.cuda.HalfTensor).type(), *(isinstance(each, st.cuda.LongTensor) for each in (x, x.cpu())))
+    """)) == "torch.cuda.LongTensor torch.cuda.HalfTensor True False".split()
 
 
 def test_topk_runs_on_the_device(device):
@@ -204,6 +247,7 @@ def test_a_forked_child_gets_an_error(device):
         import os, spiraltorch as st
         x = st.ones(2, device={device!r})
         if os.fork() == 0:
+            st.accelerator.allow_fallback(False)  # the error is not about a missing kernel
             try:
                 x + 1
             except st.Error as error:

@@ -80,6 +80,10 @@ class TensorBase(_engine.Value):
         """The number of elements, times their size in bytes."""
         return math.prod(self._shape) * self.itemsize
 
+    def get_device(self) -> int:
+        """Return the index of the tensor's GPU, or -1 on the CPU."""
+        return -1 if self._device is None else self.device.index or 0
+
     def element_size(self) -> int:
         """Return the size of an element in bytes."""
         return self.dtype.itemsize

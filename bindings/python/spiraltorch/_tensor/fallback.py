@@ -56,8 +56,8 @@ def retry(error: _engine.Error, name: str, function: _Function, args: typing.Any
     devices = {each._device for each in tensors.values() if each._device or each is target or (each._shape and each.dtype._category > 1)}
     if getattr(error, "status", "") != "ST_E_DEVICE" or len(devices) != 1 or None in devices:
         raise error
-    placement.count_fallback(name)
     device, copies = devices.pop(), {key: to_device(each, None) for key, each in tensors.items()}
+    placement.count_fallback(name)  # after the download, which raises the real error if the GPU is unusable
     versions = {key: each._version for key, each in copies.items()}
     args, keywords = map_tensors(lambda each: copies[id(each)], (args, keywords))
     result = function(*args, **keywords)

@@ -16,7 +16,8 @@ else:
 
 class _OfDtype(type):
     def __instancecheck__(cls, instance: object) -> bool:
-        return isinstance(instance, Tensor) and instance.dtype is typing.cast(typing.Any, cls).of
+        legacy: typing.Any = cls
+        return isinstance(instance, Tensor) and instance.dtype is legacy.of and legacy.device in (None, instance.device.type)
 
 
 class FloatTensor(metaclass=_OfDtype):
@@ -26,9 +27,10 @@ class FloatTensor(metaclass=_OfDtype):
     """
 
     of: dtype = float32
+    device: typing.Optional[str] = None
 
     def __new__(cls, *data: typing.Any) -> typing.Any:
-        return of_sizes_or_data(cls.of, data)
+        return of_sizes_or_data(cls.of, data, cls.device)
 
 
 class DoubleTensor(FloatTensor):
@@ -77,6 +79,12 @@ class BoolTensor(FloatTensor):
     """Like ``FloatTensor``, for bool."""
 
     of = bool_
+
+
+def on_cuda(legacy: typing.Type[FloatTensor]) -> typing.Any:
+    """Return the counterpart of a type in ``spiraltorch.cuda``."""
+    summary = f'Like ``spiraltorch.{legacy.__name__}``, on the device "cuda".'
+    return _OfDtype(legacy.__name__, (legacy,), {"device": "cuda", "__module__": "spiraltorch.cuda", "__doc__": summary})
 
 
 set_module("spiraltorch", FloatTensor, *FloatTensor.__subclasses__())

@@ -9,7 +9,8 @@ from __future__ import annotations
 import typing
 
 from .. import _engine
-from .._core.dtypes import numpy
+from .._core.dtypes import DTYPES, numpy
+from .fallback import map_tensors, to_device
 from .operators.joining import cat
 from .ops import _wrap
 from .tensor import Tensor
@@ -48,12 +49,14 @@ def _candidates(logits: Tensor, count: int, moved: typing.List[int]) -> typing.A
 
 def sample(logits: Tensor, temperature: typing.Any = 1, top_k: typing.Any = 0, *others: typing.Any,
            **options: typing.Any) -> _engine.Sample:
-    """Sample on the CPU, from as little of the logits as the options need."""
+    """Sample on the CPU, from as little of the logits as the options need. The results are tensors on the device of the logits."""
     if logits.requires_grad and _engine.is_recording():
         raise ValueError("logits: requires a gradient, which this function does not pass on; give logits.detach()")
+    temperature, top_k, others, options = map_tensors(lambda each: to_device(each, None), (temperature, top_k, others, options))
     vocabulary = logits._shape[-1] if logits._shape and logits._kind in ("float32", "float16", "bfloat16") else 0
     kept = 1 if isinstance(temperature, (int, float)) and temperature == 0 else top_k if type(top_k) is int else 0
     moved = _moved_tokens(options, vocabulary) if kept > 0 else []
     is_worthwhile = kept > 0 and 4 * (kept + len(moved)) < vocabulary <= _EXACT_IN_FLOAT32
     rows = _candidates(logits, kept + len(moved), moved) if is_worthwhile else logits.numpy(force=True)
-    return _engine.sample(rows, temperature, top_k, *others, **options)
+    drawn = _engine.sample(rows, temperature, top_k, *others, **options)
+    return _engine.Sample(*(to_device(_wrap(numpy.asarray(each), DTYPES[each.dtype.name]), logits._device) for each in drawn))

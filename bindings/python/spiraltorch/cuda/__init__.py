@@ -6,13 +6,24 @@ import typing
 
 from .. import _engine, accelerator
 from .._core import placement
-from .._tensor import self_check
+from .._tensor import legacy_types, self_check
 from . import amp as amp
 
 __all__ = [
+    "BoolTensor", "ByteTensor", "CharTensor", "DoubleTensor", "FloatTensor", "HalfTensor", "IntTensor", "LongTensor", "ShortTensor",
     "amp", "current_device", "device_count", "empty_cache", "get_device_name", "is_available", "is_bf16_supported", "manual_seed",
     "manual_seed_all", "max_memory_allocated", "memory_allocated", "memory_reserved", "set_device", "synchronize",
 ]
+
+BoolTensor = legacy_types.on_cuda(legacy_types.BoolTensor)
+ByteTensor = legacy_types.on_cuda(legacy_types.ByteTensor)
+CharTensor = legacy_types.on_cuda(legacy_types.CharTensor)
+DoubleTensor = legacy_types.on_cuda(legacy_types.DoubleTensor)
+FloatTensor = legacy_types.on_cuda(legacy_types.FloatTensor)
+HalfTensor = legacy_types.on_cuda(legacy_types.HalfTensor)
+IntTensor = legacy_types.on_cuda(legacy_types.IntTensor)
+LongTensor = legacy_types.on_cuda(legacy_types.LongTensor)
+ShortTensor = legacy_types.on_cuda(legacy_types.ShortTensor)
 
 
 def is_available() -> bool:

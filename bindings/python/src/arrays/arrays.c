@@ -160,6 +160,16 @@ static int refuse_followed(st_py_state *state, PyObject *object, const char *nam
     return is_followed == 0 ? 0 : -1;
 }
 
+/* One of our own tensors on a GPU. The status lets an operator retry with a copy on the CPU. */
+static int refuse_gpu_tensor(st_py_state *state, PyObject *object, const char *name) {
+    if (!st_py_is_gpu_tensor(state, object)) return 0;
+    PyObject *text = PyUnicode_FromFormat("%s: is on a GPU, but this function reads tensors on the CPU; pass %s.cpu()", name, name);
+    const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
+    if (message != NULL) st_py_raise_error(state, ST_E_DEVICE, message, NULL);
+    Py_XDECREF(text);
+    return -1;
+}
+
 int st_py_array_import(st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array) {
     array->object = object;
     array->view = array->held = NULL;
@@ -168,6 +178,7 @@ int st_py_array_import(st_py_state *state, PyObject *object, const char *name, i
     array->is_on_gpu = 0;
     array->torch_view = ST_PY_UNSEEN;
     int found = refuse_followed(state, object, name);
+    if (found == 0) found = refuse_gpu_tensor(state, object, name);
     if (found == 0) found = st_py_numpy_import(state, object, name, writable, array);
     if (found == 0) found = st_py_torch_import(state, object, name, array);
     if (found == 0) found = st_py_dlpack_import(state, object, name, writable, array);

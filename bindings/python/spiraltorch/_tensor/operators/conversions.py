@@ -79,11 +79,21 @@ for _kind, (_name, _) in LEGACY_NAMES.items():
 
 @op("type", function=False)
 def type_(x: Tensor, dtype: typing.Any = None) -> typing.Any:
-    """Convert to a dtype or a legacy type. Without an argument, return PyTorch's type name, such as "torch.FloatTensor"."""
-    names = {f"torch.{legacy}Tensor": kind for kind, (_, legacy) in LEGACY_NAMES.items()}
+    """Convert to a dtype or a legacy type. Without an argument, return PyTorch's type name, such as "torch.FloatTensor".
+
+    A legacy type also names a device: "torch.FloatTensor" is on the CPU, and "torch.cuda.FloatTensor" on "cuda".
+    """
     if dtype is None:
-        return f"torch.{LEGACY_NAMES[x._kind][1]}Tensor"
-    return x.to(names.get(dtype, dtype) if isinstance(dtype, str) else getattr(dtype, "of", dtype))
+        return f"torch.{'' if x.is_cpu else x.device.type + '.'}{LEGACY_NAMES[x._kind][1]}Tensor"
+    kinds = {f"{legacy}Tensor": kind for kind, (_, legacy) in LEGACY_NAMES.items()}
+    if isinstance(dtype, str) and dtype.startswith("torch.") and dtype.rpartition(".")[2] in kinds:
+        place, _, name = dtype.partition(".")[2].rpartition(".")
+        dtype = kinds[name]
+    elif hasattr(dtype, "of"):
+        place, dtype = dtype.device, dtype.of
+    else:
+        return x.to(dtype)
+    return x.to(dtype=dtype, device=x.device if place == x.device.type else place or "cpu")
 
 
 @op(function=False)

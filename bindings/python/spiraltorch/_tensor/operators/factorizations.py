@@ -109,7 +109,7 @@ def eigvalsh(x: Tensor, UPLO: str = "L") -> Tensor:
     if check_matrices("eigvalsh", x, square=True).requires_grad:
         return typing.cast("Tensor", eigh(x, UPLO).eigenvalues)
     problem = "eigvalsh: no convergence; is the matrix finite?"
-    return typing.cast("Tensor", lapack.call(lambda array: numpy.linalg.eigvalsh(array, _triangle(UPLO)), problem, x))
+    return typing.cast("Tensor", lapack.call(numpy.linalg.eigvalsh, problem, x, UPLO=_triangle(UPLO)))
 
 
 @linalg_op

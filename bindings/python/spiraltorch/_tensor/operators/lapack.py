@@ -39,11 +39,11 @@ def check_matrices(name: str, x: Tensor, square: bool = False) -> Tensor:
     return x
 
 
-def call(function: typing.Callable[..., typing.Any], problem: str, *tensors: Tensor) -> typing.Any:
+def call(function: typing.Callable[..., typing.Any], problem: str, *tensors: Tensor, **options: typing.Any) -> typing.Any:
     """Apply a NumPy function to the elements of tensors, and return tensors like the first. `problem` is the message if LAPACK fails."""
     try:
         with numpy.errstate(all="ignore"):
-            result = function(*(on_host(function.__name__, each).numpy() for each in tensors))
+            result = function(*(on_host(function.__name__, each).numpy() for each in tensors), **options)
     except numpy.linalg.LinAlgError:
         raise LinAlgError(problem) from None
     results = tuple(ops._wrap(numpy.asarray(each), tensors[0].dtype).to(tensors[0].device)
@@ -182,7 +182,7 @@ class Qr(Function):
 
     @staticmethod
     def forward(ctx: typing.Any, a: Tensor, mode: str) -> typing.Tuple[Tensor, Tensor]:
-        q, r = call(lambda array: numpy.linalg.qr(array, mode), "qr: the factorization failed", a)
+        q, r = call(numpy.linalg.qr, "qr: the factorization failed", a, mode=mode)
         ctx.save_for_backward(q, r)
         return q, r
 
@@ -203,7 +203,7 @@ class Eigh(Function):
 
     @staticmethod
     def forward(ctx: typing.Any, a: Tensor, triangle: str) -> typing.Tuple[Tensor, Tensor]:
-        values, vectors = call(lambda array: numpy.linalg.eigh(array, triangle), "eigh: no convergence; is the matrix finite?", a)
+        values, vectors = call(numpy.linalg.eigh, "eigh: no convergence; is the matrix finite?", a, UPLO=triangle)
         ctx.set_materialize_grads(False)  # eigenvalues have a gradient even where they are repeated
         ctx.save_for_backward(values, vectors)
         return values, vectors
@@ -225,7 +225,7 @@ class Svd(Function):
     def forward(ctx: typing.Any, a: Tensor, full_matrices: bool) -> typing.Tuple[Tensor, Tensor, Tensor]:
         if not a.isfinite().all():  # LAPACK may not return
             raise LinAlgError("svd: the matrix contains NaN or infinity")
-        u, s, vh = call(lambda array: numpy.linalg.svd(array, full_matrices), "svd: no convergence", a)
+        u, s, vh = call(numpy.linalg.svd, "svd: no convergence", a, full_matrices=full_matrices)
         ctx.set_materialize_grads(False)  # singular values have a gradient even where they are repeated
         ctx.save_for_backward(u, s, vh)
         return u, s, vh
@@ -256,4 +256,4 @@ def singular_values(a: Tensor) -> Tensor:
     """Return the descending singular values. The vectors are computed only if a gradient needs them."""
     if a.requires_grad or not a.isfinite().all():
         return typing.cast("Tensor", Svd.apply(a, False)[1])
-    return typing.cast("Tensor", call(lambda array: numpy.linalg.svd(array, compute_uv=False), "svd: no convergence", a))
+    return typing.cast("Tensor", call(numpy.linalg.svd, "svd: no convergence", a, compute_uv=False))
