@@ -32,7 +32,7 @@ static const char notes[] =
     "Measure on a quiet machine. What was measured is kept every 20 seconds, and on Ctrl-C, in a file\n"
     "beside the table, its name with .state; --resume goes on from there, also after a whole run, to spend\n"
     "another budget on a finer grid, or says that nothing is left. A run on a FILE keeps no such file.\n"
-    "With --install all findings are kept beside the installed table, which is made anew from them: what\n"
+    "With --install all findings are kept beside the installed table, which is rebuilt from them: what\n"
     "one run measures adds to what others did. Each file is written whole or not at all. A table is only\n"
     "believed where device, instruction set and kernels are those it was measured with; spiraltorch table\n"
     "looks at tables, merges, installs and removes them.\n";

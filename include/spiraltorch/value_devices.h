@@ -78,6 +78,7 @@ typedef struct st_device_counts {
     uint64_t fallbacks;              /* operations of this tape that fell back to the host, from any device */
 } st_device_counts;
 
+/* Fills in the counts of a device, without waiting for it. Errors: ST_E_ARGUMENT, and those of opening the device. */
 ST_API st_status st_tape_counts(st_tape *tape, const char *device, st_device_counts *counts);
 
 /*
