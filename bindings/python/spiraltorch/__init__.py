@@ -61,8 +61,8 @@ if TYPE_CHECKING:
 
     from . import (
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
-        distributions as distributions, fft as fft, func as func, linalg as linalg, lorentz as lorentz, models as models, nn as nn,
-        optim as optim, poincare as poincare, special as special, torch as torch, transformers as transformers, utils as utils,
+        distributions as distributions, fft as fft, func as func, linalg as linalg, lorentz as lorentz, models as models, mps as mps,
+        nn as nn, optim as optim, poincare as poincare, special as special, torch as torch, transformers as transformers, utils as utils,
         xarray as xarray, zspace as zspace,
     )
     from ._core.devices import (
@@ -166,7 +166,7 @@ _ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "
 # Modules, each with a package that it needs.
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", "on_cuda": "math",
             **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft func linalg lorentz mesh models "
-                            "nn optim poincare return_types special utils zspace".split(), "numpy")}
+                            "mps nn optim poincare return_types special utils zspace".split(), "numpy")}
 
 
 def __getattr__(name: str) -> object:

@@ -46,7 +46,11 @@ def _ids(device: typing.Any) -> typing.List[str]:
 
 def counts(device: typing.Any = None) -> Counts:
     """Return the counters of a GPU, or by default their sums over all GPUs in use. Raises ValueError for an unknown device."""
-    rows = [_engine.device_counts(each) for each in _ids(device) or ["cpu"]]
+    return _counts_of(_ids(device) or ["cpu"])
+
+
+def _counts_of(ids: typing.List[str]) -> Counts:
+    rows = [_engine.device_counts(each) for each in ids]
     return Counts(*(sum(column) for column in list(zip(*rows, strict=True))[:-1]), rows[0][-1] + placement.fallbacks)  # type: ignore
 
 

@@ -148,9 +148,39 @@ def test_sampling_takes_and_returns_tensors_on_the_device(device):
     assert [(each.device, each.dtype, each.tolist()) for each in found] == [(device, each.dtype, each.tolist()) for each in expected]
 
 
-def test_functions_for_arrays_ask_for_a_cpu_tensor(device):
-    with pytest.raises(st.Error, match=r"logits: is on a GPU.*logits\.cpu\(\)"):
-        st.candidates(st.ones(4, device=device))
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+@pytest.mark.parametrize("dtype", ["float32", "bfloat16"])
+@pytest.mark.parametrize("function", [
+    lambda x: (st.rolling_median(x, 3), st.rolling_quantile(x.T, 0.25, 2)),
+    lambda x: st.candidates(x, top_k=2),
+    lambda x: (st.logprobs(x, x.argmax(-1)),),
+    lambda x: st.within(x, x[:2], 20.0),
+    lambda x: st.stream_topk(iter(x), 2),
+    lambda x: st.merge([st.topk(x, 2), st.topk(-x, 2)], 3, offsets=[0, 8]),
+], ids="rolling candidates logprobs within stream_topk merge".split())
+def test_functions_for_arrays_fall_back(device, function, dtype):
+    x = st.randn(3, 8).to(dtype)
+    with pytest.raises(st.Error, match="not allowed"):
+        function(x.to(device))
+    before = counts()
+    with st.accelerator.allow_fallback(True):
+        found = function(x.to(device))
+    assert (counts() - before).fallbacks > 0
+    for ours, theirs in zip(found, function(x), strict=True):
+        assert ours.device == device and ours.dtype == theirs.dtype
+        numpy.testing.assert_array_equal(ours.tolist(), theirs.tolist())
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+def test_matrix_exp_is_one_fallback(device):
+    def exponential(x):
+        result = x.matrix_exp()
+        return result, *st.autograd.grad(result.sum(), x)
+
+    before = counts()
+    with st.accelerator.allow_fallback(True):
+        assert_as_on_cpu(device, exponential, st.randn(2, 3, 3, requires_grad=True))
+    assert (counts() - before).fallbacks == 1
 
 
 @pytest.mark.filterwarnings("ignore::RuntimeWarning")

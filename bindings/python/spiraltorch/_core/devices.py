@@ -2,6 +2,7 @@
 """PyTorch-compatible ``device`` and ``compile``. Tensor operations always run eagerly."""
 from __future__ import annotations
 
+import contextvars
 import re
 import typing
 
@@ -9,7 +10,10 @@ from .exports import set_module
 
 
 class device(str):
-    """A device name, such as "cpu" or "cuda:0". Unlike ``torch.device``, it is a subclass of ``str``."""
+    """A device name, such as "cpu" or "cuda:0". Unlike ``torch.device``, it is a subclass of ``str``.
+
+    As a context manager, it is the default device within the block. See ``set_default_device``.
+    """
 
     def __new__(cls, type: str, index: typing.Optional[int] = None) -> "device":
         name = type if index is None else f"{type}:{index}"
@@ -28,11 +32,37 @@ class device(str):
         number = self.partition(":")[2]
         return int(number) if number else None
 
+    def __enter__(self) -> "device":
+        _set_defaults(*_defaults.get(), self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        _set_defaults(*_defaults.get()[:-1])
+
     def __repr__(self) -> str:
         return f"device(type={self.type!r}{'' if self.index is None else f', index={self.index}'})"
 
 
 CPU = device("cpu")
+# This thread's argument of set_default_device, followed by the devices of the enclosing `with` blocks.
+_defaults: contextvars.ContextVar[typing.Tuple[typing.Optional[device], ...]] = contextvars.ContextVar("defaults", default=(None,))
+may_have_default = False  # whether any thread has set one; faster to read than the context variable
+
+
+def _set_defaults(*stack: typing.Optional[device]) -> None:
+    global may_have_default
+    may_have_default = True
+    _defaults.set(stack)
+
+
+def set_default(given: typing.Optional[device]) -> None:
+    """Set this thread's default device outside `with` blocks."""
+    _set_defaults(given, *_defaults.get()[1:])
+
+
+def or_default(given: typing.Any) -> typing.Any:
+    """Return a `device` argument, or for None the default device. That is None too unless one was set."""
+    return _defaults.get()[-1] if given is None else given
 
 
 class _Constant:

@@ -89,7 +89,7 @@ def warn_of_fallback(operation: str) -> None:
 
 
 def count_fallback(operation: str) -> None:
-    """Call this before downloading tensors to compute on the host. Raises Error if fallbacks are not allowed."""
+    """Call this before computing on the host with downloaded tensors. Raises Error if fallbacks are not allowed."""
     global fallbacks
     if not allows_fallback:
         error = _engine.Error(f"{operation}: there is no GPU kernel for these operands, and host fallbacks are not allowed")

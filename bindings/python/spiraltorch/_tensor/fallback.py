@@ -43,8 +43,9 @@ def on_host(operation: str, x: typing.Any) -> typing.Any:
     """Return a tensor on the CPU, and count a fallback if it was not there."""
     if x._device is None:
         return x
-    placement.count_fallback(operation)
-    return x._to("cpu")
+    copy = x._to("cpu")
+    placement.count_fallback(operation)  # after the download, which raises the real error if the GPU is unusable
+    return copy
 
 
 def retry(error: _engine.Error, name: str, function: _Function, args: typing.Any, keywords: typing.Any) -> typing.Any:

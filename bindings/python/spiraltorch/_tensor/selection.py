@@ -7,7 +7,7 @@ import typing
 from .. import _engine
 from .._core.dtypes import dtype, float32, float64, numpy
 from .._core.grad_mode import tracks_grad
-from .fallback import on_host, with_retry
+from .fallback import map_tensors, on_host, to_device, with_retry
 from .operators.joining import stack
 from .operators.primitives import real_only
 from .operators.scatter import gather_or_zero
@@ -20,6 +20,16 @@ from .tensor import Tensor
 def _array(x: Tensor) -> typing.Any:
     """Return the elements as an array that the selection engine can rank."""
     return real_only("x", on_host("selection", rankable(x))).numpy()
+
+
+def _download(x: Tensor) -> Tensor:
+    """Return a CPU copy of a GPU tensor that was passed to one of the engine's functions for arrays."""
+    return typing.cast(Tensor, on_host("selection", x))
+
+
+def _upload(result: typing.Any, x: Tensor) -> typing.Any:
+    """Return a result of such a function on the GPU of its input."""
+    return map_tensors(lambda each: to_device(each, x._device), result)
 
 
 def _statistic(found: typing.Any, x: Tensor) -> Tensor:

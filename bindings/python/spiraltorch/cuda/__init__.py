@@ -2,18 +2,34 @@
 """``torch.cuda``: the GPUs of NVIDIA or AMD, or the one that ``as_torch(cuda=...)`` names. See docs/ml/gpu.md."""
 from __future__ import annotations
 
+import contextlib
 import typing
+import warnings
 
 from .. import _engine, accelerator
 from .._core import placement
-from .._tensor import legacy_types, self_check
+from .._tensor import legacy_types, random as _random, self_check
+from .._tensor.tensor import Tensor
 from . import amp as amp
+from .memory import (
+    empty_cache as empty_cache, max_memory_allocated as max_memory_allocated, max_memory_reserved as max_memory_reserved,
+    mem_get_info as mem_get_info, memory_allocated as memory_allocated, memory_reserved as memory_reserved, memory_stats as memory_stats,
+    memory_summary as memory_summary, reset_max_memory_allocated as reset_max_memory_allocated,
+    reset_max_memory_cached as reset_max_memory_cached, reset_peak_memory_stats as reset_peak_memory_stats,
+)
+from .streams import Event as Event, Stream as Stream, current_stream as current_stream, default_stream as default_stream, stream as stream
 
 __all__ = [
-    "BoolTensor", "ByteTensor", "CharTensor", "DoubleTensor", "FloatTensor", "HalfTensor", "IntTensor", "LongTensor", "ShortTensor",
-    "amp", "current_device", "device_count", "empty_cache", "get_device_name", "is_available", "is_bf16_supported", "manual_seed",
-    "manual_seed_all", "max_memory_allocated", "memory_allocated", "memory_reserved", "set_device", "synchronize",
+    "BoolTensor", "ByteTensor", "CharTensor", "DoubleTensor", "Event", "FloatTensor", "HalfTensor", "IntTensor", "LongTensor",
+    "OutOfMemoryError", "ShortTensor", "Stream", "amp", "current_device", "current_stream", "default_stream", "device", "device_count",
+    "empty_cache", "get_device_capability", "get_device_name", "get_device_properties", "get_rng_state", "get_rng_state_all", "init",
+    "initial_seed", "ipc_collect", "is_available", "is_bf16_supported", "is_initialized", "manual_seed", "manual_seed_all",
+    "max_memory_allocated", "max_memory_reserved", "mem_get_info", "memory_allocated", "memory_reserved", "memory_stats",
+    "memory_summary", "reset_max_memory_allocated", "reset_max_memory_cached", "reset_peak_memory_stats", "seed", "seed_all",
+    "set_device", "set_rng_state", "set_rng_state_all", "stream", "synchronize",
 ]
+
+OutOfMemoryError = MemoryError
 
 BoolTensor = legacy_types.on_cuda(legacy_types.BoolTensor)
 ByteTensor = legacy_types.on_cuda(legacy_types.ByteTensor)
@@ -57,39 +73,108 @@ def set_device(device: typing.Any) -> None:
     placement.default_index["cuda"] = placement.opened[found].index or 0
 
 
+@contextlib.contextmanager
+def device(device: typing.Any) -> typing.Iterator[None]:
+    """Return a context manager that calls ``set_device``, and restores the previous GPU afterward. None and -1 change nothing."""
+    before = current_device()
+    if device not in (None, -1):
+        set_device(device)
+    try:
+        yield
+    finally:
+        placement.default_index["cuda"] = before
+
+
+def init() -> None:
+    """Open the GPU that "cuda" stands for, as its first use would. Raises ValueError if there is none."""
+    placement.resolve("cuda")
+
+
+def is_initialized() -> bool:
+    """Return whether a GPU is in use as "cuda"."""
+    return any(each.type == "cuda" for each in placement.opened.values())
+
+
+def ipc_collect() -> None:
+    """Do nothing: GPU memory is never shared between processes."""
+
+
+class _DeviceProperties:
+    """The result of ``get_device_properties``."""
+
+    major = minor = 0
+
+    def __init__(self, description: typing.Mapping[str, typing.Any]) -> None:
+        self.name, caps = str(description["name"]), description["caps"]
+        self.multi_processor_count, self.warp_size, self.L2_cache_size = caps["compute_units"], caps["lanes"], caps["l2_cache"]
+
+    @property
+    def total_memory(self) -> int:
+        """0, with a RuntimeWarning."""
+        warnings.warn("total_memory: the memory of GPUs is unknown, and reported as 0", RuntimeWarning, stacklevel=2)
+        return 0
+
+    def __repr__(self) -> str:
+        return f"DeviceProperties({', '.join(f'{name}={value!r}' for name, value in vars(self).items())})"
+
+
+def get_device_properties(device: typing.Any = None) -> _DeviceProperties:
+    """Return a GPU's ``name``, and its ``multi_processor_count``, ``warp_size`` and ``L2_cache_size`` as in ``Device.caps``.
+
+    0 means unknown, as ``major``, ``minor`` and ``total_memory`` always are. Raises ValueError if there is no such GPU.
+    """
+    found = placement.resolve("cuda" if device is None else device) or "cpu"
+    return _DeviceProperties(next(each for each in _engine.devices() if each["id"] == found))
+
+
 def get_device_name(device: typing.Any = None) -> str:
     """Return the name that the driver gives a GPU. Raises ValueError if there is no such GPU."""
-    found = placement.resolve("cuda" if device is None else device) or "cpu"
-    return str(next(each["name"] for each in _engine.devices() if each["id"] == found))
+    return get_device_properties(device).name
+
+
+def get_device_capability(device: typing.Any = None) -> typing.Tuple[int, int]:
+    """Return (0, 0): the kernels use no feature that scripts test the compute capability for, such as TF32 or tensor cores."""
+    properties = get_device_properties(device)
+    return properties.major, properties.minor
 
 
 def manual_seed(seed: int) -> None:
     """Do nothing: GPU tensors draw from the CPU's generator, which ``spiraltorch.manual_seed`` seeds. ``manual_seed_all`` is an alias."""
 
 
-manual_seed_all = manual_seed
+def seed() -> None:
+    """Do nothing, like ``manual_seed``. ``seed_all`` is an alias."""
+
+
+manual_seed_all, seed_all = manual_seed, seed
+
+
+def initial_seed() -> int:
+    """Return the seed of the CPU's generator, from which GPU tensors draw."""
+    return _random.initial_seed()
+
+
+def get_rng_state(device: typing.Any = "cuda") -> Tensor:
+    """Return the state of the CPU's generator, from which all GPUs draw."""
+    return _random.get_rng_state()
+
+
+def set_rng_state(new_state: Tensor, device: typing.Any = "cuda") -> None:
+    """Restore the CPU's generator, from which all GPUs draw. Raises ValueError for a state saved by PyTorch."""
+    _random.set_rng_state(new_state.cpu())
+
+
+def get_rng_state_all() -> typing.List[Tensor]:
+    """Return ``get_rng_state`` for each GPU."""
+    return [get_rng_state(index) for index in range(device_count())]
+
+
+def set_rng_state_all(new_states: typing.Iterable[Tensor]) -> None:
+    """Call ``set_rng_state`` with each state."""
+    for index, each in enumerate(new_states):
+        set_rng_state(each, index)
 
 
 def synchronize(device: typing.Any = None) -> None:
     """Wait for the work that is queued on a GPU, or by default on all GPUs in use."""
     accelerator.synchronize(device if placement.opened else None)
-
-
-def empty_cache() -> None:
-    """Return the GPU memory that no tensor uses to the drivers."""
-    accelerator.empty_cache()
-
-
-def memory_allocated(device: typing.Any = None) -> int:
-    """Return the bytes of GPU memory that tensors use."""
-    return accelerator.counts(device).used_bytes
-
-
-def max_memory_allocated(device: typing.Any = None) -> int:
-    """Return the most bytes of GPU memory that tensors have used at once."""
-    return accelerator.counts(device).peak_bytes
-
-
-def memory_reserved(device: typing.Any = None) -> int:
-    """Return the bytes of GPU memory that tensors use, or that are cached for them."""
-    return accelerator.counts(device).reserved_bytes

@@ -14,7 +14,7 @@ import typing
 import warnings
 
 from .. import _moved
-from .._core import placement
+from .._core import devices, placement
 from ..nn.parameter import unset_parameters
 from ._source import Source
 from .bert import Bert
@@ -44,16 +44,17 @@ def load(name: typing.Union[str, "os.PathLike[str]"], *, revision: typing.Option
     name: a Hub name such as "distilbert/distilgpt2", which huggingface_hub downloads and caches; or a directory with config.json and either
         model.safetensors or pytorch_model.bin.
     revision: a branch, tag or commit on the Hub. It is resolved once, so all files come from the same commit.
-    device: where the model is to compute, such as "wgpu" or "cuda". The default is the CPU.
+    device: where the model is to compute, such as "wgpu" or "cuda". The default is that of ``get_default_device``.
 
     Raises OSError if a file is unavailable. Raises ValueError if the architecture is unsupported, or the weights do not match config.json.
     """
+    device = devices.or_default(device)
     placement.resolve(device)  # before any download
     source = Source(name, revision)
     config = source.json("config.json")
     try:
         family = _family_of(config)
-        with unset_parameters():
+        with unset_parameters(), devices.CPU:
             model = family(Config(config))
     except (ValueError, MemoryError) as mistake:
         raise ValueError(f"{source}: config.json: {mistake}") from None

@@ -50,7 +50,7 @@ class MultiheadAttention(Module):
         self.out_proj = Linear(embed_dim, embed_dim, bias, dtype=dtype)
         if bias:
             self.out_proj.bias = Parameter(zeros(embed_dim, dtype=dtype))
-        self.to(device)
+        self._place(device)
 
     @legacy_order(4, "attn_mask need_weights is_causal")
     def forward(self, query: Tensor, key: Tensor, value: Tensor, key_padding_mask: typing.Optional[Tensor] = None,

@@ -76,7 +76,7 @@ class Conv2d(_Convolution):
             dilation, bias = 1, bool(dilation)
         self._open(in_channels, out_channels, kernel_size, stride, padding, dilation, groups, bias, padding_mode,
                    (out_channels, in_channels // max(groups, 1)), dtype)
-        self.to(device)
+        self._place(device)
 
     def forward(self, x: Tensor) -> Tensor:
         if self.padding_mode != "zeros" and \
@@ -98,7 +98,7 @@ class ConvTranspose2d(_Convolution):
         self._open(in_channels, out_channels, kernel_size, stride, padding, dilation, groups, bias, padding_mode,
                    (in_channels, out_channels // max(groups, 1)), dtype)
         self.output_padding = _alike(output_padding)
-        self.to(device)
+        self._place(device)
 
     def forward(self, x: Tensor) -> Tensor:
         _check_padding_mode(self.padding_mode)

@@ -23,7 +23,7 @@ class Linear(Module):
         spread = 1 / math.sqrt(max(in_features, 1))
         self.weight = uniform((out_features, in_features), spread, dtype)
         self.bias = uniform((out_features,), spread, dtype) if bias else None
-        self.to(device)
+        self._place(device)
 
     def forward(self, x: Tensor) -> Tensor:
         return linear(x, self.weight, self.bias)
@@ -57,7 +57,7 @@ class Embedding(Module):
                 raise ValueError(f"padding_idx: {padding_idx}; there are {num_embeddings} rows")
             self.padding_idx = padding_idx % num_embeddings
             self.weight._write(self.padding_idx, _wrap(0.0))
-        self.to(device)
+        self._place(device)
 
     def forward(self, indices: Tensor) -> Tensor:
         return embedding(indices, self.weight, self.padding_idx, self.max_norm, self.norm_type, self.scale_grad_by_freq)
@@ -77,6 +77,7 @@ class Experts(Module):
         spread = 1 / math.sqrt(max(in_features, 1))
         self.weight = uniform((num_experts, out_features, in_features), spread)
         self.bias = uniform((num_experts, out_features), spread) if bias else None
+        self._place(None)
 
     def forward(self, x: Tensor, experts: Tensor) -> Tensor:
         """Apply the experts whose indices `experts` has for each row of `x`. Returns the shape ``(*experts.shape, out_features)``."""

@@ -8,6 +8,7 @@ import typing
 import warnings
 
 from .._core import placement, torch_mode
+from .._core.devices import or_default
 from .._core.dtypes import dtype_of
 from .._core.masks import unmasked_array
 from .._tensor.creation import zeros_like
@@ -322,6 +323,10 @@ class Module:
     def cpu(self: _Own) -> _Own:
         """Move the parameters and buffers to the CPU, and return this module."""
         return self.to("cpu")
+
+    def _place(self, device: typing.Any) -> None:
+        """Move a new layer to the `device` that its constructor was given, or else to the default device."""
+        self.to(or_default(device))
 
     def cuda(self: _Own, device: typing.Any = None) -> _Own:
         """Move the parameters and buffers to a CUDA device, and return this module. Raises ValueError if there is no such device."""

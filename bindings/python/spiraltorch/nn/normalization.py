@@ -29,7 +29,7 @@ class LayerNorm(Module):
         self.normalized_shape, self.eps = shape_of(normalized_shape), eps
         self.weight = Parameter(ones(self.normalized_shape, dtype=dtype)) if elementwise_affine else None
         self.bias = Parameter(zeros(self.normalized_shape, dtype=dtype)) if elementwise_affine and bias else None
-        self.to(device)
+        self._place(device)
 
     def forward(self, x: Tensor) -> Tensor:
         return layer_norm(x, self.normalized_shape, self.weight, self.bias, self.eps)
@@ -50,7 +50,7 @@ class RMSNorm(Module):
         self.normalized_shape = shape_of(normalized_shape)
         self.eps = None if eps is OWN_EPSILON and torch_mode.torch_meaning else eps
         self.weight = Parameter(ones(self.normalized_shape, dtype=dtype)) if elementwise_affine else None
-        self.to(device)
+        self._place(device)
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         super().__setstate__({"normalized_shape": tuple(state["weight"].shape) if state["weight"] is not None else (), **state})
@@ -79,7 +79,7 @@ class _BatchNorm(Module):
         self.register_buffer("running_mean", zeros(num_features, dtype=dtype) if track_running_stats else None)
         self.register_buffer("running_var", ones(num_features, dtype=dtype) if track_running_stats else None)
         self.register_buffer("num_batches_tracked", zeros((), dtype=int64) if track_running_stats else None)
-        self.to(device)
+        self._place(device)
 
     running_mean: typing.Optional[Tensor]
     running_var: typing.Optional[Tensor]

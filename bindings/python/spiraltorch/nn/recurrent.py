@@ -48,7 +48,7 @@ class _Recurrent(Module):
                                 "bias_hh": (gates,)}.items():
                 if bias or len(shape) > 1:
                     setattr(self, name + ending, uniform(shape, spread, dtype))
-        self.to(device)
+        self._place(device)
 
     def _runs(self) -> typing.List[typing.Tuple[int, str]]:
         """Return (layer, suffix of its parameter names) for each layer and direction."""
@@ -145,7 +145,7 @@ class LSTMCell(Module):
         spread = 1 / math.sqrt(max(hidden_size, 1))
         self.weight_ih, self.weight_hh = (uniform((4 * hidden_size, size), spread, dtype) for size in (input_size, hidden_size))
         self.bias_ih, self.bias_hh = (uniform((4 * hidden_size,), spread, dtype) if bias else None for _ in range(2))
-        self.to(device)
+        self._place(device)
 
     def forward(self, x: Tensor, hx: typing.Optional[typing.Tuple[Tensor, Tensor]] = None) -> typing.Tuple[Tensor, Tensor]:
         """Return the next (hidden, cell) state. `x` is (batch, input_size) or (input_size,), and `hx` defaults to zeros."""

@@ -160,14 +160,26 @@ static int refuse_followed(st_py_state *state, PyObject *object, const char *nam
     return is_followed == 0 ? 0 : -1;
 }
 
-/* One of our own tensors on a GPU. The status lets an operator retry with a copy on the CPU. */
-static int refuse_gpu_tensor(st_py_state *state, PyObject *object, const char *name) {
-    if (!st_py_is_gpu_tensor(state, object)) return 0;
-    PyObject *text = PyUnicode_FromFormat("%s: is on a GPU, but this function reads tensors on the CPU; pass %s.cpu()", name, name);
-    const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
-    if (message != NULL) st_py_raise_error(state, ST_E_DEVICE, message, NULL);
-    Py_XDECREF(text);
-    return -1;
+/* Calls a function of _tensor/selection.py. second may be NULL. */
+static PyObject *call_for_gpu_tensor(const char *function, PyObject *first, PyObject *second) {
+    PyObject *const arguments[] = {first, second};
+    return st_py_forward(ST_PY_TENSOR_SELECTION, function, arguments, second != NULL ? 2 : 1, NULL);
+}
+
+/* Imports a CPU copy of one of our own tensors on a GPU, which counts as a fallback. Returns 1, or -1 with an exception. */
+static int import_gpu_tensor(st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array) {
+    if (writable) {
+        PyObject *text = PyUnicode_FromFormat("%s: is on a GPU, but this function writes on the CPU; pass a CPU tensor", name);
+        const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
+        if (message != NULL) st_py_raise_error(state, ST_E_DEVICE, message, NULL);
+        Py_XDECREF(text);
+        return -1;
+    }
+    PyObject *copy = call_for_gpu_tensor("_download", object, NULL);
+    const int found = copy == NULL ? -1 : st_py_dlpack_import(state, copy, name, 0, array); /* the capsule keeps the memory alive */
+    if (found == 0) PyErr_Format(PyExc_TypeError, "%s: has a dtype that cannot be ranked", name);
+    Py_XDECREF(copy);
+    return found == 1 ? 1 : -1;
 }
 
 int st_py_array_import(st_py_state *state, PyObject *object, const char *name, int writable, st_py_array *array) {
@@ -178,7 +190,7 @@ int st_py_array_import(st_py_state *state, PyObject *object, const char *name, i
     array->is_on_gpu = 0;
     array->torch_view = ST_PY_UNSEEN;
     int found = refuse_followed(state, object, name);
-    if (found == 0) found = refuse_gpu_tensor(state, object, name);
+    if (found == 0 && st_py_is_gpu_tensor(state, object)) found = import_gpu_tensor(state, object, name, writable, array);
     if (found == 0) found = st_py_numpy_import(state, object, name, writable, array);
     if (found == 0) found = st_py_torch_import(state, object, name, array);
     if (found == 0) found = st_py_dlpack_import(state, object, name, writable, array);
@@ -280,6 +292,12 @@ static PyObject *scalar(const st_py_state *state, PyObject *made, int32_t librar
 }
 
 PyObject *st_py_array_finish(const st_py_state *state, const st_py_array *like, PyObject *made, int32_t dims) {
+    if (like->library == ST_PY_DLPACK && st_py_is_gpu_tensor(state, like->object)) {
+        PyObject *on_cpu = hand_over(state, like->object, made);
+        PyObject *uploaded = on_cpu == NULL ? NULL : call_for_gpu_tensor("_upload", on_cpu, like->object);
+        Py_XDECREF(on_cpu);
+        return uploaded;
+    }
     if (like->library == ST_PY_DLPACK) return hand_over(state, like->object, made);
     if (dims == 0 && like->library != ST_PY_TORCH) return scalar(state, made, like->library);
     return made;

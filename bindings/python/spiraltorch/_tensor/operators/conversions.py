@@ -6,7 +6,7 @@ import math
 import typing
 
 from ... import _engine
-from ..._core import dtypes, placement, torch_mode
+from ..._core import devices, dtypes, placement, torch_mode
 from ..._core.devices import channels_last, check_memory_format, contiguous_format, preserve_format
 from ..._core.dtypes import DTYPES, dtype, dtype_of
 from .. import indexing
@@ -112,6 +112,17 @@ def cpu(x: Tensor) -> Tensor:
 def pin_memory(x: Tensor) -> Tensor:
     """Return this tensor: uploads go through the driver's own pinned memory."""
     return x
+
+
+@op(function=False)
+def is_pinned(x: Tensor) -> bool:
+    """Return False: see ``pin_memory``."""
+    return False
+
+
+@op(function=False)
+def record_stream(x: Tensor, stream: typing.Any) -> None:
+    """Do nothing: all streams of a GPU share one queue, so memory is never reused too early."""
 
 
 @op(function=False)
@@ -250,3 +261,20 @@ def set_default_dtype(d: dtype) -> None:
         raise TypeError(f"d: {d}; the default dtype must be a floating-point type")
     _engine.set_default_float(kind._code)
     dtypes.default_float = kind
+
+
+@op(method=False)
+def get_default_device() -> typing.Any:
+    """Return the device of new tensors in this thread. It is the CPU unless ``set_default_device`` or ``with device(...)`` changed it."""
+    found = placement.resolve(devices.or_default(None))
+    return devices.CPU if found is None else placement.opened[found]
+
+
+@op(method=False)
+def set_default_device(device: typing.Any) -> None:
+    """Set the device on which layers and functions such as ``zeros`` and ``tensor`` create tensors in this thread. None restores the CPU.
+
+    ``from_numpy`` and ``load`` are not affected, and ``zeros_like`` follows its input. Raises ValueError for an unknown device.
+    """
+    found = placement.resolve(device)
+    devices.set_default(None if found is None else placement.opened[found])

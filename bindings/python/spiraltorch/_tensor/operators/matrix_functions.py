@@ -6,6 +6,7 @@ import functools
 import math
 import typing
 
+from ..fallback import on_host
 from . import lapack
 from .factorizations import linalg_op
 from .joining import cat
@@ -106,7 +107,7 @@ def matrix_power(x: Tensor, n: int) -> Tensor:
 @linalg_op
 def matrix_exp(x: Tensor) -> Tensor:
     """Return the exponential of each square matrix, by scaling and squaring in float64."""
-    wide = check_matrices("matrix_exp", x, square=True).double()
+    wide = on_host("matrix_exp", check_matrices("matrix_exp", x, square=True)).double()
     squarings = (matrix_norm(wide.detach(), 1, keepdim=True) * 2).log2().ceil().nan_to_num(0, 0, 0).clamp_min(0)
     scaled = wide * (-squarings).exp2()
     result = identity = lapack.identity_like(wide)
@@ -114,7 +115,7 @@ def matrix_exp(x: Tensor) -> Tensor:
         result = identity + scaled @ result / term
     for step in range(int(squarings.max()) if squarings.numel() else 0):
         result = (result @ result.masked_fill(squarings <= step, 0)).where(squarings > step, result)
-    return result.to(x.dtype)
+    return result.to(x.dtype).to(x.device)
 
 
 @op("matrix_power")

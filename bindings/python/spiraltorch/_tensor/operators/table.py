@@ -20,7 +20,7 @@ import sys
 import types
 import typing
 
-from ..._core import torch_mode
+from ..._core import devices, torch_mode
 from ..._core.dtypes import can_cast, float32, numpy
 from ..._core.exports import not_implemented, set_module
 from ..._engine import Error, Value
@@ -46,6 +46,10 @@ _PYTHON_OPERATORS: typing.Dict[str, _Function] = {
     "div": operator.truediv, "mm": operator.matmul, "bmm": operator.matmul, "squeeze": numpy.squeeze,
 }
 _NUMPY_KEYWORDS = {"axis": "dim", "keepdims": "keepdim"}
+# The functions that create their result on the default device.
+FACTORIES = frozenset("arange as_tensor asarray bartlett_window blackman_window empty empty_permuted empty_strided eye full hamming_window "
+                      "hann_window linspace logspace ones rand randint randn randperm scalar_tensor tensor tril_indices "
+                      "triu_indices zeros".split())
 
 
 class Form:
@@ -146,6 +150,31 @@ def _wrapper(form: Form, checks_input: bool = False) -> _Function:
     return call
 
 
+def _add_default_device(form: Form, count: int, keywords: typing.Dict[str, typing.Any]) -> None:
+    """Complete a call with `count` positional arguments, unless it comes from this package: operators follow their operands."""
+    code, caller = inspect.unwrap(form).__code__, sys._getframe(2).f_globals.get("__name__", "")
+    if "device" not in code.co_varnames[:min(count, code.co_argcount)] and not caller.startswith("spiraltorch."):
+        keywords["device"] = devices.or_default(keywords.get("device"))
+
+
+def _factory_wrapper(form: Form) -> _Function:
+    """Like `_wrapper`, but pass the default device. It repeats that code, so that no operator pays for a further call or test."""
+    implementation, is_plain = form.__wrapped__, form.special.isdisjoint
+
+    def call(*args: typing.Any, **keywords: typing.Any) -> typing.Any:
+        if devices.may_have_default and devices.or_default(None):
+            _add_default_device(form, len(args), keywords)
+        try:
+            if not keywords:
+                return implementation(*args)
+            return implementation(*args, **keywords) if is_plain(keywords) else form(*args, **keywords)
+        except Error as error:
+            return fallback.retry(error, form.name, form, args, keywords)
+
+    call.__wrapped__ = form  # type: ignore[attr-defined]
+    return call
+
+
 def _in_place(implementation: _Function) -> _Function:
     def in_place(x: typing.Any, /, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
         return x._assign(implementation(x, *args, **keywords))
@@ -164,7 +193,8 @@ def _function(implementation: _Function, name: str, module: str, aliases: typing
     leading = () if module else _RELEASED_PARAMETERS.get(name, ())
     own = {**dict(zip(leading, parameters, strict=False)), **({"input": "x"} if "x" in parameters else {}), **aliases}
     form = Form(implementation, name, {alias: to for alias, to in own.items() if alias not in parameters}, leading, "out" not in parameters)
-    return _named(_wrapper(form, checks_input), f"spiraltorch.{module}".rstrip("."), name, implementation.__doc__)
+    wrapper = _factory_wrapper(form) if name in FACTORIES and not module else _wrapper(form, checks_input)
+    return _named(wrapper, f"spiraltorch.{module}".rstrip("."), name, implementation.__doc__)
 
 
 def _method(implementation: _Function, name: str, aliases: typing.Dict[str, str], doc: typing.Optional[str]) -> _Function:
