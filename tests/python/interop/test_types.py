@@ -58,7 +58,7 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     names += (r"spiraltorch\.(_tensor\.(creation|random|operators\.\w+)|nn\._operators\.\w+)\.[^.]+", "spiraltorch.return_types.*",
               *(f"spiraltorch._tensor.methods.TensorMethods.{name}" for name in st._moved.load("_tensor.operators.absent").NAMES))
     # mypy does not follow functools.cache, and its marker for disjoint bases needs typing_extensions at run time.
-    names += ("spiraltorch._select.weighted._jitter", "spiraltorch.tuning.Tuning")
+    names += ("spiraltorch._tensor.self_check.passes", "spiraltorch._select.weighted._jitter", "spiraltorch.tuning.Tuning")
     known.write_text("\n".join(names), encoding="utf-8")
     status, said = mypy("mypy.stubtest", "spiraltorch", "--mypy-config-file", mypy.config, "--concise", "--allowlist", known,
                         "--ignore-unused-allowlist")
