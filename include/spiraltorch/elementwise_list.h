@@ -73,7 +73,7 @@
     X(COPYSIGN, 2, REAL, fn_copysign(a, b), MUL(g, MUL(SIGN(a), COPYSIGN(K(1), b))), K(0))                                                 \
     X(NEXTAFTER, 2, REAL, host_nextafter(a, b), WHERE(NE(a, b), g, K(0)), K(0))                                                            \
     X(FLOOR, 1, ORDERED, fn_floor(a), K(0))                                                                                                \
-    X(CEIL, 1, ORDERED, -fn_floor(-a), K(0))                                                                                               \
+    X(CEIL, 1, ORDERED, -fn_floor(NEG(a)), K(0))                                                                                           \
     X(TRUNC, 1, ORDERED, fn_trunc(a), K(0))                                                                                                \
     X(ROUND, 1, ORDERED, fn_round(a), K(0))                                                                                                \
     X(FRAC, 1, REAL, a - TRUNC(a), g)                                                                                                      \

@@ -42,7 +42,7 @@ static void write_reference(const st_rolling_request *request, const struct memb
         return;
     }
     assert_int_equal(st_quantile_place(request->method, q, n, &below, &above, &way), ST_OK);
-    if (result == request->dtype && below == above)
+    if (result == request->dtype && below == above && sorted[below].element != NULL)
         memcpy(to, sorted[below].element, (size_t)st_dtype_size(result));
     else
         assert_int_equal(st_quantile_between(request->dtype, sorted[below].element, sorted[above].element, way, result, to), ST_OK);
