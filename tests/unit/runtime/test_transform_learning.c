@@ -106,7 +106,7 @@ static void runs_keep_their_bits(void **state) {
     int pairs = 0, alone;
     for (int32_t i = 0; i < 2; i++) {
         st_context *context = context_of(1 + i);
-        run_until(context, forms[i], 6, &alone);
+        run_until(context, forms[i], 3, &alone); /* a sole challenger that clearly loses gets no more pairs */
         assert_int_equal(alone, 1);
         st_context_destroy(context);
     }
@@ -115,7 +115,7 @@ static void runs_keep_their_bits(void **state) {
     assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
     assert_int_equal(st_log_read(&host, st_own_json_parser(), NULL, &ears), ST_OK);
     assert_int_equal(ears.broken, 0);
-    assert_true(pairs >= 12);
+    assert_true(pairs >= 6);
 }
 
 struct runs {
