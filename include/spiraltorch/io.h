@@ -135,6 +135,14 @@ ST_API st_status st_file_read_text(const st_host *host, const char *path, char *
  */
 ST_API st_status st_file_write(const st_host *host, const char *path, const void *bytes, uint64_t count);
 
+/*
+ * Like st_file_write, for content that is not in memory all at once. Each call of `next` sets *bytes and *count to the next part, which
+ * must stay valid until the following call. A count of 0 ends the file. If `next` returns an error, the old file stays, and that status is
+ * returned.
+ */
+ST_API st_status st_file_write_parts(const st_host *host, const char *path,
+                                     st_status (*next)(void *user, const void **bytes, uint64_t *count), void *user);
+
 typedef struct st_npy_writer st_npy_writer;
 
 /*

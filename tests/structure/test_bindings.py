@@ -19,6 +19,7 @@ NOT_BOUND = {
     r"st_context_reload": "needs all other calls to rest; the extension makes a new context in its place",
     r"st_(array|text|delimited|npy)_\w+": "files: Python has numpy.load, and mmap for the buffer protocol",
     r"st_file_read_text": "rule programs are passed as strings",
+    r"st_file_write": "short form of st_file_write_parts, which is called",
     r"st_json_\w+|st_format_(exact|date)|st_parse_element": "text: Python's own",
     r"st_dtype_name": "short names of dtypes; Python has NumPy's",
     r"st_stream_ready": "a stream that is asked for more than it has is refused by st_stream_pushed",

@@ -532,6 +532,29 @@ static void any_bytes(void **state) {
     }
 }
 
+/* Returns the words of a list one by one. "!" stands for an error, "?" for NULL, and "" for the end. */
+static st_status next_word(void *user, const void **bytes, uint64_t *count) {
+    const char *word = *(*(const char *const **)user)++;
+    *bytes = word[0] == '?' ? NULL : word;
+    *count = strlen(word);
+    return word[0] == '!' ? ST_E_STATE : ST_OK;
+}
+
+static void parts_are_written_atomically(void **state) {
+    (void)state;
+    static const char *const words[] = {"one ", "two", "", "lost", "!", "lost", "?"};
+    const char *const *next = words;
+    size_t bytes;
+    assert_int_equal(st_file_write_parts(NULL, path, next_word, &next), ST_OK);
+    assert_int_equal(st_file_write_parts(NULL, path, next_word, &next), ST_E_STATE);
+    assert_int_equal(st_file_write_parts(NULL, path, next_word, &next), ST_E_ARGUMENT);
+    assert_int_equal(st_file_write_parts(NULL, path, NULL, NULL), ST_E_ARGUMENT);
+    char *file = st_get_file(path, &bytes);
+    assert_true(bytes == 7 && memcmp(file, "one two", 7) == 0);
+    free(file);
+    assert_int_equal(st_count_files(folder), 1);
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_folder, close_folder)
     const struct CMUnitTest tests[] = {
@@ -539,7 +562,7 @@ int main(void) {
         TEST(numpy_reads),    TEST(long_appends),   TEST(writes_anywhere),
         TEST(stops_short),    TEST(bad_targets),  TEST(symbolic_links), TEST(relative_names), TEST(out_of_space),
         TEST(killed_writers), TEST(hidden_files), TEST(failing_hosts),  TEST(keeps_permissions),
-        TEST(any_bytes),
+        TEST(any_bytes),      TEST(parts_are_written_atomically),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -213,7 +213,7 @@ class Embedding:
                 name = '"' + name.replace('"', '""') + '"'
             separator = " " if is_words else "\t"
             lines.append(name + separator + _engine.embedding_row(self._points, number, separator) + "\n")
-        _engine.write_file(path, "".join(lines).encode("utf-8", "surrogateescape"))
+        _engine.write_file(path, ["".join(lines).encode("utf-8", "surrogateescape")])
 
     def plot(self, ax: Any = None, labels: int = 12) -> Any:
         """Plot the hierarchy on the Poincare disk with matplotlib, and return the axes.

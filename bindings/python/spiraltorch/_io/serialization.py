@@ -84,7 +84,7 @@ def save(tensors: typing.Any = _NOT_GIVEN, path: typing.Any = _NOT_GIVEN, *, for
             written = path.write(left)
             left = left[len(left) if written is None else written:]
     else:
-        _engine.write_file(path, content)
+        _engine.write_file(path, [content])
 
 
 def _read_zip(file: typing.BinaryIO, size: int) -> typing.Any:

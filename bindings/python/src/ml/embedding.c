@@ -264,16 +264,3 @@ PyObject *st_py_embedding_row(PyObject *module, PyObject *arguments) {
     st_py_array_release(&points);
     return answer;
 }
-
-PyObject *st_py_write_file(PyObject *module, PyObject *arguments) {
-    PyObject *path = NULL;
-    const char *bytes;
-    Py_ssize_t count;
-    st_status status;
-    if (!PyArg_ParseTuple(arguments, "O&y#:write_file", PyUnicode_FSConverter, &path, &bytes, &count)) return NULL;
-    const char *name = PyBytes_AsString(path);
-    Py_BEGIN_ALLOW_THREADS status = st_file_write(NULL, name, bytes, (uint64_t)count);
-    Py_END_ALLOW_THREADS Py_DECREF(path);
-    if (status != ST_OK) return st_py_raise(st_py_state_of(module), status);
-    Py_RETURN_NONE;
-}

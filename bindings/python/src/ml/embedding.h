@@ -23,7 +23,4 @@ PyObject *st_py_embedding_place(PyObject *module, PyObject *arguments);
 /* row(points, node, separator): formats a point with the fewest digits that round-trip. */
 PyObject *st_py_embedding_row(PyObject *module, PyObject *arguments);
 
-/* write_file(path, bytes): writes the file atomically. */
-PyObject *st_py_write_file(PyObject *module, PyObject *arguments);
-
 #endif
