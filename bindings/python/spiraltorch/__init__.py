@@ -19,7 +19,7 @@ import os as _os
 import sys as _sys
 
 from . import _engine, _moved, kdsl
-from ._core import dynamo as _dynamo
+from ._core import dynamo as _dynamo_hook
 from ._engine import (
     Array,
     Band,
@@ -67,12 +67,14 @@ if TYPE_CHECKING:
     )
     from ._core.devices import (
         channels_last as channels_last, channels_last_3d as channels_last_3d, compile as compile, contiguous_format as contiguous_format,
-        device as device, layout as layout, memory_format as memory_format, preserve_format as preserve_format, strided as strided,
+        device as device, layout as layout, legacy_contiguous_format as legacy_contiguous_format, memory_format as memory_format,
+        preserve_format as preserve_format, strided as strided,
     )
     from ._core.dtypes import (
         bfloat16 as bfloat16, complex64 as complex64, complex128 as complex128, dtype as dtype, finfo as finfo, float16 as float16,
-        float32 as float32, float64 as float64, iinfo as iinfo, int8 as int8, int16 as int16, int32 as int32, int64 as int64,
-        uint8 as uint8,
+        float8_e4m3fn as float8_e4m3fn, float8_e4m3fnuz as float8_e4m3fnuz, float8_e5m2 as float8_e5m2,
+        float8_e5m2fnuz as float8_e5m2fnuz, float8_e8m0fnu as float8_e8m0fnu, float32 as float32, float64 as float64, iinfo as iinfo,
+        int8 as int8, int16 as int16, int32 as int32, int64 as int64, uint8 as uint8, uint16 as uint16, uint32 as uint32, uint64 as uint64,
     )
     from ._core.grad_mode import (
         enable_grad as enable_grad, inference_mode as inference_mode, is_grad_enabled as is_grad_enabled, no_grad as no_grad,
@@ -92,6 +94,7 @@ if TYPE_CHECKING:
         FloatTensor as FloatTensor, HalfTensor as HalfTensor, IntTensor as IntTensor, LongTensor as LongTensor, ShortTensor as ShortTensor,
     )
     from ._tensor.random import Generator as Generator
+    from ._tensor.storage import UntypedStorage as UntypedStorage
     from ._tensor.tensor import Tensor as Tensor
     from .accelerator import synchronize as synchronize
     from .amp import autocast as autocast
@@ -133,7 +136,7 @@ _warn_of_namesake()
 if hasattr(_os, "register_at_fork"):
     _os.register_at_fork(after_in_child=_engine._after_fork)
 
-_dynamo.install_hook()
+_dynamo_hook.install_hook()
 
 
 # Names that need no other package, but that most programs do without, and where they are.
@@ -142,9 +145,11 @@ _SELDOM = {"Index": "_search.index", "Neighbours": "_search.index", "PartialQuan
 
 # By PyTorch's names, and where they are. The operators are in their table instead.
 _LEARNING = {name: module for module, names in {
-    "_core.devices": "channels_last channels_last_3d compile contiguous_format device layout memory_format preserve_format strided",
+    "_core.devices": "channels_last channels_last_3d compile contiguous_format device layout legacy_contiguous_format memory_format "
+                     "preserve_format strided",
     "_core.dtypes": "bfloat16 bool cdouble cfloat complex64 complex128 double dtype finfo float float16 float32 float64 half iinfo int "
-                    "int8 int16 int32 int64 long short uint8",
+                    "int8 int16 int32 int64 long short uint8 uint16 uint32 uint64 float8_e4m3fn float8_e4m3fnuz float8_e5m2 "
+                    "float8_e5m2fnuz float8_e8m0fnu",
     "_core.grad_mode": "enable_grad inference_mode is_grad_enabled no_grad set_grad_enabled",
     "_core.torch_mode": "as_torch",
     "_io.serialization": "load save",
@@ -152,6 +157,7 @@ _LEARNING = {name: module for module, names in {
     "_tensor.creation": "e inf nan newaxis pi",
     "_tensor.legacy_types": "BoolTensor ByteTensor CharTensor DoubleTensor FloatTensor HalfTensor IntTensor LongTensor ShortTensor",
     "_tensor.random": "Generator",
+    "_tensor.storage": "UntypedStorage",
     "_tensor.tensor": "Tensor",
     "amp": "autocast",
     "accelerator": "synchronize",

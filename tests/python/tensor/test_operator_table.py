@@ -64,7 +64,7 @@ def test_the_stubs_are_up_to_date():
 
 @pytest.mark.parametrize("call", [lambda: st.zeros(1, device="cuda"), lambda: st.tensor(1, device="cuda:0"), lambda: st.Generator("cuda"),
                                   lambda: st.rand_like(st.ones(1), device="mps"), lambda: st.arange(2, device=0),
-                                  lambda: st.ones(1).new_zeros(1, device=st.device("cuda")), lambda: st.randperm(2, device="meta")])
+                                  lambda: st.ones(1).new_zeros(1, device=st.device("cuda")), lambda: st.randperm(2, device="xla")])
 def test_other_devices_are_rejected(call):
     with pytest.raises(ValueError, match="is not available; the devices are cpu"):
         call()

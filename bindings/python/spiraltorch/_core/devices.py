@@ -43,7 +43,7 @@ class device(str):
         return f"device(type={self.type!r}{'' if self.index is None else f', index={self.index}'})"
 
 
-CPU = device("cpu")
+CPU, META = device("cpu"), device("meta")
 # This thread's argument of set_default_device, followed by the devices of the enclosing `with` blocks.
 _defaults: contextvars.ContextVar[typing.Tuple[typing.Optional[device], ...]] = contextvars.ContextVar("defaults", default=(None,))
 may_have_default = False  # whether any thread has set one; faster to read than the context variable
@@ -89,6 +89,7 @@ class memory_format(_Constant):
 strided = layout("strided")
 contiguous_format, preserve_format, channels_last, channels_last_3d = map(
     memory_format, ("contiguous_format", "preserve_format", "channels_last", "channels_last_3d"))
+legacy_contiguous_format = contiguous_format
 
 
 def check_memory_format(given: typing.Any) -> None:

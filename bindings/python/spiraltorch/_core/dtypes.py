@@ -19,13 +19,22 @@ numpy: typing.Any = _numpy  # untyped: NumPy's annotations do not track shapes o
 _CODES_AND_SIZES = {"float32": (1, 4), "float64": (2, 8), "float16": (3, 2), "bfloat16": (4, 2), "int8": (5, 1), "uint8": (6, 1),
                     "int16": (7, 2), "int32": (9, 4), "int64": (11, 8), "bool": (13, 1), "complex64": (14, 8), "complex128": (15, 16)}
 
+# The dtypes that are only names, with their sizes. Files may have them, and libraries list them, but no tensor has one.
+_NAME_ONLY_SIZES = {"uint16": 2, "uint32": 4, "uint64": 8, "float8_e4m3fn": 1, "float8_e4m3fnuz": 1, "float8_e5m2": 1, "float8_e5m2fnuz": 1,
+                    "float8_e8m0fnu": 1}
+# For the floating-point dtypes that NumPy lacks: eps, max, tiny and resolution.
+_FLOAT_LIMITS = {"bfloat16": (2.0**-7, (2 - 2.0**-7) * 2.0**127, 2.0**-126, 0.01),
+                 "float8_e4m3fn": (0.125, 448.0, 2.0**-6, 1.0), "float8_e4m3fnuz": (0.125, 240.0, 2.0**-7, 1.0),
+                 "float8_e5m2": (0.25, 57344.0, 2.0**-14, 1.0), "float8_e5m2fnuz": (0.125, 57344.0, 2.0**-15, 1.0),
+                 "float8_e8m0fnu": (1.0, 2.0**127, 2.0**-127, 1.0)}
+
 
 class dtype:
     """The element type of a tensor, such as ``float32``, ``int64`` or ``bool``. ``itemsize`` is the size of an element in bytes."""
 
     def __init__(self, name: str) -> None:
         self.name = name
-        self._code, self.itemsize = _CODES_AND_SIZES.get(name, (0, 0))
+        self._code, self.itemsize = _CODES_AND_SIZES.get(name, (0, _NAME_ONLY_SIZES.get(name, 0)))
         # A value can be stored in a dtype of the same or a later category: bool, integer, floating point, complex.
         self._category = 3 if "complex" in name else 2 if "float" in name else int(name != "bool")
 
@@ -42,7 +51,7 @@ class dtype:
     @property
     def is_signed(self) -> bool:
         """Whether this type has negative values."""
-        return self.name not in ("uint8", "bool")
+        return not self.name.startswith(("uint", "bool", "float8_e8m0"))
 
     def __reduce__(self) -> str:
         """Pickle and copy by name, because dtypes are compared with ``is``."""
@@ -65,6 +74,8 @@ int64: dtype = DTYPES["int64"]
 bool_: dtype = DTYPES["bool"]
 complex64: dtype = DTYPES["complex64"]
 complex128: dtype = DTYPES["complex128"]
+NAME_ONLY = {name: dtype(name) for name in _NAME_ONLY_SIZES}
+uint16, uint32, uint64, float8_e4m3fn, float8_e4m3fnuz, float8_e5m2, float8_e5m2fnuz, float8_e8m0fnu = NAME_ONLY.values()
 OF_CODES = {each._code: each for each in DTYPES.values()}
 OF_ARRAYS = {numpy.dtype(name): each for name, each in DTYPES.items() if each is not bfloat16}  # faster than numpy.dtype.name
 _WIDE = (float32, float64, int64, bool_)
@@ -102,20 +113,23 @@ class finfo:
     """The limits of a floating-point or complex dtype: ``bits``, ``eps``, ``max``, ``min``, ``tiny`` and ``resolution``."""
 
     def __init__(self, type: typing.Any = None) -> None:
-        kind = dtype_of(type) or default_float
+        kind = type if isinstance(type, dtype) else dtype_of(type) or default_float
         if kind._category < 2:
             raise TypeError(f"type: {kind} is not a floating-point type; use iinfo")
-        limits = numpy.finfo("float32" if kind is bfloat16 else kind.name)
-        self.bits, self.eps, self.max, self.resolution = (16, 2.0**-7, (2 - 2.0**-7) * 2.0**127, 0.01) if kind is bfloat16 else \
-            (int(limits.bits), float(limits.eps), float(limits.max), 10.0**-int(limits.precision))
-        self.min, self.tiny, self.smallest_normal, self.dtype = -self.max, float(limits.tiny), float(limits.tiny), kind.name
+        if kind.name in _FLOAT_LIMITS:
+            self.bits, (self.eps, self.max, self.tiny, self.resolution) = 8 * kind.itemsize, _FLOAT_LIMITS[kind.name]
+        else:
+            limits = numpy.finfo(kind.name)
+            self.bits, self.eps, self.max, self.tiny = int(limits.bits), float(limits.eps), float(limits.max), float(limits.tiny)
+            self.resolution = 10.0**-int(limits.precision)
+        self.min, self.smallest_normal, self.dtype = -self.max if kind.is_signed else self.tiny, self.tiny, kind.name
 
 
 class iinfo:
     """The limits of an integer dtype: ``bits``, ``max`` and ``min``."""
 
     def __init__(self, type: typing.Any) -> None:
-        kind = dtype_of(type)
+        kind = type if isinstance(type, dtype) else dtype_of(type)
         if kind is None or kind._category != 1:
             raise TypeError(f"type: {kind} is not an integer type; use finfo for floating-point types")
         limits = numpy.iinfo(kind.name)

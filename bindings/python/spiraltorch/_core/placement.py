@@ -12,7 +12,7 @@ import typing
 import warnings
 
 from .. import _engine
-from .devices import CPU, device
+from .devices import CPU, META, device
 from .exports import set_module
 
 opened: typing.Dict[str, device] = {}  # the name of each id that is in use
@@ -40,12 +40,15 @@ def find(type: str) -> typing.List[typing.Dict[str, typing.Any]]:
 
 
 def resolve(given: typing.Any, argument: str = "device") -> typing.Optional[str]:
-    """Return the id of the GPU that a name stands for, and open it. Returns None for the CPU, and raises ValueError for unknown names."""
+    """Return the id of the GPU that a name stands for, and open it. Returns None for the CPU, and "meta" for the meta device.
+
+    Raises ValueError for unknown names.
+    """
     if given is None or given is CPU or given == "cpu":
         return None
     kind, _, number = (f"cuda:{given}" if type(given) is int else str(given)).partition(":")
-    if kind == "cpu":
-        return None
+    if kind in ("cpu", "meta"):
+        return None if kind == "cpu" else kind
     if kind == "cuda" and _is_cuda_renamed and number.isdecimal():  # each rank of a job asks for cuda:LOCAL_RANK
         number = "0"
     name = f"{kind}:{number or default_index.get(kind, 0)}"
@@ -66,11 +69,16 @@ def resolve(given: typing.Any, argument: str = "device") -> typing.Optional[str]
     return found
 
 
+def name_of(found: typing.Optional[str]) -> device:
+    """Return the name that the program knows for a result of `resolve`."""
+    return CPU if found is None else META if found == "meta" else opened[found]
+
+
 def call_it_cuda(given: typing.Any) -> None:
     """Make "cuda", with any index, the name of a GPU."""
     global _is_cuda_renamed
     found = resolve(given, "cuda")
-    if found is None:
+    if found is None or found == "meta":
         raise ValueError(f'cuda: {given!r} is not a GPU; give a name such as "wgpu", or None')
     if aliases.setdefault("cuda:0", found) != found:
         raise RuntimeError(f'cuda: {given!r}; "cuda" already stands for {aliases["cuda:0"]}')

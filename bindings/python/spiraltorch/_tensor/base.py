@@ -30,6 +30,10 @@ class Size(typing.Tuple[int, ...]):
 class TensorBase(_engine.Value):
     """Shape, dtype and conversions. Modules that come before Tensor use this class for isinstance."""
 
+    is_meta = False
+    is_mps = property(lambda self: self.device.type == "mps", doc="Whether the device's type is \"mps\".")
+    is_nested = is_quantized = False
+
     @property
     def shape(self) -> typing.Tuple[int, ...]:
         """The size of each axis: a tuple, or a ``Size`` after ``as_torch()``."""
@@ -107,10 +111,13 @@ class TensorBase(_engine.Value):
         return self._storage_offset
 
     def data_ptr(self) -> int:
-        """Return the address of the first element, or 0 if there is none. The tensor must be on the CPU."""
-        if not self.is_cpu:
-            raise TypeError(f"data_ptr: a tensor on {self.device} has no address; call x.cpu() first")
-        return int(self._stored().ctypes.data) if all(self._shape) else 0
+        """Return the address of the first element, or 0 if there is none.
+
+        For a tensor on a GPU, the number only shows which tensors share memory. It is not an address on the device.
+        """
+        if self.is_meta or not all(self._shape):
+            return 0
+        return int(self._stored().ctypes.data) if self.is_cpu else self._storage_span[0] + self._storage_offset * self.itemsize
 
     def is_contiguous(self, memory_format: typing.Any = None) -> bool:
         """Return whether the elements are contiguous in row-major order, or with axis 1 last for ``channels_last``."""

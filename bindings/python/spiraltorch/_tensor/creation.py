@@ -44,6 +44,13 @@ def finish(result: Tensor, requires_grad: bool, gpu: typing.Optional[str] = None
     return result.requires_grad_() if requires_grad else result
 
 
+def filled(shape: typing.Tuple[int, ...], code: int, number: typing.Any, device: typing.Optional[str]) -> Tensor:
+    """Return a tensor on the device with this id, with one number in all elements."""
+    if device != "meta":
+        return _engine.full(shape, code, number, device)
+    return _engine.full((), code, number)._expand(shape)._to_meta()
+
+
 def _dtype_of_number(number: typing.Any) -> dtype:
     if isinstance(number, complex):
         return complex128 if dtypes.default_float is float64 else complex64
@@ -141,13 +148,32 @@ def from_dlpack(array: typing.Any) -> Tensor:
     return result.data if torch_mode.torch_meaning else result.float()
 
 
-@op("as_tensor asarray", method=False, keywords={"obj": "data"})
+@op("as_tensor", method=False)
 def as_tensor_(data: typing.Any, dtype: typing.Any = None, device: typing.Any = None) -> Tensor:
     """Convert `data` to a tensor, without a copy if possible. A tensor keeps its computation graph, and an array goes to ``from_numpy``."""
     if isinstance(data, Tensor):
         return data.to(device, dtype=dtype)
     is_shared = isinstance(data, numpy.ndarray) and dtype_of(dtype) in (None, imported_dtype(data))
     return (from_numpy(data) if is_shared else tensor(data, dtype=dtype)).to(device)
+
+
+@op(method=False, keywords={"obj": "data"})
+def asarray(data: typing.Any, dtype: typing.Any = None, device: typing.Any = None, *, copy: typing.Optional[bool] = None,
+            requires_grad: typing.Optional[bool] = None) -> Tensor:
+    """Like ``as_tensor``, but it also takes a storage, whose bytes it views as elements of `dtype`.
+
+    `copy` is True to force a copy, and False to raise ValueError if one is needed.
+    """
+    if hasattr(data, "_as_tensor"):
+        data = data._as_tensor(dtype_of(dtype) or dtypes.default_float)
+    result = as_tensor_(data, dtype, device)
+    is_shared = result is data or (isinstance(data, numpy.ndarray) and result.is_cpu and numpy.may_share_memory(data, result._stored()))
+    if copy is False and not is_shared:
+        raise ValueError("copy: is False, but the tensor cannot share the memory of the data")
+    result = result.clone() if copy and is_shared else result
+    if requires_grad is None or requires_grad == result.requires_grad:
+        return result
+    return result.data.requires_grad_(requires_grad)
 
 
 # ---- constants ----------------------------------------------------------------------------------------------------------
@@ -163,7 +189,7 @@ def full(size: typing.Any, fill_value: typing.Any, *, dtype: typing.Any = None, 
         return finish(_wrap(fill_value, dtype_of(dtype) or dtypes.default_float).expand(shape).contiguous(), requires_grad, gpu)
     number = _number(fill_value)
     kind = dtype_of(dtype) or _dtype_of_number(number)
-    return finish(_engine.full(shape, kind._code, float(number) if kind._category == 2 else number, gpu), requires_grad)
+    return finish(filled(shape, kind._code, float(number) if kind._category == 2 else number, gpu), requires_grad)
 
 
 @op("zeros empty", method=False)
@@ -171,7 +197,7 @@ def zeros(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, r
           **placement: typing.Any) -> Tensor:
     """Return a tensor of zeros with the given shape, float32 by default. ``empty`` is the same: no memory is left uninitialized."""
     gpu = check_placement(device, placement)
-    return finish(_engine.full(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 0, gpu), requires_grad)
+    return finish(filled(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 0, gpu), requires_grad)
 
 
 @op(method=False)
@@ -179,7 +205,7 @@ def ones(*shape: typing.Any, size: typing.Any = (), dtype: typing.Any = None, re
          **placement: typing.Any) -> Tensor:
     """Return a tensor of ones with the given shape, float32 by default."""
     gpu = check_placement(device, placement)
-    return finish(_engine.full(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 1, gpu), requires_grad)
+    return finish(filled(_sizes(shape or (size,)), (dtype_of(dtype) or dtypes.default_float)._code, 1, gpu), requires_grad)
 
 
 @op(method=False)
@@ -256,13 +282,13 @@ def new_full(x: Tensor, size: typing.Any, fill_value: typing.Any, *, dtype: typi
 @op("new_zeros new_empty", function=False)
 def new_zeros(x: Tensor, *sizes: typing.Any, size: typing.Any = (), **options: typing.Any) -> Tensor:
     """Return zeros of the given shape, by default with this tensor's dtype."""
-    return new_full(x, _sizes(sizes or (size,)), 0, **options) if options else _engine.full(_sizes(sizes or (size,)), x._code, 0, x._device)
+    return new_full(x, _sizes(sizes or (size,)), 0, **options) if options else filled(_sizes(sizes or (size,)), x._code, 0, x._device)
 
 
 @op(function=False)
 def new_ones(x: Tensor, *sizes: typing.Any, size: typing.Any = (), **options: typing.Any) -> Tensor:
     """Return ones of the given shape, by default with this tensor's dtype."""
-    return new_full(x, _sizes(sizes or (size,)), 1, **options) if options else _engine.full(_sizes(sizes or (size,)), x._code, 1, x._device)
+    return new_full(x, _sizes(sizes or (size,)), 1, **options) if options else filled(_sizes(sizes or (size,)), x._code, 1, x._device)
 
 
 @op(function=False)

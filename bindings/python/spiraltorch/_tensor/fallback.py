@@ -35,8 +35,8 @@ def map_tensors(function: _Function, nested: typing.Any) -> typing.Any:
 
 
 def to_device(x: typing.Any, device: typing.Optional[str]) -> typing.Any:
-    """Return a tensor on the GPU with this id, or on the CPU for None. It is not copied if it is already there."""
-    return x if x._device == device else x._to(device or "cpu")
+    """Return a tensor on the device with this id, or on the CPU for None. It is not copied if it is already there."""
+    return x if x._device == device else x._to_meta() if device == "meta" else x._to(device or "cpu")
 
 
 def on_host(operation: str, x: typing.Any) -> typing.Any:
@@ -48,15 +48,23 @@ def on_host(operation: str, x: typing.Any) -> typing.Any:
     return copy
 
 
+def is_in_place(name: str) -> bool:
+    """Whether the operator with this name writes to its first argument."""
+    if name.startswith("__"):
+        return name == "__setitem__" or (name.startswith("__i") and name != "__invert__")
+    return name.endswith("_")
+
+
 def retry(error: _engine.Error, name: str, function: _Function, args: typing.Any, keywords: typing.Any) -> typing.Any:
     """Call a function again on copies on the CPU, and move its results and writes back. Raises `error` if the arguments are to blame."""
     tensors: typing.Dict[int, typing.Any] = {}
     map_tensors(lambda each: tensors.setdefault(id(each), each), (args, keywords))
-    is_in_place = name == "__setitem__" or name.startswith("__i") or (name.endswith("_") and not name.endswith("__"))
-    target = args[0] if is_in_place and args else None
+    target = args[0] if is_in_place(name) and args else None
     devices = {each._device for each in tensors.values() if each._device or each is target or (each._shape and each.dtype._category > 1)}
     if getattr(error, "status", "") != "ST_E_DEVICE" or len(devices) != 1 or None in devices:
         raise error
+    if devices == {"meta"}:
+        return next(each for each in tensors.values() if each.is_meta)._infer(name, function, args, keywords)
     device, copies = devices.pop(), {key: to_device(each, None) for key, each in tensors.items()}
     placement.count_fallback(name)  # after the download, which raises the real error if the GPU is unusable
     versions = {key: each._version for key, each in copies.items()}

@@ -128,15 +128,21 @@ class GradMethods(TensorMethods):
     def data(self: "Tensor") -> "Tensor":
         """A tensor that shares this tensor's memory but is detached from the computation graph.
 
-        After ``x.data = y``, x shares the memory of y. Unlike in PyTorch, y must have the shape and dtype of x, or ValueError is raised.
-        If y is on another device, x and its gradient move there.
+        After ``x.data = y``, x shares the memory of y. If y is on another device, x and its gradient move there. Without
+        ``as_torch()``, y must have the shape and dtype of x, or ValueError is raised. With it, another shape or dtype drops the gradient.
         """
         return self._share()  # type: ignore[return-value] # a Tensor
 
     @data.setter
     def data(self: "Tensor", source: "Tensor") -> None:
-        if source.shape != self.shape or source.dtype is not self.dtype:
-            raise ValueError(f"data: is {source.dtype} of shape {source.shape}; expected {self.dtype} of shape {self.shape}")
+        if source.is_meta != self.is_meta:
+            raise RuntimeError(f"data: is on {source.device}, but the tensor is on {self.device}; create a new tensor or Parameter instead")
+        if source.shape != self.shape or source.dtype is not self.dtype or self.is_meta:
+            if not torch_mode.torch_meaning and not self.is_meta:
+                raise ValueError(f"data: is {source.dtype} of shape {source.shape}; expected {self.dtype} of shape {self.shape}")
+            self._become(source.data.requires_grad_(self.requires_grad))
+            self.requires_grad = self.requires_grad  # makes this object the variable's owner
+            return
         gradient: typing.Any = self._gradient() if source._device != self._device else None
         if not self._set_elements(source):  # the elements of a gradient stay where its parameter has them
             self.data.copy_(source.data)

@@ -11,7 +11,7 @@ from .._core import dtypes
 from .._core.dtypes import dtype, dtype_of, finfo, int64, numpy
 from .._core.exports import set_module
 from .._core.placement import resolve
-from .creation import check_placement, device_like, finish
+from .creation import check_placement, device_like, filled, finish
 from .fallback import on_host
 from .operators.primitives import Number, Operand, check_range, float_dtype
 from .operators.shapes import broadcast_shapes
@@ -148,6 +148,8 @@ def rand(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[G
     """Return samples from the uniform distribution on [0, 1), float32 by default."""
     gpu = check_placement(device, placement)
     kind, numbers = _float_dtype("rand", dtype), _numpy_rng(generator)
+    if gpu == "meta":
+        return finish(filled(_sizes(shape or (size,)), kind._code, 0, gpu), requires_grad)
     below = 1 - finfo(kind).eps / 2  # rounded to float32, a number near 1 would be 1
     draw = _of_parts(kind, lambda count: numpy.minimum(numbers.random(count), below))
     return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad, gpu)
@@ -159,6 +161,8 @@ def randn(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[
     """Return samples from the standard normal distribution, float32 by default."""
     gpu = check_placement(device, placement)
     kind = dtype_of(dtype) or dtypes.default_float
+    if gpu == "meta":
+        return finish(filled(_sizes(shape or (size,)), kind._code, 0, gpu), requires_grad)
     draw = _of_parts(kind, _numpy_rng(generator).standard_normal, math.sqrt(0.5))
     return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad, gpu)
 

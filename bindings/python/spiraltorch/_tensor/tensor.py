@@ -16,9 +16,11 @@ from .._core import placement, torch_mode
 from .._core.dtypes import DTYPES, bool_ as bool_, dtype as dtype, numpy, widened_dtype
 from .._core.exports import keep_old_module, set_module
 from . import indexing, numpy_protocol, views
+from .creation import zeros
 from .fallback import to_device
 from .grad_methods import GradMethods
 from .legacy_types import FloatTensor
+from .meta import MetaMethods
 from .operators.complex_numbers import imag, real, view_as_real
 from .operators.comparisons import where as where
 from .operators.products import matmul as matmul
@@ -82,6 +84,12 @@ class Tensor(GradMethods):
             raise RuntimeError("an in-place write would lose the computation graph; write x = x + y instead of x.add_(y)")
         return self if result is self else views.assign(self, result)
 
+    def _to_meta(self, kind: typing.Optional[dtype] = None) -> "Tensor":
+        """Return a meta tensor with this tensor's shape and, by default, its dtype."""
+        result = _engine.full((), (kind or self.dtype)._code, 0)._expand(self._shape)._as_meta(MetaTensor)
+        result.requires_grad = self.requires_grad and result.dtype._category > 1 and _engine.is_recording()
+        return result
+
     @property
     def T(self) -> "Tensor":
         """This tensor with its axes in reverse order: a copy, or a view after ``as_torch()``."""
@@ -124,6 +132,17 @@ class Tensor(GradMethods):
     @imag.setter
     def imag(self, value: typing.Any) -> None:
         view_as_real(self)[..., 1] = value
+
+
+class MetaTensor(MetaMethods, Tensor):  # type: ignore[misc] # the first base overrides properties with constants
+    """A tensor on the meta device."""
+
+    def __reduce__(self) -> typing.Tuple[typing.Any, ...]:
+        return _rebuild_meta, (self._shape, self._kind), vars(self)
+
+
+def _rebuild_meta(shape: typing.Tuple[int, ...], kind: str) -> Tensor:
+    return zeros(shape, dtype=kind, device="meta")
 
 
 _engine.set_tensor_type(Tensor)

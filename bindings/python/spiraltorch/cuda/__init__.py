@@ -68,7 +68,7 @@ def set_device(device: typing.Any) -> None:
         found = placement.resolve(device)
     except ValueError as error:
         raise RuntimeError(str(error)) from None
-    if found is None or placement.opened[found].type != "cuda":
+    if found is None or placement.name_of(found).type != "cuda":
         raise RuntimeError(f"device: {device!r} is not a CUDA device")
     placement.default_index["cuda"] = placement.opened[found].index or 0
 

@@ -59,6 +59,18 @@ PyObject *st_py_value_memory(PyObject *self, PyObject *unused) {
 
 PyObject *st_py_value_share(PyObject *self, PyObject *unused) { return (void)unused, detached(st_py_own(self), NULL); }
 
+PyObject *st_py_value_as_meta(PyObject *self, PyObject *type) {
+    st_py_value *object = st_py_own(self);
+    if (!PyType_Check(type) || !PyType_IsSubtype((PyTypeObject *)type, object->state->value))
+        return PyErr_Format(PyExc_TypeError, "type: expected a subclass of Value");
+    PyObject *made = detached(object, (PyTypeObject *)type);
+    if (made != NULL) {
+        st_py_own(made)->is_meta = 1;
+        st_py_own(made)->checked = UINT64_MAX;
+    }
+    return made;
+}
+
 PyObject *st_py_value_set_elements(PyObject *self, PyObject *other) {
     st_py_value *object = st_py_own(self);
     /* Another thread's kernel may still be reading the old elements. */

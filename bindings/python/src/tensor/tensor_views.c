@@ -26,6 +26,10 @@ static void rebind(st_py_value *object, st_value *value) {
 }
 
 st_value *st_py_refresh(st_py_value *object) {
+    if (object->is_meta) {
+        st_py_raise_error(object->state, ST_E_DEVICE, "a tensor on the meta device has no elements; load or allocate them first", NULL);
+        return NULL;
+    }
     st_value *base = object->base != NULL ? st_py_current(object->base) : object->value;
     if (base == NULL) return NULL;
     if ((object->base != NULL && object->generation != object->base->generation) || storage_of(object->value).is_superseded) {

@@ -24,6 +24,7 @@ typedef struct st_py_value {
     struct st_py_value *base; /* for a view: the tensor that it was derived from, which has no base itself */
     uint64_t generation;      /* how often `value` was replaced; for a view, the base's count when it was derived */
     uint64_t checked;         /* state->writes when `value` was last known to be current */
+    int32_t is_meta;          /* only the metadata counts; `checked` is never current, and st_py_refresh raises */
     /* Cached metadata. */
     void *elements; /* NULL on a GPU */
     int32_t is_on_gpu;
@@ -146,6 +147,7 @@ PyObject *st_py_value_overlaps(PyObject *self, void *unused);
 /* tensor_sharing.c. st_py_lend makes the keeper of the value's memory the owner of a buffer. */
 int st_py_lend(st_py_value *value, Py_buffer *view);
 PyObject *st_py_value_share(PyObject *self, PyObject *unused);
+PyObject *st_py_value_as_meta(PyObject *self, PyObject *type);
 PyObject *st_py_value_set_elements(PyObject *self, PyObject *other);
 PyObject *st_py_value_memory(PyObject *self, PyObject *unused);
 

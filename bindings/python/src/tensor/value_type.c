@@ -172,6 +172,13 @@ static PyObject *value_storage_offset(PyObject *self, void *unused) {
     return PyLong_FromLongLong(info.offset / st_tensor_dtype_size(value->dtype));
 }
 
+static PyObject *value_storage_span(PyObject *self, void *unused) {
+    st_storage_info info = {.struct_size = sizeof info};
+    (void)unused;
+    st_value_storage(st_py_own(self)->value, &info);
+    return Py_BuildValue("KL", (unsigned long long)(uintptr_t)info.first, (long long)info.bytes);
+}
+
 static PyObject *value_version(PyObject *self, void *unused) {
     st_storage_info info = {.struct_size = sizeof info};
     (void)unused;
@@ -249,6 +256,7 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_changed", value_changed, METH_NOARGS, "Call after modifying the elements in place."},
         {"_set_gradient", st_py_value_set_gradient, METH_O, "Set the gradient to a copy of the argument."},
         {"_share", st_py_value_share, METH_NOARGS, "Return the same elements, detached from the computation graph."},
+        {"_as_meta", st_py_value_as_meta, METH_O, "Return an object of a subclass with this shape and dtype, which operations reject."},
         {"_set_elements", st_py_value_set_elements, METH_O, "Share another tensor's elements. Returns False if that is not possible."},
         {"_to", st_py_value_to, METH_O, "Return a contiguous copy on the device with the given id."},
         {"_share_gradient", st_py_value_share_gradient, METH_NOARGS, "Return the gradient without a copy, or None."},
@@ -285,6 +293,7 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_device", st_py_value_device, NULL, "The id of the GPU that has the elements, or None.", NULL},
         {"_base", value_base, NULL, "The tensor that this one is a view of, or None.", NULL},
         {"_storage_offset", value_storage_offset, NULL, "The offset of the first element in its storage.", NULL},
+        {"_storage_span", value_storage_span, NULL, "The address of the storage, or on a GPU its id, and its size in bytes.", NULL},
         {"_overlaps", st_py_value_overlaps, NULL, "Whether an axis has a stride of 0, so that elements share memory.", NULL},
         {"_version", value_version, NULL, "A number that increases with each in-place write to the storage.", NULL},
         {"requires_grad", value_wants, value_set_wants, "Whether autograd computes a gradient for this tensor.", NULL},

@@ -56,6 +56,8 @@ def to(x: Tensor, *given: typing.Any, dtype: typing.Any = None, device: typing.A
         elif each is not None:
             dtype = each
     kind, place = dtype_of(dtype) or x.dtype, x._device if device is None else placement.resolve(device)
+    if place == "meta":
+        return x if x.is_meta and kind is x.dtype and not (copy or any(flags[1:])) else x._to_meta(kind)
     result = x if place is not None else to_device(x, None)  # a dtype is converted on the CPU if that is at either end
     if kind._code != x._code or ((copy or any(flags[1:])) and place == x._device):
         result = _engine.cast(result, kind._code)
@@ -65,7 +67,7 @@ def to(x: Tensor, *given: typing.Any, dtype: typing.Any = None, device: typing.A
 
 def _declare_conversion(name: str, kind: dtype) -> None:
     def convert(x: Tensor, *, memory_format: typing.Any = None) -> Tensor:
-        result = x if x._code == kind._code else _engine.cast(x, kind._code)
+        result = x if x._code == kind._code else x._to_meta(kind) if x.is_meta else _engine.cast(x, kind._code)
         return result if memory_format is None else _in_format(result, memory_format)
 
     detail = (" Nonzero elements become True.", " Fractions are rounded toward zero.", "", "")[kind._category]
@@ -266,8 +268,7 @@ def set_default_dtype(d: dtype) -> None:
 @op(method=False)
 def get_default_device() -> typing.Any:
     """Return the device of new tensors in this thread. It is the CPU unless ``set_default_device`` or ``with device(...)`` changed it."""
-    found = placement.resolve(devices.or_default(None))
-    return devices.CPU if found is None else placement.opened[found]
+    return placement.name_of(placement.resolve(devices.or_default(None)))
 
 
 @op(method=False)
@@ -277,4 +278,4 @@ def set_default_device(device: typing.Any) -> None:
     ``from_numpy`` and ``load`` are not affected, and ``zeros_like`` follows its input. Raises ValueError for an unknown device.
     """
     found = placement.resolve(device)
-    devices.set_default(None if found is None else placement.opened[found])
+    devices.set_default(None if found is None else placement.name_of(found))

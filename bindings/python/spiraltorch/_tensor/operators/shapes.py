@@ -11,7 +11,7 @@ import operator
 import typing
 
 from ..._core import torch_mode
-from ..._core.dtypes import dtype
+from ..._core.dtypes import dtype, dtype_of
 from ..._core.grad_mode import is_grad_enabled
 from .. import views
 from ..base import Size
@@ -56,6 +56,7 @@ def view(x: Tensor, *sizes: typing.Any, shape: typing.Any = ()) -> Tensor:
     """Return ``x.reshape(sizes)``, which copies where PyTorch's ``view`` would raise an error. With a dtype, reinterpret the bytes."""
     given = _sizes(sizes or (shape,))
     if len(given) == 1 and isinstance(given[0], dtype):
+        dtype_of(given[0])  # which rejects the dtypes that are only names
         return x._reinterpret(given[0].name) if given[0].itemsize == x.dtype.itemsize else _view_bytes(x, given[0])
     return views.view(_RESHAPE, x, given)
 
@@ -65,6 +66,8 @@ def _view_bytes(x: Tensor, kind: dtype) -> Tensor:
     if not x._shape or x._shape[-1] * x.dtype.itemsize % kind.itemsize:
         raise ValueError(f"view: the last axis of {x.dtype} with shape {x._shape} does not hold a whole number of {kind} elements")
     size = x._shape[-1] * x.dtype.itemsize // kind.itemsize
+    if (x._storage_span[0] + x._storage_offset * x.dtype.itemsize) % kind.itemsize:  # the engine needs aligned elements
+        x = x.clone()
     if x.is_complex() != kind.is_complex:  # the engine adds or removes an axis for the two parts
         x = x if x.is_complex() else x.reshape(*x._shape[:-1], size, kind.itemsize // x.dtype.itemsize)
         return x._reinterpret(kind.name).reshape(*x._shape[:-1 if x.is_complex() else -2], size)
