@@ -28,6 +28,30 @@ def test_import_torch_finds_this_package_and_its_parts():
     assert ran.returncode == 0, ran.stderr
 
 
+def test_libraries_find_a_version_of_pytorch(tmp_path):
+    for name, files in {"torchvision": ["__init__.py", "_C.so"], "torchaudio": ["__init__.py"]}.items():
+        (tmp_path / name).mkdir()
+        for file in files:
+            (tmp_path / name / file).touch()
+    ran = run("-c", f"import sys; sys.path.insert(0, {str(tmp_path)!r})\n"
+              "import importlib.metadata, importlib.util, spiraltorch\n"
+              "own = spiraltorch.__version__; spiraltorch.as_torch()\n"
+              "import torch, torchaudio\n"
+              "assert importlib.metadata.version('torch') == torch.__version__ == '2.16.0+spiraltorch.' + own\n"
+              "assert torch.__version__ >= '2.9' and torch.__version__ < (3,) and spiraltorch._engine.__version__ == own\n"
+              "assert importlib.util.find_spec('torch') and importlib.util.find_spec('torchvision') is None\n")
+    assert ran.returncode == 0, ran.stderr
+
+
+def test_placeholders_hide_nothing_that_is_implemented():
+    ran = run("-c", "import spiraltorch as st, functools\n"
+              "from spiraltorch._core.placeholders import INERT, UNSUPPORTED\n"
+              "for path, names in [*UNSUPPORTED.items(), *((path, ' '.join(values)) for path, values in INERT.items())]:\n"
+              "    module = functools.reduce(lambda outer, name: getattr(outer, name, None), filter(None, path.split('.')), st)\n"
+              "    assert not [name for name in names.split() if hasattr(module, name)], path\n")
+    assert ran.returncode == 0, ran.stderr
+
+
 def test_pytorch_that_is_there_already_is_refused():
     ran = run("-c", "import sys, types; sys.modules['torch'] = real = types.ModuleType('torch')\n"
               "import spiraltorch\n"
@@ -52,7 +76,8 @@ def test_a_program_runs_as_it_is(tmp_path):
 
 
 def test_tensors_are_pytorchs():
-    ran = run("-m", "spiraltorch", *(str(pathlib.Path(__file__).parent / "as_torch" / name) for name in ("views.py", "calls.py")))
+    names = ("views.py", "calls.py", "library_calls.py")
+    ran = run("-m", "spiraltorch", *(str(pathlib.Path(__file__).parent / "as_torch" / name) for name in names))
     assert ran.returncode == 0, ran.stdout + ran.stderr
 
 

@@ -29,11 +29,18 @@ has_cuda_alias: bool = False
 class _TorchAliasFinder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
     """An import hook that makes ``torch.nn`` an alias of ``spiraltorch.nn``, and so on. A copy would have different classes."""
 
+    def __init__(self, distributions: typing.Callable[[typing.Optional[str]], typing.Iterable[typing.Any]]) -> None:
+        self._distributions = distributions
+
     def find_spec(self, fullname: str, path: typing.Any = None,
                   target: typing.Any = None) -> typing.Optional[importlib.machinery.ModuleSpec]:
         if not fullname.startswith("torch.") or importlib.util.find_spec(_own_name(fullname)) is None:
             return None
         return importlib.machinery.ModuleSpec(fullname, self)
+
+    def find_distributions(self, context: typing.Any = None) -> typing.Iterable[typing.Any]:
+        """Answer ``importlib.metadata``, ahead of an installed PyTorch."""
+        return self._distributions(getattr(context, "name", None))
 
     def create_module(self, spec: importlib.machinery.ModuleSpec) -> typing.Optional[types.ModuleType]:
         return None
@@ -52,6 +59,9 @@ def as_torch(cuda: typing.Any = None) -> None:
     For example, slices, ``transpose`` and ``detach`` then share memory with their source, and autograd tracks in-place writes. The switch
     applies to the whole process and cannot be undone.
 
+    Libraries such as transformers then find PyTorch 2.16: ``__version__`` and the metadata of "torch" become "2.16.0+spiraltorch.X".
+    Installed packages that link against the real PyTorch, such as torchvision, can no longer be imported.
+
     `cuda` names a GPU, such as "wgpu", that the device "cuda" then stands for. It may be a software adapter.
 
     Call it before any import of ``torch``. Raises RuntimeError if PyTorch has already been imported, and ValueError for an unknown GPU.
@@ -64,10 +74,16 @@ def as_torch(cuda: typing.Any = None) -> None:
         placement.call_it_cuda(cuda)
         has_cuda_alias = True
     sys.modules["torch"] = package
-    if not torch_meaning:
-        sys.meta_path.insert(0, _TorchAliasFinder())
-        _engine.set_views()
+    if torch_meaning:
+        return
+    from . import placeholders, torch_version  # only now, because importlib.metadata is slow to import
+
+    sys.meta_path.insert(0, _TorchAliasFinder(torch_version.find_distributions))
+    _engine.set_views()
     torch_meaning = True
+    vars(package)["__version__"] = torch_version.VERSION
+    torch_version.hide_compiled_packages()
+    placeholders.install()
 
 
 set_module("spiraltorch", as_torch)

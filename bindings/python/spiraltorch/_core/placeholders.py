@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Names of PyTorch that exist only so that programs and libraries can import them. ``as_torch()`` installs them.
+
+They belong to features that SpiralTorch lacks: compilers, tracing, sharding and custom operators. Each is one of two kinds:
+
+- A hint or a query has a correct answer in eager mode. ``jit.script`` returns its function, and ``compiler.is_compiling`` returns False.
+- Anything else raises NotImplementedError when it is called. It is a class, so it also works in annotations and with ``isinstance``.
+"""
+from __future__ import annotations
+
+import contextlib
+import enum
+import importlib
+import importlib.machinery
+import importlib.util
+import sys
+import types
+import typing
+
+from .._engine import Value
+
+
+def _unsupported(name: str) -> type:
+    def __new__(cls: type, *args: typing.Any, **keywords: typing.Any) -> typing.NoReturn:
+        raise NotImplementedError(f"{name}: SpiralTorch does not implement this part of PyTorch (see docs/ml/pytorch-compatibility.md)")
+
+    module, _, own = name.rpartition(".")
+    return type(own, (), {"__new__": __new__, "__module__": module, "__doc__": "Not implemented: calling it raises NotImplementedError."})
+
+
+def _false(*args: typing.Any, **keywords: typing.Any) -> bool:
+    """Return False."""
+    return False
+
+
+def _true() -> bool:
+    """Return True."""
+    return True
+
+
+def _no_op(*args: typing.Any, **keywords: typing.Any) -> None:
+    """Do nothing."""
+
+
+def _identity(function: typing.Any = None, *args: typing.Any, **options: typing.Any) -> typing.Any:
+    """Return the function or module unchanged. With options only, return a decorator that does the same."""
+    return function if callable(function) else _identity
+
+
+@contextlib.contextmanager
+def _no_op_context(*args: typing.Any, **keywords: typing.Any) -> typing.Iterator[None]:
+    """A context manager that does nothing."""
+    yield
+
+
+def _custom_op(name: str, function: typing.Any = None, /, **options: typing.Any) -> typing.Any:
+    """Accept the definition of a custom operator. Calling the operator raises NotImplementedError."""
+    operator = _unsupported(f"torch.ops.{name.replace('::', '.')}")
+    for method in ("register_autograd", "register_fake", "register_kernel", "register_vmap"):
+        setattr(operator, method, _identity)
+    return operator if function is not None else lambda function: operator
+
+
+def _check_with(error: typing.Type[Exception], condition: typing.Any, message: typing.Any = None) -> None:
+    """Raise `error` unless the condition, or each of its elements, is true. `message` is a string, or a function that returns one."""
+    if not (condition.all() if isinstance(condition, Value) else condition):  # type: ignore[attr-defined] # a Tensor
+        raise error(message() if callable(message) else message or "a checked condition is false")
+
+
+def _check(condition: typing.Any, message: typing.Any = None) -> None:
+    """Raise RuntimeError unless the condition is true."""
+    _check_with(RuntimeError, condition, message)
+
+
+_SDPBackend = enum.Enum("SDPBackend", "MATH FLASH_ATTENTION EFFICIENT_ATTENTION CUDNN_ATTENTION", start=0)  # type: ignore[misc]
+
+# For each module, relative to torch: the names that raise.
+UNSUPPORTED = {
+    "": "vmap",
+    "_C": "Graph Value",
+    "_dynamo._trace_wrapped_higher_order_op": "TransformGetItemToIndex",
+    "_subclasses": "FakeTensor",
+    "distributed": "DeviceMesh ProcessGroup all_gather_into_tensor all_to_all_single get_process_group_ranks init_device_mesh new_group",
+    "distributed._composable.fsdp": "fully_shard",
+    "distributed._functional_collectives": "all_to_all_single_autograd wait_tensor",
+    "distributed.device_mesh": "DeviceMesh init_device_mesh",
+    "distributed.fsdp": "CPUOffloadPolicy FSDPModule FullyShardedDataParallel MixedPrecisionPolicy fully_shard",
+    "distributed.tensor": "DTensor Partial Replicate Shard distribute_tensor",
+    "distributed.tensor._utils": "compute_local_shape_and_global_offset",
+    "distributed.tensor.placement_types": "Partial Placement Replicate Shard _StridedShard",
+    "export": "Dim ExportedProgram export",
+    "fx": "Graph GraphModule Node Proxy symbolic_trace",
+    "jit": "ScriptFunction ScriptModule load save trace",
+    "library": "Library",
+    "nn.attention.flex_attention": "AuxRequest BlockMask create_block_mask flex_attention",
+    "onnx": "export",
+    "utils._pytree": "TreeSpec tree_flatten tree_map tree_unflatten",
+}
+
+# For each module: the names that have a value. A key may list several names.
+INERT: typing.Dict[str, typing.Dict[str, typing.Any]] = {
+    "": {"is_autocast_enabled is_autocast_cpu_enabled is_inference_mode_enabled": _false,
+         "use_deterministic_algorithms": _no_op, "are_deterministic_algorithms_enabled": _true,
+         "_assert _check _check_tensor_all": _check, "_check_with _check_tensor_all_with": _check_with},
+    "_dynamo": {"allow_in_graph assume_constant_result disable": _identity, "is_compiling": _false,
+                "graph_break mark_dynamic mark_static_address reset": _no_op, "config": types.SimpleNamespace()},
+    "autograd.graph": {"save_on_cpu": _no_op_context},
+    "backends.cudnn": {"flags": _no_op_context},
+    "compiler": {"allow_in_graph assume_constant_result disable": _identity, "cudagraph_mark_step_begin reset": _no_op,
+                 "is_compiling is_dynamo_compiling is_exporting": _false},
+    "cuda": {"is_current_stream_capturing": _false},
+    "fx": {"wrap": _identity},
+    "jit": {"export ignore script script_if_tracing unused": _identity, "is_scripting is_tracing": _false, "Final": typing.Final,
+            "annotate": lambda annotation, value: value},
+    "library": {"custom_op": _custom_op, "register_autograd register_fake": _identity},
+    "nn.attention": {"SDPBackend": _SDPBackend, "sdpa_kernel": _no_op_context},
+    "nn.attention.flex_attention": {"_DEFAULT_SPARSE_BLOCK_SIZE": 128},
+    "onnx": {"is_in_onnx_export": _false},
+    "types": {"Number": typing.Union[int, float, bool], "Device": typing.Union[str, int, None]},
+    "utils._pytree": {"register_pytree_node": _no_op, "Context": typing.Any},
+    "version": {"cuda hip xpu": None},
+}
+
+
+def _module(path: str) -> types.ModuleType:
+    """Return the module with this path relative to torch. If the package has none, create it."""
+    if not path:
+        return sys.modules["torch"]
+    name, (outer, _, own) = f"torch.{path}", path.rpartition(".")
+    parent = _module(outer)
+    if name in sys.modules:
+        return sys.modules[name]
+    if getattr(parent, "__path__", None):
+        with contextlib.suppress(ModuleNotFoundError):
+            return importlib.import_module(name)
+    module = sys.modules[name] = importlib.util.module_from_spec(importlib.machinery.ModuleSpec(name, None, is_package=True))
+    setattr(parent, own, module)
+    return module
+
+
+def install() -> None:
+    """Add the names to their modules. ``torch`` must already stand for this package."""
+    for path, names in UNSUPPORTED.items():
+        module = _module(path)
+        vars(module).update({name: _unsupported(f"torch.{path}".rstrip(".") + f".{name}") for name in names.split()})
+    for path, values in INERT.items():
+        vars(_module(path)).update({name: value for names, value in values.items() for name in names.split()})
