@@ -227,7 +227,7 @@ ST_API st_value *st_value_argmax(st_value *x, int32_t axis);
 /* Matrix product, as in st_tensor_products. The _turned form can transpose the last two axes of a or b without a copy. */
 ST_API st_value *st_value_matmul(st_value *a, st_value *b);
 ST_API st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32_t turn_b);
-/* Computes x W^T + b over the last axis of x. weight is outputs x inputs. bias has one element per output, or is NULL. */
+/* x W^T + b over the last axis. weight is outputs x inputs; for f32 inference on the CPU it may be f16 or bf16. bias may be NULL. */
 ST_API st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias);
 /*
  * 2-D convolution (cross-correlation, as in PyTorch). x is batch x channels x height x width. weight is outputs x channels x rows x

@@ -4,9 +4,14 @@
 #include "tensor/matmul_kernels.h"
 #include "tensor/row_kernels.h"
 #include "tensor/strided_matmul_kernels.h"
+#include "tensor/unpacked_kernels.h"
 
 const st_matmul_kernel *st_matmul_kernel_for(st_isa isa) {
     return ST_FOR_ISA(isa, &st_matmul_portable, &st_matmul_neon, &st_matmul_avx2, &st_matmul_avx512);
+}
+
+const st_unpacked_kernels *st_unpacked_kernels_for(st_isa isa) {
+    return ST_FOR_ISA(isa, &st_unpacked_portable, &st_unpacked_neon, &st_unpacked_avx2, &st_unpacked_avx512);
 }
 
 const st_row_kernels *st_row_kernels_for(st_isa isa) {

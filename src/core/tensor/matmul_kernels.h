@@ -28,11 +28,6 @@ typedef struct st_matmul_kernel {
      * a cache line on) is written to out, or added to what is there.
      */
     void (*tile)(size_t rows, size_t depth, const float *left, const float *right, float *out, size_t out_stride, int add);
-    /*
-     * For one row of the left matrix, and a right one where it lies: sums[col] += left[term] * right[term * stride + col], term after term
-     * and rounded as `tile` does. cols is a multiple of the tile's.
-     */
-    void (*row)(size_t depth, size_t cols, const float *left, const float *right, size_t stride, float *sums);
 } st_matmul_kernel;
 
 const st_matmul_kernel *st_matmul_kernel_for(st_isa isa);

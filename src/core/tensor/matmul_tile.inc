@@ -72,21 +72,4 @@ static void tile(size_t rows, size_t depth, const float *left, const float *righ
     }
 }
 
-INLINE void add_rows(const int count, size_t cols, const float *left, const float *right, size_t stride, float *sums) {
-    for (size_t col = 0; col < cols; col += LANES) {
-        vector sum = *(const loose_vector *)(sums + col);
-#pragma GCC unroll 8
-        for (int i = 0; i < count; i++)
-            sum = MULTIPLY_ADD(left[i] - (vector){0}, *(const loose_vector *)(right + (size_t)i * stride + col), sum);
-        *(loose_vector *)(sums + col) = sum;
-    }
-}
-
-/* Several rows of the right matrix at a time: the memory serves that many streams faster than one. */
-static void one_row(size_t depth, size_t cols, const float *left, const float *right, size_t stride, float *sums) {
-    size_t term = 0;
-    for (; term + 8 <= depth; term += 8) add_rows(8, cols, left + term, right + term * stride, stride, sums);
-    for (; term < depth; term++) add_rows(1, cols, left + term, right + term * stride, stride, sums);
-}
-
-const st_matmul_kernel KERNEL = {.rows = ROWS, .cols = COLS, .pack = pack, .tile = tile, .row = one_row};
+const st_matmul_kernel KERNEL = {.rows = ROWS, .cols = COLS, .pack = pack, .tile = tile};

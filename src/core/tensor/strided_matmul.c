@@ -3,7 +3,7 @@
  * strided_matmul.c - blocked matrix multiplication, as in matmul_blocks.c, for row-major or column-major operands.
  *
  * Packing a column-major b requires a transpose. Since (a b)^T = b^T a^T, either operand can be the packed one, and the sizes determine
- * which is cheaper. A transposed result is transposed back tile by tile.
+ * which is cheaper. A transposed result is transposed back tile by tile. Products with few rows go to unpacked_matmul.c.
  */
 #include "tensor/strided_matmul.h"
 
@@ -12,17 +12,21 @@
 #include "tensor/matmul_kernels.h"
 #include "tensor/pieces.h"
 #include "tensor/strided_matmul_kernels.h"
+#include "tensor/unpacked_kernels.h"
+#include "tensor/unpacked_matmul.h"
 
-enum { CACHE_LINE = 64, BLOCK_COLS = 512, SHARED_BLOCK_COLS = 256, ROWS_AT_ONCE = 8, TURNED_AT_ONCE = 16 };
+enum { CACHE_LINE = 64, BLOCK_COLS = 512, SHARED_BLOCK_COLS = 256, ROWS_AT_ONCE = 8 };
 /* Products of fewer terms than this in all take less time than waking a thread. */
 enum { ALONE = 1 << 17 };
 
 typedef struct work {
     const st_matmul_kernel *floats;
     const st_product_kernels *kernels;
+    const st_unpacked_kernels *narrow;
     st_product p;
     int turned;                        /* p is the product that was asked for, turned: its out is written turned back */
     size_t tile_rows, tile_cols, size; /* bytes of a number */
+    size_t b_size;                     /* bytes of an element of b before it is packed */
     size_t block_rows, block_cols, row_blocks, col_blocks;
     char *workspaces;
     size_t workspace; /* bytes for each worker */
@@ -36,6 +40,11 @@ static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / 
 /* `depth` rows of b for a tile's columns, zeros behind them. */
 static void pack_right(const work *w, size_t depth, size_t cols, const char *from, char *to) {
     const size_t width = w->tile_cols * w->size;
+    if (w->p.b_dtype != 0) { /* always row-major here */
+        if (cols < w->tile_cols) memset(to, 0, depth * width);
+        w->narrow->widen(depth, cols, (st_weights){from, w->p.b.row, w->p.b_dtype}, (void *)to, w->tile_cols);
+        return;
+    }
     if (w->p.b.col == 1) {
         if (cols == w->tile_cols && w->size == sizeof(float)) {
             w->floats->pack(depth, cols, (const void *)from, w->p.b.row, (void *)to);
@@ -60,7 +69,7 @@ static void pack_block(const work *w, size_t depth, size_t cols, const char *fro
     for (size_t term = 0; term < depth; term += step)
         for (size_t col = 0; col < cols; col += w->tile_cols)
             pack_right(w, least(step, depth - term), least(cols - col, w->tile_cols),
-                       from + (term * w->p.b.row + col * w->p.b.col) * w->size, to + (col * depth + term * w->tile_cols) * w->size);
+                       from + (term * w->p.b.row + col * w->p.b.col) * w->b_size, to + (col * depth + term * w->tile_cols) * w->size);
 }
 
 /* Asks the memory for rows of a, whose columns lie together, that will be packed next. */
@@ -116,30 +125,6 @@ static void multiply_tile(const work *w, size_t rows, size_t cols, size_t depth,
         place_f64(w, rows, least(cols, w->tile_cols), sums.f64, (void *)out, add);
 }
 
-/*
- * One row of floats uses each number of b once, as a language model does for each token, so that the memory is its limit. b is not packed:
- * it is read where it lies, or turned in pieces that stay in the first cache, while the next panel is asked for. The bits are a tile's.
- */
-static void multiply_row(const work *w, size_t cols, const float *a, const float *b, float *room, float *out) {
-    const st_product *p = &w->p;
-    const size_t depths = parts_of(p->terms, ST_MATMUL_DEPTH);
-    float sums[BLOCK_COLS];
-    for (size_t part = 0; part < depths; part++) {
-        const size_t first = st_part_begin(part, depths, p->terms), end = st_part_begin(part + 1, depths, p->terms);
-        memset(sums, 0, cols * sizeof *sums);
-        if (p->b.col == 1) w->floats->row(end - first, cols, a + first, b + first * p->b.row, p->b.row, sums);
-        for (size_t term = first; p->b.col != 1 && term < end; term += TURNED_AT_ONCE) {
-            const size_t count = least(TURNED_AT_ONCE, end - term);
-            for (size_t col = cols; col < 2 * cols; col++)
-                for (size_t i = 0; i < count; i += CACHE_LINE / sizeof *b)
-                    __builtin_prefetch((const void *)((uintptr_t)b + (col * p->b.col + term + i) * sizeof *b), 0, 2);
-            w->kernels->turn_f32(cols, count, b + term, p->b.col, room, cols);
-            w->floats->row(count, cols, a + term, room, cols, sums);
-        }
-        for (size_t col = 0; col < cols; col++) out[col] = p->add || part > 0 ? out[col] + sums[col] : sums[col];
-    }
-}
-
 static void multiply_block(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_product *p = &w->p;
@@ -149,16 +134,12 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
     const size_t depths = parts_of(p->terms, ST_MATMUL_DEPTH), tiles = parts_of(rows, w->tile_rows);
     const size_t ahead = parts_of(w->tile_rows, parts_of(cols, w->tile_cols)); /* rows of a that are fetched with each tile */
     const char *a = (const char *)p->a.numbers + batch * p->a.batch * w->size;
-    const char *b = (const char *)p->b.numbers + (batch * p->b.batch + first_col * p->b.col) * w->size;
+    const char *b = (const char *)p->b.numbers + (batch * p->b.batch + first_col * p->b.col) * w->b_size;
     char *left = w->workspaces + (size_t)worker * w->workspace, *right = left + w->tile_rows * ST_MATMUL_PITCH * w->size;
     char *out = (char *)p->out + batch * p->out_batch * w->size;
-    if (p->rows == 1 && p->dtype == ST_F32 && !w->turned && p->a.col == 1 && cols % w->tile_cols == 0) {
-        multiply_row(w, cols, (const void *)a, (const void *)b, (void *)right, (float *)(void *)out + first_col);
-        return;
-    }
     for (size_t part = 0; part < depths; part++) {
         const size_t first = st_part_begin(part, depths, p->terms), depth = st_part_begin(part + 1, depths, p->terms) - first;
-        pack_block(w, depth, cols, b + first * p->b.row * w->size, right);
+        pack_block(w, depth, cols, b + first * p->b.row * w->b_size, right);
         for (size_t i = 0; i < tiles; i++) {
             const size_t top = first_row + st_part_begin(i, tiles, rows), height = first_row + st_part_begin(i + 1, tiles, rows) - top;
             pack_left(w, height, depth, a + (top * p->a.row + first * p->a.col) * w->size, left);
@@ -179,7 +160,7 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
  * them is costly: many long rows.
  */
 static int is_by_vector(const st_product *p) {
-    if (p->cols != 1 || p->batches != 1 || p->b.row != 1 || p->out_row != 1) return 0;
+    if (p->b_dtype != 0 || p->cols != 1 || p->batches != 1 || p->b.row != 1 || p->out_row != 1) return 0;
     if (p->dtype == ST_F64) return p->a.col == 1 || p->a.row == 1;
     return p->a.col == 1 && p->terms >= ST_MATMUL_DEPTH && p->rows >= ROWS_AT_ONCE && p->rows * p->terms >= ALONE;
 }
@@ -226,11 +207,13 @@ static double cost_of(const work *w, size_t rows, size_t cols, size_t terms, int
 static work plan(const st_resources *resources, int32_t threads, const st_product *product) {
     work w = {.floats = st_matmul_kernel_for(resources->isa), .kernels = st_product_kernels_for(resources->isa), .p = *product};
     w.size = product->dtype == ST_F32 ? sizeof(float) : sizeof(double);
+    w.b_size = product->b_dtype != 0 ? sizeof(uint16_t) : w.size;
+    w.narrow = st_unpacked_kernels_for(resources->isa);
     w.tile_rows = product->dtype == ST_F32 ? w.floats->rows : ST_DOUBLE_ROWS;
     w.tile_cols = product->dtype == ST_F32 ? w.floats->cols : ST_DOUBLE_COLS;
     /* b is packed: turned where its columns are not 1 apart. Turned around, a is. */
-    w.turned = cost_of(&w, product->cols, product->rows, product->terms, product->a.row != 1, 1) <
-               cost_of(&w, product->rows, product->cols, product->terms, product->b.col != 1, 0);
+    w.turned = product->b_dtype == 0 && cost_of(&w, product->cols, product->rows, product->terms, product->a.row != 1, 1) <
+                                            cost_of(&w, product->rows, product->cols, product->terms, product->b.col != 1, 0);
     if (w.turned) {
         w.p.rows = product->cols;
         w.p.cols = product->rows;
@@ -258,13 +241,16 @@ static work plan(const st_resources *resources, int32_t threads, const st_produc
 
 size_t st_product_workspace(const st_resources *resources, int32_t threads, const st_product *product) {
     if (product->rows == 0 || product->cols == 0 || product->batches == 0 || product->terms == 0) return 0;
+    if (st_unpacked_suits(product))
+        return (size_t)threads * st_unpacked_workspace(product->rows, product->cols, product->terms) + CACHE_LINE;
     return (size_t)threads * plan(resources, threads, product).workspace + CACHE_LINE;
 }
 
 size_t st_product_workspace_up_to(const st_resources *resources, st_dtype dtype, size_t side) {
     const st_product product = {
         .dtype = dtype, .batches = 1, .rows = side, .cols = side, .terms = side, .a = {NULL, side, 1, 0}, .b = {NULL, side, 1, 0}};
-    return st_product_workspace(resources, 1, &product);
+    const size_t packed = plan(resources, 1, &product).workspace, unpacked = st_unpacked_workspace(side, side, side);
+    return (packed > unpacked ? packed : unpacked) + CACHE_LINE;
 }
 
 void st_product_run(const st_resources *resources, int32_t threads, const st_product *product, void *workspace) {
@@ -280,8 +266,13 @@ void st_product_run(const st_resources *resources, int32_t threads, const st_pro
         run_by_vector(resources, threads, product);
         return;
     }
+    char *const aligned = (char *)(((uintptr_t)workspace + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE);
+    if (st_unpacked_suits(product)) {
+        st_unpacked_run(resources, threads, product, aligned);
+        return;
+    }
     work w = plan(resources, threads, product);
-    w.workspaces = (char *)(((uintptr_t)workspace + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE);
+    w.workspaces = aligned;
     const int64_t items = (int64_t)(w.p.batches * w.row_blocks * w.col_blocks);
     const double terms = (double)w.p.rows * (double)w.p.cols * (double)w.p.terms * (double)w.p.batches;
     if (threads > 1 && terms >= ALONE)

@@ -16,7 +16,8 @@ typedef struct st_strided {
 
 /* out = a b, or out += a b if add is set. a is rows x terms, b is terms x cols, and out is rows x cols with a column stride of 1. */
 typedef struct st_product {
-    st_dtype dtype; /* ST_F32, ST_F64 */
+    st_dtype dtype;   /* ST_F32, ST_F64 */
+    st_dtype b_dtype; /* 0, or ST_BF16 or ST_F16 if b has that dtype. Then dtype must be ST_F32, and a.col must be 1 */
     int add;
     size_t batches, rows, cols, terms;
     st_strided a, b;

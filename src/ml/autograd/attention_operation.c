@@ -15,6 +15,7 @@ enum { BLOCK = 64 };
 typedef struct attention {
     const st_tape *tape;
     size_t batches, heads, queries, keys, width, size; /* width: numbers of a head */
+    size_t key_batch;                                  /* elements from one batch of k and v to the next */
     int causal;
     const char *q, *k, *v, *dy;
     char *y, *dq, *dk, *dv;
@@ -50,7 +51,7 @@ static head head_of(const attention *a, int64_t item, int32_t worker) {
     char *memory = a->workspaces + (size_t)worker * a->workspace;
     return (head){.stride = stride,
                   .queries_at = (batch * a->queries * stride + number * a->width) * a->size,
-                  .keys_at = (batch * a->keys * stride + number * a->width) * a->size,
+                  .keys_at = (batch * a->key_batch + number * a->width) * a->size,
                   .scores = memory,
                   .by_scores = memory + a->scores_bytes,
                   .largest = memory + 2 * a->scores_bytes,
@@ -137,6 +138,7 @@ static attention attention_of(const st_value *value, const st_value *q, const st
                        .keys = (size_t)k->tensor.shape[1],
                        .width = q->tensor.cols / (size_t)heads,
                        .size = value->tape->size,
+                       .key_batch = (size_t)k->tensor.shape[1] * k->tensor.cols,
                        .causal = causal != 0,
                        .q = q->tensor.elements,
                        .k = k->tensor.elements,
@@ -160,12 +162,33 @@ static void back_attention(st_value *value) {
 
 static const st_operation attention_operation = {.name = "attention", .back = back_attention, .formula = st_attention_formula};
 
+/*
+ * Returns the batch stride if k and v are the filled parts of a KV cache, or else 0: each batch is contiguous, and both have the same
+ * strides. Only a forward pass on the CPU reads them in place.
+ */
+static size_t cache_stride(st_value *const *inputs) {
+    int64_t strides[2][ST_TENSOR_AXES];
+    for (int i = 0; i < 3; i++)
+        if (inputs[i] == NULL || inputs[i]->device != NULL || inputs[i]->wants_gradient || inputs[i]->tensor.axes != 3 ||
+            inputs[i]->tensor.dtype != inputs[0]->tensor.dtype)
+            return 0;
+    for (int i = 0; i < 2; i++) {
+        const st_value *x = inputs[1 + i];
+        st_strides_of(x, strides[i]);
+        if (strides[i][0] <= 0 || strides[i][1] != x->tensor.shape[2] || strides[i][2] != 1) return 0;
+    }
+    return strides[0][0] == strides[1][0] ? (size_t)strides[0][0] : 0;
+}
+
 st_value *st_value_attention(st_value *q, st_value *k, st_value *v, int32_t heads, int32_t causal) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {q, k, v};
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT], third[ST_SHAPE_TEXT];
-    if (!st_inputs_fused("attention", 3, 3, inputs, 0, &tape, &result)) return result;
+    if (!st_inputs_placed("attention", 3, 3, inputs, &tape, &result)) return result;
+    const size_t key_batch = cache_stride(inputs);
+    const int32_t contiguous = key_batch != 0 ? 1 : 3;
+    if (!st_inputs_fused("attention", contiguous, contiguous, inputs, 0, &tape, &result)) return result;
     if (q->tensor.axes != 3 || k->tensor.axes != 3 || !st_same_shape(k, v) || q->tensor.shape[0] != k->tensor.shape[0] ||
         q->tensor.cols != k->tensor.cols || k->tensor.shape[1] < 1)
         return st_tape_set_error(
@@ -186,6 +209,11 @@ st_value *st_value_attention(st_value *q, st_value *k, st_value *v, int32_t head
     if (result->device != NULL && st_run_on_device(&st_device_attention, result, 3, inputs)) return st_result_or_error(result);
     attention a = attention_of(result, q, k, v, heads, causal);
     a.y = result->tensor.elements;
+    if (key_batch != 0) {
+        a.key_batch = key_batch;
+        a.k = st_elements_of(k);
+        a.v = st_elements_of(v);
+    }
     if (!open_workspaces(tape, &a)) return st_error_value(tape);
     st_resources_run(tape->resources, (int64_t)(a.batches * a.heads), attend_head, &a);
     st_tape_free(tape, a.workspaces);

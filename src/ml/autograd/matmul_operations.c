@@ -6,6 +6,27 @@
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
 
+/* ---- inputs ----------------------------------------------------------------------------------------------------------- */
+
+/* Whether input 1 is a weight of bf16 or f16 that the f32 kernels can widen as they read it. The backward pass cannot. */
+static int has_narrow_weight(int32_t count, st_value *const *inputs) {
+    const st_value *x = inputs[0], *weight = inputs[1];
+    if (x == NULL || weight == NULL || x->tape == NULL || x->tensor.dtype != ST_F32 || st_device_of(count, inputs) != NULL) return 0;
+    for (int32_t i = 0; i < count && st_call_of(x->tape)->mode.recording; i++)
+        if (inputs[i] != NULL && inputs[i]->wants_gradient) return 0;
+    return weight->tensor.dtype == ST_BF16 || weight->tensor.dtype == ST_F16;
+}
+
+/* Like st_inputs_fused, but accepts a narrow weight if `allows_narrow` is set. *narrow is its dtype, or 0. */
+static int check_factors(const char *name, int32_t count, st_value *const *inputs, int allows_narrow, st_dtype *narrow, st_tape **tape,
+                         st_value **result) {
+    *narrow = allows_narrow && has_narrow_weight(count, inputs) ? inputs[1]->tensor.dtype : 0;
+    if (*narrow == 0) return st_inputs_fused(name, 2, count, inputs, 0, tape, result);
+    st_value *const others[] = {inputs[0], NULL, count > 2 ? inputs[2] : NULL};
+    return st_inputs_placed(name, 2, count, inputs, tape, result) && st_inputs_fused(name, 1, count, others, 0, tape, result) &&
+           st_make_dense(inputs[1]);
+}
+
 /* ---- matmul ----------------------------------------------------------------------------------------------------------- */
 
 /* A value as a batch of matrices, optionally transposed. A single matrix is broadcast over the batch. */
@@ -68,7 +89,8 @@ st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {a, b};
-    if (!st_inputs_fused("matmul", 2, 2, inputs, 0, &tape, &result)) return result;
+    st_dtype narrow;
+    if (!check_factors("matmul", 2, inputs, !turn_a, &narrow, &tape, &result)) return result;
     const st_tensor *left = &a->tensor, *right = &b->tensor, *batch = left->axes >= right->axes ? left : right;
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     int fit = left->axes >= 2 && right->axes >= 2 && st_tensor_size(left, turn_a ? -2 : -1) == st_tensor_size(right, turn_b ? -1 : -2);
@@ -91,6 +113,7 @@ st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32
     memcpy(result->sizes, sizes, sizeof sizes);
     if (result->device != NULL && st_run_on_device(&st_device_matmul, result, 2, inputs)) return st_result_or_error(result);
     st_product product = {.dtype = result->tensor.dtype,
+                          .b_dtype = narrow,
                           .rows = (size_t)rows,
                           .cols = (size_t)cols,
                           .terms = (size_t)terms,
@@ -173,7 +196,8 @@ st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias) {
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias};
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
-    if (!st_inputs_fused("linear", 2, 3, inputs, 0, &tape, &result)) return result;
+    st_dtype narrow;
+    if (!check_factors("linear", 3, inputs, 1, &narrow, &tape, &result)) return result;
     if (x->tensor.axes < 1 || weight->tensor.axes != 2 || x->tensor.cols != weight->tensor.cols)
         return st_tape_set_error(
             tape, "linear", ST_E_ARGUMENT, "x is %s and weight %s; weight is outputs x inputs, with as many inputs as x's last axis",
@@ -193,6 +217,7 @@ st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias) {
     for (size_t row = 0; bias != NULL && row < rows; row++)
         memcpy((char *)result->tensor.elements + row * row_bytes, bias->tensor.elements, row_bytes);
     const st_product product = {.dtype = result->tensor.dtype,
+                                .b_dtype = narrow,
                                 .add = bias != NULL,
                                 .batches = 1,
                                 .rows = rows,

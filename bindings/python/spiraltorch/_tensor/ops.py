@@ -61,12 +61,22 @@ def _run(operation: int, *tensors: typing.Union[Tensor, int, float, None], integ
     return _engine.operate(operation, tensors, integers, numbers, training)  # type: ignore[return-value] # a Tensor
 
 
+def _reads_half_weight(operation: int, tensors: typing.Tuple[typing.Any, ...], transposes: typing.Tuple[int, ...]) -> bool:
+    """Whether an operation is a product whose kernel widens the second operand in registers, so that it needs no float32 copy."""
+    if operation != _LINEAR and (operation != _MATMUL or transposes[0]):
+        return False
+    x, weight = tensors[:2]
+    return (getattr(weight, "_kind", "") in _HALVES and getattr(x, "_kind", "") in ("float32", *_HALVES) and x._device is None
+            and weight._device is None and not tracks_grad(*tensors))
+
+
 def _run_widened(operation: int, tensors: typing.Tuple[typing.Any, ...], *arguments: typing.Any) -> Tensor:
     """The result is a half again if all floating-point operands were."""
     floats = {each._kind for each in tensors if isinstance(each, Tensor) and DTYPES[each._kind].is_floating_point}
     wide_float = "float64" if "float64" in floats else "float32"
     wider = {kind: wide_float if kind in _HALVES else "int64" for kind in _NARROW}
-    wide = [each.to(wider[each._kind]) if getattr(each, "_kind", "") in wider else each for each in tensors]
+    kept = 1 if wide_float == "float32" and _reads_half_weight(operation, tensors, arguments[0]) else None
+    wide = [each.to(wider[each._kind]) if i != kept and getattr(each, "_kind", "") in wider else each for i, each in enumerate(tensors)]
     result = typing.cast(Tensor, _engine.operate(operation, tuple(wide), *arguments))
     if operation == _BATCH_NORM:  # it updates the running statistics
         with no_grad():

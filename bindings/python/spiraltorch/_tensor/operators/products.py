@@ -5,6 +5,7 @@ from __future__ import annotations
 import typing
 
 from ... import _engine
+from ..._core.grad_mode import tracks_grad
 from .. import ops
 from ..ops import Tensor
 from .complex_numbers import complex_
@@ -15,15 +16,24 @@ from .shapes import broadcast_shapes, broadcast_tensors
 from .table import op
 
 _FUSED = ("float32", "float64")
+_FLOATS = (*_FUSED, "float16", "bfloat16")
 _MOST_PRODUCTS = 1 << 20  # that an integer matrix product holds in memory at a time
+
+
+def _is_transposed(x: Tensor) -> bool:
+    """Whether x is a view of column-major matrices, such as ``weight.T``."""
+    return not x._is_dense and x._strides[-2:] == (1, x._shape[-2])
 
 
 def _matrix_product(a: Tensor, b: Tensor) -> Tensor:
     """Multiply matrices, or stacks of them whose batch axes are equal or absent."""
-    if a._kind in _FUSED and b._kind in _FUSED:
+    if a._kind in _FUSED and b._kind in _FUSED and b._is_dense:
         return _engine.operate(ops._MATMUL, (a, b), (0, 0), (), False)  # type: ignore[return-value] # a Tensor
     if a._shape[-1] != b._shape[-2]:
         raise ValueError(f"matmul: the shapes {a._shape} and {b._shape} do not match")
+    if a._kind in _FLOATS and b._kind in _FLOATS:
+        transposes = _is_transposed(b) and not tracks_grad(a, b)
+        return ops._run(ops._MATMUL, a, b.transpose(-2, -1) if transposes else b, integers=(0, transposes))
     kind = promoted(a, b)
     a, b = a.to(computing_dtype(kind)), b.to(computing_dtype(kind))
     if a._kind in COMPLEX:

@@ -6,7 +6,7 @@ import math
 import typing
 
 from ... import _engine
-from ..._core.grad_mode import no_grad
+from ..._core.grad_mode import no_grad, tracks_grad
 from ..._tensor import functions as T, ops
 from ..._tensor.operators.primitives import MAX, SUM, positions
 from ..._tensor.operators.table import op
@@ -19,7 +19,8 @@ _lookup = op(module="nn.functional", keywords={"input": "indices"})
 @functional
 def linear(x: Tensor, weight: Tensor, bias: OptionalTensor = None) -> Tensor:
     """Return ``x @ weight.T + bias``. `x` has the shape (..., in_features), and `weight` (out_features, in_features)."""
-    if getattr(x, "_kind", "float32") in FUSED and weight.ndim == 2:
+    kind = getattr(x, "_kind", "float32")
+    if (kind in FUSED or (kind in ops._HALVES and kind == weight._kind)) and weight.ndim == 2:
         return ops._run(ops._LINEAR, x, weight, bias)
     check_axes("weight", weight, 1, 2)
     return x @ weight.t() if bias is None else x @ weight.t() + bias
@@ -47,6 +48,14 @@ def expert_linear(x: Tensor, weight: Tensor, bias: OptionalTensor, experts: Tens
     return ops._run(ops._EXPERT_LINEAR, x, weight, bias, experts)
 
 
+def _rows(weight: Tensor, indices: Tensor) -> Tensor:
+    """Look up rows. Where no gradient must be summed in float32, a table of halves is not widened."""
+    if getattr(weight, "_kind", "") in ops._HALVES and weight.ndim == 2 and weight._device is None and not tracks_grad(weight) and \
+            getattr(indices, "_kind", "") in ("int64", "int32") and bool(((indices >= 0) & (indices < len(weight))).all()):
+        return _engine.take(weight, 0, (indices.long(),))
+    return ops._run(ops._ROWS, weight, indices)
+
+
 def _limit_norms(weight: Tensor, indices: Tensor, max_norm: float, norm_type: float) -> None:
     with no_grad():
         rows = ops._run(ops._ROWS, weight, indices)
@@ -71,7 +80,7 @@ def embedding(indices: Tensor, weight: Tensor, padding_idx: typing.Optional[int]
     """
     if max_norm is not None:
         _limit_norms(weight, indices, max_norm, norm_type)
-    rows = ops._run(ops._ROWS, weight, indices)
+    rows = _rows(weight, indices)
     if scale_grad_by_freq and rows.requires_grad:
         counts = _engine.put(indices.long().new_zeros(len(weight)), 0, (indices,), 1, SUM, False)
         rows = with_gradient_of(rows, rows / _engine.take(counts, 0, (indices,)).unsqueeze(-1))

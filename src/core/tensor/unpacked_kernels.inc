@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * unpacked_kernels.inc - the kernels of unpacked_kernels.h for one instruction set. The including file defines:
+ *   KERNELS        the name of the kernel table
+ *   LANES          floats in a register
+ *   WIDE_ROWS      rows of weights whose sums, of two registers each, fit the register file; a divisor of ST_STRIP
+ *   MULTIPLY_ADD   (a, b, c): a * b + c, as in matmul_tile.inc
+ *   LOAD_F16       optional, (address): LANES halves as floats
+ *   LOAD_U16       optional, (address): LANES 16-bit integers, zero-extended
+ *
+ * Parameters that are declared const are constants at each call, so the loops over them unroll and the arrays become registers.
+ */
+#include <stdint.h>
+#include <string.h>
+
+#include "base/inline.h"
+#include "tensor/shuffles.h"
+#include "tensor/unpacked_kernels.h"
+
+enum { CACHE_LINE = 64, NARROW_ROWS = 8, MOST_STREAMS = 4, STREAM_AHEAD = 1024 };
+
+typedef float vector __attribute__((vector_size(LANES * 4)));
+typedef float unaligned_vector __attribute__((vector_size(LANES * 4), aligned(4)));
+typedef uint32_t words __attribute__((vector_size(LANES * 4)));
+typedef uint16_t halves __attribute__((vector_size(LANES * 2), aligned(2)));
+typedef float quad __attribute__((vector_size(16), aligned(4)));
+
+#define UNROLLED _Pragma("GCC unroll 16")
+
+/* Runs CALL(dtype) with a constant dtype. */
+#define FOR_DTYPE(dtype, CALL) ((dtype) == ST_F32 ? CALL(ST_F32) : (dtype) == ST_BF16 ? CALL(ST_BF16) : CALL(ST_F16))
+
+/* ---- loads ------------------------------------------------------------------------------------------------------------ */
+
+#ifndef LOAD_U16
+#define LOAD_U16(from) __builtin_convertvector(*(const halves *)(from), words)
+#endif
+
+#ifndef LOAD_F16
+/* Multiplying by 2^112 corrects the exponent's bias and normalizes subnormals. Infinity and NaN then get the largest exponent. */
+INLINE vector load_f16(const void *from) {
+    const words bits = LOAD_U16(from);
+    const words magnitude = (words)((vector)((bits & 0x7fff) << 13) * 0x1p112f);
+    return (vector)(magnitude | ((words)((bits & 0x7c00) == 0x7c00) & 0x7f800000) | (bits & 0x8000) << 16);
+}
+#define LOAD_F16 load_f16
+#endif
+
+INLINE size_t size_of(const st_dtype dtype) { return dtype == ST_F32 ? 4 : 2; }
+INLINE vector broadcast(float x) { return x - (vector){0}; }
+
+INLINE vector load(const st_dtype dtype, const void *from) {
+    if (dtype == ST_F32) return *(const unaligned_vector *)from;
+    return dtype == ST_BF16 ? (vector)((words)LOAD_U16(from) << 16) : (vector)LOAD_F16(from);
+}
+
+/* Loads fewer than LANES elements, followed by zeros. */
+static vector load_partial(st_dtype dtype, const void *from, size_t count) {
+    vector padded = {0};
+    memcpy(&padded, from, count * size_of(dtype));
+    halves narrow;
+    memcpy(&narrow, &padded, sizeof narrow);
+    return dtype == ST_F32 ? padded : load(dtype, &narrow);
+}
+
+/* The address may be outside the matrix, so it is computed as an integer. */
+INLINE void prefetch(const void *from, size_t ahead) { __builtin_prefetch((const void *)((uintptr_t)from + ahead)); }
+
+/* ---- dot products ----------------------------------------------------------------------------------------------------- */
+
+INLINE float sum_of_lanes(vector x) {
+    quad parts[LANES / 4], sum;
+    memcpy(parts, &x, sizeof x);
+    sum = parts[0];
+    UNROLLED for (size_t i = 1; i < LANES / 4; i++) sum += parts[i];
+    sum += __builtin_shufflevector(sum, sum, 2, 3, 2, 3);
+    return sum[0] + sum[1];
+}
+
+typedef struct dot_operands {
+    size_t terms, x_stride, out_stride;
+    const float *x;
+    int add;
+} dot_operands;
+
+INLINE void dot_step(const st_dtype dtype, const size_t rows, const size_t streams, const dot_operands *d, const char *w, size_t w_gap,
+                     size_t term, vector sums[ST_FEW_ROWS][MOST_STREAMS]) {
+    vector weights[MOST_STREAMS];
+    UNROLLED for (size_t i = 0; i < streams; i++) weights[i] = load(dtype, w + i * w_gap + term * size_of(dtype));
+    UNROLLED for (size_t row = 0; row < rows; row++) {
+        const vector x = load(ST_F32, d->x + row * d->x_stride + term);
+        UNROLLED for (size_t i = 0; i < streams; i++) sums[row][i] = MULTIPLY_ADD(x, weights[i], sums[row][i]);
+    }
+}
+
+/* The dot products with `streams` rows of weights that are w_gap bytes apart. Their results are out_gap elements apart. */
+INLINE void dot_tile(const st_dtype dtype, const size_t rows, const size_t streams, const dot_operands *d, const char *w, size_t w_gap,
+                     float *out, size_t out_gap) {
+    const size_t per_line = CACHE_LINE / size_of(dtype);
+    vector sums[ST_FEW_ROWS][MOST_STREAMS];
+    size_t term = 0;
+    UNROLLED for (size_t i = 0; i < rows * streams; i++) sums[i / streams][i % streams] = (vector){0};
+    for (; term + per_line <= d->terms; term += per_line) {
+        UNROLLED for (size_t i = 0; i < streams; i++) prefetch(w + i * w_gap + term * size_of(dtype), STREAM_AHEAD);
+        UNROLLED for (size_t i = 0; i < per_line; i += LANES) dot_step(dtype, rows, streams, d, w, w_gap, term + i, sums);
+    }
+    for (; term + LANES <= d->terms; term += LANES) dot_step(dtype, rows, streams, d, w, w_gap, term, sums);
+    float totals[ST_FEW_ROWS * MOST_STREAMS];
+    UNROLLED for (size_t i = 0; i < rows * streams; i++) totals[i] = sum_of_lanes(sums[i / streams][i % streams]);
+    for (size_t i = 0; term < d->terms && i < rows * streams; i++)
+        totals[i] += sum_of_lanes(load_partial(ST_F32, d->x + i / streams * d->x_stride + term, d->terms - term) *
+                                  load_partial(dtype, w + i % streams * w_gap + term * size_of(dtype), d->terms - term));
+    UNROLLED for (size_t i = 0; i < rows * streams; i++) {
+        float *to = out + i / streams * d->out_stride + i % streams * out_gap;
+        *to = d->add ? *to + totals[i] : totals[i];
+    }
+}
+
+/* Each stream reads one long run of consecutive rows, which hardware prefetchers follow better than several adjacent short rows. */
+INLINE void dots_of(const st_dtype dtype, const size_t rows, const dot_operands *d, size_t cols, st_weights w, float *out) {
+    const size_t streams = rows <= 2 ? MOST_STREAMS : MOST_STREAMS - 1, run = cols / streams, pitch = w.stride * size_of(dtype);
+    const char *first = w.elements;
+    for (size_t col = 0; col < run; col++) dot_tile(dtype, rows, streams, d, first + col * pitch, run * pitch, out + col, run);
+    for (size_t col = run * streams; col < cols; col++) dot_tile(dtype, rows, 1, d, first + col * pitch, 0, out + col, 0);
+}
+
+static void dots(size_t rows, size_t cols, size_t terms, const float *x, size_t x_stride, st_weights w, float *out, size_t out_stride,
+                 int add) {
+    const dot_operands d = {.terms = terms, .x_stride = x_stride, .out_stride = out_stride, .x = x, .add = add};
+#define DOTS(dtype)                                                                                                                        \
+    (rows == 1   ? dots_of(dtype, 1, &d, cols, w, out)                                                                                     \
+     : rows == 2 ? dots_of(dtype, 2, &d, cols, w, out)                                                                                     \
+     : rows == 3 ? dots_of(dtype, 3, &d, cols, w, out)                                                                                     \
+                 : dots_of(dtype, 4, &d, cols, w, out))
+    FOR_DTYPE(w.dtype, DOTS);
+}
+
+/* ---- sums of scaled rows ---------------------------------------------------------------------------------------------- */
+
+enum { AXPY_TERMS = 4 };
+
+/* Adds `count` scaled rows of weights, two registers at a time, and prefetches the next `count` rows. */
+INLINE void axpy_rows(const st_dtype dtype, const size_t count, size_t rows, size_t cols, const float *x, size_t x_stride, const char *w,
+                      size_t pitch, float *sums, size_t sums_stride) {
+    for (size_t col = 0; col + 2 * LANES <= cols; col += 2 * LANES) {
+        vector weights[AXPY_TERMS][2];
+        UNROLLED for (size_t i = 0; i < count; i++) {
+            const char *from = w + i * pitch + col * size_of(dtype);
+            prefetch(from, count * pitch);
+            UNROLLED for (size_t j = 0; j < 2; j++) weights[i][j] = load(dtype, from + j * LANES * size_of(dtype));
+        }
+        for (size_t row = 0; row < rows; row++) {
+            unaligned_vector *to = (unaligned_vector *)(sums + row * sums_stride + col);
+            vector low = to[0], high = to[1];
+            UNROLLED for (size_t i = 0; i < count; i++) {
+                const vector factor = broadcast(x[row * x_stride + i]);
+                low = MULTIPLY_ADD(factor, weights[i][0], low);
+                high = MULTIPLY_ADD(factor, weights[i][1], high);
+            }
+            to[0] = low;
+            to[1] = high;
+        }
+    }
+}
+
+INLINE void axpys_of(const st_dtype dtype, size_t rows, size_t cols, size_t terms, const float *x, size_t x_stride, st_weights w,
+                     float *sums, size_t sums_stride) {
+    const size_t pitch = w.stride * size_of(dtype);
+    const char *first = w.elements;
+    size_t term = 0;
+    for (; rows == 1 && term + AXPY_TERMS <= terms; term += AXPY_TERMS)
+        axpy_rows(dtype, AXPY_TERMS, 1, cols, x + term, 0, first + term * pitch, pitch, sums, 0);
+    for (; term + AXPY_TERMS <= terms; term += AXPY_TERMS)
+        axpy_rows(dtype, AXPY_TERMS, rows, cols, x + term, x_stride, first + term * pitch, pitch, sums, sums_stride);
+    for (; term < terms; term++) axpy_rows(dtype, 1, rows, cols, x + term, x_stride, first + term * pitch, pitch, sums, sums_stride);
+    for (size_t col = cols - cols % (2 * LANES); col < cols; col += LANES)
+        for (term = 0; term < terms; term++) {
+            const char *from = first + term * pitch + col * size_of(dtype);
+            const vector weights = col + LANES <= cols ? load(dtype, from) : load_partial(dtype, from, cols - col);
+            for (size_t row = 0; row < rows; row++) {
+                unaligned_vector *to = (unaligned_vector *)(sums + row * sums_stride + col);
+                *to = MULTIPLY_ADD(broadcast(x[row * x_stride + term]), weights, *to);
+            }
+        }
+}
+
+static void axpys(size_t rows, size_t cols, size_t terms, const float *x, size_t x_stride, st_weights w, float *sums, size_t sums_stride) {
+#define AXPYS(dtype) axpys_of(dtype, rows, cols, terms, x, x_stride, w, sums, sums_stride)
+    FOR_DTYPE(w.dtype, AXPYS);
+}
+
+/* ---- strips ----------------------------------------------------------------------------------------------------------- */
+
+INLINE void strip_step(const size_t rows, const size_t vectors, const float *w, size_t stride, const vector *panel, vector *sums) {
+    UNROLLED for (size_t row = 0; row < rows; row++) {
+        const vector weight = broadcast(w[row * stride]);
+        UNROLLED for (size_t i = 0; i < vectors; i++) sums[row * vectors + i] = MULTIPLY_ADD(weight, panel[i], sums[row * vectors + i]);
+    }
+}
+
+INLINE void strip_tile(const size_t rows, const size_t vectors, size_t depth, const float *w, size_t stride, const vector *panel,
+                       vector *out, st_prefetcher *prefetcher) {
+    st_prefetcher next = *prefetcher;
+    vector sums[2 * WIDE_ROWS];
+    UNROLLED for (size_t i = 0; i < rows * vectors; i++) sums[i] = (vector){0};
+    for (; depth >= ST_PREFETCH_TERMS; depth -= ST_PREFETCH_TERMS) {
+        prefetch((const void *)next.row, next.offset);
+        prefetch((const void *)next.row, next.offset + next.step / 2);
+        next.offset += next.step;
+        const size_t wraps = -(size_t)(next.offset >= next.length); /* a mask, because a branch would be mispredicted */
+        next.row += next.pitch & wraps;
+        next.offset &= ~wraps;
+        /* Unrolled, this makes GCC spill sums. */
+        _Pragma("GCC unroll 1") for (size_t i = 0; i < ST_PREFETCH_TERMS; i++, w++, panel += vectors)
+            strip_step(rows, vectors, w, stride, panel, sums);
+    }
+    for (; depth > 0; depth--, w++, panel += vectors) strip_step(rows, vectors, w, stride, panel, sums);
+    UNROLLED for (size_t i = 0; i < rows * vectors; i++) out[i] = sums[i];
+    *prefetcher = next;
+}
+
+static void strip(size_t vectors, size_t depth, const float *w, size_t stride, const float *panel, float *sums, st_prefetcher *prefetcher) {
+    const vector *factors = (const void *)panel;
+    vector *out = (void *)sums;
+    if (vectors == 1)
+        for (size_t row = 0; row < ST_STRIP; row += NARROW_ROWS)
+            strip_tile(NARROW_ROWS, 1, depth, w + row * stride, stride, factors, out + row, prefetcher);
+    else
+        for (size_t row = 0; row < ST_STRIP; row += WIDE_ROWS)
+            strip_tile(WIDE_ROWS, 2, depth, w + row * stride, stride, factors, out + 2 * row, prefetcher);
+}
+
+/* Transposes blocks of 4 x 4. The sums have whole blocks, even where the output does not. */
+static void store(size_t vectors, size_t rows, size_t cols, const float *sums, float *out, size_t out_stride, int add) {
+    const size_t stride = vectors * LANES;
+    for (size_t row = 0; row < rows; row += 4) {
+        size_t col = 0;
+        for (; col + 4 <= cols; col += 4) {
+            quad in[4];
+            UNROLLED for (size_t i = 0; i < 4; i++) in[i] = *(const quad *)(sums + (col + i) * stride + row);
+            const quad a = LOW_4(in[0], in[2]), b = HIGH_4(in[0], in[2]), c = LOW_4(in[1], in[3]), d = HIGH_4(in[1], in[3]);
+            const quad lines[4] = {LOW_4(a, c), HIGH_4(a, c), LOW_4(b, d), HIGH_4(b, d)};
+            UNROLLED for (size_t i = 0; i < 4; i++) {
+                if (row + i >= rows) break;
+                quad *to = (quad *)(out + (row + i) * out_stride + col);
+                *to = add ? *to + lines[i] : lines[i];
+            }
+        }
+        for (; col < cols; col++)
+            for (size_t i = row; i < row + 4 && i < rows; i++) {
+                float *to = out + i * out_stride + col;
+                *to = add ? *to + sums[col * stride + i] : sums[col * stride + i];
+            }
+    }
+}
+
+INLINE void widen_of(const st_dtype dtype, size_t rows, size_t cols, st_weights w, float *to, size_t to_stride) {
+    for (size_t row = 0; row < rows; row++, to += to_stride) {
+        const char *from = (const char *)w.elements + row * w.stride * size_of(dtype);
+        size_t col = 0;
+        for (; col + LANES <= cols; col += LANES) *(unaligned_vector *)(to + col) = load(dtype, from + col * size_of(dtype));
+        if (col == cols) continue;
+        const vector rest = load_partial(dtype, from + col * size_of(dtype), cols - col);
+        memcpy(to + col, &rest, (cols - col) * sizeof *to);
+    }
+}
+
+static void widen(size_t rows, size_t cols, st_weights w, float *to, size_t to_stride) {
+#define WIDEN(dtype) widen_of(dtype, rows, cols, w, to, to_stride)
+    FOR_DTYPE(w.dtype, WIDEN);
+}
+
+const st_unpacked_kernels KERNELS = {.lanes = LANES,
+                                     .tiles = {ST_STRIP / NARROW_ROWS, ST_STRIP / WIDE_ROWS},
+                                     .dots = dots,
+                                     .axpys = axpys,
+                                     .strip = strip,
+                                     .store = store,
+                                     .widen = widen};

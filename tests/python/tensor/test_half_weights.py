@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Products and lookups that read float16 and bfloat16 weights, transposed views and KV caches in place."""
+import numpy
+import pytest
+
+import spiraltorch as st
+from spiraltorch.nn import functional as F
+
+HALVES = pytest.mark.parametrize("dtype", [st.bfloat16, st.float16], ids=str)
+
+
+def normal(*shape):
+    return st.tensor(numpy.random.default_rng(shape).normal(size=shape).astype("float32"))
+
+
+@HALVES
+@pytest.mark.parametrize("rows", [1, 3, 8, 50])
+def test_half_weights_give_the_results_of_their_float32_values(dtype, rows):
+    x, weight, bias = normal(rows, 70), normal(70, 70).to(dtype), normal(70).to(dtype)
+    assert st.equal(F.linear(x, weight, bias), F.linear(x, weight.float(), bias.float()))
+    assert st.equal(x @ weight, x @ weight.float())
+    x = x.to(dtype)
+    assert st.equal(F.linear(x, weight, bias), F.linear(x.float(), weight.float(), bias.float()).to(dtype))
+    assert st.equal(x @ weight, (x.float() @ weight.float()).to(dtype))
+
+
+@HALVES
+def test_gradients_pass_through_half_weights(dtype):
+    x, weight = normal(2, 40).requires_grad_(), normal(3, 40).to(dtype)
+    F.linear(x, weight).sum().backward()
+    numpy.testing.assert_allclose(x.grad.numpy()[0], weight.float().numpy().sum(0), atol=1e-6)
+
+
+@HALVES
+def test_rows_of_a_half_table(dtype):
+    table = normal(5, 3).to(dtype)
+    rows = F.embedding(st.tensor([[4, 0]]), table)
+    assert rows.dtype is dtype and rows.tolist() == [[table.tolist()[4], table.tolist()[0]]]
+    for index in (-1, 5):
+        with pytest.raises(ValueError, match="the table has 5 rows"):
+            F.embedding(st.tensor([index]), table)
+
+
+def test_a_write_through_numpy_is_seen_by_the_next_product():
+    x, weight = st.ones(8, 64), st.ones(96, 64)
+    F.linear(x, weight)
+    weight.numpy()[:] = 2
+    assert F.linear(x, weight).unique().tolist() == [128]
+
+
+def test_a_column_major_factor():
+    x, weight = normal(3, 40), normal(50, 40)
+    numpy.testing.assert_allclose((x @ st.from_numpy(weight.numpy().T)).numpy(), x.numpy() @ weight.numpy().T, atol=1e-5)
+
+
+@pytest.mark.parametrize("queries", [1, 6])
+def test_attention_on_the_filled_part_of_a_cache(queries):
+    query, key, value = normal(3, queries, 32), normal(3, 20, 32).numpy(), normal(3, 20, 32).cos().numpy()
+    views = [st.from_numpy(array[:, :9]) for array in (key, value)]
+    copies = [st.tensor(array[:, :9]) for array in (key, value)]
+    assert st.equal(*(F.scaled_dot_product_attention(query, *pair, is_causal=True) for pair in (views, copies)))
