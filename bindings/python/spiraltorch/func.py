@@ -14,7 +14,6 @@ import warnings
 
 from ._tensor.tensor import Tensor
 from .nn.module import Module
-from .nn.parameter import Parameter
 
 __all__ = ["functional_call"]
 
@@ -27,13 +26,22 @@ class _Slot(typing.NamedTuple):
     owner: Module
     attribute: str
     original: typing.Optional[Tensor]
+    is_plain: bool  # whether it is an ordinary attribute, and neither a parameter nor a buffer
+
+    def store(self, tensor: typing.Optional[Tensor]) -> None:
+        """Set the attribute. A parameter stays registered, although `tensor` is no ``Parameter``."""
+        holder = None if self.is_plain else self.owner._holder_of(self.attribute)
+        if holder is None:
+            vars(self.owner)[self.attribute] = tensor
+        else:
+            self.owner._register(holder, self.attribute, tensor)
 
 
 def _slots(module: Module) -> typing.Dict[str, _Slot]:
     """Return the attributes that hold a tensor or None, under each of their dotted names."""
-    return {f"{prefix}.{name}" if prefix else name: _Slot(owner, name, value)
+    return {f"{prefix}.{name}" if prefix else name: _Slot(owner, name, value, value is not {**owner._parameters, **owner._buffers}.get(name, ...))
             for prefix, owner in module.named_modules(remove_duplicate=False)
-            for name, value in vars(owner).items() if value is None or isinstance(value, Tensor)}
+            for name, value in {**owner._parameters, **owner._buffers, **vars(owner)}.items() if value is None or isinstance(value, Tensor)}
 
 
 def _type_name(value: typing.Any) -> str:
@@ -69,19 +77,11 @@ def _tied(given: _Tensors, slots: typing.Mapping[str, _Slot]) -> typing.Dict[str
 
 def _check_names(given: _Tensors, slots: typing.Mapping[str, _Slot], strict: bool) -> None:
     unexpected = [name for name in given if name not in slots]
-    missing = [name for name, (owner, attribute, original) in slots.items() if name not in given and original is not None
-               and (isinstance(original, Parameter) or attribute in owner._buffers)]
+    missing = [name for name, slot in slots.items() if name not in given and slot.original is not None and not slot.is_plain]
     if strict and (missing or unexpected):
         raise RuntimeError(f"parameter_and_buffer_dicts: the names differ from the module's (missing: {missing}, unexpected: {unexpected})")
     if unexpected:
         warnings.warn(f"parameter_and_buffer_dicts: the module has no tensors named {unexpected}; they are not used", stacklevel=3)
-
-
-def _as_parameter(tensor: Tensor) -> Tensor:
-    """Return a differentiable view that ``parameters()`` lists, so that the caller's tensor need not be marked."""
-    view = tensor.view(tensor.shape)
-    view._is_parameter = True
-    return view
 
 
 def functional_call(module: Module, parameter_and_buffer_dicts: typing.Union[_Tensors, typing.Sequence[_Tensors]], args: typing.Any = None,
@@ -103,18 +103,15 @@ def functional_call(module: Module, parameter_and_buffer_dicts: typing.Union[_Te
     given = _tied(given, slots) if tie_weights else given
     _check_names(given, slots, strict)
     used = {name: tensor for name, tensor in given.items() if name in slots}
-    views = {id(each): _as_parameter(each) for name, each in used.items()
-             if each is not None and isinstance(slots[name].original, Parameter)}
     try:
         for name, tensor in used.items():
-            owner, attribute, original = slots[name]
-            vars(owner)[attribute] = views.get(id(tensor)) if isinstance(original, Parameter) else tensor
+            slots[name].store(tensor)
         result = module(*(() if args is None else args if isinstance(args, tuple) else (args,)), **(kwargs or {}))
         if isinstance(parameter_and_buffer_dicts, dict):  # as in PyTorch, it receives the buffers that the module has reassigned
             for name in used.keys() & parameter_and_buffer_dicts.keys():
-                if not isinstance(slots[name].original, Parameter):
+                if slots[name].attribute not in slots[name].owner._parameters:
                     parameter_and_buffer_dicts[name] = getattr(slots[name].owner, slots[name].attribute)
         return result
     finally:
         for name in used:
-            vars(slots[name].owner)[slots[name].attribute] = slots[name].original
+            slots[name].store(slots[name].original)

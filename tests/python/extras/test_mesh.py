@@ -146,7 +146,7 @@ def test_lists_are_matched_by_position(make):
 def test_a_parameter_that_is_registered_again_keeps_its_position(make):
     models = [heads(["cat", "dog"]), heads(["cat", "dog"], 2)]
     agents = chain(make, models)
-    models[0].cat = vars(models[0]).pop("cat")
+    models[0].cat = models[0]._parameters.pop("cat")
     settle(*agents)
     assert_heads(models[1], 1)
 

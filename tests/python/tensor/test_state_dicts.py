@@ -83,12 +83,20 @@ def test_a_checkpoint_without_extra_state_loads():
     assert model[1][0].weight.equal(state["1.0.weight"])
 
 
-def test_private_serialization_methods_warn():
-    model = nested(type("Hooked", (nn.Linear,), {"_save_to_state_dict": print, "_load_from_state_dict": print}))
-    with pytest.warns(UserWarning, match="Hooked._save_to_state_dict"):
-        state = model.state_dict()
-    with pytest.warns(UserWarning, match="Hooked._load_from_state_dict"):
-        model.load_state_dict(state)
+class Renaming(nn.Linear):
+    def _save_to_state_dict(self, destination, prefix, keep_vars):
+        destination[prefix + "kernel"] = self.weight.T
+
+    def _load_from_state_dict(self, state_dict, prefix, *others):
+        state_dict[prefix + "weight"] = state_dict.pop(prefix + "kernel").T
+        super()._load_from_state_dict(state_dict, prefix, *others)
+
+
+def test_private_serialization_methods_are_called():
+    saved, model = nested(Renaming), nested(Renaming)
+    state = saved.state_dict()
+    assert not any(model.load_state_dict(state)) and model[1][0].weight.equal(saved[1][0].weight)
+    assert list(state) == ["0.weight", "1.0.kernel"]
 
 
 def stepped(kind, **options):

@@ -96,13 +96,13 @@ class GradMethods(TensorMethods):
 
         Hooks run in the order of registration. Returns a handle whose ``remove`` method unregisters the hook.
         """
-        return hooks.RemovableHandle(hooks.hooks_of(self, "register_hook").on_gradient, hook)
+        return hooks.add_hook(hooks.hooks_of(self, "register_hook").on_gradient, hook)
 
     def register_post_accumulate_grad_hook(self: "Tensor", hook: typing.Callable[["Tensor"], None]) -> hooks.RemovableHandle:
         """Call ``hook(self)`` whenever a backward pass has updated ``grad`` of this leaf tensor. Returns a handle to remove the hook."""
         if not self.is_leaf:
             raise RuntimeError("register_post_accumulate_grad_hook: the tensor is not a leaf; use register_hook")
-        return hooks.RemovableHandle(hooks.hooks_of(self, "register_post_accumulate_grad_hook").after_accumulation, hook)
+        return hooks.add_hook(hooks.hooks_of(self, "register_post_accumulate_grad_hook").after_accumulation, hook)
 
     def retain_grad(self: "Tensor") -> None:
         """Make backward passes accumulate the gradient of this intermediate result in ``grad``. It does nothing for a leaf."""

@@ -2,6 +2,8 @@
 """Tensor hooks: functions that the backward pass calls with a tensor's gradient."""
 from __future__ import annotations
 
+import collections
+import itertools
 import threading
 import typing
 import weakref
@@ -14,23 +16,32 @@ else:
     from .base import TensorBase as Tensor
 
 
-class _Table(typing.Dict[object, typing.Callable[..., typing.Any]]):
-    """Hooks in the order of registration. Unlike a plain dict, it can be weakly referenced."""
+_Table = typing.OrderedDict[int, typing.Callable[..., typing.Any]]  # unlike a plain dict, it can be weakly referenced
+_ids = itertools.count()
 
 
 class RemovableHandle:
-    """A registered hook. ``remove()``, or the end of a ``with`` block, unregisters it."""
+    """The key ``id`` of a hook in `hooks_dict`. ``remove()``, or the end of a ``with`` block, unregisters the hook.
 
-    def __init__(self, table: _Table, hook: typing.Callable[..., typing.Any]) -> None:
-        if not callable(hook):
-            raise TypeError(f"hook: expected a function, but got {type(hook).__name__}")
-        self._table, self._key = weakref.ref(table), object()
-        table[self._key] = hook
+    `extra_dict` is a dict, or a list of dicts, from which the key is removed too. All must be instances of ``OrderedDict``.
+    """
+
+    def __init__(self, hooks_dict: typing.Any, *, extra_dict: typing.Any = None) -> None:
+        others = [] if extra_dict is None else [extra_dict] if isinstance(extra_dict, dict) else extra_dict
+        self._tables = [weakref.ref(table) for table in (hooks_dict, *others)]
+        self.id = next(key for key in _ids if key not in hooks_dict)  # an unpickled module has the keys of another process
 
     def remove(self) -> None:
         """Unregister the hook. Further calls do nothing."""
-        if (table := self._table()) is not None:
-            table.pop(self._key, None)
+        for reference in self._tables:
+            if (table := reference()) is not None:
+                table.pop(self.id, None)
+
+    def __getstate__(self) -> typing.Tuple[int, typing.List[typing.Any]]:
+        return self.id, [table for reference in self._tables if (table := reference()) is not None]
+
+    def __setstate__(self, state: typing.Tuple[int, typing.List[typing.Any]]) -> None:
+        self.id, self._tables = state[0], [weakref.ref(table) for table in state[1]]
 
     def __enter__(self) -> RemovableHandle:
         return self
@@ -39,11 +50,25 @@ class RemovableHandle:
         self.remove()
 
 
+def add_hook(table: _Table, hook: typing.Callable[..., typing.Any], prepend: bool = False,
+             flags: typing.Sequence[typing.Dict[int, bool]] = ()) -> RemovableHandle:
+    """Enter a hook in a table, and its key in the tables of its options."""
+    if not callable(hook):
+        raise TypeError(f"hook: expected a function, but got {type(hook).__name__}")
+    handle = RemovableHandle(table, extra_dict=flags)
+    table[handle.id] = hook
+    table.move_to_end(handle.id, last=not prepend)
+    for flagged in flags:
+        flagged[handle.id] = True
+    return handle
+
+
 class Hooks:
     """All hooks of one value in the computation graph, which owns this object. It refers to the tensor only weakly."""
 
     def __init__(self) -> None:
-        self.on_gradient, self.after_accumulation = _Table(), _Table()
+        self.on_gradient: _Table = collections.OrderedDict()
+        self.after_accumulation: _Table = collections.OrderedDict()
         self.tensor: typing.Callable[[], typing.Optional[Tensor]] = lambda: None
 
     def __call__(self, gradient: typing.Optional[Tensor]) -> typing.Optional[Tensor]:

@@ -6,17 +6,17 @@ Parameters have PyTorch's names, shapes and initial distributions, so a ``state_
 from __future__ import annotations
 
 from .. import _moved
-from . import functional as functional, init as init, utils as utils
+from . import functional as functional, init as init, modules as modules, utils as utils
 from .activations import Dropout, Dropout2d, GELU, Identity, LeakyReLU, LogSoftmax, ReLU, SiLU, Sigmoid, Softmax, Tanh
-from .attention import MultiheadAttention
-from .containers import ModuleDict, ModuleList, Sequential
+from .multihead import MultiheadAttention
+from .containers import ModuleDict, ModuleList, ParameterDict, ParameterList, Sequential
 from .conv import AdaptiveAvgPool2d, Conv2d, ConvTranspose2d, Flatten, MaxPool2d, PixelShuffle
-from .linear import Embedding, Experts, Linear
+from .linear import Bilinear, Embedding, EmbeddingBag, Experts, Linear
 from .losses import BCELoss, BCEWithLogitsLoss, CrossEntropyLoss, L1Loss, MSELoss, NLLLoss, SmoothL1Loss
 from .module import Module
-from .normalization import BatchNorm1d, BatchNorm2d, LayerNorm, RMSNorm
+from .normalization import BatchNorm1d, BatchNorm2d, GroupNorm, LayerNorm, RMSNorm
 from .parallel import DataParallel
-from .parameter import Parameter
+from .parameter import Buffer, Parameter
 from .recurrent import GRU, LSTM, LSTMCell, RNN
 
 __all__ = [
@@ -25,7 +25,7 @@ __all__ = [
     "Dropout", "Dropout2d", "Embedding", "Experts", "Flatten", "GELU", "GRU", "Identity", "L1Loss", "LSTM", "LSTMCell", "LayerNorm",
     "LeakyReLU", "Linear", "LogSoftmax", "MSELoss", "MaxPool2d", "Module", "ModuleDict", "ModuleList", "MultiheadAttention", "NLLLoss",
     "Parameter", "PixelShuffle", "RMSNorm", "RNN", "ReLU", "Sequential", "SiLU", "Sigmoid", "SmoothL1Loss", "Softmax", "Tanh",
-    "functional", "init", "utils",
+    "GroupNorm", "Bilinear", "EmbeddingBag", "Buffer", "ParameterDict", "ParameterList", "functional", "init", "modules", "utils",
 ]
 
 _moved.bind_old_submodules(__name__)

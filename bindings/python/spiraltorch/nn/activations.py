@@ -2,27 +2,16 @@
 """Activation and dropout modules."""
 from __future__ import annotations
 
-import typing
-
 from .._tensor.tensor import Tensor
 from ._operators.activations import elu, gelu, leaky_relu, log_softmax, relu, silu, softplus
 from ._operators.dropout import dropout, dropout2d
+from .linear import Identity
 from .module import Module
 
 __all__ = [
     "Dropout", "Dropout2d", "GELU", "Identity", "LeakyReLU", "LogSoftmax", "ReLU", "SiLU", "Sigmoid", "Softmax", "Tanh", "dropout",
     "dropout2d", "elu", "gelu", "leaky_relu", "log_softmax", "relu", "silu", "softplus",
 ]
-
-
-class Identity(Module):
-    """Return the input unchanged. Constructor arguments are ignored."""
-
-    def __init__(self, *_: typing.Any, **words: typing.Any) -> None:
-        super().__init__()
-
-    def forward(self, x: typing.Any) -> typing.Any:
-        return x
 
 
 class _InPlace(Module):

@@ -1,15 +1,44 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Containers of modules: lists, sequences and dicts."""
+"""Containers of modules and of parameters: lists, sequences and dicts."""
 from __future__ import annotations
 
 import collections.abc
+import itertools
+import operator
 import typing
 
+from .._core import torch_mode
+from .._tensor.tensor import Tensor
 from .activations import ReLU
 from .conv import MaxPool2d
 from .module import Module
+from .parameter import Parameter
 
-__all__ = ["ModuleDict", "ModuleList", "Sequential"]
+__all__ = ["ModuleDict", "ModuleList", "ParameterDict", "ParameterList", "Sequential"]
+
+_List = typing.TypeVar("_List", bound="ModuleList")
+
+
+def _checked(module: typing.Any) -> typing.Any:
+    if module is not None and not isinstance(module, Module):
+        raise TypeError(f"module: expected an nn.Module, but got {module.__name__ if isinstance(module, type) else type(module).__name__}")
+    return module
+
+
+def _position(index: typing.Any, count: int) -> int:
+    position = operator.index(index)
+    if not -count <= position < count:
+        raise IndexError(f"index {position} is out of range for {count} entries")
+    return position % count
+
+
+def _pairs(given: typing.Any) -> typing.Iterable[typing.Tuple[str, typing.Any]]:
+    return list(given.items() if hasattr(given, "items") else given)
+
+
+def _check_key(container: typing.Any, name: typing.Any) -> None:
+    if not isinstance(name, str) or not name or "." in name or (name not in container and hasattr(container, name)):
+        raise KeyError(f"{name!r}: is not a valid name, or is already an attribute; choose another")
 
 
 class ModuleList(Module):
@@ -17,41 +46,60 @@ class ModuleList(Module):
 
     def __init__(self, modules: typing.Optional[typing.Iterable[Module]] = None) -> None:
         super().__init__()
-        self.extend(() if modules is None else modules)
+        if modules is not None:
+            self.extend(modules)
 
-    def append(self, module: Module) -> "ModuleList":
+    def append(self: _List, module: Module) -> _List:
         """Add a module at the end, and return this list."""
-        setattr(self, str(len(self)), module)
+        self.add_module(next(name for name in map(str, itertools.count(len(self._modules))) if name not in self._modules), _checked(module))
         return self
 
-    def extend(self, modules: typing.Iterable[Module]) -> "ModuleList":
+    def extend(self: _List, modules: typing.Iterable[Module]) -> _List:
         """Add several modules at the end, and return this list."""
-        for each in modules:
-            self.append(each)
+        for module in list(modules):
+            self.append(module)
         return self
 
     __iadd__ = extend
 
-    def insert(self, index: int, module: Module) -> None:
-        """Insert a module before position `index`."""
-        names, later = [name for name, _ in self._within()], list(self)
-        later.insert(index, module)
-        for name, each in zip([*names, str(len(names))], later, strict=True):
-            setattr(self, name, each)
+    def insert(self: _List, index: int, module: Module) -> _List:
+        """Insert a module before position `index`, and return this list."""
+        modules = list(self._modules.values())
+        modules.insert(index, module)
+        self.append(module)
+        self._modules.update(zip(list(self._modules), modules, strict=True))
+        return self
+
+    def pop(self, key: typing.Any) -> typing.Any:
+        """Remove the module at an index, or those of a slice, and return them."""
+        found = self[key]
+        del self[key]
+        return found
+
+    def _like(self, modules: typing.Iterable[Module]) -> typing.Any:
+        return type(self)(modules)
 
     def __len__(self) -> int:
-        return len(self._within())
+        return len(self._modules)
 
-    def __iter__(self) -> typing.Iterator[Module]:
-        return (each for _, each in self._within())
+    def __iter__(self) -> typing.Iterator[typing.Any]:
+        return iter(list(self._modules.values()))
 
     def __getitem__(self, index: typing.Any) -> typing.Any:
         """Return one module, or a container of the same class for a slice."""
-        found = list(self)[index]
-        return (type(self)(*found) if isinstance(self, Sequential) else type(self)(found)) if isinstance(index, slice) else found
+        modules = list(self._modules.values())
+        return self._like(modules[index]) if isinstance(index, slice) else modules[_position(index, len(modules))]
 
     def __setitem__(self, index: int, module: Module) -> None:
-        setattr(self, self._within()[index][0], module)
+        self.add_module(list(self._modules)[_position(index, len(self._modules))], _checked(module))
+
+    def __delitem__(self, index: typing.Any) -> None:
+        modules = list(self._modules.values())
+        del modules[index]
+        self._modules = {str(position): module for position, module in enumerate(modules)}
+
+    def __add__(self, other: typing.Iterable[Module]) -> typing.Any:
+        return (Sequential() if isinstance(self, Sequential) else ModuleList()).extend([*self, *other])
 
 
 class Sequential(ModuleList):
@@ -62,24 +110,41 @@ class Sequential(ModuleList):
 
     def __init__(self, *modules: typing.Any) -> None:
         super().__init__()
-        if len(modules) == 1 and isinstance(modules[0], collections.abc.Mapping):
-            for name, each in modules[0].items():
-                setattr(self, name, each)
-        else:
-            self.extend(modules)
+        is_named = len(modules) == 1 and isinstance(modules[0], collections.abc.Mapping)
+        for name, module in modules[0].items() if is_named else enumerate(modules):
+            self.add_module(str(name), _checked(module))
+
+    def _like(self, modules: typing.Iterable[Module]) -> typing.Any:
+        return type(self)(*modules)
+
+    def __getitem__(self, index: typing.Any) -> typing.Any:
+        """Return one module, or a chain for a slice. After ``as_torch()``, its modules keep their names."""
+        if isinstance(index, slice) and torch_mode.torch_meaning:
+            return type(self)(collections.OrderedDict(list(self._modules.items())[index]))
+        return super().__getitem__(index)
+
+    def __mul__(self, count: int) -> Sequential:
+        return Sequential(*list(self) * count)
+
+    __rmul__ = __mul__
 
     def forward(self, x: typing.Any) -> typing.Any:
         """Apply the modules in order. A ReLU directly before a MaxPool2d runs after it, which is faster and gives the same result."""
         waiting = None
-        for each in self:
+        for module in self:
             if waiting is not None:
-                x = waiting(each(x)) if type(each) is MaxPool2d else each(waiting(x))
+                x = waiting(module(x)) if _commute(waiting, module) else module(waiting(x))
                 waiting = None
-            elif type(each) is ReLU:
-                waiting = each
+            elif type(module) is ReLU:
+                waiting = module
             else:
-                x = each(x)
+                x = module(x)
         return x if waiting is None else waiting(x)
+
+
+def _commute(relu: ReLU, following: Module) -> bool:
+    """Whether nothing can observe the order of a ReLU and the module that follows it."""
+    return type(following) is MaxPool2d and not (following.return_indices or relu._has_hooks() or following._has_hooks())
 
 
 class ModuleDict(Module):
@@ -91,48 +156,172 @@ class ModuleDict(Module):
 
     def update(self, modules: typing.Any) -> None:
         """Add the modules of a mapping, or of an iterable of (name, module) pairs."""
-        for name, each in modules.items() if hasattr(modules, "items") else modules:
-            self[name] = each
+        for name, module in _pairs(modules):
+            self[name] = module
 
     def __setitem__(self, name: str, module: Module) -> None:
-        if not isinstance(name, str) or not name or "." in name or (hasattr(self, name) and name not in self):
-            raise KeyError(f"{name!r}: is not a valid name, or is already an attribute; choose another")
-        setattr(self, name, module)
+        _check_key(self, name)
+        self.add_module(name, _checked(module))
 
-    def __getitem__(self, name: str) -> Module:
-        return dict(self._within())[name]
+    def __getitem__(self, name: str) -> typing.Any:
+        return self._modules[name]
 
     def __delitem__(self, name: str) -> None:
-        self.pop(name)
+        del self._modules[name]
 
-    def pop(self, name: str) -> Module:
+    def pop(self, name: str) -> typing.Any:
         """Remove the module called `name`, and return it."""
-        found = self[name]
-        delattr(self, name)
-        return found
+        return self._modules.pop(name)
 
     def clear(self) -> None:
         """Remove all modules."""
-        for name in self.keys():
-            delattr(self, name)
+        self._modules.clear()
 
     def keys(self) -> typing.List[str]:
         """Return a list of the names."""
-        return [name for name, _ in self._within()]
+        return list(self._modules)
 
-    def values(self) -> typing.List[Module]:
+    def values(self) -> typing.List[typing.Any]:
         """Return a list of the modules."""
-        return [each for _, each in self._within()]
+        return list(self._modules.values())
 
-    def items(self) -> typing.List[typing.Tuple[str, Module]]:
+    def items(self) -> typing.List[typing.Tuple[str, typing.Any]]:
         """Return a list of (name, module) pairs."""
-        return self._within()
+        return list(self._modules.items())
 
     def __len__(self) -> int:
-        return len(self._within())
+        return len(self._modules)
 
     def __iter__(self) -> typing.Iterator[str]:
         return iter(self.keys())
 
     def __contains__(self, name: object) -> bool:
-        return name in self.keys()
+        return name in self._modules
+
+
+def _as_parameter(value: typing.Any) -> typing.Any:
+    return Parameter(value) if isinstance(value, Tensor) and not value._is_parameter else value
+
+
+def _listing(entries: typing.Iterable[typing.Tuple[typing.Any, typing.Any]]) -> str:
+    return "\n".join(f"({key}): Parameter containing: [{value.dtype} of size {'x'.join(map(str, value.shape))}]"
+                     if isinstance(value, Tensor) else f"({key}): Object of type: {type(value).__name__}" for key, value in entries)
+
+
+class ParameterList(Module):
+    """A list whose tensors become parameters. It can hold other objects too."""
+
+    def __init__(self, values: typing.Optional[typing.Iterable[typing.Any]] = None) -> None:
+        super().__init__()
+        self._size = 0
+        if values is not None:
+            self.extend(values)
+
+    def append(self, value: typing.Any) -> ParameterList:
+        """Add a value at the end, and return this list."""
+        setattr(self, str(self._size), _as_parameter(value))
+        self._size += 1
+        return self
+
+    def extend(self, values: typing.Iterable[typing.Any]) -> ParameterList:
+        """Add several values at the end, and return this list."""
+        if isinstance(values, Tensor):
+            raise TypeError("values: is a tensor; give a list of tensors")
+        for value in list(values):
+            self.append(value)
+        return self
+
+    __iadd__ = extend
+
+    def __len__(self) -> int:
+        return self._size
+
+    def __iter__(self) -> typing.Iterator[typing.Any]:
+        return (self[position] for position in range(len(self)))
+
+    def __getitem__(self, index: typing.Any) -> typing.Any:
+        return type(self)(list(self)[index]) if isinstance(index, slice) else getattr(self, str(_position(index, len(self))))
+
+    def __setitem__(self, index: int, value: typing.Any) -> None:
+        setattr(self, str(_position(index, len(self))), _as_parameter(value))
+
+    def extra_repr(self) -> str:
+        return _listing(enumerate(self))
+
+
+class ParameterDict(Module):
+    """A dict whose tensors become parameters. It can hold other objects too. As in PyTorch, the keys of a plain dict are sorted."""
+
+    def __init__(self, parameters: typing.Any = None) -> None:
+        super().__init__()
+        self._keys: typing.Dict[str, None] = {}
+        self.update(parameters or {})
+
+    def update(self, parameters: typing.Any) -> None:
+        """Add the values of a mapping, or of an iterable of (name, value) pairs."""
+        is_sorted = isinstance(parameters, collections.abc.Mapping) and not isinstance(parameters, collections.OrderedDict)
+        for name, value in sorted(parameters.items(), key=operator.itemgetter(0)) if is_sorted else _pairs(parameters):
+            self[name] = value
+
+    def __setitem__(self, name: str, value: typing.Any) -> None:
+        _check_key(self, name)
+        setattr(self, name, _as_parameter(value))
+        self._keys[name] = None
+
+    def __getitem__(self, name: str) -> typing.Any:
+        if name not in self._keys:
+            raise KeyError(name)
+        return getattr(self, name)
+
+    def __delitem__(self, name: str) -> None:
+        del self._keys[name]
+        delattr(self, name)
+
+    def __len__(self) -> int:
+        return len(self._keys)
+
+    def __iter__(self) -> typing.Iterator[str]:
+        return iter(self._keys)
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._keys
+
+    def get(self, key: str, default: typing.Any = None) -> typing.Any:
+        """Return the value called `key`, or `default`."""
+        return self[key] if key in self else default
+
+    def setdefault(self, key: str, default: typing.Any = None) -> typing.Any:
+        """Return the value called `key`. If there is none, add `default` first."""
+        if key not in self:
+            self[key] = default
+        return self[key]
+
+    def pop(self, key: str) -> typing.Any:
+        """Remove the value called `key`, and return it."""
+        found = self[key]
+        del self[key]
+        return found
+
+    def clear(self) -> None:
+        """Remove all values."""
+        for name in list(self):
+            del self[name]
+
+    def copy(self) -> ParameterDict:
+        """Return a dict with the same parameters."""
+        return ParameterDict(self)
+
+    def keys(self) -> typing.KeysView[str]:
+        """Return the names."""
+        return self._keys.keys()
+
+    def values(self) -> typing.List[typing.Any]:
+        """Return a list of the values."""
+        return [self[name] for name in self]
+
+    def items(self) -> typing.List[typing.Tuple[str, typing.Any]]:
+        """Return a list of (name, value) pairs."""
+        return [(name, self[name]) for name in self]
+
+    def extra_repr(self) -> str:
+        return _listing(self.items())

@@ -8,19 +8,29 @@ from __future__ import annotations
 import math
 import typing
 
-from .._core.dtypes import numpy
+from .._core.dtypes import float64, numpy
 from .._tensor import random as _random
+from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
+from ..special import ndtri
 
-__all__ = ["calculate_gain", "constant_", "kaiming_normal_", "kaiming_uniform_", "normal_", "ones_", "orthogonal_", "uniform_",
-           "xavier_normal_", "xavier_uniform_", "zeros_"]
+__all__ = ["calculate_gain", "constant_", "dirac_", "eye_", "kaiming_normal_", "kaiming_uniform_", "normal_", "ones_", "orthogonal_",
+           "sparse_", "trunc_normal_", "uniform_", "xavier_normal_", "xavier_uniform_", "zeros_"]
 
 _Generator = typing.Optional[_random.Generator]
 
 
 def _filled(tensor: Tensor, numbers: typing.Any) -> Tensor:
-    tensor._write(Ellipsis, numbers)
+    if tensor.device.type != "meta":
+        tensor._write(Ellipsis, numbers)
     return tensor
+
+
+def _sampled(tensor: Tensor, draw: typing.Callable[[int], typing.Any]) -> Tensor:
+    """Fill `tensor` with the numbers of ``draw(count)``. Nothing is drawn for the meta device."""
+    if tensor.device.type == "meta":
+        return tensor
+    return _filled(tensor, _random._drawn(tuple(tensor.shape), tensor.dtype, _random._of_parts(tensor.dtype, draw)))
 
 
 def constant_(tensor: Tensor, val: float) -> Tensor:
@@ -40,12 +50,55 @@ def ones_(tensor: Tensor) -> Tensor:
 
 def uniform_(tensor: Tensor, a: float = 0.0, b: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from the uniform distribution between `a` and `b`, and return it."""
-    return _filled(tensor, _random._numpy_rng(generator).uniform(a, b, tensor.shape))
+    return _sampled(tensor, lambda count: _random._numpy_rng(generator).uniform(a, b, count))
 
 
 def normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from a normal distribution, and return it."""
-    return _filled(tensor, _random._numpy_rng(generator).normal(mean, std, tensor.shape))
+    deviation = std * math.sqrt(0.5) if tensor.dtype.is_complex else std
+    return _sampled(tensor, lambda count: _random._numpy_rng(generator).normal(mean, deviation, count))
+
+
+def trunc_normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, a: float = -2.0, b: float = 2.0,
+                  generator: _Generator = None) -> Tensor:
+    """Fill `tensor` with samples from a normal distribution that is restricted to the values from `a` to `b`, and return it."""
+    if not (a <= b and std >= 0):
+        raise ValueError(f"a, b, std: are {a}, {b} and {std}; a must not exceed b, and std must not be negative")
+    if std == 0:
+        return _filled(tensor, min(max(mean, a), b))
+    sign = -1 if a + b > 2 * mean else 1  # the lower tail has the more accurate probabilities
+    low, high = sorted(math.erfc(sign * (mean - bound) / (std * math.sqrt(2))) / 2 for bound in (a, b))
+
+    def draw(count: int) -> typing.Any:
+        quantiles = ndtri(_wrap(_random._numpy_rng(generator).uniform(low, high, count), float64)).numpy()
+        return numpy.clip(mean + sign * std * quantiles, a, b)
+
+    return _sampled(tensor, draw)
+
+
+def eye_(tensor: Tensor) -> Tensor:
+    """Fill a matrix with the identity, and return it."""
+    if tensor.ndim != 2:
+        raise ValueError(f"tensor: has {tensor.ndim} axes; expected a matrix")
+    return _filled(tensor, numpy.eye(*tensor.shape, dtype="float32"))
+
+
+def dirac_(tensor: Tensor, groups: int = 1) -> Tensor:
+    """Fill a convolution's weight so that each group passes on as many of its input channels as possible, and return it."""
+    if not 3 <= tensor.ndim <= 5 or tensor.shape[0] % groups:
+        raise ValueError(f"tensor: has shape {tuple(tensor.shape)}; expected 3 to 5 axes, the first of them divisible by groups")
+    weights = numpy.zeros((groups, tensor.shape[0] // groups, *tensor.shape[1:]), "float32")
+    weights[(..., *(size // 2 for size in tensor.shape[2:]))] = numpy.eye(*weights.shape[1:3])
+    return _filled(tensor, weights.reshape(tensor.shape))
+
+
+def sparse_(tensor: Tensor, sparsity: float, std: float = 0.01, generator: _Generator = None) -> Tensor:
+    """Fill a matrix with normal samples, except for zeros in the fraction `sparsity` of each column (Martens, 2010). Returns it."""
+    if tensor.ndim != 2:
+        raise ValueError(f"tensor: has {tensor.ndim} axes; expected a matrix")
+    numbers = _random._numpy_rng(generator)
+    is_kept = numbers.random(tensor.shape).argsort(0) >= math.ceil(sparsity * tensor.shape[0])
+    return _filled(tensor, numpy.where(is_kept, numbers.normal(0, std, tensor.shape), 0))
 
 
 def _calculate_fan_in_and_fan_out(tensor: Tensor) -> typing.Tuple[int, int]:
@@ -67,11 +120,16 @@ def xavier_normal_(tensor: Tensor, gain: float = 1.0, generator: _Generator = No
     return normal_(tensor, 0, gain * math.sqrt(2 / sum(_calculate_fan_in_and_fan_out(tensor))), generator)
 
 
+def _calculate_correct_fan(tensor: Tensor, mode: str) -> int:
+    """Return fan_in or fan_out, as `mode` says. Scripts call this by PyTorch's private name."""
+    if mode.lower() not in ("fan_in", "fan_out"):
+        raise ValueError(f'mode: {mode!r}; expected "fan_in" or "fan_out"')
+    return _calculate_fan_in_and_fan_out(tensor)[mode.lower() == "fan_out"]
+
+
 def _kaiming(tensor: Tensor, a: float, mode: str, nonlinearity: str) -> float:
     """Return the standard deviation of He et al. (2015)."""
-    if mode not in ("fan_in", "fan_out"):
-        raise ValueError(f'mode: {mode!r}; expected "fan_in" or "fan_out"')
-    return calculate_gain(nonlinearity, a) / math.sqrt(_calculate_fan_in_and_fan_out(tensor)[mode == "fan_out"])
+    return calculate_gain(nonlinearity, a) / math.sqrt(max(_calculate_correct_fan(tensor, mode), 1))
 
 
 def kaiming_uniform_(tensor: Tensor, a: float = 0, mode: str = "fan_in", nonlinearity: str = "leaky_relu",
@@ -97,6 +155,8 @@ def orthogonal_(tensor: Tensor, gain: float = 1, generator: _Generator = None) -
     """
     if tensor.ndim < 2:
         raise ValueError(f"tensor: has {tensor.ndim} axes; weights have at least 2, outputs x inputs")
+    if tensor.device.type == "meta":
+        return tensor
     rows, cols = tensor.shape[0], math.prod(tensor.shape[1:])
     turned, upper = numpy.linalg.qr(_random._numpy_rng(generator).standard_normal((max(rows, cols), min(rows, cols))))
     turned = turned * numpy.sign(numpy.diag(upper))  # makes the distribution uniform (Haar measure)
@@ -115,3 +175,8 @@ def calculate_gain(nonlinearity: str, param: typing.Optional[float] = None) -> f
     if nonlinearity not in gains:
         raise ValueError(f"nonlinearity: {nonlinearity!r}; expected one of leaky_relu, {', '.join(gains)}")
     return gains[nonlinearity]
+
+
+# PyTorch's deprecated names.
+constant, dirac, eye, normal, orthogonal, sparse, uniform = constant_, dirac_, eye_, normal_, orthogonal_, sparse_, uniform_
+kaiming_normal, kaiming_uniform, xavier_normal, xavier_uniform = kaiming_normal_, kaiming_uniform_, xavier_normal_, xavier_uniform_

@@ -5,34 +5,130 @@ from __future__ import annotations
 import math
 import typing
 
-from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
-from ._operators.linear import embedding, embedding_bag, expert_linear, linear
+from . import init
+from ._operators.arguments import OptionalTensor
+from ._operators.linear import bilinear, embedding, embedding_bag, expert_linear, linear
+from ._registry import member
 from .module import Module
-from .parameter import normal, uniform
+from .parameter import Parameter, empty
 
-__all__ = ["Embedding", "Experts", "Linear", "embedding", "embedding_bag", "expert_linear", "linear"]
+__all__ = ["Bilinear", "Embedding", "EmbeddingBag", "Experts", "Identity", "Linear", "embedding", "embedding_bag", "expert_linear", "linear"]
 
 
-class Linear(Module):
+class Identity(Module):
+    """Return the input unchanged. Constructor arguments are ignored."""
+
+    def __init__(self, *_: typing.Any, **words: typing.Any) -> None:
+        super().__init__()
+
+    def forward(self, x: typing.Any) -> typing.Any:
+        return x
+
+
+class Affine(Module):
+    """The base class of layers with a weight and an optional bias, which both start uniform within ``1 / sqrt(fan_in)`` of 0."""
+
+    weight: Tensor = member()
+    bias: OptionalTensor = member()
+
+    def _create(self, weight_shape: typing.Sequence[int], bias_shape: typing.Optional[typing.Sequence[int]], device: typing.Any,
+                dtype: typing.Any) -> None:
+        self.weight = empty(weight_shape, device, dtype)
+        self.register_parameter("bias", None if bias_shape is None else empty(bias_shape, device, dtype))
+        self._initialize(Affine)
+
+    def _fan_in(self) -> int:
+        return math.prod(self.weight.shape[1:])
+
+    def reset_parameters(self) -> None:
+        """Draw new initial values of the parameters."""
+        bound = 1 / math.sqrt(max(self._fan_in(), 1))
+        for parameter in self.weight, self.bias:
+            if parameter is not None:
+                init.uniform_(parameter, -bound, bound)
+
+
+class Linear(Affine):
     """A fully connected layer, ``x @ weight.T + bias``. It maps (..., in_features) to (..., out_features)."""
 
     def __init__(self, in_features: int, out_features: int, bias: bool = True, device: typing.Any = None, dtype: typing.Any = None) -> None:
         super().__init__()
         self.in_features, self.out_features = in_features, out_features
-        spread = 1 / math.sqrt(max(in_features, 1))
-        self.weight = uniform((out_features, in_features), spread, dtype)
-        self.bias = uniform((out_features,), spread, dtype) if bias else None
-        self._place(device)
+        self._create((out_features, in_features), (out_features,) if bias else None, device, dtype)
 
     def forward(self, x: Tensor) -> Tensor:
         return linear(x, self.weight, self.bias)
 
     def extra_repr(self) -> str:
-        return f"in_features={self.weight.shape[1]}, out_features={self.weight.shape[0]}, bias={self.bias is not None}"
+        outputs, inputs = (self.out_features, self.in_features) if "in_features" in vars(self) else self.weight.shape
+        return f"in_features={inputs}, out_features={outputs}, bias={self.bias is not None}"
 
 
-class Embedding(Module):
+NonDynamicallyQuantizableLinear = Linear  # the class of MultiheadAttention.out_proj in PyTorch's pickles
+
+
+class Bilinear(Affine):
+    """A bilinear layer: output k is ``input1 @ weight[k] @ input2 + bias[k]``."""
+
+    def __init__(self, in1_features: int, in2_features: int, out_features: int, bias: bool = True, device: typing.Any = None,
+                 dtype: typing.Any = None) -> None:
+        super().__init__()
+        self.in1_features, self.in2_features, self.out_features = in1_features, in2_features, out_features
+        self._create((out_features, in1_features, in2_features), (out_features,) if bias else None, device, dtype)
+
+    def _fan_in(self) -> int:
+        return self.weight.shape[1]
+
+    def forward(self, input1: Tensor, input2: Tensor) -> Tensor:
+        return bilinear(input1, input2, self.weight, self.bias)
+
+    def extra_repr(self) -> str:
+        return (f"in1_features={self.in1_features}, in2_features={self.in2_features}, out_features={self.out_features}, "
+                f"bias={self.bias is not None}")
+
+
+class _Table(Module):
+    """The implementation of Embedding and EmbeddingBag."""
+
+    weight: Tensor = member()
+    padding_idx: typing.Optional[int] = None
+    max_norm: typing.Optional[float] = None
+    norm_type, scale_grad_by_freq, sparse = 2.0, False, False
+
+    def _create(self, rows: int, columns: int, padding_idx: typing.Optional[int], weight: OptionalTensor, device: typing.Any,
+                dtype: typing.Any) -> None:
+        if padding_idx is not None and not -rows <= padding_idx < rows:
+            raise ValueError(f"padding_idx: {padding_idx}; there are {rows} rows")
+        if weight is not None and tuple(weight.shape) != (rows, columns):
+            raise ValueError(f"_weight: has shape {tuple(weight.shape)}; expected {(rows, columns)}")
+        self.num_embeddings, self.embedding_dim, self.padding_idx = rows, columns, None if padding_idx is None else padding_idx % rows
+        self.weight = empty((rows, columns), device, dtype) if weight is None else Parameter(weight)
+        if weight is None:
+            self._initialize(_Table)
+
+    def reset_parameters(self) -> None:
+        """Draw the rows from the standard normal distribution. Row `padding_idx` becomes zeros."""
+        init.normal_(self.weight)
+        self._fill_padding_idx_with_zero()
+
+    def _fill_padding_idx_with_zero(self) -> None:
+        if self.padding_idx is not None and self.weight.device.type != "meta":
+            self.weight._write(self.padding_idx, 0.0)
+
+    def _shown(self, *others: str) -> str:
+        changed = [f"{name}={getattr(self, name)}" for name in ("padding_idx", "max_norm", "norm_type", "scale_grad_by_freq", "sparse")
+                   if getattr(self, name) != getattr(_Table, name)]
+        return ", ".join([*map(str, self.weight.shape), *others, *changed])
+
+
+def _shape_of_table(embeddings: Tensor) -> typing.Tuple[int, int]:
+    if embeddings.ndim != 2:
+        raise ValueError(f"embeddings: has {embeddings.ndim} axes; expected a matrix with one row per index")
+    return embeddings.shape[0], embeddings.shape[1]
+
+
+class Embedding(_Table):
     """A lookup table that maps int64 indices to vectors of size `embedding_dim`.
 
     Row `padding_idx` starts as zeros and gets no gradient. See ``functional.embedding`` for the other options.
@@ -41,43 +137,72 @@ class Embedding(Module):
     used.
     """
 
-    padding_idx: typing.Optional[int] = None
-    max_norm: typing.Optional[float] = None
-    norm_type, scale_grad_by_freq = 2.0, False
-
     def __init__(self, num_embeddings: int, embedding_dim: int, padding_idx: typing.Optional[int] = None,
                  max_norm: typing.Optional[float] = None, norm_type: float = 2.0, scale_grad_by_freq: bool = False, sparse: bool = False,
-                 device: typing.Any = None, dtype: typing.Any = None) -> None:
+                 device: typing.Any = None, dtype: typing.Any = None, _weight: OptionalTensor = None, _freeze: bool = False) -> None:
         super().__init__()
-        self.max_norm, self.scale_grad_by_freq = max_norm, scale_grad_by_freq
-        self.num_embeddings, self.embedding_dim, self.norm_type = num_embeddings, embedding_dim, norm_type
-        self.weight = normal((num_embeddings, embedding_dim), dtype)
-        if padding_idx is not None:
-            if not -num_embeddings <= padding_idx < num_embeddings:
-                raise ValueError(f"padding_idx: {padding_idx}; there are {num_embeddings} rows")
-            self.padding_idx = padding_idx % num_embeddings
-            self.weight._write(self.padding_idx, _wrap(0.0))
-        self._place(device)
+        if isinstance(device, Tensor):  # PyTorch has _weight and _freeze in these positions
+            _weight, _freeze, device, dtype = device, bool(dtype or _freeze), None, None
+        self.max_norm, self.norm_type, self.scale_grad_by_freq, self.sparse = max_norm, norm_type, scale_grad_by_freq, sparse
+        self._create(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
+        self.weight.requires_grad_(not _freeze)
+
+    @classmethod
+    def from_pretrained(cls, embeddings: Tensor, freeze: bool = True, padding_idx: typing.Optional[int] = None,
+                        max_norm: typing.Optional[float] = None, norm_type: float = 2.0, scale_grad_by_freq: bool = False,
+                        sparse: bool = False) -> Embedding:
+        """Return a table with the rows of the matrix `embeddings`. With `freeze`, they are not trained."""
+        return cls(*_shape_of_table(embeddings), padding_idx, max_norm, norm_type, scale_grad_by_freq, sparse, _weight=embeddings,
+                   _freeze=freeze)
 
     def forward(self, indices: Tensor) -> Tensor:
         return embedding(indices, self.weight, self.padding_idx, self.max_norm, self.norm_type, self.scale_grad_by_freq)
 
     def extra_repr(self) -> str:
-        return f"{self.weight.shape[0]}, {self.weight.shape[1]}{'' if self.padding_idx is None else f', padding_idx={self.padding_idx}'}"
+        return self._shown()
 
 
-class Experts(Module):
+class EmbeddingBag(_Table):
+    """A lookup table that reduces each bag of indices to the "sum", "mean" or "max" of its rows. See ``functional.embedding_bag``."""
+
+    def __init__(self, num_embeddings: int, embedding_dim: int, max_norm: typing.Optional[float] = None, norm_type: float = 2.0,
+                 scale_grad_by_freq: bool = False, mode: str = "mean", sparse: bool = False, _weight: OptionalTensor = None,
+                 include_last_offset: bool = False, padding_idx: typing.Optional[int] = None, device: typing.Any = None,
+                 dtype: typing.Any = None) -> None:
+        super().__init__()
+        self.max_norm, self.norm_type, self.scale_grad_by_freq, self.sparse = max_norm, norm_type, scale_grad_by_freq, sparse
+        self.mode, self.include_last_offset = mode, include_last_offset
+        self._create(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
+
+    @classmethod
+    def from_pretrained(cls, embeddings: Tensor, freeze: bool = True, max_norm: typing.Optional[float] = None, norm_type: float = 2.0,
+                        scale_grad_by_freq: bool = False, mode: str = "mean", sparse: bool = False, include_last_offset: bool = False,
+                        padding_idx: typing.Optional[int] = None) -> EmbeddingBag:
+        """Return a table with the rows of the matrix `embeddings`. With `freeze`, they are not trained."""
+        return cls(*_shape_of_table(embeddings), max_norm, norm_type, scale_grad_by_freq, mode, sparse, embeddings, include_last_offset,
+                   padding_idx).requires_grad_(not freeze)
+
+    def forward(self, indices: Tensor, offsets: OptionalTensor = None, per_sample_weights: OptionalTensor = None) -> Tensor:
+        return embedding_bag(indices, self.weight, offsets, self.max_norm, self.norm_type, self.scale_grad_by_freq, self.mode, self.sparse,
+                             per_sample_weights, self.include_last_offset, self.padding_idx)
+
+    def extra_repr(self) -> str:
+        return self._shown(f"mode={self.mode!r}")
+
+
+class Experts(Affine):
     """The `num_experts` linear layers of a mixture of experts. Each input row goes only through the experts selected for it.
 
     PyTorch has no equivalent. See ``functional.expert_linear``.
     """
 
-    def __init__(self, num_experts: int, in_features: int, out_features: int, bias: bool = True) -> None:
+    def __init__(self, num_experts: int, in_features: int, out_features: int, bias: bool = True, device: typing.Any = None,
+                 dtype: typing.Any = None) -> None:
         super().__init__()
-        spread = 1 / math.sqrt(max(in_features, 1))
-        self.weight = uniform((num_experts, out_features, in_features), spread)
-        self.bias = uniform((num_experts, out_features), spread) if bias else None
-        self._place(None)
+        self._create((num_experts, out_features, in_features), (num_experts, out_features) if bias else None, device, dtype)
+
+    def _fan_in(self) -> int:
+        return self.weight.shape[2]
 
     def forward(self, x: Tensor, experts: Tensor) -> Tensor:
         """Apply the experts whose indices `experts` has for each row of `x`. Returns the shape ``(*experts.shape, out_features)``."""

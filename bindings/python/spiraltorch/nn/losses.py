@@ -11,6 +11,7 @@ from .._tensor.tensor import Tensor
 from ._operators.arguments import OptionalTensor
 from ._operators.class_losses import cross_entropy, nll_loss
 from ._operators.losses import binary_cross_entropy, binary_cross_entropy_with_logits, check_reduction, l1_loss, mse_loss, smooth_l1_loss
+from ._registry import member
 from .module import Module
 
 __all__ = [
@@ -29,7 +30,7 @@ class _Loss(Module):
 
 
 class _WeightedLoss(_Loss):
-    weight: OptionalTensor = None
+    weight: OptionalTensor = member(None)
 
     def __init__(self, weight: OptionalTensor = None, size_average: typing.Any = None, reduce: typing.Any = None,
                  reduction: str = "mean") -> None:
@@ -75,7 +76,7 @@ class BCELoss(_WeightedLoss):
 class BCEWithLogitsLoss(_WeightedLoss):
     """The binary cross-entropy loss for logits. See ``functional.binary_cross_entropy_with_logits``."""
 
-    pos_weight: OptionalTensor = None
+    pos_weight: OptionalTensor = member(None)
 
     def __init__(self, weight: OptionalTensor = None, size_average: typing.Any = None, reduce: typing.Any = None,
                  reduction: str = "mean", pos_weight: OptionalTensor = None) -> None:

@@ -1,43 +1,109 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Parameters: the trainable tensors of a module."""
+"""Parameters and buffers: the tensors that a module registers when they are assigned to its attributes."""
 from __future__ import annotations
 
 import contextlib
 import contextvars
 import typing
 
-from .._core import torch_mode
+from .._core.devices import or_default
 from .._core.dtypes import dtype_of, float32
-from .._tensor import random as _random
-from .._tensor.ops import _empty, _wrap
+from .._tensor.creation import zeros
+from .._tensor.ops import _empty
 from .._tensor.tensor import Tensor
+from . import init
 
-__all__ = ["Parameter"]
+__all__ = ["Buffer", "Parameter", "UninitializedBuffer", "UninitializedParameter", "is_lazy"]
 
 _are_unset = contextvars.ContextVar("parameters are not drawn", default=False)
 
 
-class _IsParameter(type):
+class _Marked(type):
+    """The metaclass of Parameter and Buffer, whose instances are plain tensors with a flag. Subclasses have instances of their own."""
+
     def __instancecheck__(cls, instance: object) -> bool:
-        return isinstance(instance, Tensor) and getattr(instance, "_is_parameter", False)
+        flag = vars(cls).get("_flag")
+        return super().__instancecheck__(instance) if flag is None else isinstance(instance, Tensor) and getattr(instance, flag, False)
 
 
-class Parameter(metaclass=_IsParameter):
+def _marked_copy(cls: type, flag: str, data: typing.Optional[Tensor], requires_grad: bool) -> typing.Any:
+    if data is not None and not isinstance(data, Tensor):
+        raise TypeError(f"data: expected a tensor, but got {type(data).__name__}; convert it with tensor(...)")
+    tensor = zeros(0) if data is None else data.detach()
+    if "_flag" not in vars(cls):
+        tensor.__class__ = cls
+    setattr(tensor, flag, True)
+    return tensor.requires_grad_(requires_grad)
+
+
+class Parameter(Tensor, metaclass=_Marked):
     """Mark a tensor as trainable, so that a module registers it when it is assigned to an attribute.
 
     The result is a copy of `data`, or shares its memory after ``as_torch()``. Unlike in PyTorch, its type is ``Tensor``, although
     ``isinstance(x, Parameter)`` is True.
     """
 
-    def __new__(cls, data: Tensor, requires_grad: bool = True) -> typing.Any:
-        if torch_mode.torch_meaning:
-            return _marked(data.detach().requires_grad_(requires_grad))
-        return _marked(data.data.clone().requires_grad_(requires_grad))
+    _flag = "_is_parameter"
+
+    def __new__(cls, data: typing.Optional[Tensor] = None, requires_grad: bool = True) -> typing.Any:
+        return _marked_copy(cls, "_is_parameter", data, requires_grad)
 
 
-def _marked(tensor: Tensor) -> typing.Any:
-    tensor._is_parameter = True
-    return tensor
+class Buffer(Tensor, metaclass=_Marked):
+    """Mark a tensor as a buffer, so that assigning it to an attribute of a module calls ``register_buffer``. See ``Parameter``."""
+
+    _flag = "_is_buffer"
+
+    def __new__(cls, data: typing.Optional[Tensor] = None, *, persistent: bool = True) -> typing.Any:
+        buffer = _marked_copy(cls, "_is_buffer", data, getattr(data, "requires_grad", False))
+        buffer.persistent = persistent
+        return buffer
+
+
+class _Uninitialized(Tensor):
+    """A tensor of a lazy module, which has a dtype and a device but no shape yet."""
+
+    def materialize(self, shape: typing.Any, device: typing.Any = None, dtype: typing.Any = None) -> None:
+        """Turn this object into an ordinary parameter or buffer of zeros."""
+        self._become(zeros(shape, dtype=dtype or self.dtype, device=device or self.device, requires_grad=self.requires_grad))
+        self.__class__ = Tensor  # type: ignore[assignment] # the base class has the same layout
+
+    @property
+    def shape(self) -> typing.Any:
+        raise RuntimeError("an uninitialized tensor has no shape; run a forward pass of its lazy module first")
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__}>"
+
+
+class UninitializedParameter(_Uninitialized, Parameter):
+    """A parameter whose shape a lazy module infers from its first input."""
+
+    def __new__(cls, requires_grad: bool = True, device: typing.Any = None, dtype: typing.Any = None) -> typing.Any:
+        return _marked_copy(cls, "_is_parameter", zeros(0, dtype=dtype, device=or_default(device)), requires_grad)
+
+    def __reduce__(self) -> typing.Tuple[typing.Any, ...]:
+        return type(self), (self.requires_grad, str(self.device), self.dtype)
+
+
+class UninitializedBuffer(_Uninitialized, Buffer):
+    """A buffer whose shape a lazy module infers from its first input."""
+
+    persistent: bool
+
+    def __new__(cls, requires_grad: bool = False, device: typing.Any = None, dtype: typing.Any = None,
+                persistent: bool = True) -> typing.Any:
+        buffer = _marked_copy(cls, "_is_buffer", zeros(0, dtype=dtype, device=or_default(device)), requires_grad)
+        buffer.persistent = persistent
+        return buffer
+
+    def __reduce__(self) -> typing.Tuple[typing.Any, ...]:
+        return type(self), (self.requires_grad, str(self.device), self.dtype, self.persistent)
+
+
+def is_lazy(param: typing.Any) -> bool:
+    """Return whether `param` is an uninitialized parameter or buffer."""
+    return isinstance(param, _Uninitialized)
 
 
 @contextlib.contextmanager
@@ -50,15 +116,27 @@ def unset_parameters() -> typing.Iterator[None]:
         _are_unset.reset(before)
 
 
-def _drawn(shape: typing.Sequence[int], dtype: typing.Any, draw: typing.Callable[[], Tensor]) -> typing.Any:
-    return _marked((_empty(tuple(shape), dtype_of(dtype) or float32) if _are_unset.get() else draw()).requires_grad_())
+def are_parameters_unset() -> bool:
+    """Return whether the caller is inside ``unset_parameters``."""
+    return _are_unset.get()
+
+
+def empty(shape: typing.Sequence[int], device: typing.Any = None, dtype: typing.Any = None) -> typing.Any:
+    """Return a parameter that is yet to be initialized, on `device` or else on the default device."""
+    device = or_default(device)
+    is_untouched = _are_unset.get() and device in (None, "cpu")
+    tensor = _empty(tuple(shape), dtype_of(dtype) or float32) if is_untouched else zeros(tuple(shape), dtype=dtype, device=device)
+    tensor._is_parameter = True
+    return tensor.requires_grad_()
 
 
 def normal(shape: typing.Sequence[int], dtype: typing.Any = None) -> typing.Any:
     """Return a parameter with samples from the standard normal distribution."""
-    return _drawn(shape, dtype, lambda: _random.randn(*shape, dtype=dtype))
+    parameter = empty(shape, None, dtype)
+    return parameter if _are_unset.get() else init.normal_(parameter)
 
 
 def uniform(shape: typing.Sequence[int], spread: float, dtype: typing.Any = None) -> typing.Any:
     """Return a parameter with uniform samples between -spread and spread."""
-    return _drawn(shape, dtype, lambda: _wrap(_random._numpy_rng().uniform(-spread, spread, shape), dtype_of(dtype) or float32))
+    parameter = empty(shape, None, dtype)
+    return parameter if _are_unset.get() else init.uniform_(parameter, -spread, spread)

@@ -1,0 +1,28 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""PyTorch's import paths of the layers, such as ``torch.nn.modules.batchnorm``. Each is an alias of the module that has those classes."""
+from __future__ import annotations
+
+import importlib
+import sys
+
+__all__ = []
+
+# Our module: the names that PyTorch has for its parts.
+_PATHS = {
+    "activations": "activation dropout",
+    "containers": "container",
+    "conv": "conv flatten pixelshuffle pooling",
+    "linear": "linear sparse",
+    "losses": "loss",
+    "module": "module",
+    "normalization": "batchnorm instancenorm normalization",
+    "recurrent": "rnn",
+}
+
+for _own, _aliases in _PATHS.items():
+    _module = importlib.import_module(f"..{_own}", __name__)
+    for _alias in _aliases.split():
+        globals()[_alias] = sys.modules[f"{__name__}.{_alias}"] = _module
+    _classes = {name: value for name in _module.__all__ if isinstance(value := getattr(_module, name), type)}
+    globals().update(_classes)
+    __all__ += _classes
