@@ -42,7 +42,7 @@ common=$(echo "$library" | grep -vE "$fast|^($(echo "$differing" | tr ' \n' '||'
 # CPU selection needs at most one file from these modules, so ST_SMALL builds skip them to save compile time.
 large='^src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)|ml)/|/base/view\.c$|/(cpu|gpu)_fft_model\.c$'
 # Vector search, for spiraltorch-threads and spiraltorch-all. Its portable kernels use WebAssembly's four-float vectors.
-search=$(find src/algorithms/nearest src/algorithms/index/index_format.c src/algorithms/index/wasm_exports.c -name '*.c' | sort | grep -vE '_(avx2|avx512|neon)\.c$')
+search=$(find src/algorithms/nearest src/algorithms/index/index_format.c src/algorithms/index/wasm_exports.c -name '*.c' | sort | grep -vE '_(avx2|avx512|neon)(_[a-z]+)?\.c$')
 # shellcheck disable=SC2089 # the quotes are passed to zig literally
 flags="-std=gnu17 -include web/src/posix_stubs.h -ffp-contract=off -DST_VERSION_TEXT=\"$version\""
 # All modules share one libc. It is built with atomics enabled, as shared memory requires, but uses none. The library's own sources are

@@ -235,6 +235,14 @@ EMU __m512 _mm512_reduce_ps(__m512 a, int rounding) {
         ? 0 : __builtin_fminf(a[i] - __builtin_floorf(a[i]), a[i] == a[i] ? 0x1.fffffep-1F : a[i]))
 }
 
+#define EMU_BYTES(n) (EMU_AT(uint8_t, a)[n] * EMU_AT(int8_t, b)[n])
+#define EMU_WORDS(n) ((int64_t)EMU_AT(int16_t, a)[n] * EMU_AT(int16_t, b)[n])
+EMU int16_t emu_saturate(int x) { return x > INT16_MAX ? INT16_MAX : x < INT16_MIN ? INT16_MIN : x; }
+EMU_PLAIN(_mm512, maddubs_epi16, __m512i, int16_t, (__m512i a, __m512i b), emu_saturate(EMU_BYTES(2 * i) + EMU_BYTES(2 * i + 1)))
+EMU_PLAIN(_mm512, madd_epi16, __m512i, uint32_t, (__m512i a, __m512i b), EMU_WORDS(2 * i) + EMU_WORDS(2 * i + 1))
+EMU_PLAIN(_mm512, dpbusd_epi32, __m512i, uint32_t, (__m512i c, __m512i a, __m512i b),
+          EMU_C(uint32_t) + EMU_BYTES(4 * i) + EMU_BYTES(4 * i + 1) + EMU_BYTES(4 * i + 2) + EMU_BYTES(4 * i + 3))
+
 /* ---- mask registers ---- */
 
 #define EMU_MASKS(N, bits) \

@@ -12,6 +12,8 @@
 
 #if defined(__x86_64__)
 #include <cpuid.h>
+#elif defined(__aarch64__) && defined(__linux__)
+#include <sys/auxv.h>
 #endif
 
 #include "base/cgroups.h"
@@ -19,6 +21,11 @@
 #include "base/slow_instructions.h"
 
 static const char *const isa_names[] = {"portable", "neon", "avx2", "avx512"};
+
+static const struct {
+    const char *name;
+    uint32_t bit;
+} feature_names[] = {{"avx512vnni", ST_FEATURE_AVX512_VNNI}, {"avxvnni", ST_FEATURE_AVX_VNNI}, {"dotprod", ST_FEATURE_DOTPROD}};
 
 const char *st_isa_name(st_isa isa) { return isa_names[isa]; }
 
@@ -67,6 +74,18 @@ static uint32_t detect_isas(void) {
     return isas;
 }
 
+static uint32_t detect_features(void) {
+    enum { AVX512_VNNI_BIT = 1 << 11, AVX_VNNI_BIT = 1 << 4 }; /* older versions of <cpuid.h> lack them */
+    uint32_t features = 0, last_subleaf, a, b, c, d;
+#if defined(ST_EMULATED_AVX512)
+    features = ST_FEATURE_AVX512_VNNI | ST_FEATURE_AVX_VNNI;
+#endif
+    if (!__get_cpuid_count(7, 0, &last_subleaf, &b, &c, &d)) return features;
+    if (c & AVX512_VNNI_BIT) features |= ST_FEATURE_AVX512_VNNI;
+    if (last_subleaf >= 1 && __get_cpuid_count(7, 1, &a, &b, &c, &d) && (a & AVX_VNNI_BIT)) features |= ST_FEATURE_AVX_VNNI;
+    return features;
+}
+
 /* Told by VBMI2, which Skylake and its refreshes lack: there each store that misses the first cache is waited for. */
 static int32_t detect_scatters(uint32_t isas) {
     uint32_t a, b, c, d;
@@ -82,8 +101,20 @@ static int detect_slow_pdep(void) {
 }
 #elif defined(__aarch64__)
 static uint32_t detect_isas(void) { return 1u << ST_ISA_PORTABLE | 1u << ST_ISA_NEON; }
+
+static uint32_t detect_features(void) {
+#if defined(__APPLE__) || defined(__ARM_FEATURE_DOTPROD)
+    return ST_FEATURE_DOTPROD; /* every ARM Mac has it */
+#elif defined(__linux__)
+    enum { ASIMDDP_BIT = 1 << 20 }; /* HWCAP_ASIMDDP, which older C libraries lack */
+    return getauxval(AT_HWCAP) & ASIMDDP_BIT ? ST_FEATURE_DOTPROD : 0;
+#else
+    return 0;
+#endif
+}
 #else
 static uint32_t detect_isas(void) { return 1u << ST_ISA_PORTABLE; }
+static uint32_t detect_features(void) { return 0; }
 #endif
 
 /* Reads a small text file into `text`; returns 0 where it cannot. */
@@ -201,6 +232,7 @@ static void detect_name(char *name, size_t size) {
 static void detect_lasting(void) {
     st_processor *processor = &lasting.processor;
     processor->isas = detect_isas();
+    processor->features = detect_features();
     processor->scatters = 1;
 #if defined(__x86_64__)
     processor->scatters = detect_scatters(processor->isas);
@@ -233,8 +265,15 @@ st_status st_processor_disable(st_processor *processor, const char *list) {
             processor->isas &= ~(1u << isa);
             if (isa == ST_ISA_AVX2) processor->isas &= ~(1u << ST_ISA_AVX512);
         }
+        for (size_t i = 0; i < sizeof feature_names / sizeof feature_names[0]; i++) {
+            if (strlen(feature_names[i].name) != length || memcmp(feature_names[i].name, at, length) != 0) continue;
+            found = 1;
+            processor->features &= ~feature_names[i].bit;
+        }
         if (!found)
-            return st_fail(ST_E_ARGUMENT, "cpu_disable (ST_CPU_DISABLE): \"%.*s\" is no instruction set; use avx512, avx2 or neon",
+            return st_fail(ST_E_ARGUMENT,
+                           "cpu_disable (ST_CPU_DISABLE): \"%.*s\" is no instruction set; use avx512, avx2, neon, avx512vnni, avxvnni or "
+                           "dotprod",
                            (int)(length < 32 ? length : 32), at);
         at += length;
     }

@@ -14,6 +14,7 @@ static void detect(void) {
     st_processor_detect(&processor);
     without_context.threads = 1;
     without_context.isa = st_processor_best(&processor);
+    without_context.features = processor.features;
     (void)st_host_resolve(NULL, &without_context.host); /* fails for a wrong host alone */
 }
 

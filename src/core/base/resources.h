@@ -13,6 +13,7 @@ typedef struct st_resources {
     st_pool *pool;   /* NULL: the caller's thread alone */
     int32_t threads; /* most for one call, at least 1 */
     st_isa isa;      /* the best that the context may use */
+    uint32_t features; /* the ST_FEATURE_* extensions that it may use */
     st_stops stops;  /* what a call asks while it runs */
 } st_resources;
 

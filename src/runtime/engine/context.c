@@ -96,6 +96,7 @@ st_status st_context_create_with_parser(const st_context_options *options, const
     context->number = atomic_fetch_add(&contexts, 1) + 1;
     context->parser = own_parser;
     context->resources.isa = st_processor_best(&processor);
+    context->resources.features = processor.features;
     context->resources.stops = (st_stops){settings.options.stops, settings.options.user};
     atomic_store(&context->users, 1);
     status = fill(context, &settings, &processor);

@@ -130,6 +130,22 @@ static void test_disabling(void **state) {
     }
 }
 
+static void test_disabling_a_feature_keeps_the_instruction_set(void **state) {
+    (void)state;
+    static const struct {
+        const char *list;
+        uint32_t removed;
+    } cases[] = {{"avx512vnni", ST_FEATURE_AVX512_VNNI},
+                 {"avxvnni", ST_FEATURE_AVX_VNNI},
+                 {"dotprod, avxvnni", ST_FEATURE_DOTPROD | ST_FEATURE_AVX_VNNI}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        st_processor processor = {.isas = everything, .features = UINT32_MAX};
+        assert_int_equal(st_processor_disable(&processor, cases[i].list), ST_OK);
+        assert_int_equal(processor.isas, everything);
+        assert_int_equal(processor.features, ~cases[i].removed);
+    }
+}
+
 /* The one that is unknown is named; portable cannot be taken away. */
 static void test_disabling_refuses(void **state) {
     (void)state;
@@ -150,6 +166,7 @@ int main(void) {
 #endif
                                        cmocka_unit_test(test_processor_names), cmocka_unit_test(test_names),
                                        cmocka_unit_test(test_disabling),
+                                       cmocka_unit_test(test_disabling_a_feature_keeps_the_instruction_set),
                                        cmocka_unit_test(test_disabling_refuses)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

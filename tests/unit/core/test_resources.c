@@ -32,6 +32,7 @@ static void test_without_a_context(void **state) {
     st_processor processor;
     st_processor_detect(&processor);
     assert_int_equal(resources->isa, st_processor_best(&processor));
+    assert_int_equal(resources->features, processor.features);
     assert_int_equal(resources->threads, 1);
     assert_null(resources->pool);
     each_item_runs_once(resources);
