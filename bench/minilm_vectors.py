@@ -1,0 +1,84 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Writes real embeddings for the vector search benchmarks to a folder.
+
+The text is prose from the docstrings of the installed Python packages, and the model is all-MiniLM-L6-v2. All vectors have 384 float32
+elements and norm 1. The queries come from paragraphs that are not in the database.
+
+    rows.npy               one vector per token, which gives many real vectors for little computation
+    paragraph_queries.npy  1,000 mean-pooled paragraphs
+    token_queries.npy      1,000 tokens, distributed like the rows
+
+100,000 rows take about 30 s of CPU time. Requires numpy, torch and transformers.
+"""
+import argparse
+import random
+import re
+import sysconfig
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+MODEL = "sentence-transformers/all-MiniLM-L6-v2"
+COLS, QUERIES, BATCH, LONGEST = 384, 1000, 16, 96
+
+
+def find_paragraphs() -> list[str]:
+    """Return distinct paragraphs of prose, in a seeded random order."""
+    found: dict[str, str] = {}
+    for folder in (sysconfig.get_path("stdlib"), sysconfig.get_path("purelib")):
+        for path in sorted(Path(folder).rglob("*.py")):
+            for docstring in path.read_text(encoding="utf-8", errors="replace").split('"""')[1::2]:
+                for paragraph in re.split(r"\n\s*\n", docstring):
+                    text = " ".join(paragraph.split())
+                    if 120 <= len(text) <= 600 and len(re.sub("[a-z ]", "", text)) < 0.1 * len(text):
+                        found.setdefault(text[:40], text)
+    paragraphs = list(found.values())
+    random.Random(0).shuffle(paragraphs)
+    return paragraphs
+
+
+def embed(paragraphs: list[str]) -> Iterator[Any]:
+    """Yield the token vectors of each paragraph."""
+    import torch
+    import transformers
+    tokenizer, model = transformers.AutoTokenizer.from_pretrained(MODEL), transformers.AutoModel.from_pretrained(MODEL)
+    for first in range(0, len(paragraphs), 16 * BATCH):
+        texts = sorted(paragraphs[first:first + 16 * BATCH], key=len)  # similar lengths need little padding
+        for start in range(0, len(texts), BATCH):
+            inputs = tokenizer(texts[start:start + BATCH], padding=True, truncation=True, max_length=LONGEST, return_tensors="pt")
+            with torch.inference_mode():
+                states = model(**inputs).last_hidden_state
+            for tokens, mask in zip(states, inputs["attention_mask"], strict=True):
+                yield tokens[mask.bool()].numpy()
+
+
+def normalize(vectors: Any) -> Any:
+    return vectors / np.linalg.norm(vectors, axis=-1, keepdims=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("folder", type=Path)
+    parser.add_argument("--rows", type=int, default=200_000)
+    options = parser.parse_args()
+    options.folder.mkdir(parents=True, exist_ok=True)
+    embedded = embed(find_paragraphs())
+    held_out = [next(embedded) for _ in range(QUERIES)]
+    np.save(options.folder / "paragraph_queries.npy", normalize(np.stack([tokens.mean(axis=0) for tokens in held_out])))
+    np.save(options.folder / "token_queries.npy", normalize(np.stack([tokens[len(tokens) // 2] for tokens in held_out])))
+    rows = np.lib.format.open_memmap(options.folder / "rows.npy", "w+", np.float32, (options.rows, COLS))
+    done = 0
+    for tokens in embedded:
+        count = min(len(tokens), options.rows - done)
+        rows[done:done + count] = normalize(tokens[:count])
+        done += count
+        if done == options.rows:
+            return
+    raise SystemExit(f"the installed packages have text for only {done} rows; install more, or lower --rows")
+
+
+if __name__ == "__main__":
+    main()
