@@ -77,6 +77,29 @@ def test_what_pytorch_writes(options, tmp_path):
             st.load(tmp_path / "x.pth")
 
 
+def test_dtypes_that_tensors_lack_are_widened(tmp_path):
+    if not hasattr(torch, "float8_e8m0fnu"):
+        pytest.skip("this PyTorch lacks the float8 types")
+    names = ["float8_e4m3fn", "float8_e4m3fnuz", "float8_e5m2", "float8_e5m2fnuz", "float8_e8m0fnu"]
+    codes = torch.arange(256, dtype=torch.uint8).reshape(16, 16)
+    saved = {name: codes.clone().view(getattr(torch, name)) for name in names}
+    more = {"turned": saved[names[0]].T, "u": codes.to(torch.uint16), "c": torch.tensor([[1.5, -2], [0, 3]]).half().view(torch.complex32)}
+    torch.save([saved | more, torch.uint32, torch.float8_e5m2, bytearray(b"ab"), bytearray()], tmp_path / "x.pt")
+    found, *values = st.load(tmp_path / "x.pt")
+    assert values == [st.uint32, st.float8_e5m2, bytearray(b"ab"), bytearray()] and found["c"].tolist() == [[1.5 - 2j], [3j]]
+    pytest.importorskip("safetensors.torch").save_file(saved, tmp_path / "x.safetensors")
+    for name, tensor in [*found.items(), *st.load(tmp_path / "x.safetensors").items()]:
+        if name != "c":
+            numpy.testing.assert_array_equal(tensor.numpy(), (saved | more)[name].float().numpy(), name)
+
+
+def test_module_versions_go_both_ways(tmp_path):
+    state = torch.nn.BatchNorm1d(2).state_dict()
+    torch.save(state, tmp_path / "x.pt")
+    st.save(st.load(tmp_path / "x.pt"), tmp_path / "y.pt", format="pt")
+    assert torch.load(tmp_path / "y.pt", weights_only=True)._metadata == state._metadata == {"": {"version": 2}}
+
+
 def test_versions_and_tensors_with_attributes(tmp_path):
     marked = torch.ones(2)
     marked.persistent = True

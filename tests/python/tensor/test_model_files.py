@@ -78,7 +78,7 @@ def test_dtypes_of_published_models(tmp_path):
     st.save({"mask": st.arange(4) > 1, "x": st.ones(2)}, tmp_path / "mask.safetensors")
     loaded = st.load(tmp_path / "mask.safetensors")
     assert st.arange(4)[loaded["mask"]].tolist() == [2, 3] and loaded["x"].tolist() == [1, 1]
-    for file, words in [(stored(tmp_path / "b.safetensors", "F8_E5M2", b"12"), "has dtype F8_E5M2"),
+    for file, words in [(stored(tmp_path / "b.safetensors", "F4", b"12"), "has dtype F4"),
                         (stored(tmp_path / "c.safetensors", "U8", b"12", data_offsets=[1, 3]), "past the file's end"),
                         (stored(tmp_path / "d.safetensors", "F32", b"12"), "tensor 'a'")]:
         with pytest.raises(ValueError, match=words):

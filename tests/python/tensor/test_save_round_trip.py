@@ -21,7 +21,7 @@ NUMBERS = [0, 1, -1, 255, 2**31, -2**31 - 1, 2**63, 2**64 - 1, True, False, 0.5,
 OTHERS = [None, b"", b"\xff\0", st.float32, st.bool, st.device("cuda:1"), Level.HIGH, np.float32(0.1), np.float64(0.3),
           np.uint64(2**64 - 1), np.bool_(True), np.str_("n")]
 BAD_KEYS = [2**64, -2**70, (1, (2**64,)), frozenset([1]), (frozenset(),), tuple(range(64))]
-BAD_VALUES = [object(), np.zeros(1), np.timedelta64(5, "ns"), np.datetime64("2024-01-01"), bytearray(1), range(2), len]
+BAD_VALUES = [object(), np.zeros(1), np.timedelta64(5, "ns"), np.datetime64("2024-01-01"), range(2), len]
 
 
 class Generator:
@@ -58,6 +58,8 @@ class Generator:
         if self.random.random() < 0.01:
             return self.bad(BAD_VALUES)
         count = range(self.random.randrange(4))
+        if self.random.random() < 0.02:
+            return bytearray(self.random.randbytes(len(count)))
         match self.random.randrange(9 if depth else 3):
             case 0:
                 return self.tensor()

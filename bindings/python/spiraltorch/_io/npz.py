@@ -5,6 +5,7 @@ numpy.savez takes names as keywords, so it cannot write "file" or "allow_pickle"
 """
 from __future__ import annotations
 
+import functools
 import io
 import re
 import typing
@@ -13,6 +14,7 @@ import zipfile
 from .._core.dtypes import numpy
 from .._tensor.creation import tensor
 from .._tensor.tensor import Tensor
+from . import stored_dtypes, zip_writer
 
 _SUFFIX = ".npy"
 
@@ -23,14 +25,16 @@ def is_valid_name(name: str) -> bool:
     return re.search("[\ud800-\udfff]", name) is None and zipfile.ZipInfo(member).filename == member and len(member.encode()) < 1 << 16
 
 
-def content(tensors: typing.Mapping[str, Tensor]) -> bytes:
-    """Return the bytes of an .npz file with these tensors."""
-    file = io.BytesIO()
-    with zipfile.ZipFile(file, "w") as archive:
-        for name, each in tensors.items():
-            with archive.open(name + _SUFFIX, "w", force_zip64=True) as member:
-                numpy.lib.format.write_array(member, each.numpy(force=True), allow_pickle=False)
-    return file.getvalue()
+def _npy(tensor: Tensor) -> zip_writer.Parts:
+    header, code = io.BytesIO(), numpy.dtype(tensor._kind).str
+    numpy.lib.format.write_array_header_1_0(header, {"descr": code, "fortran_order": False, "shape": tensor._shape})
+    yield header.getvalue()
+    yield from stored_dtypes.bytes_of(tensor)
+
+
+def content(tensors: typing.Mapping[str, Tensor]) -> zip_writer.Parts:
+    """Yield the bytes of an .npz file with these tensors."""
+    return zip_writer.archive((name + _SUFFIX, functools.partial(_npy, tensor)) for name, tensor in tensors.items())
 
 
 def read(archive: zipfile.ZipFile) -> typing.Dict[str, Tensor]:

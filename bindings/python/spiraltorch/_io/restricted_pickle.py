@@ -11,14 +11,17 @@ import collections
 import pickletools
 import typing
 
+from .._core import torch_mode
+
 _VALUES = frozenset("INT BININT BININT1 BININT2 LONG LONG1 LONG4 FLOAT BINFLOAT STRING BINSTRING SHORT_BINSTRING UNICODE BINUNICODE "
-                    "BINUNICODE8 SHORT_BINUNICODE BINBYTES BINBYTES8 SHORT_BINBYTES".split())
+                    "BINUNICODE8 SHORT_BINUNICODE BINBYTES BINBYTES8 SHORT_BINBYTES BYTEARRAY8".split())
 _NEW: typing.Dict[str, typing.Callable[[], typing.Any]] = {
     "NONE": lambda: None, "NEWTRUE": lambda: True, "NEWFALSE": bool, "EMPTY_LIST": list, "EMPTY_TUPLE": tuple, "EMPTY_DICT": dict,
     "EMPTY_SET": set}
-_SIZED = (str, bytes, list, tuple, dict, set, frozenset)
+_SIZED = (str, bytes, bytearray, list, tuple, dict, set, frozenset)
 _MAX_OF_A_KEY = 64  # parts per key: hashing shared nested tuples takes exponential time, and deep ones overflow the stack
 _MAX_GIVEN_A_BYTE = 16  # items passed to makers per input byte: two bytes suffice to pass a whole list again
+_HINT = ". If you trust the file, weights_only=False loads it, and runs its code"
 
 
 class Part:
@@ -35,6 +38,9 @@ class Maker(Part):
 
     def __init__(self, name: str, make: typing.Callable[..., typing.Any]) -> None:
         self.name, self.make = name, make
+
+    def __call__(self, *arguments: typing.Any) -> typing.Any:
+        return self.make(*arguments)
 
 
 def is_valid_key(given: typing.Any, tuples: typing.Tuple[type, ...] = (tuple, frozenset)) -> bool:
@@ -68,6 +74,7 @@ _STANDARD: typing.Dict[str, typing.Callable[..., typing.Any]] = {
     "builtins.frozenset": lambda items=(): frozenset(_key(each) for each in items),
     "builtins.complex": lambda real, imaginary: complex(float(real), float(imaginary)),
     "builtins.bytes": _bytes,
+    "builtins.bytearray": lambda content=b"": bytearray(memoryview(content)),  # an integer would be a size
     "_codecs.encode": _bytes}
 
 
@@ -102,7 +109,8 @@ class _Machine:
         whole = ".".join(["builtins" if module == "__builtin__" else module, name])
         if whole not in self.names:
             raise ValueError(f"names {whole!r:.100}, but only tensors, numbers, strings and containers of them are loaded: nothing in a "
-                             "file is run. Save only these types, such as model.state_dict() instead of a model")
+                             "file is run. Save only these types, such as model.state_dict() instead of a model" +
+                             _HINT * torch_mode.torch_meaning)
         return self.names[whole]
 
     def call(self, maker: typing.Any, arguments: typing.Any) -> typing.Any:
@@ -125,12 +133,14 @@ class _Machine:
             typing.cast(typing.List[typing.Any], to).extend(items)
 
     def set_state(self, state: typing.Any) -> None:
-        """Run BUILD. Attributes of a dict, such as the module versions of a state_dict, are dropped."""
+        """Run BUILD. Attributes of a dict are dropped, except for the module versions of a state_dict."""
         to = self.stack[-1]
         if isinstance(to, Part):
             to.set_state(state)
         elif not isinstance(to, dict):
             raise ValueError(f"changes a {type(to).__name__}")
+        elif isinstance(to, collections.OrderedDict) and isinstance(state, dict) and isinstance(state.get("_metadata"), dict):
+            vars(to)["_metadata"] = state["_metadata"]
 
     def step(self, step: str, argument: typing.Any) -> None:
         match step:
@@ -183,7 +193,7 @@ def _refuse_parts(result: typing.Any) -> None:
             raise ValueError(f"has {each.name} by itself, but only tensors, numbers, strings and containers of them are loaded")
         if isinstance(each, (list, tuple, dict)) and id(each) not in seen:
             seen.add(id(each))
-            waiting.extend(each.values() if isinstance(each, dict) else each)
+            waiting.extend([*each.values(), getattr(each, "_metadata", None)] if isinstance(each, dict) else each)
 
 
 def read(file: typing.IO[bytes], end: int, names: typing.Mapping[str, typing.Any],

@@ -21,16 +21,19 @@ def is_valid_name(name: str) -> bool:
     return name != "__metadata__" and re.search("[\ud800-\udfff]", name) is None
 
 
-def content(tensors: typing.Mapping[str, Tensor]) -> bytes:
-    header: typing.Dict[str, typing.Any] = {"__metadata__": {"format": "pt"}}
-    parts = [stored_dtypes.bytes_of(each) for each in tensors.values()]
-    at = 0
-    for (name, each), part in zip(tensors.items(), parts, strict=True):
-        header[name] = {"dtype": stored_dtypes.WRITTEN[each.dtype], "shape": list(each.shape), "data_offsets": [at, at + len(part)]}
-        at += len(part)
+def content(tensors: typing.Mapping[str, Tensor],
+            metadata: typing.Optional[typing.Mapping[str, str]] = None) -> typing.Iterator[typing.Union[bytes, memoryview]]:
+    """Yield the bytes of a file with these tensors."""
+    header: typing.Dict[str, typing.Any] = {"__metadata__": {"format": "pt", **(metadata or {})}}
+    ordered, at = list(tensors.items()), 0
+    for name, tensor in ordered:
+        header[name] = {"dtype": stored_dtypes.WRITTEN[tensor.dtype], "shape": list(tensor.shape), "data_offsets": [at, at + tensor.nbytes]}
+        at += tensor.nbytes
     text = json.dumps(header, ensure_ascii=False).encode()
     text += b" " * (-len(text) % 8)
-    return b"".join([len(text).to_bytes(8, "little"), text, *parts])
+    yield len(text).to_bytes(8, "little") + text
+    for _, tensor in ordered:
+        yield from stored_dtypes.bytes_of(tensor)
 
 
 def _described(entry: typing.Any, room: int) -> typing.Tuple[str, typing.Tuple[int, ...], int, int]:
@@ -86,8 +89,8 @@ def _naming(name: str) -> typing.Iterator[None]:
         raise ValueError(f"tensor {name!r}: {error}") from None
 
 
-def read(file: typing.BinaryIO, size: int) -> typing.Dict[str, Tensor]:
-    """Return the tensors in the next `size` bytes of a file. Raises ValueError if the data is invalid."""
+def read(file: typing.BinaryIO, size: int, metadata: typing.Optional[typing.Dict[str, str]] = None) -> typing.Dict[str, Tensor]:
+    """Return the tensors in the next `size` bytes of a file, and add its metadata to a dict. Raises ValueError if the data is invalid."""
     length = int.from_bytes(file.read(8), "little")
     if length > size - 8:
         raise ValueError("its header would be longer than the file")
@@ -97,7 +100,9 @@ def read(file: typing.BinaryIO, size: int) -> typing.Dict[str, Tensor]:
         raise ValueError("its header is nested too deeply") from None
     if not isinstance(header, dict):
         raise ValueError("its header is not a JSON object")
-    header.pop("__metadata__", None)
+    stored = header.pop("__metadata__", None)
+    if metadata is not None and isinstance(stored, dict):
+        metadata.update(stored)
     first, room = file.tell(), size - 8 - length
     entries, tensors = {}, {}
     for name, entry in header.items():

@@ -2,6 +2,7 @@
 """Conversion between stored element types and tensors. Without as_torch(), halves load as float32, and integers as int64."""
 from __future__ import annotations
 
+import functools
 import typing
 
 from .._core import torch_mode
@@ -9,12 +10,14 @@ from .._core.dtypes import DTYPES, bool_, complex64, complex128, dtype, float32,
 from .._tensor.ops import _empty
 from .._tensor.tensor import Tensor
 
-# For each safetensors dtype: the NumPy type to read, and the widened dtype. BF16 is the upper half of a float32. C128 is only in .pt files.
+# For each safetensors dtype: the NumPy type to read, and the widened dtype. BF16 is the upper half of a float32.
+# C32 and C128 are only in .pt files.
 KINDS: typing.Dict[str, typing.Tuple[str, dtype]] = {
     "F32": ("f4", float32), "F64": ("f8", float64), "F16": ("f2", float32), "BF16": ("u2", float32), "BOOL": ("u1", bool_),
     "I64": ("i8", int64), "I32": ("i4", int64), "I16": ("i2", int64), "I8": ("i1", int64),
     "U64": ("u8", int64), "U32": ("u4", int64), "U16": ("u2", int64), "U8": ("u1", int64),
-    "C64": ("c8", complex64), "C128": ("c16", complex128)}
+    "C32": ("u4", complex64), "C64": ("c8", complex64), "C128": ("c16", complex128),
+    **dict.fromkeys(("F8_E4M3", "F8_E4M3FNUZ", "F8_E5M2", "F8_E5M2FNUZ", "F8_E8M0"), ("u1", float32))}
 WRITTEN = {DTYPES[name]: kind for name, kind in {
     "float32": "F32", "float64": "F64", "float16": "F16", "bfloat16": "BF16", "bool": "BOOL", "int64": "I64", "int32": "I32",
     "int16": "I16", "int8": "I8", "uint8": "U8", "complex64": "C64", "complex128": "C128"}.items()}
@@ -58,12 +61,35 @@ def read_array(file: typing.Any, kind: str, count: int, order: str = "<") -> typ
     return numbers
 
 
+@functools.cache
+def _float8_values(kind: str) -> typing.Any:
+    """Return the values of the 256 codes (OCP's 8-bit floating point and microscaling formats; Noune et al. 2022 for FNUZ)."""
+    codes = numpy.arange(256)
+    if kind == "F8_E8M0":
+        return numpy.append(2.0 ** (codes[:-1] - 127), numpy.nan).astype("float32")
+    bits, has_one_zero = int(kind[6]), kind.endswith("FNUZ")  # of the mantissa
+    exponents, mantissas, bias = (codes & 127) >> bits, codes % 2**bits, 2**(6 - bits) - 1 + has_one_zero
+    values = numpy.ldexp((exponents > 0) + mantissas / 2**bits, numpy.maximum(exponents, 1) - bias)
+    if has_one_zero:
+        values[128] = numpy.nan
+    elif kind == "F8_E4M3":
+        values[codes & 127 == 127] = numpy.nan
+    else:
+        values[exponents == 31] = numpy.where(mantissas[exponents == 31], numpy.nan, numpy.inf)
+    return numpy.where(codes > 127, -values, values).astype("float32")
+
+
 def convert(numbers: typing.Any, kind: str, to: typing.Any) -> None:
     """Convert stored elements into `to`, an array of the same shape over a tensor's memory."""
     if kind == "U64" and numbers.size > 0 and int(numbers.max()) >= 2**63:
         raise ValueError(f"has {numbers.max()}, which int64 cannot hold")
     if kind == "BF16" and to.dtype.kind == "f":
         numpy.left_shift(numbers, 16, out=to.view("u4"), dtype="u4")
+    elif kind.startswith("F8"):
+        to[...] = _float8_values(kind)[numbers]
+    elif kind == "C32":
+        parts = numpy.ascontiguousarray(numbers).view(numbers.dtype.str[0] + "f2").reshape(*numbers.shape, 2)
+        to.real, to.imag = parts[..., 0], parts[..., 1]
     else:
         to[...] = numbers != 0 if kind == "BOOL" else numbers
 
@@ -79,6 +105,17 @@ def read_into(file: typing.Any, kind: str, tensor: Tensor, order: str = "<") -> 
         convert(read_array(file, kind, len(part), order), kind, part)
 
 
-def bytes_of(tensor: Tensor) -> memoryview:
-    """Return the elements as row-major bytes. This is zero-copy for a contiguous tensor."""
-    return memoryview(numpy.ascontiguousarray(tensor.cpu()._stored()).reshape(-1).view("u1"))
+def _pieces(array: typing.Any) -> typing.Iterator[memoryview]:
+    if array.nbytes <= _PIECE:
+        yield memoryview(numpy.ascontiguousarray(array).reshape(-1).view("u1"))
+    elif len(array) == 1:
+        yield from _pieces(array[0])
+    else:
+        rows = max(_PIECE * len(array) // array.nbytes, 1)
+        for first in range(0, len(array), rows):
+            yield from _pieces(array[first:first + rows])
+
+
+def bytes_of(tensor: Tensor) -> typing.Iterator[memoryview]:
+    """Yield the elements as row-major bytes, in small pieces. These are zero-copy for a contiguous tensor on the CPU."""
+    return _pieces(tensor.data.cpu()._stored())

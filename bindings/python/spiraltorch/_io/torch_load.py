@@ -5,6 +5,8 @@ Since PyTorch 1.6, the file is a zip archive with NAME/data.pkl and one NAME/dat
 pickles: a magic number, a version, system information, the data, and the storage keys. The storages follow, each with an 8-byte length.
 
 Tensors are allocated uninitialized while the pickle is read. Each storage is then read once, and fills all tensors that refer to it.
+
+A trusted file goes through Python's unpickler, which runs the code that it names. That code may use tensors, so they are filled at once.
 """
 from __future__ import annotations
 
@@ -12,12 +14,13 @@ import contextlib
 import functools
 import io
 import math
+import pickle
 import typing
 import zipfile
 import zlib
 
 from .._core import devices
-from .._core.dtypes import DTYPES, bfloat16, numpy
+from .._core.dtypes import DTYPES, NAME_ONLY, bfloat16, dtype, numpy
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes
 from .restricted_pickle import Maker, Part
@@ -25,7 +28,9 @@ from .restricted_pickle import Maker, Part
 STORAGES = {"F32": "FloatStorage", "F64": "DoubleStorage", "F16": "HalfStorage", "BF16": "BFloat16Storage", "BOOL": "BoolStorage",
             "I64": "LongStorage", "I32": "IntStorage", "I16": "ShortStorage", "I8": "CharStorage", "U8": "ByteStorage",
             "C64": "ComplexFloatStorage", "C128": "ComplexDoubleStorage"}
-_LATER_DTYPES = {"uint16": "U16", "uint32": "U32", "uint64": "U64"}  # in storages of bytes
+_LATER_DTYPES = {  # in storages of bytes
+    "uint16": "U16", "uint32": "U32", "uint64": "U64", "complex32": "C32", "float8_e4m3fn": "F8_E4M3", "float8_e4m3fnuz": "F8_E4M3FNUZ",
+    "float8_e5m2": "F8_E5M2", "float8_e5m2fnuz": "F8_E5M2FNUZ", "float8_e8m0fnu": "F8_E8M0"}
 _MAGIC = 0x1950A86A20F9469CFC6C
 # Broadcast strides and compression let a small file expand. It may yield this many elements per byte, plus a fixed allowance.
 _MAX_A_BYTE, _MAX_BESIDES = 64, 1 << 24
@@ -50,9 +55,10 @@ class _View(typing.NamedTuple):
 class _Storage(Part):
     name = "a storage"
 
-    def __init__(self, kind: str, count: int) -> None:
-        self.kind, self.size = kind, count * stored_dtypes.size_of(kind)
+    def __init__(self, key: str, kind: str, count: int) -> None:
+        self.key, self.kind, self.size = key, kind, count * stored_dtypes.size_of(kind)
         self.tensors: typing.Dict[_View, Tensor] = {}
+        self.content: typing.Any = None  # the bytes, while further tensors may need them
 
     def is_all_of(self, view: _View) -> bool:
         step = stored_dtypes.size_of(view.kind)
@@ -62,23 +68,29 @@ class _Storage(Part):
             step *= size
         return step == self.size and not view.is_negated and not view.is_conjugated
 
-    def read(self, file: typing.Any, order: str) -> None:
+    def read(self, file: typing.Any, order: str, may_grow: bool = False) -> None:
+        """Fill the tensors. may_grow: the pickle has not been read to its end."""
         if len(self.tensors) == 1 and self.is_all_of(view := next(iter(self.tensors))):
             stored_dtypes.read_into(file, view.kind, self.tensors[view], order)
             return
-        content = stored_dtypes.read_array(file, "U8", self.size)
-        for view, tensor in self.tensors.items():
-            elements, size = tensor._stored(), stored_dtypes.size_of(view.kind)
-            if elements.size > 0:
-                strides = [stride * size * (count > 1) for count, stride in zip(view.shape, view.strides, strict=True)]
-                numbers = numpy.ndarray(view.shape, order + stored_dtypes.KINDS[view.kind][0], content, view.offset * size, strides)
-                stored_dtypes.convert(numbers, view.kind, elements)
-            if view.is_negated and tensor.dtype is bfloat16:
-                elements ^= 0x8000  # the sign bit
-            elif view.is_negated and view.kind != "BOOL":
-                numpy.negative(elements, out=elements)
-            if view.is_conjugated and tensor.dtype.is_complex:
-                numpy.conjugate(elements, out=elements)
+        self.content = stored_dtypes.read_array(file, "U8", self.size)
+        for view in list(self.tensors)[-1 if may_grow else 0:]:
+            self.fill(view, order)
+        self.content = self.content if may_grow else None
+
+    def fill(self, view: _View, order: str) -> None:
+        tensor = self.tensors[view]
+        elements, size = tensor._stored(), stored_dtypes.size_of(view.kind)
+        if elements.size > 0:
+            strides = [stride * size * (count > 1) for count, stride in zip(view.shape, view.strides, strict=True)]
+            numbers = numpy.ndarray(view.shape, order + stored_dtypes.KINDS[view.kind][0], self.content, view.offset * size, strides)
+            stored_dtypes.convert(numbers, view.kind, elements)
+        if view.is_negated and tensor.dtype is bfloat16:
+            elements ^= 0x8000  # the sign bit
+        elif view.is_negated and view.kind != "BOOL":
+            numpy.negative(elements, out=elements)
+        if view.is_conjugated and tensor.dtype.is_complex:
+            numpy.conjugate(elements, out=elements)
 
 
 class _NumPyType(Part):
@@ -122,8 +134,27 @@ def _device(name: typing.Any, index: typing.Any = None) -> devices.device:
         raise ValueError(str(mistake)) from None
 
 
+class _TrustedUnpickler(pickle.Unpickler):
+    """Python's unpickler, with the checkpoint's substitutes for the names that rebuild PyTorch's tensors."""
+
+    def __init__(self, file: typing.IO[bytes], names: typing.Mapping[str, typing.Any], checkpoint: _Checkpoint) -> None:
+        super().__init__(file, encoding="utf-8")
+        self.names, self.checkpoint = names, checkpoint
+
+    def find_class(self, module: str, name: str) -> typing.Any:
+        path = f"{module}.{name}"
+        is_substituted = path in self.names and path.startswith("torch.") and path != "torch.Tensor"
+        return self.names[path] if is_substituted else super().find_class(module, name)
+
+    def persistent_load(self, given: typing.Any) -> typing.Any:
+        is_class = type(given) is tuple and given[0] == "module"  # the legacy format stores the source of a module's class with it
+        return given[1] if is_class else self.checkpoint.storage(given)
+
+
 class _Checkpoint:
-    def __init__(self, size: int) -> None:
+    def __init__(self, size: int, is_trusted: bool) -> None:
+        self.is_trusted = is_trusted
+        self.on_tensor: typing.Callable[[_Storage, _View], None] = lambda storage, view: None
         self.storages: typing.Dict[str, _Storage] = {}
         self.most = self.left = _MAX_A_BYTE * size + _MAX_BESIDES
 
@@ -138,7 +169,7 @@ class _Checkpoint:
         _, kind, key, _, count = given[:5]
         if not isinstance(kind, _Kind) or not kind.kind or type(key) is not str or type(count) is not int or not 0 <= count <= self.most:
             raise ValueError("has a storage that is damaged")
-        return self.storages.setdefault(key, _Storage(kind.kind, count))
+        return self.storages.setdefault(key, _Storage(key, kind.kind, count))
 
     def tensor(self, storage: typing.Any, offset: typing.Any, shape: typing.Any, strides: typing.Any, requires_grad: typing.Any = False,
                hooks: typing.Any = None, marks: typing.Any = None, kind: typing.Optional[str] = None) -> Tensor:
@@ -155,13 +186,16 @@ class _Checkpoint:
         else:
             self.take(math.prod(view.shape))
             made = storage.tensors[view] = stored_dtypes.allocate(view.kind, view.shape)
+            self.on_tensor(storage, view)
         return made.requires_grad_(requires_grad is True and made.dtype._category > 1)
 
     def tensor_of_bytes(self, *given: typing.Any) -> Tensor:
         """Implement _rebuild_tensor_v3, whose seventh argument is the dtype."""
-        if not isinstance(given[6], _Kind):
+        name = given[6].name.removeprefix("torch.") if isinstance(given[6], (dtype, _Kind)) else ""
+        kind = _LATER_DTYPES.get(name) or (stored_dtypes.WRITTEN[DTYPES[name]] if name in DTYPES else None)
+        if kind is None:
             raise ValueError("has a tensor without a dtype")
-        return self.tensor(given[0], given[1], given[2], given[3], kind=given[6].kind)
+        return self.tensor(given[0], given[1], given[2], given[3], given[4], None, given[7] if given[7:] else None, kind)
 
     def tensor_with_attributes(self, maker: typing.Any, kind: typing.Any, arguments: typing.Any, attributes: typing.Any) -> typing.Any:
         """Rebuild a tensor that has Python attributes, as module buffers do. The attributes are dropped."""
@@ -178,11 +212,16 @@ class _Checkpoint:
             "torch._tensor._rebuild_from_type_v2": self.tensor_with_attributes, "torch.torch_version.TorchVersion": _text,
             "torch.Size": lambda sizes: stored_dtypes.counts("size", sizes), "torch.device": _device, "numpy.dtype": _NumPyType,
             "numpy.core.multiarray.scalar": _NumPyType.number, "numpy._core.multiarray.scalar": _NumPyType.number}
-        kinds = {**{name: kind for kind, name in STORAGES.items()}, **_LATER_DTYPES, "storage.UntypedStorage": "U8"}
+        kinds = {**{name: kind for kind, name in STORAGES.items()}, "complex32": "C32", "storage.UntypedStorage": "U8"}
         names = {**{name: Maker(name, make) for name, make in makers.items()},
                  **{f"torch.{name}": _Kind(f"torch.{name}", kind) for name, kind in kinds.items()},
                  "torch.Tensor": _Kind("torch.Tensor", ""),
-                 **{f"torch.{each.name}": each for each in DTYPES.values()}}
+                 **{f"torch.{each.name}": each for each in (*DTYPES.values(), *NAME_ONLY.values())}}
+        if self.is_trusted:
+            try:
+                return _TrustedUnpickler(file, names, self).load()
+            except (pickle.UnpicklingError, EOFError) as error:
+                raise ValueError(f"its pickle is damaged: {error}") from None
         return restricted_pickle.read(file, end, names, self.storage)
 
 
@@ -210,26 +249,35 @@ def _member(archive: zipfile.ZipFile, name: str, checkpoint: _Checkpoint) -> typ
         raise ValueError(f"{name!r:.100} is damaged: {mistake}") from None
 
 
-def read_archive(archive: zipfile.ZipFile, size: int) -> typing.Any:
+def read_archive(archive: zipfile.ZipFile, size: int, is_trusted: bool = False) -> typing.Any:
     """Load a zip archive of `size` bytes. Raises ValueError or BadZipFile if it is invalid."""
-    checkpoint, name = _Checkpoint(size), typing.cast(str, pickle_of(archive))
+    checkpoint, name = _Checkpoint(size, is_trusted), typing.cast(str, pickle_of(archive))
     folder, order = name.removesuffix("data.pkl"), "<"
-    with _member(archive, name, checkpoint) as (file, length):
-        result = checkpoint.read_pickle(io.BytesIO(file.read()), length)
     if folder + "byteorder" in archive.namelist():
         with _member(archive, folder + "byteorder", checkpoint) as (file, _):
             order = ">" if file.read() == b"big" else "<"
-    for key, storage in checkpoint.storages.items():
-        with _member(archive, f"{folder}data/{key}", checkpoint) as (file, length):
+
+    def read_storage(storage: _Storage) -> None:
+        with _member(archive, f"{folder}data/{storage.key}", checkpoint) as (file, length):
             if length != storage.size:
-                raise ValueError(f"storage {key!r:.40} has {length} bytes, but the pickle says {storage.size}")
-            storage.read(file, order)
+                raise ValueError(f"storage {storage.key!r:.40} has {length} bytes, but the pickle says {storage.size}")
+            storage.read(file, order, is_trusted)
+
+    if is_trusted:
+        checkpoint.on_tensor = lambda storage, view: read_storage(storage) if storage.content is None else storage.fill(view, order)
+    with _member(archive, name, checkpoint) as (file, length):
+        result = checkpoint.read_pickle(io.BytesIO(file.read()), length)
+    for storage in checkpoint.storages.values():
+        if is_trusted:
+            storage.content = None
+        else:
+            read_storage(storage)
     return result
 
 
-def read_pickles(file: typing.BinaryIO, size: int) -> typing.Any:
+def read_pickles(file: typing.BinaryIO, size: int, is_trusted: bool = False) -> typing.Any:
     """Load the next `size` bytes of a file in the legacy format (before PyTorch 1.6). Raises ValueError if they are invalid."""
-    checkpoint, end = _Checkpoint(size), file.tell() + size
+    checkpoint, end = _Checkpoint(size, is_trusted), file.tell() + size
     magic = checkpoint.read_pickle(file, end)
     if type(magic) is not int or magic != _MAGIC:
         raise ValueError("it is a pickle, but it was not written by torch.save")

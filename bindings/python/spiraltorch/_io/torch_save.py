@@ -1,23 +1,28 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Writer for PyTorch's format (see torch_load.py). It uses only the pickle features that torch.load accepts with weights_only=True."""
+"""Writer for PyTorch's format (see torch_load.py).
+
+Tensors and plain data get only the pickle features that torch.load accepts with weights_only=True. After as_torch(), a checkpoint with
+any other object goes through Python's pickler.
+"""
 from __future__ import annotations
 
 import collections
+import functools
 import io
 import math
 import pickle
 import struct
 import typing
-import zipfile
 
-from .._core import devices
+from .._core import devices, torch_mode
 from .._core.dtypes import dtype, numpy
 from .._tensor.tensor import Tensor
-from . import restricted_pickle, stored_dtypes
+from . import restricted_pickle, stored_dtypes, zip_writer
 from .torch_load import STORAGES
 
-_ALIGNMENT = 64  # of storages in the file, so that torch.load(mmap=True) can use them in place
-_LOCAL_HEADER, _ZIP64_FIELD = 30, 20  # bytes before a file's name, and of the field for large sizes (PKWARE's APPNOTE.TXT, 4.3.7, 4.5.3)
+
+class _NotPlain(TypeError):
+    """An object is neither a tensor nor plain data."""
 
 
 def _name(module: str, name: str) -> bytes:
@@ -68,23 +73,27 @@ def _single(each: typing.Any) -> typing.Optional[bytes]:
         return _text(each)
     if isinstance(each, bytes):
         return _call("_codecs", "encode", _text(each.decode("latin1")), _text("latin1"))
+    if isinstance(each, bytearray):
+        return _call("builtins", "bytearray", typing.cast(bytes, _single(bytes(each))))
     return _name("torch", each.name) if isinstance(each, dtype) else None
 
 
 class _Pickler:
     def __init__(self) -> None:
-        self.storages: typing.List[memoryview] = []
+        self.storages: typing.List[Tensor] = []
         self.keys: typing.Dict[typing.Any, int] = {}  # storage keys, by address, layout and dtype
         self.memo: typing.Dict[int, int] = {}  # by the id of what is written already
         self.written: typing.List[typing.Any] = []  # keeps ids and addresses unique, if a container creates its items on demand
 
     def tensor(self, tensor: Tensor) -> bytes:
-        elements, shape = tensor.cpu()._stored(), tensor.shape
-        key = self.keys.setdefault((elements.ctypes.data, elements.shape, elements.strides, tensor.dtype), len(self.storages))
+        if tensor.is_meta:
+            raise TypeError("save: a tensor on the meta device has no elements to store")
+        shape = tensor._shape
+        key = self.keys.setdefault((tensor._storage_span, tensor._storage_offset, shape, tensor._strides, tensor.dtype), len(self.storages))
         if key == len(self.storages):
-            self.storages.append(stored_dtypes.bytes_of(tensor))
+            self.storages.append(tensor)
         storage = _tuple([_text("storage"), _name("torch", STORAGES[stored_dtypes.WRITTEN[tensor.dtype]]), _text(str(key)), _text("cpu"),
-                          _whole(elements.size)]) + pickle.BINPERSID
+                          _whole(tensor.numel())]) + pickle.BINPERSID
         strides = [math.prod(max(size, 1) for size in shape[axis + 1:]) for axis in range(len(shape))]
         no_hooks = _call("collections", "OrderedDict")
         made = _call("torch._utils", "_rebuild_tensor_v2", storage, _whole(0), _tuple(map(_whole, shape)), _tuple(map(_whole, strides)),
@@ -122,31 +131,53 @@ class _Pickler:
             empty = _call("collections", "OrderedDict") if isinstance(each, collections.OrderedDict) else pickle.EMPTY_DICT
             head = empty + self.remembered(each)
             pairs = [self.key(key, f"a key of {place}") + self.any(item, f"{place}[{key!r}]") for key, item in each.items()]
-            return b"".join([head, pickle.MARK, *pairs, pickle.SETITEMS])
+            versions = getattr(each, "_metadata", None) if isinstance(each, collections.OrderedDict) else None  # of a state_dict's modules
+            state = b"" if versions is None else self.any({"_metadata": versions}, place) + pickle.BUILD
+            return b"".join([head, pickle.MARK, *pairs, pickle.SETITEMS, state])
         single = _single(each)
         if single is None:
             instead = "its state_dict()" if hasattr(each, "state_dict") else "from_numpy(array)" if isinstance(each, numpy.ndarray) else \
                 "vars(namespace)" if type(each).__name__ == "Namespace" else "one of these types"
-            raise TypeError(f"save: {place} is a {type(each).__name__}; only tensors, numbers, strings, and lists, tuples and dicts of "
+            raise _NotPlain(f"save: {place} is a {type(each).__name__}; only tensors, numbers, strings, and lists, tuples and dicts of "
                             f"them can be saved: pass {instead}")
         return single
 
 
-def content(saved: typing.Any) -> bytes:
-    """Return the bytes of the file. Raises TypeError or ValueError, naming the object that cannot be stored."""
-    pickler, file = _Pickler(), io.BytesIO()
+class _ObjectPickler(pickle._Pickler):  # the one in Python, which can write opcodes of its own
+    """Pickles any object, but its tensors as in a plain checkpoint."""
+
+    def __init__(self, file: io.BytesIO, plain: _Pickler, protocol: int) -> None:
+        super().__init__(file, protocol)
+        self.plain = plain
+
+    def save(self: typing.Any, obj: typing.Any, save_persistent_id: bool = True) -> None:
+        if id(obj) not in self.memo and isinstance(obj, (Tensor, dtype, devices.device)):
+            self.write(self.plain.tensor(obj) if isinstance(obj, Tensor) else _single(obj))
+            self.memoize(obj)
+        else:
+            super().save(obj, save_persistent_id)  # type: ignore[misc] # the stubs omit it
+
+
+def _pickled(saved: typing.Any, protocol: int) -> typing.Tuple[bytes, typing.List[Tensor]]:
+    """Return the pickle, and the tensors that are its storages."""
+    pickler = _Pickler()
     try:
-        program = pickle.PROTO + b"\x02" + pickler.any(saved, "obj") + pickle.STOP
+        return pickle.PROTO + b"\x02" + pickler.any(saved, "obj") + pickle.STOP, pickler.storages
+    except _NotPlain as error:
+        if not torch_mode.torch_meaning:
+            raise TypeError(*error.args) from None
+    pickler, file = _Pickler(), io.BytesIO()
+    _ObjectPickler(file, pickler, protocol).dump(saved)
+    return file.getvalue(), pickler.storages
+
+
+def content(saved: typing.Any, protocol: int = 2) -> zip_writer.Parts:
+    """Return an iterator over the bytes of the file. Raises TypeError or ValueError at once, naming the object that cannot be stored."""
+    try:
+        program, storages = _pickled(saved, protocol)
     except RecursionError:
         raise ValueError("save: obj is nested too deeply; flatten it") from None
-    members: typing.Dict[str, typing.Union[bytes, memoryview]] = {
-        "data.pkl": program, "byteorder": b"little", **{f"data/{key}": each for key, each in enumerate(pickler.storages)},
-        "version": b"3\n"}
-    with zipfile.ZipFile(file, "w") as archive:
-        for name, each in members.items():
-            entry, is_large = zipfile.ZipInfo("archive/" + name), len(each) > 1 << 30
-            fill = -(file.tell() + _LOCAL_HEADER + len(entry.filename) + 4 + _ZIP64_FIELD * is_large) % _ALIGNMENT
-            entry.extra = b"FB" + struct.pack("<H", fill) + bytes(fill)
-            with archive.open(entry, "w", force_zip64=is_large) as member:
-                member.write(each)
-    return file.getvalue()
+    return zip_writer.archive([
+        ("archive/data.pkl", lambda: [program]), ("archive/byteorder", lambda: [b"little"]),
+        *((f"archive/data/{key}", functools.partial(stored_dtypes.bytes_of, tensor)) for key, tensor in enumerate(storages)),
+        ("archive/version", lambda: [b"3\n"])])
