@@ -2,56 +2,25 @@
 """Batch loading."""
 from __future__ import annotations
 
-import collections.abc
-import itertools
 import typing
 
-import numpy
+from ..._core.dtypes import numpy
+from ._utils.collate import default_collate, default_convert
+from .dataset import IterableDataset, Subset, TensorDataset, _Sample
+from .sampler import RandomSampler, Sampler, SequentialSampler, _batched, _count_batches
 
-from ..._core.masks import unmasked_array
-from ..._tensor.functions import stack, tensor
-from ..._tensor.tensor import Tensor
-from .dataset import TensorDataset
-from .sampler import RandomSampler, Sampler, SequentialSampler
-
-__all__ = ["DataLoader", "default_collate"]
+__all__ = ["DataLoader", "default_collate", "default_convert", "get_worker_info"]
 
 
-def default_collate(batch: typing.Sequence[typing.Any]) -> typing.Any:
-    """Combine a list of samples into one batch.
-
-    Tensors are stacked, numbers and arrays become a tensor, and strings stay a list. Lists, tuples and dicts are collated field by field.
-    """
-    first = batch[0]
-    if isinstance(first, Tensor):
-        return stack(batch)
-    if isinstance(first, collections.abc.Mapping):
-        return {name: default_collate([item[name] for item in batch]) for name in first}
-    if isinstance(first, (str, bytes)):
-        return list(batch)
-    if isinstance(first, (tuple, list)):
-        parts = [default_collate([item[i] for item in batch]) for i in range(len(first))]
-        return type(first)(*parts) if hasattr(first, "_fields") else parts
-    return tensor(unmasked_array(batch, "batch"))
+def get_worker_info() -> None:
+    """Return None, as PyTorch does in the main process: there are no worker processes."""
 
 
-def _convert(item: typing.Any) -> typing.Any:
-    """Return an unbatched item with tensors in place of NumPy's numeric arrays and scalars. As in PyTorch, plain tuples become lists."""
-    if isinstance(item, (numpy.ndarray, numpy.generic)):
-        return item if item.dtype.kind in "OSU" else tensor(item)
-    if isinstance(item, collections.abc.Mapping):
-        return {name: _convert(each) for name, each in item.items()}
-    if isinstance(item, (tuple, list)):
-        parts = [_convert(each) for each in item]
-        return type(item)(*parts) if hasattr(item, "_fields") else parts
-    return item
-
-
-class DataLoader:
+class DataLoader(typing.Generic[_Sample]):
     """An iterable over a dataset in batches. With `shuffle`, each pass uses a new random order.
 
     `sampler` yields the indices of samples, and `batch_sampler` yields lists of indices. With ``batch_size=None``, samples come one at a
-    time without a batch axis, and `collate_fn` receives a single sample.
+    time without a batch axis, and `collate_fn` receives a single sample. An ``IterableDataset`` is read in its own order.
 
     Unlike in PyTorch, batches are always loaded in the calling thread. `num_workers`, the other worker options and `pin_memory` are
     ignored.
@@ -63,7 +32,9 @@ class DataLoader:
     batch_sampler: typing.Any = None
     collate_fn: typing.Optional[typing.Callable[[typing.List[typing.Any]], typing.Any]] = None
     num_workers = 0
-    _generator: typing.Any = None
+    pin_memory, timeout, worker_init_fn, multiprocessing_context, prefetch_factor, persistent_workers = False, 0.0, None, None, None, False
+    pin_memory_device, in_order = "", True
+    generator: typing.Any = None
     _given_sampler: typing.Any = None
     _default_sampler: typing.Optional[typing.Tuple[typing.Any, bool, Sampler]] = None  # with the dataset and shuffle that it is for
 
@@ -72,7 +43,7 @@ class DataLoader:
                  collate_fn: typing.Optional[typing.Callable[[typing.List[typing.Any]], typing.Any]] = None, pin_memory: bool = False,
                  drop_last: bool = False, timeout: float = 0, worker_init_fn: typing.Any = None, multiprocessing_context: typing.Any = None,
                  generator: typing.Any = None, *, prefetch_factor: typing.Any = None, persistent_workers: bool = False,
-                 pin_memory_device: str = "") -> None:
+                 pin_memory_device: str = "", in_order: bool = True) -> None:
         if isinstance(sampler, int):
             sampler, drop_last = None, bool(sampler)
         if batch_size is None and drop_last:
@@ -81,8 +52,12 @@ class DataLoader:
             raise ValueError(f"batch_size: {batch_size}; a batch has at least one item")
         if shuffle and (sampler is not None or batch_sampler is not None):
             raise ValueError("shuffle: cannot be combined with sampler or batch_sampler, which determine the order")
+        if isinstance(dataset, IterableDataset) and (shuffle or sampler is not None or batch_sampler is not None):
+            raise ValueError("dataset: an IterableDataset has its own order; give no shuffle, sampler or batch_sampler")
+        vars(self).update(pin_memory=pin_memory, timeout=timeout, worker_init_fn=worker_init_fn, prefetch_factor=prefetch_factor,
+                          persistent_workers=persistent_workers, pin_memory_device=pin_memory_device, in_order=in_order)
         self.dataset, self.batch_size, self.drop_last, self.num_workers = dataset, batch_size, drop_last, num_workers
-        self.shuffle, self._generator = bool(shuffle), generator
+        self.shuffle, self.generator = bool(shuffle), generator
         self.sampler, self.batch_sampler, self.collate_fn = sampler, batch_sampler, collate_fn
 
     @property
@@ -92,7 +67,7 @@ class DataLoader:
             return self._given_sampler
         dataset, shuffle, default = self.dataset, bool(self.shuffle), self._default_sampler
         if default is None or default[0] is not dataset or default[1] != shuffle:
-            made = RandomSampler(dataset, generator=self._generator) if shuffle else SequentialSampler(dataset)
+            made = RandomSampler(dataset, generator=self.generator) if shuffle else SequentialSampler(dataset)
             default = self._default_sampler = (dataset, shuffle, made)
         return default[2]
 
@@ -108,34 +83,32 @@ class DataLoader:
         sampler = vars(self).pop("sampler")
         shuffle = type(sampler) is RandomSampler and not sampler.replacement and sampler._num_samples is None
         if (shuffle or type(sampler) is SequentialSampler) and sampler.data_source is self.dataset:
-            self.shuffle, self._generator = shuffle, getattr(sampler, "generator", None)
+            self.shuffle, self.generator = shuffle, getattr(sampler, "generator", None)
         else:
             self.shuffle, self.sampler = state.get("shuffle", False), sampler
 
     def __len__(self) -> int:
         if self.batch_sampler is not None:
             return len(self.batch_sampler)
-        if self.batch_size is None:
-            return len(self.sampler)
-        return len(self.sampler) // self.batch_size if self.drop_last else -(-len(self.sampler) // self.batch_size)
+        count = len(self.dataset if isinstance(self.dataset, IterableDataset) else self.sampler)
+        return count if self.batch_size is None else _count_batches(count, self.batch_size, self.drop_last)
 
-    def _batches(self) -> typing.Iterator[typing.List[typing.Any]]:
-        if self.batch_sampler is not None:
-            yield from self.batch_sampler
-            return
-        numbers = iter(self.sampler)
-        while True:
-            batch = list(itertools.islice(numbers, self.batch_size))
-            if not batch or (self.drop_last and len(batch) != self.batch_size):
-                return
-            yield batch
+    def _load(self, indices: typing.List[typing.Any]) -> typing.Any:
+        dataset = self.dataset
+        while type(dataset) is Subset:
+            dataset, indices = dataset.dataset, [dataset.indices[index] for index in indices]
+        if type(dataset).__getitem__ is TensorDataset.__getitem__ and self.collate_fn is None:  # it can take all indices at once
+            return list(dataset[numpy.asarray(indices)])
+        samples = dataset.__getitems__(indices) if getattr(type(dataset), "__getitems__", None) else [dataset[index] for index in indices]
+        return (self.collate_fn or default_collate)(samples)
 
     def __iter__(self) -> typing.Iterator[typing.Any]:
-        if self.batch_size is None and self.batch_sampler is None:
-            yield from ((self.collate_fn or _convert)(self.dataset[index]) for index in self.sampler)
-            return
-        for batch in self._batches():
-            if type(self.dataset).__getitem__ is TensorDataset.__getitem__ and self.collate_fn is None:  # others take one index
-                yield list(self.dataset[numpy.asarray(batch)])
-            else:
-                yield (self.collate_fn or default_collate)([self.dataset[number] for number in batch])
+        is_stream = isinstance(self.dataset, IterableDataset)
+        if self.batch_sampler is not None:
+            yield from map(self._load, self.batch_sampler)
+        elif self.batch_size is None:
+            yield from map(self.collate_fn or default_convert, self.dataset if is_stream else map(self.dataset.__getitem__, self.sampler))
+        elif is_stream:
+            yield from map(self.collate_fn or default_collate, _batched(self.dataset, self.batch_size, self.drop_last))
+        else:
+            yield from map(self._load, _batched(self.sampler, self.batch_size, self.drop_last))

@@ -11,7 +11,7 @@ from .sampler import Sampler
 __all__ = ["DistributedSampler"]
 
 
-class DistributedSampler(Sampler):
+class DistributedSampler(Sampler[int]):
     """Yield this rank's part of the indices of a dataset. `num_replicas` and `rank` default to those of the process group.
 
     All ranks get equally many indices: some are repeated to fill the last round, or left out with `drop_last`. With `shuffle`, the order

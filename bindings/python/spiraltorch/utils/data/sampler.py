@@ -2,26 +2,45 @@
 """Samplers, which determine the order in which a dataset is read."""
 from __future__ import annotations
 
+import itertools
 import typing
 
+from ..._core.dtypes import float64
 from ..._tensor import random as _random
+from ..._tensor.functions import as_tensor
+from .dataset import _Sample
 
-__all__ = ["RandomSampler", "Sampler", "SequentialSampler"]
+__all__ = ["BatchSampler", "RandomSampler", "Sampler", "SequentialSampler", "SubsetRandomSampler", "WeightedRandomSampler"]
 
 _AT_ONCE = 1 << 10  # draws with replacement
 
 
-class Sampler:
+def _batched(items: typing.Iterable[_Sample], size: int, drop_last: bool) -> typing.Iterator[typing.List[_Sample]]:
+    iterator = iter(items)
+    while len(batch := list(itertools.islice(iterator, size))) == size:
+        yield batch
+    if batch and not drop_last:
+        yield batch
+
+
+def _count_batches(count: int, size: int, drop_last: bool) -> int:
+    return count // size if drop_last else -(-count // size)
+
+
+class Sampler(typing.Generic[_Sample]):
     """The base class of samplers. A subclass defines ``__iter__``, which yields the indices of samples."""
 
+    data_source: typing.Any = None
+
     def __init__(self, data_source: typing.Any = None) -> None:
-        self.data_source = data_source
+        if data_source is not None:  # a subclass may have set it already
+            self.data_source = data_source
 
     def __iter__(self) -> typing.Iterator[typing.Any]:
         raise NotImplementedError(f"{type(self).__name__} has no __iter__")
 
 
-class SequentialSampler(Sampler):
+class SequentialSampler(Sampler[int]):
     """Yield the indices of a dataset in ascending order."""
 
     def __len__(self) -> int:
@@ -31,7 +50,7 @@ class SequentialSampler(Sampler):
         return iter(range(len(self.data_source)))
 
 
-class RandomSampler(Sampler):
+class RandomSampler(Sampler[int]):
     """Yield `num_samples` indices of a dataset in a new random order on each pass.
 
     With `replacement`, the indices are drawn independently, so they can repeat.
@@ -59,3 +78,49 @@ class RandomSampler(Sampler):
             drawn = numbers.integers(0, count, min(wanted, _AT_ONCE)) if self.replacement else numbers.permutation(count)[:wanted]
             wanted -= len(drawn)
             yield from drawn.tolist()
+
+
+class SubsetRandomSampler(Sampler[int]):
+    """Yield the given indices in a new random order on each pass."""
+
+    def __init__(self, indices: typing.Sequence[int], generator: typing.Any = None) -> None:
+        self.indices, self.generator = indices, generator
+
+    def __len__(self) -> int:
+        return len(self.indices)
+
+    def __iter__(self) -> typing.Iterator[int]:
+        return map(self.indices.__getitem__, _random._numpy_rng(self.generator).permutation(len(self.indices)).tolist())
+
+
+class WeightedRandomSampler(Sampler[int]):
+    """Yield `num_samples` indices per pass, with probabilities proportional to `weights`."""
+
+    def __init__(self, weights: typing.Any, num_samples: int, replacement: bool = True, generator: typing.Any = None) -> None:
+        self.weights, self.num_samples = as_tensor(weights, dtype=float64), num_samples
+        self.replacement, self.generator = replacement, generator
+        if self.weights.ndim != 1:
+            raise ValueError(f"weights: has shape {self.weights.shape}; expected one weight for each sample")
+        if num_samples < 1:
+            raise ValueError(f"num_samples: {num_samples}; it must be at least 1")
+
+    def __len__(self) -> int:
+        return self.num_samples
+
+    def __iter__(self) -> typing.Iterator[int]:
+        yield from self.weights.multinomial(self.num_samples, self.replacement, generator=self.generator).tolist()
+
+
+class BatchSampler(Sampler[typing.List[int]]):
+    """Yield the indices of `sampler` in lists of `batch_size`. With `drop_last`, a shorter last list is left out."""
+
+    def __init__(self, sampler: typing.Any, batch_size: int, drop_last: bool) -> None:
+        if batch_size < 1:
+            raise ValueError(f"batch_size: {batch_size}; a batch has at least one item")
+        self.sampler, self.batch_size, self.drop_last = sampler, batch_size, drop_last
+
+    def __len__(self) -> int:
+        return _count_batches(len(self.sampler), self.batch_size, self.drop_last)
+
+    def __iter__(self) -> typing.Iterator[typing.List[int]]:
+        return _batched(self.sampler, self.batch_size, self.drop_last)

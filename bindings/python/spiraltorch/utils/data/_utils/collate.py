@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Conversion of samples to tensors."""
+from __future__ import annotations
+
+import collections.abc
+import copy
+import typing
+
+from ...._core import torch_mode
+from ...._core.dtypes import numpy
+from ...._core.exports import set_module
+from ...._core.masks import unmasked_array
+from ...._tensor.functions import stack, tensor
+from ...._tensor.tensor import Tensor
+
+
+def _like(sample: typing.Any, fields: typing.Any) -> typing.Any:
+    """Return a dict or list of new fields. Named tuples keep their type, and so do mutable mappings after as_torch()."""
+    if hasattr(sample, "_fields"):
+        return type(sample)(*fields)
+    if torch_mode.torch_meaning and type(sample) is not dict and isinstance(sample, collections.abc.MutableMapping):
+        result = copy.copy(sample)
+        result.update(fields)
+        return result
+    return fields
+
+
+def default_collate(batch: typing.Sequence[typing.Any]) -> typing.Any:
+    """Combine a list of samples into one batch.
+
+    Tensors are stacked, numbers and arrays become a tensor, and strings stay a list. Lists, tuples and dicts are collated field by field.
+    Raises ValueError if the samples differ in shape or length.
+    """
+    first = batch[0]
+    if isinstance(first, Tensor):
+        return stack(batch)
+    if isinstance(first, collections.abc.Mapping):
+        return _like(first, {name: default_collate([item[name] for item in batch]) for name in first})
+    if isinstance(first, (str, bytes)):
+        return list(batch)
+    if isinstance(first, (tuple, list)):
+        if len(lengths := set(map(len, batch))) > 1:
+            raise ValueError(f"batch: has samples of the lengths {sorted(lengths)}; pad them, for example in a collate_fn")
+        return _like(first, [default_collate(field) for field in zip(*batch, strict=True)])
+    array = unmasked_array(batch, "batch")
+    if array.dtype.kind in "OSU":
+        raise TypeError(f"batch: cannot make a tensor of {type(first).__name__}; convert the samples, or pass a collate_fn")
+    return tensor(array)
+
+
+def default_convert(data: typing.Any) -> typing.Any:
+    """Return an unbatched sample with tensors in place of NumPy's numeric arrays and scalars. As in PyTorch, plain tuples become lists."""
+    if isinstance(data, (numpy.ndarray, numpy.generic)):
+        return data if data.dtype.kind in "OSU" else tensor(data)
+    if isinstance(data, collections.abc.Mapping):
+        return _like(data, {name: default_convert(value) for name, value in data.items()})
+    return _like(data, list(map(default_convert, data))) if isinstance(data, (tuple, list)) else data
+
+
+set_module("spiraltorch.utils.data.dataloader", default_collate, default_convert)
