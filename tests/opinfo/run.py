@@ -48,9 +48,9 @@ TABLE_HEADER = "| Namespace | Complete | Reject some samples | Missing |\n|---|-
 VERDICTS = ("whole", "host", "partial", "wrong", "missing", "untested")
 
 
-def recordings():
+def recordings(recorder="record.py", *more_sources):
     """Return the folder with the recorded results of the installed PyTorch, and record them if it does not exist."""
-    sources = b"".join((HERE / name).read_bytes() for name in ("calls.py", "canonical.py", "record.py"))
+    sources = b"".join((HERE / name).read_bytes() for name in ("calls.py", "canonical.py", recorder, *more_sources))
     versions = [importlib.metadata.version("torch"), importlib.metadata.version("numpy"), sys.implementation.cache_tag]
     cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "spiraltorch/opinfo"
     folder = cache / "-".join([*versions, hashlib.sha256(sources).hexdigest()[:12]])
@@ -59,7 +59,7 @@ def recordings():
         with tempfile.TemporaryDirectory(dir=cache) as scratch:
             partial = Path(scratch, "recordings")
             partial.mkdir()
-            subprocess.run([sys.executable, HERE / "record.py", partial], check=True)
+            subprocess.run([sys.executable, HERE / recorder, partial], check=True)
             if not folder.exists():  # another run may have finished first
                 partial.rename(folder)
     return folder

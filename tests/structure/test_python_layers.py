@@ -25,7 +25,8 @@ LAYERS = """
     distributed
     _hyperbolic _io accelerator autograd backends distributions fft linalg mesh on_cuda return_types special utils
     cuda lorentz poincare zspace
-    mps nn optim
+    mps nn
+    optim
     bilevel func models
     __init__ __main__
 """

@@ -2,6 +2,7 @@
 /* hypergrad.c - the tape: making it, gathering gradients, applying and forgetting them. */
 #include "zspace/hypergrad.h"
 
+#include <float.h>
 #include <string.h>
 
 #include "base/checked.h"
@@ -335,4 +336,35 @@ st_status st_hypergrad_gradient(const st_hypergrad *tape, st_tensor *out) {
     for (size_t i = 0; status == ST_OK && tape->cols > 0 && i < tape->rows; i++)
         memcpy(out->data + i * out->row_stride, tape->gradient + i * tape->cols, tape->cols * sizeof(float));
     return status;
+}
+
+/* Validates a request for a part of the state, and sets *elements to its memory. */
+static st_status find_state(const st_hypergrad *tape, int32_t part, int64_t count, const float *values, void **elements) {
+    _Static_assert(sizeof(st_row_memory) == 3 * sizeof(float), "the public layout of ST_HYPERGRAD_ADAM");
+    if (tape == NULL) return missing_tape();
+    const int32_t kind = tape->options.optimiser;
+    const int32_t last = (kind != ST_OPTIMISER_PLAIN) + (kind == ST_OPTIMISER_ADAM);
+    if (part < ST_HYPERGRAD_RESIDUAL || part > last) return st_fail(ST_E_ARGUMENT, "part: %d; this optimizer has 0 to %d", part, last);
+    const size_t size = tape->rows * (part == ST_HYPERGRAD_ADAM ? 3 : tape->cols);
+    if (count != (int64_t)size) return st_fail(ST_E_ARGUMENT, "count: %lld; this part has %zu elements", (long long)count, size);
+    if (values == NULL && size > 0) return st_fail(ST_E_ARGUMENT, "values is NULL");
+    *elements = part == ST_HYPERGRAD_ADAM ? (void *)tape->memory : part == ST_HYPERGRAD_MOMENTUM ? tape->momentum : tape->rest;
+    return ST_OK;
+}
+
+st_status st_hypergrad_get_state(const st_hypergrad *tape, int32_t part, int64_t count, float *values) {
+    void *elements = NULL;
+    const st_status status = find_state(tape, part, count, values, &elements);
+    if (elements != NULL && values != NULL) memcpy(values, elements, (size_t)count * sizeof(float));
+    return status;
+}
+
+st_status st_hypergrad_set_state(st_hypergrad *tape, int32_t part, int64_t count, const float *values) {
+    ST_PLAIN_FLOATS;
+    void *elements = NULL;
+    const st_status status = find_state(tape, part, count, values, &elements);
+    if (elements == NULL || values == NULL) return status;
+    if (!tape->kernels->all_within(values, (size_t)count, FLT_MAX)) return st_fail(ST_E_ARGUMENT, "values: an element is not finite");
+    memcpy(elements, values, (size_t)count * sizeof(float));
+    return ST_OK;
 }

@@ -130,8 +130,7 @@ def test_positions_that_tell_by_their_type():
 
 def test_positions_that_the_switch_decides(torch_meaning):
     params = [torch.ones(1, requires_grad=True)]
-    with pytest.raises(ValueError, match="dampening: 0.3"):
-        optim.SGD(params, 0.1, 0.9, 0.3)
+    assert optim.SGD(params, 0.1, 0.9, 0.3).param_groups[0]["dampening"] == 0.3
     assert optim.SGD(params, 0.1, 0.9, 0, 0.3).param_groups[0]["weight_decay"] == 0.3
     layer = nn.MultiheadAttention(4, 2, 0.0, False)
     assert layer.in_proj_bias is None and not layer.batch_first
@@ -142,13 +141,11 @@ def test_positions_that_the_switch_decides(torch_meaning):
 
 def test_what_is_not_supported_is_refused_by_name():
     x = torch.ones(1, 4, 4, 4)
-    params = [torch.ones(1, requires_grad=True)]
     for name, call in {
             "padding_mode": lambda: nn.Conv2d(1, 1, 1, padding_mode="reflect"),
             "proj_size": lambda: nn.LSTM(2, 2, proj_size=1),
             "add_zero_attn": lambda: nn.MultiheadAttention(2, 1, add_zero_attn=True), "reduction": lambda: nn.MSELoss(reduction="all"),
-            "size_average": lambda: F.nll_loss(x, x, None, True), "maximize": lambda: optim.Adam(params, maximize=True),
-            "amsgrad": lambda: optim.AdamW(params, amsgrad=True), "approximate": lambda: F.gelu(x, "fast")}.items():
+            "size_average": lambda: F.nll_loss(x, x, None, True), "approximate": lambda: F.gelu(x, "fast")}.items():
         with pytest.raises(ValueError, match=name):
             call()
 

@@ -53,7 +53,8 @@ def test_the_layout_is_pytorchs():
     assert optimiser.state_dict()["state"] == {}
     train(model, optimiser, range(3))
     found = optimiser.state_dict()
-    options = {"lr": 0.1, "betas": (0.8, 0.9), "eps": 1e-8, "weight_decay": 0, "amsgrad": False, "decoupled_weight_decay": False}
+    options = {"lr": 0.1, "betas": (0.8, 0.9), "eps": 1e-8, "weight_decay": 0, "amsgrad": False, "decoupled_weight_decay": False,
+               "maximize": False}
     assert found["param_groups"] == [{**options, "params": [0, 1, 2, 3]}]
     assert list(found["state"]) == [0, 1, 2, 3] and list(found["state"][0]) == ["step", "exp_avg", "exp_avg_sq"]
     assert found["state"][0]["step"].item() == 3 and found["state"][0]["exp_avg"].shape == (4, 3)
@@ -75,10 +76,10 @@ def test_what_does_not_fit_is_refused_whole():
     wrong = copy.deepcopy(before)
     wrong["state"][3]["exp_avg"] = torch.ones(5)
     fewer = {"state": {}, "param_groups": [{**before["param_groups"][0], "params": [0]}]}
-    strict = {"state": {}, "param_groups": [{**before["param_groups"][0], "amsgrad": True}]}
+    strict = {"state": before["state"], "param_groups": [{**before["param_groups"][0], "amsgrad": True}]}
     for state, words in [({}, "not an optimizer's"), ({"state": 7, "param_groups": [7]}, "not an optimizer's"),
                          (fewer, r"with \[1\] param"),
-                         (wrong, "mean is 5 of f32; the parameter is 1 of f32"), (strict, "amsgrad")]:
+                         (wrong, r"exp_avg has shape \(5,\), but its parameter has \(1,\)"), (strict, "max_exp_avg_sq")]:
         with pytest.raises(ValueError, match=words):
             optimiser.load_state_dict(state)
     after = optimiser.state_dict()

@@ -71,8 +71,8 @@ def test_an_edit_that_does_not_fit_is_rejected_before_the_step(entry, message):
     assert weight.item() == before
 
 
-def test_a_custom_key_warns():
+def test_a_custom_key_is_kept():
     weight, optimizer = stepped()
     optimizer.state[weight]["slow"] = st.ones(1)
-    with pytest.warns(UserWarning, match="'slow'"):
-        optimizer.step()
+    optimizer.step()
+    assert optimizer.state[weight]["slow"].item() == optimizer.state_dict()["state"][0]["slow"].item() == 1

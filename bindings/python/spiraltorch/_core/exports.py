@@ -24,3 +24,10 @@ def not_implemented(module: object, name: str) -> AttributeError:
     """Return the error for a name that a PyTorch-compatible module lacks."""
     return AttributeError(f"module {getattr(module, '__name__', '')!r} has no attribute {name!r}; if PyTorch has it, SpiralTorch does not "
                           "implement it (see docs/ml/operators.md)", name=name, obj=module)
+
+
+def alias_submodules(package: str, module: object, names: str) -> None:
+    """Make `module` importable under each of `names` in `package`, where PyTorch has one module for each class."""
+    for name in names.split():
+        sys.modules[f"{package}.{name}"] = module  # type: ignore[assignment]
+        setattr(sys.modules[package], name, module)

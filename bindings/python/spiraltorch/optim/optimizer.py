@@ -1,53 +1,48 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The base class of optimizers: parameter groups, steps and optimizer state."""
+"""The base class of optimizers: parameter groups, state, hooks and state dicts."""
 from __future__ import annotations
 
 import collections
+import functools
 import typing
 import warnings
 
-from .. import _engine
-from .._core import torch_mode
-from .._core.dtypes import numpy
-from .._core.grad_mode import enable_grad
-from .._tensor.creation import as_tensor_, zeros_like
-from .._tensor.operators.primitives import computing_dtype
+from .._core.dtypes import dtype, numpy
+from .._tensor.creation import zeros_like
+from .._tensor.hooks import RemovableHandle, add_hook
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
-from ._halves import open_optimizer
 
-__all__ = ["Optimizer"]
+__all__ = ["Optimizer", "required"]
 
 Group = typing.Dict[str, typing.Any]
-Options = typing.Tuple[int, float, float, float, float, float, bool]
-Params = typing.Union[typing.Iterable[Tensor], typing.Iterable[Group]]
-_State = typing.Dict[Tensor, typing.Dict[str, typing.Any]]
+Entry = typing.Dict[str, typing.Any]  # the state of one parameter
+State = typing.Dict[typing.Any, Entry]
+Closure = typing.Optional[typing.Callable[[], typing.Any]]
+StateDict = typing.Dict[str, typing.Any]
+Params = typing.Union[typing.Iterable[Tensor], typing.Iterable[Group], typing.Iterable[typing.Tuple[str, Tensor]]]
+ParamsT = Params  # PyTorch's name
+_Hook = typing.Callable[..., typing.Any]
 
-# Options that change the update rule of some optimizer of torch.optim or transformers. Any other key of a group is the user's own.
-_RULE_OPTIONS = frozenset("""
-    adjust_lr_fn alpha beta1 beta2_decay betas centered clip_threshold correct_bias d decay_rate eps etas history_size
-    initial_accumulator_value lambd lr_decay max_iter momentum momentum_decay nesterov ns_steps relative_step rho step_sizes t0
-""".split())
+
+class _Required:
+    """The type of ``required``, the default of an option that each parameter group must set."""
+
+    def __repr__(self) -> str:
+        return "<required parameter>"
+
+    def __reduce__(self) -> str:
+        return "required"
+
+
+required = _Required()
 
 
 def refuse(group: Group) -> None:
-    """Raise ValueError for a PyTorch option that would change the results but is not implemented."""
+    """Raise ValueError if `group` sets amsgrad, dampening or maximize. It is kept for backward compatibility."""
     for name in ("amsgrad", "dampening", "maximize"):
         if group.get(name):
             raise ValueError(f"{name}: {group[name]!r}; this option is not supported, pass 0 or False")
-
-
-def _array(state: typing.Any) -> typing.Any:
-    return state.numpy(force=True) if isinstance(state, Tensor) else numpy.asarray(state)
-
-
-def _store(entry: typing.Dict[str, typing.Any], name: str, new: Tensor) -> None:
-    """Set an item of a parameter's state, in place if it is a matching tensor, so that references to that stay current."""
-    old = entry.get(name)
-    if isinstance(old, Tensor) and old.shape == new.shape and old.dtype is new.dtype and not old.requires_grad:
-        old.copy_(new)
-    else:
-        entry[name] = new
 
 
 def _latest(param: Tensor) -> Tensor:
@@ -56,151 +51,139 @@ def _latest(param: Tensor) -> Tensor:
     return param
 
 
+def _map_tensors(function: typing.Callable[[Tensor], Tensor], value: typing.Any) -> typing.Any:
+    """Return a copy of nested dicts, lists and tuples, with `function` applied to the tensors in them."""
+    if isinstance(value, Tensor):
+        return function(value)
+    if isinstance(value, dict):
+        return {key: _map_tensors(function, item) for key, item in value.items()}
+    return type(value)(_map_tensors(function, item) for item in value) if type(value) in (list, tuple) else value
+
+
+def _with_hooks(step: _Hook) -> _Hook:
+    """Wrap a class's ``step``. If it calls that of a base class, the hooks still run only once."""
+    @functools.wraps(step)
+    def call(self: Optimizer, /, *args: typing.Any, **kwargs: typing.Any) -> typing.Any:
+        if self._hooks is None or type(self).step is not call:
+            return step(self, *args, **kwargs)
+        args = (self, *args)
+        for hook in self._hooks_of("before step"):
+            args, kwargs = hook(self, args, kwargs) or (args, kwargs)
+        result = step(*args, **kwargs)
+        for hook in self._hooks_of("after step"):
+            hook(self, args, kwargs)
+        return result
+
+    return call
+
+
 class Optimizer:
     """The base class of optimizers, like ``torch.optim.Optimizer``.
 
-    `params` is an iterable of tensors, or of dicts with the key "params" and options for that group. The dicts in ``param_groups`` can be
-    changed at any time, for example to set the learning rate.
+    `params` is an iterable of tensors, of (name, tensor) pairs, or of dicts with the key "params" and options for that group. `defaults`
+    has the options of groups that do not set their own. They may also be given as keywords.
 
-    PyTorch's `amsgrad`, `dampening` and `maximize` raise ValueError unless they are False or 0. Its `foreach`, `fused`, `capturable` and
-    `differentiable` are accepted and ignored.
+    A subclass defines ``step``. It reads ``param_groups``, whose dicts can be changed at any time, and keeps what it needs for each
+    parameter in ``state[parameter]``. ``state_dict`` and pickling then work without further code.
     """
 
-    _words: typing.Tuple[str, ...] = ("exp_avg", "exp_avg_sq")  # PyTorch's names of the state tensors
-    _exposed: typing.Optional[_State] = None  # the copy of the C library's state that ``state`` returned, which may have been edited
+    _hooks: typing.Optional[typing.Dict[str, typing.OrderedDict[typing.Any, _Hook]]] = None
+    _indexed: typing.Optional[typing.Tuple[int, typing.Set[int]]] = None  # a number of groups, and the ids of their parameters
 
-    def __init__(self, params: Params, **options: typing.Any) -> None:
-        self.defaults = options
+    def __init_subclass__(cls, **options: typing.Any) -> None:
+        super().__init_subclass__(**options)
+        if callable(vars(cls).get("step")):
+            cls.step = _with_hooks(cls.step)  # type: ignore[method-assign]
+
+    def __init__(self, params: Params, defaults: typing.Optional[Group] = None, **options: typing.Any) -> None:
+        self.defaults = options if defaults is None else {**defaults, **options} if options else defaults
         self.param_groups: typing.List[Group] = []
-        self._moving: typing.List[typing.Optional[_engine.Optimiser]] = []  # one for each group; None: it has no parameters
-        self._opened: typing.List[typing.Tuple[Tensor, ...]] = []  # the parameters that each of these has
         given: typing.List[typing.Any] = [params] if isinstance(params, Tensor) else list(params)
         if not given:
             raise ValueError("params: is empty; pass parameters, such as model.parameters()")
-        for each in given if isinstance(given[0], dict) else [{"params": given}]:
-            self.add_param_group(each)
+        for group in given if isinstance(given[0], dict) else [{"params": given}]:
+            self.add_param_group(group)
 
-    @property
-    def state(self) -> _State:
-        """The state of each parameter, under PyTorch's names. Edits, in place or by assignment, apply to the next step.
+    @functools.cached_property
+    def state(self) -> State:
+        """A dict for each parameter, with whatever the algorithm keeps between steps."""
+        return collections.defaultdict(dict)
 
-        The averages are ordinary tensors on the parameter's device. After that step the returned dict is a snapshot: read ``state`` again
-        to edit it. After as_torch() it stays current instead, and steps update these tensors in place.
-        """
-        if "state" in vars(self):
-            return typing.cast(typing.Dict[Tensor, typing.Any], vars(self)["state"])
-        self._follow()
-        if self._exposed is None:
-            self._exposed = collections.defaultdict(dict)
-            self._update_exposed(self._exposed)
-        return self._exposed
-
-    @state.setter
-    def state(self, state: typing.Mapping[Tensor, typing.Dict[str, Tensor]]) -> None:
-        if not type(self).__module__.startswith("spiraltorch."):  # a program's own class has an attribute of this name
-            vars(self)["state"] = state
-            return
-        self._exposed = None
-        saved, by_id = self.state_dict(), {id(each): known for each, known in state.items()}
-        params = (each for group in self.param_groups for each in group["params"])
-        self.load_state_dict({**saved, "state": {number: by_id.get(id(each), {}) for number, each in enumerate(params)}})
+    def __repr__(self) -> str:
+        lines = [f"{type(self).__name__} ("]
+        for number, group in enumerate(self.param_groups):
+            lines += [f"Parameter Group {number}", *(f"    {name}: {group[name]}" for name in sorted(group) if name != "params")]
+        return "\n".join([*lines, ")"])
 
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
-        """Return the state for copy and pickle, with the C library's optimizer state as tensors."""
-        saved = self.state_dict()  # first, as it may change the groups
-        return {**vars(self), "_moving": saved, "_exposed": None}
+        """Return the attributes for copy and pickle. As in PyTorch, hooks are left out."""
+        self._follow()
+        return {name: value for name, value in vars(self).items() if name not in ("_hooks", "_indexed")}
 
     def __setstate__(self, state: typing.Dict[str, typing.Any]) -> None:
         vars(self).update(state)
-        self.load_state_dict(state["_moving"])
+
+    # ---- parameters -----------------------------------------------------------------------------------------------------
 
     def add_param_group(self, param_group: Group) -> None:
         """Add a group of parameters. Options that the dict does not set take the optimizer's defaults."""
+        if not isinstance(param_group, dict):
+            raise TypeError(f"param_group: expected a dict with the key 'params', but got {type(param_group).__name__}")
         given = param_group["params"]
-        group = {**self.defaults, **param_group, "params": [given] if isinstance(given, Tensor) else list(given)}
-        known = {id(each) for other in self.param_groups for each in other["params"]}
-        if any(id(each) in known for each in group["params"]):
-            raise ValueError("params: a parameter is already in another group")
-        self._moving.append(self._open(group))
-        self._opened.append(tuple(group["params"]))
+        params = [given] if isinstance(given, Tensor) else list(given)
+        group = {**self.defaults, **param_group, "params": params}
+        if any(isinstance(item, tuple) for item in params):
+            if not all(isinstance(item, tuple) for item in params):
+                raise ValueError("params: only some parameters have names; name all of them, or none")
+            group["param_names"], group["params"] = map(list, zip(*params, strict=True))
+        if self.param_groups and ("param_names" in group) != ("param_names" in self.param_groups[0]):
+            raise ValueError("params: only some groups have named parameters; name all of them, or none")
+        self._check_group(group)
+        self._index(group["params"])
         self.param_groups.append(group)
 
-    def _open(self, group: Group) -> typing.Optional[_engine.Optimiser]:
-        options = self._options(group)
-        return open_optimizer(tuple(group["params"]), options) if group["params"] else None
+    def _check_group(self, group: Group) -> None:
+        """Raise an error if a new group has invalid parameters or options."""
+        for param in group["params"]:
+            if not isinstance(param, Tensor):
+                raise TypeError(f"params: expected tensors, such as model.parameters(), got {type(param)}")
+            if not (param.is_leaf or param.retains_grad):
+                raise ValueError("params: a tensor was made by an operation; optimize leaf tensors, such as x.detach().requires_grad_()")
+        for name, value in group.items():
+            if value is required:
+                raise ValueError(f"{name}: is required; pass it to {type(self).__name__}, or set it in each parameter group")
+
+    def _index(self, params: typing.List[Tensor]) -> None:
+        """Raise ValueError if another group has one of these parameters. The ids are cached, so that n groups take O(n) time."""
+        new, (count, known) = set(map(id, params)), self._indexed or (-1, set())
+        if count != len(self.param_groups) or not known.isdisjoint(new):  # the groups may have been edited
+            known = {id(param) for group in self.param_groups for param in group["params"]}
+        if not known.isdisjoint(new):
+            raise ValueError("params: a parameter is already in another group")
+        if len(new) < len(params):
+            warnings.warn("params: a parameter occurs twice in a group, so each step updates it twice", stacklevel=4)
+        known |= new
+        self._indexed = len(self.param_groups) + 1, known
 
     def _follow(self) -> None:
-        """Move the optimizer state to the current parameters, after a group's list was edited or a module changed dtype."""
-        for number, (group, opened) in enumerate(zip(self.param_groups, self._opened, strict=True)):
-            params = group["params"]
-            if len(params) == len(opened) and all(now is then and now._successor is None for now, then in zip(params, opened, strict=True)):
-                continue
-            memories = {id(_latest(each)): self._memory(number, place) for place, each in enumerate(opened)}
-            group["params"] = [_latest(each) for each in params]
-            moving = self._open(group)
-            for place, each in enumerate(group["params"]):
-                self._restore(typing.cast(_engine.Optimiser, moving), place, memories.get(id(each), {}), each)
-            self._moving[number], self._opened[number] = moving, tuple(group["params"])
-            for each in opened:
-                if self._exposed is not None and each._successor is not None and each in self._exposed:
-                    self._exposed[_latest(each)] = self._exposed.pop(each)
+        """Switch to the parameters that ``Module.to`` has put in place of the given ones."""
+        for group in self.param_groups:
+            for place, param in enumerate(group["params"]):
+                if param._successor is not None:
+                    group["params"][place], state = _latest(param), self._own_state()
+                    if param in state:
+                        state[_latest(param)] = state.pop(param)
 
-    def _apply_exposed(self) -> None:
-        """Give the dict that ``state`` returned back to the C library. Raises ValueError for an entry that does not fit."""
-        if self._exposed is None:
-            return
-        for moving, opened in zip(self._moving, self._opened, strict=True):
-            for place, param in enumerate(opened):
-                entry = self._exposed.get(param, {})
-                for name in [name for name in entry if name not in (*self._words, "step")]:
-                    warnings.warn(f"state: {type(self).__name__} does not keep {name!r}; store it outside the optimizer", stacklevel=3)
-                    del entry[name]
-                self._check_entry("state", entry)
-                (self._share if torch_mode.torch_meaning else self._restore)(typing.cast(_engine.Optimiser, moving), place, entry, param)
+    def _own_state(self) -> State:
+        """Return ``state`` for this package's use."""
+        return self.state
 
-    def _update_exposed(self, exposed: _State) -> None:
-        """Add the C library's state to the entries that have no tensors yet, and update the step counts of the others."""
-        for number, (moving, opened) in enumerate(zip(self._moving, self._opened, strict=True)):
-            for place, param in enumerate(opened):
-                entry = exposed[param]
-                if entry.get(self._words[0]) is None or int(entry.get("step", 1)) == 0:
-                    for name, new in self._memory(number, place).items():
-                        _store(entry, name, new if name == "step" else new.to(param.device))
-                elif "step" in entry:
-                    _store(entry, "step", _wrap(numpy.float32(typing.cast(_engine.Optimiser, moving).get_steps(place))))
-
-    def _memory(self, number: int, place: int) -> typing.Dict[str, Tensor]:
-        """Return a copy of one parameter's optimizer state, under PyTorch's names."""
-        steps, *tensors = typing.cast(_engine.Optimiser, self._moving[number]).get_state(place)
-        if tensors[0] is None:
-            return {}
-        counted = {"step": _wrap(numpy.float32(steps))} if len(self._words) > 1 else {}
-        return {**counted, **dict(zip(self._words, typing.cast(typing.List[Tensor], tensors), strict=False))}
-
-    def _options(self, group: Group) -> Options:
-        """Return (kind, learning rate, momentum or beta1, beta2 or rho, epsilon, weight decay, nesterov)."""
-        raise NotImplementedError
-
-    def step(self, closure: typing.Optional[typing.Callable[[], typing.Any]] = None) -> typing.Any:
+    def step(self, closure: Closure = None) -> typing.Any:
         """Update every parameter that has a gradient.
 
         If `closure` is given, it is called first to compute the loss and the gradients, and its result is returned.
         """
-        loss = None
-        if closure is not None:
-            with enable_grad():
-                loss = closure()
-        self._follow()
-        self._apply_exposed()
-        options = [self._options(group) for group in self.param_groups]
-        for moving, each in zip(self._moving, options, strict=True):
-            if moving is not None:
-                moving.step(each)
-        if self._exposed is not None and torch_mode.torch_meaning:
-            self._update_exposed(self._exposed)
-        else:
-            self._exposed = None
-        return loss
+        raise NotImplementedError(f"{type(self).__name__} has no step")
 
     def zero_grad(self, set_to_none: bool = True) -> None:
         """Set the gradients of all parameters to None.
@@ -209,81 +192,110 @@ class Optimizer:
         """
         self._follow()
         for group in self.param_groups:
-            for each in group["params"]:
-                each.grad = None if set_to_none or each.grad is None else zeros_like(each)
+            for param in group["params"]:
+                param.grad = None if set_to_none or param.grad is None else zeros_like(param)
 
-    def state_dict(self) -> typing.Dict[str, typing.Any]:
+    # ---- state dicts ----------------------------------------------------------------------------------------------------
+
+    def state_dict(self) -> StateDict:
         """Return a copy of the optimizer state and options, in PyTorch's format. Parameters are identified by index."""
+        for hook in self._hooks_of("before state_dict"):
+            hook(self)
         self._follow()
-        self._apply_exposed()
-        state, groups = {}, []
-        first = 0
-        for number, group in enumerate(self.param_groups):
-            for place in range(len(group["params"])):
-                if memory := self._memory(number, place):
-                    state[first + place] = memory
-            groups.append({**group, "params": list(range(first, first + len(group["params"])))})
-            first += len(group["params"])
-        return {"state": state, "param_groups": groups}
+        numbers: typing.Dict[int, int] = {}
+        groups, first = [], 0
+        for group in self.param_groups:
+            places = [numbers.setdefault(id(param), place) for place, param in enumerate(group["params"], first)]
+            groups.append({**group, "params": places})
+            first += len(places)
+        state = {numbers[id(key)] if isinstance(key, Tensor) else key: entry for key, entry in self._copy_state().items()
+                 if not isinstance(key, Tensor) or (entry and id(key) in numbers)}
+        result = {"state": state, "param_groups": groups}
+        for hook in self._hooks_of("after state_dict"):
+            result = hook(self, result) or result
+        return result
+
+    def _copy_state(self) -> State:
+        return {key: _map_tensors(lambda x: x.data.clone(), entry) for key, entry in self._own_state().items()}
 
     def load_state_dict(self, state_dict: typing.Mapping[str, typing.Any]) -> None:
-        """Restore a state that ``state_dict`` returned, in SpiralTorch or in PyTorch.
+        """Restore a state that ``state_dict`` returned, in SpiralTorch or in PyTorch. Its tensors are copied to the parameters' devices.
 
         Raises ValueError, and changes nothing, if the state does not match this optimizer.
         """
+        for hook in self._hooks_of("before load"):
+            state_dict = dict(state_dict)
+            state_dict = hook(self, state_dict) or state_dict
         try:
-            saved = list(state_dict["param_groups"])
-            state = {str(number): each for number, each in dict(state_dict["state"]).items()}  # some formats store keys as strings
-            memories = [[dict(state.get(str(number), {})) for number in group["params"]] for group in saved]
+            saved, entries = list(state_dict["param_groups"]), dict(state_dict["state"])
+            counts = [len(group["params"]) for group in saved]
         except (KeyError, TypeError, ValueError):
             raise ValueError("state_dict: is not an optimizer's state_dict, which has the keys state and param_groups") from None
         self._follow()
-        counts, own = [len(each) for each in memories], [len(group["params"]) for group in self.param_groups]
-        if counts != own:
+        if counts != (own := [len(group["params"]) for group in self.param_groups]):
             raise ValueError(f"state_dict: has groups with {counts} parameters, but this optimizer's groups have {own}")
         groups = list(map(self._loaded_group, self.param_groups, saved))
-        moving = [self._open(group) for group in groups]
-        for group, loaded, known in zip(self.param_groups, saved, memories, strict=True):
-            self._check_loaded(group, loaded, known)
-        for group, mover, known in zip(groups, moving, memories, strict=True):
-            for place, param in enumerate(group["params"]):
-                self._restore(typing.cast(_engine.Optimiser, mover), place, known[place], param)
-        self.param_groups, self._moving, self._exposed = groups, moving, None
+        owners = {str(number): (param, group) for loaded, group in zip(saved, groups, strict=True)  # some formats store keys as strings
+                  for number, param in zip(loaded["params"], group["params"], strict=True)}
+        state: State = collections.defaultdict(dict)
+        for key, entry in entries.items():
+            if str(key) in owners:
+                param, group = owners[str(key)]
+                state[param] = self._loaded_entry(entry, param, group)
+            else:
+                state[key] = entry
+        self.__setstate__({"state": state, "param_groups": groups})  # subclasses override it to upgrade old states
+        for hook in self._hooks_of("after load"):
+            hook(self)
 
     def _loaded_group(self, group: Group, loaded: Group) -> Group:
         """Return a copy of `group` with the options of a loaded one."""
         return {**group, **loaded, "params": group["params"]}
 
-    def _check_loaded(self, group: Group, loaded: Group, memories: typing.List[typing.Dict[str, typing.Any]]) -> None:
-        """Raise ValueError if a loaded group or its state belongs to another algorithm, whose options would be ignored."""
-        kind = type(self).__name__
-        foreign = sorted(_RULE_OPTIONS.intersection(loaded).difference(group))
-        if foreign and not set(self.defaults) <= {*loaded, "decoupled_weight_decay"}:
-            raise ValueError(f"state_dict: has the option {foreign[0]!r}, which {kind} lacks; load it into the optimizer that saved it")
-        for memory in memories:
-            self._check_entry("state_dict", memory)
+    def _state_dtype(self, param: Tensor) -> dtype:
+        return param.dtype
 
-    def _check_entry(self, argument: str, entry: typing.Mapping[str, typing.Any]) -> None:
-        """Raise ValueError, naming `argument`, unless the state of one parameter is empty or complete."""
-        needed = {*self._words, "step"} if len(self._words) > 1 else set(self._words)
-        names = {name for name, each in entry.items() if each is not None}
-        if names - {"step"} and not needed <= names <= needed | {"step"}:
-            raise ValueError(f"{argument}: has {sorted(names)} for a parameter, and {type(self).__name__} keeps {sorted(needed)}; give "
-                             "exactly these, or none")
-        if "step" in names and int(entry["step"]) == 0 and any(_array(entry[word]).any() for word in names - {"step"}):
-            raise ValueError(f"{argument}: has step 0 with nonzero averages, which is not supported; zero them too, or keep the step")
+    def _loaded_entry(self, entry: Entry, param: Tensor, group: Group) -> Entry:
+        """Return a copy of a loaded parameter state, with the parameter's device and floating-point type."""
+        def convert(x: Tensor) -> Tensor:
+            is_converted = x.is_floating_point() and param.is_floating_point()
+            return x.data.to(param.device, self._state_dtype(param) if is_converted else x.dtype, copy=True)
 
-    def _restore(self, moving: _engine.Optimiser, place: int, known: typing.Mapping[str, typing.Any], param: Tensor) -> None:
-        tensors = [_wrap(_array(known[word]), computing_dtype(param.dtype)) for word in self._words if known.get(word) is not None]
-        if tensors:
-            moving.set_state(place, int(known.get("step", 1)), tensors[0], tensors[1] if len(tensors) > 1 else None)
-        else:
-            moving.set_state(place, 0, None, None)
+        if not isinstance(entry, typing.Mapping):
+            raise ValueError(f"state_dict: has {type(entry).__name__} as the state of a parameter; expected a dict")
+        entry = {name: _wrap(value) if isinstance(value, numpy.ndarray) else value for name, value in entry.items()}
+        return {name: _map_tensors((lambda x: x.data.clone()) if name == "step" else convert, value) for name, value in entry.items()}
 
-    def _share(self, moving: _engine.Optimiser, place: int, entry: typing.Dict[str, typing.Any], param: Tensor) -> None:
-        """Like _restore, without copies. Items that are not contiguous tensors like the parameter are first replaced with such."""
-        words = [word for word in self._words if entry.get(word) is not None]
-        for word in words:
-            entry[word] = as_tensor_(entry[word], computing_dtype(param.dtype), param.device).contiguous()
-        first, second, *_ = *(entry[word] for word in words), None, None
-        moving.share_state(place, int(entry.get("step", 1)) if words else 0, first, second)
+    # ---- hooks ----------------------------------------------------------------------------------------------------------
+
+    def _hooks_of(self, event: str) -> typing.List[_Hook]:
+        return [] if self._hooks is None else list(self._hooks[event].values())
+
+    def _register(self, event: str, hook: _Hook, prepend: bool = False) -> RemovableHandle:
+        if self._hooks is None:
+            self._hooks = collections.defaultdict(collections.OrderedDict)
+        return add_hook(self._hooks[event], hook, prepend)
+
+    def register_step_pre_hook(self, hook: _Hook) -> RemovableHandle:
+        """Call ``hook(optimizer, args, kwargs)`` before each step. It may return new ``(args, kwargs)``. Returns a handle to remove it."""
+        return self._register("before step", hook)
+
+    def register_step_post_hook(self, hook: _Hook) -> RemovableHandle:
+        """Call ``hook(optimizer, args, kwargs)`` after each step. Returns a handle to remove it."""
+        return self._register("after step", hook)
+
+    def register_state_dict_pre_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
+        """Call ``hook(optimizer)`` before ``state_dict``; with `prepend`, ahead of the other hooks."""
+        return self._register("before state_dict", hook, prepend)
+
+    def register_state_dict_post_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
+        """Call ``hook(optimizer, state_dict)`` with the result of ``state_dict``. It may return a replacement."""
+        return self._register("after state_dict", hook, prepend)
+
+    def register_load_state_dict_pre_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
+        """Call ``hook(optimizer, state_dict)`` with a shallow copy of the argument of ``load_state_dict``. It may return a replacement."""
+        return self._register("before load", hook, prepend)
+
+    def register_load_state_dict_post_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
+        """Call ``hook(optimizer)`` after ``load_state_dict``."""
+        return self._register("after load", hook, prepend)

@@ -204,6 +204,22 @@ static PyObject *tape_set(PyObject *module, PyObject *arguments) {
     return answer(module, rate == Py_None ? st_hypergrad_reset(tape) : st_hypergrad_set_rate(tape, number));
 }
 
+/* hypergrad_state(tape, part, count, values, is_set): copies a part of the state to or from `values`. */
+static PyObject *tape_state(PyObject *module, PyObject *arguments) {
+    PyObject *handle, *buffer;
+    int part, is_set;
+    long long count;
+    st_py_views views = {.count = 0};
+    if (!PyArg_ParseTuple(arguments, "OiLOp:hypergrad_state", &handle, &part, &count, &buffer, &is_set)) return NULL;
+    st_hypergrad *tape = st_py_handle_object(handle, TAPE);
+    float *values = tape == NULL ? NULL : st_py_views_open(&views, buffer, "values", count, sizeof(float), !is_set);
+    const st_status status = values == NULL ? ST_OK
+                             : is_set       ? st_hypergrad_set_state(tape, part, count, values)
+                                            : st_hypergrad_get_state(tape, part, count, values);
+    st_py_views_close(&views);
+    return values == NULL ? NULL : answer(module, status);
+}
+
 PyMethodDef st_py_zspace_functions[] = {
     {"topos", topos_make, METH_VARARGS, "What spiraltorch.zspace.Topos holds."},
     {"topos_check", topos_check, METH_VARARGS, "Check floats against a topos, or rewrite them."},
@@ -216,4 +232,5 @@ PyMethodDef st_py_zspace_functions[] = {
     {"hypergrad_add_rows", tape_add_rows, METH_VARARGS, "Adds gradients of some rows."},
     {"hypergrad_add_text", tape_add_text, METH_VARARGS, "Adds a text's wave."},
     {"hypergrad_set", tape_set, METH_VARARGS, "Set the learning rate; None clears the gradient instead."},
+    {"hypergrad_state", tape_state, METH_VARARGS, "Copy a part of the optimizer state to or from a buffer."},
     {NULL, NULL, 0, NULL}};

@@ -1,0 +1,181 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Optimizers that have a fused kernel in the C library.
+
+The state is in one of two places. Usually only the C library has it, in one optimizer per group, and a step costs nearly nothing in Python.
+Reading ``state``, loading a state or editing a group's parameters moves it into a dict, which then takes precedence. The next step hands it
+back to the C library, and drops the dict unless the program can still use it. Options that the kernels lack, such as amsgrad, select the
+composed rule instead, which works on the dict.
+"""
+from __future__ import annotations
+
+import collections
+import typing
+
+from .. import _engine
+from .._core import torch_mode
+from .._tensor.creation import as_tensor_
+from .._tensor.tensor import Tensor
+from ._composed import ComposedOptimizer, scalar
+from ._halves import open_optimizer
+from .optimizer import Entry, Group, State
+
+Options = typing.Tuple[int, float, float, float, float, float, bool]
+
+
+def _store(entry: Entry, name: str, new: Tensor) -> None:
+    """Set an item of a parameter's state, in place if it is a matching tensor, so that references to that stay current."""
+    old = entry.get(name)
+    if isinstance(old, Tensor) and old.shape == new.shape and old.dtype is new.dtype and not old.requires_grad:
+        old.copy_(new)
+    else:
+        entry[name] = new
+
+
+class FusedOptimizer(ComposedOptimizer):
+    """A composed optimizer whose subclass also defines ``_options``, which selects a kernel."""
+
+    _kernel_buffers: typing.Tuple[str, ...] = ()  # PyTorch's names of the kernel's state tensors
+    _kernels: typing.Optional[typing.List[typing.Optional[_engine.Optimiser]]] = None  # one for each group; None: it has no parameters
+    _opened: typing.Sequence[typing.Tuple[Tensor, ...]] = ()  # the parameters that each of these has
+    _state: typing.Optional[State] = None
+    _is_exposed = False  # whether the program may have a reference to _state
+
+    def _options(self, group: Group) -> typing.Optional[Options]:
+        """Return (kind, learning rate, momentum or beta1, beta2 or rho, epsilon, weight decay, nesterov), or None if no kernel fits."""
+        raise NotImplementedError
+
+    @property
+    def state(self) -> State:
+        """The state of each parameter, under PyTorch's names. Edits, in place or by assignment, apply to the next step.
+
+        The averages are ordinary tensors on the parameter's device. After that step the returned dict may be a snapshot: read ``state``
+        again to edit it. After as_torch() it stays current instead, and steps update these tensors in place.
+        """
+        if "state" in vars(self):
+            return typing.cast(State, vars(self)["state"])
+        self._follow()
+        self._is_exposed = True
+        return self._own_state()
+
+    @state.setter
+    def state(self, state: State) -> None:
+        if not (torch_mode.torch_meaning or type(self).__module__.startswith("spiraltorch.")):  # a subclass's own attribute
+            vars(self)["state"] = state
+            return
+        if not torch_mode.torch_meaning:
+            groups = {id(param): group for group in self.param_groups for param in group["params"]}
+            state = collections.defaultdict(dict, {key: self._loaded_entry(entry, key, groups[id(key)]) if id(key) in groups else entry
+                                                   for key, entry in state.items()})
+        self._state, self._is_exposed = state, True
+
+    def _own_state(self) -> State:
+        if self._state is None:
+            self._state = collections.defaultdict(dict)
+            self._update_entries(self._state)
+        return self._state
+
+    def _copy_state(self) -> State:
+        if self._state is not None:
+            return super()._copy_state()
+        return {param: self._read(kernel, place) for kernel, place, param, _ in self._slots()}
+
+    def __getstate__(self) -> typing.Dict[str, typing.Any]:
+        kept = {name: value for name, value in super().__getstate__().items() if name not in ("_kernels", "_opened", "_is_exposed")}
+        return {**kept, "_state": collections.defaultdict(dict, self._copy_state())}
+
+    def __setstate__(self, state: typing.Dict[str, typing.Any]) -> None:
+        """Restore a pickle, or the result of ``load_state_dict``. Older pickles have a state dict under "_moving"."""
+        state = {**state, "_kernels": None, "_opened": (), "_is_exposed": False}
+        older = state.pop("_moving", None)
+        if older is None and "_state" not in state and "state" in state:
+            state["_state"] = state.pop("state")
+        super().__setstate__(state)
+        if older is not None:
+            self.load_state_dict(older)
+
+    def _slots(self) -> typing.Iterator[typing.Tuple[_engine.Optimiser, int, Tensor, int]]:
+        """Yield the kernel of each parameter, its position there, the parameter, and the number of its group."""
+        for number, (kernel, params) in enumerate(zip(self._kernels or (), self._opened, strict=True)):
+            for place, param in enumerate(params):
+                yield typing.cast(_engine.Optimiser, kernel), place, param, number
+
+    def _close_kernels(self) -> None:
+        self._own_state()
+        self._kernels, self._opened = None, ()
+
+    def _follow(self) -> None:
+        if self._kernels is not None:
+            if len(self._opened) == len(self.param_groups):
+                for group, opened in zip(self.param_groups, self._opened, strict=True):
+                    params = group["params"]
+                    if len(params) != len(opened) or not all(now is then and now._successor is None
+                                                             for now, then in zip(params, opened, strict=True)):
+                        break
+                else:
+                    return
+            self._close_kernels()
+        super()._follow()
+
+    def _step(self) -> None:
+        options: typing.List[typing.Any] = [self._options(group) for group in self.param_groups]
+        if None in options or (self._kernels is None and any(x.is_complex() for group in self.param_groups for x in group["params"])):
+            self._close_kernels()
+            super()._step()
+            return
+        if self._kernels is None:
+            opened = [tuple(group["params"]) for group in self.param_groups]
+            self._kernels = [open_optimizer(params, chosen) if params else None for params, chosen in zip(opened, options, strict=True)]
+            self._opened = opened
+        state = self._state
+        stays = state is not None and ((self._is_exposed and torch_mode.torch_meaning) or self._has_other_items(state))
+        if state is not None:
+            self._write(state, is_shared=stays)
+        for kernel, chosen in zip(self._kernels, options, strict=True):
+            if kernel is not None:
+                kernel.step(chosen)
+        if state is not None and stays:
+            self._update_entries(state)
+        else:
+            self._state, self._is_exposed = None, False
+
+    def _has_other_items(self, state: State) -> bool:
+        """Return whether the state has something that the kernels do not keep."""
+        known, opened = {"step", *self._kernel_buffers}, {id(param) for params in self._opened for param in params}
+        return any(id(key) not in opened or not known.issuperset(entry) for key, entry in state.items())
+
+    def _read(self, kernel: _engine.Optimiser, place: int) -> Entry:
+        """Return a copy of one parameter's state in the C library, on the CPU."""
+        steps, *tensors = kernel.get_state(place)
+        if tensors[0] is None:
+            return {}
+        return {**({"step": scalar(steps)} if self._counts_steps else {}), **dict(zip(self._kernel_buffers, tensors, strict=False))}
+
+    def _write(self, state: State, is_shared: bool) -> None:
+        """Give the state to the C library, which copies the tensors unless they are shared. Raises ValueError if it does not fit."""
+        for kernel, place, param, number in self._slots():
+            entry = state.get(param, {})
+            self._check_entry("state", entry, self.param_groups[number])
+            tensors: typing.List[typing.Optional[Tensor]] = [None, None]
+            for index, name in enumerate(self._kernel_buffers):
+                if entry.get(name) is not None:
+                    tensors[index] = as_tensor_(entry[name], self._state_dtype(param), param.device if is_shared else "cpu").contiguous()
+                    if is_shared:
+                        entry[name] = tensors[index]
+            steps = 0 if tensors[0] is None else int(entry.get("step", 1))
+            (kernel.share_state if is_shared else kernel.set_state)(place, steps, *tensors)
+
+    def _update_entries(self, state: State) -> None:
+        """Add the C library's state to the entries that have no tensors yet, and update the step counts of the others."""
+        for kernel, place, param, _ in self._slots():
+            entry = state.get(param, {})
+            if entry.get(self._kernel_buffers[0]) is None or int(entry.get("step", 1)) == 0:
+                for name, new in self._read(kernel, place).items():
+                    _store(state.setdefault(param, entry), name, new if name == "step" else new.to(param.device))
+            elif "step" in entry:
+                _store(entry, "step", scalar(kernel.get_steps(place)))
+
+    def _check_entry(self, argument: str, entry: Entry, group: Group) -> None:
+        super()._check_entry(argument, entry, group)
+        buffers = [entry[name] for name in self._kernel_buffers if entry.get(name) is not None]
+        if buffers and int(entry.get("step", 1)) == 0 and any(as_tensor_(buffer).any() for buffer in buffers):
+            raise ValueError(f"{argument}: has step 0 with nonzero averages, which is not supported; zero them too, or keep the step")
