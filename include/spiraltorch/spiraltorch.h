@@ -55,6 +55,7 @@
 #include "selection.h"
 #include "shared_values.h"
 #include "sketch.h"
+#include "sparse.h"
 #include "spiralk.h"
 #include "status.h"
 #include "stream.h"

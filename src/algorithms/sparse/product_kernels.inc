@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* product_kernels.inc - the kernels of product_kernels.h for both dtypes. The includer defines KERNELS and VECTOR_BYTES. */
+#include <math.h>
+#include <string.h>
+
+#include "base/cancellation.h"
+#include "base/inline.h"
+#include "sparse/csr.h"
+#include "sparse/product_kernels.h"
+
+typedef uint64_t words __attribute__((vector_size(VECTOR_BYTES)));
+
+INLINE int is_any_set(words mask) {
+    uint64_t any = 0;
+    for (int i = 0; i < VECTOR_BYTES / 8; i++) any |= mask[i];
+    return any != 0;
+}
+
+/* Reads the offsets of a row. Returns 0 if they or the row's number are invalid. */
+INLINE int read_row(const st_csr *matrix, int is_64_bit, int64_t row, int64_t *start, int64_t *end) {
+    if ((uint64_t)row >= (uint64_t)matrix->rows) return 0;
+    *start = st_csr_index(matrix->indptr, is_64_bit, row);
+    *end = st_csr_index(matrix->indptr, is_64_bit, row + 1);
+    return *start >= 0 && *start <= *end && *end <= matrix->stored;
+}
+
+/* Counts the terms of a's entries [start, end), up to a little beyond `limit`, and prefetches their rows of b. Returns -1 if invalid. */
+INLINE int64_t count_terms(const st_product *product, int is_64_bit, size_t size, int64_t start, int64_t end, int64_t limit) {
+    const st_csr *a = &product->a, *b = &product->b;
+    int64_t terms = 0, from, to;
+    for (int64_t i = start; i < end && terms <= limit; i++) {
+        if (!read_row(b, is_64_bit, st_csr_index(a->indices, a->index_dtype == ST_I64, i), &from, &to)) return -1;
+        terms += to - from;
+        if (to == from) continue;
+        __builtin_prefetch((const char *)b->indices + from * (is_64_bit ? 8 : 4));
+        __builtin_prefetch((const char *)b->data + (size_t)from * size);
+    }
+    return terms;
+}
+
+#define NAME(name) name##_f32
+#define REAL float
+#define KEY int32_t
+#define KEY_MIN INT32_MIN
+#define KEY_MAX INT32_MAX
+#include "sparse/product_candidates.inc"
+#include "sparse/product_rows.inc"
+
+#define NAME(name) name##_f64
+#define REAL double
+#define KEY int64_t
+#define KEY_MIN INT64_MIN
+#define KEY_MAX INT64_MAX
+#include "sparse/product_candidates.inc"
+#include "sparse/product_rows.inc"
+
+const st_product_kernels KERNELS = {rows_f32, rows_f64};
