@@ -5,47 +5,19 @@ Importing PyTorch's compiler takes seconds. An import hook therefore registers t
 """
 from __future__ import annotations
 
-import sys
+from .import_hooks import AfterImport
 
 TYPE_CHECKING = False  # importing typing would slow down `import spiraltorch`
 if TYPE_CHECKING:
     import typing
 
-COMPILER = "torch._dynamo"
-_hooks: list[_ImportHook] = []  # at most one, even after a reload: a substitute cannot be registered twice
-
-
-class _ImportHook:
-    """An import hook that registers the substitutes right after ``torch._dynamo`` has been imported."""
-
-    def find_spec(self, name: str, path: typing.Any = None, target: typing.Any = None) -> typing.Any:
-        if name != COMPILER:
-            return None
-        others = [finder for finder in sys.meta_path if finder is not self]
-        spec = next(filter(None, (finder.find_spec(name, path, target) for finder in others)), None)
-        if spec is None or spec.loader is None:
-            return None
-        execute = spec.loader.exec_module
-
-        def execute_and_register(module: typing.Any) -> None:
-            execute(module)
-            if self in sys.meta_path:
-                sys.meta_path.remove(self)
-                register_substitutes()
-
-        spec.loader.exec_module = execute_and_register  # type: ignore[method-assign]
-        return spec
+_hooks: list[AfterImport] = []  # at most one, even after a reload: a substitute cannot be registered twice
 
 
 def install_hook() -> None:
     """Register the substitutes now if the compiler is loaded, or else when it is imported. Called by ``import spiraltorch``."""
-    if _hooks:
-        return
-    _hooks.append(_ImportHook())
-    if COMPILER in sys.modules:
-        register_substitutes()
-    else:
-        sys.meta_path.insert(0, _hooks[0])
+    if not _hooks:
+        _hooks.append(AfterImport("torch._dynamo", register_substitutes))
 
 
 def register_substitutes() -> None:
