@@ -16,7 +16,7 @@ find_package(Python 3.11 REQUIRED COMPONENTS Interpreter ${module_component})
 file(GLOB_RECURSE binding_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/src/*.c")
 # Linked from the library's objects, with what the shared library asks for: an archive of jansson's need not be made for this.
 add_library(spiraltorch_python MODULE ${binding_sources} $<TARGET_OBJECTS:spiraltorch_objects>)
-target_include_directories(spiraltorch_python PRIVATE src "${PROJECT_SOURCE_DIR}/include")
+target_include_directories(spiraltorch_python PRIVATE src include "${PROJECT_SOURCE_DIR}/include")
 if(TARGET Python::SABIModule)
     target_link_libraries(spiraltorch_python PRIVATE Python::SABIModule)
 else()
@@ -52,7 +52,7 @@ endif()
 
 file(GLOB_RECURSE package_files RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" CONFIGURE_DEPENDS
     "${CMAKE_CURRENT_SOURCE_DIR}/spiraltorch/*.py" "${CMAKE_CURRENT_SOURCE_DIR}/spiraltorch/*.pyi"
-    "${CMAKE_CURRENT_SOURCE_DIR}/spiraltorch/py.typed")
+    "${CMAKE_CURRENT_SOURCE_DIR}/spiraltorch/*.pxd" "${CMAKE_CURRENT_SOURCE_DIR}/spiraltorch/py.typed")
 # Links to files that were moved or deleted go, and so do their folders, which Python would import as namespace packages.
 set(linked_package "${PROJECT_BINARY_DIR}/python/spiraltorch")
 file(GLOB_RECURSE linked_files LIST_DIRECTORIES true RELATIVE "${linked_package}" "${linked_package}/*")
@@ -69,11 +69,20 @@ foreach(file IN LISTS package_files)
     file(MAKE_DIRECTORY "${PROJECT_BINARY_DIR}/python/${folder}")
     file(CREATE_LINK "${CMAKE_CURRENT_SOURCE_DIR}/${file}" "${PROJECT_BINARY_DIR}/python/${file}" SYMBOLIC)
 endforeach()
+# The folder of spiraltorch.get_include().
+file(GLOB public_headers CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/include/spiraltorch/*.h")
+file(MAKE_DIRECTORY "${linked_package}/include/spiraltorch")
+file(CREATE_LINK "${CMAKE_CURRENT_SOURCE_DIR}/include/spiraltorch_python.h" "${linked_package}/include/spiraltorch_python.h" SYMBOLIC)
+foreach(header IN LISTS public_headers)
+    get_filename_component(name "${header}" NAME)
+    file(CREATE_LINK "${header}" "${linked_package}/include/spiraltorch/${name}" SYMBOLIC)
+endforeach()
 
 if(NOT ST_INSTALL)
     return()
 endif()
 install(TARGETS spiraltorch_python LIBRARY DESTINATION spiraltorch COMPONENT python EXCLUDE_FROM_ALL)
+install(DIRECTORY include "${PROJECT_SOURCE_DIR}/include" DESTINATION spiraltorch COMPONENT python EXCLUDE_FROM_ALL)
 if(SKBUILD) # pip puts a wheel's scripts beside its Python
     install(TARGETS spiraltorch RUNTIME DESTINATION "${SKBUILD_SCRIPTS_DIR}" COMPONENT python EXCLUDE_FROM_ALL)
     if(ST_BUNDLED_LICENSES) # of the libraries that tools/build_wheels.sh links statically

@@ -73,7 +73,8 @@ def declared():
 
 
 def called():
-    text = "".join(path.read_text(encoding="utf-8") for path in sorted((ROOT / "bindings/python/src").rglob("*.c")))
+    paths = sorted((ROOT / "bindings/python/src").rglob("*.c"))  # the function table only hands pointers to other extensions
+    text = "".join(path.read_text(encoding="utf-8") for path in paths if path.name != "function_table.c")
     return set(re.findall(r"\b(st_\w+)\b", re.sub(r"/\*.*?\*/|\"(?:[^\"\\]|\\.)*\"", "", text, flags=re.S)))
 
 

@@ -15,8 +15,8 @@ GROUPS = ["src/core", "src/backends", "src/runtime", "src/algorithms", "src/ml"]
 # Source trees with layers, and their CMake targets.
 TARGETS = {"src": "spiraltorch_objects", "cli": "spiraltorch", "bindings/python/src": "spiraltorch_python"}
 # The include path of each tree, apart from the public headers. It keeps all but the library itself away from the library's internals.
-INCLUDE_PATHS = {"src": GROUPS, "cli": ["cli"], "bindings/python/src": ["bindings/python/src"], "mpi": ["mpi"], "web": ["web"],
-                 "bench": ["bench"], "tools": ["tools"], "examples": ["cli/picture"], "include": []}
+INCLUDE_PATHS = {"src": GROUPS, "cli": ["cli"], "bindings/python/src": ["bindings/python/src", "bindings/python/include"],
+                 "mpi": ["mpi"], "web": ["web"], "bench": ["bench"], "tools": ["tools"], "examples": ["cli/picture"], "include": []}
 # Declares the commands, which the modules define.
 SHARED_HEADER = "cli/commands.h"
 
@@ -68,7 +68,7 @@ def include_violations(root):
                 header = next((path for path in candidates if (root / path).is_file()), None)
                 if header is None or ".." in name:
                     found.append(f'{file} includes "{name}", which is not on the include path of {tree}/')
-                elif tree in TARGETS and not (header.startswith("include/") or header == SHARED_HEADER or may_use(file, header)):
+                elif tree in TARGETS and not ("include" in header.split("/") or header == SHARED_HEADER or may_use(file, header)):
                     found.append(f"{file} includes {header}, which is not in a lower layer")
     return found
 

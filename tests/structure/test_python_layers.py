@@ -16,11 +16,11 @@ ROOT = "spiraltorch"
 # Top-level modules and subpackages, lowest first. Each may import only from the lines above its own.
 LAYERS = """
     _engine _moved amp wgpu_native
-    causal kdsl torch transformers tuning
+    capi causal kdsl torch transformers tuning
     _core
     _search statistics
     _select
-    dask planning
+    _accelerate dask numpy planning
     _gpu _tensor xarray
     distributed
     _hyperbolic _io accelerator autograd backends distributions fft linalg mesh on_cuda return_types special utils

@@ -65,6 +65,7 @@ if TYPE_CHECKING:
         nn as nn, optim as optim, poincare as poincare, special as special, torch as torch, transformers as transformers, utils as utils,
         xarray as xarray, zspace as zspace,
     )
+    from ._accelerate.switch import Acceleration, accelerate
     from ._core.devices import (
         channels_last as channels_last, channels_last_3d as channels_last_3d, compile as compile, contiguous_format as contiguous_format,
         device as device, layout as layout, legacy_contiguous_format as legacy_contiguous_format, memory_format as memory_format,
@@ -86,6 +87,7 @@ if TYPE_CHECKING:
     from ._search.index import Index, Neighbours
     from ._select.partial_quantile import PartialQuantile
     from ._select.sketch import QuantileSketch
+    from ._select.sparse import sparse_topk
     from ._tensor.base import Size as Size
     from ._tensor.creation import e as e, inf as inf, nan as nan, newaxis as newaxis, pi as pi
     from ._tensor.functions import *  # noqa: F403
@@ -116,6 +118,11 @@ if TYPE_CHECKING:
 del TYPE_CHECKING
 
 
+def get_include() -> str:
+    """Return the folder of the C headers, for compiling an extension that calls the engine. See `spiraltorch.capi`."""
+    return _os.path.join(_os.path.dirname(_engine.__file__), "include")
+
+
 def _warn_of_namesake() -> None:
     """A distribution called spiraltorch, an older one or another project's, has its files where those of spiraltorch-c are."""
     try:
@@ -140,7 +147,8 @@ _dynamo_hook.install_hook()
 
 
 # Names that need no other package, but that most programs do without, and where they are.
-_SELDOM = {"Index": "_search.index", "Neighbours": "_search.index", "PartialQuantile": "_select.partial_quantile",
+_SELDOM = {"Acceleration": "_accelerate.switch", "accelerate": "_accelerate.switch", "sparse_topk": "_select.sparse",
+           "Index": "_search.index", "Neighbours": "_search.index", "PartialQuantile": "_select.partial_quantile",
            "QuantileSketch": "_select.sketch", **dict.fromkeys(("Embedding", "embed", "load_embedding"), "_hyperbolic.embedding")}
 
 # By PyTorch's names, and where they are. The operators are in their table instead.
@@ -171,6 +179,7 @@ _ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "
               "int": "int32", "long": "int64", "short": "int16"}  # under names that Python's own do not have
 # Modules, each with a package that it needs.
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", "on_cuda": "math",
+            "capi": "ctypes", "numpy": "numpy",
             **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft func linalg lorentz mesh models "
                             "mps nn optim poincare return_types special utils zspace".split(), "numpy")}
 
@@ -219,6 +228,7 @@ def __dir__() -> "list[str]":
 
 
 __all__ = [
+    "Acceleration",
     "Array",
     "Band",
     "Candidates",
@@ -234,12 +244,14 @@ __all__ = [
     "TopK",
     "Tuning",
     "__version__",
+    "accelerate",
     "band_compact",
     "bottomk2d",
     "candidates",
     "devices",
     "embed",
     "explain",
+    "get_include",
     "get_num_threads",
     "kdsl",
     "load_embedding",
@@ -257,6 +269,7 @@ __all__ = [
     "rolling_quantile",
     "sample",
     "set_num_threads",
+    "sparse_topk",
     "stream_quantile",
     "stream_topk",
     "top_k",

@@ -2,6 +2,8 @@
 """usage: python -m spiraltorch FILE.py ARGUMENTS    run an unmodified PyTorch script with SpiralTorch in place of torch
        python -m spiraltorch --cuda DEVICE FILE.py ARGUMENTS
                                                   the same, with a GPU such as wgpu in place of "cuda"
+       python -m spiraltorch --accelerate [--report] FILE.py ARGUMENTS
+                                                  run a script with faster medians, quantiles and top-k in NumPy and PyTorch
        python -m spiraltorch COMMAND ARGUMENTS    run the spiraltorch CLI; --help lists its commands"""
 from __future__ import annotations
 
@@ -14,17 +16,32 @@ import subprocess
 import sys
 
 from . import wgpu_native
+from ._accelerate.switch import accelerate
 from ._core import launcher
 from ._core.torch_mode import as_torch
 
 _NAME = "spiraltorch.exe" if sys.platform == "win32" else "spiraltorch"
 
 
-def _run_file(options: int = 0, cuda: str | None = None) -> None:
+def _enter_script(options: int) -> None:
+    """Set sys.argv and sys.path as `python FILE` does. FILE follows `options` arguments."""
     del sys.argv[:1 + options]
     if not os.path.exists(sys.argv[0]):
         sys.exit(f"spiraltorch: there is no file {sys.argv[0]}")
-    sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[0]))  # as for python FILE
+    sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[0]))
+
+
+def _run_accelerated() -> None:
+    reports = sys.argv[2:3] == ["--report"]
+    if len(sys.argv) < 3 + reports or sys.argv[2 + reports].startswith("-"):
+        sys.exit("spiraltorch: --accelerate needs a script, as in --accelerate main.py, or --accelerate --report main.py")
+    _enter_script(1 + reports)
+    accelerate(report=reports)
+    runpy.run_path(sys.argv[0], run_name="__main__")
+
+
+def _run_file(options: int = 0, cuda: str | None = None) -> None:
+    _enter_script(options)
     with launcher.like_torchrun():
         try:
             as_torch(cuda)
@@ -67,6 +84,8 @@ def main() -> None:
         if len(sys.argv) < 2 + options:
             sys.exit("spiraltorch: --cuda needs a device and a script, as in --cuda wgpu main.py")
         _run_file(options, cuda if is_joined else sys.argv[2])
+    elif sys.argv[1] == "--accelerate":
+        _run_accelerated()
     elif sys.argv[1].endswith(".py"):
         _run_file()
     else:

@@ -22,7 +22,7 @@ def median(x: _Exporter | _Buffer | _Viewed | Sequence[Any], dim: int | Sequence
     x, lengths: as in quantile. dim, or axis: the axis, or a tuple of axes; None, as in NumPy and torch, takes all elements.
         keepdim=True, or keepdims=True, leaves 1 in place of the axis.
     method: of an even number of elements the lower of the two in the middle, as torch has it; "linear", as in NumPy, is
-        half-way between the two; and all other methods of quantile.
+        half-way between the two; and all other methods of quantile. spiraltorch.numpy.median is a drop-in for NumPy's.
     nan: a row with NaN gives NaN ("propagate"), is ranked without them ("omit"), or is an "error".
     weights: as in quantile. The median is the least element up to which at least half of the weight lies.
 

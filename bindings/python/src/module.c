@@ -16,11 +16,13 @@
 #include "search/nearest_neighbors.h"
 #include "search/sampling.h"
 #include "select/banding.h"
+#include "select/function_table.h"
 #include "select/gpu_select.h"
 #include "select/merge.h"
 #include "select/ranking.h"
 #include "select/rolling.h"
 #include "select/sketches.h"
+#include "select/sparse_matrices.h"
 #include "select/statistics.h"
 #include "tensor/primitives.h"
 #include "tensor/values.h"
@@ -82,6 +84,7 @@ static int execute(PyObject *module) {
         PyModule_AddFunctions(module, st_py_fractal_functions) < 0 || PyModule_AddFunctions(module, st_py_index_functions) < 0 ||
         PyModule_AddFunctions(module, st_py_sketch_functions) < 0 || PyModule_AddFunctions(module, st_py_agent_functions) < 0 || PyModule_AddFunctions(module, st_py_stage_functions) < 0)
         return -1;
+    if (PyModule_AddFunctions(module, st_py_sparse_functions) < 0) return -1;
     if (st_py_add_primitives(module) < 0 || st_py_add_device_functions(module) < 0) return -1;
     return PyModule_AddStringConstant(module, "__version__", st_version());
 }
@@ -183,6 +186,7 @@ static PyMethodDef functions[] = {
     {"sample", FAST(st_py_sample), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_SAMPLE},
     {"candidates", FAST(st_py_candidates), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_CANDIDATES},
     {"logprobs", FAST(st_py_logprobs), METH_VARARGS | METH_KEYWORDS, ST_PY_DOC_LOGPROBS},
+    {"function_table", st_py_function_table, METH_NOARGS, "Return a capsule of the table of spiraltorch_python.h."},
     {"as_numpy", st_py_as_numpy, METH_O, "What a call would rank, as an array of NumPy."},
     {"quantile_places", st_py_quantile_places, METH_VARARGS, "Quantiles of so many elements as (rank below, rank above, way between them)."},
     {"set_num_threads", st_py_set_num_threads, METH_O, ST_PY_DOC_SET_NUM_THREADS},

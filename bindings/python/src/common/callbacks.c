@@ -42,6 +42,8 @@ int st_py_was_time(PyObject *x) { return was_rejected_as(x, "spiraltorch._select
 
 int st_py_was_masked(PyObject *x) { return was_rejected_as(x, "spiraltorch._core.masks", "has_mask"); }
 
+int st_py_was_sparse(PyObject *x) { return was_rejected_as(x, "spiraltorch._select.sparse", "is_sparse"); }
+
 int st_py_warn_of_lazy(PyObject *x, const char *name) {
     if (!PyObject_HasAttrString((PyObject *)Py_TYPE(x), "__dask_graph__")) return 0;
     PyObject *graph = PyObject_CallMethod(x, "__dask_graph__", NULL);

@@ -17,6 +17,9 @@ int st_py_was_time(PyObject *x);
 /* The same for an object that is or wraps a masked array. */
 int st_py_was_masked(PyObject *x);
 
+/* The same for a sparse matrix of SciPy. */
+int st_py_was_sparse(PyObject *x);
+
 /* Warns if x is or wraps a Dask array, because converting it to NumPy computes all of it. Returns 0, or -1 with an exception. */
 int st_py_warn_of_lazy(PyObject *x, const char *name);
 

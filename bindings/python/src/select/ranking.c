@@ -179,6 +179,8 @@ static PyObject *answer(PyObject *module, const question *asked) {
     }
     if (made.x.torch_view == ST_PY_FOLLOWED) return refuse_gradient(asked);
     if (failed && !asked->is_explained && st_py_was_masked(asked->x)) return pass_on(asked, "spiraltorch._select.masked", "select");
+    if (failed && !asked->is_explained && (asked->kind == ST_TOPK || asked->kind == ST_BOTTOMK) && st_py_was_sparse(asked->x))
+        return pass_on(asked, "spiraltorch._select.sparse", "select");
     if (failed) return made.x.is_on_gpu ? st_py_answer_on_gpu(select_on_gpu, asked) : NULL;
     made.rows.gathered = NULL;
     made.lengths = NULL;

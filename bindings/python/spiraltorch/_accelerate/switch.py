@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""`accelerate` and its handle. The patches are installed while at least one handle is active."""
+from __future__ import annotations
+
+import atexit
+import contextlib
+import sys
+import threading
+
+from .._core import torch_mode
+from .._core.exports import set_module
+from .._core.import_hooks import AfterImport
+from . import counts
+
+_lock = threading.RLock()
+_active: list[Acceleration] = []
+_undo = contextlib.ExitStack()
+
+
+def _patch_numpy() -> None:
+    from . import numpy_patch
+
+    _undo.callback(numpy_patch.install())
+
+
+def _patch_torch() -> None:
+    if not torch_mode.torch_meaning:  # or else `torch` is this package
+        from . import torch_patch
+
+        _undo.callback(torch_patch.install())
+
+
+class Acceleration:
+    """The handle that `accelerate` returns. As a context manager, it stops on exit."""
+
+    def __init__(self, report: bool = False) -> None:
+        self._prints_report = report
+        self._earlier = counts.since({})
+        self._final: dict[str, counts.Calls] | None = None
+        with _lock:
+            if not _active:
+                _undo.callback(AfterImport("numpy", _patch_numpy).cancel)
+                _undo.callback(AfterImport("torch", _patch_torch).cancel)
+            _active.append(self)
+        atexit.register(self.stop)
+
+    @property
+    def calls(self) -> dict[str, counts.Calls]:
+        """For each function that was called, such as "numpy.median", the named tuple (accelerated, passed_on). All threads count."""
+        return counts.since(self._earlier) if self._final is None else dict(self._final)
+
+    def report(self) -> str:
+        """Return `calls` as lines of text."""
+        lines = [f"{name}: {calls.accelerated:,} of {sum(calls):,} calls accelerated" for name, calls in self.calls.items()]
+        return "\n".join(lines) or "no calls to accelerate"
+
+    def stop(self) -> None:
+        """Restore the original functions, unless another handle is still active. Calling it again does nothing."""
+        with _lock:
+            if self._final is not None:
+                return
+            self._final = self.calls
+            _active.remove(self)
+            if not _active:
+                _undo.close()
+        atexit.unregister(self.stop)
+        if self._prints_report:
+            print(*(f"spiraltorch: {line}" for line in self.report().splitlines()), sep="\n", file=sys.stderr)
+
+    def __enter__(self) -> Acceleration:
+        """Return this handle, which has been active since it was made."""
+        if self._final is not None:
+            raise RuntimeError("this handle has been stopped; call accelerate() again")
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        """Call `stop`."""
+        self.stop()
+
+
+def accelerate(*, report: bool = False) -> Acceleration:
+    """Route selection functions of NumPy and PyTorch to the engine, in all threads of this process, until the handle is stopped.
+
+    NumPy: median, quantile, percentile and their nan variants, as `spiraltorch.numpy` describes. A name that was bound earlier by
+    ``from numpy import median`` is not affected.
+
+    PyTorch 2.9 or later: topk, kthvalue, median and quantile of CPU tensors with more than 256 elements, and the methods of these names.
+    Equal values come lowest index first, where PyTorch's order is unspecified. Quantiles can differ in the last bit, and those that need a
+    gradient stay with PyTorch. Smaller tensors do too, and take a few microseconds longer per call. After as_torch(), only NumPy is
+    patched.
+
+    Neither library is imported: each is patched when the program imports it.
+
+    report: print the numbers of calls to standard error when the handle stops or the program exits.
+
+    >>> import numpy, spiraltorch
+    >>> with spiraltorch.accelerate() as handle:
+    ...     float(numpy.median([1, 2, 3, 4]))
+    2.5
+    >>> print(handle.report())
+    numpy.median: 1 of 1 calls accelerated
+    """
+    return Acceleration(report)
+
+
+set_module("spiraltorch", Acceleration, accelerate)

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Replaces PyTorch's CPU kernels of topk, kthvalue, median and quantile, through torch.library.
+
+The first three are replaced below autograd, so PyTorch's own backward formulas use the engine's indices. quantile has no formula, because
+it is composed of other operators; it is replaced above autograd too, where the engine rejects tensors that need a gradient.
+"""
+from __future__ import annotations
+
+import functools
+import importlib
+import warnings
+from collections.abc import Callable
+from typing import Any
+
+from .. import _engine
+from . import counts
+
+torch: Any = importlib.import_module("torch")  # the types of older versions lack get_kernel
+
+# Up to this many elements, the engine saves nothing.
+MAX_SMALL = 256
+_INTERPOLATIONS = ("linear", "lower", "higher", "midpoint", "nearest")
+
+
+def _topk(x: Any, k: int, dim: int = -1, largest: bool = True, sorted: bool = True) -> Any:
+    return _engine.topk(x.detach() if x.requires_grad else x, k, dim, largest, sorted, device="cpu")
+
+
+def _kthvalue(x: Any, k: int, dim: int = -1, keepdim: bool = False, *, nan: Any = "greatest") -> Any:
+    values, indices = _engine.rank_window(x.detach(), k - 1, k, dim, nan=nan, device="cpu")
+    return (values, indices) if keepdim else (values.squeeze_(dim), indices.squeeze_(dim))
+
+
+def _median(x: Any) -> Any:
+    return _engine.quantile(x.detach(), 0.5, method="lower", device="cpu")
+
+
+def _median_along(x: Any, dim: int, keepdim: bool = False) -> Any:
+    return _kthvalue(x, (x.shape[dim] + 1) // 2, dim, keepdim, nan="error")  # PyTorch finds the first NaN of a row
+
+
+def _quantile(x: Any, q: Any, dim: int | None = None, keepdim: bool = False, *, interpolation: Any = "linear") -> Any:
+    if type(x) not in (torch.Tensor, torch.nn.Parameter) or x.dtype not in (torch.float32, torch.float64):
+        return None
+    if not isinstance(q, torch.Tensor):
+        q = torch.tensor(q, dtype=x.dtype, device="cpu")
+    if type(q) is not torch.Tensor or q.dtype != x.dtype or q.dim() > 1 or q.requires_grad or interpolation not in _INTERPOLATIONS:
+        return None
+    points: Any = _engine.as_numpy(q)  # unlike tolist, this rejects a q that is being traced
+    result: Any = _engine.quantile(x, points, dim, keepdim=keepdim, method=interpolation, device="cpu")
+    return None if result.isinf().any() else result  # PyTorch's interpolation may give NaN instead
+
+
+_OPERATORS: dict[str, Callable[..., Any]] = {"topk": _topk, "kthvalue": _kthvalue, "median": _median, "median.dim": _median_along,
+                                             "quantile": _quantile, "quantile.scalar": _quantile}
+
+
+def _kernel(name: str) -> Callable[..., Any]:
+    """Return a kernel that tries the engine on large inputs. The original kernel takes all that the engine rejects, and raises errors."""
+    on_engine, counter, max_small = _OPERATORS[name], counts.counter(f"torch.{name.partition('.')[0]}"), MAX_SMALL
+    keys = torch._C.DispatchKeySet(torch._C.DispatchKey.CPU)  # receiving the call's own keys would cost half a microsecond
+    original = functools.partial(torch.library.get_kernel(f"aten::{name}", "CPU").call_boxed, keys)
+
+    def kernel(x: Any, *args: Any, **kwargs: Any) -> Any:
+        size = x.numel()
+        if type(size) is int and size > max_small:  # comparing a symbolic size would specialize a compiled graph
+            try:
+                result = on_engine(x, *args, **kwargs)
+            except (TypeError, ValueError, IndexError, _engine.Error):
+                result = None
+            if result is not None:
+                counter[0] += 1
+                return result
+        counter[1] += 1
+        return original(x, *args, **kwargs)
+
+    return kernel
+
+
+def install() -> Callable[[], None]:
+    """Register the kernels, and return the function that restores PyTorch's."""
+    if not hasattr(torch.library, "get_kernel"):
+        warnings.warn(f"accelerate: PyTorch {torch.__version__} is left as it is; its kernels can be replaced from version 2.9 on",
+                      RuntimeWarning, stacklevel=1)
+        return lambda: None
+    library = torch.library.Library("aten", "IMPL")
+    with warnings.catch_warnings():
+        warnings.filterwarnings("ignore", "(?s).*Overriding a previously registered kernel")
+        for name in _OPERATORS:
+            kernel = _kernel(name)
+            for key in ("CPU", "AutogradCPU") if name.startswith("quantile") else ("CPU",):
+                library.impl(name, kernel, key)
+    return library._destroy  # type: ignore[no-any-return]

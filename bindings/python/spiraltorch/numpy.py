@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Drop-in replacements for NumPy's medians, quantiles and percentiles, with its signatures, result dtypes and warnings.
+
+>>> import numpy, spiraltorch.numpy
+>>> float(spiraltorch.numpy.median(numpy.array([1, 2, 3, 4])))
+2.5
+
+The engine handles plain arrays and lists of integers or floats. NumPy itself handles everything else: ``out``, ``weights``, subclasses,
+other dtypes, empty input, infinite results and errors. The input is never modified by the engine, even with ``overwrite_input``.
+
+Results are NumPy's, with two exceptions. float32 and float16 quantiles are interpolated in float64, so the last bit may differ. And where
+NumPy's interpolation overflows, or gives an infinite neighbor the weight 0, the result is the correct number instead of NaN or garbage.
+"""
+from __future__ import annotations
+
+from typing import Any
+
+from ._select import numpy_functions as _functions
+from ._select.numpy_functions import DEFAULT as _DEFAULT
+
+__all__ = ["median", "nanmedian", "nanpercentile", "nanquantile", "percentile", "quantile"]
+
+
+def median(a: Any, axis: Any = None, out: Any = None, overwrite_input: bool = False, keepdims: Any = False) -> Any:
+    """``numpy.median``: the middle element, or the mean of the middle two, along the given axes. A slice with NaN gives NaN."""
+    return _functions.call("median", a, axis, out, overwrite_input, keepdims)
+
+
+def nanmedian(a: Any, axis: Any = None, out: Any = None, overwrite_input: bool = False, keepdims: Any = _DEFAULT) -> Any:
+    """``numpy.nanmedian``: the median without NaNs. A slice with only NaNs gives NaN and a RuntimeWarning."""
+    return _functions.call("nanmedian", a, axis, out, overwrite_input, keepdims)
+
+
+def quantile(a: Any, q: Any, axis: Any = None, out: Any = None, overwrite_input: bool = False, method: str = "linear",
+             keepdims: Any = False, **options: Any) -> Any:
+    """``numpy.quantile``: the quantiles q, in [0, 1], along the given axes. `options` are NumPy's, such as ``weights``."""
+    return _functions.call("quantile", a, q, axis, out, overwrite_input, method, keepdims, **options)
+
+
+def nanquantile(a: Any, q: Any, axis: Any = None, out: Any = None, overwrite_input: bool = False, method: str = "linear",
+                keepdims: Any = _DEFAULT, **options: Any) -> Any:
+    """``numpy.nanquantile``: quantiles without NaNs. A slice with only NaNs gives NaN and a RuntimeWarning."""
+    return _functions.call("nanquantile", a, q, axis, out, overwrite_input, method, keepdims, **options)
+
+
+def percentile(a: Any, q: Any, axis: Any = None, out: Any = None, overwrite_input: bool = False, method: str = "linear",
+               keepdims: Any = False, **options: Any) -> Any:
+    """``numpy.percentile``: like `quantile`, with q in [0, 100]."""
+    return _functions.call("percentile", a, q, axis, out, overwrite_input, method, keepdims, **options)
+
+
+def nanpercentile(a: Any, q: Any, axis: Any = None, out: Any = None, overwrite_input: bool = False, method: str = "linear",
+                  keepdims: Any = _DEFAULT, **options: Any) -> Any:
+    """``numpy.nanpercentile``: like `nanquantile`, with q in [0, 100]."""
+    return _functions.call("nanpercentile", a, q, axis, out, overwrite_input, method, keepdims, **options)
