@@ -13,12 +13,14 @@ from project_paths import ROOT
 
 # Each source is a page, or PAGE#Heading for one section with its subsections. A topic's examples run in this order.
 TOPICS = {
+    "accelerate": ["docs/guide/accelerate.md"],
     "bilevel": ["docs/ml/hyperparameter-gradients.md"],
     "causal": ["docs/ml/deadline-pipelines.md"],
     "dask": ["docs/guide/distributed.md#Dask"],
     "embedding": ["docs/ml/hierarchy-embeddings.md"],
     "fft": ["docs/guide/fft.md"],
     "nearest": ["docs/guide/knn.md", "docs/guide/vector-index.md"],
+    "sparse": ["docs/guide/sparse.md"],
     "planning": ["docs/tuning/planner.md"],
     "python": ["docs/getting-started/python.md", "docs/guide/topk.md", "docs/guide/quantiles.md", "docs/guide/pytorch-interop.md"],
     "readme": ["README.md"],

@@ -1,0 +1,122 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""spiraltorch.numpy against NumPy, and the NumPy side of accelerate()."""
+import pickle
+import subprocess
+import sys
+import warnings
+
+import numpy as np
+import pytest
+from doc_examples import page_examples, run_docstring, run_examples
+
+import spiraltorch as st
+import spiraltorch.numpy
+
+METHODS = ["linear", "lower", "higher", "midpoint", "nearest", "inverted_cdf", "averaged_inverted_cdf", "closest_observation",
+           "interpolated_inverted_cdf", "hazen", "weibull", "median_unbiased", "normal_unbiased"]
+ONE = 1 if np.lib.NumpyVersion(np.__version__) >= "2.0.0" else 1.0  # older versions have wrong ranks for an integer q
+
+
+def recorded(function, *args, **kwargs):
+    with warnings.catch_warnings(record=True) as caught:
+        warnings.simplefilter("always")
+        return function(*args, **kwargs), [(str(warning.message), warning.category) for warning in caught]
+
+
+def assert_as_numpy(name, *args, tolerance=0, **kwargs):
+    (found, ours), (wanted, theirs) = (recorded(getattr(module, name), *args, **kwargs) for module in (st.numpy, np))
+    assert (type(found), found.dtype, found.shape, ours) == (type(wanted), wanted.dtype, wanted.shape, theirs), (name, args, kwargs)
+    np.testing.assert_allclose(found, wanted, rtol=0, atol=tolerance, err_msg=repr((name, args, kwargs)))
+
+
+@pytest.mark.parametrize("name", st.numpy.__all__)
+@pytest.mark.parametrize("dtype", ["f8", ">f8", "f4", "f2", "i8", "i2", "u1"])
+def test_random_calls(name, dtype):
+    random = np.random.default_rng(0)
+    for _ in range(40):
+        a = (random.random(random.integers(1, 9, random.integers(1, 4))) * 100).astype(dtype)
+        if a.dtype.kind == "f" and random.random() < 0.5:
+            a[random.random(a.shape) < 0.3] = np.nan
+        options = {"axis": [None, 0, -1, tuple(range(a.ndim))[::2]][random.integers(4)], "keepdims": bool(random.integers(2))}
+        if "median" in name:
+            assert_as_numpy(name, a, **options)
+            continue
+        scale = 100 if "percentile" in name else ONE
+        q = [0.3 * scale, scale, np.float64(0.5), [0, ONE], random.random(3) * scale][random.integers(5)]
+        if name.startswith("nan") and a.itemsize < 8 and np.isnan(a).all(options["axis"]).any():
+            continue  # NumPy's dtype then depends on whether the first slice has a number
+        tolerance = {"f4": 1e-5, "f2": 0.07}.get(dtype, 0)
+        assert_as_numpy(name, a, q, method=METHODS[random.integers(13)], tolerance=tolerance, **options)
+
+
+@pytest.mark.parametrize("name", ["median", "nanmedian"])
+@pytest.mark.parametrize("a", [[1, 2, 3, 4], [np.inf, 1.0], [-np.inf, np.inf], [1.7e308, 1.7e308], [1.7e308], [], [True, False], [1j, 2],
+                               [2 ** 62 + 1, 2 ** 62 + 1025], np.float32(2), np.array([1, 2], "m8[s]").view("i8"), np.ma.array([1.0, 5.0])])
+def test_edge_cases(name, a):
+    assert_as_numpy(name, a)
+
+
+def test_large_integers_stay_exact_at_the_ends():
+    assert st.numpy.quantile(np.array([2 ** 62 + 1, 2 ** 62 + 3]), [0, 1]).tolist() == [2 ** 62 + 1, 2 ** 62 + 3]
+
+
+@pytest.mark.parametrize("arguments", [(1.5,), (0.5, 2), (0.5, (0, 0)), (0.5, 0.0), (0.5, None, None, False, "cubic"), ("a",)])
+def test_errors_are_those_of_numpy(arguments):
+    with pytest.raises((TypeError, ValueError)) as theirs:
+        np.quantile(np.ones((2, 2)), *arguments)
+    with pytest.raises(theirs.type) as ours:
+        st.numpy.quantile(np.ones((2, 2)), *arguments)
+    assert str(ours.value) == str(theirs.value)
+
+
+def test_a_warning_names_the_caller():
+    with st.accelerate(), pytest.warns(RuntimeWarning, match="All-NaN") as caught:
+        st.numpy.nanmedian([np.nan]), np.nanquantile([np.nan], 0.5)
+    assert [warning.filename for warning in caught] == [__file__] * 2
+
+
+def test_handles_nest_count_and_restore():
+    original = np.median
+    with st.accelerate() as outer:
+        with st.accelerate() as inner:
+            replacement = np.median
+            np.median([1, 2]), np.median([1, 2], out=np.empty(()))
+        assert np.percentile([1, 3], 50) == 2 and np.median is replacement is not original
+    assert np.median is original and replacement([1, 2]) == 1.5
+    assert inner.calls == {"numpy.median": (1, 1)} and outer.calls == {"numpy.median": (1, 1), "numpy.percentile": (1, 0)}
+    assert inner.report() == "numpy.median: 1 of 2 calls accelerated"
+
+
+def test_array_function_tables_and_pickles_work():
+    with st.accelerate():
+        table = {np.median: "handled"}
+
+        class Custom:
+            def __array_function__(self, function, types, args, kwargs):
+                return table[function]
+
+        assert np.median(Custom()) == "handled" and np.median.__name__ == "median"
+        pickled = pickle.dumps(np.median)
+    assert np.median(Custom()) == "handled" and pickle.loads(pickled) is np.median
+
+
+def test_the_command_patches_numpy_when_the_script_imports_it(tmp_path):
+    (tmp_path / "main.py").write_text("import sys\nassert not {'numpy', 'torch'} & set(sys.modules)\n"
+                                      "from numpy import median\nprint(median([1, 2]), sys.argv[1:])\n")
+    done = subprocess.run([sys.executable, "-m", "spiraltorch", "--accelerate", "--report", tmp_path / "main.py", "-x"],
+                          capture_output=True, text=True)
+    assert (done.stdout, done.stderr) == ("1.5 ['-x']\n", "spiraltorch: numpy.median: 1 of 1 calls accelerated\n")
+    done = subprocess.run([sys.executable, "-m", "spiraltorch", "--accelerate"], capture_output=True, text=True)
+    assert done.returncode == 1 and "needs a script" in done.stderr
+
+
+def test_after_as_torch_only_numpy_is_patched():
+    code = ("import spiraltorch as st, numpy; st.as_torch(); handle = st.accelerate(); import torch\n"
+            "torch.topk(torch.randn(999), 2); numpy.median([1]); print(*handle.calls)")
+    assert subprocess.run([sys.executable, "-W", "error", "-c", code], capture_output=True, text=True).stdout == "numpy.median\n"
+
+
+def test_documentation():
+    assert run_docstring(st.numpy).failed == 0
+    assert run_docstring(st.accelerate).failed == 0
+    assert run_examples(page_examples("accelerate")).failed == 0
