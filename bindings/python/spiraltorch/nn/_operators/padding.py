@@ -6,11 +6,14 @@ import operator
 import typing
 
 from ... import _engine
+from ..._tensor import ops
+from ..._tensor.function import Function
 from ..._tensor.operators.primitives import positions
 from ..._tensor.tensor import Tensor
 from .arguments import functional, one_of
 
 Margins = typing.Sequence[typing.Tuple[int, int]]  # the padding before and after each of the last axes; a negative amount crops
+_LEAST_FOR_BORDERS = 1 << 16  # elements; for fewer, the additional calls take longer than they save
 
 
 def _cropped(x: Tensor, margins: Margins) -> Tensor:
@@ -37,15 +40,55 @@ def padded(x: Tensor, margins: Margins, value: typing.Any = 0) -> Tensor:
     return result
 
 
-def _sources(mode: str, size: int, before: int, after: int) -> Tensor:
-    """Return the input index of each element along a padded axis."""
+def _sources(mode: str, size: int, before: int, after: int, start: int, length: int) -> Tensor:
+    """Return the input index of `length` elements from `start` on along a padded axis."""
     most = {"reflect": size - 1, "circular": size}.get(mode, max(before, after))
     if max(before, after) > most or size + before + after < 0 or size == 0:
         raise ValueError(f"pad: ({before}, {after}) does not fit an axis of {size} elements in mode {mode!r}")
-    at = positions(size + before + after) - before
+    at = positions(length) + (start - before)
     if mode == "reflect":
         return size - 1 - (size - 1 - at.abs()).abs()
     return at.clamp(0, size - 1) if mode == "replicate" else at % size
+
+
+def _borders(mode: str, size: int, before: int, after: int) -> typing.Iterator[typing.Tuple[int, int, Tensor]]:
+    """Yield the start and length of the padding at both ends of an axis, and the input index of each of its elements."""
+    for start, length in (0, before), (before + size, after):
+        if length:
+            yield start, length, _sources(mode, size, before, after, start, length)
+
+
+class _BorderPadding(Function):
+    """Padding that copies the interior as a block, and gathers only the borders. That is faster than gathering every element."""
+
+    @staticmethod
+    def forward(ctx: typing.Any, x: Tensor, margins: Margins, mode: str) -> Tensor:
+        axes = list(enumerate(margins, x.ndim - len(margins)))
+        ctx.axes = [(axis, before, x._shape[axis], list(_borders(mode, x._shape[axis], before, after))) for axis, (before, after) in axes]
+        result = ops._empty((*x._shape[:x.ndim - len(margins)], *(x._shape[axis] + sum(pair) for axis, pair in axes)), x.dtype)
+        views = [result]  # each without the padding of one more axis
+        for axis, before, size, _ in ctx.axes:
+            views.append(_part(views[-1], axis, before, size))
+        views[-1]._store(x, None)
+        for (axis, _, _, borders), outer, inner in list(zip(ctx.axes, views, views[1:], strict=False))[::-1]:
+            for start, length, sources in borders:
+                _part(outer, axis, start, length)._store(_engine.take(inner, axis, (sources,)), None)
+        return result
+
+    @staticmethod
+    def backward(ctx: typing.Any, gradient: Tensor) -> typing.Any:
+        for axis, before, size, borders in ctx.axes:
+            outer, gradient = gradient, gradient.narrow(axis, before, size).clone()
+            for start, length, sources in borders:
+                part = outer.narrow(axis, start, length)
+                gradient = gradient.index_add(axis, sources, part) if part.requires_grad else gradient.index_add_(axis, sources, part)
+        return gradient, None, None
+
+
+def _part(x: Tensor, axis: int, start: int, length: int) -> Tensor:
+    """Like ``narrow``, but a view even without as_torch()."""
+    strides = x.stride()
+    return x._as_strided((*x._shape[:axis], length, *x._shape[axis + 1:]), strides, x.storage_offset() + start * strides[axis])
 
 
 @functional
@@ -66,8 +109,10 @@ def pad(x: Tensor, pad: typing.Sequence[int], mode: str = "constant", value: typ
         raise ValueError(f"value: {value}; only the mode 'constant' takes one")
     if mode == "circular":
         x, margins = _cropped(x, margins), [(max(before, 0), max(after, 0)) for before, after in margins]
+    if x.numel() >= _LEAST_FOR_BORDERS and x.is_cpu and min(amounts, default=-1) >= 0:
+        return typing.cast(Tensor, _BorderPadding.apply(x, margins, mode))
     for axis, (before, after) in reversed(list(enumerate(margins, x.ndim - len(margins)))):
-        x = _engine.take(x, axis, (_sources(mode, x._shape[axis], before, after),))
+        x = _engine.take(x, axis, (_sources(mode, x._shape[axis], before, after, 0, x._shape[axis] + before + after),))
     return x if margins else x.clone()
 
 
