@@ -101,9 +101,9 @@ if TYPE_CHECKING:
     from .accelerator import synchronize as synchronize
     from .amp import autocast as autocast
     from .nn._operators.top_level import (
-        constant_pad_nd as constant_pad_nd, grid_sampler as grid_sampler, grid_sampler_2d as grid_sampler_2d,
-        grid_sampler_3d as grid_sampler_3d, native_batch_norm as native_batch_norm, native_group_norm as native_group_norm,
-        native_layer_norm as native_layer_norm,
+        batch_norm as batch_norm, constant_pad_nd as constant_pad_nd, dropout as dropout, grid_sampler as grid_sampler,
+        grid_sampler_2d as grid_sampler_2d, grid_sampler_3d as grid_sampler_3d, instance_norm as instance_norm,
+        native_batch_norm as native_batch_norm, native_group_norm as native_group_norm, native_layer_norm as native_layer_norm,
     )
     from .nn.functional import (
         adaptive_avg_pool1d as adaptive_avg_pool1d, avg_pool1d as avg_pool1d, bilinear as bilinear, celu as celu,
@@ -169,8 +169,8 @@ _LEARNING = {name: module for module, names in {
     "_tensor.tensor": "Tensor",
     "amp": "autocast",
     "accelerator": "synchronize",
-    "nn._operators.top_level": "constant_pad_nd grid_sampler grid_sampler_2d grid_sampler_3d native_batch_norm native_group_norm "
-                               "native_layer_norm",
+    "nn._operators.top_level": "batch_norm constant_pad_nd dropout grid_sampler grid_sampler_2d grid_sampler_3d instance_norm "
+                               "native_batch_norm native_group_norm native_layer_norm",
     "nn.functional": "adaptive_avg_pool1d avg_pool1d bilinear celu channel_shuffle conv1d conv2d conv3d conv_transpose1d conv_transpose2d "
                      "conv_transpose3d cosine_similarity group_norm layer_norm max_pool1d max_pool2d max_pool3d pairwise_distance pdist "
                      "pixel_shuffle pixel_unshuffle rms_norm rrelu selu threshold",

@@ -39,9 +39,13 @@ class _Slot(typing.NamedTuple):
 
 def _slots(module: Module) -> typing.Dict[str, _Slot]:
     """Return the attributes that hold a tensor or None, under each of their dotted names."""
-    return {f"{prefix}.{name}" if prefix else name: _Slot(owner, name, value, value is not {**owner._parameters, **owner._buffers}.get(name, ...))
-            for prefix, owner in module.named_modules(remove_duplicate=False)
-            for name, value in {**owner._parameters, **owner._buffers, **vars(owner)}.items() if value is None or isinstance(value, Tensor)}
+    slots = {}
+    for prefix, owner in module.named_modules(remove_duplicate=False):
+        members = {**owner._parameters, **owner._buffers}
+        for name, value in {**members, **vars(owner)}.items():
+            if value is None or isinstance(value, Tensor):
+                slots[f"{prefix}.{name}" if prefix else name] = _Slot(owner, name, value, name not in members or value is not members[name])
+    return slots
 
 
 def _type_name(value: typing.Any) -> str:

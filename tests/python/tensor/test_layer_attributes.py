@@ -9,9 +9,8 @@ IMAGE, SEQUENCE = st.arange(25.0).reshape(1, 1, 5, 5), st.ones(1, 1, 2)
 
 
 @pytest.mark.parametrize("layer, inputs, name, value", [
-    (nn.Conv2d(1, 1, 3, padding=1), [IMAGE], "padding_mode", "circular"),
+    (nn.Conv2d(1, 1, 3, padding=1), [IMAGE], "padding_mode", "mirror"),
     (nn.ConvTranspose2d(1, 1, 3), [IMAGE], "padding_mode", "circular"),
-    (nn.MultiheadAttention(2, 1), [SEQUENCE] * 3, "add_zero_attn", True),
     (nn.MultiheadAttention(2, 1), [SEQUENCE] * 3, "bias_k", SEQUENCE),
     (nn.LSTM(2, 2), [SEQUENCE], "proj_size", 1),
     (nn.GRU(2, 2), [SEQUENCE], "bias", False),

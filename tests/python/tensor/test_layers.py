@@ -104,9 +104,9 @@ def test_pickles_of_earlier_releases():
         old.__setstate__(state)
         assert repr(old) == repr(module)
     assert pickle.loads(pickle.dumps(pool))(torch.ones(1, 1, 4, 4)).shape == (1, 1, 2, 2)
-    norm = nn.BatchNorm2d(2)
-    norm._buffers = {name: getattr(norm, name) for name in norm._buffers}  # tensors, where now is a flag
-    assert len(copy.deepcopy(norm).state_dict()) == 5
+    norm, old = nn.BatchNorm2d(2), nn.BatchNorm2d.__new__(nn.BatchNorm2d)
+    old.__setstate__({"_buffers": norm._buffers, **norm._parameters, **norm._buffers})  # release 3 had flags in _buffers instead
+    assert len(copy.deepcopy(old).state_dict()) == 5
 
 
 # ---- order of arguments -------------------------------------------------------------------------------------------------
@@ -142,10 +142,10 @@ def test_positions_that_the_switch_decides(torch_meaning):
 def test_what_is_not_supported_is_refused_by_name():
     x = torch.ones(1, 4, 4, 4)
     for name, call in {
-            "padding_mode": lambda: nn.Conv2d(1, 1, 1, padding_mode="reflect"),
-            "proj_size": lambda: nn.LSTM(2, 2, proj_size=1),
-            "add_zero_attn": lambda: nn.MultiheadAttention(2, 1, add_zero_attn=True), "reduction": lambda: nn.MSELoss(reduction="all"),
-            "size_average": lambda: F.nll_loss(x, x, None, True), "approximate": lambda: F.gelu(x, "fast")}.items():
+            "padding_mode": lambda: nn.ConvTranspose2d(1, 1, 1, padding_mode="reflect"),
+            "proj_size": lambda: nn.GRU(2, 2, proj_size=1),
+            "reduction": lambda: nn.MSELoss(reduction="all"),
+            "size_average": lambda: F.nll_loss(x, x, None, "sum"), "approximate": lambda: F.gelu(x, "fast")}.items():
         with pytest.raises(ValueError, match=name):
             call()
 

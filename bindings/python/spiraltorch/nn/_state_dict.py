@@ -283,9 +283,9 @@ def _check_entries(module: Serializable, entries: _State, prefix: str, missing: 
 
 
 def _copy(tensor: Tensor, source: typing.Any) -> None:
-    if tensor.device.type != "meta":
+    if not tensor.is_meta:
         tensor._write(Ellipsis, source.data if isinstance(source, Tensor) else unmasked_array(source, "state"))
-    elif getattr(source, "device", None) != "meta":
+    elif not getattr(source, "is_meta", False):
         warnings.warn("load_state_dict: a module on the meta device has no memory to copy to; pass assign=True", stacklevel=2)
 
 

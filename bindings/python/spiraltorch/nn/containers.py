@@ -10,9 +10,9 @@ import typing
 from .._core import torch_mode
 from .._tensor.tensor import Tensor
 from .activations import ReLU
-from .conv import MaxPool2d
 from .module import Module
 from .parameter import Parameter
+from .pooling import MaxPool2d
 
 __all__ = ["ModuleDict", "ModuleList", "ParameterDict", "ParameterList", "Sequential"]
 

@@ -1,183 +1,194 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Two-dimensional convolution, pooling and reshaping layers. A size argument is one integer, or a (height, width) pair."""
+"""Convolution layers. A size argument is one integer, or one for each spatial axis."""
 from __future__ import annotations
 
-import math
 import typing
 
+from .._core import torch_mode
 from .._tensor.tensor import Tensor
-from ._operators.arguments import Sizes, per_axis
-from ._operators.convolution import conv2d, conv_transpose2d, margins_of
-from ._operators.padding import pixel_shuffle
+from ._operators.arguments import OptionalTensor, Sizes, one_of, per_axis
+from ._operators.convolution import conv1d, conv2d, conv3d, conv_transpose1d, conv_transpose2d, conv_transpose3d, margins_of
+from ._operators.padding import pad, pixel_shuffle
 from ._operators.pooling import adaptive_avg_pool2d, max_pool2d
-from .module import Module
-from .parameter import uniform
+from .linear import Affine
+from .pooling import AdaptiveAvgPool2d, MaxPool2d
+from .reshaping import Flatten, PixelShuffle
 
+# The pooling and reshaping names are here for programs and pickles of earlier releases.
 __all__ = [
-    "AdaptiveAvgPool2d", "Conv2d", "ConvTranspose2d", "Flatten", "MaxPool2d", "PixelShuffle", "adaptive_avg_pool2d", "conv2d",
-    "conv_transpose2d", "max_pool2d", "pixel_shuffle",
+    "AdaptiveAvgPool2d", "Conv1d", "Conv2d", "Conv3d", "ConvTranspose1d", "ConvTranspose2d", "ConvTranspose3d", "Flatten", "MaxPool2d",
+    "PixelShuffle", "adaptive_avg_pool2d", "conv2d", "conv_transpose2d", "max_pool2d", "pixel_shuffle",
 ]
 
+_PADDING_MODES = ("zeros", "reflect", "replicate", "circular")
 
-class _Convolution(Module):
-    dilation: Sizes = 1
-    groups = 1
-    output_padding: Sizes = 0
-    padding_mode = "zeros"
 
-    def _open(self, in_channels: int, out_channels: int, kernel_size: Sizes, stride: Sizes, padding: typing.Any, dilation: Sizes,
-              groups: int, bias: bool, padding_mode: str, weight_shape: typing.Sequence[int], dtype: typing.Any) -> None:
-        _check_padding_mode(padding_mode)
+def _collapsed(sizes: typing.Any) -> typing.Any:
+    """Reduce a tuple of equal sizes to one integer, which takes the fast path."""
+    return sizes[0] if type(sizes) is tuple and sizes.count(sizes[0]) == len(sizes) else sizes
+
+
+class _Computed:
+    """A property that a subclass or an instance may overwrite."""
+
+    def __init__(self, compute: typing.Callable[[typing.Any], typing.List[int]]) -> None:
+        self._compute = compute
+
+    def __get__(self, layer: typing.Any, owner: type) -> typing.Any:
+        return self if layer is None else self._compute(layer)
+
+
+class _ConvNd(Affine):
+    """The parameters and options of all convolutions. Custom layers call this constructor with a tuple for each size."""
+
+    dilation: typing.Any = 1
+    output_padding: typing.Any = 0
+    groups, padding_mode, transposed = 1, "zeros", False
+
+    def __init__(self, in_channels: int, out_channels: int, kernel_size: typing.Any, stride: typing.Any, padding: typing.Any,
+                 dilation: typing.Any, transposed: bool, output_padding: typing.Any, groups: int, bias: bool, padding_mode: str = "zeros",
+                 device: typing.Any = None, dtype: typing.Any = None) -> None:
+        super().__init__()
+        one_of("padding_mode", padding_mode, *_PADDING_MODES[:1 if transposed else None])
         if groups < 1 or in_channels % groups or out_channels % groups:
             raise ValueError(f"groups: {groups}; it must divide both {in_channels} and {out_channels} channels")
-        self.in_channels, self.out_channels, self.kernel_size = in_channels, out_channels, per_axis("kernel_size", kernel_size, 2)
-        self.stride, self.padding, self.dilation, self.groups = _alike(stride), _alike(padding), _alike(dilation), groups
-        # 1 / sqrt(fan_in). As in PyTorch, a transposed convolution uses axis 1 of its weight too.
-        spread = 1 / math.sqrt(max(weight_shape[1] * self.kernel_size[0] * self.kernel_size[1], 1))
-        self.weight = uniform((*weight_shape, *self.kernel_size), spread, dtype)
-        self.bias = uniform((out_channels,), spread, dtype) if bias else None
+        self.in_channels, self.out_channels, self.kernel_size, self.transposed = in_channels, out_channels, kernel_size, transposed
+        self.stride, self.padding, self.dilation, self.output_padding = stride, padding, dilation, output_padding
+        self.groups, self.padding_mode = groups, padding_mode
+        self._create(self._weight_shape(), (out_channels,) if bias else None, device, dtype)
+
+    def _weight_shape(self) -> typing.Tuple[int, ...]:
+        first, second = (self.in_channels, self.out_channels) if self.transposed else (self.out_channels, self.in_channels)
+        return first, second // self.groups, *self.kernel_size
+
+    @_Computed
+    def _reversed_padding_repeated_twice(self) -> typing.List[int]:
+        """The padding as the amounts of ``functional.pad``."""
+        margins = margins_of(self.padding, self.kernel_size, per_axis("dilation", self.dilation, len(self.kernel_size)))
+        return [amount for pair in margins[::-1] for amount in pair]
+
+    def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
+        super().__setstate__(state)
+        if "kernel_size" not in state:
+            outputs, inputs, *kernel = self.weight.shape
+            self.in_channels, self.out_channels, self.kernel_size = inputs, outputs, tuple(kernel)
 
     def extra_repr(self) -> str:
-        channels = self.weight.shape[:2]
-        is_turned = isinstance(self, ConvTranspose2d)
-        inputs, outputs = (channels[0], channels[1] * self.groups) if is_turned else (channels[1] * self.groups, channels[0])
-        shown = [f"{inputs}, {outputs}, kernel_size={tuple(self.weight.shape[2:])}, stride={per_axis('stride', self.stride, 2)}"]
-        for name, usual in (("padding", 0), ("dilation", 1), ("output_padding", 0)):
+        dims = len(self.kernel_size)
+        shown = [f"{self.in_channels}, {self.out_channels}, kernel_size={self.kernel_size}, stride={per_axis('stride', self.stride, dims)}"]
+        for name, usual in ("padding", 0), ("dilation", 1), ("output_padding", 0):
             given = getattr(self, name)
-            if given != usual:
-                shown.append(f"{name}={given if isinstance(given, str) else per_axis(name, given, 2)}")
-        return ", ".join([*shown, *([f"groups={self.groups}"] if self.groups != 1 else []), *(["bias=False"] if self.bias is None else [])])
+            if _collapsed(given) != usual:
+                shown.append(f"{name}={given if isinstance(given, str) else per_axis(name, given, dims)}")
+        others = {f"groups={self.groups}": self.groups != 1, "bias=False": self.bias is None,
+                  f"padding_mode={self.padding_mode}": self.padding_mode != "zeros"}
+        return ", ".join([*shown, *(text for text, is_shown in others.items() if is_shown)])
 
 
-def _check_padding_mode(padding_mode: str) -> None:
-    if padding_mode != "zeros":
-        raise ValueError(f'padding_mode: {padding_mode!r} is not supported; give "zeros"')
+def _stored(dims: int, **sizes: typing.Any) -> typing.List[typing.Any]:
+    """Return sizes as tuples. Without as_torch(), 2-D layers keep an integer for equal sizes, as earlier releases did."""
+    tuples = [given if isinstance(given, str) else per_axis(name, given, dims) for name, given in sizes.items()]
+    return tuples if dims != 2 or torch_mode.torch_meaning else list(map(_collapsed, tuples))
 
 
-def _alike(sizes: typing.Any) -> typing.Any:
-    """Reduce a pair of equal sizes to one integer, which takes the fast path."""
-    if isinstance(sizes, (int, str)):
-        return sizes
-    pair = per_axis("size", sizes, 2)
-    return pair[0] if pair[0] == pair[1] else pair
+class _Convolution(_ConvNd):
+    _dims: int
+
+    def __init__(self, in_channels: int, out_channels: int, kernel_size: Sizes, stride: Sizes = 1, padding: typing.Any = 0,
+                 dilation: Sizes = 1, groups: int = 1, bias: bool = True, padding_mode: str = "zeros", device: typing.Any = None,
+                 dtype: typing.Any = None) -> None:
+        if self._dims == 2 and (isinstance(dilation, bool) or dilation == 0):
+            dilation, bias = 1, bool(dilation)
+        if isinstance(padding, str):
+            one_of("padding", padding, "valid", "same")
+        stride, padding, dilation, extra = _stored(self._dims, stride=stride, padding=padding, dilation=dilation, output_padding=0)
+        super().__init__(in_channels, out_channels, per_axis("kernel_size", kernel_size, self._dims), stride, padding, dilation, False,
+                         extra, groups, bias, padding_mode, device, dtype)
+
+    def _conv_forward(self, x: Tensor, weight: Tensor, bias: OptionalTensor) -> Tensor:
+        """Convolve with the given weight and bias. Subclasses that transform their weight call this."""
+        padding = _collapsed(self.padding)
+        if self.padding_mode != "zeros":
+            one_of("padding_mode", self.padding_mode, *_PADDING_MODES)
+            x, padding = pad(x, self._reversed_padding_repeated_twice, self.padding_mode), 0
+        return (conv1d, conv2d, conv3d)[self._dims - 1](x, weight, bias, _collapsed(self.stride), padding, _collapsed(self.dilation),
+                                                        self.groups)
+
+    def forward(self, x: Tensor) -> Tensor:
+        return self._conv_forward(x, self.weight, self.bias)
+
+
+class Conv1d(_Convolution):
+    """A 1-D convolution over inputs of shape (batch, in_channels, length). See ``Conv2d``."""
+
+    _dims = 1
 
 
 class Conv2d(_Convolution):
     """A 2-D convolution over inputs of shape (batch, in_channels, height, width). See ``functional.conv2d``.
 
-    Unlike in PyTorch, `padding_mode` must be "zeros". For backward compatibility, a bool or 0 in the position of `dilation` means `bias`.
+    `padding_mode` is "zeros", "reflect", "replicate" or "circular". For backward compatibility, a bool or 0 in the position of `dilation`
+    means `bias`.
     """
 
-    def __init__(self, in_channels: int, out_channels: int, kernel_size: Sizes, stride: Sizes = 1, padding: typing.Any = 0,
-                 dilation: Sizes = 1, groups: int = 1, bias: bool = True, padding_mode: str = "zeros", device: typing.Any = None,
-                 dtype: typing.Any = None) -> None:
-        super().__init__()
-        if isinstance(dilation, bool) or dilation == 0:
-            dilation, bias = 1, bool(dilation)
-        self._open(in_channels, out_channels, kernel_size, stride, padding, dilation, groups, bias, padding_mode,
-                   (out_channels, in_channels // max(groups, 1)), dtype)
-        self._place(device)
-
-    def forward(self, x: Tensor) -> Tensor:
-        if self.padding_mode != "zeros" and \
-                any(map(any, margins_of(self.padding, self.weight.shape[2:], per_axis("dilation", self.dilation, 2)))):
-            _check_padding_mode(self.padding_mode)
-        return conv2d(x, self.weight, self.bias, self.stride, self.padding, self.dilation, self.groups)
+    _dims = 2
 
 
-class ConvTranspose2d(_Convolution):
-    """A transposed 2-D convolution over inputs of shape (batch, in_channels, height, width).
+class Conv3d(_Convolution):
+    """A 3-D convolution over inputs of shape (batch, in_channels, depth, height, width). See ``Conv2d``."""
 
-    Unlike in PyTorch, the forward pass has no ``output_size`` argument. See ``functional.conv_transpose2d``.
-    """
+    _dims = 3
+
+
+class _ConvTransposeNd(_ConvNd):
+    _dims: int
+    transposed = True
 
     def __init__(self, in_channels: int, out_channels: int, kernel_size: Sizes, stride: Sizes = 1, padding: Sizes = 0,
                  output_padding: Sizes = 0, groups: int = 1, bias: bool = True, dilation: Sizes = 1, padding_mode: str = "zeros",
                  device: typing.Any = None, dtype: typing.Any = None) -> None:
-        super().__init__()
-        self._open(in_channels, out_channels, kernel_size, stride, padding, dilation, groups, bias, padding_mode,
-                   (in_channels, out_channels // max(groups, 1)), dtype)
-        self.output_padding = _alike(output_padding)
-        self._place(device)
+        stride, padding, dilation, extra = _stored(self._dims, stride=stride, padding=padding, dilation=dilation,
+                                                   output_padding=output_padding)
+        super().__init__(in_channels, out_channels, per_axis("kernel_size", kernel_size, self._dims), stride, padding, dilation, True,
+                         extra, groups, bias, padding_mode, device, dtype)
 
-    def forward(self, x: Tensor) -> Tensor:
-        _check_padding_mode(self.padding_mode)
-        return conv_transpose2d(x, self.weight, self.bias, self.stride, self.padding, self.output_padding, self.groups, self.dilation)
+    def _output_padding(self, x: Tensor, output_size: typing.Any, stride: Sizes, padding: Sizes, kernel_size: Sizes, num_spatial_dims: int,
+                        dilation: Sizes = 1) -> typing.Any:
+        """Return the output padding that gives `output_size`, or the layer's own for None."""
+        if output_size is None:
+            return self.output_padding
+        dims = num_spatial_dims
+        if len(output_size) not in (dims, x.ndim):
+            raise ValueError(f"output_size: {tuple(output_size)}; expected {dims} or {x.ndim} sizes")
+        steps, margins, kernel, apart = (per_axis("size", sizes, dims) for sizes in (stride, padding, kernel_size, dilation))
+        least = [(x.shape[axis] - 1) * steps[axis] - 2 * margins[axis] + apart[axis] * (kernel[axis] - 1) + 1 for axis in range(-dims, 0)]
+        extra = [wanted - size for wanted, size in zip(output_size[-dims:], least, strict=True)]
+        if not all(0 <= amount < step for amount, step in zip(extra, steps, strict=True)):
+            raise ValueError(f"output_size: {tuple(output_size)}; it must be at least {least}, and exceed that by less than the stride")
+        return extra
 
-
-class MaxPool2d(Module):
-    """2-D max pooling. See ``functional.max_pool2d``."""
-
-    _renamed = {"size": "kernel_size"}
-    size: typing.Any
-    padding: Sizes = 0
-    dilation: Sizes = 1
-    ceil_mode = return_indices = False
-    _is_stride_assigned = False
-
-    def __init__(self, kernel_size: Sizes, stride: typing.Optional[Sizes] = None, padding: Sizes = 0, dilation: Sizes = 1,
-                 return_indices: bool = False, ceil_mode: bool = False) -> None:
-        super().__init__()
-        self.kernel_size, self.stride, self.padding, self.dilation, self.ceil_mode = kernel_size, stride, padding, dilation, ceil_mode
-        self.return_indices, self._is_stride_assigned = return_indices, False
-
-    def __setattr__(self, name: str, value: typing.Any) -> None:
-        """As in PyTorch, the default stride stays when ``kernel_size`` is assigned. It still follows the former name, ``size``."""
-        if name == "kernel_size" and getattr(self, "stride", 0) is None and not self._is_stride_assigned:
-            self.stride = self.kernel_size
-        elif name == "stride":
-            self._is_stride_assigned = True
-        super().__setattr__(name, value)
-
-    def forward(self, x: Tensor) -> typing.Any:
-        return max_pool2d(x, self.kernel_size, self.stride, self.padding, self.dilation, self.ceil_mode, self.return_indices)
-
-    def extra_repr(self) -> str:
-        return (f"kernel_size={self.kernel_size}, stride={self.stride or self.kernel_size}, padding={self.padding}, "
-                f"dilation={self.dilation}, ceil_mode={self.ceil_mode}")
+    def forward(self, x: Tensor, output_size: typing.Optional[typing.Sequence[int]] = None) -> Tensor:
+        """Apply the layer. With a stride above 1, several output sizes fit one input size, and `output_size` selects among them."""
+        one_of("padding_mode", self.padding_mode, "zeros")
+        extra = self._output_padding(x, output_size, self.stride, self.padding, self.kernel_size, self._dims, self.dilation)
+        stride, padding, extra, dilation = map(_collapsed, (self.stride, self.padding, extra, self.dilation))
+        return (conv_transpose1d, conv_transpose2d, conv_transpose3d)[self._dims - 1](x, self.weight, self.bias, stride, padding, extra,
+                                                                                      self.groups, dilation)
 
 
-class AdaptiveAvgPool2d(Module):
-    """Average-pool the last two axes to `output_size`. See ``functional.adaptive_avg_pool2d``."""
+class ConvTranspose1d(_ConvTransposeNd):
+    """A transposed 1-D convolution over inputs of shape (batch, in_channels, length). See ``functional.conv_transpose1d``."""
 
-    def __init__(self, output_size: typing.Any) -> None:
-        super().__init__()
-        self.output_size = output_size
-
-    def forward(self, x: Tensor) -> Tensor:
-        return adaptive_avg_pool2d(x, self.output_size)
-
-    def extra_repr(self) -> str:
-        return f"output_size={self.output_size}"
+    _dims = 1
 
 
-class PixelShuffle(Module):
-    """Rearrange channels into blocks of pixels, to upscale an image. See ``functional.pixel_shuffle``."""
+class ConvTranspose2d(_ConvTransposeNd):
+    """A transposed 2-D convolution over inputs of shape (batch, in_channels, height, width). See ``functional.conv_transpose2d``."""
 
-    def __init__(self, upscale_factor: int) -> None:
-        super().__init__()
-        self.upscale_factor = upscale_factor
-
-    def forward(self, x: Tensor) -> Tensor:
-        return pixel_shuffle(x, self.upscale_factor)
-
-    def extra_repr(self) -> str:
-        return f"upscale_factor={self.upscale_factor}"
+    _dims = 2
 
 
-class Flatten(Module):
-    """Merge the axes from `start_dim` through `end_dim` into one. By default, only the batch axis is kept separate."""
+class ConvTranspose3d(_ConvTransposeNd):
+    """A transposed 3-D convolution over inputs of shape (batch, in_channels, depth, height, width). See ``functional.conv_transpose3d``."""
 
-    _renamed = {"first": "start_dim", "last": "end_dim"}
-    first: int
-    last: int
-
-    def __init__(self, start_dim: int = 1, end_dim: int = -1) -> None:
-        super().__init__()
-        self.start_dim, self.end_dim = start_dim, end_dim
-
-    def forward(self, x: Tensor) -> Tensor:
-        return x.flatten(self.start_dim, self.end_dim)
-
-    def extra_repr(self) -> str:
-        return f"start_dim={self.start_dim}, end_dim={self.end_dim}"
+    _dims = 3

@@ -21,14 +21,14 @@ _Generator = typing.Optional[_random.Generator]
 
 
 def _filled(tensor: Tensor, numbers: typing.Any) -> Tensor:
-    if tensor.device.type != "meta":
+    if not tensor.is_meta:
         tensor._write(Ellipsis, numbers)
     return tensor
 
 
 def _sampled(tensor: Tensor, draw: typing.Callable[[int], typing.Any]) -> Tensor:
     """Fill `tensor` with the numbers of ``draw(count)``. Nothing is drawn for the meta device."""
-    if tensor.device.type == "meta":
+    if tensor.is_meta:
         return tensor
     return _filled(tensor, _random._drawn(tuple(tensor.shape), tensor.dtype, _random._of_parts(tensor.dtype, draw)))
 
@@ -155,7 +155,7 @@ def orthogonal_(tensor: Tensor, gain: float = 1, generator: _Generator = None) -
     """
     if tensor.ndim < 2:
         raise ValueError(f"tensor: has {tensor.ndim} axes; weights have at least 2, outputs x inputs")
-    if tensor.device.type == "meta":
+    if tensor.is_meta:
         return tensor
     rows, cols = tensor.shape[0], math.prod(tensor.shape[1:])
     turned, upper = numpy.linalg.qr(_random._numpy_rng(generator).standard_normal((max(rows, cols), min(rows, cols))))

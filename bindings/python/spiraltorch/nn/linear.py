@@ -13,7 +13,8 @@ from ._registry import member
 from .module import Module
 from .parameter import Parameter, empty
 
-__all__ = ["Bilinear", "Embedding", "EmbeddingBag", "Experts", "Identity", "Linear", "embedding", "embedding_bag", "expert_linear", "linear"]
+__all__ = ["Bilinear", "Embedding", "EmbeddingBag", "Experts", "Identity", "Linear", "embedding", "embedding_bag", "expert_linear",
+           "linear"]
 
 
 class Identity(Module):
@@ -113,7 +114,7 @@ class _Table(Module):
         self._fill_padding_idx_with_zero()
 
     def _fill_padding_idx_with_zero(self) -> None:
-        if self.padding_idx is not None and self.weight.device.type != "meta":
+        if self.padding_idx is not None and not self.weight.is_meta:
             self.weight._write(self.padding_idx, 0.0)
 
     def _shown(self, *others: str) -> str:

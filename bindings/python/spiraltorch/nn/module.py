@@ -14,7 +14,7 @@ from ._hooks import (
     register_module_full_backward_pre_hook,
 )
 from ._state_dict import _EXTRA_STATE_KEY_SUFFIX as _EXTRA_STATE_KEY_SUFFIX, MissingAndUnexpected, Serializable, in_place_of
-from .parameter import are_parameters_unset, is_lazy
+from .parameter import _Uninitialized, are_parameters_unset
 
 __all__ = ["MissingAndUnexpected", "Module", "register_module_forward_hook", "register_module_forward_pre_hook",
            "register_module_full_backward_hook", "register_module_full_backward_pre_hook"]
@@ -58,8 +58,9 @@ class Module(Serializable):
 
     def _initialize(self, layer: typing.Any) -> None:
         """End the constructor of the class `layer`. As in earlier releases, an override is called only after ``as_torch()``."""
+        initializing: typing.Any = type(self) if torch_mode.torch_meaning else layer
         if not are_parameters_unset():
-            (type(self) if torch_mode.torch_meaning else layer).reset_parameters(self)
+            initializing.reset_parameters(self)
 
     def forward(self, *arguments: typing.Any, **words: typing.Any) -> typing.Any:
         """Run the forward pass. Each subclass defines this method, and calling the module calls it."""
@@ -282,22 +283,18 @@ class Module(Serializable):
     def compile(self, *args: typing.Any, **kwargs: typing.Any) -> None:
         """Do nothing, like ``spiraltorch.compile``: modules always run eagerly."""
 
-    def _place(self, device: typing.Any) -> None:
-        """Move a new layer to the `device` that its constructor was given, or else to the default device."""
-        self.to(devices.or_default(device))
-
 
 def _convert(tensor: Tensor, fn: _Conversion) -> Tensor:
     """Return a parameter or buffer after a conversion. A trained tensor stays the same object unless its dtype or shape changes."""
-    if is_lazy(tensor):
-        tensor._become(fn(tensor.data).requires_grad_(tensor.requires_grad))
+    if isinstance(tensor, _Uninitialized):
+        tensor._take(fn(tensor.data))
         return tensor
     if not tensor._is_parameter and not (tensor.requires_grad and tensor.is_leaf):
         return fn(tensor)
     new = fn(old := tensor.data)
     if new is old:
         return tensor
-    if new.dtype is old.dtype and new.shape == old.shape and "meta" not in (old.device.type, new.device.type):
+    if new.dtype is old.dtype and new.shape == old.shape and not (old.is_meta or new.is_meta):
         tensor.data = new
         return tensor
     tensor._successor = successor = in_place_of(tensor, new)

@@ -8,14 +8,15 @@ import typing
 from .._core import torch_mode
 from .._core.dtypes import bool_
 from .._tensor import ops as _ops
-from .._tensor.creation import zeros
 from .._tensor.legacy_args import legacy_order
 from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
-from ._operators.attention import attend, causal_mask, score_mask, split_heads
+from . import init
+from ._operators.attention import attend, causal_mask, multi_head_attention_forward, scaled_dot_product_attention, score_mask, split_heads
+from ._registry import member
 from .linear import Linear, linear
 from .module import Module
-from .parameter import Parameter, uniform
+from .parameter import are_parameters_unset, empty
 
 __all__ = ["MultiheadAttention"]
 
@@ -23,34 +24,50 @@ __all__ = ["MultiheadAttention"]
 class MultiheadAttention(Module):
     """Multi-head attention with input and output projections. `embed_dim` must be divisible by `num_heads`.
 
-    Unlike in PyTorch, inputs must have a batch axis. `add_bias_kv`, `add_zero_attn`, and a `kdim` or `vdim` other than `embed_dim` raise
-    ValueError. Without ``as_torch()``, a call with exactly four positional arguments takes the last one as `batch_first`.
+    Keys have `kdim` features and values `vdim`, by default `embed_dim`. `add_bias_kv` appends a learned key and value to each sequence, and
+    `add_zero_attn` appends zeros. Without ``as_torch()``, a call with exactly four positional arguments takes the last as `batch_first`.
     """
 
     _renamed = {"heads": "num_heads", "width": "embed_dim"}
     heads: int
     width: int
-    dropout, batch_first = 0.0, True  # defaults for pickles of earlier releases
-    add_zero_attn, bias_k, bias_v = False, None, None  # forward rejects other values
+    dropout, batch_first, add_zero_attn, _qkv_same_embed_dim = 0.0, True, False, True  # defaults for pickles of earlier releases
+    in_proj_weight, in_proj_bias, bias_k, bias_v = member(), member(), member(None), member(None)
+    q_proj_weight, k_proj_weight, v_proj_weight = member(None), member(None), member(None)
 
     @legacy_order(4, "batch_first")
     def __init__(self, embed_dim: int, num_heads: int, dropout: float = 0.0, bias: bool = True, add_bias_kv: bool = False,
                  add_zero_attn: bool = False, kdim: typing.Optional[int] = None, vdim: typing.Optional[int] = None,
                  batch_first: bool = False, device: typing.Any = None, dtype: typing.Any = None) -> None:
         super().__init__()
-        for name, given in (("add_bias_kv", add_bias_kv), ("add_zero_attn", add_zero_attn), ("kdim", kdim not in (None, embed_dim)),
-                            ("vdim", vdim not in (None, embed_dim))):
-            if given:
-                raise ValueError(f"{name}: is not supported here")
-        if embed_dim % num_heads:
+        if embed_dim < 1 or num_heads < 1 or embed_dim % num_heads:
             raise ValueError(f"num_heads: {num_heads}; it must divide embed_dim, which is {embed_dim}")
         self.num_heads, self.embed_dim, self.dropout, self.batch_first = num_heads, embed_dim, dropout, batch_first
-        self.in_proj_weight = uniform((3 * embed_dim, embed_dim), math.sqrt(6 / (4 * embed_dim)), dtype)
-        self.in_proj_bias = Parameter(zeros(3 * embed_dim, dtype=dtype)) if bias else None
-        self.out_proj = Linear(embed_dim, embed_dim, bias, dtype=dtype)
-        if bias:
-            self.out_proj.bias = Parameter(zeros(embed_dim, dtype=dtype))
-        self._place(device)
+        self.kdim, self.vdim = embed_dim if kdim is None else kdim, embed_dim if vdim is None else vdim
+        self.head_dim, self.add_zero_attn = embed_dim // num_heads, add_zero_attn
+        self._qkv_same_embed_dim = is_packed = self.kdim == self.vdim == embed_dim
+        self.register_parameter("in_proj_weight", empty((3 * embed_dim, embed_dim), device, dtype) if is_packed else None)
+        for name, features in ("q_proj_weight", embed_dim), ("k_proj_weight", self.kdim), ("v_proj_weight", self.vdim):
+            self.register_parameter(name, None if is_packed else empty((embed_dim, features), device, dtype))
+        self.register_parameter("in_proj_bias", empty((3 * embed_dim,), device, dtype) if bias else None)
+        self.bias_k, self.bias_v = (empty((1, 1, embed_dim), device, dtype) if add_bias_kv else None for _ in range(2))
+        self._reset_inputs()
+        self.out_proj = Linear(embed_dim, embed_dim, bias, device, dtype)
+        if self.out_proj.bias is not None:
+            init.zeros_(self.out_proj.bias)
+
+    def _reset_inputs(self) -> None:
+        for fill, parameters in ((init.xavier_uniform_, (self.in_proj_weight, self.q_proj_weight, self.k_proj_weight, self.v_proj_weight)),
+                                 (init.xavier_normal_, (self.bias_k, self.bias_v)), (init.zeros_, (self.in_proj_bias,))):
+            for parameter in () if are_parameters_unset() else parameters:
+                if parameter is not None:
+                    fill(parameter)
+
+    def _reset_parameters(self) -> None:
+        """Initialize all parameters again but the output projection's weight, as PyTorch does under this name."""
+        self._reset_inputs()
+        if self.out_proj.bias is not None:
+            init.zeros_(self.out_proj.bias)
 
     @legacy_order(4, "attn_mask need_weights is_causal")
     def forward(self, query: Tensor, key: Tensor, value: Tensor, key_padding_mask: typing.Optional[Tensor] = None,
@@ -58,8 +75,9 @@ class MultiheadAttention(Module):
                 is_causal: bool = False) -> typing.Tuple[Tensor, typing.Optional[Tensor]]:
         """Return the attention output, and the attention weights or None.
 
-        The inputs have the shape (sequence, batch, embed_dim), or (batch, sequence, embed_dim) with `batch_first`. `need_weights` defaults
-        to False, or to True after ``as_torch()``. The weights are averaged over the heads unless `average_attn_weights` is False.
+        The inputs have the shape (sequence, batch, embed_dim), or (batch, sequence, embed_dim) with `batch_first`. The batch axis is
+        optional. `need_weights` defaults to False, or to True after ``as_torch()``. The weights are averaged over the heads unless
+        `average_attn_weights` is False.
 
         A bool mask is True for the keys to ignore, and a float mask is added to the scores. `key_padding_mask` has the shape (batch, keys).
         `is_causal` declares that `attn_mask` is the causal mask, which can then be omitted.
@@ -67,15 +85,18 @@ class MultiheadAttention(Module):
         Without ``as_torch()``, up to three positional arguments after `value` mean `attn_mask`, `need_weights` and `is_causal`. Pass these
         by keyword to get the same behavior in both modes.
         """
-        if query.ndim != 3:
-            raise ValueError(f"query: has {query.ndim} axes; expected 3: sequence, batch and features")
-        if self.add_zero_attn:
-            raise ValueError("add_zero_attn: is not supported here; set it to False")
-        if self.bias_k is not None or self.bias_v is not None:
-            raise ValueError("bias_k, bias_v: are not supported here; set them to None")
-        is_one = query is key and key is value
+        needs_shares = torch_mode.torch_meaning if need_weights is None else need_weights
+        is_one, is_swapped = query is key and key is value, query.ndim == 3 and self.batch_first
+        if query.ndim != 3 or self.add_zero_attn or self.bias_k is not None or self.bias_v is not None or not self._qkv_same_embed_dim:
+            inputs = [x.transpose(0, 1) if is_swapped else x for x in (query, key, value)]
+            found, shares = multi_head_attention_forward(
+                inputs[0], inputs[1], inputs[2], self.embed_dim, self.num_heads, self.in_proj_weight, self.in_proj_bias, self.bias_k,
+                self.bias_v, self.add_zero_attn, self.dropout, self.out_proj.weight, self.out_proj.bias, self.training, key_padding_mask,
+                needs_shares, attn_mask, not self._qkv_same_embed_dim, self.q_proj_weight, self.k_proj_weight, self.v_proj_weight, None,
+                None, average_attn_weights, is_causal)
+            return found.transpose(0, 1) if is_swapped else found, shares
         if not self.batch_first:
-            query, key, value = (each.transpose(0, 1) for each in (query, key, value))
+            query, key, value = (x.transpose(0, 1) for x in (query, key, value))
         parts = self._project(query, key, value, is_one)
         queries, keys = parts[0].shape[1], parts[1].shape[1]
         if attn_mask is not None and not is_causal and attn_mask.ndim == 2 and queries == keys:
@@ -83,14 +104,13 @@ class MultiheadAttention(Module):
             is_causal = attn_mask.equal(unseen if attn_mask.dtype is bool_ else attn_mask.new_zeros(()).where(~unseen, -math.inf))
         if key_padding_mask is not None and tuple(key_padding_mask.shape) != (len(parts[1]), keys):
             raise ValueError(f"key_padding_mask: has shape {tuple(key_padding_mask.shape)}; expected {(len(parts[1]), keys)}")
-        needs_shares = torch_mode.torch_meaning if need_weights is None else need_weights
         is_plain = key_padding_mask is None and not needs_shares and not (self.dropout and self.training)
         if is_plain and (attn_mask is None or is_causal) and not (is_causal and queries != keys and torch_mode.torch_meaning):
             found, shares = _run(_ops._ATTENTION, *parts, integers=(self.num_heads, is_causal)), None
         else:
             if is_causal and attn_mask is None:
                 attn_mask = ~causal_mask(queries, keys)
-            found, shares = self._attend(parts, attn_mask, key_padding_mask)
+            found, shares = self._attend(parts, attn_mask, key_padding_mask, needs_shares)
         found = self.out_proj(found)
         if shares is not None and average_attn_weights:
             shares = shares.mean(1)
@@ -105,8 +125,9 @@ class MultiheadAttention(Module):
                 for i, x in enumerate((query, key, value))]
 
     def _attend(self, parts: typing.Sequence[Tensor], attn_mask: typing.Optional[Tensor],
-                key_padding_mask: typing.Optional[Tensor]) -> typing.Tuple[Tensor, Tensor]:
+                key_padding_mask: typing.Optional[Tensor], needs_shares: bool) -> typing.Tuple[Tensor, typing.Optional[Tensor]]:
         """Compute attention from the full (batch, heads, queries, keys) score matrix, with the masks added to it."""
         q, k, v = (split_heads(each, self.num_heads) for each in parts)
-        found, shares = attend(q, k, v, score_mask(q, attn_mask, key_padding_mask), self.dropout if self.training else 0.0)
+        operands = q, k, v, score_mask(q, attn_mask, key_padding_mask), self.dropout if self.training else 0.0
+        found, shares = attend(*operands) if needs_shares else (scaled_dot_product_attention(*operands), None)
         return found.transpose(1, 2).flatten(2), shares

@@ -16,21 +16,37 @@ from .._tensor.tensor import Tensor
 from ..utils.checkpoint import _map_tensors
 from .module import Module
 
-__all__ = ["DataParallel", "DistributedDataParallel"]
+__all__ = ["DataParallel", "DistributedDataParallel", "data_parallel"]
 
 _DEFAULT_BUCKET_MB = 25
 _IDLE_OPTIONS = ("check_reduction", "dim", "find_unused_parameters", "gradient_as_bucket_view", "static_graph")
 
 
 class DataParallel(Module):
-    """A compatibility stub that calls the wrapped ``module`` on its own device. The device arguments are ignored."""
+    """Call the wrapped ``module`` with the whole batch, on its own device. See ``data_parallel``."""
 
-    def __init__(self, module: Module, device_ids: typing.Any = None, output_device: typing.Any = None, **options: typing.Any) -> None:
+    device_ids: typing.Any = None
+
+    def __init__(self, module: Module, device_ids: typing.Any = None, output_device: typing.Any = None, dim: int = 0,
+                 **options: typing.Any) -> None:
         super().__init__()
-        self.module = module
+        self.module, self.device_ids, self.output_device, self.dim = module, device_ids, output_device, dim
 
     def forward(self, *arguments: typing.Any, **words: typing.Any) -> typing.Any:
-        return self.module(*arguments, **words)
+        return data_parallel(self.module, arguments, module_kwargs=words)
+
+
+def data_parallel(module: Module, inputs: typing.Any, device_ids: typing.Any = None, output_device: typing.Any = None, dim: int = 0,
+                  module_kwargs: typing.Optional[typing.Dict[str, typing.Any]] = None) -> typing.Any:
+    """Call `module` with `inputs`, a tuple or a single argument. If the module is on a GPU, input tensors are moved there.
+
+    The batch is never split among devices, so `device_ids`, `output_device` and `dim` have no effect.
+    """
+    args, kwargs = inputs if isinstance(inputs, tuple) else (inputs,), module_kwargs or {}
+    first = next(module.parameters(), None) if isinstance(module, Module) else None
+    if first is not None and not first.is_cpu:
+        args, kwargs = _map_tensors(lambda x: x.to(first.device), (args, kwargs))
+    return module(*args, **kwargs)
 
 
 class DistributedDataParallel(DataParallel):
@@ -47,14 +63,13 @@ class DistributedDataParallel(DataParallel):
     require_backward_grad_sync = True  # its value during the latest forward pass decides whether gradients are averaged
     broadcast_buffers = True
     bucket_bytes_cap = _DEFAULT_BUCKET_MB << 20
-    device_ids: typing.Any = None
     _handles: typing.Sequence[RemovableHandle] = ()
 
     def __init__(self, module: Module, device_ids: typing.Any = None, output_device: typing.Any = None, *, broadcast_buffers: bool = True,
                  init_sync: bool = True, process_group: typing.Any = None, bucket_cap_mb: typing.Optional[float] = None,
                  **options: typing.Any) -> None:
-        super().__init__(module)
-        self.device_ids, self.broadcast_buffers = device_ids, broadcast_buffers
+        super().__init__(module, device_ids, output_device)
+        self.broadcast_buffers = broadcast_buffers
         if bucket_cap_mb is not None:
             self.bucket_bytes_cap = int(bucket_cap_mb * 2**20)
         if distributed.get_world_size(process_group) == 1:
@@ -82,10 +97,7 @@ class DistributedDataParallel(DataParallel):
         """Call the module. This does not communicate, so one rank can evaluate alone."""
         if is_grad_enabled() and distributed.get_world_size() > 1:
             self._renew_hooks()
-        first = next(self.parameters(), None) if self.device_ids else None
-        if first is not None and not first.is_cpu:
-            arguments, words = _map_tensors(lambda each: each.to(first.device), (arguments, words))
-        return self.module(*arguments, **words)
+        return super().forward(*arguments, **words) if self.device_ids else self.module(*arguments, **words)
 
     def _renew_hooks(self) -> None:
         """Parameters can be frozen or replaced at any time, so each forward pass registers the hooks again."""

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
+import functools
 import typing
 
 from .._core.devices import or_default
 from .._core.dtypes import dtype_of, float32
 from .._tensor.creation import zeros
 from .._tensor.ops import _empty
-from .._tensor.tensor import Tensor
+from .._tensor.tensor import MetaTensor, Tensor
 from . import init
 
 __all__ = ["Buffer", "Parameter", "UninitializedBuffer", "UninitializedParameter", "is_lazy"]
@@ -26,12 +27,18 @@ class _Marked(type):
         return super().__instancecheck__(instance) if flag is None else isinstance(instance, Tensor) and getattr(instance, flag, False)
 
 
+@functools.lru_cache(maxsize=None)
+def _on_meta(cls: type) -> type:
+    """Return the class of those instances of a subclass that are on the meta device."""
+    return type(cls.__name__, (cls, MetaTensor), {"__module__": cls.__module__})
+
+
 def _marked_copy(cls: type, flag: str, data: typing.Optional[Tensor], requires_grad: bool) -> typing.Any:
     if data is not None and not isinstance(data, Tensor):
         raise TypeError(f"data: expected a tensor, but got {type(data).__name__}; convert it with tensor(...)")
     tensor = zeros(0) if data is None else data.detach()
     if "_flag" not in vars(cls):
-        tensor.__class__ = cls
+        tensor.__class__ = _on_meta(cls) if tensor.is_meta else cls
     setattr(tensor, flag, True)
     return tensor.requires_grad_(requires_grad)
 
@@ -65,8 +72,14 @@ class _Uninitialized(Tensor):
 
     def materialize(self, shape: typing.Any, device: typing.Any = None, dtype: typing.Any = None) -> None:
         """Turn this object into an ordinary parameter or buffer of zeros."""
-        self._become(zeros(shape, dtype=dtype or self.dtype, device=device or self.device, requires_grad=self.requires_grad))
-        self.__class__ = Tensor  # type: ignore[assignment] # the base class has the same layout
+        self._take(zeros(shape, dtype=dtype or self.dtype, device=device or self.device))
+        self.__class__ = MetaTensor if self.is_meta else Tensor  # type: ignore[assignment] # the classes have the same layout
+
+    def _take(self, elements: Tensor) -> None:
+        if elements.is_meta != self.is_meta:
+            raise RuntimeError("an uninitialized tensor cannot move to or from the meta device; run a forward pass of its module first")
+        self._become(elements.requires_grad_(self.requires_grad))
+        self.requires_grad = self.requires_grad  # makes this object the variable's owner
 
     @property
     def shape(self) -> typing.Any:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import typing
+import warnings
 
+from ..._core import torch_mode
 from ..._core.dtypes import int64
 from ..._tensor import functions as T, views
 from ..._tensor.operators.primitives import COMPLEX, elementwise, positions
@@ -160,23 +162,40 @@ def glu(x: Tensor, dim: int = -1) -> Tensor:
 
 
 @functional
-def log_softmax(x: Tensor, dim: int, *, dtype: typing.Any = None) -> Tensor:
-    """Return the logarithm of the softmax along `dim`, which is required. `x` is first converted to `dtype`, if that is given."""
-    return x.log_softmax(dim, dtype)
+def softmax(x: Tensor, dim: typing.Optional[int] = None, dtype: typing.Any = None) -> Tensor:
+    """Return ``exp(x) / sum(exp(x))`` along `dim`. `x` is first converted to `dtype`, if that is given.
+
+    `dim` is required. After ``as_torch()``, leaving it out is only a warning, and means axis 0 for 0, 1 or 3 axes, and otherwise axis 1.
+    """
+    return x.softmax(_implicit_axis(x) if dim is None else dim, dtype)
+
+
+def _implicit_axis(x: Tensor) -> int:
+    if not torch_mode.torch_meaning:
+        raise TypeError("dim: is required; give the axis whose elements compete, such as dim=-1")
+    axis = 0 if x.ndim in (0, 1, 3) else 1
+    warnings.warn(f"dim: is not given, so the softmax uses axis {axis}, as in PyTorch", stacklevel=4)
+    return axis
 
 
 @functional
-def softmin(x: Tensor, dim: int, *, dtype: typing.Any = None) -> Tensor:
-    """Return ``softmax(-x)`` along `dim`, which is required."""
-    return (-x).softmax(dim, dtype)
+def log_softmax(x: Tensor, dim: typing.Optional[int] = None, *, dtype: typing.Any = None) -> Tensor:
+    """Return the logarithm of the softmax along `dim`. See ``softmax``."""
+    return x.log_softmax(_implicit_axis(x) if dim is None else dim, dtype)
+
+
+@functional
+def softmin(x: Tensor, dim: typing.Optional[int] = None, *, dtype: typing.Any = None) -> Tensor:
+    """Return ``softmax(-x)`` along `dim`."""
+    return (-x).softmax(_implicit_axis(x) if dim is None else dim, dtype)
 
 
 @functional
 @rounds_once
-def gumbel_softmax(logits: Tensor, tau: float = 1.0, hard: bool = False, *, dim: int = -1) -> Tensor:
+def gumbel_softmax(logits: Tensor, tau: float = 1.0, hard: bool = False, *, eps: float = 1e-10, dim: int = -1) -> Tensor:
     """Sample from the Gumbel-softmax distribution with temperature `tau` (Jang et al., 2017).
 
-    With `hard`, the sample is one-hot, but has the gradient of the soft sample.
+    With `hard`, the sample is one-hot, but has the gradient of the soft sample. As in PyTorch, `eps` has no effect.
     """
     soft = ((logits - T.empty_like(logits).exponential_().log()) / tau).softmax(dim)
     return with_gradient_of(T.zeros_like(soft).scatter(dim, soft.argmax(dim, True), 1.0), soft) if hard else soft
@@ -194,3 +213,16 @@ def one_hot(tensor: Tensor, num_classes: int = -1) -> Tensor:
     if lowest < 0 or highest >= num_classes:
         raise IndexError(f"tensor: has the class {lowest if lowest < 0 else highest}; expected classes from 0 to {num_classes - 1}")
     return (tensor.unsqueeze(-1) == positions(num_classes)).to(int64)
+
+
+def _in_place_form(name: str, function: typing.Callable[..., Tensor]) -> typing.Callable[..., Tensor]:
+    def in_place(*args: typing.Any, **keywords: typing.Any) -> Tensor:
+        return function(*args, **keywords, inplace=True)
+
+    in_place.__name__ = in_place.__qualname__ = f"{name}_"
+    in_place.__module__, in_place.__doc__ = function.__module__, f"The in-place form of ``{name}``."
+    return in_place
+
+
+celu_, elu_, hardtanh_, leaky_relu_, relu_, rrelu_, selu_, threshold_ = (
+    _in_place_form(function.__name__, function) for function in (celu, elu, hardtanh, leaky_relu, relu, rrelu, selu, threshold))

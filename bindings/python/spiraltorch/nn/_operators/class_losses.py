@@ -13,7 +13,7 @@ from ..._tensor.operators.primitives import as_tensor, positions
 from ..._tensor.tensor import Tensor
 from .arguments import OptionalTensor, check_axes, functional, rounds_once
 from .linear import linear
-from .losses import check_reduction, reduced
+from .losses import reduced, reduction_of
 from .padding import padded
 
 _IMPOSSIBLE = -1e30  # stands for log(0), whose gradients would be NaN
@@ -60,7 +60,7 @@ def nll_loss(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_aver
 
     `target` has class indices, and `weight` has one factor per class. Labels are ignored as in ``cross_entropy``.
     """
-    check_reduction(reduction, size_average, reduce)
+    reduction = reduction_of(reduction, size_average, reduce)
     return _of_labels(_classes_last(x), _labels(target, ignore_index), weight, reduction)
 
 
@@ -74,7 +74,7 @@ def cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = None, size
 
     Labels equal to `ignore_index` are ignored. Other negative labels are ignored too, or raise IndexError after ``as_torch()``.
     """
-    check_reduction(reduction, size_average, reduce)
+    reduction = reduction_of(reduction, size_average, reduce)
     rows = _classes_last(x)
     if target.dtype.is_floating_point:
         logs, shares = rows.log_softmax(-1), _classes_last(target)

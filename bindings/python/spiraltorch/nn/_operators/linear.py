@@ -99,7 +99,7 @@ def _bags_of(indices: Tensor, offsets: OptionalTensor, include_last_offset: bool
     if (len(offsets) or include_last_offset) and not (len(offsets) and offsets[0] == 0 and offsets[-1] <= len(indices)
                                                       and (offsets[1:] >= offsets[:-1]).all()):
         raise ValueError(f"offsets: must start at 0, and ascend to at most the number of indices, {len(indices)}")
-    return (T.searchsorted(offsets, at, right=True) - 1).relu(), (len(offsets) - include_last_offset,)
+    return (T.searchsorted(offsets, at, right=True) - 1).clamp(min=0), (len(offsets) - include_last_offset,)
 
 
 @_lookup

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Losses of elementwise predictions: regression, binary classification and likelihoods.
 
-`reduction` is "mean", "sum" or "none". PyTorch's deprecated `size_average` and `reduce` raise ValueError.
+`reduction` is "mean", "sum" or "none". PyTorch's deprecated `size_average` and `reduce` override it: False means "sum" and "none".
 """
 from __future__ import annotations
 
@@ -17,16 +17,20 @@ from .activations import logsigmoid
 from .arguments import OptionalTensor, functional, one_of, rounds_once, with_gradient_of
 
 
-def check_reduction(reduction: str, size_average: typing.Any = None, reduce: typing.Any = None) -> None:
-    """Raise ValueError for an unknown reduction, or for the deprecated arguments."""
-    one_of("reduction", reduction, "mean", "sum", "none")
-    if size_average is not None or reduce is not None:
-        raise ValueError(f"{'reduce' if size_average is None else 'size_average'}: is not supported here; give reduction")
+def reduction_of(reduction: str, size_average: typing.Any = None, reduce: typing.Any = None, *others: str) -> str:
+    """Return the reduction that the three arguments select. Raises ValueError unless it is a common one, or one of `others`."""
+    one_of("reduction", reduction, "mean", "sum", "none", *others)
+    if size_average is None and reduce is None:
+        return reduction
+    for name, flag in ("size_average", size_average), ("reduce", reduce):
+        if isinstance(flag, str):
+            raise ValueError(f"{name}: {flag!r}; expected a bool; did you mean reduction={flag!r}?")
+    return "none" if reduce is not None and not reduce else "sum" if size_average is not None and not size_average else "mean"
 
 
 def reduced(each: Tensor, reduction: str, size_average: typing.Any = None, reduce: typing.Any = None) -> Tensor:
     """Reduce the losses of single elements or samples."""
-    check_reduction(reduction, size_average, reduce)
+    reduction = reduction_of(reduction, size_average, reduce)
     return each if reduction == "none" else each.sum() if reduction == "sum" else each.mean()
 
 
@@ -53,10 +57,10 @@ def mse_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce:
 
     Different shapes raise ValueError. After ``as_torch()``, they are broadcast with a warning, as in PyTorch.
     """
+    reduction = reduction_of(reduction, size_average, reduce)
     if reduction == "mean" and x._shape == target._shape and x.numel():
-        check_reduction(reduction, size_average, reduce)
         return ops._run(ops._MEAN_SQUARED_ERROR, x, target)
-    return reduced(_errors(x, target).square(), reduction, size_average, reduce)
+    return reduced(_errors(x, target).square(), reduction)
 
 
 @functional
@@ -98,7 +102,7 @@ def binary_cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = Non
 
     As in PyTorch, the logarithms are clamped to at least -100. Raises ValueError if `x` or `target` has a value outside [0, 1].
     """
-    check_reduction(reduction, size_average, reduce)
+    reduction = reduction_of(reduction, size_average, reduce)
     check_target(x, target)
     for name, given in (("x", x.detach()), ("target", target.detach())):
         if given.numel() and not (given.amin().item() >= 0 and given.amax().item() <= 1):
@@ -121,7 +125,7 @@ def binary_cross_entropy_with_logits(x: Tensor, target: Tensor, weight: Optional
 
     `pos_weight` multiplies the term of the positive class.
     """
-    check_reduction(reduction, size_average, reduce)
+    reduction = reduction_of(reduction, size_average, reduce)
     if weight is None and pos_weight is None and reduction == "mean" and x.numel():
         return ops._run(ops._BINARY_CROSS_ENTROPY, x, target)
     check_target(x, target)
@@ -156,9 +160,8 @@ def kl_div(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: t
     which gives the mean divergence of the samples.
     """
     each = target.exp() * (target - x) if log_target else target.xlogy(target) - target * x
-    if reduction == "batchmean":
-        return reduced(each, "sum", size_average, reduce) / (len(x) if x.ndim else 1)
-    return reduced(each, reduction, size_average, reduce)
+    reduction = reduction_of(reduction, size_average, reduce, "batchmean")
+    return each.sum() / (len(x) if x.ndim else 1) if reduction == "batchmean" else reduced(each, reduction)
 
 
 @functional

@@ -9,7 +9,7 @@ from ..._tensor.operators.primitives import MAX
 from ..._tensor.tensor import Tensor
 from .arguments import OptionalTensor, check_axes, functional, rounds_once
 from .distances import pairwise_distance
-from .losses import check_reduction, check_target, reduced
+from .losses import check_target, reduced, reduction_of
 
 _Distance = typing.Callable[[Tensor, Tensor], Tensor]
 
@@ -61,7 +61,7 @@ def triplet_margin_with_distance_loss(anchor: Tensor, positive: Tensor, negative
 def triplet_margin_loss(anchor: Tensor, positive: Tensor, negative: Tensor, margin: float = 1.0, p: float = 2.0, eps: float = 1e-6,
                         swap: bool = False, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
     """Return ``triplet_margin_with_distance_loss`` for the `p`-norm distance."""
-    check_reduction(reduction, size_average, reduce)
+    reduction = reduction_of(reduction, size_average, reduce)
     return triplet_margin_with_distance_loss(anchor, positive, negative, distance_function=lambda a, b: pairwise_distance(a, b, p, eps),
                                              margin=margin, swap=swap, reduction=reduction)
 

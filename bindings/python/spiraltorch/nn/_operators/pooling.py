@@ -285,7 +285,8 @@ def _fractional_max(x: Tensor, dims: int, kernel_size: Sizes, output_size: _Stri
     if output_size is None:
         ratios = output_ratio if isinstance(output_ratio, (tuple, list)) else (output_ratio,) * dims
         output_size = [int(size * ratio) for size, ratio in zip(sizes, ratios, strict=True)]
-    samples = T.rand(math.prod(x._shape[:-dims]), dims, device=x.device) if samples is None else samples.detach().reshape(-1, dims)
+    planes = math.prod(x._shape[:-dims])
+    samples = T.rand(planes, dims, device=x.device) if samples is None else samples.detach().reshape(-1, dims)[:planes]
     for dim, (size, kernel, count) in enumerate(zip(sizes, kernels, per_axis("output_size", output_size, dims, 1), strict=True)):
         if count + kernel - 1 > size:
             raise ValueError(f"output_size: {count} windows of {kernel} elements do not fit an axis of {size}")
@@ -344,3 +345,35 @@ def max_unpool3d(x: Tensor, indices: Tensor, kernel_size: Sizes, stride: _Stride
                  output_size: _Stride = None) -> Tensor:
     """Put the maxima of ``max_pool3d`` back at their `indices`. See ``max_unpool2d``."""
     return _unpool(x, 3, indices, kernel_size, stride, padding, output_size)
+
+
+def _power_average(x: Tensor, dims: int, p: float, kernel_size: Sizes, stride: _Stride, ceil_mode: bool) -> Tensor:
+    if p == 0:
+        raise ValueError("norm_type: must not be 0")
+    if math.isinf(p):
+        sign, max_pool = math.copysign(1, p), (max_pool1d, max_pool2d, max_pool3d)[dims - 1]
+        return typing.cast(Tensor, max_pool(x.abs() * sign, kernel_size, stride, 0, 1, ceil_mode) * sign)
+    means = (avg_pool1d, avg_pool2d, avg_pool3d)[dims - 1](x**p, kernel_size, stride, 0, ceil_mode)
+    sums = means * math.prod(per_axis("kernel_size", kernel_size, dims))
+    return (sums.where(sums != 0, 1)**(1 / p)).where(sums != 0, 0 if p > 0 else math.inf)  # a window of zeros gets no gradient
+
+
+@functional
+@rounds_once
+def lp_pool1d(x: Tensor, norm_type: float, kernel_size: Sizes, stride: _Stride = None, ceil_mode: bool = False) -> Tensor:
+    """Return ``sum(x**norm_type)**(1 / norm_type)`` of each window over the last axis."""
+    return _power_average(x, 1, norm_type, kernel_size, stride, ceil_mode)
+
+
+@functional
+@rounds_once
+def lp_pool2d(x: Tensor, norm_type: float, kernel_size: Sizes, stride: _Stride = None, ceil_mode: bool = False) -> Tensor:
+    """Return ``sum(x**norm_type)**(1 / norm_type)`` of each window over the last two axes."""
+    return _power_average(x, 2, norm_type, kernel_size, stride, ceil_mode)
+
+
+@functional
+@rounds_once
+def lp_pool3d(x: Tensor, norm_type: float, kernel_size: Sizes, stride: _Stride = None, ceil_mode: bool = False) -> Tensor:
+    """Return ``sum(x**norm_type)**(1 / norm_type)`` of each window over the last three axes."""
+    return _power_average(x, 3, norm_type, kernel_size, stride, ceil_mode)

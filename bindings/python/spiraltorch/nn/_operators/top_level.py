@@ -9,6 +9,7 @@ from ..._tensor.operators.primitives import computing_dtype
 from ..._tensor.tensor import Tensor
 from . import normalization, padding, resampling
 from .arguments import OptionalTensor, Sizes, check_axes, functional
+from .dropout import dropout as _dropout
 
 _Results = typing.Tuple[Tensor, Tensor, Tensor]
 _Function = typing.TypeVar("_Function", bound=typing.Callable[..., typing.Any])
@@ -76,3 +77,23 @@ def native_batch_norm(x: Tensor, weight: OptionalTensor, bias: OptionalTensor, r
     """Return ``nn.functional.batch_norm``, and the statistics of ``native_layer_norm``, which are empty unless `training` is set."""
     result = normalization.batch_norm(x, running_mean, running_var, weight, bias, training, momentum, eps)
     return (result, *(_statistics(x.detach(), (0, *range(2, x.ndim)), False, eps) if training else (x.new_empty(0), x.new_empty(0))))
+
+
+@_top_level
+def batch_norm(x: Tensor, weight: OptionalTensor, bias: OptionalTensor, running_mean: OptionalTensor, running_var: OptionalTensor,
+               training: bool, momentum: float, eps: float, cudnn_enabled: bool) -> Tensor:
+    """Return ``nn.functional.batch_norm``. `cudnn_enabled` has no effect."""
+    return normalization.batch_norm(x, running_mean, running_var, weight, bias, training, momentum, eps)
+
+
+@_top_level
+def instance_norm(x: Tensor, weight: OptionalTensor, bias: OptionalTensor, running_mean: OptionalTensor, running_var: OptionalTensor,
+                  use_input_stats: bool, momentum: float, eps: float, cudnn_enabled: bool) -> Tensor:
+    """Return ``nn.functional.instance_norm``. `cudnn_enabled` has no effect."""
+    return normalization.instance_norm(x, running_mean, running_var, weight, bias, use_input_stats, momentum, eps)
+
+
+@_top_level
+def dropout(x: Tensor, p: float, train: bool) -> Tensor:
+    """Return ``nn.functional.dropout``."""
+    return _dropout(x, p, train)

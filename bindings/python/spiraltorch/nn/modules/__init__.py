@@ -9,14 +9,21 @@ __all__ = []
 
 # Our module: the names that PyTorch has for its parts.
 _PATHS = {
+    "_sizes": "utils",
     "activations": "activation dropout",
     "containers": "container",
-    "conv": "conv flatten pixelshuffle pooling",
+    "conv": "conv",
+    "lazy": "lazy",
     "linear": "linear sparse",
-    "losses": "loss",
+    "losses": "distance loss",
     "module": "module",
     "normalization": "batchnorm instancenorm normalization",
+    "output_layers": "adaptive",
+    "padding": "padding",
+    "pooling": "pooling",
     "recurrent": "rnn",
+    "reshaping": "channelshuffle flatten fold pixelshuffle upsampling",
+    "transformer": "transformer",
 }
 
 for _own, _aliases in _PATHS.items():
@@ -25,4 +32,4 @@ for _own, _aliases in _PATHS.items():
         globals()[_alias] = sys.modules[f"{__name__}.{_alias}"] = _module
     _classes = {name: value for name in _module.__all__ if isinstance(value := getattr(_module, name), type)}
     globals().update(_classes)
-    __all__ += _classes
+    __all__ += [name for name in _classes if name not in __all__]

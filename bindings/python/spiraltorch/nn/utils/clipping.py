@@ -10,26 +10,56 @@ from ..._core.dtypes import float32, float64
 from ..._tensor.ops import _wrap
 from ..._tensor.tensor import Tensor
 
-__all__ = ["clip_grad_norm_"]
+__all__ = ["clip_grad_norm_", "clip_grad_value_", "clip_grads_with_norm_", "get_total_norm"]
+
+_Tensors = typing.Union[Tensor, typing.Iterable[Tensor]]
 
 
-def clip_grad_norm_(parameters: typing.Union[Tensor, typing.Iterable[Tensor]], max_norm: float, norm_type: float = 2.0,
-                    error_if_nonfinite: bool = False, foreach: typing.Optional[bool] = None) -> Tensor:
+def _tuple_of(tensors: _Tensors) -> typing.Tuple[Tensor, ...]:
+    return (tensors,) if isinstance(tensors, Tensor) else tuple(tensors)
+
+
+def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.0, error_if_nonfinite: bool = False,
+                    foreach: typing.Optional[bool] = None) -> Tensor:
     """Scale the gradients in place so that their total norm is at most `max_norm`. Returns the norm before clipping.
 
     The norm is that of all gradients concatenated into one vector. With `error_if_nonfinite`, a NaN or infinite norm raises RuntimeError
     and leaves the gradients unchanged. `foreach` is ignored.
     """
-    params = (parameters,) if isinstance(parameters, Tensor) else tuple(parameters)
+    params = _tuple_of(parameters)
     max_norm, norm_type = float(max_norm), float(norm_type)
     if norm_type == 2 and not error_if_nonfinite and all(getattr(each, "itemsize", 4) > 2 for each in params):  # it takes no halves
         return _wrap(_engine.limit_gradients(params, max_norm), float32)
-    gradients = [(each, each.grad) for each in params if each.grad is not None]
-    norms = [_wrap(gradient.numpy(force=True), float64).norm(norm_type).item() for _, gradient in gradients]
+    norm = _total_norm([gradient for parameter in params if (gradient := parameter.grad) is not None], norm_type, error_if_nonfinite)
+    clip_grads_with_norm_(params, max_norm, norm)
+    return _wrap(norm, float32)
+
+
+def _total_norm(tensors: typing.Sequence[Tensor], norm_type: float, error_if_nonfinite: bool) -> float:
+    norms = [_wrap(tensor.numpy(force=True), float64).norm(norm_type).item() for tensor in tensors]
     norm = _wrap(norms, float64).norm(norm_type).item() if norms else 0.0
     if error_if_nonfinite and not math.isfinite(norm):
         raise RuntimeError(f"parameters: the norm of their gradients is {norm}; nothing was changed")
-    factor = max_norm / (norm + 1e-6)
-    for each, gradient in gradients if not factor >= 1 else ():
-        each.grad = gradient * factor
-    return _wrap(norm, float32)
+    return float(norm)
+
+
+def get_total_norm(tensors: _Tensors, norm_type: float = 2.0, error_if_nonfinite: bool = False,
+                   foreach: typing.Optional[bool] = None) -> Tensor:
+    """Return the norm of all tensors concatenated into one vector. See ``clip_grad_norm_``."""
+    return _wrap(_total_norm(_tuple_of(tensors), float(norm_type), error_if_nonfinite), float32)
+
+
+def clip_grads_with_norm_(parameters: _Tensors, max_norm: float, total_norm: typing.Union[Tensor, float],
+                          foreach: typing.Optional[bool] = None) -> None:
+    """Scale the gradients, whose norm is `total_norm`, so that it is at most `max_norm`. `foreach` is ignored."""
+    factor = float(max_norm) / (float(total_norm) + 1e-6)
+    for parameter in _tuple_of(parameters) if not factor >= 1 else ():
+        if (gradient := parameter.grad) is not None:
+            parameter.grad = gradient * factor
+
+
+def clip_grad_value_(parameters: _Tensors, clip_value: float, foreach: typing.Optional[bool] = None) -> None:
+    """Clamp each element of the gradients to within `clip_value` of 0. `foreach` is ignored."""
+    for parameter in _tuple_of(parameters):
+        if (gradient := parameter.grad) is not None:
+            parameter.grad = gradient.clamp(-float(clip_value), float(clip_value))
