@@ -9,57 +9,70 @@
 #include "base/inline.h"
 #include "nearest/exact_kernels.h"
 
-/* Compilers cut them up into the registers that there are. */
-typedef double lanes __attribute__((vector_size(ST_EXACT_LANES * sizeof(double))));
-typedef float narrow_lanes __attribute__((vector_size(ST_EXACT_LANES * sizeof(float))));
+/* Doubles per register. GCC keeps a wider vector in memory, which makes the sums several times slower. */
+#if defined(__AVX512F__)
+enum { WIDTH = 8 };
+#elif defined(__AVX2__)
+enum { WIDTH = 4 };
+#else
+enum { WIDTH = 2 };
+#endif
+enum { REGISTERS = ST_EXACT_LANES / WIDTH };
+typedef double lanes __attribute__((vector_size(WIDTH * sizeof(double))));
 
-/* Rows that are gone through side by side, since a sum must wait for the one before. */
+/* Rows that are summed together, because each addition waits for the one before it. */
 enum { SIDE_BY_SIDE = 4 };
 
 /* is_wide is a constant wherever this is used: the row has doubles, and not floats. */
 INLINE void load(const int is_wide, const void *row, size_t col, lanes *x) {
-    narrow_lanes narrow;
     if (is_wide) {
         memcpy(x, (const double *)row + col, sizeof *x);
         return;
     }
-    memcpy(&narrow, (const float *)row + col, sizeof narrow);
+    const float *from = (const float *)row + col;
+#if defined(__AVX2__) && !defined(__AVX512F__)
+    *x = _mm256_cvtps_pd(_mm_loadu_ps(from));
+#else
+    float narrow __attribute__((vector_size(WIDTH * sizeof(float))));
+    memcpy(&narrow, from, sizeof narrow);
     *x = __builtin_convertvector(narrow, lanes);
+#endif
 }
 
-/* The last `count` of a row's numbers, and zeros. */
-INLINE void load_last(const int is_wide, const void *row, size_t col, size_t count, lanes *x) {
+/* Adds the terms of ST_EXACT_LANES columns, which start at query[col] and row[at]. */
+INLINE void add_terms(const st_exact_sum sum, const int is_wide, const double *query, size_t col, const void *row, size_t at,
+                      lanes *parts) {
+    for (size_t i = 0; i < REGISTERS; i++) {
+        lanes q = {0}, x;
+        if (sum != ST_SQUARES) memcpy(&q, query + col + i * WIDTH, sizeof q);
+        load(is_wide, row, at + i * WIDTH, &x);
+        const lanes apart = q - x;
+        parts[i] += sum == ST_SQUARED_DIFFERENCES ? apart * apart : sum == ST_PRODUCTS ? q * x : x * x;
+    }
+}
+
+/* The same for a row's last `count` columns, padded with zeros. */
+INLINE void add_last(const st_exact_sum sum, const int is_wide, const double *query, size_t col, const void *row, size_t count,
+                     lanes *parts) {
     double wide[ST_EXACT_LANES] = {0};
     float narrow[ST_EXACT_LANES] = {0};
     if (is_wide)
         memcpy(wide, (const double *)row + col, count * sizeof *wide);
     else
         memcpy(narrow, (const float *)row + col, count * sizeof *narrow);
-    load(is_wide, is_wide ? (const void *)wide : narrow, 0, x);
-}
-
-INLINE void add_terms(const st_exact_sum sum, const double *query, size_t col, const lanes *from, lanes *parts) {
-    lanes q = {0};
-    if (sum != ST_SQUARES) memcpy(&q, query + col, sizeof q);
-    const lanes x = *from, apart = q - x;
-    *parts += sum == ST_SQUARED_DIFFERENCES ? apart * apart : sum == ST_PRODUCTS ? q * x : x * x;
+    add_terms(sum, is_wide, query, col, is_wide ? (const void *)wide : narrow, 0, parts);
 }
 
 INLINE void add_rows(const st_exact_sum sum, const int is_wide, const size_t count, size_t cols, const double *query,
                      const void *const *rows, double *sums) {
-    lanes parts[SIDE_BY_SIDE] = {{0}}, x;
+    lanes parts[SIDE_BY_SIDE][REGISTERS] = {{{0}}};
     size_t col = 0;
     for (; col + ST_EXACT_LANES <= cols; col += ST_EXACT_LANES)
-        for (size_t i = 0; i < count; i++) {
-            load(is_wide, rows[i], col, &x);
-            add_terms(sum, query, col, &x, &parts[i]);
-        }
-    for (size_t i = 0; i < count && col < cols; i++) {
-        load_last(is_wide, rows[i], col, cols - col, &x);
-        add_terms(sum, query, col, &x, &parts[i]);
-    }
+        for (size_t i = 0; i < count; i++) add_terms(sum, is_wide, query, col, rows[i], col, parts[i]);
+    for (size_t i = 0; i < count && col < cols; i++) add_last(sum, is_wide, query, col, rows[i], cols - col, parts[i]);
     for (size_t i = 0; i < count; i++) {
-        const lanes p = parts[i];
+        double p[ST_EXACT_LANES];
+        for (size_t lane = 0; lane < ST_EXACT_LANES; lane++) p[lane] = parts[i][lane / WIDTH][lane % WIDTH];
         sums[i] = ((p[0] + p[4]) + (p[2] + p[6])) + ((p[1] + p[5]) + (p[3] + p[7]));
     }
 }
