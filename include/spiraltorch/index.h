@@ -6,6 +6,9 @@
  * waits for writers. Writes are serialized. The ids of an index are either all nonnegative integers or all strings. Each string id also
  * has an integer id, which all functions except st_index_add and st_index_find use.
  *
+ * f32 and f64 vectors of 32 to 32,768 elements are also stored as int8 codes, which take one more byte per element and 16 per vector. A
+ * search first scans the codes, and reads only the vectors that a proved error bound cannot exclude. This never changes a result.
+ *
  * Removal only marks a vector as deleted. Once a quarter of the vectors are marked, the index is compacted, so time and memory stay
  * proportional to the live vectors.
  */
@@ -28,10 +31,11 @@ typedef struct st_index st_index;
 
 /* Options for st_index_open. All fields except struct_size may be 0. */
 typedef struct st_index_options {
-    uint32_t struct_size; /* sizeof(st_index_options) */
-    int32_t metric;       /* ST_NEAREST_*; a loaded index uses the metric that it was saved with */
-    const char *path;     /* a file written by st_index_save; NULL: start empty */
-    int32_t checks;       /* 1: read the whole file and verify its checksums; 0: load large parts lazily */
+    uint32_t struct_size;  /* sizeof(st_index_options) */
+    int32_t metric;        /* ST_NEAREST_*; a loaded index uses the metric that it was saved with */
+    const char *path;      /* a file written by st_index_save; NULL: start empty */
+    int32_t checks;        /* 1: read the whole file and verify its checksums; 0: load large parts lazily */
+    int64_t no_first_pass; /* 1: neither compute nor read int8 codes */
 } st_index_options;
 
 /*
@@ -91,8 +95,8 @@ ST_API st_status st_index_search(st_context *context, st_index *index, const st_
 /*
  * Saves an index to path. If path is NULL, it saves to the file that the index was opened from or last saved to. Changes are appended to
  * that file, unless a quarter of its vectors have been removed. In that case, and for any other path, a new file is written and atomically
- * replaces the old one. On ST_OK all data is on disk; otherwise the file is unchanged. docs/guide/vector-index.md describes the format,
- * which later releases can read. Thread-safe. Errors:
+ * replaces the old one. On ST_OK all data is on disk; otherwise the file is unchanged. Appending keeps a file's format version, and a
+ * new file has the latest. docs/guide/vector-index.md describes the format, which later releases can read. Thread-safe. Errors:
  * - ST_E_STATE: another process is saving to the file, or has modified it.
  * - ST_E_FORMAT: vectors that would be copied to a new file come from a corrupt one.
  * - ST_E_ARGUMENT, ST_E_IO, ST_E_MEMORY.

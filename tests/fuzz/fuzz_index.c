@@ -16,7 +16,7 @@
 #include "index/index_format.h"
 #include "require.h"
 
-enum { MOST = 1 << 16, MOST_COLS = 4, K = 3 };
+enum { MOST = 1 << 16, MOST_COLS = 36, K = 3 };
 
 static int64_t whole(int64_t bytes) { return (bytes + ST_INDEX_ALIGNMENT - 1) / ST_INDEX_ALIGNMENT * ST_INDEX_ALIGNMENT; }
 
@@ -26,21 +26,24 @@ static void seal(char *file, int64_t size) {
     if (size < (int64_t)sizeof header) return;
     memcpy(&header, file, sizeof header);
     st_row_shape shape = {.dtype = 1 + (header.dtype & 3), .metric = header.metric & 3, .has_names = header.has_names & 1};
-    shape.cols = 1 + (header.cols & (MOST_COLS - 1));
-    header = st_index_header_of(&shape);
+    shape.cols = (header.has_codes & 1 ? MOST_COLS - 3 : 1) + (header.cols & 3);
+    const int has_codes = st_codes_suit(shape.dtype, shape.metric, shape.cols);
+    header = st_index_header_of(&shape, (st_file_format){has_codes ? ST_INDEX_VERSION : 1 + (header.version & 1), has_codes});
     shape = st_row_shape_of(&header);
     memcpy(file, &header, sizeof header);
     uint64_t before = header.check;
     for (int64_t at = (int64_t)sizeof header; size - at >= 2 * ST_INDEX_ALIGNMENT;) {
         st_part_head head;
         memcpy(&head, file + at, sizeof head);
-        head.rows &= 31, head.text_bytes &= 127, head.removed &= 7;
+        head.rows &= 31, head.text_bytes &= 127, head.removed &= 7, head.runs &= has_codes ? 3 : 0;
         head.before = before;
         st_part_head_seal(&head);
         memcpy(file + at, &head, sizeof head);
         const int64_t bytes = (int64_t)sizeof head + whole(head.rows * (int64_t)shape.row_bytes) +
                               whole(shape.metric == ST_NEAREST_COSINE ? head.rows * 8 : 0) + whole(head.rows * 8) +
-                              whole(shape.has_names ? head.rows * 8 : 0) + whole(head.text_bytes) + whole(head.removed * 8);
+                              whole(shape.has_names ? head.rows * 8 : 0) + whole(head.text_bytes) + whole(head.removed * 8) +
+                              whole(has_codes * head.rows * (int64_t)st_code_size((size_t)shape.cols)) + whole((int64_t)head.runs * 8) +
+                              whole(head.runs * shape.cols * 4);
         st_part_record record = {.size = bytes + (int64_t)sizeof record, .head = head.check};
         if (size - at < record.size) return;
         record.body = st_hash64_of(file + at, (size_t)bytes, 0);
@@ -104,7 +107,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     st_index_state *state;
     st_index_file about;
     require(st_context_create(&options, &context) == ST_OK && st_index_open(context, NULL, &index) == ST_OK);
-    const st_status status = st_index_load(&failing.host, path, data[0] & 2, data[0] & 4 ? 0 : ST_LARGE_PART, &state, &about);
+    const st_index_options from = {.path = path, .checks = data[0] & 2};
+    const st_status status = st_index_load(&failing.host, &from, data[0] & 4 ? 0 : ST_LARGE_PART, &state, &about);
     require(status == ST_OK || status == ST_E_FORMAT);
     if (status == ST_OK) {
         st_index_set_state(index, state);

@@ -224,6 +224,7 @@ EMU_ALL(_mm512, movehdup_ps, __m512, uint32_t, (__m512 a), EMU_AT(uint32_t, a)[i
     EMU V _mm512_insert##S(V a, Part b, int n) { EMU_AT(Part, a)[n] = b; return a; }
 EMU_PART(i64x4, __m512i, __m256i) EMU_PART(i32x8, __m512i, __m256i) EMU_PART(i32x4, __m512i, __m128i) EMU_PART(f32x8, __m512, __m256)
 EMU_PART(f64x4, __m512d, __m256d)
+#define _mm512_extracti64x4_epi64 _mm512_extracti64x4
 
 #define EMU_FUSED(S, V, T, fma) EMU_PLAIN(_mm512, fmadd_##S, V, T, (V a, V b, V c), fma(EMU_A(T), EMU_B(T), EMU_C(T))) \
     EMU_PLAIN(_mm512, fmaddsub_##S, V, T, (V a, V b, V c), fma(EMU_A(T), EMU_B(T), i & 1 ? EMU_C(T) : -EMU_C(T)))

@@ -51,21 +51,28 @@ test('mistakes are named', async () => {
     assert.throws(() => other.search(x, 1), /the engine is closed/);
 });
 
+test('a file of format version 1', async () => {
+    const st = await load(), index = await st.index(readFileSync(new URL('../python/search/version_1.index', import.meta.url)));
+    const lastRow = Float32Array.from({ length: 32 }, (_, i) => (15 * 32 + i) ** 2 % 101 - 50);
+    assert.equal(index.rows, 16);
+    assert.deepEqual(index.search(lastRow, 1).ids, [15]);
+});
+
 test('a file of Python, with removals and a save that broke off', { skip: !existsSync(`${build}/python`) && 'ST_BUILD has no Python package' }, async () => {
     const folder = mkdtempSync(path.join(tmpdir(), 'spiraltorch-')), st = await load();
     const program = `import json, sys, numpy as np, spiraltorch as st
-x, name = np.random.default_rng(1).normal(size=(300, 9)).astype("f4"), str if sys.argv[2] else int
+x, name = np.random.default_rng(1).normal(size=(300, 33)).astype("f4"), str if sys.argv[2] else int
 index = st.Index(metric="cosine")
 index.add(x[:200], ids=[name(i + 5) for i in range(200)])
 index.save(sys.argv[1])
 index.remove([name(7), name(8)])
 index.add(x[200:], ids=[name(8), *(name(i + 900) for i in range(99))])
 index.save()
-values, ids = index.search(np.arange(9, dtype="f4"), 298)
+values, ids = index.search(np.arange(33, dtype="f4"), 298)
 print(json.dumps({"values": values.tolist(), "ids": np.asarray(ids).tolist()}))`;
     try {
         for (const named of ['', 'named']) {
-            const file = path.join(folder, `${named}.index`), query = Float32Array.from({ length: 9 }, (_, i) => i);
+            const file = path.join(folder, `${named}.index`), query = Float32Array.from({ length: 33 }, (_, i) => i);
             const wanted = JSON.parse(execFileSync(python, ['-c', program, file, named], { env: { ...process.env, PYTHONPATH: `${build}/python` } }));
             const bytes = readFileSync(file), { values, ids } = (await st.index(bytes)).search(query, 1000);
             assert.deepEqual({ values: Array.from(values), ids }, wanted);

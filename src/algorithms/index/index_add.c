@@ -189,8 +189,9 @@ static st_status make_room(addition *of) {
     }
     const int64_t spare = kept > 0 ? kept : next->rows / 2;
     st_index_block *made;
-    st_status status = st_index_block_create(host, &next->shape, kept + (count > spare ? count : spare),
-                                             text + (of->text > text ? of->text : text) + of->text, &made);
+    st_status status =
+        st_index_block_create(host, &next->shape, kept + (count > spare ? count : spare),
+                              text + (of->text > text ? of->text : text) + of->text, kept > 0 ? last->block->codes.runs : 0, &made);
     if (status != ST_OK) return status;
     if (kept > 0 && (status = move_rows(of, last, made)) != ST_OK) {
         st_index_block_release(host, made);
@@ -254,6 +255,9 @@ static void join(addition *of, int64_t *ids) {
     if (next->table != NULL)
         for (int64_t i = 0; i < vectors->count; i++)
             st_key_table_add(next->table, st_index_key_of(next, (st_index_place){next->span_count - 1, of->at + i}), next->rows + i);
+    if (of->block->codes.rows != NULL)
+        st_index_encode(&next->shape, next->span_count > 1 ? next->spans[next->span_count - 2].block : NULL, of->block, of->at,
+                        vectors->count);
     next->spans[next->span_count - 1].count += vectors->count;
     next->rows += vectors->count;
     next->next_id = of->next_id;

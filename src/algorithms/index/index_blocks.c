@@ -17,13 +17,17 @@ static int add_part(size_t count, size_t size, size_t *bytes, size_t *at) {
            st_add_size(*bytes, more / CACHE_LINE * CACHE_LINE, bytes);
 }
 
-st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, st_index_block **block) {
+st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
+                                st_index_block **block) {
     const size_t rows = (size_t)room, has_squares = shape->metric == ST_NEAREST_COSINE;
-    size_t bytes = sizeof **block, vectors, squares, ids, places, text;
+    const size_t has_codes = (size_t)st_index_has_codes(shape), run_room = has_codes * (size_t)(runs + st_index_most_runs(room));
+    size_t bytes = sizeof **block, vectors, squares, ids, places, text, codes, starts, centers;
     char *memory = NULL;
     if (add_part(rows, shape->row_bytes, &bytes, &vectors) && add_part(rows * has_squares, sizeof(double), &bytes, &squares) &&
         add_part(rows, sizeof(int64_t), &bytes, &ids) && add_part(shape->has_names ? rows : 0, sizeof(uint64_t), &bytes, &places) &&
-        add_part(text_room, 1, &bytes, &text) && st_add_size(bytes, CACHE_LINE, &bytes))
+        add_part(text_room, 1, &bytes, &text) && add_part(rows * has_codes, st_code_size((size_t)shape->cols), &bytes, &codes) &&
+        add_part(run_room, sizeof(int64_t), &bytes, &starts) &&
+        add_part(run_room + has_codes, (size_t)shape->cols * sizeof(float), &bytes, &centers) && st_add_size(bytes, CACHE_LINE, &bytes))
         memory = st_allocate(host, bytes);
     if (memory == NULL)
         return st_fail(ST_E_MEMORY, "no memory for %lld vectors of %zu bytes in an index", (long long)room, shape->row_bytes);
@@ -35,6 +39,11 @@ st_status st_index_block_create(const st_host *host, const st_row_shape *shape, 
     made->ids = (int64_t *)(void *)(aligned + ids);
     if (shape->has_names) made->places = (uint64_t *)(void *)(aligned + places);
     made->text = aligned + text;
+    if (has_codes)
+        made->codes = (st_index_codes){.rows = (uint8_t *)aligned + codes,
+                                       .starts = (int64_t *)(void *)(aligned + starts),
+                                       .centers = (float *)(void *)(aligned + centers),
+                                       .run_room = (int64_t)run_room};
     return ST_OK;
 }
 
@@ -73,6 +82,7 @@ void st_index_block_copy(const st_row_shape *shape, const st_index_block *source
     memcpy(target->vectors + (size_t)to * size, source->vectors + (size_t)from * size, rows * size);
     memcpy(target->ids + to, source->ids + from, rows * sizeof *target->ids);
     if (target->squares != NULL) memcpy(target->squares + to, source->squares + from, rows * sizeof *target->squares);
+    st_index_copy_codes(shape, source, from, count, target, to);
     for (int64_t i = 0; i < count && target->places != NULL; i++) {
         const char *name = st_index_block_name(source, from + i);
         st_index_block_set_name(target, to + i, name, strlen(name) + 1);

@@ -54,14 +54,15 @@ static int64_t pack_span(const st_index_state *state, int32_t number, st_index_b
 static st_status pack_spans(const st_host *host, const st_index_state *state, int32_t first, int32_t end, st_index_state *next,
                             int64_t before, int64_t *known) {
     st_index_block *block;
-    int64_t rows = 0, to = 0;
+    int64_t rows = 0, runs = 0, to = 0;
     size_t text = 0;
     for (int32_t i = first; i < end; i++) {
         rows += state->spans[i].count - state->spans[i].gone;
         text += state->spans[i].block->text_used;
+        runs += state->spans[i].block->codes.runs;
     }
     if (rows > 0) {
-        const st_status status = st_index_block_create(host, &next->shape, rows + rows / 4, text, &block);
+        const st_status status = st_index_block_create(host, &next->shape, rows + rows / 4, text, runs, &block);
         if (status != ST_OK) return status;
         next->spans[next->span_count++] = (st_index_span){.block = block, .first = next->rows, .count = rows};
     } else {

@@ -13,8 +13,6 @@ _Static_assert(sizeof(st_index_header) == ST_INDEX_ALIGNMENT && sizeof(st_part_h
                    sizeof(st_part_record) == ST_INDEX_ALIGNMENT,
                "each has a place of its own in the file");
 
-enum { VERSION = 1 };
-
 /* As that of PNG: what takes a file for text changes it. */
 static const char file_magic[8] = {'\x89', 'S', 'T', 'I', '\r', '\n', '\x1a', '\n'};
 static const char head_magic[8] = {'S', 'T', 'I', ' ', 'p', 'a', 'r', 't'}, record_magic[8] = {'S', 'T', 'I', ' ', 'd', 'o', 'n', 'e'};
@@ -23,9 +21,13 @@ static uint64_t check_of(const void *sealed) { return st_hash64_of(sealed, ST_IN
 
 /* ---- the header ----------------------------------------------------------------------------------------------------------------- */
 
-st_index_header st_index_header_of(const st_row_shape *shape) {
-    st_index_header header = {
-        .version = VERSION, .dtype = shape->dtype, .metric = shape->metric, .has_names = shape->has_names, .cols = shape->cols};
+st_index_header st_index_header_of(const st_row_shape *shape, st_file_format format) {
+    st_index_header header = {.version = format.version,
+                              .dtype = shape->dtype,
+                              .metric = shape->metric,
+                              .has_names = shape->has_names,
+                              .cols = shape->cols,
+                              .has_codes = format.has_codes};
     memcpy(header.magic, file_magic, sizeof header.magic);
     header.check = check_of(&header);
     return header;
@@ -39,9 +41,14 @@ st_row_shape st_row_shape_of(const st_index_header *header) {
                           .row_bytes = header->dtype == 0 ? 0 : (size_t)(header->cols * st_dtype_size(header->dtype))};
 }
 
+st_file_format st_file_format_of(const st_index_header *header) { return (st_file_format){header->version, header->has_codes != 0}; }
+
 /* Whether vectors of this kind can be searched. */
 static int is_searchable(const st_index_header *header) {
     st_nearest_request request, checked;
+    if (header->has_codes != 0 &&
+        (header->has_codes != 1 || header->version == 1 || !st_codes_suit(header->dtype, header->metric, header->cols)))
+        return 0;
     if (header->dtype == 0) return header->cols == 0 && st_nearest_metric_name(header->metric) != NULL;
     st_nearest_request_init(&request, 0, 0, header->cols, 0);
     request.dtype = header->dtype;
@@ -54,9 +61,9 @@ st_status st_index_header_read(const char *name, const char *bytes, int64_t size
         return st_fail(ST_E_FORMAT, "%s: is not an index; give a file that an index was saved to", name);
     memcpy(header, bytes, sizeof *header);
     if (header->check != check_of(header)) return st_fail(ST_E_FORMAT, "%s: its first 64 bytes are damaged", name);
-    if (header->version != VERSION)
-        return st_fail(ST_E_FORMAT, "%s: has version %u, and this release reads version %d; update SpiralTorch", name, header->version,
-                       VERSION);
+    if (header->version < 1 || header->version > ST_INDEX_VERSION)
+        return st_fail(ST_E_FORMAT, "%s: has version %u, and this release reads versions 1 to %d; update SpiralTorch", name,
+                       header->version, ST_INDEX_VERSION);
     if (!is_searchable(header))
         return st_fail(ST_E_FORMAT, "%s: has vectors of a kind that this release does not search; update SpiralTorch", name);
     return ST_OK;
@@ -102,9 +109,18 @@ static const void *take(const char *file, int64_t end, int64_t count, int64_t si
     return begin;
 }
 
-st_part_finding st_part_find(const st_row_shape *shape, const char *file, int64_t size, int64_t at, uint64_t before, st_part_view *part) {
+/* Whether a part's runs cover its rows. This is checked even if the part is mapped, because it decides which memory a search reads. */
+static int has_sound_runs(const st_part_view *part) {
+    if (part->codes == NULL || part->head.rows == 0) return part->head.runs == 0;
+    for (int32_t run = 1; run < part->head.runs; run++)
+        if (part->starts[run] <= part->starts[run - 1]) return 0;
+    return part->head.runs > 0 && part->starts[0] == 0 && part->starts[part->head.runs - 1] < part->head.rows;
+}
+
+st_part_finding st_part_find(const st_row_shape *shape, st_file_format format, const char *file, int64_t size, int64_t at, uint64_t before,
+                             st_part_view *part) {
     const int64_t begin = at;
-    *part = (st_part_view){.begin = file + begin};
+    *part = (st_part_view){.begin = file + begin, .version = format.version};
     if (shape->dtype == 0) return at == size ? ST_PART_UNFINISHED : ST_PART_DAMAGED; /* nothing is appended to such a file */
     if (size - at < (int64_t)sizeof part->head) return judge_stub(file + at, size - at);
     if (is_blank(file + at, sizeof part->head)) return ST_PART_HEADLESS;
@@ -114,23 +130,27 @@ st_part_finding st_part_find(const st_row_shape *shape, const char *file, int64_
         return ST_PART_DAMAGED;
     at += (int64_t)sizeof *head;
     const int64_t end = size - (int64_t)sizeof part->record, named = shape->has_names ? head->rows : 0;
-    const int64_t measured = shape->metric == ST_NEAREST_COSINE ? head->rows : 0;
+    const int64_t measured = shape->metric == ST_NEAREST_COSINE ? head->rows : 0, coded = format.has_codes ? head->rows : 0;
     part->vectors = take(file, end, head->rows, (int64_t)shape->row_bytes, &at);
     if (part->vectors == NULL || (part->squares = take(file, end, measured, sizeof(double), &at)) == NULL ||
         (part->ids = take(file, end, head->rows, sizeof(int64_t), &at)) == NULL ||
         (part->places = take(file, end, named, sizeof(uint64_t), &at)) == NULL ||
         (part->text = take(file, end, head->text_bytes, 1, &at)) == NULL ||
-        (part->removed = take(file, end, head->removed, sizeof(int64_t), &at)) == NULL)
+        (part->removed = take(file, end, head->removed, sizeof(int64_t), &at)) == NULL ||
+        (part->codes = take(file, end, coded, (int64_t)st_code_size((size_t)shape->cols), &at)) == NULL ||
+        (part->starts = take(file, end, head->runs, sizeof(int64_t), &at)) == NULL ||
+        (part->centers = take(file, end, head->runs, shape->cols * (int64_t)sizeof(float), &at)) == NULL)
         return st_part_is_record(file + end) ? ST_PART_DAMAGED : ST_PART_UNFINISHED; /* a record there: bytes before it were lost */
     if (at == end && is_blank(file + at, sizeof part->record)) return ST_PART_UNFINISHED;
     if (shape->metric != ST_NEAREST_COSINE) part->squares = NULL;
     if (!shape->has_names) part->places = NULL;
+    if (!format.has_codes) part->codes = NULL;
     /* The last name is ended, so that none goes on behind the text. */
     if (named > 0 && (head->text_bytes == 0 || part->text[head->text_bytes - 1] != '\0')) return ST_PART_DAMAGED;
     memcpy(&part->record, file + at, sizeof part->record);
     const int is_whole = head->next_id >= 0 && st_part_is_record(file + at) && part->record.head == head->check &&
                          part->record.size == at + (int64_t)sizeof part->record - begin;
-    return is_whole ? ST_PART_WHOLE : ST_PART_DAMAGED;
+    return is_whole && has_sound_runs(part) ? ST_PART_WHOLE : ST_PART_DAMAGED;
 }
 
 static int has_sound_names(const st_part_view *part) {
@@ -146,7 +166,8 @@ int st_part_is_sound(const st_part_view *part) {
     const size_t bytes = (size_t)(part->record.size - (int64_t)sizeof part->record);
     if (part->record.body != st_hash64_of(part->begin, bytes, 0)) return 0;
     for (int64_t row = 0; row < part->head.rows; row++) {
-        if (part->ids[row] < 0 || part->ids[row] >= part->head.next_id) return 0;
+        if (!st_version_has_id(part->version, part->ids[row])) return 0;
+        if (part->ids[row] >= part->head.next_id && part->head.next_id < INT64_MAX) return 0;
         if (part->head.ascends != 0 && row > 0 && part->ids[row] <= part->ids[row - 1]) return 0;
     }
     return part->places == NULL || has_sound_names(part);

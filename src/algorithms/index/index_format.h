@@ -3,13 +3,19 @@
  * index_format.h - the index file format. It is little-endian, and every section is aligned to 64 bytes.
  *
  *   file    header, part, part, ...                    each save appends a part
- *   part    head, vectors, squares, ids, places, text, removed, record
+ *   part    head, vectors, squares, ids, places, text, removed, codes, starts, centers, record
  *
  *   vectors   rows x cols elements
  *   squares   for cosine only: each vector's squared norm, in double precision
  *   ids       one int64 per vector
  *   places    for string ids: the offset of each name in `text`, which holds the NUL-terminated names
  *   removed   the int64 ids of vectors in earlier parts that were removed
+ *   codes     one int8 code per vector, as nearest/int8_codes.h defines it
+ *   starts    the int64 first row of each run of codes; they ascend from 0
+ *   centers   cols floats per run
+ *
+ * The last three exist only if the header has_codes. Version 1 has no codes, and its ids are in [0, 2^63 - 2]. In version 2, an id is any
+ * int64 but -1. All parts of a file have its version.
  *
  * The first part is created with the file, by an atomic rename. For later parts, the record is a commit marker, written after the rest is
  * on disk. A crash therefore leaves at most one incomplete part, with zeros for unwritten data, and that part is ignored. Anything else is
@@ -20,7 +26,7 @@
 
 #include "index/index_state.h"
 
-enum { ST_INDEX_ALIGNMENT = 64 };
+enum { ST_INDEX_ALIGNMENT = 64, ST_INDEX_VERSION = 2 };
 
 /* Each `check` is the XXH64 of the preceding fields of its struct. */
 typedef struct st_index_header {
@@ -30,7 +36,8 @@ typedef struct st_index_header {
     int32_t metric;
     int32_t has_names;
     int64_t cols;
-    int64_t zeros[3];
+    int64_t has_codes;
+    int64_t zeros[2];
     uint64_t check;
 } st_index_header;
 
@@ -38,7 +45,8 @@ typedef struct st_part_head {
     char magic[8];
     int64_t rows, text_bytes, removed;
     int64_t next_id; /* the next automatic id */
-    int64_t ascends; /* 1 if all ids so far are ascending */
+    int32_t ascends; /* 1 if all ids so far are ascending */
+    int32_t runs;    /* of codes */
     uint64_t before; /* `check` of the previous record, or of the header */
     uint64_t check;
 } st_part_head;
@@ -60,17 +68,25 @@ typedef struct st_part_view {
     const double *squares; /* NULL if absent */
     const int64_t *ids, *removed;
     const uint64_t *places; /* NULL if absent */
+    const uint8_t *codes;   /* NULL if absent */
+    const int64_t *starts;
+    const float *centers;
+    uint32_t version;
 } st_part_view;
 
 /*
  * Build an index's header, and check that bytes are a header that this release reads. The check returns ST_E_FORMAT, with a message that
  * starts with `name`.
  */
-st_index_header st_index_header_of(const st_row_shape *shape);
+st_index_header st_index_header_of(const st_row_shape *shape, st_file_format format);
 st_status st_index_header_read(const char *name, const char *bytes, int64_t size, st_index_header *header);
 
-/* Returns the row layout of a file with this header. */
+/* Return the row layout and the format of a file with this header. */
 st_row_shape st_row_shape_of(const st_index_header *header);
+st_file_format st_file_format_of(const st_index_header *header);
+
+/* Whether a format version can store an id. */
+static inline int st_version_has_id(uint32_t version, int64_t id) { return version == 1 ? id >= 0 && id < INT64_MAX : id != -1; }
 
 void st_part_head_seal(st_part_head *head); /* fills magic and check */
 void st_part_record_seal(st_part_record *record);
@@ -83,7 +99,8 @@ typedef enum st_part_finding {
 } st_part_finding;
 
 /* Inspects the part at offset `at` of a file of `size` bytes. *part is valid only if the part is complete. */
-st_part_finding st_part_find(const st_row_shape *shape, const char *file, int64_t size, int64_t at, uint64_t before, st_part_view *part);
+st_part_finding st_part_find(const st_row_shape *shape, st_file_format format, const char *file, int64_t size, int64_t at, uint64_t before,
+                             st_part_view *part);
 
 /* Whether these 64 bytes are the record of a part. */
 int st_part_is_record(const char *bytes);

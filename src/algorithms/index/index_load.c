@@ -32,6 +32,7 @@ typedef struct loading {
     int is_checked;
     int64_t large; /* bytes of a part that is mapped */
     st_row_shape shape;
+    st_file_format format;
     placed_part *parts;
     size_t parts_bytes;
     int32_t count;
@@ -137,7 +138,7 @@ st_status st_index_verify_mapping(const st_index_state *state) {
     uint64_t check = header.check;
     for (int64_t at = (int64_t)sizeof header; at < mapping->end;) {
         st_part_view part;
-        if (st_part_find(&state->shape, mapping->bytes, mapping->end, at, check, &part) != ST_PART_WHOLE)
+        if (st_part_find(&state->shape, st_file_format_of(&header), mapping->bytes, mapping->end, at, check, &part) != ST_PART_WHOLE)
             return st_fail(ST_E_FORMAT, "%s: is damaged after byte %lld", name, (long long)at);
         if (!st_part_is_sound(&part)) return fail_damaged(name, at, &part);
         check = part.record.check;
@@ -156,7 +157,7 @@ static st_status find_parts(loading *of) {
         of->parts = parts;
         if (status != ST_OK) return status;
         placed_part *part = &of->parts[of->count];
-        const st_part_finding found = st_part_find(&of->shape, file, size, of->end, of->check, &part->view);
+        const st_part_finding found = st_part_find(&of->shape, of->format, file, size, of->end, of->check, &part->view);
         if (found != ST_PART_WHOLE) return check_end(of, found);
         /* Only a part that stays mapped can be verified later. */
         const int stays_mapped = is_large(of, &part->view) && part->view.head.rows > 0;
@@ -180,6 +181,12 @@ static st_index_block describe(const loading *of, const st_part_view *part) {
                             .text = bytes + (part->text - file)};
     if (part->squares != NULL) block.squares = (double *)(void *)(bytes + ((const char *)part->squares - file));
     if (part->places != NULL) block.places = (uint64_t *)(void *)(bytes + ((const char *)part->places - file));
+    if (part->codes != NULL && of->shape.wants_codes)
+        block.codes = (st_index_codes){.rows = (uint8_t *)bytes + ((const char *)part->codes - file),
+                                       .starts = (int64_t *)(void *)(bytes + ((const char *)part->starts - file)),
+                                       .centers = (float *)(void *)(bytes + ((const char *)part->centers - file)),
+                                       .run_room = part->head.runs,
+                                       .runs = part->head.runs};
     return block;
 }
 
@@ -204,15 +211,18 @@ static st_status add_large(const loading *of, placed_part *part, st_index_state 
 
 /* Copies the small parts from `first` to before `end` to one block. */
 static st_status add_small(const loading *of, int32_t first, int32_t end, st_index_state *state) {
-    int64_t rows = 0;
+    st_row_shape stored = of->shape;
+    int64_t rows = 0, runs = 0;
     size_t text = 0;
     st_index_block *block;
     for (int32_t i = first; i < end; i++) {
         rows += of->parts[i].view.head.rows;
+        runs += of->parts[i].view.head.runs;
         text += (size_t)of->parts[i].view.head.text_bytes;
     }
     if (rows == 0) return ST_OK;
-    const st_status status = st_index_block_create(of->host, &of->shape, rows, text, &block);
+    if (!of->format.has_codes) stored.wants_codes = 0; /* loading computes none */
+    const st_status status = st_index_block_create(of->host, &stored, rows, text, runs, &block);
     if (status != ST_OK) return status;
     int64_t to = 0;
     for (int32_t i = first; i < end; i++) {
@@ -295,12 +305,14 @@ st_status st_index_keep_path(const st_host *host, const char *path, st_index_fil
     return ST_OK;
 }
 
-static st_status load_source(loading *of, st_index_state **state, st_index_file *file) {
+static st_status load_source(loading *of, int wants_codes, st_index_state **state, st_index_file *file) {
     st_index_header header;
     st_status status = map_file(of->host, of->source, &of->mapping);
     if (status == ST_OK) status = st_index_header_read(of->name, of->mapping->bytes, (int64_t)of->mapping->size, &header);
     if (status != ST_OK) return status;
     of->shape = st_row_shape_of(&header);
+    of->shape.wants_codes = wants_codes;
+    file->format = of->format = st_file_format_of(&header);
     of->check = header.check;
     of->end = (int64_t)sizeof header;
     status = find_parts(of);
@@ -313,8 +325,9 @@ static st_status load_source(loading *of, st_index_state **state, st_index_file 
     return ST_OK;
 }
 
-st_status st_index_load(const st_host *host, const char *path, int is_checked, int64_t large, st_index_state **state, st_index_file *file) {
-    loading of = {.host = host, .is_checked = is_checked, .large = large};
+st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file) {
+    const char *path = options->path;
+    loading of = {.host = host, .is_checked = options->checks, .large = large};
     st_source source;
     *file = (st_index_file){.path = NULL};
 #if __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
@@ -325,7 +338,7 @@ st_status st_index_load(const st_host *host, const char *path, int is_checked, i
     of.name = source.name;
     of.source = &source;
     status = st_index_keep_path(host, path, file);
-    if (status == ST_OK) status = load_source(&of, state, file);
+    if (status == ST_OK) status = load_source(&of, !options->no_first_pass, state, file);
     st_source_close(&source);
     st_index_mapping_release(host, of.mapping);
     st_release(host, of.parts, of.parts_bytes);
@@ -338,8 +351,9 @@ int st_index_goes_on(const st_host *host, const st_row_shape *shape, int opened,
     st_index_mapping *mapping;
     st_part_view part;
     /* Where that can't be seen, the answer is the careful one. */
-    const int goes_on = map_file(host, &source, &mapping) != ST_OK ||
-                        !is_left_by_crash(&source, file->end, st_part_find(shape, mapping->bytes, size, file->end, file->check, &part));
+    const int goes_on =
+        map_file(host, &source, &mapping) != ST_OK ||
+        !is_left_by_crash(&source, file->end, st_part_find(shape, file->format, mapping->bytes, size, file->end, file->check, &part));
     st_index_mapping_release(host, mapping);
     return goes_on;
 }

@@ -9,7 +9,6 @@
 #include "base/memory.h"
 #include "base/overlap.h"
 #include "index/index_state.h"
-#include "nearest/row_norms.h"
 
 /* Rows by number. */
 typedef struct row_list {
@@ -84,7 +83,7 @@ static st_status search_spans(st_context *context, const st_index_state *state, 
     st_status status = st_nearest_open_with(context, request, options, queries, &search);
     for (int32_t i = 0; i < state->span_count && status == ST_OK; i++) {
         const st_index_span *span = &state->spans[i];
-        status = st_nearest_add_measured(search, span->first, span->count, span->block->vectors, span->block->squares);
+        status = st_index_search_span(search, state, span);
     }
     if (status == ST_OK) status = st_nearest_finish(search, ids, values);
     st_nearest_close(search);

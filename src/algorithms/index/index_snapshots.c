@@ -127,13 +127,16 @@ static st_index *make_index(st_context *context, st_index_state *state) {
 
 /* The state that an index begins with, and what is known of its file. */
 static st_status begin_state(const st_host *host, const st_index_options *options, st_index_state **state, st_index_file *file) {
-    if (options->path != NULL) return st_index_load(host, options->path, options->checks, ST_LARGE_PART, state, file);
+    if (options->no_first_pass != 0 && options->no_first_pass != 1)
+        return st_fail(ST_E_ARGUMENT, "options.no_first_pass is %lld; it must be 0 or 1", (long long)options->no_first_pass);
+    if (options->path != NULL) return st_index_load(host, options, ST_LARGE_PART, state, file);
     if (st_nearest_metric_name(options->metric) == NULL)
         return st_fail(ST_E_ARGUMENT, "options.metric is %d; use ST_NEAREST_L2 (0), ST_NEAREST_DOT (1) or ST_NEAREST_COSINE (2)",
                        options->metric);
     st_index_state *made = *state = st_index_state_make(host, 0);
     if (made == NULL) return ST_E_MEMORY;
     made->shape.metric = options->metric;
+    made->shape.wants_codes = !options->no_first_pass;
     made->ascends = 1;
     return ST_OK;
 }

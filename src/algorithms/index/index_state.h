@@ -10,6 +10,8 @@
  *                   block A         block B
  *     marks      0 0 8 0 0 0     none               and removed row 2, which state 7 still has: the mark is above 7
  *
+ * A block may also have the rows' int8 codes, for the first pass of a search: see index_codes.c.
+ *
  * Only one thread at a time changes an index. Only that thread appends to blocks and tables, and sets marks.
  */
 #ifndef ST_INDEX_INDEX_STATE_H
@@ -21,6 +23,7 @@
 #include "base/resources.h"
 #include "index/key_table.h"
 #include "io/source.h"
+#include "nearest/int8_codes.h"
 #include "spiraltorch/index.h"
 
 /* The layout of a row. */
@@ -28,6 +31,7 @@ typedef struct st_row_shape {
     st_dtype dtype; /* 0 until the first row is added */
     int32_t metric; /* ST_NEAREST_* */
     int32_t has_names;
+    int32_t wants_codes; /* new blocks get codes if their rows suit them */
     int64_t cols;
     size_t row_bytes; /* of a vector */
 } st_row_shape;
@@ -45,6 +49,15 @@ typedef struct st_index_mapping {
     uint64_t check;   /* of that part's record, which depends on all bytes before it */
 } st_index_mapping;
 
+/* The int8 codes of a block. Rows from starts[i] to the next start form run i, and share center i. The first run starts at row 0. */
+typedef struct st_index_codes {
+    uint8_t *rows;   /* NULL if the block has no codes */
+    int64_t *starts; /* strictly ascending */
+    float *centers;
+    int64_t run_room;     /* capacity in runs; memory for one more center follows as scratch space, unless the block is mapped */
+    _Atomic int64_t runs; /* includes runs that start after the rows of an older state */
+} st_index_codes;
+
 typedef struct st_index_block {
     atomic_int holders;
     int64_t room;                /* capacity in rows */
@@ -52,8 +65,9 @@ typedef struct st_index_block {
     char *vectors;
     double *squares; /* each vector's squared norm for cosine; otherwise NULL */
     int64_t *ids;
-    uint64_t *places;          /* offset of each name in text; NULL without names */
-    char *text;                /* NUL-terminated names */
+    uint64_t *places; /* offset of each name in text; NULL without names */
+    char *text;       /* NUL-terminated names */
+    st_index_codes codes;
     _Atomic(st_mark *) marks;  /* one per row; NULL until a row is removed */
     st_index_mapping *mapping; /* NULL if it owns its memory; otherwise it is read-only and full */
     void *memory;
@@ -80,10 +94,17 @@ typedef struct st_index_state {
     st_index_span spans[];
 } st_index_state;
 
+/* What a file's header says about the layout of its parts, besides the shape of the rows. */
+typedef struct st_file_format {
+    uint32_t version;
+    int32_t has_codes;
+} st_file_format;
+
 /* What is known of the file that an index was read from or saved to. */
 typedef struct st_index_file {
     char *path; /* NULL without a file */
     size_t path_bytes;
+    st_file_format format;
     int64_t end;        /* end of its last complete part */
     uint64_t check;     /* of that part's record; or of the header */
     int64_t rows, gone; /* rows in all of its parts, and how many of them later parts remove */
@@ -107,8 +128,12 @@ struct st_index {
 
 /* ---- index_blocks.c ----------------------------------------------------------------------------------------------------------- */
 
-/* Creates a block for this many rows and bytes of names. The caller holds one reference. Can return ST_E_MEMORY. */
-st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, st_index_block **block);
+/*
+ * Creates a block for this many rows and bytes of names. `runs` is the number of runs in the blocks that will be copied to it. The caller
+ * holds one reference. Can return ST_E_MEMORY.
+ */
+st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
+                                st_index_block **block);
 void st_index_block_release(const st_host *host, st_index_block *block); /* NULL is allowed */
 
 /* Allocates a block's marks if it has none. Can return ST_E_MEMORY. */
@@ -117,12 +142,44 @@ st_status st_index_block_need_marks(const st_host *host, st_index_block *block);
 /* Returns a row's name, or "" if a corrupt file lacks it. */
 const char *st_index_block_name(const st_index_block *block, int64_t row);
 
-/* Copies `count` rows, without their marks, from row `from` of a block to row `to` of another that has enough capacity. */
+/*
+ * Copies `count` rows, without their marks, from row `from` of a block to the end of another, at row `to`. That must have enough capacity.
+ * Codes are computed if only the target has them.
+ */
 void st_index_block_copy(const st_row_shape *shape, const st_index_block *source, int64_t from, int64_t count, st_index_block *target,
                          int64_t to);
 
 /* Sets a row's name. `bytes` includes the NUL, and the block must have enough capacity. */
 void st_index_block_set_name(st_index_block *block, int64_t row, const char *name, size_t bytes);
+
+/* ---- index_codes.c ------------------------------------------------------------------------------------------------------------ */
+
+/* Whether new blocks of this shape have codes. */
+static inline int st_index_has_codes(const st_row_shape *shape) {
+    return shape->wants_codes && st_codes_suit(shape->dtype, shape->metric, shape->cols);
+}
+
+/* The most runs that encoding gives a block of this many rows. */
+int64_t st_index_most_runs(int64_t rows);
+
+/* Describes a block's vectors for the encoder. */
+st_code_source st_index_code_source(const st_row_shape *shape, const st_index_block *block);
+
+/*
+ * Computes the codes of the `count` rows from `first` on, which are the last of a block that has codes. `before` is the block whose rows
+ * precede those of this one, or NULL.
+ */
+void st_index_encode(const st_row_shape *shape, const st_index_block *before, st_index_block *block, int64_t first, int64_t count);
+
+/* The part of st_index_block_copy that concerns codes. The vectors must have been copied. */
+void st_index_copy_codes(const st_row_shape *shape, const st_index_block *source, int64_t from, int64_t count, st_index_block *target,
+                         int64_t to);
+
+/* Returns the center of a row that has a code, and lowers *end to the end of its run. */
+const float *st_index_center_at(const st_row_shape *shape, const st_index_block *block, int64_t row, int64_t *end);
+
+/* Adds a span's rows to a search, with their codes if they have any. Returns the status of st_nearest_add. */
+st_status st_index_search_span(st_nearest_search *search, const st_index_state *state, const st_index_span *span);
 
 /* ---- index_snapshots.c ----------------------------------------------------------------------------------------------------------- */
 
@@ -202,10 +259,10 @@ st_status st_index_verify_mapping(const st_index_state *state);
 enum { ST_LARGE_PART = 1 << 20 };
 
 /*
- * Loads an index file into *state, and its metadata into *file, which st_index_file_forget frees. If is_checked is set, reads the whole
- * file and verifies its checksums. large is normally ST_LARGE_PART. Can return ST_E_IO, ST_E_FORMAT or ST_E_MEMORY.
+ * Loads the index file at options->path into *state, and its metadata into *file, which st_index_file_forget frees. large is normally
+ * ST_LARGE_PART. Can return ST_E_IO, ST_E_FORMAT or ST_E_MEMORY.
  */
-st_status st_index_load(const st_host *host, const char *path, int is_checked, int64_t large, st_index_state **state, st_index_file *file);
+st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file);
 
 /* Stores the file's resolved path, which survives a change of working directory. Can return ST_E_ARGUMENT, ST_E_IO or ST_E_MEMORY. */
 st_status st_index_keep_path(const st_host *host, const char *path, st_index_file *file);

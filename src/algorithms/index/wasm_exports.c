@@ -52,7 +52,8 @@ WEB_EXPORT(index_part) st_status web_index_part(const char *file, uint32_t size,
     if (status != ST_OK) return status;
     const st_row_shape shape = st_row_shape_of(&header);
     const uint32_t at = words[END] == 0 ? sizeof header : words[END];
-    const st_part_finding found = st_part_find(&shape, file, size, at, ((const uint64_t *)(const void *)(file + at))[-1], &part);
+    const st_part_finding found =
+        st_part_find(&shape, st_file_format_of(&header), file, size, at, ((const uint64_t *)(const void *)(file + at))[-1], &part);
     words[DTYPE] = (uint32_t)header.dtype, words[METRIC] = (uint32_t)header.metric, words[COLS] = (uint32_t)header.cols;
     if (found != ST_PART_WHOLE && (words[END] != 0 || header.dtype == 0) && is_over(file, size, at, found)) return ST_OK;
     if (found != ST_PART_WHOLE || !st_part_is_sound(&part))

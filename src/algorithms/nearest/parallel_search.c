@@ -5,6 +5,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
+#include "nearest/first_pass.h"
 #include "nearest/search_state.h"
 
 /*
@@ -23,14 +24,17 @@ typedef struct gone_through {
 
 static size_t least(size_t a, size_t b) { return a < b ? a : b; }
 
-/* ---- memory --------------------------------------------------------------------------------------------------------------------- */
-
-/* The next `count` things of `size` bytes, from a cache line on, in memory that begins at `memory`; *used grows. */
-static void *take(char *memory, size_t *used, size_t count, size_t size) {
-    const size_t at = *used;
-    *used += (count * size + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE;
-    return memory == NULL ? NULL : memory + at;
+/* Browser builds have no st_index, which makes the codes, so the linker can drop the first pass. */
+static int is_coded(const st_part *part) {
+#ifdef __wasm__
+    (void)part;
+    return 0;
+#else
+    return part->coded != NULL;
+#endif
 }
+
+/* ---- memory --------------------------------------------------------------------------------------------------------------------- */
 
 /* Gives a searcher its arrays in memory that begins at `memory`, and returns the bytes they take. NULL: only these. */
 static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) {
@@ -39,35 +43,47 @@ static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) 
     const size_t own = part->ranges > 1 && !search->is_within ? part->group : 0;
     size_t used = 0;
     searcher->part = part;
-    searcher->queries = take(memory, &used, padded_group * search->cols, sizeof(float));
-    searcher->lengths = take(memory, &used, part->group, sizeof(double));
-    searcher->bounds = take(memory, &used, part->group, sizeof(double));
-    searcher->errors = take(memory, &used, part->group, sizeof(double));
-    searcher->lists = take(memory, &used, part->group, sizeof(st_shortlist));
-    st_narrow *entries = take(memory, &used, part->group * part->capacity, sizeof *entries);
-    st_best *best = take(memory, &used, own, sizeof *best);
-    st_wide *best_rows = take(memory, &used, own * k, sizeof *best_rows);
-    searcher->panels = take(memory, &used, part->chunk * search->cols, sizeof(float));
-    searcher->offsets = take(memory, &used, part->chunk, sizeof(float));
-    searcher->numbers = take(memory, &used, part->chunk, sizeof(uint32_t));
-    searcher->rows = take(memory, &used, part->chunk, sizeof(int64_t));
-    searcher->outliers = take(memory, &used, part->chunk, sizeof(uint32_t));
-    searcher->gathered = take(memory, &used, ST_FILTER_COLS * search->cols, sizeof(float));
-    searcher->wide = take(memory, &used, (search->is_wide ? ST_FILTER_COLS : 1) * search->cols, sizeof(double));
-    searcher->packed = take(memory, &used, search->cols, sizeof(double));
-    searcher->query = take(memory, &used, search->padded, sizeof(double));
+    searcher->queries = st_take_space(memory, &used, padded_group * search->cols, sizeof(float));
+    searcher->lengths = st_take_space(memory, &used, part->group, sizeof(double));
+    searcher->bounds = st_take_space(memory, &used, part->group, sizeof(double));
+    searcher->errors = st_take_space(memory, &used, part->group, sizeof(double));
+    searcher->lists = st_take_space(memory, &used, part->group, sizeof(st_shortlist));
+    st_narrow *entries = st_take_space(memory, &used, part->group * part->capacity, sizeof *entries);
+    st_best *best = st_take_space(memory, &used, own, sizeof *best);
+    st_wide *best_rows = st_take_space(memory, &used, own * k, sizeof *best_rows);
+    searcher->panels = st_take_space(memory, &used, part->chunk * search->cols, sizeof(float));
+    searcher->offsets = st_take_space(memory, &used, part->chunk, sizeof(float));
+    searcher->numbers = st_take_space(memory, &used, part->chunk, sizeof(uint32_t));
+    searcher->rows = st_take_space(memory, &used, part->chunk, sizeof(int64_t));
+    searcher->outliers = st_take_space(memory, &used, part->chunk, sizeof(uint32_t));
+    searcher->gathered = st_take_space(memory, &used, ST_FILTER_COLS * search->cols, sizeof(float));
+    searcher->wide = st_take_space(memory, &used, (search->is_wide ? ST_FILTER_COLS : 1) * search->cols, sizeof(double));
+    searcher->packed = st_take_space(memory, &used, search->cols, sizeof(double));
+    searcher->query = st_take_space(memory, &used, search->padded, sizeof(double));
     for (size_t query = 0; memory != NULL && query < part->group; query++)
         searcher->lists[query].entries = entries + query * part->capacity;
     for (size_t query = 0; memory != NULL && query < own; query++) best[query] = (st_best){best_rows + query * k, 0};
     searcher->best = best;
+    if (is_coded(part)) used += st_first_pass_furnish(part, memory == NULL ? NULL : memory + used, searcher);
     return used;
 }
 
 /* ---- work ------------------------------------------------------------------------------------------------------------------------- */
 
+static void begin_group(st_searcher *searcher, size_t first, size_t count) {
+    st_take_group(searcher, first, count);
+    if (is_coded(searcher->part)) st_first_pass_begin(searcher);
+}
+
+static void settle_query(st_searcher *searcher, size_t query, st_searcher *with) {
+    st_settle_list(searcher, query, with);
+    if (is_coded(searcher->part)) st_first_pass_settle(searcher, query, with);
+}
+
 static void search_range(st_searcher *searcher, int64_t first, int64_t end) {
     memset(searcher->repeated, 0, sizeof searcher->repeated); /* ranges come in any order */
     for (int64_t at = first; at < end && !st_is_stopped();) {
+        if (is_coded(searcher->part) && st_first_pass_scan(searcher, &at, end)) continue;
         const size_t rows = st_take_chunk(searcher, &at, end);
         if (rows == 0) continue;
         if (searcher->part->is_for_few) {
@@ -85,10 +101,10 @@ static void answer_group(void *argument, int64_t item, int32_t worker) {
     const st_part *part = &of->part;
     st_searcher *searcher = &of->searchers[worker];
     const size_t first = (size_t)item * part->group;
-    st_take_group(searcher, first, least((size_t)part->search->request.queries - first, part->group));
+    begin_group(searcher, first, least((size_t)part->search->request.queries - first, part->group));
     if (!part->search->is_within) searcher->best = part->search->best + first;
     search_range(searcher, part->first, part->end);
-    for (size_t query = 0; query < searcher->count && !st_is_stopped(); query++) st_settle_list(searcher, query, searcher);
+    for (size_t query = 0; query < searcher->count && !st_is_stopped(); query++) settle_query(searcher, query, searcher);
 }
 
 /* A range of rows for all queries. */
@@ -97,7 +113,7 @@ static void search_item(void *argument, int64_t item, int32_t worker) {
     const st_part *part = &of->part;
     st_searcher *searcher = &of->searchers[worker];
     const int64_t first = part->first + item * part->range_rows;
-    if (searcher->count == 0) st_take_group(searcher, 0, (size_t)part->search->request.queries);
+    if (searcher->count == 0) begin_group(searcher, 0, (size_t)part->search->request.queries);
     search_range(searcher, first, part->end - first < part->range_rows ? part->end : first + part->range_rows);
 }
 
@@ -115,7 +131,7 @@ static void merge_query(void *argument, int64_t item, int32_t worker) {
     for (int32_t other = 0; other < search->request.threads; other++) {
         st_searcher *searcher = &of->searchers[other];
         if (searcher->count == 0) continue;
-        st_settle_list(searcher, query, &of->searchers[worker]);
+        settle_query(searcher, query, &of->searchers[worker]);
         for (size_t i = 0; !search->is_within && i < searcher->best[query].count; i++)
             st_offer(&search->best[query], search->k, searcher->best[query].rows[i]);
     }
@@ -152,18 +168,27 @@ static int run(const st_nearest_search *search, int64_t items, void (*work)(void
     return st_pool_run_stoppable(search->resources->pool, search->request.threads, items, work, of);
 }
 
+/* The rows of a part that the search's list includes. */
+static size_t count_searched(const st_part *part) {
+    const st_searched *searched = &part->search->searched;
+    size_t from = 0, to = (size_t)(part->end - part->first);
+    if (searched->has_search) st_row_list_between(&searched->search, part->first, part->end, &from, &to);
+    return to - from;
+}
+
 static st_status search_part(st_nearest_search *search, int64_t first, int64_t rows, const void *data, const void *bias,
-                             const double *squares) {
+                             const double *squares, const st_coded_rows *coded) {
     const st_host *host = &search->resources->host;
-    gone_through of = {.part = {.search = search, .rows = data, .bias = bias, .squares = squares, .first = first, .end = first + rows}};
+    gone_through of = {
+        .part = {.search = search, .rows = data, .bias = bias, .squares = squares, .coded = coded, .first = first, .end = first + rows}};
     st_part *part = &of.part;
     st_searcher none;
     size_t frame = 0, bytes = 0, used = 0;
     const size_t threads = (size_t)search->request.threads;
     share_out(part);
-    (void)take(NULL, &frame, search->cols, sizeof(double));
-    (void)take(NULL, &frame, search->cols, sizeof(float));
-    (void)take(NULL, &frame, threads, sizeof(st_searcher));
+    (void)st_take_space(NULL, &frame, search->cols, sizeof(double));
+    (void)st_take_space(NULL, &frame, search->cols, sizeof(float));
+    (void)st_take_space(NULL, &frame, threads, sizeof(st_searcher));
     const size_t each = furnish(part, NULL, &none);
     char *memory = NULL;
     if (st_multiply_size(each, threads, &bytes) && st_add_size(bytes, frame + CACHE_LINE, &bytes)) memory = st_allocate(host, bytes);
@@ -172,9 +197,9 @@ static st_status search_part(st_nearest_search *search, int64_t first, int64_t r
         return st_fail(ST_E_MEMORY, "no memory for the %zu bytes of a search's workspace", bytes);
     }
     char *const aligned = memory + (CACHE_LINE - (uintptr_t)memory % CACHE_LINE) % CACHE_LINE;
-    part->centre = take(aligned, &used, search->cols, sizeof(double));
-    part->kernel_centre = take(aligned, &used, search->cols, sizeof(float));
-    of.searchers = take(aligned, &used, threads, sizeof(st_searcher));
+    part->centre = st_take_space(aligned, &used, search->cols, sizeof(double));
+    part->kernel_centre = st_take_space(aligned, &used, search->cols, sizeof(float));
+    of.searchers = st_take_space(aligned, &used, threads, sizeof(st_searcher));
     for (size_t worker = 0; worker < threads; worker++) {
         of.searchers[worker] = (st_searcher){0};
         used += furnish(part, aligned + used, &of.searchers[worker]);
@@ -188,6 +213,8 @@ static st_status search_part(st_nearest_search *search, int64_t first, int64_t r
         is_done = part->ranges > 1 ? run(search, part->ranges, search_item, &of) && run(search, search->request.queries, merge_query, &of)
                                    : run(search, groups, answer_group, &of);
     for (size_t worker = 0; worker < threads && search->is_within; worker++) st_collect_found(&of.searchers[worker]);
+    for (size_t worker = 0; worker < threads; worker++) search->coded_pairs += of.searchers[worker].coded_pairs;
+    search->rows_seen += count_searched(part);
     st_release(host, memory, bytes);
     if (is_done) return ST_OK;
     search->broken = 1;
@@ -202,9 +229,16 @@ st_status st_search_rows(st_nearest_search *search, int64_t first, int64_t rows,
     for (int64_t done = 0; done < rows;) {
         const int64_t now = rows - done < MOST_ROWS ? rows - done : MOST_ROWS;
         const st_status status = search_part(search, first + done, now, from + done * search->request.row_stride * size,
-                                             added == NULL ? NULL : added + done * size, squares == NULL ? NULL : squares + done);
+                                             added == NULL ? NULL : added + done * size, squares == NULL ? NULL : squares + done, NULL);
         if (status != ST_OK) return status;
         done += now;
     }
     return ST_OK;
+}
+
+st_status st_search_coded_rows(st_nearest_search *search, int64_t first, int64_t rows, const void *data, const double *squares,
+                               const st_coded_rows *coded) {
+    if (search->request.queries == 0 || search->k == 0 || rows < ST_LEAST_CODED_ROWS || rows > MOST_ROWS)
+        return st_search_rows(search, first, rows, data, NULL, squares);
+    return search_part(search, first, rows, data, NULL, squares, coded);
 }

@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "nearest/first_pass.h"
 #include "nearest/row_norms.h"
 #include "nearest/search_state.h"
 #include "spiraltorch/rank.h"
@@ -158,6 +159,15 @@ st_status st_nearest_add_measured(st_nearest_search *search, int64_t first, int6
     st_stoppable call;
     st_stoppable_begin(&call, &search->resources->stops);
     return st_stoppable_end(&call, st_search_rows(search, first, rows, block, NULL, squares));
+}
+
+st_status st_nearest_add_coded(st_nearest_search *search, int64_t first, int64_t rows, const void *block, const double *squares,
+                               const st_coded_rows *coded) {
+    const st_status status = check_state(search);
+    if (status != ST_OK) return status;
+    st_stoppable call;
+    st_stoppable_begin(&call, &search->resources->stops);
+    return st_stoppable_end(&call, st_search_coded_rows(search, first, rows, block, squares, coded));
 }
 
 static void write_query(const st_nearest_search *search, const st_best *best, int64_t *indices, double *values) {

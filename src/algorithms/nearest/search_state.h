@@ -10,6 +10,8 @@
  * The error is bounded: |c - s| <= e. If k rows have c + e <= B, the k nearest are among those with c - e <= B. A shortlist therefore
  * accepts values below its limit, B + e, and B decreases as rows arrive. The survivors, usually few more than k, are compared by v. With
  * few queries, c is computed from unpacked rows, and for l2 from differences. Then s = scale^2 v / 2, and e grows with s.
+ *
+ * Rows of an index also have int8 codes, which give a cheaper bound of the same kind: see first_pass.h.
  */
 #ifndef ST_NEAREST_SEARCH_STATE_H
 #define ST_NEAREST_SEARCH_STATE_H
@@ -22,6 +24,9 @@
 #include "nearest/nearest_request.h"
 #include "nearest/row_lists.h"
 #include "rank/order.h"
+
+typedef struct st_coded_rows st_coded_rows;
+typedef struct st_first_pass st_first_pass;
 
 /* A query's best rows so far, at most k, as keys of v and row numbers. Once there are k, they form a heap with the worst on top. */
 typedef struct st_best {
@@ -56,6 +61,8 @@ struct st_nearest_search {
     st_best *best; /* of each query */
     st_wide *best_rows;
     size_t copy_bytes, best_bytes, rows_bytes;
+    size_t rows_seen;     /* about how many rows of earlier parts were searched */
+    uint64_t coded_pairs; /* the pairs of a query and a row that the int8 first pass has decided */
     int broken;
     int is_within; /* radius search: collect all rows whose key is at most this one, unranked */
     uint64_t most_key;
@@ -67,8 +74,9 @@ struct st_nearest_search {
 /* Rows [first, end) of a database, and the plan for scanning them. */
 typedef struct st_part {
     st_nearest_search *search;
-    const char *rows, *bias; /* both start at row `first`; bias is NULL, or has one element per row */
-    const double *squares;   /* NULL, or each row's squared norm from the exact kernels */
+    const char *rows, *bias;    /* both start at row `first`; bias is NULL, or has one element per row */
+    const double *squares;      /* NULL, or each row's squared norm from the exact kernels */
+    const st_coded_rows *coded; /* NULL without the int8 first pass */
     int64_t first, end;
     double *centre; /* subtracted from all vectors */
     float scale;    /* a power of two */
@@ -111,14 +119,23 @@ typedef struct st_searcher {
     double longest, highest;           /* the greatest |x'| and |b'| of the chunk */
     uint32_t *outliers;                /* rows that tiles cannot compare: huge, infinite or NaN */
     size_t outlier_count;
-    float *gathered; /* buffer for ST_FILTER_COLS rows that are not stored as floats */
-    double *wide;    /* as many rows of doubles if rows are wide; otherwise one */
-    void *packed;    /* a contiguous copy of one vector */
-    double *query;   /* the current query, for exact sums */
-    size_t taken;    /* its number in the search */
+    float *gathered;           /* buffer for ST_FILTER_COLS rows that are not stored as floats */
+    double *wide;              /* as many rows of doubles if rows are wide; otherwise one */
+    void *packed;              /* a contiguous copy of one vector */
+    double *query;             /* the current query, for exact sums */
+    size_t taken;              /* its number in the search */
+    st_first_pass *first_pass; /* NULL unless the part is coded */
+    uint64_t coded_pairs;      /* its share of the search's */
     st_found_list found;
     int is_origin[ST_FEW_QUERIES]; /* whether rows are centered on the query in double precision, before conversion to float */
 } st_searcher;
+
+/* Reserves `count` elements of `size` bytes at offset *used of a workspace, up to a whole cache line. memory may be NULL to measure it. */
+static inline void *st_take_space(char *memory, size_t *used, size_t count, size_t size) {
+    const size_t at = *used;
+    *used += (count * size + 63) / 64 * 64;
+    return memory == NULL ? NULL : memory + at;
+}
 
 /* exact_rows.c ------------------------------------------------------------------------------------------------------------- */
 
@@ -179,6 +196,10 @@ st_status st_search_within(const st_resources *resources, const st_nearest_reque
  * search is unusable.
  */
 st_status st_search_rows(st_nearest_search *search, int64_t first, int64_t rows, const void *data, const void *bias, const double *squares);
+
+/* The same without a bias, for rows that have codes. */
+st_status st_search_coded_rows(st_nearest_search *search, int64_t first, int64_t rows, const void *data, const double *squares,
+                               const st_coded_rows *coded);
 
 /* pack_panels.c ------------------------------------------------------------------------------------------------------------------- */
 

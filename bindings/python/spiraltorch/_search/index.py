@@ -86,6 +86,8 @@ class Index:
 
     vectors, ids: the initial contents, as for add.
     metric: 'l2', 'dot' or 'cosine', as for nearest.
+    first_pass: also store float32 and float64 vectors as int8, which makes searches several times faster and never changes a result. For
+        float32, it takes about a quarter more memory.
 
     len(index) is the number of vectors, `id in index` tests for an id, and index[id] returns the vector or raises KeyError. The index
     stores no metadata: keep that in your own table, keyed by id.
@@ -98,18 +100,20 @@ class Index:
     (1, 2)
     """
 
-    def __init__(self, vectors: Any = None, ids: Any = None, metric: Literal["l2", "dot", "cosine"] = "l2") -> None:
-        self._index = _engine.index_open(metric)
+    def __init__(self, vectors: Any = None, ids: Any = None, metric: Literal["l2", "dot", "cosine"] = "l2", *,
+                 first_pass: bool = True) -> None:
+        self._index = _engine.index_open(metric, first_pass)
         if vectors is not None:
             self.add(vectors, ids)
         elif ids is not None:
             raise ValueError("ids: there are no vectors for them")
 
     @classmethod
-    def load(cls, path: str | os.PathLike[str], check: bool = False) -> Index:
+    def load(cls, path: str | os.PathLike[str], check: bool = False, *, first_pass: bool = True) -> Index:
         """Open an index that save wrote. This takes milliseconds at any size, because large parts are read only when searched.
 
         check: read the whole file now, and verify its checksums.
+        first_pass: as for Index. Loading computes no int8 codes: if the file has none, save to a new path to add them.
 
         If a crash interrupted the last save, the index has the contents of the save before it. Raises Error if the file is not an index or
         is corrupt.
@@ -118,7 +122,7 @@ class Index:
         index raises Error, and a call in progress may crash the process.
         """
         index = cls.__new__(cls)
-        index._index = _engine.index_load(path, check)
+        index._index = _engine.index_load(path, check, first_pass)
         return index
 
     def save(self, path: str | os.PathLike[str] | None = None) -> None:

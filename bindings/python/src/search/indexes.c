@@ -67,10 +67,13 @@ static int read_ids(PyObject *given, id_list *list) {
 
 /* ---- changes ---------------------------------------------------------------------------------------------------------------------- */
 
-static PyObject *open_index(PyObject *module, PyObject *metric) {
+static PyObject *open_index(PyObject *module, PyObject *arguments) {
     st_index_options options = {.struct_size = sizeof options};
     st_index *index;
-    if (st_py_read_metric(metric, &options.metric) < 0) return NULL;
+    PyObject *metric;
+    int first_pass;
+    if (!PyArg_ParseTuple(arguments, "Op", &metric, &first_pass) || st_py_read_metric(metric, &options.metric) < 0) return NULL;
+    options.no_first_pass = !first_pass;
     const st_status status = st_index_open(NULL, &options, &index);
     return status == ST_OK ? st_py_handle_new(type, index, close_index, NULL) : st_py_raise(st_py_state_of(module), status);
 }
@@ -79,11 +82,12 @@ static PyObject *load(PyObject *module, PyObject *arguments) {
     st_index_options options = {.struct_size = sizeof options};
     PyObject *path;
     st_index *index;
-    int checks;
+    int checks, first_pass;
     st_status status;
-    if (!PyArg_ParseTuple(arguments, "O&p", PyUnicode_FSConverter, &path, &checks)) return NULL;
+    if (!PyArg_ParseTuple(arguments, "O&pp", PyUnicode_FSConverter, &path, &checks, &first_pass)) return NULL;
     options.path = PyBytes_AsString(path);
     options.checks = checks;
+    options.no_first_pass = !first_pass;
     Py_BEGIN_ALLOW_THREADS status = st_index_open(NULL, &options, &index);
     Py_END_ALLOW_THREADS Py_DECREF(path);
     return status == ST_OK ? st_py_handle_new(type, index, close_index, NULL) : st_py_raise(st_py_state_of(module), status);
@@ -301,7 +305,7 @@ static PyObject *describe_index(PyObject *module, PyObject *handle) {
 }
 
 PyMethodDef st_py_index_functions[] = {
-    {"index_open", open_index, METH_O, "A handle of a new index for a metric."},
+    {"index_open", open_index, METH_VARARGS, "A handle of a new index for a metric."},
     {"index_load", load, METH_VARARGS, "Load an index from a file, optionally verifying all of it."},
     {"index_save", save, METH_VARARGS, "Saves to a path, or where the index was saved before."},
     {"index_snapshot", snapshot, METH_O, "Return an immutable snapshot of an index."},
