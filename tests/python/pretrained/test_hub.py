@@ -39,12 +39,17 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self):
         server = self.server
-        revision, _, file = self.path.removeprefix(f"/{NAME}/resolve/").partition("/")
+        name, _, rest = self.path[1:].partition("/resolve/")
+        revision, _, file = rest.partition("/")
         commit = server.main if revision == "main" else revision
         content = server.commits.get(commit, {}).get(file)
         server.requests.append((revision, file))
-        if file in server.failures:
+        if server.silence is not None:
+            server.silence.wait(60)
+        elif file in server.failures:
             self.respond(*server.failures[file])
+        elif name != server.name:
+            self.respond(401, {"X-Error-Code": "RepoNotFound"})
         elif content is None:
             self.respond(404, {} if server.is_mirror else {"X-Error-Code": "EntryNotFound", "X-Repo-Commit": commit})
         else:
@@ -80,9 +85,10 @@ def waits(monkeypatch):
 
 @pytest.fixture
 def server(monkeypatch, tmp_path, waits):
-    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as mock:
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler) as mock:
         mock.commits = {OLD: model_files("cls", 5), NEW: model_files("max", 7)}
         mock.main, mock.next_main, mock.is_mirror, mock.failures, mock.requests = OLD, None, False, {}, []
+        mock.name, mock.silence = NAME, None
         use_port(monkeypatch, mock.server_port)
         monkeypatch.setattr(constants, "HF_HUB_CACHE", str(tmp_path))
         monkeypatch.setattr(constants, "HF_HUB_OFFLINE", False)
@@ -151,6 +157,30 @@ def test_a_cached_model_loads_offline(server, go_offline):
     assert load() == ("cls", 5)
     go_offline()
     assert load() == ("cls", 5)
+
+
+@pytest.mark.parametrize("is_mirror", [False, True])
+def test_a_cached_model_waits_once_for_a_silent_hub(server, monkeypatch, is_mirror):
+    server.is_mirror = is_mirror  # whose 404 the cache does not record
+    del server.commits[OLD]["tokenizer.json"]
+    load()
+    server.silence, server.requests = threading.Event(), []
+    monkeypatch.setattr(constants, "HF_HUB_ETAG_TIMEOUT", 0.1)
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore" if is_mirror else "error")
+        assert st.models.load(NAME).pooling == "cls"
+    server.silence.set()
+    assert server.requests in ([], [("main", "config.json")])  # none yet, if the server's thread is slow
+
+
+@pytest.mark.parametrize("name", ["tiny", "sentence-transformers/tiny"])
+def test_a_short_name(server, go_offline, name):
+    server.name = name
+    assert st.models.load("tiny").pooling == "cls"
+    with pytest.raises(FileNotFoundError, match="spelling"):
+        st.models.load("other")
+    go_offline()
+    assert st.models.load("tiny").pooling == "cls"
 
 
 def test_an_uncached_model_does_not_load_offline(server, go_offline):

@@ -70,7 +70,7 @@ def test_where_a_text_ends():
     model.config["eos_token_id"] = tokens[4]
     assert model.generate([], 10, seed=1) == tokens[:tokens.index(tokens[4])]
     for arguments, error, words in [(([1], 40), ValueError, "context length is 40"), (([50], 1), ValueError, "the token 50"),
-                                    ((["a", "b"],), TypeError, "one at a time"), (("a",), FileNotFoundError, "tokenizer.json")]:
+                                    (([1.5],), TypeError, "list of token ids"), (("a",), FileNotFoundError, "tokenizer.json")]:
         with pytest.raises(error, match=words):
             model.generate(*arguments)
 
@@ -174,7 +174,8 @@ def test_pictures_of_16_bits():
 
 
 @pytest.mark.parametrize("change, words", [
-    ({"model_type": "llama"}, "family 'llama'; there are gpt2, bert"), ({"model_type": None, "architecture": "vit_tiny"}, "'vit_tiny'"),
+    ({"model_type": "t5"}, r"family 't5'; there are bert, .*as_torch\(\) and use the transformers"),
+    ({"model_type": None, "architecture": "vit_tiny"}, "'vit_tiny'"),
     ({"n_layer": 3}, r"h\.2\.ln_1\.weight: is missing"), ({"n_layer": 10**9}, "n_layer is 1000000000"),
     ({"n_head": 3}, "n_head is 3"), ({"vocab_size": 51}, r"wte.weight: has shape \(50, 16\)"),
     ({"activation_function": "swish"}, "'swish'"),

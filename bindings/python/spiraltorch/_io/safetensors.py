@@ -89,7 +89,15 @@ def _naming(name: str) -> typing.Iterator[None]:
         raise ValueError(f"tensor {name!r}: {error}") from None
 
 
-def read(file: typing.BinaryIO, size: int, metadata: typing.Optional[typing.Dict[str, str]] = None) -> typing.Dict[str, Tensor]:
+def read_tensor(file: typing.BinaryIO, kind: str, shape: typing.Tuple[int, ...]) -> Tensor:
+    """Return the tensor whose elements come next in a file."""
+    tensor = stored_dtypes.allocate(kind, shape)
+    stored_dtypes.read_into(file, kind, tensor)
+    return tensor
+
+
+def read(file: typing.BinaryIO, size: int, metadata: typing.Optional[typing.Dict[str, str]] = None,
+         reader: typing.Callable[..., Tensor] = read_tensor) -> typing.Dict[str, Tensor]:
     """Return the tensors in the next `size` bytes of a file, and add its metadata to a dict. Raises ValueError if the data is invalid."""
     length = int.from_bytes(file.read(8), "little")
     if length > size - 8:
@@ -113,8 +121,7 @@ def read(file: typing.BinaryIO, size: int, metadata: typing.Optional[typing.Dict
     _check_ranges(((begin, count, name) for name, (_, _, begin, count) in entries.items()), room)
     for name, (kind, shape, begin, _) in entries.items():
         with _naming(name):
-            tensors[name] = stored_dtypes.allocate(kind, shape)
             file.seek(first + begin)
-            stored_dtypes.read_into(file, kind, tensors[name])
+            tensors[name] = reader(file, kind, shape)
     file.seek(first + room)
     return tensors

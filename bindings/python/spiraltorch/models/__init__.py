@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Pretrained models from the Hugging Face Hub or a local directory: GPT-2, BERT (including MiniLM) and timm's ResNets.
+"""Pretrained models from the Hugging Face Hub or a local directory: text encoders, language models and timm's ResNets.
 
     model = spiraltorch.models.load("sentence-transformers/all-MiniLM-L6-v2")
     vectors = model.embed(["A cat sleeps.", "Prices rose."])
 
-Loading by name requires the huggingface_hub package, text input requires tokenizers, and image input requires Pillow. See
-docs/ml/pretrained-models.md.
+Loading by name requires the huggingface_hub package, text input requires tokenizers, chat requires jinja2, and image input requires
+Pillow. See docs/ml/pretrained-models.md.
 """
 from __future__ import annotations
 
@@ -15,41 +15,57 @@ import warnings
 
 from .. import _moved
 from .._core import devices, placement
+from .._core.dtypes import bfloat16, dtype_of, float16, float32
 from ..nn.parameter import unset_parameters
 from ._source import Source
-from .bert import Bert
+from .bert import Bert, Roberta
+from .decoder import Decoder
+from .distilbert import DistilBert
+from .encoder import Encoder
 from .family import Config, Family
 from .gpt2 import GPT2
+from .llama import Llama
+from .mpnet import MPNet
 from .resnet import DEPTHS, ResNet
 
-__all__ = ["GPT2", "Bert", "ResNet", "load"]
+__all__ = ["GPT2", "Bert", "Decoder", "DistilBert", "Encoder", "Llama", "MPNet", "ResNet", "Roberta", "load"]
 
 _moved.bind_old_submodules(__name__)
+
+_FAMILIES: typing.Dict[str, typing.Type[Family]] = {
+    "bert": Bert, "distilbert": DistilBert, "mpnet": MPNet, **dict.fromkeys(("roberta", "xlm-roberta", "camembert"), Roberta),
+    "gpt2": GPT2, **dict.fromkeys(("llama", "mistral", "qwen2", "qwen3"), Llama)}
 
 
 def _family_of(config: typing.Mapping[str, typing.Any]) -> typing.Type[Family]:
     kind = config.get("model_type")
-    if kind in ("gpt2", "bert"):
-        return GPT2 if kind == "gpt2" else Bert
+    if isinstance(kind, str) and kind in _FAMILIES:
+        return _FAMILIES[kind]
     if "architecture" in config and config["architecture"] in list(DEPTHS):
         return ResNet
-    raise ValueError(f"is a model of the family {config.get('architecture', kind)!r:.60}; there are gpt2, bert, and timm's "
-                     f"{', '.join(DEPTHS)}")
+    raise ValueError(f"is a model of the family {config.get('architecture', kind)!r:.60}; there are {', '.join(_FAMILIES)}, and timm's "
+                     f"{', '.join(DEPTHS)}. For others, call spiraltorch.as_torch() and use the transformers package")
 
 
-def load(name: typing.Union[str, "os.PathLike[str]"], *, revision: typing.Optional[str] = None,
-         device: typing.Any = None) -> typing.Any:
-    """Load a pretrained GPT2, Bert or ResNet, and return it in eval mode. Code that ships with a model is never run.
+def load(name: typing.Union[str, "os.PathLike[str]"], *, revision: typing.Optional[str] = None, device: typing.Any = None,
+         dtype: typing.Any = None) -> typing.Any:
+    """Load a pretrained Encoder, Decoder or ResNet, and return it in eval mode. Python code that ships with a model is never run.
 
     name: a Hub name such as "distilbert/distilgpt2", which huggingface_hub downloads and caches; or a directory with config.json and either
-        model.safetensors or pytorch_model.bin.
+        model.safetensors, its shards, or pytorch_model.bin. A short name such as "all-MiniLM-L6-v2" is one of sentence-transformers.
     revision: a branch, tag or commit on the Hub. It is resolved once, so all files come from the same commit.
     device: where the model is to compute, such as "wgpu" or "cuda". The default is that of ``get_default_device``.
+    dtype: how a text model on the CPU stores its matrices: float32 (the default), bfloat16 or float16. The last two halve the memory and
+        speed up generation. Biases, normalizations, activations and the KV cache stay float32.
 
     Raises OSError if a file is unavailable. Raises ValueError if the architecture is unsupported, or the weights do not match config.json.
     """
+    matrices = dtype_of(dtype) or float32
+    if matrices not in (float32, bfloat16, float16):
+        raise ValueError(f"dtype: is {matrices}; expected float32, bfloat16 or float16")
     device = devices.or_default(device)
-    placement.resolve(device)  # before any download
+    if placement.resolve(device) is not None and matrices is not float32:  # before any download
+        raise ValueError(f"dtype: is {matrices}, which needs the CPU; models on {device} compute in float32")
     source = Source(name, revision)
     config = source.json("config.json")
     try:
@@ -58,9 +74,13 @@ def load(name: typing.Union[str, "os.PathLike[str]"], *, revision: typing.Option
             model = family(Config(config))
     except (ValueError, MemoryError) as mistake:
         raise ValueError(f"{source}: config.json: {mistake}") from None
+    if family is ResNet and matrices is not float32:
+        raise ValueError(f"dtype: is {matrices}, which only text models support; leave it out")
     model.take_companions(source)  # before the weights, so that a cache with weights has every other file, too
-    weights = source.weights()
+    weights = source.weights(matrices)
     try:
+        with unset_parameters(), devices.CPU:
+            model._adapt_to(weights)
         passed = model.load_state_dict(model.own_weights(weights), strict=False, assign=True)
         if passed.missing_keys:
             raise ValueError(f"{passed.missing_keys[0]}: is missing")

@@ -14,6 +14,11 @@ def _status(error: BaseException) -> int | None:
     return getattr(response, "status_code", None)
 
 
+def _commit_of(file: str, path: pathlib.Path) -> str:
+    """The cache's layout is snapshots/<commit>/<file>."""
+    return path.parents[file.count("/")].name
+
+
 class Snapshot:
     """The first download resolves the revision to a commit. All later ones use it, even if the branch moves meanwhile.
 
@@ -23,6 +28,7 @@ class Snapshot:
     def __init__(self, hub: Any, name: str, revision: str | None) -> None:
         self._hub, self._name, self._revision = hub, name, revision
         self._is_resolved = False
+        self._outage: BaseException | None = None  # after one, only the cache is used
 
     def _lookup(self, file: str) -> Any:
         """The path as a str if the file is cached, None if the cache knows nothing of it, or another object if it is known to be absent."""
@@ -37,12 +43,16 @@ class Snapshot:
         retry: whether to wait for a hub that is down. huggingface_hub does so for about 20 seconds per file.
         Raises PermissionError if access is denied, and ConnectionError for any other failure of the hub.
         """
-        cached = self._lookup(file) if self._is_resolved else None
-        if cached is not None:
+        cached = self._lookup(file)
+        if isinstance(cached, str) and not self._is_resolved and self._is_current(file, pathlib.Path(cached)):
+            self._resolve(file, pathlib.Path(cached))
+        if cached is not None and self._is_resolved:
             return pathlib.Path(cached) if isinstance(cached, str) else None
+        if self._outage is not None:
+            raise self._failure(file, self._outage) from self._outage
         if not retry:
             try:
-                self._hub.get_hf_file_metadata(self._hub.hf_hub_url(self._name, file, revision=self._revision))
+                self._metadata(file)
             except Exception as error:  # the classes of network errors depend on the version of huggingface_hub
                 if not self._means_absent(error):
                     raise self._failure(file, error) from error
@@ -52,9 +62,29 @@ class Snapshot:
             if self._means_absent(error):
                 return None
             raise self._failure(file, error) from error
-        # The cache's layout is snapshots/<commit>/<file>.
-        self._revision, self._is_resolved = path.parents[file.count("/")].name, True
+        self._resolve(file, path)
         return path
+
+    def _resolve(self, file: str, path: pathlib.Path) -> None:
+        self._revision, self._is_resolved = _commit_of(file, path), True
+
+    def _metadata(self, file: str) -> Any:
+        """Make one request about a file, without retries. Notes an outage if there is no answer."""
+        try:
+            url = self._hub.hf_hub_url(self._name, file, revision=self._revision)
+            return self._hub.get_hf_file_metadata(url, timeout=self._hub.constants.HF_HUB_ETAG_TIMEOUT)
+        except Exception as error:
+            self._outage = error if _status(error) is None else None
+            raise
+
+    def _is_current(self, file: str, cached: pathlib.Path) -> bool:
+        """Whether to use the commit of a cached file: the revision still points to it, or the hub does not answer."""
+        if self._revision == _commit_of(file, cached):
+            return True
+        try:
+            return bool(self._metadata(file).commit_hash == _commit_of(file, cached))
+        except Exception:  # hf_hub_download deals with HTTP errors
+            return self._outage is not None
 
     def _means_absent(self, error: BaseException) -> bool:
         if not self._is_resolved:

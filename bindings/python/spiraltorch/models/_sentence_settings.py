@@ -10,7 +10,7 @@ They are spread over these files, any of which may be absent:
     tokenizer_config.json               model_max_length (where current versions save the token limit), truncation_side
     tokenizer.json                      the truncation side, if tokenizer_config.json has none
 
-A setting that is not implemented is recorded instead of raised: it makes Bert.embed fail, but the encoder itself remains usable.
+A setting that is not implemented is recorded instead of raised: it makes embed fail, but the encoder itself remains usable.
 """
 from __future__ import annotations
 
@@ -24,6 +24,7 @@ _MODULES = "modules.json"
 _TRANSFORMER = "sentence_bert_config.json"
 _MODEL = "config_sentence_transformers.json"
 _TOKENIZER = "tokenizer_config.json"
+_BERT_TOKENIZERS = [f"{family}Tokenizer{variant}" for family in ("Bert", "DistilBert", "MPNet") for variant in ("", "Fast")]
 
 # Older files have one flag per pooling mode. The enabled modes are concatenated in this order, whatever the order in the file.
 _POOLING_FLAGS = {"pooling_mode_cls_token": "cls", "pooling_mode_max_tokens": "max", "pooling_mode_mean_tokens": "mean",
@@ -60,7 +61,7 @@ def _direction(tokenizer: Mapping[str, Any], operation: str) -> str:
 
 
 class SentenceSettings:
-    """The settings of one model. See Bert for their meaning; max_tokens is None if no file sets a limit."""
+    """The settings of one model. See Encoder for their meaning; max_tokens is None if no file sets a limit."""
 
     def __init__(self, source: Source) -> None:
         self.unsupported: list[str] = []
@@ -129,8 +130,11 @@ class SentenceSettings:
         self.truncate_dim = self._count(_MODEL, config, "truncate_dim", 1)
         self.prompt = ""
         name, prompts = config.get("default_prompt_name"), config.get("prompts")
-        if isinstance(name, str) and isinstance(prompts, dict) and name in prompts and isinstance(prompts[name] or "", str):
-            self.prompt = prompts[name] or ""
+        prompts = prompts if isinstance(prompts, dict) else {}
+        self.prompts = {key: text or "" for key, text in prompts.items() if isinstance(text or "", str)}
+        self.score_activation: str | None = config.get("activation_fn")
+        if isinstance(name, str) and name in self.prompts:
+            self.prompt = self.prompts[name]
         elif name is not None:
             self._reject(_MODEL, "default_prompt_name", name)
         known = ["truncate_dim", "default_prompt_name", "prompts", "similarity_fn_name", "requirements", "__version__"]
@@ -146,7 +150,7 @@ class SentenceSettings:
             self._reject(_TOKENIZER if "padding_side" in config else "tokenizer.json", "padding_side", padding_side)
         if config.get("split_special_tokens"):
             self._reject(_TOKENIZER, "split_special_tokens", config["split_special_tokens"])
-        if config and config.get("tokenizer_class") in (None, "BertTokenizer", "BertTokenizerFast"):
+        if config and config.get("tokenizer_class") in (None, *_BERT_TOKENIZERS):
             self._check_normalization(config, _normalization(tokenizer))
 
     def _check_normalization(self, config: Mapping[str, Any], actual: Mapping[str, Any]) -> None:

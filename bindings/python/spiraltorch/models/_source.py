@@ -11,11 +11,13 @@ import re
 import typing
 import warnings
 
-from .._io import serialization
+from .._core.dtypes import dtype, float32
+from .._io import shards
 from .._tensor.tensor import Tensor
 from ._hub import Snapshot
+from ._weights import read_weights
 
-_WEIGHTS = ("model.safetensors", "pytorch_model.bin")
+_WEIGHTS = ("model.safetensors", "pytorch_model.bin", "model.safetensors.index.json")
 
 
 def package(name: str, installed_as: str, purpose: str) -> typing.Any:
@@ -45,16 +47,22 @@ class Source:
     @functools.cached_property
     def _snapshot(self) -> Snapshot:
         hub = package("huggingface_hub", "huggingface_hub", f"{self.name} is not a folder, and loading a model by its name")
-        return Snapshot(hub, self.name, self.revision)
+        snapshot = Snapshot(hub, self.name, self.revision)
+        if "/" in self.name or snapshot.is_cached("config.json"):
+            return snapshot
+        # Only a few early models, such as gpt2, have no owner in their name. sentence-transformers takes other short names as its own.
+        short = Snapshot(hub, f"sentence-transformers/{self.name}", self.revision)
+        return short if short.is_cached("config.json") or snapshot.download("config.json") is None else snapshot
 
     def _cached_weights(self) -> typing.List[str]:
         return [] if self.folder is not None else [file for file in _WEIGHTS if self._snapshot.is_cached(file)]
 
-    def path(self, file: str, is_needed: bool = True) -> typing.Optional[pathlib.Path]:
+    def path(self, file: str, is_needed: bool = True, warns: bool = True) -> typing.Optional[pathlib.Path]:
         """The path of one of the model's files, or None if it has no such file.
 
         Raises PermissionError or ConnectionError if the hub neither delivers the file nor says that it is absent. So that a cached
-        model loads offline, the ConnectionError becomes a warning for a file that is not needed if the weights are cached.
+        model loads offline, the ConnectionError becomes a warning for a file that is not needed if the weights are cached. There is
+        none unless `warns`, which suits a file whose absence changes no result.
         """
         if self.folder is not None:
             return self.folder / file if (self.folder / file).is_file() else None
@@ -66,14 +74,15 @@ class Source:
         except ConnectionError as error:
             if not may_skip:
                 raise
-            warnings.warn(f"{error}; assuming that the model has no such file. Load it once online to complete the cache", stacklevel=1)
+            if warns:
+                warnings.warn(f"{error}; assuming that the model has no such file. Load it once online to complete the cache", stacklevel=1)
             path = None
         if path is None:
             self._skipped.add(file)
         return path
 
-    def json(self, file: str, is_needed: bool = True, kind: type = dict) -> typing.Any:
-        path = self.path(file, is_needed)
+    def json(self, file: str, is_needed: bool = True, kind: type = dict, warns: bool = True) -> typing.Any:
+        path = self.path(file, is_needed, warns)
         if path is None and is_needed:
             raise FileNotFoundError(f"{self.name}: has no {file}" if self.folder is not None else
                                     f"{self.name}: is not a folder, and huggingface.co has no {file} under that name; check its spelling, "
@@ -86,11 +95,21 @@ class Source:
             raise ValueError(f"{self.name}: {file} has no {kind.__name__}")
         return found
 
-    def weights(self) -> typing.Dict[str, Tensor]:
+    def weights(self, matrices: dtype = float32) -> typing.Dict[str, Tensor]:
+        """The model's tensors by name, with floating-point matrices in the given dtype."""
         path = next(filter(None, map(self.path, self._cached_weights() or _WEIGHTS)), None)
         if path is None:
-            raise FileNotFoundError(f"{self.name}: has neither {' nor '.join(_WEIGHTS)}; weights in several files are not read")
-        found = serialization.load(path)
-        if not isinstance(found, dict) or not all(isinstance(name, str) and isinstance(each, Tensor) for name, each in found.items()):
-            raise ValueError(f"{path}: is not a dict of tensors by name")
-        return {name: each.float() if each.dtype.name in ("float16", "bfloat16") else each for name, each in found.items()}
+            raise FileNotFoundError(f"{self.name}: has neither {' nor '.join(_WEIGHTS)}")
+        if path.suffix != ".json":
+            return read_weights(path, matrices)
+
+        def read_shard(file: str) -> typing.Dict[str, Tensor]:
+            shard = self.path(file)
+            if shard is None:
+                raise FileNotFoundError(f"{self.name}: has no {file}, which {path.name} lists")
+            return read_weights(shard, matrices)
+
+        try:
+            return shards.read(path.read_bytes(), read_shard)[0]
+        except ValueError as error:
+            raise ValueError(f"{self.name}: {path.name}: {error}") from None

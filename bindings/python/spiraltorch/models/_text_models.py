@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Code shared by GPT-2 and BERT: tokenization, activations by their names in transformers, and multi-head attention."""
+"""Code shared by all text models: the tokenizer, activations by their names in transformers, and multi-head attention."""
 from __future__ import annotations
 
+import math
 import pathlib
 import typing
 
@@ -10,26 +11,14 @@ from .._tensor import ops as _ops
 from .._tensor.ops import _run, _wrap
 from .._tensor.tensor import Tensor
 from ..nn._operators.attention import attend
-from ..nn.activations import GELU, ReLU
+from ..nn.activations import GELU, ReLU, SiLU
 from ..nn.module import Module
-from ._source import Source, package
+from ._source import Source
+from ._tokenization import read_tokenizer
 from .family import Config, Family
 
-_ACTIVATIONS = {"gelu": "none", "gelu_new": "tanh", "gelu_pytorch_tanh": "tanh", "gelu_fast": "tanh", "relu": None}
-
-
-def _read_tokenizer(path: pathlib.Path) -> typing.Any:
-    tokenizers = package("tokenizers", "tokenizers", "a text")
-    try:
-        found = tokenizers.Tokenizer.from_file(str(path))
-        if hasattr(found, "compile"):  # from version 1.0 on
-            found.padding = found.truncation = None
-            return found.compile()
-    except Exception as mistake:  # before, the package has no class of its own for it
-        raise ValueError(f"{path}: is not a readable tokenizer: {mistake}") from None
-    found.no_padding()
-    found.no_truncation()
-    return found
+_GELU_FORMULAS = {"gelu": "none", "gelu_new": "tanh", "gelu_pytorch_tanh": "tanh", "gelu_fast": "tanh"}
+_WORDPIECE_TOKENIZERS = (None, "BertTokenizer", "BertTokenizerFast", "DistilBertTokenizer", "DistilBertTokenizerFast")
 
 
 class TextModel(Family):
@@ -37,10 +26,19 @@ class TextModel(Family):
 
     _tokenizer: typing.Any = None
     _tokenizer_file: typing.Optional[pathlib.Path] = None
+    _tokenizer_options: typing.Mapping[str, typing.Any] = {}
+    _reads_wordpieces = False  # whether a vocab.txt can stand in for tokenizer.json
 
     def take_companions(self, source: Source) -> None:
-        """Locate the model's tokenizer.json, if it has one."""
+        """Locate the model's tokenizer.json or vocab.txt, if it has one."""
         self._tokenizer_file = source.path("tokenizer.json", is_needed=False)
+        if self._tokenizer_file is not None or not self._reads_wordpieces:
+            return
+        options = source.json("tokenizer_config.json", is_needed=False)
+        if options.get("tokenizer_class", self.config.get("tokenizer_class")) in _WORDPIECE_TOKENIZERS:
+            self._tokenizer_file = source.path("vocab.txt", is_needed=False)
+        if self._tokenizer_file is not None:
+            self._tokenizer_options = {**options, "added_tokens": source.json("added_tokens.json", is_needed=False)}
 
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
         """Drop a tokenizer that was read from a file, because not every tokenizer can be pickled. The copy reads the file again."""
@@ -55,7 +53,7 @@ class TextModel(Family):
         if self._tokenizer is None:
             if self._tokenizer_file is None:
                 raise FileNotFoundError("the model has no tokenizer.json; give lists of tokens, or assign to model.tokenizer")
-            self._tokenizer = _read_tokenizer(self._tokenizer_file)
+            self._tokenizer = read_tokenizer(self._tokenizer_file, self._tokenizer_options)
         return self._tokenizer
 
     @tokenizer.setter
@@ -79,8 +77,8 @@ def tokens_of(name: str, given: typing.Any, vocabulary: int, most: int) -> Tenso
 
 
 def activation_of(config: Config, name: str, usual: str) -> Module:
-    formula = _ACTIVATIONS[config.choice(name, *dict.fromkeys([usual, *_ACTIVATIONS]))]
-    return ReLU() if formula is None else GELU(formula)
+    kind = config.choice(name, *dict.fromkeys([usual, *_GELU_FORMULAS, "relu", "silu"]))
+    return GELU(_GELU_FORMULAS[kind]) if kind in _GELU_FORMULAS else ReLU() if kind == "relu" else SiLU()
 
 
 def heads_of(config: Config, name: str, width: int) -> int:
@@ -91,12 +89,14 @@ def heads_of(config: Config, name: str, width: int) -> int:
 
 
 def attend_by_heads(query: Tensor, key: Tensor, value: Tensor, heads: int, *, is_causal: bool = False,
-                    seen: typing.Optional[Tensor] = None, dropout: float = 0.0) -> Tensor:
+                    seen: typing.Optional[Tensor] = None, dropout: float = 0.0,
+                    bias: typing.Optional[typing.Callable[[int], Tensor]] = None) -> Tensor:
     """Compute multi-head attention on tensors of shape (batch, sequence, hidden).
 
-    With is_causal, the queries are the last tokens. seen is a bool mask of shape (batch, keys).
+    With is_causal, the queries are the last tokens. seen is a bool mask of shape (batch, keys). bias takes the sequence length, and
+    returns what is added to the scores, (heads, queries, keys).
     """
-    if seen is None and dropout == 0:
+    if seen is None and dropout == 0 and bias is None:
         return _run(_ops._ATTENTION, query, key, value, integers=(heads, is_causal))
     texts, queries, width = query.shape
     keys = key.shape[1]
@@ -104,5 +104,7 @@ def attend_by_heads(query: Tensor, key: Tensor, value: Tensor, heads: int, *, is
     if is_causal:
         earlier = _wrap(numpy.tri(queries, keys, keys - queries, dtype=bool))
         mask = earlier if mask is None else mask & earlier
+    if bias is not None:
+        mask = bias(keys) if mask is None else bias(keys).where(mask, -math.inf)
     q, k, v = (each.reshape(texts, -1, heads, width // heads).permute(0, 2, 1, 3) for each in (query, key, value))
     return attend(q, k, v, mask, dropout)[0].permute(0, 2, 1, 3).reshape(texts, queries, width)

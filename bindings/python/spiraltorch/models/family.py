@@ -28,6 +28,13 @@ class Config(typing.Dict[str, typing.Any]):
             raise ValueError(f"{name} is {given!r:.40}; expected a number from 0 to 1")
         return float(given)
 
+    def positive(self, name: str, usual: float) -> float:
+        """Return a positive, finite float entry, or `usual` if it is missing or null."""
+        given = usual if self.get(name) is None else self[name]
+        if type(given) not in (int, float) or not 0 < given < 1e300:
+            raise ValueError(f"{name} is {given!r:.40}; expected a positive number")
+        return float(given)
+
     def choice(self, name: str, *known: typing.Any) -> typing.Any:
         """Return an entry that must be one of `known`. The first of them is the default."""
         given = self.get(name, known[0])
@@ -46,6 +53,9 @@ class Family(Module):
     def own_weights(self, weights: typing.Dict[str, Tensor]) -> typing.Dict[str, Tensor]:
         """Rename a checkpoint's weights for this module, and drop those that it does not use."""
         return weights
+
+    def _adapt_to(self, weights: typing.Mapping[str, Tensor]) -> None:
+        """Add the optional layers that a checkpoint has."""
 
     def take_companions(self, source: Source) -> None:
         """Read the model's auxiliary files, such as its tokenizer. The base class has none."""

@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 import math
-import operator
 import typing
 
 from .. import nn
-from .._core.dtypes import numpy
-from .._core.grad_mode import no_grad
-from .._engine import sample
-from .._tensor.functions import arange, cat, zeros
+from .._tensor.functions import zeros
+from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from ..nn.linear import linear
 from ..nn.parameter import uniform
-from ._text_models import TextModel, activation_of, attend_by_heads, heads_of, tokens_of
+from ._causal_attention import Attention, Batch, Cache, cached_length
+from ._text_models import activation_of, heads_of, tokens_of
+from .decoder import Decoder
 from .family import Config
 
 __all__ = ["GPT2"]
-
-Cache = typing.Dict[int, typing.Tuple[Tensor, Tensor]]  # by the number of a block: keys and values, texts x tokens x numbers
 
 
 class _Projection(nn.Module):
@@ -48,13 +45,9 @@ class _Block(nn.Module):
                                   "c_proj": _Projection(inner, width)})
         self.dropout = nn.Dropout(config.share("resid_pdrop", 0.1))
 
-    def forward(self, x: Tensor, cache: typing.Optional[Cache]) -> Tensor:
+    def forward(self, x: Tensor, attention: Attention) -> Tensor:
         query, key, value = self.attn["c_attn"](self.ln_1(x)).chunk(3, 2)
-        if cache is not None:
-            if self.number in cache:
-                key, value = (cat([kept, new], 1) for kept, new in zip(cache[self.number], (key, value), strict=True))
-            cache[self.number] = key, value
-        found = attend_by_heads(query, key, value, self.heads, is_causal=True, dropout=self.attention_dropout * self.training)
+        found = attention.attend(self.number, query, key, value, self.heads, self.attention_dropout * self.training)
         x = x + self.dropout(self.attn["c_proj"](found))
         wide = self.mlp["act"](self.mlp["c_fc"](self.ln_2(x)))
         return typing.cast(Tensor, x + self.dropout(self.mlp["c_proj"](wide)))
@@ -71,18 +64,21 @@ class _Transformer(nn.Module):
         self.ln_f = nn.LayerNorm(width, epsilon)
 
     def forward(self, input_ids: typing.Any, cache: typing.Optional[Cache] = None) -> Tensor:
-        if cache is not None and not isinstance(cache, dict):
-            raise TypeError("cache: is a dict. There is no attention_mask: pad on the right, where no real token attends")
-        known = cache[0][0].shape[1] if cache else 0
-        tokens = tokens_of("input_ids", input_ids, self.wte.num_embeddings, self.wpe.num_embeddings - known)
-        x = self.drop(self.wte(tokens) + self.wpe(arange(known, known + tokens.shape[1])))
+        tokens = tokens_of("input_ids", input_ids, self.wte.num_embeddings, self.wpe.num_embeddings - cached_length(cache))
+        return self.decode(tokens, Batch(cache, tokens.shape[1]))
+
+    def decode(self, tokens: Tensor, attention: Attention) -> Tensor:
+        dtype = typing.cast(Tensor, self.ln_f.weight).dtype  # the tables may be narrower
+        x = self.drop(self.wte(tokens).to(dtype) + self.wpe(_wrap(attention.positions)).to(dtype))
         for block in self.h:
-            x = block(x, cache)
+            x = block(x, attention)
         return typing.cast(Tensor, self.ln_f(x))
 
 
-class GPT2(TextModel):
+class GPT2(Decoder):
     """The GPT-2 language model, for text generation. config has the entries of the model's config.json."""
+
+    _default_marker = 50256
 
     def __init__(self, config: typing.Mapping[str, typing.Any]) -> None:
         super().__init__(config)
@@ -96,50 +92,17 @@ class GPT2(TextModel):
         return {"transformer." + name.removeprefix("transformer."): each for name, each in weights.items()
                 if not name.endswith((".attn.bias", ".attn.masked_bias")) and name != "lm_head.weight"}
 
-    def forward(self, input_ids: typing.Any, cache: typing.Optional[Cache] = None) -> Tensor:
-        """Return next-token logits, (batch, sequence, vocabulary), for input_ids of shape (batch, sequence).
+    @property
+    def context_length(self) -> int:
+        """The most tokens that a prompt and its continuation may have together."""
+        return self.transformer.wpe.num_embeddings
 
-        cache: the KV cache, a dict that starts empty and is updated by each call. With a cache, pass only the new tokens.
+    @property
+    def _vocabulary(self) -> int:
+        return self.transformer.wte.num_embeddings
 
-        Raises ValueError for an unknown token id, or if the context length is exceeded.
-        """
-        return linear(self.transformer(input_ids, cache), self.transformer.wte.weight)
+    def _decode(self, tokens: Tensor, attention: Attention) -> Tensor:
+        return self.transformer.decode(tokens, attention)
 
-    def generate(self, text: typing.Any, tokens: int = 40, *, use_cache: bool = True, **options: typing.Any) -> typing.Any:
-        """Return the text followed by up to `tokens` generated tokens. Generation stops early at the end-of-text token.
-
-        text: a string, or a list of token ids. The result has the same type.
-        use_cache: use a KV cache. False recomputes the whole sequence for each token, with the same result.
-        options: the options of spiraltorch.sample, such as temperature, top_p, repetition_penalty and seed. temperature=0 is greedy
-            decoding.
-
-        Raises ValueError if the text and the new tokens exceed the context length.
-        """
-        for name in ("prompt", "generated", "step"):
-            if name in options:
-                raise TypeError(f"{name}: follows from the text; leave it out")
-        for name in ("max_new_tokens", "max_length", "do_sample"):
-            if name in options:
-                raise TypeError(f"{name}: is a transformers option; use tokens= for the length, and temperature=0 for greedy decoding")
-        if not isinstance(text, str) and any(isinstance(each, str) or numpy.ndim(each) > 0 for each in text):
-            raise TypeError("text: has several texts; give one at a time, as a str or a list of tokens")
-        prompt = self.tokenizer.encode(text).ids if isinstance(text, str) else [operator.index(each) for each in text]
-        first = prompt or [self.config.count("bos_token_id", 50256, 1 << 24, 0)]
-        places = self.transformer.wpe.num_embeddings
-        if operator.index(tokens) < 0 or len(first) + tokens > places:
-            raise ValueError(f"tokens: {tokens}; the text has {len(first)}, and the model's context length is {places}")
-        generated = self._draw(first, tokens, {} if use_cache else None, options)
-        return text + self.tokenizer.decode(generated, skip_special_tokens=False) if isinstance(text, str) else prompt + generated
-
-    def _draw(self, prompt: typing.List[int], count: int, cache: typing.Optional[Cache],
-              options: typing.Mapping[str, typing.Any]) -> typing.List[int]:
-        generated: typing.List[int] = []
-        with no_grad():
-            while len(generated) < count:
-                last = self.transformer([generated[-1:] if cache else prompt + generated], cache)[0, -1]
-                logits = linear(last, self.transformer.wte.weight)
-                token = int(sample(logits, prompt=prompt, generated=generated, step=len(generated), **options).tokens)
-                if token == self.config.get("eos_token_id", 50256):
-                    break
-                generated.append(token)
-        return generated
+    def _logits(self, hidden: Tensor) -> Tensor:
+        return linear(hidden, self.transformer.wte.weight)

@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Reads tokenizers, and converts between text and tokens with work that is bounded by the number of tokens that are used."""
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+from typing import Any, Callable, Mapping, Sequence
+
+from ._source import package
+
+_REPLACEMENT = "\ufffd"
+_CHARACTERS_PER_TOKEN = 8  # a first estimate; English has about 4
+# Cutting a text changes only the tokens near the cut. WordPiece reaches farthest: a word of over 100 characters becomes one [UNK].
+_MARGIN = 128
+
+
+def _wordpiece(vocabulary: str, options: Mapping[str, Any]) -> dict[str, Any]:
+    """The tokenizer.json that is equivalent to BERT's vocab.txt and tokenizer_config.json."""
+    ids = {word: number for number, word in enumerate(vocabulary.removesuffix("\n").split("\n"))}
+    names = {role: token_text(options.get(f"{role}_token")) or f"[{role.upper()}]" for role in ("pad", "unk", "cls", "sep", "mask")}
+    added = {**{name: ids[name] for name in names.values() if name in ids}, **options.get("added_tokens", {})}
+    return {"version": "1.0",
+            "added_tokens": [{"id": number, "content": name, "special": name in names.values(), "normalized": name not in names.values(),
+                              "single_word": False, "lstrip": False, "rstrip": False}
+                             for name, number in sorted(added.items(), key=lambda pair: pair[1])],
+            "normalizer": {"type": "BertNormalizer", "clean_text": True, "lowercase": options.get("do_lower_case", True),
+                           "strip_accents": options.get("strip_accents"),
+                           "handle_chinese_chars": options.get("tokenize_chinese_chars", True)},
+            "pre_tokenizer": {"type": "BertPreTokenizer"},
+            "model": {"type": "WordPiece", "vocab": ids, "unk_token": names["unk"], "continuing_subword_prefix": "##",
+                      "max_input_chars_per_word": 100},
+            "post_processor": {"type": "BertProcessing", **{role: [names[role], ids[names[role]]] for role in ("cls", "sep")}},
+            "decoder": {"type": "WordPiece", "prefix": "##", "cleanup": True}}
+
+
+def token_text(entry: Any) -> str | None:
+    """The text of a special token in tokenizer_config.json, which is a string or an object."""
+    text = entry.get("content") if isinstance(entry, dict) else entry
+    return text if isinstance(text, str) else None
+
+
+def read_tokenizer(path: pathlib.Path, options: Mapping[str, Any]) -> Any:
+    """Read a tokenizer.json, or a vocab.txt with the options of tokenizer_config.json. Padding and truncation are disabled."""
+    tokenizers = package("tokenizers", "tokenizers", "a text")
+    try:
+        if path.name == "vocab.txt":
+            tokenizer = tokenizers.Tokenizer.from_str(json.dumps(_wordpiece(path.read_text(encoding="utf-8"), options)))
+        else:
+            tokenizer = tokenizers.Tokenizer.from_file(str(path))
+        if hasattr(tokenizer, "compile"):  # from version 1.0 on
+            tokenizer.padding = tokenizer.truncation = None
+            return tokenizer.compile()
+    except Exception as error:  # earlier versions raise plain Exception
+        raise ValueError(f"{path}: is not a readable tokenizer: {error}") from None
+    tokenizer.no_padding()
+    tokenizer.no_truncation()
+    return tokenizer
+
+
+def well_formed(text: str) -> str:
+    """Replace lone surrogates, as in JSON that was cut inside an emoji, with U+FFFD. Tokenizers reject them."""
+    return text if text.isascii() else text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
+
+
+def encode_start(encode: Callable[[str], Sequence[int]], text: str, limit: int, side: str = "right") -> tuple[str, Sequence[int]]:
+    """Return a part of a text and its tokens, of which the first `limit` are those of the whole text, or the last for side="left".
+
+    The part is the whole text unless it has more than `limit` tokens.
+    """
+    size = (limit + _MARGIN) * _CHARACTERS_PER_TOKEN
+    while True:
+        part = well_formed(text[:size] if side == "right" else text[-size:])
+        tokens = encode(part)
+        if size >= len(text) or len(tokens) >= limit + _MARGIN:
+            return part, tokens
+        size *= 4
+
+
+class Detokenizer:
+    """Turns generated tokens into text that is final: it has only complete characters, and no part of a stop string.
+
+    A token may be part of a character, and its leading space may depend on the token before it. So each token is decoded after the tokens
+    of the previous piece of text, whose own text is then removed.
+    """
+
+    def __init__(self, tokenizer: Any, prompt: Sequence[int], stops: Sequence[str]) -> None:
+        self._tokenizer, self._stops = tokenizer, stops
+        endings = (list(prompt[-count:]) for count in range(1, 9))
+        self._context = next((tokens for tokens in endings if not self._decode(tokens).startswith(_REPLACEMENT)), [])
+        self._pending: list[int] = []
+        self._held = ""  # may be the start of a stop string
+        self.is_stopped = False
+
+    def _decode(self, tokens: list[int]) -> str:
+        return str(self._tokenizer.decode(tokens, skip_special_tokens=False))
+
+    def _pending_text(self) -> str:
+        text = self._decode(self._context + self._pending)
+        return text[len(os.path.commonprefix([self._decode(self._context), text])):]
+
+    def _release(self, text: str, is_last: bool) -> str:
+        text = self._held + text
+        matches = [(start + len(stop), start) for stop in self._stops if (start := text.find(stop)) >= 0]
+        if matches:
+            self.is_stopped, self._held = True, ""
+            return text[:min(matches)[1]]
+        starts = (start for start in range(len(text)) if any(stop.startswith(text[start:]) for stop in self._stops))
+        end = len(text) if is_last else next(starts, len(text))
+        self._held = text[end:]
+        return text[:end]
+
+    def add(self, token: int) -> str:
+        """Return the text that a token makes final, which may be empty."""
+        self._pending.append(token)
+        text = self._pending_text()
+        if not text or text.endswith(_REPLACEMENT):
+            return ""
+        self._context, self._pending = self._pending, []
+        return self._release(text, False)
+
+    def finish(self) -> str:
+        """Return the remaining text. An incomplete character becomes U+FFFD."""
+        return "" if self.is_stopped else self._release(self._pending_text(), True)

@@ -1,0 +1,48 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Reads a file of weights, with its matrices in a given dtype."""
+from __future__ import annotations
+
+import functools
+import pathlib
+from typing import Any, BinaryIO
+
+from .._core.dtypes import dtype, float32
+from .._io import safetensors, serialization
+from .._tensor.ops import _empty
+from .._tensor.tensor import Tensor
+
+_PIECE = 1 << 18  # elements
+
+
+def _converted(tensor: Tensor, matrices: dtype) -> Tensor:
+    """Vectors, such as biases and the scales of normalizations, are small, and stay float32."""
+    if not tensor.dtype.is_floating_point or (matrices is float32 and tensor.dtype.name == "float64"):
+        return tensor
+    return tensor.to(matrices if tensor.ndim == 2 else float32)
+
+
+def _read_narrow(matrices: dtype, file: BinaryIO, kind: str, shape: tuple[int, ...]) -> Tensor:
+    """Convert a matrix in pieces, so that its float32 form never takes up memory."""
+    if len(shape) != 2 or kind not in ("F32", "F16", "BF16") or 0 in shape:
+        return safetensors.read_tensor(file, kind, shape)
+    matrix, step = _empty(shape, matrices), max(_PIECE // shape[1], 1)
+    for first in range(0, shape[0], step):
+        matrix[first:first + step] = safetensors.read_tensor(file, kind, (min(step, shape[0] - first), shape[1])).to(matrices)
+    return matrix
+
+
+def read_weights(path: pathlib.Path, matrices: dtype) -> dict[str, Tensor]:
+    """Return the tensors of a .safetensors or PyTorch file by name."""
+    weights: Any
+    with path.open("rb") as file:
+        if matrices is not float32 and file.read(9)[8:] == b"{":
+            file.seek(0)
+            try:
+                weights = safetensors.read(file, path.stat().st_size, reader=functools.partial(_read_narrow, matrices))
+            except ValueError as error:
+                raise ValueError(f"{path}: is not a readable .safetensors file: {error}") from None
+        else:
+            weights = serialization.load(path, weights_only=True)
+    if not isinstance(weights, dict) or not all(isinstance(name, str) and isinstance(item, Tensor) for name, item in weights.items()):
+        raise ValueError(f"{path}: is not a dict of tensors by name")
+    return {name: _converted(weights.pop(name), matrices) for name in list(weights)}

@@ -1,0 +1,237 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The base class of causal language models: generation, streaming and chat."""
+from __future__ import annotations
+
+import operator
+from typing import Any, Iterator, Mapping, Sequence
+
+from .._core.dtypes import numpy
+from .._core.grad_mode import no_grad
+from .._engine import sample
+from .._tensor.ops import _wrap
+from .._tensor.tensor import Tensor
+from . import _chat_template
+from ._causal_attention import Attention, Batch, Cache, KVCache, Step, cached_length
+from ._source import Source
+from ._text_models import TextModel, tokens_of
+from ._tokenization import Detokenizer, encode_start
+
+__all__ = ["Decoder"]
+
+_PREFILL_TOKENS = 512  # of a prompt in one forward pass, which bounds the memory of the activations
+_CHAT_TOKENS = 512
+
+
+def _stop_strings(stop: Any) -> list[str]:
+    stops = [] if stop is None else list(stop) if isinstance(stop, (list, tuple, set, frozenset)) else [stop]
+    if not all(isinstance(text, str) and text for text in stops):
+        raise TypeError(f"stop: is {stop!r:.60}; expected a nonempty string, or a list of them")
+    return stops
+
+
+def _check_options(options: Mapping[str, Any], rows: int, vocabulary: int) -> None:
+    for name in ("prompt", "generated", "step"):
+        if name in options:
+            raise TypeError(f"{name}: follows from the text; leave it out")
+    for name in ("max_new_tokens", "max_tokens", "max_length", "do_sample"):
+        if name in options:
+            raise TypeError(f"{name}: is a transformers option; use tokens= for the length, and temperature=0 for greedy decoding")
+    if rows:
+        none = numpy.full((rows, 1), -1)
+        sample(numpy.zeros((rows, vocabulary), "float32"), prompt=none, generated=none, **options)
+
+
+class Decoder(TextModel):
+    """A causal language model. Threads may share one: each call has its own KV cache.
+
+    chat_template: the Jinja template that `chat` uses, or None. You may assign another one.
+    end_tokens: token ids that end a text, besides the eos_token_id of the config.
+    """
+
+    chat_template: str | None = None
+    end_tokens: Sequence[int] = ()
+    _special_tokens: Mapping[str, str] = {}
+    _default_marker: int | None = None  # the bos_token_id and eos_token_id of a config that lacks them
+
+    @property
+    def context_length(self) -> int:
+        """The most tokens that a prompt and its continuation may have together."""
+        raise NotImplementedError
+
+    @property
+    def _vocabulary(self) -> int:
+        raise NotImplementedError
+
+    def _decode(self, tokens: Tensor, attention: Attention) -> Tensor:
+        """Return the last hidden state for tokens of (batch, sequence)."""
+        raise NotImplementedError
+
+    def _logits(self, hidden: Tensor) -> Tensor:
+        raise NotImplementedError
+
+    def take_companions(self, source: Source) -> None:
+        """Locate the tokenizer, and read the chat template."""
+        super().take_companions(source)
+        self.chat_template, self._special_tokens = _chat_template.read_chat_files(source)
+
+    def forward(self, input_ids: Any, cache: Cache | None = None) -> Tensor:
+        """Return next-token logits, (batch, sequence, vocabulary), for input_ids of shape (batch, sequence).
+
+        cache: a KV cache, a dict that starts empty and is updated by each call. With a cache, pass only the new tokens.
+
+        Raises ValueError for an unknown token id, or if the context length is exceeded.
+        """
+        tokens = tokens_of("input_ids", input_ids, self._vocabulary, self.context_length - cached_length(cache))
+        return self._logits(self._decode(tokens, Batch(cache, tokens.shape[1])))
+
+    def generate(self, text: Any, tokens: int = 40, *, use_cache: bool = True, stop: Any = None, **options: Any) -> Any:
+        """Return the text followed by up to `tokens` generated tokens. Generation stops early at an end-of-text token.
+
+        text: a string or a list of token ids, or a list of such prompts. The result has the same form. Prompts in a list may differ in
+            length, and share each pass over the weights.
+        use_cache: use a KV cache. False recomputes the whole sequence for each token, with the same result up to rounding.
+        stop: a string or a list of strings. The result ends before the first one that is generated. The prompts must be strings.
+        options: the options of spiraltorch.sample, such as temperature, top_p, repetition_penalty and seed. temperature=0 is greedy
+            decoding. For a list of prompts, an option may have one value for each.
+
+        Raises ValueError if a prompt and the new tokens exceed the context length.
+        """
+        if not isinstance(text, str):
+            text = _listed(text)
+        is_batch = not isinstance(text, str) and any(isinstance(item, str) or numpy.ndim(item) > 0 for item in text)
+        texts, stops = text if is_batch else [text], _stop_strings(stop)
+        texts = [item if isinstance(item, str) else _token_ids(item) for item in texts]
+        if stops and not all(isinstance(item, str) for item in texts):
+            raise TypeError("stop: applies to text, but a prompt is a list of tokens; give strings")
+        prompts = [self._prompt(item) for item in texts]
+        self._check(prompts, tokens, options)
+        decoders = [Detokenizer(self.tokenizer, prompt, stops) if isinstance(item, str) else None
+                    for item, prompt in zip(texts, prompts, strict=True)]
+        for row, piece in self._continue(prompts, tokens, decoders, use_cache, options):
+            texts[row] += piece
+        return texts if is_batch else texts[0]
+
+    def stream(self, text: Any, tokens: int = 40, *, stop: Any = None, **options: Any) -> Iterator[str]:
+        """Return an iterator over the text that `generate` would append to one prompt, in nonempty pieces of complete characters.
+
+        Tokens are computed only while the caller iterates, and closing or dropping the iterator frees its KV cache. Invalid arguments raise
+        here, before the first piece.
+        """
+        return self._stream(self._prompt(text if isinstance(text, str) else _token_ids(text)), tokens, stop, options)
+
+    def chat(self, messages: Any, tokens: int | None = None, *, stream: bool = False, stop: Any = None,
+             variables: Mapping[str, Any] | None = None, **options: Any) -> Any:
+        """Return the assistant's reply to a conversation, such as ``[{"role": "user", "content": "Hello"}]``. Requires jinja2.
+
+        tokens: the reply's maximum length. The default is 512, or what is left of the context.
+        stream: return an iterator over pieces of the reply, as the method `stream` does.
+        variables: see `chat_prompt`. `stop` and the sampling options are those of `generate`.
+        """
+        prompt = self._prompt(self.chat_prompt(messages, variables), add_special_tokens=False)
+        tokens = max(min(_CHAT_TOKENS, self.context_length - len(prompt)), 1) if tokens is None else tokens
+        pieces = self._stream(prompt, tokens, stop, options)
+        return pieces if stream else "".join(pieces)
+
+    def chat_prompt(self, messages: Any, variables: Mapping[str, Any] | None = None) -> str:
+        """Return the prompt that the model's chat template makes of a conversation. The template runs in Jinja's sandbox.
+
+        variables: further inputs of the template, such as ``{"enable_thinking": False}``.
+
+        Raises ValueError if the model has no template, or if that rejects the messages.
+        """
+        if self.chat_template is None:
+            raise ValueError("chat: the model has no chat template; use generate or stream, or assign to model.chat_template")
+        return _chat_template.render(self.chat_template, messages, {**self._special_tokens, **(variables or {})})
+
+    def _prompt(self, text: str | list[int], **options: bool) -> list[int]:
+        """The tokens of a prompt. Those of a text that is too long are incomplete, but still exceed the context."""
+        if isinstance(text, str):
+            text = list(encode_start(lambda part: self.tokenizer.encode(part, **options).ids, text, self.context_length)[1])
+        if not text and self.config.get("bos_token_id", self._default_marker) is None:
+            raise ValueError("text: is empty, and the model has no bos_token_id to start from")
+        return list(text) or [self.config.count("bos_token_id", self._default_marker or 0, 1 << 24, 0)]
+
+    def _check(self, prompts: Sequence[list[int]], count: int, options: Mapping[str, Any]) -> None:
+        if isinstance(count, bool) or not hasattr(count, "__index__"):
+            raise TypeError(f"tokens: is {count!r:.40}; expected an integer")
+        for number, prompt in enumerate(prompts):
+            if count < 0 or len(prompt) + count > self.context_length:
+                raise ValueError(f"tokens: {count}; {f'text number {number}' if len(prompts) > 1 else 'the text'} has "
+                                 f"{'at least ' * (len(prompt) > self.context_length)}{len(prompt)}, and the model's context length is "
+                                 f"{self.context_length}")
+            tokens_of("text", [prompt], self._vocabulary, self.context_length)
+        _check_options(options, len(prompts), self._vocabulary)
+
+    def _stream(self, prompt: list[int], count: int, stop: Any, options: Mapping[str, Any]) -> Iterator[str]:
+        self._check([prompt], count, options)
+        decoder = Detokenizer(self.tokenizer, prompt, _stop_strings(stop))
+        return (piece for _, piece in self._continue([prompt], count, [decoder], True, options) if piece)
+
+    @no_grad()
+    def _step(self, caches: Sequence[KVCache], tokens: Sequence[list[int]]) -> Tensor:
+        """Append tokens to their sequences' caches, and return their hidden states."""
+        step = Step(caches, [len(new) for new in tokens])
+        hidden = self._decode(_wrap(numpy.array([[token for new in tokens for token in new]], "int64")), step)
+        step.commit()
+        return hidden
+
+    @no_grad()
+    def _next_logits(self, caches: Sequence[KVCache], sequences: Sequence[list[int]]) -> Any:
+        """Run the tokens that the caches lack, and return the logits after each sequence."""
+        if all(cache.length == len(sequence) - 1 for cache, sequence in zip(caches, sequences, strict=True)):
+            return self._logits(self._step(caches, [sequence[-1:] for sequence in sequences])).numpy(force=True)[0]
+        logits = []
+        for cache, sequence in zip(caches, sequences, strict=True):
+            for first in range(cache.length, len(sequence), _PREFILL_TOKENS):
+                hidden = self._step([cache], [sequence[first:first + _PREFILL_TOKENS]])
+            logits.append(self._logits(hidden[0, -1]).numpy(force=True))
+        return numpy.stack(logits)
+
+    def _continue(self, prompts: Sequence[list[int]], count: int, decoders: Sequence[Detokenizer | None], use_cache: bool,
+                  options: Mapping[str, Any]) -> Iterator[tuple[int, Any]]:
+        """Yield (row, piece) for each generated token. A piece is text if the row has a decoder, and else a list of the token."""
+        configured = self.config.get("eos_token_id", self._default_marker)
+        ends = [*self.end_tokens, *(configured if isinstance(configured, list) else [configured])]
+        sequences = [list(prompt) for prompt in prompts]
+        caches = {row: KVCache(len(prompt) + count) for row, prompt in enumerate(prompts)}  # of the unfinished rows
+        padded, generated = numpy.full((len(prompts), max(map(len, prompts))), -1), numpy.full((len(prompts), count), -1)
+        for row, prompt in enumerate(prompts):
+            padded[row, :len(prompt)] = prompt
+        logits = None
+        for step in range(count):
+            rows = list(caches)
+            if not rows:
+                break
+            for cache in () if use_cache else caches.values():
+                cache.length = 0
+            new = self._next_logits(list(caches.values()), [sequences[row] for row in rows])
+            if logits is None or len(rows) == len(prompts):
+                logits = new
+            else:  # finished rows keep their places, because options and random streams belong to rows
+                logits[rows] = new
+            drawn = generated[:, step] = sample(logits, prompt=padded, generated=generated[:, :step + 1], step=step, **options).tokens
+            for row in rows:
+                token, decoder = int(drawn[row]), decoders[row]
+                if token not in ends:
+                    sequences[row].append(token)
+                    yield row, [token] if decoder is None else decoder.add(token)
+                if token in ends or (decoder is not None and decoder.is_stopped):
+                    del caches[row]
+        yield from ((row, decoder.finish()) for row, decoder in enumerate(decoders) if decoder is not None)
+
+
+def _listed(text: Any) -> list[Any]:
+    if isinstance(text, (bytes, Mapping)) or not hasattr(text, "__iter__"):
+        raise TypeError(f"text: is {text!r:.40}; expected a string or a list of token ids")
+    items = list(text)
+    if any(isinstance(item, Mapping) for item in items):
+        raise TypeError("text: is a list of messages; use chat")
+    return items
+
+
+def _token_ids(text: Any) -> list[int]:
+    items = _listed(text)
+    try:
+        return [operator.index(item) for item in items]
+    except TypeError:
+        raise TypeError(f"text: is {items!r:.40}; expected one prompt, as a string or a list of token ids") from None

@@ -1,0 +1,359 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The base class of text encoders: sentence embeddings, classification and reranking."""
+from __future__ import annotations
+
+import functools
+import itertools
+import sys
+from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Sequence
+
+from .._core.dtypes import numpy
+from .._core.grad_mode import no_grad
+from .._tensor.functions import cat
+from .._tensor.ops import _wrap
+from .._tensor.tensor import Tensor
+from ._sentence_settings import SentenceSettings
+from ._source import Source
+from ._text_models import TextModel, attend_by_heads, tokens_of
+from ._tokenization import encode_start, well_formed
+
+__all__ = ["Encoder"]
+
+Attend = Callable[..., Tensor]  # like attend_by_heads
+_BATCH_TOKENS = 1024  # enough for efficient matrix products, while the activations stay in cache
+# The pooling modes of sentence-transformers. Each gets the hidden states of a sentence (tokens x width) and their positions, from 1.
+_POOLINGS: dict[str, Callable[[Any, Any], Any]] = {
+    "mean": lambda states, _: states.mean(0, dtype="float64"),
+    "cls": lambda states, _: states[0],
+    "max": lambda states, _: states.max(0),
+    "mean_sqrt_len_tokens": lambda states, _: states.sum(0, dtype="float64") / len(states) ** 0.5,
+    "weightedmean": lambda states, positions: positions @ states / positions.sum(),
+    "lasttoken": lambda states, _: states[-1],
+}
+
+
+class _Input(NamedTuple):
+    tokens: Any
+    types: Any = None  # 1 for the second text of a pair; None if there is no second text
+
+
+def _attend_by_runs(lengths: Sequence[int], query: Tensor, key: Tensor, value: Tensor, heads: int, **options: Any) -> Tensor:
+    """Compute attention on concatenated sequences, (1, tokens, hidden). Adjacent ones of equal length form a batch, without padding."""
+    if len(lengths) == 1:
+        return attend_by_heads(query, key, value, heads, **options)
+    results, first = [], 0
+    for length, run in itertools.groupby(lengths):
+        count = len(list(run))
+        q, k, v = (x.narrow(1, first, count * length).reshape(count, length, -1) for x in (query, key, value))
+        results.append(attend_by_heads(q, k, v, heads, **options).reshape(1, count * length, -1))
+        first += count * length
+    return cat(results, 1)
+
+
+def _longest_first(lengths: Sequence[int], room: int) -> tuple[int, int]:
+    """The lengths of a pair of texts after truncation to `room` tokens. The longer text is shortened first."""
+    shorter = min(*lengths, room // 2)
+    longer = min(max(lengths), room - shorter)
+    return (longer, shorter) if lengths[0] > lengths[1] else (shorter, longer)
+
+
+def _show_progress(done: int, total: int) -> None:
+    print(f"\r[{'#' * (30 * done // total):30}] {done}/{total}", end="\n" * (done == total), file=sys.stderr, flush=True)
+
+
+def _listed(name: str, items: Any) -> list[Any]:
+    if isinstance(items, (str, bytes, Mapping)) or not hasattr(items, "__iter__"):
+        raise TypeError(f"{name}: is {items!r:.40}; expected a list of strings")
+    return list(items)
+
+
+class Encoder(TextModel):
+    """A bidirectional transformer, which computes one vector per token. Threads may share one.
+
+    These attributes control embed. spiraltorch.models.load sets them from the model's sentence-transformers files.
+
+    max_tokens: the token limit of a sentence, or of a pair.
+    truncation_side: "right" drops the end of a longer sentence, "left" its beginning.
+    lowers: whether texts are lowercased first.
+    prompt: a string that is prepended to every text. `prompts` has the model's prompts by name.
+    include_prompt: whether the prompt's tokens take part in pooling.
+    pooling: "mean", "cls", "max", "mean_sqrt_len_tokens", "weightedmean" or "lasttoken". Several, as in "cls and max", are concatenated.
+    truncate_dim: the number of leading dimensions to keep, or None for all.
+    other_steps, unsupported_settings: the modules and settings of the model that are not implemented. embed raises if there are any.
+
+    labels: the names of the outputs of the classification head. It is empty if the model has none.
+    """
+
+    # Defaults are class attributes because older pickles lack these.
+    truncation_side = "right"
+    prompt = ""
+    prompts: Mapping[str, str] = {}
+    include_prompt = True
+    truncate_dim: int | None = None
+    unsupported_settings: Sequence[str] = ()
+    labels: Sequence[str] = ()
+    _score_activation: str | None = None
+
+    embeddings: Any
+    _prefix = ""  # of the encoder's weights in a checkpoint with a head
+    _head_weight = "classifier.weight"  # has a row for each label
+    _padding_position: int | None = None  # if positions count from after this, and skip the token with this id
+    _has_token_types = False
+
+    def _set_defaults(self) -> None:
+        self.max_tokens, self.pooling, self.lowers = self._max_length, "mean", False
+        self.other_steps: list[str] = []
+
+    def _encode(self, tokens: Tensor, positions: Tensor, types: Any, attend: Attend) -> Tensor:
+        """Return the last hidden state."""
+        raise NotImplementedError
+
+    def _add_head(self, width: int, labels: int) -> None:
+        raise NotImplementedError
+
+    def _head(self, first: Tensor) -> Tensor:
+        """Return the logits for the hidden states of the first tokens."""
+        raise NotImplementedError
+
+    # ---- loading ----
+
+    def own_weights(self, weights: dict[str, Tensor]) -> dict[str, Tensor]:
+        """Rename a checkpoint's weights for this module, including legacy gamma and beta, and drop the pretraining heads."""
+        named = {name.removeprefix(self._prefix).replace("Norm.gamma", "Norm.weight").replace("Norm.beta", "Norm.bias"): weight
+                 for name, weight in weights.items()}
+        dropped = ("cls.", "lm_head.", "vocab_", "embeddings.position_ids", "embeddings.token_type_ids")
+        return {name: weight for name, weight in named.items()
+                if not name.startswith(dropped) and (hasattr(self, "pooler") or not name.startswith("pooler."))}
+
+    def _adapt_to(self, weights: Mapping[str, Tensor]) -> None:
+        """Add the head of a checkpoint for sequence classification."""
+        head = weights.get(self._head_weight)
+        if head is None or head.ndim != 2 or "ForSequenceClassification" not in str(self.config.get("architectures")):
+            return
+        names = self.config.get("id2label")
+        names = names if isinstance(names, dict) else {}
+        self.labels = [str(names.get(str(number), f"LABEL_{number}")) for number in range(len(head))]
+        self._add_head(self.embeddings.word_embeddings.embedding_dim, len(head))
+
+    def take_companions(self, source: Source) -> None:
+        """Locate the tokenizer, and read the model's sentence-transformers settings."""
+        super().take_companions(source)
+        settings = SentenceSettings(source)
+        self.max_tokens = min(settings.max_tokens or self.max_tokens, self.max_tokens)
+        self.truncation_side, self.lowers = settings.truncation_side, settings.lowers
+        self.prompt, self.prompts, self.include_prompt = settings.prompt, settings.prompts, settings.include_prompt
+        self.pooling, self.truncate_dim = settings.pooling, settings.truncate_dim
+        self.other_steps, self.unsupported_settings = settings.other_steps, settings.unsupported
+        self._score_activation = settings.score_activation
+
+    # ---- tensors ----
+
+    @property
+    def _max_length(self) -> int:
+        first = 0 if self._padding_position is None else self._padding_position + 1
+        return int(self.embeddings.position_embeddings.num_embeddings) - first
+
+    def _positions(self, tokens: Any) -> Any:
+        """The position ids for an array of token ids, along its last axis."""
+        if self._padding_position is None:
+            return numpy.arange(tokens.shape[-1])
+        is_real = tokens != self._padding_position
+        return is_real.cumsum(-1) * is_real + self._padding_position
+
+    def _tokens(self, name: str, given: Any, most: int) -> Tensor:
+        return tokens_of(name, given, self.embeddings.word_embeddings.num_embeddings, most)
+
+    def forward(self, input_ids: Any, attention_mask: Any = None, token_type_ids: Any = None) -> Tensor:
+        """Return the last hidden state, with shape (batch, sequence, hidden). All arguments have shape (batch, sequence).
+
+        attention_mask: 0 for padding tokens.
+        token_type_ids: 1 for the second sentence of a pair. DistilBERT and MPNet have none.
+
+        Raises ValueError for mismatched shapes, an unknown token id, or a sequence that is too long.
+        """
+        tokens = self._tokens("input_ids", input_ids, self._max_length)
+        for name, given in (("attention_mask", attention_mask), ("token_type_ids", token_type_ids)):
+            if given is not None and numpy.shape(given) != tokens.shape:
+                raise ValueError(f"{name}: has shape {numpy.shape(given)}; input_ids have {tokens.shape}")
+        if token_type_ids is not None and not hasattr(self.embeddings, "token_type_embeddings"):
+            raise ValueError(f"token_type_ids: {type(self).__name__} has no token types; leave them out")
+        attention_mask = attention_mask.cpu() if isinstance(attention_mask, Tensor) else attention_mask
+        real = numpy.asarray(True if attention_mask is None else attention_mask) != 0
+        seen = None if real.all() else _wrap(real | ~real.any(1, keepdims=True))  # a text without tokens would be NaN
+        positions, types = _wrap(self._positions(tokens.numpy(force=True))), 0 if token_type_ids is None else token_type_ids
+        return self._encode(tokens, positions, types, functools.partial(attend_by_heads, seen=seen))
+
+    def logits(self, input_ids: Any, attention_mask: Any = None, token_type_ids: Any = None) -> Tensor:
+        """Return the output of the classification head, (batch, labels), for the arguments of forward. It is differentiable."""
+        self._check_head("logits")
+        return self._head(self(input_ids, attention_mask, token_type_ids)[:, 0])
+
+    # ---- texts ----
+
+    def embed(self, sentences: str | Iterable[Any], *, normalize: bool = True, prompt: str | None = None, progress: bool = False) -> Any:
+        """Return sentence embeddings: a NumPy array of shape (sentences, dim), or (dim,) for a single string.
+
+        A sentence is a string or a list of token ids. Sentences are truncated to max_tokens, and each embedding is independent of the other
+        sentences, up to rounding. Lone surrogates count as U+FFFD. Search the embeddings with spiraltorch.nearest.
+
+        normalize: scale each embedding to unit norm. False returns the pooled vector, even if the model has a Normalize module.
+        prompt: a prefix for each string, such as "query: ". The default is the attribute `prompt`.
+        progress: show a progress bar on standard error.
+
+        Raises ValueError if the model has a setting that is not implemented.
+        """
+        if isinstance(sentences, str):
+            return self.embed([sentences], normalize=normalize, prompt=prompt, progress=progress)[0]
+        self._check_settings()
+        prompt = self.prompt if prompt is None else prompt
+        if not isinstance(prompt, str):
+            raise TypeError(f"prompt: is {prompt!r:.40}; expected a string")
+        sentences = _listed("sentences", sentences)
+        inputs = [self._single("sentences", number, sentence, prompt) for number, sentence in enumerate(sentences)]
+        is_text = [isinstance(sentence, str) for sentence in sentences]
+        excluded = self._prompt_length(prompt) if prompt and not self.include_prompt and any(is_text) else 0
+        width = self.embeddings.word_embeddings.embedding_dim * len(self.pooling.split(" and "))
+        vectors = numpy.empty((len(inputs), min(width, self.truncate_dim or width)), self._result_dtype)
+        for numbers, hidden, starts in self._batches("sentences", inputs, progress):
+            states = hidden.to(self._result_dtype).numpy(force=True)
+            for number, start, end in zip(numbers, starts, starts[1:], strict=False):
+                vector = self._pool(states[start:end], excluded if is_text[number] else 0)
+                vectors[number] = vector / max(numpy.linalg.norm(vector), 1e-30) if normalize else vector
+        return vectors
+
+    def classify(self, texts: str | Iterable[Any], *, progress: bool = False) -> Any:
+        """Return the probability of each of `labels`: a NumPy array of shape (texts, labels), or (labels,) for a single string.
+
+        A text is a string, a pair of strings, or a list of token ids. The probabilities are a softmax, or sigmoids if there is one label or
+        the model is for multi-label classification. A regression model gives its raw outputs.
+
+        Raises ValueError if the model has no classification head.
+        """
+        if isinstance(texts, str):
+            return self.classify([texts], progress=progress)[0]
+        self._check_head("classify")
+        inputs = [self._pair(*text) if isinstance(text, (tuple, list)) and [isinstance(part, str) for part in text] == [True, True]
+                  else self._single("texts", number, text, "") for number, text in enumerate(_listed("texts", texts))]
+        logits, problem = self._text_logits("texts", inputs, progress), self.config.get("problem_type")
+        if problem == "regression":
+            return logits.numpy()
+        return (logits.sigmoid() if len(self.labels) == 1 or problem == "multi_label_classification" else logits.softmax(1)).numpy()
+
+    def rerank(self, query: str, documents: Iterable[str], *, progress: bool = False) -> Any:
+        """Return a cross-encoder's relevance score for each document, as a NumPy array in the order of `documents`. Higher is better.
+
+        The scores are those of sentence-transformers' ``CrossEncoder.predict``: logits or their sigmoids, as the model specifies. Select
+        the best with spiraltorch.topk.
+
+        Raises ValueError unless the model has a classification head with one output.
+        """
+        self._check_head("rerank")
+        self._check_steps("rerank")
+        if len(self.labels) != 1:
+            raise ValueError(f"rerank: the model has {len(self.labels)} labels instead of one score; use classify with pairs of texts")
+        nested = self.config.get("sentence_transformers")
+        activation = str(self._score_activation or (nested.get("activation_fn") if isinstance(nested, dict) else None)
+                         or self.config.get("sbert_ce_default_activation_function") or "Sigmoid").rpartition(".")[2]
+        if activation not in ("Identity", "Sigmoid"):
+            raise ValueError(f"rerank: the model's activation is {activation!r:.60}; only Identity and Sigmoid are supported")
+        if not isinstance(query, str):
+            raise TypeError(f"query: is {query!r:.40}; expected a string")
+        documents = _listed("documents", documents)
+        for number, document in enumerate(documents):
+            if not isinstance(document, str):
+                raise TypeError(f"documents: number {number} is {document!r:.40}; expected a string")
+        query = self._start(self.prompt + query)[0]
+        scores = self._text_logits("documents", [self._pair(query, document) for document in documents], progress).reshape(-1)
+        return (scores.sigmoid() if activation == "Sigmoid" else scores).numpy()
+
+    def _check_head(self, name: str) -> None:
+        if not self.labels:
+            raise ValueError(f"{name}: the model has no classification head; load one such as cross-encoder/ms-marco-MiniLM-L6-v2")
+
+    def _check_steps(self, name: str) -> None:
+        if self.other_steps:
+            raise ValueError(f"{name}: the model's modules.json has {self.other_steps[0]!r:.80} as a further step, which is not supported")
+
+    def _check_settings(self) -> None:
+        self._check_steps("embed")
+        if self.unsupported_settings:
+            raise ValueError(f"embed: does not support {'; '.join(self.unsupported_settings)}; use sentence-transformers for this model")
+        if not set(str(self.pooling).split(" and ")) <= set(_POOLINGS):
+            raise ValueError(f"pooling: the model has {self.pooling!r}; the supported pooling modes are {', '.join(_POOLINGS)}")
+        if self.truncation_side not in ("left", "right"):
+            raise ValueError(f'truncation_side: the model has {self.truncation_side!r}; expected "left" or "right"')
+        if self.truncate_dim is not None and self.truncate_dim < 1:
+            raise ValueError(f"truncate_dim: the model has {self.truncate_dim!r}; expected a positive integer or None")
+
+    @property
+    def _result_dtype(self) -> str:
+        return "float64" if self.embeddings.LayerNorm.weight.dtype.name == "float64" else "float32"
+
+    def _tokenize(self, text: str) -> Any:
+        return self.tokenizer.encode(text.lower() if self.lowers else text).ids
+
+    def _start(self, text: str) -> tuple[str, Sequence[int]]:
+        """As much of a text as truncation may keep, and its tokens."""
+        return encode_start(self._tokenize, text, self.max_tokens, self.truncation_side)
+
+    def _markers(self) -> int:
+        """1 if the tokenizer encloses each text in markers, such as [CLS] and [SEP], and else 0."""
+        return int(len(self._tokenize("")) > 0)
+
+    def _prompt_length(self, prompt: str) -> int:
+        """The number of tokens at the start of a text that belong to the prompt, with [CLS]."""
+        return min(len(self._tokenize(well_formed(prompt))), self.max_tokens) - self._markers()
+
+    def _single(self, name: str, number: int, sentence: Any, prompt: str) -> _Input:
+        tokens = numpy.asarray(self._start(prompt + sentence)[1] if isinstance(sentence, str) else sentence)
+        if tokens.ndim != 1 or len(tokens) == 0 or tokens.dtype.kind not in "iu":
+            raise TypeError(f"{name}: number {number} is {sentence!r:.40}; each is a text, or a list of tokens")
+        excess = len(tokens) - self.max_tokens
+        if excess <= 0:
+            return _Input(tokens)
+        kept = self._markers() if isinstance(sentence, str) else 1  # the marker on the truncated side stays
+        start = kept if self.truncation_side == "left" else self.max_tokens - kept
+        return _Input(numpy.delete(tokens, slice(start, start + excess)))
+
+    def _pair(self, first: str, second: str) -> _Input:
+        parts = [self._start(text)[0] for text in (first, second)]
+        encoding = self.tokenizer.encode(*(part.lower() if self.lowers else part for part in parts))
+        owners = numpy.array([-1 if owner is None else owner for owner in encoding.sequence_ids])
+        places = [numpy.flatnonzero(owners == owner) for owner in (0, 1)]
+        counts = _longest_first([len(own) for own in places], max(self.max_tokens - int((owners < 0).sum()), 0))
+        dropped = numpy.concatenate([own[:len(own) - count] if self.truncation_side == "left" else own[count:]
+                                     for own, count in zip(places, counts, strict=True)])
+        return _Input(numpy.delete(encoding.ids, dropped), numpy.delete(encoding.type_ids, dropped) if self._has_token_types else None)
+
+    def _batches(self, name: str, inputs: Sequence[_Input], progress: bool) -> Iterator[tuple[list[int], Tensor, list[int]]]:
+        """Yield the numbers of some inputs, their concatenated hidden states, and the row at which each starts and the last one ends."""
+        order = sorted(range(len(inputs)), key=lambda number: len(inputs[number].tokens))
+        ends, done = itertools.accumulate(len(inputs[number].tokens) for number in order), 0
+        for _, part in itertools.groupby(zip(order, ends, strict=True), lambda pair: (pair[1] - 1) // _BATCH_TOKENS):
+            numbers = [number for number, _ in part]
+            batch = [inputs[number] for number in numbers]
+            lengths = [len(tokens) for tokens, _ in batch]
+            joined = self._tokens(name, numpy.concatenate([tokens for tokens, _ in batch])[None], sum(lengths))
+            positions = _wrap(numpy.concatenate([self._positions(tokens) for tokens, _ in batch]))
+            has_pairs = any(own is not None for _, own in batch)
+            types = numpy.concatenate([0 * tokens if own is None else own for tokens, own in batch]) if has_pairs else 0
+            with no_grad():
+                hidden = self._encode(joined, positions, types, functools.partial(_attend_by_runs, lengths)).reshape(sum(lengths), -1)
+            yield numbers, hidden, [0, *itertools.accumulate(lengths)]
+            done += len(numbers)
+            if progress:
+                _show_progress(done, len(inputs))
+
+    def _text_logits(self, name: str, inputs: Sequence[_Input], progress: bool) -> Tensor:
+        logits = numpy.empty((len(inputs), len(self.labels)), self._result_dtype)
+        for numbers, hidden, starts in self._batches(name, inputs, progress):
+            with no_grad():
+                logits[numbers] = self._head(hidden[starts[:-1]]).to(self._result_dtype).numpy(force=True)
+        return _wrap(logits)
+
+    def _pool(self, states: Any, excluded: int) -> Any:
+        """The embedding of one sentence, without its first `excluded` tokens."""
+        first = min(excluded, len(states) - 1)
+        positions = numpy.arange(first + 1.0, len(states) + 1.0)
+        pooled = [_POOLINGS[mode](states[first:], positions) for mode in self.pooling.split(" and ")]
+        return numpy.concatenate(pooled, dtype="float64")[:self.truncate_dim]

@@ -1,0 +1,156 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Llama-style decoders (Touvron and others, 2023): Llama, SmolLM2, Mistral, Qwen2 and Qwen3. Parameter names match transformers."""
+from __future__ import annotations
+
+import math
+from typing import Any, Mapping, cast
+
+from .. import nn
+from .._core.dtypes import numpy
+from .._tensor.ops import _wrap
+from .._tensor.tensor import Tensor
+from ..nn.linear import linear
+from ._causal_attention import Attention
+from ._source import Source
+from ._text_models import activation_of
+from .decoder import Decoder
+from .family import Config
+
+__all__ = ["Llama"]
+
+
+def _head_width(config: Config) -> int:
+    usual = 128 if config.get("model_type") == "qwen3" else config.count("hidden_size", 4096) // config.count("num_attention_heads", 32)
+    width = config.count("head_dim", usual)
+    if width % 2:
+        raise ValueError(f"head_dim is {width}; rotary embeddings need an even number")
+    return width
+
+
+def _frequencies(config: Config) -> Any:
+    """The angle per position of each pair of features in rotary position embeddings (Su and others, 2021)."""
+    given = config.get("rope_scaling") or config.get("rope_parameters") or {}
+    if not isinstance(given, dict):
+        raise ValueError(f"rope_parameters is {given!r:.40}; expected an object")
+    rope = Config({**config, "rope_type": given.get("type", "default"), **given})
+    rope.choice("partial_rotary_factor", 1.0, None)
+    width = _head_width(config)
+    frequencies = rope.positive("rope_theta", 10000) ** (-numpy.arange(0, width, 2) / width)
+    kind = rope.choice("rope_type", "default", "linear", "llama3")
+    if kind == "linear":
+        frequencies /= rope.positive("factor", 1)
+    elif kind == "llama3":  # slows the features that complete few turns in the original context, with a linear transition
+        turns = frequencies * rope.count("original_max_position_embeddings", 8192, 1 << 24) / (2 * math.pi)
+        kept = numpy.interp(turns, [rope.positive("low_freq_factor", 1), rope.positive("high_freq_factor", 4)], [0, 1])
+        frequencies *= kept + (1 - kept) / rope.positive("factor", 8)
+    return frequencies.astype("float32")
+
+
+class _Rotation:
+    """Rotates features i and i + width / 2 of each head together, by an angle that is proportional to the token's position."""
+
+    def __init__(self, frequencies: Any, positions: Any, like: Tensor) -> None:
+        angles = (positions.astype("float32")[:, None] * frequencies)[:, None, None]
+        sines, cosines = numpy.sin(angles), numpy.cos(angles)
+        self._cos, self._sin = (_wrap(numpy.concatenate(pair, 2)).to(like) for pair in ((cosines, cosines), (-sines, sines)))
+
+    def __call__(self, x: Tensor) -> Tensor:
+        halves = x.reshape(*x._shape[:2], -1, *self._cos._shape[2:])
+        return (halves * self._cos + halves._flip((3,)) * self._sin).reshape(*x._shape[:2], -1)
+
+
+class _SelfAttention(nn.Module):
+    def __init__(self, config: Config, number: int, width: int) -> None:
+        super().__init__()
+        self.number, self.heads, self.dropout = number, config.count("num_attention_heads", 32), config.share("attention_dropout", 0)
+        kind, head_width = config.get("model_type"), _head_width(config)
+        shared_heads = config.count("num_key_value_heads", self.heads)
+        if self.heads % shared_heads:
+            raise ValueError(f"num_key_value_heads is {shared_heads}; it must divide num_attention_heads, {self.heads}")
+        has_bias = kind in ("llama", "qwen3", None) and config.choice("attention_bias", False, True)
+        self.q_proj, self.k_proj, self.v_proj = (nn.Linear(width, heads * head_width, has_bias or kind == "qwen2")
+                                                 for heads in (self.heads, shared_heads, shared_heads))
+        self.o_proj = nn.Linear(self.heads * head_width, width, has_bias)
+        self.q_norm, self.k_norm = (nn.RMSNorm(head_width, config.share("rms_norm_eps", 1e-6)) if kind == "qwen3" else None for _ in "qk")
+
+    def forward(self, x: Tensor, rotate: _Rotation, attention: Attention) -> Tensor:
+        query, key = self.q_proj(x), self.k_proj(x)
+        if self.q_norm is not None and self.k_norm is not None:
+            by_heads = (*x._shape[:2], -1, query._shape[2] // self.heads)
+            query, key = self.q_norm(query.reshape(by_heads)), self.k_norm(key.reshape(by_heads))
+        mixed = attention.attend(self.number, rotate(query), rotate(key), self.v_proj(x), self.heads, self.dropout * self.training)
+        return cast(Tensor, self.o_proj(mixed))
+
+
+class _GatedMLP(nn.Module):
+    def __init__(self, config: Config, width: int) -> None:
+        super().__init__()
+        inner, has_bias = config.count("intermediate_size", 11008, 1 << 18), config.choice("mlp_bias", False, True)
+        self.gate_proj, self.up_proj = nn.Linear(width, inner, has_bias), nn.Linear(width, inner, has_bias)
+        self.down_proj, self.act_fn = nn.Linear(inner, width, has_bias), activation_of(config, "hidden_act", "silu")
+
+    def forward(self, x: Tensor) -> Tensor:
+        return cast(Tensor, self.down_proj(self.act_fn(self.gate_proj(x)) * self.up_proj(x)))
+
+
+class _Layer(nn.Module):
+    def __init__(self, config: Config, number: int, width: int) -> None:
+        super().__init__()
+        self.self_attn, self.mlp = _SelfAttention(config, number, width), _GatedMLP(config, width)
+        self.input_layernorm, self.post_attention_layernorm = (nn.RMSNorm(width, config.share("rms_norm_eps", 1e-6)) for _ in range(2))
+
+    def forward(self, x: Tensor, rotate: _Rotation, attention: Attention) -> Tensor:
+        x = x + self.self_attn(self.input_layernorm(x), rotate, attention)
+        return cast(Tensor, x + self.mlp(self.post_attention_layernorm(x)))
+
+
+class Llama(Decoder):
+    """A decoder with RMS normalization, rotary positions, grouped-query attention and gated MLPs. config has the entries of config.json.
+
+    Sliding-window attention is not implemented, so the context length of a model that has it is its window.
+    """
+
+    def __init__(self, config: Mapping[str, Any]) -> None:
+        super().__init__(config)
+        config = self.config
+        kind = config.choice("model_type", "llama", "mistral", "qwen2", "qwen3")
+        width, vocabulary = config.count("hidden_size", 4096), config.count("vocab_size", 32000, 1 << 24)
+        self._frequencies, self._context_length = _frequencies(config), config.count("max_position_embeddings", 2048, 1 << 24)
+        if (kind == "mistral" or config.get("use_sliding_window")) and config.get("sliding_window", 4096) is not None:
+            self._context_length = min(self._context_length, config.count("sliding_window", 4096, 1 << 24))
+        layers = [_Layer(config, number, width) for number in range(config.count("num_hidden_layers", 32, 256))]
+        self.model = nn.ModuleDict({"embed_tokens": nn.Embedding(vocabulary, width), "layers": nn.ModuleList(layers),
+                                    "norm": nn.RMSNorm(width, config.share("rms_norm_eps", 1e-6))})
+        self.lm_head = None if config.choice("tie_word_embeddings", False, True) else nn.Linear(width, vocabulary, bias=False)
+
+    @property
+    def context_length(self) -> int:
+        """The most tokens that a prompt and its continuation may have together."""
+        return self._context_length
+
+    @property
+    def _vocabulary(self) -> int:
+        return int(self.model["embed_tokens"].num_embeddings)
+
+    def own_weights(self, weights: dict[str, Tensor]) -> dict[str, Tensor]:
+        """Rename a checkpoint's weights for this module, and drop the rotary frequencies and a tied output layer."""
+        dropped = ("rotary_emb.inv_freq", "lm_head.weight") if self.lm_head is None else ("rotary_emb.inv_freq",)
+        return {f"model.{name}" if name.startswith(("embed_tokens.", "layers.", "norm.")) else name: weight
+                for name, weight in weights.items() if not name.endswith(dropped)}
+
+    def take_companions(self, source: Source) -> None:
+        """Locate the tokenizer, and read the chat template and the tokens that end a reply."""
+        super().take_companions(source)
+        ends = source.json("generation_config.json", is_needed=False).get("eos_token_id")
+        self.end_tokens = [token for token in (ends if isinstance(ends, list) else [ends]) if isinstance(token, int)]
+
+    def _decode(self, tokens: Tensor, attention: Attention) -> Tensor:
+        norm = self.model["norm"]
+        x = self.model["embed_tokens"](tokens).to(norm.weight.dtype)
+        rotate = _Rotation(self._frequencies, attention.positions, x)
+        for layer in self.model["layers"].children():
+            x = layer(x, rotate, attention)
+        return cast(Tensor, norm(x))
+
+    def _logits(self, hidden: Tensor) -> Tensor:
+        return linear(hidden, self.model["embed_tokens"].weight) if self.lm_head is None else cast(Tensor, self.lm_head(hidden))
