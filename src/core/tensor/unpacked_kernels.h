@@ -33,7 +33,7 @@ typedef struct st_unpacked_kernels {
     /* out (+)= x w^T, where x is rows x terms and w is cols x terms. */
     void (*dots)(size_t rows, size_t cols, size_t terms, const float *x, size_t x_stride, st_weights w, float *out, size_t out_stride,
                  int add);
-    /* sums += x w, where w is terms x cols. The rows of sums are padded to a multiple of 2 * lanes. Rounds as st_matmul_kernel's tile. */
+    /* sums += x w, where w is terms x cols. The rows of sums are padded to a multiple of 2 * lanes. */
     void (*axpys)(size_t rows, size_t cols, size_t terms, const float *x, size_t x_stride, st_weights w, float *sums, size_t sums_stride);
     /*
      * sums = w panel, where w is ST_STRIP x depth, and panel and sums have `vectors` (1 or 2) registers in a row. Rounds as

@@ -8,6 +8,9 @@
  *   LOAD_F16       optional, (address): LANES halves as floats
  *   LOAD_U16       optional, (address): LANES 16-bit integers, zero-extended
  *
+ * `dots` and `axpys` are limited by memory bandwidth. They read several distant runs of consecutive rows ("streams") at a time, which gives
+ * one core about 1.4 times the bandwidth of a single run.
+ *
  * Parameters that are declared const are constants at each call, so the loops over them unroll and the arrays become registers.
  */
 #include <stdint.h>
@@ -17,7 +20,7 @@
 #include "tensor/shuffles.h"
 #include "tensor/unpacked_kernels.h"
 
-enum { CACHE_LINE = 64, NARROW_ROWS = 8, MOST_STREAMS = 4, STREAM_AHEAD = 1024 };
+enum { CACHE_LINE = 64, NARROW_ROWS = 8, MOST_STREAMS = 4, STREAM_AHEAD = 512 };
 
 typedef float vector __attribute__((vector_size(LANES * 4)));
 typedef float unaligned_vector __attribute__((vector_size(LANES * 4), aligned(4)));
@@ -116,7 +119,6 @@ INLINE void dot_tile(const st_dtype dtype, const size_t rows, const size_t strea
     }
 }
 
-/* Each stream reads one long run of consecutive rows, which hardware prefetchers follow better than several adjacent short rows. */
 INLINE void dots_of(const st_dtype dtype, const size_t rows, const dot_operands *d, size_t cols, st_weights w, float *out) {
     const size_t streams = rows <= 2 ? MOST_STREAMS : MOST_STREAMS - 1, run = cols / streams, pitch = w.stride * size_of(dtype);
     const char *first = w.elements;
@@ -137,23 +139,26 @@ static void dots(size_t rows, size_t cols, size_t terms, const float *x, size_t 
 
 /* ---- sums of scaled rows ---------------------------------------------------------------------------------------------- */
 
-enum { AXPY_TERMS = 4 };
+typedef struct axpy_operands {
+    size_t cols, x_stride, sums_stride;
+    size_t pitch, ahead; /* in bytes */
+    float *sums;
+} axpy_operands;
 
-/* Adds `count` scaled rows of weights, two registers at a time, and prefetches the next `count` rows. */
-INLINE void axpy_rows(const st_dtype dtype, const size_t count, size_t rows, size_t cols, const float *x, size_t x_stride, const char *w,
-                      size_t pitch, float *sums, size_t sums_stride) {
-    for (size_t col = 0; col + 2 * LANES <= cols; col += 2 * LANES) {
-        vector weights[AXPY_TERMS][2];
-        UNROLLED for (size_t i = 0; i < count; i++) {
-            const char *from = w + i * pitch + col * size_of(dtype);
-            prefetch(from, count * pitch);
+/* Adds `streams` scaled rows of weights that are `gap` rows apart, two registers at a time. */
+INLINE void axpy_rows(const st_dtype dtype, const size_t streams, size_t rows, axpy_operands a, const float *x, const char *w, size_t gap) {
+    for (size_t col = 0; col + 2 * LANES <= a.cols; col += 2 * LANES) {
+        vector weights[MOST_STREAMS][2];
+        UNROLLED for (size_t i = 0; i < streams; i++) {
+            const char *from = w + i * gap * a.pitch + col * size_of(dtype);
+            prefetch(from, a.ahead);
             UNROLLED for (size_t j = 0; j < 2; j++) weights[i][j] = load(dtype, from + j * LANES * size_of(dtype));
         }
         for (size_t row = 0; row < rows; row++) {
-            unaligned_vector *to = (unaligned_vector *)(sums + row * sums_stride + col);
+            unaligned_vector *to = (unaligned_vector *)(a.sums + row * a.sums_stride + col);
             vector low = to[0], high = to[1];
-            UNROLLED for (size_t i = 0; i < count; i++) {
-                const vector factor = broadcast(x[row * x_stride + i]);
+            UNROLLED for (size_t i = 0; i < streams; i++) {
+                const vector factor = broadcast(x[row * a.x_stride + i * gap]);
                 low = MULTIPLY_ADD(factor, weights[i][0], low);
                 high = MULTIPLY_ADD(factor, weights[i][1], high);
             }
@@ -163,18 +168,21 @@ INLINE void axpy_rows(const st_dtype dtype, const size_t count, size_t rows, siz
     }
 }
 
+/* The columns after the last pair of registers add their terms in the same order, so results do not depend on how columns are divided. */
 INLINE void axpys_of(const st_dtype dtype, size_t rows, size_t cols, size_t terms, const float *x, size_t x_stride, st_weights w,
                      float *sums, size_t sums_stride) {
-    const size_t pitch = w.stride * size_of(dtype);
+    const size_t pitch = w.stride * size_of(dtype), run = terms / MOST_STREAMS;
+    const axpy_operands a = {cols, x_stride, sums_stride, pitch, cols == w.stride ? STREAM_AHEAD : pitch, sums};
     const char *first = w.elements;
-    size_t term = 0;
-    for (; rows == 1 && term + AXPY_TERMS <= terms; term += AXPY_TERMS)
-        axpy_rows(dtype, AXPY_TERMS, 1, cols, x + term, 0, first + term * pitch, pitch, sums, 0);
-    for (; term + AXPY_TERMS <= terms; term += AXPY_TERMS)
-        axpy_rows(dtype, AXPY_TERMS, rows, cols, x + term, x_stride, first + term * pitch, pitch, sums, sums_stride);
-    for (; term < terms; term++) axpy_rows(dtype, 1, rows, cols, x + term, x_stride, first + term * pitch, pitch, sums, sums_stride);
+    for (size_t term = 0; term < run; term++)
+        if (rows == 1)
+            axpy_rows(dtype, MOST_STREAMS, 1, a, x + term, first + term * pitch, run);
+        else
+            axpy_rows(dtype, MOST_STREAMS, rows, a, x + term, first + term * pitch, run);
+    for (size_t term = run * MOST_STREAMS; term < terms; term++) axpy_rows(dtype, 1, rows, a, x + term, first + term * pitch, 0);
     for (size_t col = cols - cols % (2 * LANES); col < cols; col += LANES)
-        for (term = 0; term < terms; term++) {
+        for (size_t i = 0; i < terms; i++) {
+            const size_t term = i < run * MOST_STREAMS ? i % MOST_STREAMS * run + i / MOST_STREAMS : i;
             const char *from = first + term * pitch + col * size_of(dtype);
             const vector weights = col + LANES <= cols ? load(dtype, from) : load_partial(dtype, from, cols - col);
             for (size_t row = 0; row < rows; row++) {

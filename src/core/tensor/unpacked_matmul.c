@@ -10,8 +10,8 @@
  *     outputs x inputs    more      STRIPS: computes w x^T. x is packed, with the lanes along its rows, and each weight is broadcast
  *     inputs x outputs    1 to 4    AXPYS: adds scaled rows of weights to the sums
  *
- * STRIPS and AXPYS add the terms in the order of the blocked product, so their results are bit-identical to it. DOTS has one partial sum
- * per lane. Weights of bf16 or f16 give the same results as their f32 values.
+ * STRIPS adds the terms in the order of the blocked product, so its results are bit-identical to it. The other two have their own orders.
+ * Weights of bf16 or f16 give the same results as their f32 values.
  */
 #include "tensor/unpacked_matmul.h"
 
@@ -26,6 +26,7 @@ enum {
     WIDEST_PANEL = 32, /* two registers of any instruction set */
     BLOCK_ROWS = 192,  /* of x in STRIPS: their panels stay in the L2 cache */
     AXPY_SUMS = 4096,  /* these stay in the L1 cache */
+    AXPY_DEPTH = 1024, /* most terms of a partial sum, which bounds the rounding error */
     SERIAL_TERMS = 1 << 17
 };
 
@@ -81,7 +82,7 @@ size_t st_unpacked_workspace(size_t rows, size_t cols, size_t terms) {
 
 static void run_axpys(const job *j, const block *b) {
     const st_product *p = j->p;
-    const size_t depths = divide_up(p->terms, ST_MATMUL_DEPTH), stride = round_up(b->cols, WIDEST_PANEL);
+    const size_t depths = divide_up(p->terms, AXPY_DEPTH), stride = round_up(b->cols, WIDEST_PANEL);
     for (size_t part = 0; part < depths; part++) {
         const size_t first = st_part_begin(part, depths, p->terms), depth = st_part_begin(part + 1, depths, p->terms) - first;
         memset(b->workspace, 0, b->rows * stride * sizeof(float));

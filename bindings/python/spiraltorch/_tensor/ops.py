@@ -49,6 +49,7 @@ _POINCARE_LINEAR = _engine.FUSED["poincare_linear"]
 _RANKING_LOSS = _engine.FUSED["ranking_loss"]
 
 _HALVES = ("float16", "bfloat16")
+_UP_TO_FLOAT32 = (*_HALVES, "float32")
 _NARROW = (*_HALVES, "bool", "int8", "uint8", "int16", "int32")
 
 
@@ -66,16 +67,19 @@ def _reads_half_weight(operation: int, tensors: typing.Tuple[typing.Any, ...], t
     if operation != _LINEAR and (operation != _MATMUL or transposes[0]):
         return False
     x, weight = tensors[:2]
-    return (getattr(weight, "_kind", "") in _HALVES and getattr(x, "_kind", "") in ("float32", *_HALVES) and x._device is None
-            and weight._device is None and not tracks_grad(*tensors))
+    return (getattr(weight, "_kind", "") in _HALVES and getattr(x, "_kind", "") in _UP_TO_FLOAT32 and x._device is None
+            and weight._device is None and not (_engine.is_recording() and tracks_grad(*tensors)))
 
 
 def _run_widened(operation: int, tensors: typing.Tuple[typing.Any, ...], *arguments: typing.Any) -> Tensor:
     """The result is a half again if all floating-point operands were."""
+    keeps_weight = _reads_half_weight(operation, tensors, arguments[0])
+    if keeps_weight and tensors[0]._kind == "float32" and (len(tensors) == 2 or getattr(tensors[2], "_kind", "float32") == "float32"):
+        return _engine.operate(operation, tensors, *arguments)  # type: ignore[return-value] # a Tensor
     floats = {each._kind for each in tensors if isinstance(each, Tensor) and DTYPES[each._kind].is_floating_point}
     wide_float = "float64" if "float64" in floats else "float32"
     wider = {kind: wide_float if kind in _HALVES else "int64" for kind in _NARROW}
-    kept = 1 if wide_float == "float32" and _reads_half_weight(operation, tensors, arguments[0]) else None
+    kept = 1 if wide_float == "float32" and keeps_weight else None
     wide = [each.to(wider[each._kind]) if i != kept and getattr(each, "_kind", "") in wider else each for i, each in enumerate(tensors)]
     result = typing.cast(Tensor, _engine.operate(operation, tuple(wide), *arguments))
     if operation == _BATCH_NORM:  # it updates the running statistics
