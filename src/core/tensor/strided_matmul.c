@@ -156,7 +156,7 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
 /* ---- a matrix by a vector ----------------------------------------------------------------------------------------------- */
 
 /*
- * Solvers make these by the hundred. Each number of the matrix is used once, so it is read where it lies. Floats come here only if packing
+ * Solvers make these by the hundred. Each number of the matrix is used once, so it is read in place. Floats come here only if packing
  * them is costly: many long rows.
  */
 static int is_by_vector(const st_product *p) {

@@ -63,11 +63,18 @@ def test_the_stubs_are_up_to_date():
 
 
 @pytest.mark.parametrize("call", [lambda: st.zeros(1, device="cuda"), lambda: st.tensor(1, device="cuda:0"), lambda: st.Generator("cuda"),
-                                  lambda: st.rand_like(st.ones(1), device="mps"), lambda: st.arange(2, device=0),
+                                  lambda: st.rand_like(st.ones(1), device="mps"), lambda: st.arange(2, device="cuda:1"),
                                   lambda: st.ones(1).new_zeros(1, device=st.device("cuda")), lambda: st.randperm(2, device="xla")])
 def test_other_devices_are_rejected(call):
     with pytest.raises(ValueError, match="is not available; the devices are cpu"):
         call()
+
+
+@pytest.mark.parametrize("call", [lambda: st.ones(1).to(0), lambda: st.ones(1).to(device=0), lambda: st.ones(1, device=0),
+                                  lambda: st.tensor([1.0], device=0), lambda: st.ones_like(st.ones(1), device=0)])
+def test_a_device_number_without_a_gpu_means_the_cpu_as_in_release_3(call):
+    with pytest.warns(RuntimeWarning, match="cuda:0, which is not available"):
+        assert call().numpy().tolist() == [1]
 
 
 def test_multinomial_names_the_axes():

@@ -69,6 +69,14 @@ def resolve(given: typing.Any, argument: str = "device") -> typing.Optional[str]
     return found
 
 
+def resolve_for_tensor(given: typing.Any) -> typing.Optional[str]:
+    """Like `resolve`. But on a machine without a CUDA device, a bare number means the CPU, with a warning: released programs rely on it."""
+    if type(given) is int and "cuda:0" not in aliases and not find("cuda"):
+        _warn_caller(f"device: {given} means cuda:{given}, which is not available, so the tensor is on the CPU")
+        return None
+    return resolve(given)
+
+
 def name_of(found: typing.Optional[str]) -> device:
     """Return the name that the program knows for a result of `resolve`."""
     return CPU if found is None else META if found == "meta" else opened[found]
@@ -85,15 +93,19 @@ def call_it_cuda(given: typing.Any) -> None:
     opened[found], _is_cuda_renamed = device("cuda:0"), True
 
 
-def warn_of_fallback(operation: str) -> None:
-    """Warn at the first line outside this package, unless that has been done for this operation."""
-    if operation in _warned:
-        return
-    _warned.add(operation)
+def _warn_caller(message: str) -> None:
+    """Warn at the first line outside this package."""
     frame, level = sys._getframe(), 1
     while frame.f_back is not None and frame.f_code.co_filename.startswith(_PACKAGE):
         frame, level = frame.f_back, level + 1
-    warnings.warn(f"{operation}: there is no GPU kernel for these operands, so it runs on the CPU", FallbackWarning, stacklevel=level)
+    warnings.warn(message, FallbackWarning, stacklevel=level)
+
+
+def warn_of_fallback(operation: str) -> None:
+    """Warn that an operation runs on the CPU, unless that has been done for this operation."""
+    if operation not in _warned:
+        _warned.add(operation)
+        _warn_caller(f"{operation}: there is no GPU kernel for these operands, so it runs on the CPU")
 
 
 def count_fallback(operation: str) -> None:

@@ -30,7 +30,7 @@ def check_placement(device: typing.Any, others: typing.Mapping[str, typing.Any])
             raise ValueError(f"layout: {value!r}; tensors are always strided")
         elif name not in ("layout", "pin_memory"):  # pinning speeds up only transfers to a GPU
             raise TypeError(f"unexpected keyword argument {name!r}")
-    return None if device is None else places.resolve(device)
+    return None if device is None else places.resolve_for_tensor(device)
 
 
 def device_like(x: Tensor, device: typing.Any) -> typing.Any:

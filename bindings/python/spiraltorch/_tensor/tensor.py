@@ -29,7 +29,8 @@ from .ops import _wrap
 
 def _rebuild(array: typing.Any, requires_grad: bool, is_parameter: bool, kind: typing.Optional[str] = None,
              device: typing.Optional[str] = None) -> "Tensor":
-    made: Tensor = to_device(_wrap(array, None if kind is None else DTYPES[kind]), placement.resolve(device)).requires_grad_(requires_grad)
+    place = placement.resolve_for_tensor(device)
+    made: Tensor = to_device(_wrap(array, None if kind is None else DTYPES[kind]), place).requires_grad_(requires_grad)
     made._is_parameter = is_parameter
     return made
 

@@ -130,7 +130,7 @@ class Problem:
 
     def write(self, arrays: typing.Sequence[typing.Any]) -> None:
         for each, array in zip((*self.weights, *self.buffers), arrays, strict=False):
-            if array_of(each).tobytes() != array.tobytes():  # what is not written to stays good for ways back that wait
+            if array_of(each).tobytes() != array.tobytes():  # an unnecessary write would invalidate pending backward passes
                 each._write(..., array)
 
     def restore(self, snapshot: Snapshot) -> None:

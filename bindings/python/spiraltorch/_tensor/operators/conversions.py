@@ -55,7 +55,7 @@ def to(x: Tensor, *given: typing.Any, dtype: typing.Any = None, device: typing.A
             device, dtype = each.device, each._kind
         elif each is not None:
             dtype = each
-    kind, place = dtype_of(dtype) or x.dtype, x._device if device is None else placement.resolve(device)
+    kind, place = dtype_of(dtype) or x.dtype, x._device if device is None else placement.resolve_for_tensor(device)
     if place == "meta":
         return x if x.is_meta and kind is x.dtype and not (copy or any(flags[1:])) else x._to_meta(kind)
     result = x if place is not None else to_device(x, None)  # a dtype is converted on the CPU if that is at either end
@@ -277,5 +277,5 @@ def set_default_device(device: typing.Any) -> None:
 
     ``from_numpy`` and ``load`` are not affected, and ``zeros_like`` follows its input. Raises ValueError for an unknown device.
     """
-    found = placement.resolve(device)
+    found = placement.resolve_for_tensor(device)
     devices.set_default(None if found is None else placement.name_of(found))
