@@ -111,7 +111,7 @@ if TYPE_CHECKING:
         conv_transpose2d as conv_transpose2d, conv_transpose3d as conv_transpose3d, cosine_similarity as cosine_similarity,
         group_norm as group_norm, layer_norm as layer_norm, max_pool1d as max_pool1d, max_pool2d as max_pool2d, max_pool3d as max_pool3d,
         pairwise_distance as pairwise_distance, pdist as pdist, pixel_shuffle as pixel_shuffle, pixel_unshuffle as pixel_unshuffle,
-        rms_norm as rms_norm, rrelu as rrelu, selu as selu, threshold as threshold,
+        relu_ as relu_, rms_norm as rms_norm, rrelu as rrelu, selu as selu, threshold as threshold,
     )
 
     cdouble, cfloat, double, float, half, long, short = complex128, complex64, float64, float32, float16, int64, int16
@@ -173,7 +173,7 @@ _LEARNING = {name: module for module, names in {
                                "native_batch_norm native_group_norm native_layer_norm",
     "nn.functional": "adaptive_avg_pool1d avg_pool1d bilinear celu channel_shuffle conv1d conv2d conv3d conv_transpose1d conv_transpose2d "
                      "conv_transpose3d cosine_similarity group_norm layer_norm max_pool1d max_pool2d max_pool3d pairwise_distance pdist "
-                     "pixel_shuffle pixel_unshuffle rms_norm rrelu selu threshold",
+                     "pixel_shuffle pixel_unshuffle relu_ rms_norm rrelu selu threshold",
 }.items() for name in names.split()}
 _ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "double": "float64", "float": "float32", "half": "float16",
               "int": "int32", "long": "int64", "short": "int16"}  # under names that Python's own do not have

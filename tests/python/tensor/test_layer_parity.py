@@ -234,6 +234,21 @@ def test_a_batch_norm_folds_into_a_convolution(kind):
     assert st.allclose(nn.utils.fuse_conv_bn_eval(*model.eval(), kind is nn.ConvTranspose2d)(x), model(x), atol=1e-5)
 
 
+def test_gradients_of_a_convolution():
+    def call(library, layer, x, gradient):
+        options = layer.stride, layer.padding, layer.dilation, layer.groups
+        return (library.nn.grad.conv2d_input(x.shape, layer.weight, gradient, *options),
+                library.nn.grad.conv2d_weight(x, layer.weight.shape, gradient, *options))
+
+    compare(lambda namespace: namespace.Conv2d(4, 2, 3, 2, 1, groups=2, bias=False), IMAGES, numbers(2, 2, 3, 2), call=call)
+
+
+def test_weighted_errors():
+    x, target, weight = st.tensor([2.0, -4.0]), st.zeros(2), st.tensor([3.0, 1.0])
+    assert nn.functional.mse_loss(x, target, weight=weight).item() == 7
+    assert nn.functional.l1_loss(x, target, reduction="none", weight=weight).tolist() == [6, 4]
+
+
 def test_initializers():
     st.manual_seed(0)
     for a, b, mean, deviation in (-1, 1, 0, 0.5396), (9, 20, 9.1085, 0.1073):

@@ -79,6 +79,11 @@ def test_members_in_the_instance_dict_are_adopted():
     assert [name for name, _ in model.named_buffers()] == ["kept", "cache"] and names(model) == ["kept", "inner.weight"]
 
 
+def test_an_error_inside_a_property_is_not_hidden():
+    with pytest.raises(AttributeError, match="'misspelled'"):
+        type("Model", (nn.Module,), {"width": property(lambda model: model.misspelled)})().width  # noqa: B018
+
+
 def test_a_shallow_copy_has_its_own_members():
     layer = nn.Linear(1, 1)
     other = copy.copy(layer)
@@ -191,8 +196,8 @@ def tied():
 def test_conversions_keep_ties_and_gradients():
     model = tied()
     model(st.tensor([1])).sum().backward()
-    gradient = model[0].weight.grad
-    assert model.double()[0].weight is model[1].weight and model[0].weight.grad.equal(gradient.double())
+    gradient, model[0].weight.no_decay = model[0].weight.grad, True
+    assert model.double()[0].weight is model[1].weight and model[0].weight.grad.equal(gradient.double()) and model[0].weight.no_decay
     assert [name for name, _ in model.named_parameters(remove_duplicate=False)] == ["0.weight", "1.weight"]
 
 
@@ -237,6 +242,11 @@ def test_lists_of_modules():
     assert names(chain) == ["0.weight"] and list(chain) == [c, a, b]
     with pytest.raises(TypeError, match="got function"):
         nn.Sequential(lambda x: x)
+
+
+def test_keys_that_release_3_allowed():
+    heads = nn.ModuleDict({"type": nn.Tanh(), "half": nn.ReLU()})
+    assert heads.type is heads["type"] and isinstance(heads.pop("half"), nn.ReLU) and heads.half() is heads
 
 
 def test_containers_of_parameters():

@@ -6,7 +6,7 @@ Parameters have PyTorch's names, shapes and initial distributions, so a ``state_
 from __future__ import annotations
 
 from .. import _moved
-from . import functional as functional, init as init, modules as modules, utils as utils
+from . import common_types as common_types, functional as functional, grad as grad, init as init, modules as modules, utils as utils
 from .activations import (
     AlphaDropout, CELU, Dropout, Dropout1d, Dropout2d, Dropout3d, ELU, FeatureAlphaDropout, GELU, GLU, Hardshrink, Hardsigmoid, Hardswish,
     Hardtanh, LeakyReLU, LogSigmoid, LogSoftmax, Mish, PReLU, RReLU, ReLU, ReLU6, SELU, SiLU, Sigmoid, Softmax, Softmax2d, Softmin,

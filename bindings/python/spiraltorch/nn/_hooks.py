@@ -122,6 +122,17 @@ class _BackwardHooks:
         return gradients if grad_output is None else self._through(self._hooks, gradients, grad_output)
 
 
+def _has_hooks(module: Callable) -> object:
+    """Return a true value if a call of the module runs a hook. Every call pays for this, and ``__dict__`` is faster than attributes."""
+    own = module.__dict__
+    try:
+        if own["_forward_hooks"] or own["_forward_pre_hooks"] or own["_backward_hooks"] or own["_backward_pre_hooks"]:
+            return True
+    except KeyError:
+        module._create_containers()
+    return _global_forward_hooks or _global_forward_pre_hooks or _global_backward_hooks or _global_backward_pre_hooks
+
+
 class Callable(Registry):
     """The base class of Module that calls ``forward``."""
 
@@ -167,14 +178,12 @@ class Callable(Registry):
         """An alias of ``register_full_backward_hook``. In PyTorch, `grad_input` is that of the module's last operation instead."""
         return self.register_full_backward_hook(hook)
 
-    def _has_hooks(self) -> bool:
-        return bool(self._forward_hooks or self._forward_pre_hooks or self._backward_hooks or self._backward_pre_hooks
-                    or _global_forward_hooks or _global_forward_pre_hooks or _global_backward_hooks or _global_backward_pre_hooks)
-
     def __call__(self, /, *arguments: typing.Any, **words: typing.Any) -> typing.Any:
-        if "input" in words and not arguments and getattr(self.forward, "__module__", "").startswith("spiraltorch.nn."):
+        if words and "input" in words and not arguments and getattr(self.forward, "__module__", "").startswith("spiraltorch.nn."):
             arguments = (words.pop("input"),)  # PyTorch's name for the first argument of its layers
-        return self._call_with_hooks(arguments, words) if self._has_hooks() else self.forward(*arguments, **words)
+        if _has_hooks(self):
+            return self._call_with_hooks(arguments, words)
+        return self.forward(*arguments, **words) if words else self.forward(*arguments)
 
     _call_impl = __call__
 

@@ -11,7 +11,6 @@ releases kept them in ``__dict__``, which allowed three things that PyTorch does
 from __future__ import annotations
 
 import collections
-import inspect
 import typing
 
 from .._tensor.tensor import Tensor
@@ -37,14 +36,15 @@ class _Member:
         self._name = name
 
     def __get__(self, module: typing.Optional[Registry], owner: type) -> typing.Any:
-        if module is not None:
-            if self._name in (parameters := module._parameters):
-                return parameters[self._name]
-            for registry in module._buffers, module._modules:
-                if self._name in registry:
-                    return registry[self._name]
+        if module is None:
+            return self
+        if self._name in (parameters := module._parameters):
+            return parameters[self._name]
+        for registry in module._buffers, module._modules:
+            if self._name in registry:
+                return registry[self._name]
         if self._default is _ABSENT:
-            raise AttributeError(self._name)
+            raise AttributeError(f"{owner.__name__!r} object has no attribute {self._name!r}")
         return self._default
 
 
@@ -103,14 +103,15 @@ class Registry:
         self._create_containers()
 
     def __getattr__(self, name: str) -> typing.Any:
-        own = self.__dict__
         if name in _CONTAINERS:
             self._create_containers()
-            return own[name]
-        for registry in self._modules, self._parameters, self._buffers:
+            return vars(self)[name]
+        if name in (modules := self._modules):
+            return modules[name]
+        for registry in self._parameters, self._buffers:
             if name in registry:
                 return registry[name]
-        raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}", name=name, obj=self)
+        return object.__getattribute__(self, name)  # raises the original error, which may come from inside a property
 
     def __setattr__(self, name: str, value: typing.Any) -> None:
         declared = getattr(type(self), name, None)
@@ -161,7 +162,7 @@ class Registry:
             Registry.__delattr__(self, name)
         own, declared = vars(self), getattr(type(self), name, _ABSENT)
         own[holder][name] = value
-        if declared is _ABSENT or type(declared) is property or isinstance(inspect.getattr_static(type(self), name), _Member):
+        if declared is _ABSENT or type(declared) in (property, _Member):
             own.pop(name, None)
         else:
             own[name] = value

@@ -9,6 +9,7 @@ import typing
 
 from .._core import torch_mode
 from .._tensor.tensor import Tensor
+from ._hooks import _has_hooks
 from .activations import ReLU
 from .module import Module
 from .parameter import Parameter
@@ -17,6 +18,7 @@ from .pooling import MaxPool2d
 __all__ = ["ModuleDict", "ModuleList", "ParameterDict", "ParameterList", "Sequential"]
 
 _List = typing.TypeVar("_List", bound="ModuleList")
+_FREE = ("bfloat16", "compile", "half", "type")  # methods that earlier releases lacked, and so allowed as keys
 
 
 def _checked(module: typing.Any) -> typing.Any:
@@ -37,7 +39,7 @@ def _pairs(given: typing.Any) -> typing.Iterable[typing.Tuple[str, typing.Any]]:
 
 
 def _check_key(container: typing.Any, name: typing.Any) -> None:
-    if not isinstance(name, str) or not name or "." in name or (name not in container and hasattr(container, name)):
+    if not isinstance(name, str) or not name or "." in name or (name not in container and name not in _FREE and hasattr(container, name)):
         raise KeyError(f"{name!r}: is not a valid name, or is already an attribute; choose another")
 
 
@@ -144,7 +146,7 @@ class Sequential(ModuleList):
 
 def _commute(relu: ReLU, following: Module) -> bool:
     """Whether nothing can observe the order of a ReLU and the module that follows it."""
-    return type(following) is MaxPool2d and not (following.return_indices or relu._has_hooks() or following._has_hooks())
+    return type(following) is MaxPool2d and not (following.return_indices or _has_hooks(relu) or _has_hooks(following))
 
 
 class ModuleDict(Module):
@@ -167,19 +169,22 @@ class ModuleDict(Module):
         return self._modules[name]
 
     def __delitem__(self, name: str) -> None:
-        del self._modules[name]
+        self.pop(name)
 
     def pop(self, name: str) -> typing.Any:
         """Remove the module called `name`, and return it."""
-        return self._modules.pop(name)
+        found = self[name]
+        delattr(self, name)
+        return found
 
     def clear(self) -> None:
         """Remove all modules."""
-        self._modules.clear()
+        for name in list(self):
+            self.pop(name)
 
-    def keys(self) -> typing.List[str]:
-        """Return a list of the names."""
-        return list(self._modules)
+    def keys(self) -> typing.Any:
+        """Return a list of the names, or after ``as_torch()`` a view of them."""
+        return self._modules.keys() if torch_mode.torch_meaning else list(self._modules)
 
     def values(self) -> typing.List[typing.Any]:
         """Return a list of the modules."""
@@ -193,7 +198,7 @@ class ModuleDict(Module):
         return len(self._modules)
 
     def __iter__(self) -> typing.Iterator[str]:
-        return iter(self.keys())
+        return iter(list(self._modules))
 
     def __contains__(self, name: object) -> bool:
         return name in self._modules

@@ -31,7 +31,8 @@ class _Loss(Module):
 
     def __init__(self, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean") -> None:
         super().__init__()
-        self.reduction = reduction_of(reduction, size_average, reduce, *self._other_reductions)
+        is_custom = type(self).forward.__module__ != __name__  # its forward pass may know more reductions
+        self.reduction = reduction_of(reduction, size_average, reduce, *((reduction,) if is_custom else self._other_reductions))
 
 
 class _WeightedLoss(_Loss):

@@ -297,7 +297,9 @@ def _convert(tensor: Tensor, fn: _Conversion) -> Tensor:
     if new.dtype is old.dtype and new.shape == old.shape and not (old.is_meta or new.is_meta):
         tensor.data = new
         return tensor
-    tensor._successor = successor = in_place_of(tensor, new)
+    successor = in_place_of(tensor, new)
+    vars(successor).update({name: value for name, value in vars(tensor).items() if not hasattr(Tensor, name)})  # the user's own attributes
+    tensor._successor = successor
     if (gradient := tensor.grad) is not None:
         successor.grad = fn(gradient)
     return successor

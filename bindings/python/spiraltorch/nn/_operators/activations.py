@@ -162,37 +162,39 @@ def glu(x: Tensor, dim: int = -1) -> Tensor:
 
 
 @functional
-def softmax(x: Tensor, dim: typing.Optional[int] = None, dtype: typing.Any = None) -> Tensor:
+def softmax(x: Tensor, dim: typing.Optional[int] = None, _stacklevel: typing.Any = 3, dtype: typing.Any = None) -> Tensor:
     """Return ``exp(x) / sum(exp(x))`` along `dim`. `x` is first converted to `dtype`, if that is given.
 
     `dim` is required. After ``as_torch()``, leaving it out is only a warning, and means axis 0 for 0, 1 or 3 axes, and otherwise axis 1.
     """
-    return x.softmax(_implicit_axis(x) if dim is None else dim, dtype)
+    if not isinstance(_stacklevel, int):  # the top-level function has dtype in this position
+        _stacklevel, dtype = 3, _stacklevel
+    return x.softmax(_implicit_axis(x, _stacklevel) if dim is None else dim, dtype)
 
 
-def _implicit_axis(x: Tensor) -> int:
+def _implicit_axis(x: Tensor, stacklevel: int) -> int:
     if not torch_mode.torch_meaning:
         raise TypeError("dim: is required; give the axis whose elements compete, such as dim=-1")
     axis = 0 if x.ndim in (0, 1, 3) else 1
-    warnings.warn(f"dim: is not given, so the softmax uses axis {axis}, as in PyTorch", stacklevel=4)
+    warnings.warn(f"dim: is not given, so the softmax uses axis {axis}, as in PyTorch", stacklevel=stacklevel + 1)
     return axis
 
 
 @functional
-def log_softmax(x: Tensor, dim: typing.Optional[int] = None, *, dtype: typing.Any = None) -> Tensor:
+def log_softmax(x: Tensor, dim: typing.Optional[int] = None, _stacklevel: int = 3, dtype: typing.Any = None) -> Tensor:
     """Return the logarithm of the softmax along `dim`. See ``softmax``."""
-    return x.log_softmax(_implicit_axis(x) if dim is None else dim, dtype)
+    return x.log_softmax(_implicit_axis(x, _stacklevel) if dim is None else dim, dtype)
 
 
 @functional
-def softmin(x: Tensor, dim: typing.Optional[int] = None, *, dtype: typing.Any = None) -> Tensor:
+def softmin(x: Tensor, dim: typing.Optional[int] = None, _stacklevel: int = 3, dtype: typing.Any = None) -> Tensor:
     """Return ``softmax(-x)`` along `dim`."""
-    return (-x).softmax(_implicit_axis(x) if dim is None else dim, dtype)
+    return (-x).softmax(_implicit_axis(x, _stacklevel) if dim is None else dim, dtype)
 
 
 @functional
 @rounds_once
-def gumbel_softmax(logits: Tensor, tau: float = 1.0, hard: bool = False, *, eps: float = 1e-10, dim: int = -1) -> Tensor:
+def gumbel_softmax(logits: Tensor, tau: float = 1.0, hard: bool = False, eps: float = 1e-10, dim: int = -1) -> Tensor:
     """Sample from the Gumbel-softmax distribution with temperature `tau` (Jang et al., 2017).
 
     With `hard`, the sample is one-hot, but has the gradient of the soft sample. As in PyTorch, `eps` has no effect.

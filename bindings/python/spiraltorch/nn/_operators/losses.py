@@ -34,6 +34,14 @@ def reduced(each: Tensor, reduction: str, size_average: typing.Any = None, reduc
     return each if reduction == "none" else each.sum() if reduction == "sum" else each.mean()
 
 
+def _weighted(losses: Tensor, weight: OptionalTensor, reduction: str) -> Tensor:
+    if weight is None:
+        return reduced(losses, reduction)
+    if weight._shape != losses._shape:
+        raise ValueError(f"weight: has shape {weight._shape}, but x has {losses._shape}")
+    return (losses * weight).sum() / weight.sum() if reduction == "mean" else reduced(losses * weight, reduction)
+
+
 def check_target(x: Tensor, target: Tensor) -> None:
     """Raise ValueError unless the shapes match."""
     if x._shape != target._shape:
@@ -52,22 +60,24 @@ def _errors(x: Tensor, target: Tensor) -> Tensor:
 
 @functional
 @rounds_once
-def mse_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
-    """Return the squared error ``(x - target)**2``, averaged by default.
+def mse_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean",
+             weight: OptionalTensor = None) -> Tensor:
+    """Return the squared error ``(x - target)**2``, averaged by default. `weight` has a factor for each element, and weights that mean.
 
     Different shapes raise ValueError. After ``as_torch()``, they are broadcast with a warning, as in PyTorch.
     """
     reduction = reduction_of(reduction, size_average, reduce)
-    if reduction == "mean" and x._shape == target._shape and x.numel():
+    if reduction == "mean" and weight is None and x._shape == target._shape and x.numel():
         return ops._run(ops._MEAN_SQUARED_ERROR, x, target)
-    return reduced(_errors(x, target).square(), reduction)
+    return _weighted(_errors(x, target).square(), weight, reduction)
 
 
 @functional
 @rounds_once
-def l1_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
-    """Return the absolute error ``abs(x - target)``, averaged by default. Shapes must match as in ``mse_loss``."""
-    return reduced(_errors(x, target).abs(), reduction, size_average, reduce)
+def l1_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean",
+            weight: OptionalTensor = None) -> Tensor:
+    """Return the absolute error ``abs(x - target)``, averaged by default. Shapes and `weight` are as in ``mse_loss``."""
+    return _weighted(_errors(x, target).abs(), weight, reduction_of(reduction, size_average, reduce))
 
 
 @functional

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import operator
 import typing
 
 from ..._core import torch_mode
@@ -20,7 +21,7 @@ OWN_EPSILON = float("1e-6")  # a distinct object, to tell the default from an ex
 
 def shape_of(normalized_shape: Sizes) -> Shape:
     """Return one size, or a sequence of sizes, as a tuple."""
-    return (normalized_shape,) if isinstance(normalized_shape, int) else tuple(normalized_shape)
+    return tuple(normalized_shape) if hasattr(normalized_shape, "__iter__") else (operator.index(normalized_shape),)
 
 
 def _affine(x: Tensor, weight: OptionalTensor, bias: OptionalTensor) -> Tensor:
