@@ -14,7 +14,7 @@
 
 static const char name[] = "nearest";
 
-static const char *const metrics[] = {"l2", "dot", "cosine", NULL}; /* as ST_NEAREST_* */
+static const char *const metrics[] = {"l2", "dot", "cosine", "hamming", NULL}; /* as ST_NEAREST_* */
 
 static const char index_magic[8] = {'\x89', 'S', 'T', 'I', '\r', '\n', '\x1a', '\n'};
 
@@ -308,7 +308,9 @@ int st_cli_nearest(int argc, char **argv) {
     wish want = {.threads = 0};
     const st_option options[] = {
         {"k", 'k', ST_OPTION_NUMBER, "K", "number of neighbors per query", &want.k, 1, INT64_MAX, NULL, &want.has_k},
-        {"metric", 0, ST_OPTION_WORD, "METRIC", "l2 (default): squared distance, smallest first; dot or cosine:\nsimilarity, largest first",
+        {"metric", 0, ST_OPTION_WORD, "METRIC",
+         "l2 (default): squared distance, smallest first; dot or cosine:\nsimilarity, largest first; hamming: differing bits\nof u8 or i8 "
+         "vectors, smallest first",
          &want.metric, 0, 0, metrics, &want.has_metric},
         {"output", 'o', ST_OPTION_TEXT, "PREFIX", "write PREFIX.values.npy and PREFIX.indices.npy, atomically", &want.prefix, 0, 0, NULL,
          NULL},

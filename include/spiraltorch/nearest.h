@@ -11,6 +11,9 @@
  * processor and for any number of threads. Few of these sums are actually computed: an f32 matrix product with an error bound rules out
  * most rows first.
  *
+ * ST_NEAREST_HAMMING is the number of bits that differ, smallest first. Its queries and database are both ST_U8 or both ST_I8, with eight
+ * bits per element; cols counts elements.
+ *
  * Vectors are not rescaled. The cosine of f64 vectors with a norm above 1e75 or below 1e-75 may overflow or underflow, usually to 0 or
  * NaN.
  *
@@ -32,9 +35,9 @@ extern "C" {
 #endif
 
 /* Metrics. */
-enum { ST_NEAREST_L2 = 0, ST_NEAREST_DOT = 1, ST_NEAREST_COSINE = 2 };
+enum { ST_NEAREST_L2 = 0, ST_NEAREST_DOT = 1, ST_NEAREST_COSINE = 2, ST_NEAREST_HAMMING = 3 };
 
-/* Returns the static string "l2", "dot" or "cosine", or NULL for an invalid metric. Thread-safe. */
+/* Returns the static string "l2", "dot", "cosine" or "hamming", or NULL for an invalid metric. Thread-safe. */
 ST_API const char *st_nearest_metric_name(int32_t metric);
 
 /* Returns the metric with this name, or -1 for an unknown name or NULL. Thread-safe. */
@@ -60,7 +63,8 @@ typedef struct st_nearest_request {
 
 /*
  * Additional options. Set struct_size to sizeof(st_nearest_options); all other fields default to 0. For per-query filters, concatenate the
- * lists in request->search or request->leave_out. The list of query i then ends just before index ends[i].
+ * lists in request->search or request->leave_out. The list of query i then ends just before index ends[i]. For a CSR matrix,
+ * the list is its indices, and the ends are indptr + 1.
  */
 typedef struct st_nearest_options {
     uint32_t struct_size;
@@ -129,9 +133,10 @@ ST_API void st_nearest_close(st_nearest_search *search);
 typedef struct st_within st_within;
 
 /*
- * Radius search: finds all rows whose metric value is at most `radius` for ST_NEAREST_L2 (a squared distance), or at least `radius` for
- * the other metrics. request->k is ignored, and options may be NULL. counts receives the number of matches for each query. Free *within
- * with st_within_close. Errors: ST_E_ARGUMENT (also for a NaN radius), ST_E_MEMORY. Thread-safe.
+ * Radius search: finds all rows whose metric value is at most `radius` for ST_NEAREST_L2 (a squared distance) and
+ * ST_NEAREST_HAMMING, or at least `radius` for the other metrics. request->k is ignored, and options may be NULL. counts receives the
+ * number of matches for each query. Free *within with st_within_close.
+ * Errors: ST_E_ARGUMENT (also for a NaN radius), ST_E_MEMORY. Thread-safe.
  */
 ST_API st_status st_within_open(st_context *context, const st_nearest_request *request, const st_nearest_options *options,
                                 const void *queries, const void *database, double radius, int64_t *counts, st_within **within);

@@ -96,3 +96,9 @@ def test_refusals(vectors):
     ):
         line = error("nearest", *arguments, status=status)
         assert all(word in line for word in words), line
+
+
+def test_hamming(tmp_path):
+    np.save(tmp_path / "bits.npy", np.array([[0, 0], [255, 1], [3, 0]], "u1"))
+    found = answer("nearest", "-k", 2, "--metric", "hamming", tmp_path / "bits.npy", tmp_path / "bits.npy")
+    assert found["indices"] == [[0, 2], [1, 2], [2, 0]] and found["values"] == [[0, 2], [0, 7], [0, 2]]

@@ -74,8 +74,13 @@ static vectors make(st_random *random, st_dtype dtype, int kind, int64_t rows, i
         if (kind == ZEROS) scale = (double)st_random_below(random, 2);
         if (kind == OUTLIERS) scale = st_random_chance(random, 1, 20) ? 1e20 : 1;
         if (kind == SPREAD) scale = pow(10, (double)st_random_below(random, 46) - 25);
-        for (int64_t col = 0; col < cols; col++)
-            st_element_store(dtype, v.memory + (row * cols + col) * size, element_of(random, kind, row, scale));
+        for (int64_t col = 0; col < cols; col++) {
+            const double element = element_of(random, kind, row, scale);
+            if (size == 1)
+                v.memory[row * cols + col] = (char)element;
+            else
+                st_element_store(dtype, v.memory + (row * cols + col) * size, element);
+        }
     }
     return v;
 }
@@ -203,11 +208,11 @@ static const int64_t *choose_rows(st_random *random, int64_t rows, int64_t *list
 }
 
 static void check_case(st_random *random, int number) {
-    static const st_dtype dtypes[] = {ST_F32, ST_F32, ST_F16, ST_BF16};
+    static const st_dtype dtypes[] = {ST_F32, ST_F32, ST_F32, ST_F16, ST_F16, ST_BF16, ST_I8, ST_U8};
     static int64_t lists[2][MOST_ROWS];
     static char searched[MOST_ROWS];
-    const int kind = (int)st_random_below(random, KINDS);
-    const st_dtype dtype = dtypes[st_random_below(random, 4)];
+    const st_dtype dtype = dtypes[st_random_below(random, 8)];
+    const int any_kind = (int)st_random_below(random, KINDS), kind = st_dtype_size(dtype) > 1 || any_kind == FEW ? any_kind : ANY_BITS;
     const int64_t cols = st_random_between(random, 1, st_random_chance(random, 1, 4) ? MOST_TERMS : 40);
     int64_t queries = st_random_between(random, 1, st_random_chance(random, 1, 3) ? 4 : MOST_QUERIES),
             most = MOST_ELEMENTS / cols / queries + 1;

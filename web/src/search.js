@@ -5,7 +5,7 @@ import { compile, Instance, released, textOf } from './module.js';
 import { bring } from './pieces.js';
 
 /** As include/spiraltorch/nearest.h numbers them. */
-const metrics = ['l2', 'dot', 'cosine'];
+const metrics = ['l2', 'dot', 'cosine', 'hamming'];
 
 function vectorsOf(x, argument) {
     const found = rowsOf(x, argument);
@@ -39,7 +39,7 @@ function readIndex(instance, bytes) {
     const dtype = Object.values(dtypes).find((each) => each.number === number) ?? dtypes.f32, rowBytes = cols * dtype.size;
     for (const { vectors, names, ids, removed } of parts.reverse()) {
         for (let row = ids.length - 1; row >= 0; row--) {
-            const id = names?.[row] ?? (ids[row] > Number.MAX_SAFE_INTEGER ? ids[row] : Number(ids[row]));
+            const id = names?.[row] ?? (Number.isSafeInteger(Number(ids[row])) ? Number(ids[row]) : ids[row]);
             if (!gone.has(ids[row])) live.push({ at: vectors + row * rowBytes, id });
         }
         for (const id of removed) gone.add(id);

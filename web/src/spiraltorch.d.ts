@@ -91,11 +91,11 @@ export interface Spectrum<T> {
     shape: number[];
 }
 
-export type Metric = 'l2' | 'dot' | 'cosine';
+export type Metric = 'l2' | 'dot' | 'cosine' | 'hamming';
 
 /** Search results in row-major order, with the same count for each query. The nearest comes first, and ties go to the lowest row. */
 export interface Neighbours {
-    /** Squared distances (ascending) for l2; otherwise dot products or cosines (descending). Computed in double precision. */
+    /** Squared distances for l2 and bit counts for hamming (ascending); otherwise dot products or cosines (descending). Computed in double precision. */
     values: Float64Array;
     /** Row numbers in the index. */
     indices: Int32Array;

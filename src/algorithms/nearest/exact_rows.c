@@ -96,6 +96,15 @@ void st_offer(st_best *best, size_t k, st_wide row) {
     }
 }
 
+void st_keep_row(st_searcher *searcher, st_wide row, st_best *best) {
+    const st_nearest_search *search = searcher->part->search;
+    if (!st_is_own_row(search, searcher->taken, (int64_t)row.index)) return;
+    if (search->is_within)
+        st_keep_found(searcher, row);
+    else
+        st_offer(best, search->k, row);
+}
+
 st_status st_nearest_measure(const st_resources *resources, st_dtype dtype, int64_t rows, int64_t cols, const void *vectors,
                              double *squares) {
     const st_exact_kernels *exact = st_exact_kernels_for(resources->isa);
@@ -144,12 +153,7 @@ void st_compare_exactly(st_searcher *searcher, double squares, const uint32_t *n
             if (metric == ST_NEAREST_COSINE) values[i] = squares == 0 || others[i] == 0 ? 0 : values[i] / sqrt(squares * others[i]);
             if (part->bias != NULL) values[i] += st_bias_at(part, numbers[done + i]);
             memcpy(&bits, &values[i], sizeof bits);
-            const st_wide row = {st_key_of(&search->order, bits), (uint64_t)(part->first + numbers[done + i])};
-            if (!st_is_own_row(search, searcher->taken, (int64_t)row.index)) continue;
-            if (search->is_within)
-                st_keep_found(searcher, row);
-            else
-                st_offer(best, search->k, row);
+            st_keep_row(searcher, (st_wide){st_key_of(&search->order, bits), (uint64_t)(part->first + numbers[done + i])}, best);
         }
     }
 }

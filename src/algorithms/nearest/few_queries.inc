@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * few_queries.inc - compares one query with unpacked rows, for the instruction set configured for filter_tile.inc. With few queries a
- * search is limited by memory bandwidth, so packing panels would only slow it down.
+ * few_queries.inc - compares up to ST_FEW_TILE queries with unpacked rows, for the instruction set configured for filter_tile.inc. With few
+ * queries a search is limited by memory bandwidth, so packing panels would only slow it down. Narrow rows are widened in registers.
  *   LOAD_FIRST      (from, count): loads count < LANES floats and zero-fills, reading nothing beyond them. The default is a scalar loop
+ * An instruction set that reads narrow rows defines all of these. The others get their rows as floats.
+ *   FROM_F16                      (from): LANES elements as floats
+ *   FROM_U16, FROM_I8, FROM_U8    (from): LANES elements as int32_t
+ *   SHORTS_FROM_I8, _U8           (from): 2 * LANES elements as int16_t
+ *   ADD_PRODUCTS                  (a, b, sums): adds two products of the int16_t lanes of a and b to each int32_t lane of sums
  */
 #ifndef LOAD_FIRST
 #define LOAD_FIRST load_first
@@ -13,79 +18,223 @@ INLINE vector load_first(const float *from, size_t count) {
 }
 #endif
 
-/* Sums of a row, as many as there are registers for: one must wait for the one before. */
-enum { CHAINS = 4 };
+/* For x86, GCC would load a query again for each row, although loads are what limits the loop. */
+#if defined(__AVX2__) && !defined(ST_EMULATED_AVX512)
+#define KEEP_IN_REGISTER(x) __asm__("" : "+v"(x))
+#else
+#define KEEP_IN_REGISTER(x) (void)(x)
+#endif
 
-enum { CACHE_LINE = 16 }; /* floats */
+typedef int16_t shorts __attribute__((vector_size(sizeof(vector))));
+typedef uint32_t words __attribute__((vector_size(sizeof(vector))));
 
-INLINE void add_term(const int is_apart, vector q, vector x, float scale, vector *sum, vector *square) {
-    if (is_apart) {
-        const vector apart = MULTIPLY_ADD(x, (vector){0} - scale, q);
-        *sum = MULTIPLY_ADD(apart, apart, *sum);
-    } else {
-        x *= scale;
-        *sum = MULTIPLY_ADD(q, x, *sum);
-        *square = MULTIPLY_ADD(x, x, *square);
-    }
-}
+enum { CACHE_LINE = 64, MOST_ROWS_AT_ONCE = 4 };
 
-INLINE vector load(const float *from) {
+/* The variant of the inner loop. Its members are constants wherever it is used. With is_integer, a `vector` holds the bits of integers. */
+typedef struct variant {
+    st_dtype dtype;
+    int is_integer, is_apart, queries;
+} variant;
+
+/* The partial sums of LANES rows. */
+typedef struct partial_sums {
+    vector sums[ST_FEW_TILE][LANES], squares[LANES];
+} partial_sums;
+
+/* The sums of the rows that are read side by side, which hides the latency of the additions. */
+typedef struct accumulators {
+    vector sums[ST_FEW_TILE][MOST_ROWS_AT_ONCE], squares[MOST_ROWS_AT_ONCE];
+} accumulators;
+
+INLINE int rows_at_once(const variant v) { return v.queries == 1 ? MOST_ROWS_AT_ONCE : 2; }
+INLINE size_t terms_at_once(const variant v) { return v.is_integer ? 2 * LANES : LANES; }
+INLINE size_t element_size(const variant v) { return v.dtype == ST_F32 ? 4 : v.dtype == ST_F16 || v.dtype == ST_BF16 ? 2 : 1; }
+
+INLINE vector load(const void *from) {
     vector loaded;
     memcpy(&loaded, from, sizeof loaded);
     return loaded;
 }
 
-INLINE void add_row(const int is_apart, const st_few *few, const float *row, const float *ahead, vector *sum, vector *square) {
-    vector sums[CHAINS] = {{0}}, squares[CHAINS] = {{0}};
-    const float *query = few->query;
-    size_t left = few->depth;
-    for (size_t i = 0; i < few->depth; i += CACHE_LINE) __builtin_prefetch(ahead + i);
-    for (; left >= CHAINS * LANES; left -= CHAINS * LANES, query += CHAINS * LANES, row += CHAINS * LANES)
-#pragma GCC unroll 4
-        for (int i = 0; i < CHAINS; i++)
-            add_term(is_apart, load(query + i * LANES), load(row + i * LANES), few->scale, &sums[i], &squares[i]);
-    for (; left >= LANES; left -= LANES, query += LANES, row += LANES)
-        add_term(is_apart, load(query), load(row), few->scale, &sums[0], &squares[0]);
-    if (left > 0) add_term(is_apart, LOAD_FIRST(query, left), LOAD_FIRST(row, left), few->scale, &sums[1], &squares[1]);
-    *sum = (sums[0] + sums[1]) + (sums[2] + sums[3]);
-    if (!is_apart) *square = (squares[0] + squares[1]) + (squares[2] + squares[3]);
+INLINE vector load_row(const variant v, const void *row, size_t term) {
+    const void *from = (const char *)row + term * element_size(v);
+#ifdef FROM_F16
+    if (v.is_integer) return v.dtype == ST_I8 ? (vector)SHORTS_FROM_I8(from) : (vector)SHORTS_FROM_U8(from);
+    if (v.dtype == ST_F16) return FROM_F16(from);
+    if (v.dtype == ST_BF16) return (vector)((words)FROM_U16(from) << 16);
+    if (v.dtype == ST_I8) return __builtin_convertvector((signs)FROM_I8(from), vector);
+    if (v.dtype == ST_U8) return __builtin_convertvector((signs)FROM_U8(from), vector);
+#endif
+    return load(from);
 }
 
-/* The sum of all lanes of each of LANES vectors, in one: in each round, half of the vectors take in the other half. */
-INLINE vector fold(vector *parts) {
+INLINE vector load_query(const variant v, const void *query, size_t term) {
+    return load((const char *)query + term * (v.is_integer ? sizeof(int16_t) : sizeof(float)));
+}
+
+INLINE vector add_product(const variant v, vector a, vector b, vector sum) {
+#ifdef FROM_F16
+    if (v.is_integer) return (vector)ADD_PRODUCTS(a, b, sum);
+#endif
+    (void)v;
+    return MULTIPLY_ADD(a, b, sum);
+}
+
+INLINE vector add_term(const variant v, vector q, vector x, vector sum) {
+    if (!v.is_apart) return add_product(v, q, x, sum);
+    const vector apart = v.is_integer ? (vector)((shorts)q - (shorts)x) : q - x;
+    return add_product(v, apart, apart, sum);
+}
+
+/*
+ * Adds the terms from `term` on. A partial step takes the last ones: floats with LOAD_FIRST, and narrow elements with a load that ends
+ * with the row, in which `mask` clears those that were already added.
+ */
+INLINE void add_step(const variant v, const int is_partial, const st_few *few, const void *const *rows, size_t term, words mask,
+                     accumulators *to) {
+    const int loads_first = is_partial && v.dtype == ST_F32, is_masked = is_partial && !loads_first;
+    const size_t at = is_masked ? few->depth - terms_at_once(v) : term;
+    vector x[MOST_ROWS_AT_ONCE];
+#pragma GCC unroll 4
+    for (int i = 0; i < rows_at_once(v); i++) {
+        x[i] = loads_first ? (vector)LOAD_FIRST((const float *)rows[i] + at, few->depth - at) : load_row(v, rows[i], at);
+        if (is_masked) x[i] = (vector)((words)x[i] & mask);
+        if (!v.is_integer) x[i] *= few->scale;
+        if (!v.is_apart) to->squares[i] = add_product(v, x[i], x[i], to->squares[i]);
+    }
+#pragma GCC unroll 4
+    for (int query = 0; query < v.queries; query++) {
+        const void *from = few->queries[query];
+        vector q = loads_first ? (vector)LOAD_FIRST((const float *)from + at, few->depth - at) : load_query(v, from, at);
+        if (is_masked) q = (vector)((words)q & mask);
+        KEEP_IN_REGISTER(q);
+#pragma GCC unroll 4
+        for (int i = 0; i < rows_at_once(v); i++) to->sums[query][i] = add_term(v, q, x[i], to->sums[query][i]);
+    }
+}
+
+INLINE words mask_of_last(const variant v, size_t depth) {
+    const size_t kept = depth % terms_at_once(v) * (v.is_integer ? 1 : 2); /* int16_t lanes */
+    shorts lanes;
+    for (int i = 0; i < 2 * LANES; i++) lanes[i] = (int16_t)(2 * LANES - 1 - i);
+    return (words)(lanes < (int16_t)kept);
+}
+
+INLINE vector as_floats(const variant v, vector sum, float factor) {
+    return v.is_integer ? __builtin_convertvector((signs)sum, vector) * factor : sum;
+}
+
+/* Computes the partial sums of LANES rows, from number `first` on. */
+INLINE void add_rows(const variant v, const st_few *few, const void *const *rows, int first, partial_sums *to) {
+    const size_t step_bytes = (size_t)rows_at_once(v) * terms_at_once(v) * element_size(v), depth = few->depth;
+    const size_t advance = (step_bytes * few->share + ST_FEW_SHARES - 1) / ST_FEW_SHARES;
+    const words mask = mask_of_last(v, depth);
+    for (int row = 0; row < LANES; row += rows_at_once(v)) {
+        const void *const *here = rows + first + row;
+        uintptr_t ahead = (uintptr_t)here[0] + few->distance - (size_t)(first + row) * few->lag;
+        accumulators total;
+#pragma GCC unroll 4
+        for (int i = 0; i < rows_at_once(v); i++) {
+            for (size_t at = 0; few->ahead != NULL && at < depth * element_size(v); at += CACHE_LINE)
+                __builtin_prefetch((const char *)few->ahead[first + row + i] + at);
+            total.squares[i] = (vector){0};
+#pragma GCC unroll 4
+            for (int query = 0; query < v.queries; query++) total.sums[query][i] = (vector){0};
+        }
+        size_t term = 0;
+        for (; term + terms_at_once(v) <= depth; term += terms_at_once(v), ahead += advance) {
+#pragma GCC unroll 4
+            for (size_t at = 0; at < step_bytes; at += CACHE_LINE)
+                __builtin_prefetch((const void *)(ahead + at)); /* NOLINT(performance-no-int-to-ptr): may be outside the rows */
+            add_step(v, 0, few, here, term, mask, &total);
+        }
+        if (term < depth) add_step(v, 1, few, here, term, mask, &total);
+#pragma GCC unroll 4
+        for (int i = 0; i < rows_at_once(v); i++) {
+            if (!v.is_apart) to->squares[row + i] = as_floats(v, total.squares[i], few->scale * few->scale);
+#pragma GCC unroll 4
+            for (int query = 0; query < v.queries; query++)
+                to->sums[query][row + i] = as_floats(v, total.sums[query][i], few->factors[query]);
+        }
+    }
+}
+
+INLINE void add_for_metric(const st_dtype dtype, const int is_integer, const int queries, const st_few *few, const void *const *rows,
+                           int first, partial_sums *to) {
+    if (few->is_apart)
+        add_rows((variant){dtype, is_integer, 1, queries}, few, rows, first, to);
+    else
+        add_rows((variant){dtype, is_integer, 0, queries}, few, rows, first, to);
+}
+
+typedef void row_adder(const st_few *few, const void *const *rows, int first, partial_sums *to);
+
+#define ROW_ADDER(name, dtype, is_integer)                                                                                                 \
+    static void name(const st_few *few, const void *const *rows, int first, partial_sums *to) {                                            \
+        if (few->count == 1)                                                                                                               \
+            add_for_metric(dtype, is_integer, 1, few, rows, first, to);                                                                    \
+        else if (few->count == 2)                                                                                                          \
+            add_for_metric(dtype, is_integer, 2, few, rows, first, to);                                                                    \
+        else                                                                                                                               \
+            add_for_metric(dtype, is_integer, ST_FEW_TILE, few, rows, first, to);                                                          \
+    }
+
+ROW_ADDER(add_f32, ST_F32, 0)
+
+#ifdef FROM_F16
+enum { READS_NARROW = 1 };
+ROW_ADDER(add_f16, ST_F16, 0)
+ROW_ADDER(add_bf16, ST_BF16, 0)
+ROW_ADDER(add_i8, ST_I8, 0)
+ROW_ADDER(add_u8, ST_U8, 0)
+ROW_ADDER(add_i8_integers, ST_I8, 1)
+ROW_ADDER(add_u8_integers, ST_U8, 1)
+#else
+enum { READS_NARROW = 0 };
+#endif
+
+static row_adder *adder_for(const st_few *few) {
+#ifdef FROM_F16
+    if (few->dtype == ST_F16) return add_f16;
+    if (few->dtype == ST_BF16) return add_bf16;
+    if (few->dtype == ST_I8) return few->is_integer ? add_i8_integers : add_i8;
+    if (few->dtype == ST_U8) return few->is_integer ? add_u8_integers : add_u8;
+#endif
+    (void)few;
+    return add_f32;
+}
+
+/* Returns a vector whose lane i is the sum of all lanes of parts[i]. Each round halves the number of vectors. */
+INLINE vector fold(const vector *parts) {
+    vector halves[LANES];
+    memcpy(halves, parts, sizeof halves);
 #pragma GCC unroll 4
     for (int half = LANES / 2; half > 0; half /= 2)
 #pragma GCC unroll 8
-        for (int i = 0; i < half; i++) parts[i] = FIRST_HALVES(parts[i], parts[i + half]) + LAST_HALVES(parts[i], parts[i + half]);
-    return parts[0];
+        for (int i = 0; i < half; i++) halves[i] = FIRST_HALVES(halves[i], halves[i + half]) + LAST_HALVES(halves[i], halves[i + half]);
+    return halves[0];
 }
 
-INLINE uint32_t compare_lanes(const int is_apart, const st_few *few, const float *const *rows, int first, float *values, float *squares) {
-    vector sums[LANES], others[LANES];
-    for (int i = 0; i < LANES; i++) {
-        const float *row = rows[first + i];
-        add_row(is_apart, few, row, few->ahead != NULL ? few->ahead[first + i] : row + ST_AHEAD_OF_ROWS, &sums[i], &others[i]);
-    }
-    vector value = fold(sums) * (is_apart ? 0.5F : -1.0F), square = value, tested = value;
-    if (!is_apart) {
-        square = fold(others);
+static void compare(const st_few *few, const void *const *rows, st_few_found *found) {
+    row_adder *const add = adder_for(few);
+    memset(found->rows, 0, sizeof found->rows);
+    for (int first = 0; first < COLS; first += LANES) {
+        partial_sums partial;
+        add(few, rows, first, &partial);
+        vector square = few->is_apart ? (vector){0} : fold(partial.squares), norm = square;
         if (few->is_cosine)
-            for (int i = 0; i < LANES; i++) value[i] /= __builtin_sqrtf(square[i]);
-        tested = value - few->slack * (square + few->square);
+            for (int i = 0; i < LANES; i++) norm[i] = __builtin_sqrtf(square[i]);
+        for (size_t query = 0; query < few->count; query++) {
+            vector value = fold(partial.sums[query]) * (few->is_apart ? 0.5F : -1.0F);
+            if (few->is_apart) square = value;
+            if (few->is_cosine) value /= norm;
+            const vector tested = few->is_apart ? value : value - few->slack * (square + few->squares[query]);
+            /* Comparisons with NaN are false, so a row is kept unless it is known to be far. */
+            signs far = (signs)(tested >= few->limits[query]) & (signs)(square < few->most);
+            if (few->is_cosine) far &= (signs)(square > few->least);
+            memcpy(&found->values[query][first], &value, sizeof value);
+            memcpy(&found->squares[query][first], &square, sizeof square);
+            found->rows[query] |= (uint32_t)SIGNS(~far) << first;
+        }
     }
-    memcpy(values, &value, sizeof value);
-    memcpy(squares, &square, sizeof square);
-    /* Comparisons with NaN are false, so that what is not known to be far is kept. */
-    signs far = (signs)(tested >= few->limit) & (signs)(square < few->most);
-    if (few->is_cosine) far &= (signs)(square > few->least);
-    return (uint32_t)SIGNS(~far);
-}
-
-static uint32_t compare(const st_few *few, const float *const *rows, float *values, float *squares) {
-    uint32_t found = 0;
-    for (int i = 0; i < COLS; i += LANES)
-        found |= (few->is_apart ? compare_lanes(1, few, rows, i, values + i, squares + i)
-                                : compare_lanes(0, few, rows, i, values + i, squares + i))
-                 << i;
-    return found;
 }

@@ -11,6 +11,7 @@
 
 #include "base/processor.h"
 #include "rank/entry.h"
+#include "spiraltorch/dtype.h"
 
 /* The maximum size of a tile: elements, rows and columns. */
 enum { ST_FILTER_TILE = 14 * 32, ST_FILTER_ROWS = 14, ST_FILTER_COLS = 32 };
@@ -42,23 +43,33 @@ typedef struct st_filter {
     void *user;
 } st_filter;
 
-/* The prefetch distance from the row being compared, in floats. */
-enum { ST_AHEAD_OF_ROWS = 1024 };
+/* The most queries that are compared with unpacked rows at once, and the denominator of st_few's share. */
+enum { ST_FEW_TILE = 4, ST_FEW_SHARES = 64 };
 
 /*
- * One query and its filter. A value is half the squared distance (is_apart), the negated dot product, or that product divided by the row's
- * norm (is_cosine). Row elements are multiplied by scale.
+ * Queries and their filters, for unpacked rows. A value is half the squared distance (is_apart), the negated dot product, or that product
+ * divided by the row's norm (is_cosine). Row elements are multiplied by scale.
  */
 typedef struct st_few {
     int is_apart, is_cosine;
-    size_t depth;
-    const float *query;
-    const float *const *ahead; /* a row to prefetch for each row; NULL to prefetch ST_AHEAD_OF_ROWS ahead */
-    float scale;
-    float limit;         /* a row is a candidate if its value is below this, */
-    float slack, square; /* or is after subtracting slack * (the row's squared norm + square), */
-    float least, most;   /* or if its squared norm (its value for is_apart) is outside this range */
+    int is_integer; /* the queries are int16_t and not floats. The sums are then exact, and are multiplied by `factors` */
+    st_dtype dtype; /* of the rows. For all but ST_F32, the kernel must have reads_narrow, and depth must be at least its cols */
+    size_t depth, count;
+    const void *queries[ST_FEW_TILE]; /* all are valid, also beyond count */
+    float scale, factors[ST_FEW_TILE];
+    float limits[ST_FEW_TILE];         /* a row is a candidate if its value is below this, */
+    float slack, squares[ST_FEW_TILE]; /* or is after subtracting slack * (the row's squared norm + the query's), */
+    float least, most;                 /* or if its squared norm (its value for is_apart) is outside this range */
+    /* While it reads row i, the kernel prefetches share / ST_FEW_SHARES of a row, from distance - i * lag bytes after that row's start. */
+    size_t share, distance, lag;
+    const void *const *ahead; /* NULL, or another row to prefetch for each row */
 } st_few;
+
+/* For each query, a bit mask of the candidates, and each row's value and squared norm. */
+typedef struct st_few_found {
+    uint32_t rows[ST_FEW_TILE];
+    float values[ST_FEW_TILE][ST_FILTER_COLS], squares[ST_FEW_TILE][ST_FILTER_COLS];
+} st_few_found;
 
 typedef struct st_filter_kernel {
     size_t rows, cols; /* tile size; also the strides between dimensions of the queries and of the columns */
@@ -70,8 +81,9 @@ typedef struct st_filter_kernel {
     void (*pack)(size_t depth, const float *const *rows, const float *centre, const float *factors, float *panel, float *squares);
     /* Multiplies each column of a panel by its factor. */
     void (*stretch)(size_t depth, const float *factors, float *panel);
-    /* Compares a query with `cols` rows, and returns a bit mask of the candidates. values and squares have one element per row. */
-    uint32_t (*compare)(const st_few *few, const float *const *rows, float *values, float *squares);
+    /* Compares a few queries with `cols` unpacked rows. */
+    void (*compare)(const st_few *few, const void *const *rows, st_few_found *found);
+    int reads_narrow; /* compare also takes f16, bf16, i8 and u8 rows */
 } st_filter_kernel;
 
 const st_filter_kernel *st_filter_kernel_for(st_isa isa);

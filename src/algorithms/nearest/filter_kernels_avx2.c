@@ -14,5 +14,12 @@
     _mm256_maskload_ps(from, _mm256_cmpgt_epi32(_mm256_set1_epi32((int)(count)), _mm256_setr_epi32(0, 1, 2, 3, 4, 5, 6, 7)))
 #define FIRST_HALVES(a, b) _mm256_permute2f128_ps(_mm256_unpacklo_ps(a, b), _mm256_unpackhi_ps(a, b), 0x20)
 #define LAST_HALVES(a, b) _mm256_permute2f128_ps(_mm256_unpacklo_ps(a, b), _mm256_unpackhi_ps(a, b), 0x31)
+#define FROM_F16(from) _mm256_cvtph_ps(_mm_loadu_si128(from))
+#define FROM_U16(from) _mm256_cvtepu16_epi32(_mm_loadu_si128(from))
+#define FROM_I8(from) _mm256_cvtepi8_epi32(_mm_loadl_epi64(from))
+#define FROM_U8(from) _mm256_cvtepu8_epi32(_mm_loadl_epi64(from))
+#define SHORTS_FROM_I8(from) _mm256_cvtepi8_epi16(_mm_loadu_si128(from))
+#define SHORTS_FROM_U8(from) _mm256_cvtepu8_epi16(_mm_loadu_si128(from))
+#define ADD_PRODUCTS(a, b, sums) _mm256_add_epi32((__m256i)(sums), _mm256_madd_epi16((__m256i)(a), (__m256i)(b)))
 #include "nearest/filter_tile.inc"
 #endif

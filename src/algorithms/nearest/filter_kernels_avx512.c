@@ -15,5 +15,12 @@
 #define PICK(a, b, ...) _mm512_permutex2var_ps(a, _mm512_setr_epi32(__VA_ARGS__), b)
 #define FIRST_HALVES(a, b) PICK(a, b, 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23)
 #define LAST_HALVES(a, b) PICK(a, b, 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13, 29, 14, 30, 15, 31)
+#define FROM_F16(from) _mm512_cvtph_ps(_mm256_loadu_si256(from))
+#define FROM_U16(from) _mm512_cvtepu16_epi32(_mm256_loadu_si256(from))
+#define FROM_I8(from) _mm512_cvtepi8_epi32(_mm_loadu_si128(from))
+#define FROM_U8(from) _mm512_cvtepu8_epi32(_mm_loadu_si128(from))
+#define SHORTS_FROM_I8(from) _mm512_cvtepi8_epi16(_mm256_loadu_si256(from))
+#define SHORTS_FROM_U8(from) _mm512_cvtepu8_epi16(_mm256_loadu_si256(from))
+#define ADD_PRODUCTS(a, b, sums) _mm512_add_epi32((__m512i)(sums), _mm512_madd_epi16((__m512i)(a), (__m512i)(b)))
 #include "nearest/filter_tile.inc"
 #endif

@@ -157,4 +157,5 @@ static void stretch(size_t depth, const float *factors, float *panel) {
 
 #include "nearest/few_queries.inc"
 
-const st_filter_kernel KERNEL = {.rows = ROWS, .cols = COLS, .run = run, .pack = pack, .stretch = stretch, .compare = compare};
+const st_filter_kernel KERNEL = {
+    .rows = ROWS, .cols = COLS, .run = run, .pack = pack, .stretch = stretch, .compare = compare, .reads_narrow = READS_NARROW};

@@ -10,14 +10,15 @@
 #include "base/struct_compat.h"
 #include "rank/request.h"
 
-static const char *const metrics[] = {[ST_NEAREST_L2] = "l2", [ST_NEAREST_DOT] = "dot", [ST_NEAREST_COSINE] = "cosine"};
+static const char *const metrics[] = {
+    [ST_NEAREST_L2] = "l2", [ST_NEAREST_DOT] = "dot", [ST_NEAREST_COSINE] = "cosine", [ST_NEAREST_HAMMING] = "hamming"};
 
 const char *st_nearest_metric_name(int32_t metric) {
-    return metric >= ST_NEAREST_L2 && metric <= ST_NEAREST_COSINE ? metrics[metric] : NULL;
+    return metric >= ST_NEAREST_L2 && metric <= ST_NEAREST_HAMMING ? metrics[metric] : NULL;
 }
 
 int32_t st_nearest_metric_from_name(const char *name) {
-    for (int32_t metric = ST_NEAREST_L2; metric <= ST_NEAREST_COSINE && name != NULL; metric++)
+    for (int32_t metric = ST_NEAREST_L2; metric <= ST_NEAREST_HAMMING && name != NULL; metric++)
         if (strcmp(name, metrics[metric]) == 0) return metric;
     return -1;
 }
@@ -64,8 +65,7 @@ static st_status check_list(const char *name, const int64_t *list, int64_t count
     return ST_OK;
 }
 
-/* Where the lists of queries end in one of so many rows. */
-static st_status check_ends(const char *name, const int64_t *list, const int64_t *ends, int64_t queries, int64_t count) {
+st_status st_nearest_check_ends(const char *name, const int64_t *list, const int64_t *ends, int64_t queries, int64_t count) {
     int64_t before = 0;
     if (ends == NULL) return ST_OK;
     if (list == NULL) return st_fail(ST_E_ARGUMENT, "%s_ends has the ends of lists, and %s is NULL", name, name);
@@ -81,6 +81,17 @@ static st_status check_dtype(const char *name, st_dtype dtype) {
     if (word == NULL) return st_fail(ST_E_ARGUMENT, "%s is %d, which is not a dtype", name, dtype);
     if (dtype == ST_I64 || dtype == ST_U64)
         return st_fail(ST_E_ARGUMENT, "%s is %s; give floats, or integers of up to 32 bits, which a double represents exactly", name, word);
+    return ST_OK;
+}
+
+/* Signed bytes usually hold the bits minus 128, so comparing them with unsigned ones would count one wrong bit per byte. */
+st_status st_nearest_check_bits(st_dtype dtype, st_dtype query_dtype) {
+    if (dtype != ST_U8 && dtype != ST_I8)
+        return st_fail(ST_E_ARGUMENT, "metric is hamming, and the vectors have dtype %s; pack their bits into u8, as numpy.packbits does",
+                       st_dtype_name(dtype));
+    if (query_dtype != dtype)
+        return st_fail(ST_E_ARGUMENT, "metric is hamming, and the queries have dtype %s; pack their bits into %s, like the vectors",
+                       st_dtype_name(query_dtype), st_dtype_name(dtype));
     return ST_OK;
 }
 
@@ -106,7 +117,8 @@ st_status st_nearest_check_with(const st_nearest_request *given, const st_neares
     if (status == ST_OK) status = check_dtype("query_dtype", own->query_dtype);
     if (status != ST_OK) return status;
     if (st_nearest_metric_name(r->metric) == NULL)
-        return st_fail(ST_E_ARGUMENT, "metric is %d; use ST_NEAREST_L2 (0), ST_NEAREST_DOT (1) or ST_NEAREST_COSINE (2)", r->metric);
+        return st_fail(ST_E_ARGUMENT, "metric is %d; use ST_NEAREST_L2 (0), _DOT (1), _COSINE (2) or _HAMMING (3)", r->metric);
+    if (r->metric == ST_NEAREST_HAMMING && (status = st_nearest_check_bits(r->dtype, own->query_dtype)) != ST_OK) return status;
     if (r->threads < 0) return st_fail(ST_E_ARGUMENT, "threads is %d; use 0 for the context's, or a positive number", r->threads);
     if (r->queries < 0) return st_fail(ST_E_ARGUMENT, "queries is %lld; it must be at least 0", (long long)r->queries);
     if (r->rows < 0) return st_fail(ST_E_ARGUMENT, "rows is %lld; it must be at least 0", (long long)r->rows);
@@ -116,8 +128,8 @@ st_status st_nearest_check_with(const st_nearest_request *given, const st_neares
     status = check_matrix(r, own->query_dtype, name, queries, r->queries, r->query_stride, r->query_col_stride);
     if (status == ST_OK) status = check_list("search", r->search, r->search_count, r->rows);
     if (status == ST_OK) status = check_list("leave_out", r->leave_out, r->leave_out_count, r->rows);
-    if (status == ST_OK) status = check_ends("search", r->search, own->search_ends, r->queries, r->search_count);
-    if (status == ST_OK) status = check_ends("leave_out", r->leave_out, own->leave_out_ends, r->queries, r->leave_out_count);
+    if (status == ST_OK) status = st_nearest_check_ends("search", r->search, own->search_ends, r->queries, r->search_count);
+    if (status == ST_OK) status = st_nearest_check_ends("leave_out", r->leave_out, own->leave_out_ends, r->queries, r->leave_out_count);
     return status;
 }
 

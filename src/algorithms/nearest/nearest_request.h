@@ -21,6 +21,12 @@ st_status st_nearest_check_with(const st_nearest_request *request, const st_near
                                 const void *queries, const char *name, int32_t most_threads, st_nearest_request *resolved,
                                 st_nearest_options *own);
 
+/* Checks the dtypes of a search by Hamming distance. Can return ST_E_ARGUMENT. */
+st_status st_nearest_check_bits(st_dtype dtype, st_dtype query_dtype);
+
+/* Checks the ends of per-query lists, which may be NULL, in a list of `count` entries called `name`. Can return ST_E_ARGUMENT. */
+st_status st_nearest_check_ends(const char *name, const int64_t *list, const int64_t *ends, int64_t queries, int64_t count);
+
 /* Validates `rows` database rows at `data` for a checked request. Messages call them `name`. Can return ST_E_ARGUMENT. */
 st_status st_nearest_check_rows(const st_nearest_request *request, int64_t rows, const void *data, const char *name);
 

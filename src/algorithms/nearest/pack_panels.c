@@ -196,7 +196,7 @@ static int is_superfluous(st_searcher *searcher, uint32_t number) {
 size_t st_take_chunk(st_searcher *searcher, int64_t *at, int64_t end) {
     const st_part *part = searcher->part;
     const size_t all = st_searched_rows(&part->search->searched, at, end, part->chunk, searcher->rows);
-    const int may_drop = !part->is_for_few && part->bias == NULL;
+    const int may_drop = part->is_for_few ? searcher->has_ties : part->bias == NULL;
     size_t count = 0;
     for (size_t row = 0; row < all; row++) {
         searcher->numbers[count] = (uint32_t)(searcher->rows[row] - part->first);

@@ -61,7 +61,7 @@ static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) 
     searcher->packed = st_take_space(memory, &used, search->cols, sizeof(double));
     searcher->query = st_take_space(memory, &used, search->padded, sizeof(double));
     for (size_t query = 0; memory != NULL && query < part->group; query++)
-        searcher->lists[query].entries = entries + query * part->capacity;
+        searcher->lists[query] = (st_shortlist){.entries = entries + query * part->capacity};
     for (size_t query = 0; memory != NULL && query < own; query++) best[query] = (st_best){best_rows + query * k, 0};
     searcher->best = best;
     if (is_coded(part)) used += st_first_pass_furnish(part, memory == NULL ? NULL : memory + used, searcher);
@@ -86,7 +86,9 @@ static void search_range(st_searcher *searcher, int64_t first, int64_t end) {
         if (is_coded(searcher->part) && st_first_pass_scan(searcher, &at, end)) continue;
         const size_t rows = st_take_chunk(searcher, &at, end);
         if (rows == 0) continue;
-        if (searcher->part->is_for_few) {
+        if (searcher->part->search->request.metric == ST_NEAREST_HAMMING) {
+            st_search_bits(searcher, rows);
+        } else if (searcher->part->is_for_few) {
             st_search_few(searcher, rows);
         } else {
             st_fill_panels(searcher, rows);
@@ -152,7 +154,7 @@ static void share_out(st_part *part) {
     if (most < search->filter->rows) most = search->filter->rows;
     part->ranges = 1;
     part->group = queries;
-    part->is_for_few = queries <= ST_FEW_QUERIES && part->bias == NULL;
+    part->is_for_few = search->request.metric == ST_NEAREST_HAMMING || (queries <= st_most_few_queries(search) && part->bias == NULL);
     if (threads > 1 && queries <= most && queries < threads * ENOUGH_QUERIES) {
         const size_t ranges = least(threads * RANGES_FOR_EACH, (rows + part->chunk - 1) / part->chunk);
         part->range_rows = (int64_t)((rows + ranges - 1) / ranges);

@@ -60,6 +60,7 @@ void st_search_listed(st_searcher *searcher, size_t query) {
     const st_part *part = searcher->part;
     const st_nearest_search *search = part->search;
     const st_row_list *list = &search->own_search[query];
+    st_best *best = search->is_within ? NULL : &search->best[query];
     size_t from, to, count = 0;
     st_row_list_between(list, part->first, part->end, &from, &to);
     if (from == to) return;
@@ -68,7 +69,10 @@ void st_search_listed(st_searcher *searcher, size_t query) {
         if (!st_row_list_has(&search->searched.leave_out, list->rows[from]))
             searcher->numbers[count++] = (uint32_t)(list->rows[from] - part->first);
         if (count < part->chunk && from + 1 < to) continue;
-        st_compare_exactly(searcher, squares, searcher->numbers, count, search->is_within ? NULL : &search->best[query]);
+        if (search->request.metric == ST_NEAREST_HAMMING)
+            st_compare_bits(searcher, query, searcher->numbers, count, best);
+        else
+            st_compare_exactly(searcher, squares, searcher->numbers, count, best);
         count = 0;
     }
 }

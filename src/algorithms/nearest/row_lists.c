@@ -8,11 +8,18 @@
 #include "base/fail.h"
 #include "base/memory.h"
 
-/* Ascending, by merging neighbouring runs; libc's qsort may allocate. Returns the one of both that holds them. */
+static size_t end_of_run(const int64_t *rows, size_t first, size_t count) {
+    size_t end = first < count ? first + 1 : count;
+    while (end < count && rows[end - 1] <= rows[end]) end++;
+    return end;
+}
+
+/* A natural merge sort, because lists are often a few sorted ones joined, and libc's qsort may allocate. Returns the sorted array. */
 static int64_t *sort_rows(int64_t *rows, int64_t *merged, size_t count) {
-    for (size_t run = 1; run < count; run *= 2) {
-        for (size_t first = 0; first < count; first += 2 * run) {
-            const size_t middle = count - first > run ? first + run : count, end = count - first > 2 * run ? first + 2 * run : count;
+    while (end_of_run(rows, 0, count) < count) {
+        for (size_t first = 0, end; first < count; first = end) {
+            const size_t middle = end_of_run(rows, first, count);
+            end = end_of_run(rows, middle, count);
             for (size_t a = first, b = middle, to = first; to < end; to++)
                 merged[to] = b == end || (a < middle && rows[a] <= rows[b]) ? rows[a++] : rows[b++];
         }

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "nearest/first_pass.h"
 #include "nearest/row_norms.h"
+#include "nearest/row_search.h"
 #include "nearest/search_state.h"
 #include "spiraltorch/rank.h"
 
@@ -79,7 +80,7 @@ static st_status make_search(const st_resources *resources, const asked *by, st_
     search->exact = st_exact_kernels_for(resources->isa);
     search->filter = st_filter_kernel_for(resources->isa);
     search->request = *request;
-    search->order = st_order_of(ST_F64, request->metric != ST_NEAREST_L2, ST_NAN_LAST);
+    search->order = st_order_of(ST_F64, request->metric == ST_NEAREST_DOT || request->metric == ST_NEAREST_COSINE, ST_NAN_LAST);
     search->k = by->radius != NULL ? 1 : (size_t)(request->k < request->rows ? request->k : request->rows);
     search->is_wide = st_is_wide(request->dtype);
     search->query_dtype = by->options->query_dtype;
@@ -120,6 +121,16 @@ st_status st_nearest_open_with(st_context *context, const st_nearest_request *re
         st_nearest_check_with(request, options, ST_NEAREST_BLOCKS, queries, "queries", resources->threads, &checked, &own);
     const asked by = {.request = &checked, .options = &own, .queries = queries, .copies = 1};
     return status == ST_OK ? make_search(resources, &by, search) : status;
+}
+
+st_status st_row_search_open(st_context *context, const st_row_search *arguments, st_nearest_search **search) {
+    st_status status = st_nearest_open_with(context, &arguments->request, &arguments->options, arguments->queries, search);
+    if (*search == NULL || arguments->excluded_count == 0) return status;
+    status = st_row_list_make(&(*search)->resources->host, arguments->excluded, arguments->excluded_count, &(*search)->searched.leave_out);
+    if (status == ST_OK) return ST_OK;
+    st_nearest_close(*search);
+    *search = NULL;
+    return status;
 }
 
 void st_nearest_close(st_nearest_search *search) {

@@ -97,8 +97,15 @@ typedef struct st_repeated {
 
 enum { ST_REPEATED = 64 };
 
-/* Packing panels does not pay off for this few queries. */
-enum { ST_FEW_QUERIES = 3 };
+/* Packing panels always pays off for more queries than this. */
+enum { ST_FEW_QUERIES = 24 };
+
+/* How one of few queries meets the rows. */
+typedef enum st_query_form {
+    ST_QUERY_FLOATS,   /* as q' */
+    ST_QUERY_INTEGERS, /* as int16_t, for exact integer sums with 8-bit rows */
+    ST_QUERY_ORIGIN    /* as zeros: rows are centered on the query in double precision, before conversion to float */
+} st_query_form;
 
 /* One thread's workspace: a group of queries, and a chunk of rows. */
 typedef struct st_searcher {
@@ -127,7 +134,9 @@ typedef struct st_searcher {
     st_first_pass *first_pass; /* NULL unless the part is coded */
     uint64_t coded_pairs;      /* its share of the search's */
     st_found_list found;
-    int is_origin[ST_FEW_QUERIES]; /* whether rows are centered on the query in double precision, before conversion to float */
+    st_query_form forms[ST_FEW_QUERIES];
+    float factors[ST_FEW_QUERIES]; /* q' = factor * q */
+    int has_ties;                  /* a shortlist has overflowed, so it is worth looking for duplicate rows */
 } st_searcher;
 
 /* Reserves `count` elements of `size` bytes at offset *used of a workspace, up to a whole cache line. memory may be NULL to measure it. */
@@ -159,6 +168,9 @@ void st_compare_exactly(st_searcher *searcher, double squares, const uint32_t *n
 
 /* Keeps a row if it is among the k best. */
 void st_offer(st_best *best, size_t k, st_wide row);
+
+/* Keeps a row for the searcher's current query, if its filters allow the row and it is among the best or within the radius. */
+void st_keep_row(st_searcher *searcher, st_wide row, st_best *best);
 
 /* per_query_rows.c ---------------------------------------------------------------------------------------------------------------- */
 
@@ -223,10 +235,26 @@ void st_take_group(st_searcher *searcher, size_t first, size_t count);
 /* Compares the chunk's rows with all queries of the group. */
 void st_search_chunk(st_searcher *searcher, size_t rows);
 
-/* The same for few queries, on unpacked rows. */
-void st_search_few(st_searcher *searcher, size_t rows);
-
 /* Compares the remaining candidates of a searcher's query by v. `with` provides the workspace, and may be another searcher. */
 void st_settle_list(st_searcher *searcher, size_t query, st_searcher *with);
+
+/* few_queries.c ------------------------------------------------------------------------------------------------------------- */
+
+/* The number of queries up to which unpacked rows are faster than panels. */
+size_t st_most_few_queries(const st_nearest_search *search);
+
+/* Chooses the form of the query in searcher->query. */
+st_query_form st_form_of_query(const st_searcher *searcher);
+
+/* Compares the chunk's unpacked rows with all queries of the group. */
+void st_search_few(st_searcher *searcher, size_t rows);
+
+/* hamming.c ----------------------------------------------------------------------------------------------------------------- */
+
+/* Compares ascending rows of the part with a query of the search by Hamming distance, and keeps the best. */
+void st_compare_bits(st_searcher *searcher, size_t query, const uint32_t *numbers, size_t count, st_best *best);
+
+/* The same for the chunk's rows and all queries of the group. */
+void st_search_bits(st_searcher *searcher, size_t rows);
 
 #endif

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* shortlists.c - candidate lists for a group of queries: error bounds, and pruning. */
+#include "nearest/shortlists.h"
+
 #include <float.h>
 #include <math.h>
 #include <string.h>
 
-#include "nearest/search_state.h"
 #include "tensor/pieces.h"
 
 /* ---- bounds --------------------------------------------------------------------------------------------------------------- */
 
-/* The error of n operations on floats in turn, each relative to what they add up in magnitudes (Higham, "Accuracy and Stability", 3.1). */
-static double error_after(double n) {
+double st_error_after(double n) {
     const double u = 0x1p-24;
     return n * u < 0.5 ? n * u / (1 - n * u) : (double)INFINITY;
 }
@@ -29,15 +29,14 @@ static double error_of(const st_searcher *searcher, double length) {
     const st_nearest_search *search = searcher->part->search;
     const double depth = (double)(search->cols < ST_FILTER_DEPTH ? search->cols : ST_FILTER_DEPTH);
     const double parts = (double)search->cols / ST_FILTER_DEPTH + 1, longest = searcher->longest * 1.001;
-    const double squares = error_after(depth / 4 + parts + 24), both = length + longest;
-    double error = error_after(depth + parts + 5) * (length * longest + searcher->highest);
-    if (search->request.metric == ST_NEAREST_L2) error += squares * searcher->highest + error_after(2) * both * both;
-    if (search->request.metric == ST_NEAREST_COSINE) error += squares + error_after(10);
+    const double squares = st_error_after(depth / 4 + parts + 24), both = length + longest;
+    double error = st_error_after(depth + parts + 5) * (length * longest + searcher->highest);
+    if (search->request.metric == ST_NEAREST_L2) error += squares * searcher->highest + st_error_after(2) * both * both;
+    if (search->request.metric == ST_NEAREST_COSINE) error += squares + st_error_after(10);
     return 1.001 * error + (double)search->cols * 0x1p-148 * (1 + both);
 }
 
-/* The least float above a value, so that what equals it is below the limit. */
-static float limit_above(double value) {
+float st_limit_above(double value) {
     if (!(value < (double)FLT_MAX)) return FLT_MAX;
     return value <= -(double)FLT_MAX ? -FLT_MAX : nextafterf((float)value, FLT_MAX);
 }
@@ -47,8 +46,8 @@ static double farthest(const st_searcher *searcher, size_t query, double value) 
     return value + searcher->errors[query] + searcher->relative * fabs(value);
 }
 
-static void settle_limit(st_searcher *searcher, size_t query) {
-    searcher->lists[query].limit = limit_above(farthest(searcher, query, searcher->bounds[query]));
+void st_settle_limit(st_searcher *searcher, size_t query) {
+    searcher->lists[query].limit = st_limit_above(farthest(searcher, query, searcher->bounds[query]));
 }
 
 /* Rows whose v is behind this one are not wanted. */
@@ -94,13 +93,6 @@ static float scale_of_group(st_searcher *searcher) {
     return ldexpf(1, exponent < -120 ? 120 : exponent > 120 ? -120 : -exponent);
 }
 
-/* Whether floats have all of the query that a searcher has taken. */
-static int is_narrow(const st_searcher *searcher) {
-    size_t col = 0;
-    while (col < searcher->part->search->cols && (double)(float)searcher->query[col] == searcher->query[col]) col++;
-    return col == searcher->part->search->cols;
-}
-
 /* Writes -q' to its place in a tile, or q' for few queries, and returns |q'|. Where that is no usual number the place has zeros. */
 static double place_query(st_searcher *searcher, size_t query, float *to) {
     const st_part *part = searcher->part;
@@ -112,13 +104,18 @@ static double place_query(st_searcher *searcher, size_t query, float *to) {
     if (search->request.metric == ST_NEAREST_COSINE) factor = 1 / sqrt(squares);
     if (search->request.metric == ST_NEAREST_COSINE && !(squares > 1e-150 && squares < 1e150)) factor = (double)NAN;
     if (part->is_for_few) {
-        searcher->is_origin[query] = search->request.metric == ST_NEAREST_L2 && (search->is_wide || !is_narrow(searcher));
-        if (searcher->is_origin[query]) factor = 0;
+        searcher->forms[query] = st_form_of_query(searcher);
+        if (searcher->forms[query] == ST_QUERY_ORIGIN) factor = 0;
+        searcher->factors[query] = (float)factor;
     }
     for (size_t col = 0; col < search->cols; col++) {
         const float moved = (float)((searcher->query[col] - part->centre[col]) * factor);
         sum += (double)moved * (double)moved;
         to[col * apart] = part->is_for_few ? moved : -moved;
+    }
+    for (size_t col = 0; part->is_for_few && searcher->forms[query] == ST_QUERY_INTEGERS && col < search->cols; col++) {
+        const int16_t integer = (int16_t)searcher->query[col];
+        memcpy((char *)to + col * sizeof integer, &integer, sizeof integer);
     }
     if (sum < 1e30) return sqrt(sum);
     for (size_t col = 0; col < search->cols; col++) to[col * apart] = 0;
@@ -132,6 +129,7 @@ void st_take_group(st_searcher *searcher, size_t first, size_t count) {
     searcher->first = first;
     searcher->count = count;
     searcher->relative = 0;
+    if (search->request.metric == ST_NEAREST_HAMMING) return; /* its shortlists stay empty */
     searcher->query_scale = search->request.metric == ST_NEAREST_DOT ? scale_of_group(searcher) : 1;
     for (size_t tile = 0; tile < tiles; tile++) {
         const size_t top = st_part_begin(tile, tiles, count), end = st_part_begin(tile + 1, tiles, count);
@@ -181,7 +179,7 @@ static void drop_far(st_searcher *searcher, size_t query) {
     st_narrow_select(list->entries, list->count, k);
     const double bound = farthest(searcher, query, value_of(list->entries[k - 1]));
     if (bound < searcher->bounds[query]) searcher->bounds[query] = bound;
-    settle_limit(searcher, query);
+    st_settle_limit(searcher, query);
     const double limit = (double)list->limit;
     size_t kept = 0;
     for (size_t i = 0; i < list->count; i++) {
@@ -206,19 +204,18 @@ void st_settle_list(st_searcher *searcher, size_t query, st_searcher *with) {
     list->count = 0;
 }
 
-/* Makes room in a list that is full. Where too many rows are too near each other to be told apart, exact sums do it. */
-static void tighten(void *user, st_shortlist *list) {
+void st_tighten(void *user, st_shortlist *list) {
     st_searcher *searcher = user;
     const size_t query = (size_t)(list - searcher->lists), k = searcher->part->search->k;
     drop_far(searcher, query);
     if (!searcher->part->search->is_within && list->count <= k + (list->room - k) / 2) return;
+    searcher->has_ties = searcher->part->search->enough_copies != SIZE_MAX;
     st_settle_list(searcher, query, searcher);
     learn_from_best(searcher, query, &searcher->best[query]);
-    settle_limit(searcher, query);
+    st_settle_limit(searcher, query);
 }
 
-/* Rows that no tile compares: the outliers, or all for a query that is none itself. */
-static void search_exactly(st_searcher *searcher, size_t query, size_t rows) {
+void st_search_exactly(st_searcher *searcher, size_t query, size_t rows) {
     const int is_open = searcher->lists[query].is_open != 0;
     if (st_is_listed(searcher->part->search, searcher->first + query)) return;
     const size_t count = is_open ? searcher->outlier_count : rows;
@@ -233,11 +230,11 @@ void st_search_chunk(st_searcher *searcher, size_t rows) {
     const st_filter_kernel *kernel = search->filter;
     for (size_t query = 0; query < searcher->count; query++) {
         st_shortlist *list = &searcher->lists[query];
-        search_exactly(searcher, query, rows);
+        st_search_exactly(searcher, query, rows);
         const double error = list->is_open ? error_of(searcher, searcher->lengths[query]) : 0;
         if (list->count == 0 || error > searcher->errors[query]) searcher->errors[query] = error;
         if (list->is_open)
-            settle_limit(searcher, query);
+            st_settle_limit(searcher, query);
         else
             list->limit = -FLT_MAX;
     }
@@ -247,7 +244,7 @@ void st_search_chunk(st_searcher *searcher, size_t rows) {
                         .columns = searcher->panels,
                         .offsets = searcher->offsets,
                         .numbers = searcher->numbers,
-                        .tighten = tighten,
+                        .tighten = st_tighten,
                         .user = searcher};
     for (size_t tile = 0; tile < tiles; tile++) {
         const size_t top = st_part_begin(tile, tiles, searcher->count);
@@ -255,95 +252,5 @@ void st_search_chunk(st_searcher *searcher, size_t rows) {
         filter.queries = searcher->queries + tile * kernel->rows * search->cols;
         filter.lists = searcher->lists + top;
         kernel->run(&filter);
-    }
-}
-
-/* ---- few queries --------------------------------------------------------------------------------------------------------------- */
-
-/*
- * Sums have at least 16 chains, and each term is rounded up to five times. For "l2" all that is relative to s. For "dot" it is relative to
- * |q'| |x'|, at most half of the squares' sum, which the kernel takes off by `slack`.
- */
-static st_few few_for(st_searcher *searcher, size_t query) {
-    const st_nearest_search *search = searcher->part->search;
-    const int32_t metric = search->request.metric;
-    const double error = 1.01 * error_after((double)search->cols / 16 + 26), length = searcher->lengths[query];
-    st_few few = {.is_apart = metric == ST_NEAREST_L2,
-                  .is_cosine = metric == ST_NEAREST_COSINE,
-                  .depth = search->cols,
-                  .query = searcher->queries + query * search->cols,
-                  .scale = searcher->is_origin[query] ? 1 : searcher->part->kernel_scale,
-                  .least = 1e-25F,
-                  .most = 1e25F};
-    if (metric == ST_NEAREST_L2) searcher->relative = error;
-    if (metric == ST_NEAREST_DOT) few.slack = (float)error, few.square = (float)(length * length);
-    const double smallest = (double)search->cols * 0x1p-148 * (1 + length) + (metric == ST_NEAREST_COSINE ? 2 * error : 0);
-    if (searcher->errors[query] < smallest) searcher->errors[query] = smallest;
-    return few;
-}
-
-/* Takes the rows that were found into the list of a query; those that have no usual value are compared exactly. */
-static void take_found(st_searcher *searcher, size_t query, const st_few *few, uint32_t found, const uint32_t *numbers, const float *values,
-                       const float *squares) {
-    st_shortlist *list = &searcher->lists[query];
-    searcher->outlier_count = 0;
-    for (; found != 0; found &= found - 1) {
-        const int i = __builtin_ctz(found);
-        uint32_t bits;
-        if (!(squares[i] < few->most) || (few->is_cosine && !(squares[i] > few->least))) {
-            searcher->outliers[searcher->outlier_count++] = numbers[i];
-            continue;
-        }
-        const double error = (double)few->slack * 1.01 * ((double)squares[i] + (double)few->square);
-        if (error > searcher->errors[query]) searcher->errors[query] = error;
-        memcpy(&bits, &values[i], sizeof bits);
-        list->entries[list->count++] = (st_narrow)st_filter_key(bits) << 32 | numbers[i];
-    }
-    if (list->count > list->room) tighten(searcher, list);
-    if (searcher->outlier_count == 0) return;
-    search_exactly(searcher, query, 0);
-    settle_limit(searcher, query);
-}
-
-/*
- * A filter leaves gaps between rows, and to fetch what lies in them takes as long as to search it. Writes for each row of a tile one that
- * the filter has later, and returns the list; NULL where gaps are few, or where rows are compared as copies.
- */
-static const float *const *rows_ahead(const st_searcher *searcher, size_t first, size_t rows, const float **ahead) {
-    const st_nearest_search *search = searcher->part->search;
-    const uint32_t *numbers = searcher->numbers;
-    if (numbers[rows - 1] - numbers[0] < rows + rows / 8 || search->request.dtype != ST_F32 || search->request.col_stride != 1) return NULL;
-    const size_t later = first + (ST_AHEAD_OF_ROWS + search->cols - 1) / search->cols;
-    const float *all = (const float *)(const void *)searcher->part->rows;
-    for (size_t col = 0; col < search->filter->cols; col++)
-        ahead[col] = all + (int64_t)numbers[later + col < rows ? later + col : rows - 1] * search->request.row_stride;
-    return ahead;
-}
-
-void st_search_few(st_searcher *searcher, size_t rows) {
-    const st_part *part = searcher->part;
-    const st_filter_kernel *kernel = part->search->filter;
-    const int is_dot = part->search->request.metric == ST_NEAREST_DOT;
-    for (size_t query = 0; query < searcher->count; query++) {
-        st_shortlist *list = &searcher->lists[query];
-        if (!list->is_open) {
-            search_exactly(searcher, query, rows);
-            continue;
-        }
-        st_few few = few_for(searcher, query);
-        const double *origin = searcher->is_origin[query] ? searcher->query : NULL;
-        if (origin != NULL) (void)st_take_query(searcher, searcher->first + query);
-        settle_limit(searcher, query);
-        for (size_t first = 0; first < rows; first += kernel->cols) {
-            const size_t here = rows - first < kernel->cols ? rows - first : kernel->cols;
-            const float *pointers[ST_FILTER_COLS], *ahead[ST_FILTER_COLS];
-            float values[ST_FILTER_COLS], squares[ST_FILTER_COLS];
-            st_rows_at(searcher, searcher->numbers + first, here, origin, pointers);
-            for (size_t col = here; col < kernel->cols; col++) pointers[col] = pointers[0];
-            few.ahead = rows_ahead(searcher, first, rows, ahead);
-            few.limit = is_dot ? limit_above(searcher->bounds[query]) : list->limit;
-            const uint32_t found = kernel->compare(&few, pointers, values, squares) & (uint32_t)((UINT64_C(1) << here) - 1);
-            if (found != 0) take_found(searcher, query, &few, found, searcher->numbers + first, values, squares);
-        }
     }
 }

@@ -103,7 +103,7 @@ static void test_refusals(void **state) {
     REFUSE(struct_size, 8)
     REFUSE(dtype, ST_I64)
     REFUSE(dtype, 99)
-    REFUSE(metric, 3)
+    REFUSE(metric, 4)
     REFUSE(threads, -1)
     REFUSE(queries, -1)
     REFUSE(rows, -1)
@@ -172,7 +172,7 @@ static void test_names(void **state) {
     (void)state;
     for (int32_t metric = ST_NEAREST_L2; metric <= ST_NEAREST_COSINE; metric++)
         assert_int_equal(st_nearest_metric_from_name(st_nearest_metric_name(metric)), metric);
-    assert_null(st_nearest_metric_name(3));
+    assert_null(st_nearest_metric_name(4));
     assert_int_equal(st_nearest_metric_from_name("L2"), -1);
     assert_int_equal(st_nearest_metric_from_name(NULL), -1);
 }

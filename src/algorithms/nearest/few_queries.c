@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * few_queries.c - searches unpacked rows for a few queries. A block of rows is read from memory once, and meets the queries in tiles of up
+ * to ST_FEW_TILE while it is in the first-level cache.
+ */
+#include <math.h>
+#include <string.h>
+
+#include "nearest/shortlists.h"
+
+/* The prefetch distance from the row being compared, in bytes. */
+enum { AHEAD_BYTES = 4096 };
+
+/* Integer sums stay below 2^31 for queries and rows within these limits. */
+enum { MOST_INTEGER = 255, MOST_INTEGER_COLS = 1 << 14 };
+
+/* Queries of one form that a kernel compares together. */
+typedef struct tile {
+    st_few few;
+    st_query_form form;
+    size_t queries[ST_FEW_TILE];
+} tile;
+
+/* ---- planning ---- */
+
+/* The dtype in which the kernel reads the rows in place, or 0 if they must be converted to floats first. */
+static st_dtype dtype_in_place(const st_nearest_search *search) {
+    const st_dtype dtype = search->request.dtype;
+    const int is_narrow = dtype == ST_F16 || dtype == ST_BF16 || dtype == ST_I8 || dtype == ST_U8;
+    if (search->request.col_stride != 1) return 0;
+    return dtype == ST_F32 || (is_narrow && search->filter->reads_narrow && search->cols >= search->filter->cols) ? dtype : 0;
+}
+
+size_t st_most_few_queries(const st_nearest_search *search) {
+    /* Rows may have to be converted once per query. */
+    if (search->request.metric == ST_NEAREST_L2 && (search->is_wide || st_is_wide(search->query_dtype))) return 3;
+    /* Each pair of a query and a row ends with a horizontal sum, which short rows do not amortize. */
+    return search->cols < 8 * search->filter->cols ? ST_FEW_QUERIES / 2 : ST_FEW_QUERIES;
+}
+
+/* ---- queries ---- */
+
+static int has_floats(const double *query, size_t cols) {
+    size_t col = 0;
+    while (col < cols && (double)(float)query[col] == query[col]) col++;
+    return col == cols;
+}
+
+static int has_small_integers(const double *query, size_t cols) {
+    size_t col = 0;
+    while (col < cols && fabs(query[col]) <= MOST_INTEGER && (double)(int)query[col] == query[col]) col++;
+    return col == cols;
+}
+
+st_query_form st_form_of_query(const st_searcher *searcher) {
+    const st_nearest_search *search = searcher->part->search;
+    const st_dtype dtype = dtype_in_place(search);
+    if (search->request.metric == ST_NEAREST_L2 && (search->is_wide || !has_floats(searcher->query, search->cols))) return ST_QUERY_ORIGIN;
+    const int has_bytes = (dtype == ST_I8 || dtype == ST_U8) && search->cols <= MOST_INTEGER_COLS;
+    return has_bytes && has_small_integers(searcher->query, search->cols) ? ST_QUERY_INTEGERS : ST_QUERY_FLOATS;
+}
+
+/*
+ * A sum has one chain per lane. Its terms are rounded up to five times, and the horizontal sum adds four more roundings. For l2 the error
+ * is relative to s. For dot it is relative to |q'| |x'|, at most half the sum of the squares, which the kernel subtracts with `slack`.
+ * Integer sums are exact until they are converted to floats, so the same bound holds for them.
+ */
+static double relative_error(const st_nearest_search *search) {
+    return 1.01 * st_error_after(2 * (double)search->cols / (double)search->filter->cols + 26);
+}
+
+static void begin_tile(const st_searcher *searcher, st_query_form form, tile *to) {
+    const st_nearest_search *search = searcher->part->search;
+    const int32_t metric = search->request.metric;
+    const st_dtype dtype = form == ST_QUERY_ORIGIN ? 0 : dtype_in_place(search);
+    *to = (tile){.form = form,
+                 .few = {.is_apart = metric == ST_NEAREST_L2,
+                         .is_cosine = metric == ST_NEAREST_COSINE,
+                         .is_integer = form == ST_QUERY_INTEGERS,
+                         .dtype = dtype != 0 ? dtype : ST_F32,
+                         .depth = search->cols,
+                         .scale = form == ST_QUERY_ORIGIN ? 1 : searcher->part->kernel_scale,
+                         .slack = metric == ST_NEAREST_DOT ? (float)relative_error(search) : 0,
+                         .least = 1e-25F,
+                         .most = 1e25F}};
+}
+
+static void add_to_tile(st_searcher *searcher, size_t query, tile *to) {
+    const st_nearest_search *search = searcher->part->search;
+    const double error = relative_error(search), length = searcher->lengths[query];
+    const double smallest = (double)search->cols * 0x1p-148 * (1 + length) + (to->few.is_cosine ? 2 * error : 0);
+    const size_t slot = to->few.count++;
+    to->queries[slot] = query;
+    for (size_t i = slot; i < ST_FEW_TILE; i++) to->few.queries[i] = searcher->queries + query * search->cols;
+    to->few.factors[slot] = searcher->factors[query] * to->few.scale;
+    to->few.squares[slot] = (float)(length * length);
+    if (to->few.is_apart) searcher->relative = error;
+    if (searcher->errors[query] < smallest) searcher->errors[query] = smallest;
+    st_settle_limit(searcher, query);
+}
+
+/* Collects the open queries of one form into tiles, and returns their count. */
+static size_t make_tiles(st_searcher *searcher, st_query_form form, tile *tiles) {
+    const size_t height = form == ST_QUERY_ORIGIN ? 1 : ST_FEW_TILE;
+    size_t count = 0;
+    for (size_t query = 0; query < searcher->count; query++) {
+        if (!searcher->lists[query].is_open || searcher->forms[query] != form) continue;
+        if (count == 0 || tiles[count - 1].few.count == height) begin_tile(searcher, form, &tiles[count++]);
+        add_to_tile(searcher, query, &tiles[count - 1]);
+    }
+    return count;
+}
+
+/* ---- rows ---- */
+
+static void update_limits(const st_searcher *searcher, tile *of) {
+    const int is_dot = searcher->part->search->request.metric == ST_NEAREST_DOT;
+    for (size_t slot = 0; slot < of->few.count; slot++) {
+        const size_t query = of->queries[slot];
+        of->few.limits[slot] = is_dot ? st_limit_above(searcher->bounds[query]) : searcher->lists[query].limit;
+    }
+}
+
+/* Adds the candidates of a tile's query to its shortlist. Those whose value is out of range are compared exactly. */
+static void take_found(st_searcher *searcher, const tile *of, size_t slot, const st_few_found *found, const uint32_t *numbers) {
+    const st_few *few = &of->few;
+    const size_t query = of->queries[slot];
+    st_shortlist *list = &searcher->lists[query];
+    searcher->outlier_count = 0;
+    for (uint32_t rows = found->rows[slot]; rows != 0; rows &= rows - 1) {
+        const int i = __builtin_ctz(rows);
+        const float square = found->squares[slot][i];
+        uint32_t bits;
+        if (!(square < few->most) || (few->is_cosine && !(square > few->least))) {
+            searcher->outliers[searcher->outlier_count++] = numbers[i];
+            continue;
+        }
+        const double error = (double)few->slack * 1.01 * ((double)square + (double)few->squares[slot]);
+        if (error > searcher->errors[query]) searcher->errors[query] = error;
+        memcpy(&bits, &found->values[slot][i], sizeof bits);
+        list->entries[list->count++] = (st_narrow)st_filter_key(bits) << 32 | numbers[i];
+    }
+    if (list->count > list->room) st_tighten(searcher, list);
+    if (searcher->outlier_count == 0) return;
+    st_search_exactly(searcher, query, 0);
+    st_settle_limit(searcher, query);
+}
+
+/*
+ * Sets up prefetching of consecutive rows. A single tile prefetches at a fixed distance. Several tiles each prefetch their share of the
+ * next block, which keeps the memory busy while they compute.
+ */
+static void plan_prefetch(size_t row_bytes, size_t block_rows, tile *tiles, size_t count) {
+    const size_t least = count > 1 ? block_rows * row_bytes : 4 * row_bytes, share = row_bytes / count;
+    for (size_t i = 0; i < count; i++) {
+        tiles[i].few.share = (ST_FEW_SHARES + count - 1) / count;
+        tiles[i].few.distance = (least > AHEAD_BYTES ? least : AHEAD_BYTES) + i * block_rows * share;
+        tiles[i].few.lag = row_bytes - share;
+    }
+}
+
+/* Writes the addresses of a block of rows from position `first` of the chunk on. Its last row stands in for those beyond it. */
+static void point_at_rows(const st_searcher *searcher, size_t first, size_t rows, int64_t stride_bytes, const void **to) {
+    const char *all = searcher->part->rows;
+    const size_t block = searcher->part->search->filter->cols;
+    for (size_t i = 0; i < block; i++) to[i] = all + (int64_t)searcher->numbers[first + i < rows ? first + i : rows - 1] * stride_bytes;
+}
+
+static void convert_rows(st_searcher *searcher, const tile *of, size_t first, size_t count, const void **to) {
+    const float *rows[ST_FILTER_COLS];
+    const int has_origin = of->form == ST_QUERY_ORIGIN;
+    if (has_origin && (first == 0 || searcher->taken != searcher->first + of->queries[0]))
+        (void)st_take_query(searcher, searcher->first + of->queries[0]);
+    st_rows_at(searcher, searcher->numbers + first, count, has_origin ? searcher->query : NULL, rows);
+    for (size_t i = 0; i < searcher->part->search->filter->cols; i++) to[i] = rows[i < count ? i : 0];
+}
+
+/* Compares the chunk's rows with tiles that all read them in the same form. */
+static void search_tiles(st_searcher *searcher, tile *tiles, size_t count, size_t rows) {
+    const st_nearest_search *search = searcher->part->search;
+    const st_filter_kernel *kernel = search->filter;
+    const int64_t size = st_dtype_size(search->request.dtype), stride = search->request.row_stride * size;
+    const size_t row_bytes = search->cols * (size_t)size, rows_ahead = 4 + AHEAD_BYTES / row_bytes;
+    const int is_in_place = tiles[0].form != ST_QUERY_ORIGIN && dtype_in_place(search) != 0;
+    /* Fetching the gaps that a filter leaves would take as long as searching them. */
+    const int has_gaps = searcher->numbers[rows - 1] - searcher->numbers[0] >= rows + rows / 8 || stride != (int64_t)row_bytes;
+    const void *pointers[ST_FILTER_COLS], *ahead[ST_FILTER_COLS];
+    st_few_found found[ST_FEW_QUERIES / ST_FEW_TILE];
+    if (is_in_place && !has_gaps) plan_prefetch(row_bytes, kernel->cols, tiles, count);
+    if (is_in_place && has_gaps) tiles[0].few.ahead = ahead;
+    for (size_t i = 0; i < count; i++) update_limits(searcher, &tiles[i]);
+    for (size_t first = 0; first < rows; first += kernel->cols) {
+        const size_t here = rows - first < kernel->cols ? rows - first : kernel->cols;
+        if (is_in_place)
+            point_at_rows(searcher, first, rows, stride, pointers);
+        else
+            convert_rows(searcher, &tiles[0], first, here, pointers);
+        if (tiles[0].few.ahead != NULL) point_at_rows(searcher, first + rows_ahead, rows, stride, ahead);
+        /* All tiles come first, because exact comparisons overwrite converted rows. */
+        for (size_t i = 0; i < count; i++) kernel->compare(&tiles[i].few, pointers, &found[i]);
+        for (size_t i = 0; i < count; i++)
+            for (size_t slot = 0; slot < tiles[i].few.count; slot++) {
+                found[i].rows[slot] &= (uint32_t)((UINT64_C(1) << here) - 1);
+                if (found[i].rows[slot] == 0) continue;
+                take_found(searcher, &tiles[i], slot, &found[i], searcher->numbers + first);
+                update_limits(searcher, &tiles[i]);
+            }
+    }
+    tiles[0].few.ahead = NULL;
+}
+
+void st_search_few(st_searcher *searcher, size_t rows) {
+    tile tiles[ST_FEW_QUERIES];
+    for (size_t query = 0; query < searcher->count; query++)
+        if (!searcher->lists[query].is_open) st_search_exactly(searcher, query, rows);
+    size_t count = make_tiles(searcher, ST_QUERY_FLOATS, tiles);
+    if (count > 0) search_tiles(searcher, tiles, count, rows);
+    count = make_tiles(searcher, ST_QUERY_INTEGERS, tiles);
+    if (count > 0) search_tiles(searcher, tiles, count, rows);
+    count = make_tiles(searcher, ST_QUERY_ORIGIN, tiles);
+    for (size_t i = 0; i < count; i++) search_tiles(searcher, &tiles[i], 1, rows);
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* shortlists.h - the operations of shortlists.c that the search of packed panels shares with that of unpacked rows. */
+#ifndef ST_NEAREST_SHORTLISTS_H
+#define ST_NEAREST_SHORTLISTS_H
+
+#include "nearest/search_state.h"
+
+/* The relative error of n consecutive float operations (Higham, "Accuracy and Stability of Numerical Algorithms", section 3.1). */
+double st_error_after(double n);
+
+/* The smallest float above a value, so that anything equal to the value is below the limit. */
+float st_limit_above(double value);
+
+/* Sets the limit of a query's shortlist from its bound and its error. */
+void st_settle_limit(st_searcher *searcher, size_t query);
+
+/* Makes room in a full shortlist of the searcher `user`. Rows that are too close to tell apart are compared exactly. */
+void st_tighten(void *user, st_shortlist *list);
+
+/* Compares a query exactly with the searcher's outliers, or with all `rows` of the chunk if its shortlist is closed. */
+void st_search_exactly(st_searcher *searcher, size_t query, size_t rows);
+
+#endif
