@@ -3,8 +3,8 @@
  * index.h - an exact vector index with ids, persistence, and concurrent search, insertion and removal.
  *
  * Metrics are defined in nearest.h. Ties go to the vector that was added first. A search sees a snapshot taken when it starts, and never
- * waits for writers. Writes are serialized. The ids of an index are either all nonnegative integers or all strings. Each string id also
- * has an integer id, which all functions except st_index_add and st_index_find use.
+ * waits for writers. Writes are serialized. The ids of an index are either all integers other than -1, or all strings. Each string id
+ * also has an integer id, which all functions except st_index_add and st_index_find use.
  *
  * f32 and f64 vectors of 32 to 32,768 elements are also stored as int8 codes, which take one more byte per element and 16 per vector. A
  * search first scans the codes, and reads only the vectors that a proved error bound cannot exclude. This never changes a result.
@@ -62,14 +62,15 @@ typedef struct st_index_vectors {
     int64_t stride;           /* in elements, between vectors; may be negative or 0, and vectors may overlap */
     int64_t col_stride;       /* in elements, between columns; likewise. If both strides are 0, the data is contiguous */
     const void *elements;     /* the address of element (0, 0), aligned to its element */
-    const int64_t *ids;       /* a nonnegative id per vector; NULL: continue from the highest id ever used */
+    const int64_t *ids;       /* an id per vector, any but -1; NULL: continue from the highest id ever used */
     const char *const *names; /* alternatively, a NUL-terminated string id per vector; NULL: ids are integers */
     int32_t replaces;         /* 1: an existing id is replaced, and counts as newly added; 0: it is an error */
 } st_index_vectors;
 
 /*
  * Copies vectors into an index. The first vectors determine its dtype, its dimension and the kind of its ids. Unless ids is NULL, it
- * receives the id of each vector. On failure, nothing is added.
+ * receives the id of each vector. On failure, nothing is added. Later vectors of another dtype are converted: floats are rounded to
+ * nearest, and it is an error if that overflows, or if an integer dtype cannot hold a number exactly. Packed bits are never converted.
  * Errors: ST_E_ARGUMENT (names the field; also for a duplicate id), ST_E_MEMORY. Thread-safe.
  */
 ST_API st_status st_index_add(st_index *index, const st_index_vectors *vectors, int64_t *ids);
@@ -91,6 +92,37 @@ ST_API st_status st_index_remove(st_index *index, const int64_t *ids, int64_t co
  */
 ST_API st_status st_index_search(st_context *context, st_index *index, const st_nearest_request *request, const void *queries, int64_t *ids,
                                  double *values);
+
+/*
+ * A set of ids that is looked up once, for many searches. It follows its index: an id matches whenever the index has it, also if it is
+ * added or replaced later. Any number of threads may use a filter at once, with the index or its snapshots.
+ */
+typedef struct st_index_filter st_index_filter;
+
+/*
+ * Creates a filter from `count` integer ids, or from names if the index has string ids; the other pointer is NULL. They are copied. Free
+ * *filter with st_index_filter_close before closing the index. Errors: ST_E_ARGUMENT, ST_E_MEMORY. Thread-safe.
+ */
+ST_API st_status st_index_filter_open(st_index *index, const int64_t *ids, const char *const *names, int64_t count,
+                                      st_index_filter **filter);
+
+/* Frees a filter. No search with it may be in progress. NULL is allowed. */
+ST_API void st_index_filter_close(st_index_filter *filter);
+
+/*
+ * Additional options of a search. All fields except struct_size may be 0. The ends divide the request's lists into one list per query, as
+ * in st_nearest_options. To exclude the entries of a CSR matrix, pass its indices as request->leave_out, and indptr + 1 as leave_out_ends.
+ */
+typedef struct st_index_search_options {
+    uint32_t struct_size;       /* sizeof(st_index_search_options) */
+    st_index_filter *search;    /* the ids to search, in place of request->search */
+    st_index_filter *leave_out; /* ids to exclude, in addition to request->leave_out */
+    const int64_t *search_ends, *leave_out_ends;
+} st_index_search_options;
+
+/* st_index_search with options, which may be NULL. */
+ST_API st_status st_index_search_with(st_context *context, st_index *index, const st_nearest_request *request,
+                                      const st_index_search_options *options, const void *queries, int64_t *ids, double *values);
 
 /*
  * Saves an index to path. If path is NULL, it saves to the file that the index was opened from or last saved to. Changes are appended to

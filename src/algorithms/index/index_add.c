@@ -8,6 +8,7 @@
 #include "base/hash64.h"
 #include "base/memory.h"
 #include "base/struct_compat.h"
+#include "index/index_convert.h"
 #include "index/index_state.h"
 #include "nearest/nearest_request.h"
 #include "nearest/row_norms.h"
@@ -50,6 +51,10 @@ static st_status check_vectors(const st_index_vectors *given, st_index_vectors *
 static st_status settle_shape(addition *of) {
     const st_index_vectors *vectors = of->vectors;
     st_row_shape *shape = &of->next->shape;
+    if (shape->metric == ST_NEAREST_HAMMING) {
+        const st_status status = st_nearest_check_bits(vectors->dtype, vectors->dtype);
+        if (status != ST_OK) return status;
+    }
     if (shape->dtype == 0) {
         shape->dtype = vectors->dtype;
         shape->cols = vectors->cols;
@@ -57,7 +62,7 @@ static st_status settle_shape(addition *of) {
         shape->has_names = vectors->names != NULL;
         return ST_OK;
     }
-    if (vectors->dtype != shape->dtype)
+    if (vectors->dtype != shape->dtype && shape->metric == ST_NEAREST_HAMMING)
         return st_fail(ST_E_ARGUMENT, "vectors: their dtype is %s, and that of the index %s; convert them", st_dtype_name(vectors->dtype),
                        st_dtype_name(shape->dtype));
     if (vectors->cols != shape->cols)
@@ -77,10 +82,10 @@ static st_status read_ids(addition *of) {
     const int64_t *ids = of->vectors->ids, count = of->vectors->count;
     of->ascends = ids[0] >= of->next_id;
     for (int64_t i = 0; i < count; i++) {
-        if (ids[i] < 0 || ids[i] == INT64_MAX)
-            return st_fail(ST_E_ARGUMENT, "ids[%lld] is %lld; ids are from 0 to 2^63 - 2", (long long)i, (long long)ids[i]);
-        if (i > 0 && ids[i] <= ids[i - 1]) of->ascends = 0;
-        if (ids[i] >= of->next_id) of->next_id = ids[i] + 1;
+        if (ids[i] == -1) return st_fail(ST_E_ARGUMENT, "ids[%lld] is -1, which marks a missing result; use any other id", (long long)i);
+        /* next_id cannot exceed INT64_MAX, so it does not show whether that id is in use. */
+        if ((i > 0 && ids[i] <= ids[i - 1]) || ids[i] == INT64_MAX) of->ascends = 0;
+        if (ids[i] >= of->next_id) of->next_id = ids[i] == INT64_MAX ? INT64_MAX : ids[i] + 1;
     }
     return ST_OK;
 }
@@ -226,9 +231,12 @@ static st_status place_vectors(addition *of) {
     st_index_state *next = of->next;
     char *to = of->block->vectors + (size_t)of->at * next->shape.row_bytes;
     st_status status = ST_OK;
-    copy_elements(of, to);
-    if (of->block->squares != NULL)
-        status = st_nearest_measure(of->resources, vectors->dtype, vectors->count, vectors->cols, to, of->block->squares + of->at);
+    if (vectors->dtype == next->shape.dtype)
+        copy_elements(of, to);
+    else
+        status = st_index_convert(of->resources, vectors, next->shape.dtype, to);
+    if (status == ST_OK && of->block->squares != NULL)
+        status = st_nearest_measure(of->resources, next->shape.dtype, vectors->count, vectors->cols, to, of->block->squares + of->at);
     for (int32_t span = 0; of->known > 0 && span < next->span_count && status == ST_OK; span++)
         status = st_index_block_need_marks(&of->resources->host, next->spans[span].block);
     if (status == ST_OK) status = st_index_expect_dropped(of->index, of->known);

@@ -90,6 +90,7 @@ void st_index_compact_rows(st_index *index) {
     for (int32_t i = 0; i < next->span_count; i++) st_index_block_release(host, next->spans[i].block);
     st_key_table_release(host, next->table); /* rows get other numbers */
     next->table = NULL;
+    next->compactions++;
     next->span_count = 0;
     next->rows = 0;
     next->gone = state->gone - gone;

@@ -103,7 +103,7 @@ static int32_t span_from(const st_index_state *state, int64_t id) {
 }
 
 int st_index_find_id(const st_index_state *state, int64_t id, st_index_place *place) {
-    if (state->rows == 0 || id < 0) return 0;
+    if (state->rows == 0 || id == -1) return 0;
     if (!state->ascends) return find_key(state, (uint64_t)id, NULL, place);
     const st_index_span *span = &state->spans[place->span];
     if (id < span->block->ids[0] || id > span->block->ids[span->count - 1]) {

@@ -282,10 +282,12 @@ static st_status take_file(st_index *index, const char *path, st_index_file *wri
     if (status != ST_OK) return status;
     const st_index_options options = {.path = path, .no_first_pass = !index->state->shape.wants_codes};
     if (is_outdated(index->state) && st_index_load(host, &options, ST_LARGE_PART, &state, &file) == ST_OK) {
-        if (file.check == written->check)
+        if (file.check == written->check) {
+            state->compactions = index->state->compactions + 1;
             st_index_set_state(index, state);
-        else
+        } else {
             st_index_state_release(host, state); /* another program was faster to replace it */
+        }
         st_index_file_forget(host, &file);
     }
     written->known = index->state->rows;

@@ -59,6 +59,7 @@ st_status st_index_state_copy(const st_host *host, const st_index_state *state, 
     if (made == NULL) return ST_E_MEMORY;
     made->ascends = state->ascends;
     made->change = state->change;
+    made->compactions = state->compactions;
     made->shape = state->shape;
     made->rows = state->rows;
     made->gone = state->gone;
@@ -118,6 +119,7 @@ static st_index *make_index(st_context *context, st_index_state *state) {
         return NULL;
     }
     made->state = state;
+    made->origin = made;
     made->context = context;
     made->resources = resources;
     made->forks = st_forks();
@@ -131,7 +133,7 @@ static st_status begin_state(const st_host *host, const st_index_options *option
         return st_fail(ST_E_ARGUMENT, "options.no_first_pass is %lld; it must be 0 or 1", (long long)options->no_first_pass);
     if (options->path != NULL) return st_index_load(host, options, ST_LARGE_PART, state, file);
     if (st_nearest_metric_name(options->metric) == NULL)
-        return st_fail(ST_E_ARGUMENT, "options.metric is %d; use ST_NEAREST_L2 (0), ST_NEAREST_DOT (1) or ST_NEAREST_COSINE (2)",
+        return st_fail(ST_E_ARGUMENT, "options.metric is %d; use ST_NEAREST_L2 (0), _DOT (1), _COSINE (2) or _HAMMING (3)",
                        options->metric);
     st_index_state *made = *state = st_index_state_make(host, 0);
     if (made == NULL) return ST_E_MEMORY;
@@ -165,6 +167,7 @@ st_status st_index_snapshot(st_index *index, st_index **snapshot) {
     st_index *made = *snapshot = make_index(index->context, st_index_hold_state(index));
     if (made == NULL) return ST_E_MEMORY;
     made->is_snapshot = 1;
+    made->origin = index->origin;
     const st_status status = st_index_check_mapping(made->state);
     if (status == ST_OK) return ST_OK;
     st_index_close(made);

@@ -83,8 +83,9 @@ typedef struct st_index_span {
 
 typedef struct st_index_state {
     atomic_int holders;
-    int32_t ascends; /* ids ascend with the rows, so lookups need no hash table */
-    uint64_t change; /* the last change that it includes */
+    int32_t ascends;      /* ids ascend with the rows, so lookups need no hash table */
+    uint64_t change;      /* the last change that it includes */
+    uint64_t compactions; /* how often the rows have been renumbered */
     st_row_shape shape;
     int64_t rows, gone; /* all rows, and how many of them are removed */
     int64_t next_id;
@@ -120,6 +121,7 @@ struct st_index {
     _Atomic uint32_t looking;      /* briefly locks `state`: 0, or the holder's fork count + 1 */
     st_index_state *state;
     int32_t is_snapshot;
+    const st_index *origin;       /* itself, or the index that it is a snapshot of; only compared, since that may be closed */
     pthread_mutex_t changing;     /* held for a whole change; guards all fields below */
     uint32_t forks;               /* fork count of the process that owns the mutex */
     int32_t is_changing, is_torn; /* is_torn: the process was forked during a change */

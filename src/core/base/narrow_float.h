@@ -5,6 +5,7 @@
 
 #include <math.h>
 #include <stdint.h>
+#include <string.h>
 
 /* A 16-bit format: stored mantissa bits, and the exponents of its least normal and greatest numbers. */
 typedef struct st_narrow_format {
@@ -33,15 +34,15 @@ static inline int st_narrow_is_tie(double value, const st_narrow_format *format)
 static inline uint16_t st_narrow_round(double value, const st_narrow_format *format) {
     const uint16_t sign = signbit(value) ? 0x8000u : 0;
     const uint32_t infinity = (uint32_t)(format->greatest - format->least + 2) << format->mantissa;
-    const double size = fabs(value);
+    uint64_t bits;
+    memcpy(&bits, &value, sizeof bits);
+    const int own = (int)(bits >> 52 & 0x7ff) - 1023, exponent = own < format->least ? format->least : own;
     if (isnan(value)) return (uint16_t)(sign | infinity | 1u << (format->mantissa - 1));
-    if (size >= ldexp(1, format->greatest + 1)) return (uint16_t)(sign | infinity);
-    if (size < ldexp(1, format->least - format->mantissa - 1)) return sign;
-    const int exponent = st_narrow_exponent(size, format);
-    const double scaled = ldexp(size, format->mantissa - exponent);
-    uint32_t whole = (uint32_t)scaled;
-    const double rest = scaled - whole;
-    whole += rest > 0.5 || (rest == 0.5 && (whole & 1) != 0);
+    if (own > format->greatest) return (uint16_t)(sign | infinity);
+    if (own < format->least - format->mantissa - 1) return sign;
+    const int dropped = 52 - format->mantissa + exponent - own;
+    const uint64_t implicit = UINT64_C(1) << 52, digits = (bits & (implicit - 1)) | implicit;
+    const uint32_t whole = (uint32_t)((digits + (UINT64_C(1) << (dropped - 1)) - 1 + (digits >> dropped & 1)) >> dropped);
     /* The implicit bit of a normal number adds one to the exponent field; a subnormal has neither. A carry does the
      * rest. */
     return (uint16_t)(sign | (((uint32_t)(exponent - format->least) << format->mantissa) + whole));

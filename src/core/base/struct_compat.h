@@ -43,6 +43,7 @@
 #define ST_LAST_st_host warn
 #define ST_LAST_st_index_info cols
 #define ST_LAST_st_index_options checks
+#define ST_LAST_st_index_search_options leave_out_ends
 #define ST_LAST_st_index_vectors replaces
 #define ST_LAST_st_json_parser release
 #define ST_LAST_st_logit_changes penalties

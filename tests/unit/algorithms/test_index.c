@@ -151,8 +151,8 @@ static void test_refusals(void **state) {
     st_index_vectors vectors = packed(rows, 3);
     vectors.ids = (int64_t[]){4, 2, 4};
     refuse(index, &vectors, "ids[0] and ids[2] are both 4");
-    vectors.ids = (int64_t[]){4, -2, 3};
-    refuse(index, &vectors, "ids[1] is -2");
+    vectors.ids = (int64_t[]){4, -1, 3};
+    refuse(index, &vectors, "ids[1] is -1");
     vectors.ids = (int64_t[]){4, 2, 3};
     assert_int_equal(st_index_add(index, &vectors, NULL), ST_OK);
     refuse(index, &vectors, "ids[0]: 4 is in the index");
@@ -162,8 +162,10 @@ static void test_refusals(void **state) {
     vectors = packed(rows, 2);
     vectors.cols = 2;
     refuse(index, &vectors, "vectors of 5 numbers");
-    vectors.dtype = ST_F16;
-    refuse(index, &vectors, "dtype is f16");
+    vectors = packed(rows, 1);
+    vectors.dtype = ST_F64;
+    vectors.elements = (const double[COLS]){1, 2, 1e39};
+    refuse(index, &vectors, "vectors[0, 2] is 1e+39");
     vectors.dtype = 77;
     refuse(index, &vectors, "dtype is 77");
     vectors = packed(NULL, 2);
@@ -355,6 +357,11 @@ static int use_all(st_context *context) {
     request.leave_out = (int64_t[]){2};
     request.leave_out_count = 1;
     failed += st_index_search(NULL, index, &request, rows + COLS, ids, NULL) != ST_OK;
+    st_index_search_options more = {.struct_size = sizeof more, .leave_out_ends = (int64_t[]){1}};
+    failed += st_index_filter_open(index, (int64_t[]){54, 3, 2, 3}, NULL, 4, &more.search) != ST_OK;
+    more.leave_out = more.search;
+    for (int i = 0; i < 2; i++) failed += st_index_search_with(NULL, index, &request, &more, rows + COLS, ids, NULL) != ST_OK;
+    st_index_filter_close(more.search);
     st_index_close(index);
     return failed;
 }
