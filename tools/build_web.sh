@@ -33,7 +33,7 @@ cmp -s "$work/texts.new" "$work/texts.c" || cp "$work/texts.new" "$work/texts.c"
 
 # Exclude modules that browsers do not need, kernels for other CPUs, and drivers that are loaded at run time.
 library=$(find src -name '*.c' | sort | grep -vE '^src/(core/windows|algorithms)/|/random_seed\.c$|/native/|_(avx2|avx512|neon)(_[a-z0-9_]+)?\.c$' |
-    grep -vE '^src/ml/(autograd|bilevel|checkpoint|mesh|primitives|pure|rule_fit|select_ops)/')
+    grep -vE '^src/ml/(autograd|bilevel|checkpoint|gpu_search|mesh|primitives|pure|rule_fit|select_ops)/')
 fast='/backends/cpu/|/rank/entry\.c|/spectral/fft_kernels_' # optimized for speed; everything else for size
 # Sources that differ by module. ST_BROWSER omits file access, ST_SMALL keeps only CPU selection, and ST_JANSSON enables tuning tables.
 differing=$(grep -rlE 'ST_(BROWSER|SMALL|JANSSON)\b' src --include='*.c' | sort)

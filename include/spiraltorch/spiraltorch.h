@@ -22,6 +22,7 @@
 #include "fft.h"
 #include "fractal.h"
 #include "gpu.h"
+#include "gpu_search.h"
 #include "gradient_callbacks.h"
 #include "groups.h"
 #include "host.h"
