@@ -84,7 +84,7 @@ if TYPE_CHECKING:
     from ._core.torch_mode import as_torch as as_torch
     from ._hyperbolic.embedding import Embedding, embed, load_embedding
     from ._io.serialization import load as load, save as save
-    from ._search.index import Index, Neighbours
+    from ._search.index import Index, IndexFilter, Neighbours
     from ._select.partial_quantile import PartialQuantile
     from ._select.sketch import QuantileSketch
     from ._select.sparse import sparse_topk
@@ -148,7 +148,7 @@ _dynamo_hook.install_hook()
 
 # Names that need no other package, but that most programs do without, and where they are.
 _SELDOM = {"Acceleration": "_accelerate.switch", "accelerate": "_accelerate.switch", "sparse_topk": "_select.sparse",
-           "Index": "_search.index", "Neighbours": "_search.index", "PartialQuantile": "_select.partial_quantile",
+           **dict.fromkeys(("Index", "IndexFilter", "Neighbours"), "_search.index"), "PartialQuantile": "_select.partial_quantile",
            "QuantileSketch": "_select.sketch", **dict.fromkeys(("Embedding", "embed", "load_embedding"), "_hyperbolic.embedding")}
 
 # By PyTorch's names, and where they are. The operators are in their table instead.
@@ -236,6 +236,7 @@ __all__ = [
     "Embedding",
     "Error",
     "Index",
+    "IndexFilter",
     "Neighbours",
     "PartialQuantile",
     "Plan",

@@ -179,14 +179,18 @@
     "3.0\n"
 
 #define ST_PY_DOC_NEAREST                                                                                                        \
-    "nearest(queries, database, k, metric='l2', *, search=None, leave_out=None)\n"                                               \
+    "nearest(queries, database, k, metric='l2', *, search=None, leave_out=None, device=None)\n"                                  \
     "--\n\n"                                                                                                                     \
     "The k nearest rows of a database for each query, exactly.\n\n"                                                              \
     "queries, database: floats, or integers of up to 32 bits, with a row for each vector; arrays as in topk. One query may\n"    \
     "    have one axis.\n"                                                                                                       \
-    "metric: 'l2' (squared distance, least first), 'dot' or 'cosine' (similarity, greatest first; 0 for a row of zeros).\n"      \
-    "search: the rows to look at, None for all. leave_out: those not to look at. Both as numbers, as a mask of booleans, or as\n" \
-    "    a list of either for each query; leave_out=numpy.arange(n)[:, None] leaves out each row of a database itself.\n\n"         \
+    "metric: 'l2' (squared distance, least first), 'dot' or 'cosine' (similarity, greatest first; 0 for a row of zeros), or\n"   \
+    "    'hamming' (differing bits, least first) for bits that are packed into uint8 or int8, as by numpy.packbits.\n"           \
+    "search: the rows to look at, None for all. leave_out: those not to look at. Both as numbers, as a mask of booleans, as a\n" \
+    "    list of either for each query, or as a CSR matrix of shape (queries, rows), whose stored entries name the rows.\n"      \
+    "    leave_out=numpy.arange(n)[:, None] leaves out each row of a database itself.\n"                                         \
+    "device: a GPU, such as 'cuda' or 'wgpu:0', that filters the rows; the results do not change. Each call uploads the\n"       \
+    "    database; an Index keeps it on the device. None, 'cpu' and 'auto' use only the CPU.\n\n"                                \
     "Returns TopK(values, indices), float64 and int64, k for each query, nearest first. Values are sums in double precision,\n"  \
     "and by these they are ranked: equal ones lowest index first, NaN last, the same on every machine and for every number of\n" \
     "threads. Where there are fewer than k rows, the others are index -1 and value nan.\n"                                       \
@@ -202,7 +206,7 @@
     "--\n\n"                                                                                                                     \
     "All rows of a database that are near enough to each query.\n\n"                                                             \
     "radius: the farthest value, itself included: for 'l2' a squared distance, and for 'dot' and 'cosine' the least\n"           \
-    "    similarity. All else as in nearest.\n\n"                                                                                \
+    "    similarity. All else as in nearest, which alone has device.\n\n"                                                        \
     "Returns Band(values, indices, counts): counts have a number for each query; values and indices have one axis, with the\n"   \
     "queries one after the other, each by ascending index. Raises what topk raises.\n\n"                                         \
     ">>> import numpy, spiraltorch\n"                                                                                            \

@@ -9,6 +9,7 @@
 
 #include "base/checked.h"
 #include "base/fail.h"
+#include "base/fp_env.h"
 #include "base/hash64.h"
 #include "base/memory.h"
 #include "index/index_search.h"
@@ -69,6 +70,7 @@ static st_status fill(st_index_filter *filter, const int64_t *ids, const char *c
 }
 
 st_status st_index_filter_open(st_index *index, const int64_t *ids, const char *const *names, int64_t count, st_index_filter **filter) {
+    ST_PLAIN_FLOATS;
     if (index == NULL || filter == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", index == NULL ? "index" : "filter");
     *filter = NULL;
     if (count < 0 || (uint64_t)count > SIZE_MAX / 64)

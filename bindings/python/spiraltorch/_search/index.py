@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import array
 import operator
-import sys
 
 from .. import _engine
 from .._core.exports import set_module
+from .inputs import is_sparse, read_ids, read_list
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
@@ -26,49 +26,7 @@ else:
     Neighbours.__module__ = "spiraltorch"
 
 
-def _number_of(given: Any, name: str) -> int:
-    if isinstance(given, bool) or type(given).__name__ == "bool_":
-        raise TypeError(f"{name}: {given!r} is not an id; give ids, not a boolean mask")
-    if isinstance(given, list):
-        raise TypeError(f"{name}: {given!r} is not an id; give one flat list of ids, which applies to all queries")
-    try:
-        return operator.index(given)
-    except TypeError:
-        raise TypeError(f"{name}: {given!r} is not an id; ids are non-negative integers or strings") from None
-
-
-def _read_ids(given: Any, name: str, skips_none: bool = False) -> Any:
-    """Convert ids to a list of str or an int64 buffer. A single id counts as a list of one. skips_none drops None padding."""
-    if isinstance(given, (bytes, bytearray)):
-        raise TypeError(f"{name}: bytes are not ids; decode them to text, or give a list of integers")
-    if isinstance(given, getattr(sys.modules.get("numpy.ma"), "MaskedArray", ())):
-        raise TypeError(f"{name}: is a masked array, whose mask would be ignored; give {name}.compressed()")
-    if hasattr(given, "to_numpy"):  # a Series of pandas or polars
-        given = given.to_numpy()
-    kind = getattr(getattr(given, "dtype", None), "kind", None)
-    if kind in ("i", "u") and given.ndim == 1 and not (kind == "u" and given.size and int(given.max()) >> 63):
-        return given.astype("int64", order="C")
-    if isinstance(given, array.array) and given.typecode == "q":
-        return given
-    if hasattr(given, "tolist"):
-        given = given.tolist()
-    if isinstance(given, str) or not hasattr(given, "__iter__"):
-        given = [given]
-    else:
-        given = [one for one in given if one is not None or not skips_none]
-    text = next((one for one in given if isinstance(one, str)), None)
-    if text is not None:
-        for one in given:
-            if not isinstance(one, str):
-                raise TypeError(f"{name}: {one!r} is not a string, but {text!r} is; give ids of one kind")
-        return given
-    try:
-        return array.array("q", [_number_of(one, name) for one in given])
-    except OverflowError:
-        raise ValueError(f"{name}: an id is above 2^63") from None
-
-
-def _as_array(found: _engine.Array) -> Any:
+def _as_array(found: Any) -> Any:
     """Convert to a NumPy array if NumPy is installed."""
     try:
         import numpy
@@ -81,13 +39,30 @@ def _plain(vectors: Any) -> Any:
     return vectors._elements() if hasattr(vectors, "_elements") else vectors
 
 
+def _is_list(vectors: Any) -> bool:
+    return isinstance(vectors, (list, tuple))
+
+
+class IndexFilter:
+    """A set of ids that is looked up once, for the `search` or `leave_out` argument of many searches. Index.filter creates it."""
+
+    _handle: Any
+
+    def __init__(self) -> None:
+        raise TypeError("an IndexFilter is created by index.filter(ids)")
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("an IndexFilter is not pickled or copied; call index.filter(ids) where it is needed")
+
+
 class Index:
     """A vector index with exact nearest-neighbor search. Threads may search it while others add and remove vectors.
 
     vectors, ids: the initial contents, as for add.
-    metric: 'l2', 'dot' or 'cosine', as for nearest.
+    metric: 'l2', 'dot', 'cosine' or 'hamming', as for nearest.
     first_pass: also store float32 and float64 vectors as int8, which makes searches several times faster and never changes a result. For
         float32, it takes about a quarter more memory.
+    device: a GPU, such as 'cuda' or 'wgpu:0', that keeps a float32 copy of the vectors and filters them. The results do not change.
 
     len(index) is the number of vectors, `id in index` tests for an id, and index[id] returns the vector or raises KeyError. The index
     stores no metadata: keep that in your own table, keyed by id.
@@ -100,20 +75,22 @@ class Index:
     (1, 2)
     """
 
-    def __init__(self, vectors: Any = None, ids: Any = None, metric: Literal["l2", "dot", "cosine"] = "l2", *,
-                 first_pass: bool = True) -> None:
+    def __init__(self, vectors: Any = None, ids: Any = None, metric: Literal["l2", "dot", "cosine", "hamming"] = "l2", *,
+                 first_pass: bool = True, device: str | None = None) -> None:
         self._index = _engine.index_open(metric, first_pass)
         if vectors is not None:
             self.add(vectors, ids)
         elif ids is not None:
             raise ValueError("ids: there are no vectors for them")
+        self._upload(device)
 
     @classmethod
-    def load(cls, path: str | os.PathLike[str], check: bool = False, *, first_pass: bool = True) -> Index:
+    def load(cls, path: str | os.PathLike[str], check: bool = False, *, first_pass: bool = True, device: str | None = None) -> Index:
         """Open an index that save wrote. This takes milliseconds at any size, because large parts are read only when searched.
 
         check: read the whole file now, and verify its checksums.
         first_pass: as for Index. Loading computes no int8 codes: if the file has none, save to a new path to add them.
+        device: as for Index. The vectors are then read and uploaded at once.
 
         If a crash interrupted the last save, the index has the contents of the save before it. Raises Error if the file is not an index or
         is corrupt.
@@ -123,6 +100,7 @@ class Index:
         """
         index = cls.__new__(cls)
         index._index = _engine.index_load(path, check, first_pass)
+        index._upload(device)
         return index
 
     def save(self, path: str | os.PathLike[str] | None = None) -> None:
@@ -137,28 +115,41 @@ class Index:
     def add(self, vectors: Any, ids: Any = None, replace: bool = False) -> Any:
         """Copy vectors into the index, and return their ids.
 
-        vectors: shape (n, dim), or (dim,) for one vector; any array that nearest accepts. The first call fixes the dtype and dim.
-        ids: non-negative integers or strings, in the order of the vectors. An index has one kind of id. By default, ids continue from the
+        vectors: shape (n, dim), or (dim,) for one vector; any array that nearest accepts, or lists of numbers. The first call fixes the dim
+            and the dtype, which is float32 for lists. Later vectors are converted; a number that overflows the dtype raises ValueError.
+        ids: strings, or any int64 but -1, in the order of the vectors. An index has one kind of id. By default, ids continue from the
             highest id that the index has ever had.
         replace: overwrite vectors whose ids already exist. Otherwise an existing id raises ValueError, and nothing is added.
         """
         if isinstance(ids, (set, frozenset)):
             raise TypeError("ids: a set has no order; give a list, in the order of the vectors")
-        given = None if ids is None else _read_ids(ids, "ids")
-        added = _engine.index_add(self._index, _plain(vectors), given, replace)
-        return given if isinstance(given, list) else added
+        given = None if ids is None else read_ids(ids, "ids")
+        if _is_list(vectors) and not vectors and (given is None or len(given) == 0):
+            return [] if _engine.index_info(self._index)[2] else _as_array(array.array("q"))
+        added = _engine.index_add(self._index, self._vectors(vectors, "vectors"), given, replace)
+        return given if isinstance(given, list) else _as_array(added) if _is_list(vectors) else added
 
     def remove(self, ids: Any) -> int:
         """Remove the vectors with the given id or ids, and return how many were removed. Unknown ids are ignored."""
         numbers = self._numbers(_engine.index_snapshot(self._index), ids, "ids")  # a snapshot checks the file that names are read from
         return _engine.index_remove(self._index, numbers)
 
+    def filter(self, ids: Any) -> IndexFilter:
+        """Return a filter of ids to pass as `search` or `leave_out`. Unlike a list, it is not looked up again for every search.
+
+        The filter follows the index: an id matches whenever the index has it, also if it is added or replaced later. Threads may share it.
+        """
+        made = IndexFilter.__new__(IndexFilter)
+        made._handle = _engine.index_filter(self._index, self._ids(self._index, ids, "ids"))
+        return made
+
     def search(self, queries: Any, k: int = 10, search: Any = None, leave_out: Any = None) -> Neighbours:
         """Find the exact k nearest vectors of each query.
 
-        queries: shape (n, dim), or (dim,) for one query.
+        queries: shape (n, dim), or (dim,) for one query. Lists are read as float32, or as float64 if the index needs that precision.
         search: the ids to search, or None for all.
-        leave_out: the ids to exclude. In both lists, unknown ids and the padding of an earlier result are ignored.
+        leave_out: the ids to exclude. In both lists, unknown ids and the padding of an earlier result are ignored. Either may be the
+            result of `filter`, or a CSR matrix with one row per query, whose stored entries' columns are that query's integer ids.
 
         Returns Neighbours(values, ids), each of shape (n, k) or (k,), nearest first. Ties go to the vector that was added first. If fewer
         than k vectors match, results are padded with value NaN and id -1 (None for string ids).
@@ -169,9 +160,19 @@ class Index:
         has_names = _engine.index_info(index)[2]
         if has_names:
             index = _engine.index_snapshot(index)  # where names stay until they are read
-        lists = [None if ids is None else self._numbers(index, ids, name) for ids, name in ((search, "search"), (leave_out, "leave_out"))]
-        values, ids = _engine.index_search(index, _plain(queries), k, *lists)
+        filters = self._filter(index, search, "search"), self._filter(index, leave_out, "leave_out")
+        values, ids = _engine.index_search(index, self._vectors(queries, "queries"), k, *filters, self._gpu)
+        if _is_list(queries):
+            values, ids = _as_array(values), _as_array(ids)
         return Neighbours(values, self._names(index, ids) if has_names else ids)
+
+    def device_stats(self) -> dict[str, int]:
+        """Return how many `queries` were searched with the GPU, and how many of them it `proved`. The others took a full search on the CPU.
+
+        Both are 0 for an index without a device.
+        """
+        queries, proved = (0, 0) if self._gpu is None else _engine.index_gpu_counts(self._gpu)
+        return {"queries": queries, "proved": proved}
 
     def __len__(self) -> int:
         return _engine.index_info(self._index)[3]
@@ -202,19 +203,44 @@ class Index:
         elif _engine.index_info(index)[2] or isinstance(id, bool) or not hasattr(id, "__index__"):
             return None
         number = operator.index(id)
-        return _engine.index_get(index, number) if 0 <= number < 1 << 63 else None
+        return _engine.index_get(index, number) if -1 << 63 <= number < 1 << 63 else None
 
-    def _numbers(self, index: Any, ids: Any, name: str) -> Any:
-        """Convert ids to the engine's integer ids."""
+    def _upload(self, device: str | None) -> None:
+        self._gpu = _engine.index_upload(self._index, device)
+
+    def _vectors(self, given: Any, name: str) -> Any:
+        """Convert vectors or queries to an array for the engine."""
+        if not _is_list(given):
+            return _plain(given)
+        metric, dtype, _, _, _ = _engine.index_info(self._index)
+        if metric == "hamming":
+            return read_list(given, name, dtype or "uint8")
+        is_wide = dtype in ("float64", "int32", "uint32") or (name == "vectors" and dtype is not None)  # so that they are rounded once
+        return read_list(given, name, "float64" if is_wide else "float32")
+
+    def _ids(self, index: Any, ids: Any, name: str) -> Any:
+        """Read ids, and check that they are of the index's kind."""
         _, dtype, has_names, _, _ = _engine.index_info(index)
-        given = _read_ids(ids, name, skips_none=has_names)
+        given = read_ids(ids, name, skips_none=has_names)
         if isinstance(given, list):
             if dtype is not None and not has_names:
                 raise TypeError(f"{name}: {given[0]!r} is text, and the ids of this index are numbers")
-            return _engine.index_numbers(index, given)
-        if has_names and len(given):
+        elif has_names and len(given):
             raise TypeError(f"{name}: {given[0]!r} is a number, and the ids of this index are text")
         return given
+
+    def _numbers(self, index: Any, ids: Any, name: str) -> Any:
+        """Convert ids to the engine's integer ids."""
+        given = self._ids(index, ids, name)
+        return _engine.index_numbers(index, given) if isinstance(given, list) else given
+
+    def _filter(self, index: Any, given: Any, name: str) -> Any:
+        """Convert `search` or `leave_out` to None, a filter's handle, a sparse matrix, or integer ids."""
+        if isinstance(given, IndexFilter):
+            return given._handle
+        if is_sparse(given) and _engine.index_info(index)[2]:
+            raise TypeError(f"{name}: the columns of a sparse matrix are numbers, and the ids of this index are text")
+        return given if given is None or is_sparse(given) else self._numbers(index, given, name)
 
     def _names(self, index: Any, ids: Any) -> Any:
         names = _engine.index_names(index, ids)
@@ -228,4 +254,4 @@ class Index:
         return found.reshape(shape)
 
 
-set_module("spiraltorch", Index)
+set_module("spiraltorch", Index, IndexFilter)

@@ -153,6 +153,10 @@ def _normalized(rows: Tensor) -> Tensor:
 @with_retry
 def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.Any = "l2", **words: typing.Any) -> "_engine.TopK[Tensor]":
     """Find the neighbors with the engine, then recompute only their distances or similarities with gradient tracking."""
+    if metric == "hamming":  # counts of bits have no gradient
+        first, second = (_array(x) if isinstance(x, Tensor) else x for x in (queries, database))
+        counted = _engine.nearest(first, second, k, metric, **words)
+        return _engine.TopK(_wrap(numpy.asarray(counted.values), float32), _wrap(numpy.asarray(counted.indices)))
     kind = _result_dtype(queries, database)
     ours, theirs = _cast(queries, kind), _cast(database, kind)
     first, second = ours._elements(), theirs._elements()

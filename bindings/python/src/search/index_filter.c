@@ -226,6 +226,52 @@ static int read_array(st_py_state *state, PyObject *given, const st_py_pickable 
     return failed ? -1 : 0;
 }
 
+/* ---- sparse matrices ------------------------------------------------------------------------------------------------------- */
+
+int st_py_is_sparse(PyObject *given) { return !is_sequence(given) && PyObject_HasAttrString(given, "tocsr"); }
+
+static int read_member(st_py_state *state, PyObject *matrix, const char *member, const st_py_pickable *from, st_py_picked *picked) {
+    const st_py_pickable alone = {.name = from->name, .each = from->each, .batch = -1, .length = -1};
+    PyObject *numbers = PyObject_GetAttrString(matrix, member);
+    const int failed = numbers == NULL || (is_sequence(numbers) ? add_sequence(state, numbers, &alone, picked)
+                                                                : read_array(state, numbers, &alone, picked)) < 0;
+    Py_XDECREF(numbers);
+    return failed ? -1 : 0;
+}
+
+static int check_csr(st_py_state *state, PyObject *matrix, const st_py_pickable *from) {
+    PyObject *format = PyObject_GetAttrString(matrix, "format");
+    const int is_csr = format != NULL && PyUnicode_Check(format) && PyUnicode_CompareWithASCIIString(format, "csr") == 0;
+    if (format != NULL && !is_csr)
+        PyErr_Format(PyExc_TypeError, "%s: has the sparse format %R; give %s.tocsr()", from->name, format, from->name);
+    Py_XDECREF(format);
+    st_py_picked shape = {0};
+    int failed = !is_csr || read_member(state, matrix, "shape", from, &shape) < 0;
+    if (!failed && from->length >= 0 && shape.count > 0 && shape.numbers[shape.count - 1] != from->length) {
+        PyErr_Format(PyExc_ValueError, "%s: the sparse matrix has %lld columns; expected %lld", from->name,
+                     (long long)shape.numbers[shape.count - 1], (long long)from->length);
+        failed = 1;
+    }
+    st_py_picked_free(&shape);
+    return failed ? -1 : 0;
+}
+
+/* Each row picks the columns of its stored entries. */
+static int read_csr(st_py_state *state, PyObject *matrix, const st_py_pickable *from, st_py_picked *picked) {
+    st_py_picked starts = {0};
+    int failed = check_csr(state, matrix, from) < 0 || read_member(state, matrix, "indptr", from, &starts) < 0 ||
+                 read_member(state, matrix, "indices", from, picked) < 0 || set_ends(from, starts.count - 1, picked) < 0;
+    int is_valid = !failed && starts.numbers[0] == 0;
+    for (int64_t row = 0; is_valid && row < from->batch; row++) {
+        picked->ends[row] = starts.numbers[row + 1];
+        is_valid = starts.numbers[row] <= picked->ends[row] && picked->ends[row] <= picked->count;
+    }
+    if (is_valid) picked->count = starts.numbers[from->batch];
+    if (!failed && !is_valid) PyErr_Format(PyExc_ValueError, "%s: its indptr does not ascend from 0 within its indices", from->name);
+    st_py_picked_free(&starts);
+    return is_valid ? 0 : -1;
+}
+
 /* ---- all that may be given --------------------------------------------------------------------------------------------------- */
 
 /* Whether a sequence has lists, and not numbers. */
@@ -270,6 +316,7 @@ int st_py_pick(st_py_state *state, PyObject *given, const st_py_pickable *from, 
     if (given == NULL || given == Py_None) return 0;
     picked->is_given = 1;
     if (is_sequence(given)) return read_list(state, given, from, picked);
+    if (st_py_is_sparse(given)) return read_csr(state, given, from, picked);
     return is_collection(given) ? add_one(state, given, from, picked) : read_array(state, given, from, picked);
 }
 

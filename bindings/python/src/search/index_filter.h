@@ -25,12 +25,15 @@ typedef struct st_py_picked {
 } st_py_picked;
 
 /*
- * Reads indices or booleans from a list, a set, an array, or a list with one of these per batch row. A mask has `length` entries. Indices
- * are not range-checked. None gives an empty filter. Raises TypeError or ValueError with the argument's name. Call st_py_picked_free
- * afterward, even on failure.
+ * Reads indices or booleans from a list, a set, an array, a list with one of these per batch row, or a CSR matrix. A mask has
+ * `length` entries. Indices are not range-checked. None gives an empty filter. Raises TypeError or ValueError with the argument's name.
+ * Call st_py_picked_free afterward, even on failure.
  */
 int st_py_pick(st_py_state *state, PyObject *given, const st_py_pickable *from, st_py_picked *picked);
 void st_py_picked_free(st_py_picked *picked);
+
+/* Whether an object is one of SciPy's sparse matrices or arrays, in any format. */
+int st_py_is_sparse(PyObject *given);
 
 /* Reads integers of any shape in C order: a scalar, a list, a list of equal-length lists, or an array. */
 int st_py_pick_shaped(st_py_state *state, PyObject *given, const char *name, st_py_picked *picked, int32_t *dims, int64_t *shape);

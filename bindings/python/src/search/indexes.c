@@ -13,7 +13,24 @@
 
 static const char type[] = "spiraltorch._engine.index";
 
+static const char filter_type[] = "spiraltorch._engine.index_filter", gpu_type[] = "spiraltorch._engine.gpu_index";
+
+/* An index's copy on a GPU, with the context that owns the device. The GIL guards the counts. */
+typedef struct gpu_copy {
+    st_gpu_index *copy;
+    st_py_context *context;
+    int64_t queries, proved;
+} gpu_copy;
+
 static void close_index(void *index) { st_index_close(index); }
+static void close_filter(void *filter) { st_index_filter_close(filter); }
+
+static void close_gpu_copy(void *object) {
+    gpu_copy *gpu = object;
+    st_gpu_index_close(gpu->copy);
+    if (gpu->context != NULL && st_py_context_leave(gpu->context) < 0) PyErr_WriteUnraisable(NULL);
+    PyMem_Free(gpu);
+}
 
 /* ---- ids -------------------------------------------------------------------------------------------------------------------------- */
 
@@ -179,35 +196,62 @@ static PyObject *remove_ids(PyObject *module, PyObject *arguments) {
 
 /* ---- searches --------------------------------------------------------------------------------------------------------------------- */
 
-static int run(st_py_state *state, st_index *index, const st_nearest_request *request, const st_py_array *queries, int64_t *ids,
-               double *values) {
-    if (st_py_array_check_same(state, queries, "queries") < 0) return -1;
+/* A `search` or `leave_out` argument: a filter, one list of ids, or one list per query. */
+typedef struct restriction {
+    st_index_filter *filter;
+    id_list list;
+    st_py_picked per_query;
+} restriction;
+
+typedef struct index_search {
+    st_index *index;
+    gpu_copy *gpu; /* NULL for the CPU */
+    st_py_array queries;
+    st_nearest_request request;
+    st_index_search_options options;
+} index_search;
+
+static int read_restriction(st_py_state *state, PyObject *given, const char *name, int64_t queries, restriction *read) {
+    const st_py_pickable rows = {.name = name, .each = "query", .batch = queries, .length = -1};
+    if (PyCapsule_CheckExact(given)) return (read->filter = st_py_handle_object(given, filter_type)) == NULL ? -1 : 0;
+    return given != Py_None && st_py_is_sparse(given) ? st_py_pick(state, given, &rows, &read->per_query) : read_ids(given, &read->list);
+}
+
+static void use_restriction(const restriction *read, const int64_t **ids, int64_t *count, const int64_t **ends, st_index_filter **filter) {
+    *ids = read->per_query.is_given ? read->per_query.numbers : read->list.ids;
+    *count = read->per_query.is_given ? read->per_query.count : read->list.count;
+    *ends = read->per_query.ends;
+    *filter = read->filter;
+}
+
+static int run(st_py_state *state, const index_search *of, int64_t *ids, double *values) {
+    if (st_py_array_check_same(state, &of->queries, "queries") < 0) return -1;
     st_py_context *context = st_py_context_enter_here(state);
-    st_status status;
     if (context == NULL) return -1;
-    Py_BEGIN_ALLOW_THREADS status = st_index_search(st_py_context_engine(context), index, request, queries->data, ids, values);
-    Py_END_ALLOW_THREADS if (status != ST_OK) st_py_raise(state, status);
+    st_context *engine = st_py_context_engine(context);
+    int64_t proved = 0;
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status =
+        of->gpu != NULL
+            ? st_gpu_index_search(engine, of->gpu->copy, of->index, &of->request, &of->options, of->queries.data, ids, values, &proved)
+            : st_index_search_with(engine, of->index, &of->request, &of->options, of->queries.data, ids, values);
+    PyEval_RestoreThread(thread);
+    if (status != ST_OK) st_py_raise(state, status);
+    if (status == ST_OK && of->gpu != NULL) {
+        of->gpu->queries += of->request.queries;
+        of->gpu->proved += proved;
+    }
     return st_py_context_leave(context) < 0 || status != ST_OK ? -1 : 0;
 }
 
-static PyObject *search_index(st_py_state *state, st_index *index, const st_py_array *queries, int64_t k, const id_list *search,
-                              const id_list *leave_out) {
-    const int32_t last = queries->dims - 1;
-    const int64_t shape[] = {last == 0 ? 1 : queries->shape[0], k};
-    st_nearest_request request;
+static PyObject *answer(st_py_state *state, const index_search *of) {
+    const st_py_array *queries = &of->queries;
+    const int64_t shape[] = {of->request.queries, of->request.k};
     st_py_outcome values = {.object = NULL}, ids = {.object = NULL};
     PyObject *result = NULL;
-    st_nearest_request_init(&request, shape[0], 0, queries->shape[last], k);
-    request.dtype = queries->dtype;
-    request.query_stride = last == 0 ? 0 : queries->strides[0];
-    request.query_col_stride = queries->strides[last];
-    request.search = search->ids;
-    request.search_count = search->count;
-    request.leave_out = leave_out->ids;
-    request.leave_out_count = leave_out->count;
-    if (st_py_outcome_make(state, queries, ST_F64, queries->dims, shape + 1 - last, &values) == 0 &&
-        st_py_outcome_make(state, queries, ST_I64, queries->dims, shape + 1 - last, &ids) == 0 &&
-        run(state, index, &request, queries, (int64_t *)(void *)ids.array.data, (double *)(void *)values.array.data) == 0) {
+    if (st_py_outcome_make(state, queries, ST_F64, queries->dims, shape + 2 - queries->dims, &values) == 0 &&
+        st_py_outcome_make(state, queries, ST_I64, queries->dims, shape + 2 - queries->dims, &ids) == 0 &&
+        run(state, of, (int64_t *)(void *)ids.array.data, (double *)(void *)values.array.data) == 0) {
         PyObject *first = st_py_outcome_finish(state, queries, &values);
         PyObject *second = first == NULL ? NULL : st_py_outcome_finish(state, queries, &ids);
         if (second != NULL) result = PyTuple_Pack(2, first, second);
@@ -219,24 +263,86 @@ static PyObject *search_index(st_py_state *state, st_index *index, const st_py_a
     return result;
 }
 
+static PyObject *search_index(st_py_state *state, index_search *of, int64_t k, PyObject *only, PyObject *without) {
+    const int32_t last = of->queries.dims - 1;
+    st_nearest_request *request = &of->request;
+    restriction lists[2] = {{.filter = NULL}, {.filter = NULL}};
+    PyObject *result = NULL;
+    st_nearest_request_init(request, last == 0 ? 1 : of->queries.shape[0], 0, of->queries.shape[last], k);
+    request->dtype = of->queries.dtype;
+    request->query_stride = last == 0 ? 0 : of->queries.strides[0];
+    request->query_col_stride = of->queries.strides[last];
+    if (read_restriction(state, only, "search", request->queries, &lists[0]) == 0 &&
+        read_restriction(state, without, "leave_out", request->queries, &lists[1]) == 0) {
+        use_restriction(&lists[0], &request->search, &request->search_count, &of->options.search_ends, &of->options.search);
+        use_restriction(&lists[1], &request->leave_out, &request->leave_out_count, &of->options.leave_out_ends, &of->options.leave_out);
+        result = answer(state, of);
+    }
+    for (int i = 0; i < 2; i++) {
+        drop_ids(&lists[i].list);
+        st_py_picked_free(&lists[i].per_query);
+    }
+    return result;
+}
+
 static PyObject *search(PyObject *module, PyObject *arguments) {
     st_py_state *state = st_py_state_of(module);
-    PyObject *handle, *queries, *wanted, *only, *without, *result = NULL;
-    st_py_array array;
-    id_list lists[2];
+    PyObject *handle, *queries, *wanted, *only, *without, *gpu;
+    index_search of = {.options = {.struct_size = sizeof of.options}};
     int64_t k;
-    if (!PyArg_ParseTuple(arguments, "OOOOO", &handle, &queries, &wanted, &only, &without)) return NULL;
-    st_index *index = st_py_handle_object(handle, type);
-    if (index == NULL || st_py_read_integer(wanted, "k", &k) < 0) return NULL;
+    if (!PyArg_ParseTuple(arguments, "OOOOOO", &handle, &queries, &wanted, &only, &without, &gpu)) return NULL;
+    of.index = st_py_handle_object(handle, type);
+    if (of.index == NULL || st_py_read_integer(wanted, "k", &k) < 0) return NULL;
     if (k < 0) return PyErr_Format(PyExc_ValueError, "k: %lld is negative", (long long)k);
-    const int first = read_ids(only, &lists[0]), second = read_ids(without, &lists[1]);
-    if (first == 0 && second == 0 && st_py_array_import(state, queries, "queries", 0, &array) == 0) {
-        if (st_py_check_vectors(&array, "queries", 1) == 0) result = search_index(state, index, &array, k, &lists[0], &lists[1]);
-        st_py_array_release(&array);
-    }
-    drop_ids(&lists[0]);
-    drop_ids(&lists[1]);
+    if (gpu != Py_None && (of.gpu = st_py_handle_object(gpu, gpu_type)) == NULL) return NULL;
+    if (st_py_array_import(state, queries, "queries", 0, &of.queries) < 0) return NULL;
+    PyObject *result = st_py_check_vectors(&of.queries, "queries", 1) == 0 ? search_index(state, &of, k, only, without) : NULL;
+    st_py_array_release(&of.queries);
     return result;
+}
+
+static PyObject *make_filter(PyObject *module, PyObject *arguments) {
+    PyObject *handle, *ids, *result = NULL;
+    id_list list;
+    if (!PyArg_ParseTuple(arguments, "OO", &handle, &ids)) return NULL;
+    st_index *index = st_py_handle_object(handle, type);
+    if (index == NULL) return NULL;
+    if (read_ids(ids, &list) == 0) {
+        st_index_filter *filter;
+        const st_status status = st_index_filter_open(index, list.ids, list.names, list.count, &filter);
+        result =
+            status == ST_OK ? st_py_handle_new(filter_type, filter, close_filter, handle) : st_py_raise(st_py_state_of(module), status);
+    }
+    drop_ids(&list);
+    return result;
+}
+
+static PyObject *upload(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *handle, *given;
+    const char *device;
+    if (!PyArg_ParseTuple(arguments, "OO", &handle, &given) || st_py_read_gpu(given, &device) < 0) return NULL;
+    if (device == NULL) Py_RETURN_NONE;
+    st_index *index = st_py_handle_object(handle, type);
+    if (index == NULL) return NULL;
+    gpu_copy *gpu = PyMem_Calloc(1, sizeof *gpu);
+    if (gpu == NULL) return PyErr_NoMemory();
+    gpu->context = st_py_context_enter(state);
+    if (gpu->context != NULL) {
+        PyThreadState *thread = PyEval_SaveThread();
+        const st_status status = st_gpu_index_open(st_py_context_engine(gpu->context), device, index, &gpu->copy);
+        PyEval_RestoreThread(thread);
+        if (status == ST_OK) return st_py_handle_new(gpu_type, gpu, close_gpu_copy, handle);
+        st_py_raise(state, status);
+    }
+    close_gpu_copy(gpu);
+    return NULL;
+}
+
+static PyObject *gpu_counts(PyObject *module, PyObject *handle) {
+    const gpu_copy *gpu = st_py_handle_object(handle, gpu_type);
+    (void)module;
+    return gpu == NULL ? NULL : Py_BuildValue("LL", (long long)gpu->queries, (long long)gpu->proved);
 }
 
 /* ---- names, and what is there ----------------------------------------------------------------------------------------------------- */
@@ -312,6 +418,9 @@ PyMethodDef st_py_index_functions[] = {
     {"index_add", add, METH_VARARGS, "Add vectors with ids (None, int64 or a list of str), and return their integer ids."},
     {"index_remove", remove_ids, METH_VARARGS, "Remove integer ids, and return how many were present."},
     {"index_search", search, METH_VARARGS, "Return the values and ids of each query's k nearest vectors, with optional id filters."},
+    {"index_filter", make_filter, METH_VARARGS, "Return a handle of a reusable filter of ids (int64 or a list of str)."},
+    {"index_upload", upload, METH_VARARGS, "Return a handle of an index's copy on a GPU, or None if the device is the CPU."},
+    {"index_gpu_counts", gpu_counts, METH_O, "Return how many queries a copy on a GPU has searched, and how many it has proved."},
     {"index_numbers", numbers, METH_VARARGS, "Map string ids to integer ids; -1 if unknown."},
     {"index_names", names, METH_VARARGS, "Map integer ids to string ids; None if unknown."},
     {"index_get", get, METH_VARARGS, "Return the vector of an integer id, or None."},

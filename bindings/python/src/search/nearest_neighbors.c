@@ -2,6 +2,8 @@
 /* nearest_neighbors.c - exact nearest-neighbor search between the rows of two matrices. */
 #include "search/nearest_neighbors.h"
 
+#include <string.h>
+
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
@@ -16,6 +18,7 @@ typedef struct search {
     st_nearest_options options;
     st_py_picked search, leave_out;
     double radius;
+    const char *device; /* NULL for the CPU */
 } search;
 
 static int is_product(const search *made) { return made->queries_name[0] == 'x'; }
@@ -68,6 +71,9 @@ static void describe_list(const search *made, const st_py_picked *picked, const 
 }
 
 static st_status run(st_context *engine, const search *made, int64_t *indices, double *values) {
+    if (made->device != NULL)
+        return st_gpu_nearest(engine, made->device, &made->request, &made->options, made->queries.data, made->database.data, indices,
+                              values, NULL);
     if (!is_product(made))
         return st_nearest_with(engine, &made->request, &made->options, made->queries.data, made->database.data, indices, values);
     return st_product_topk(engine, &made->request, made->queries.data, made->database.data, made->has_bias ? made->bias.data : NULL,
@@ -78,7 +84,7 @@ static int run_released(st_py_state *state, const search *made, int64_t *indices
     if (st_py_array_check_same(state, &made->queries, made->queries_name) < 0 ||
         st_py_array_check_same(state, &made->database, made->database_name) < 0)
         return -1;
-    st_py_context *context = st_py_context_enter_here(state);
+    st_py_context *context = made->device != NULL ? st_py_context_enter(state) : st_py_context_enter_here(state);
     st_status status;
     if (context == NULL) return -1;
     Py_BEGIN_ALLOW_THREADS status = run(st_py_context_engine(context), made, indices, values);
@@ -111,6 +117,14 @@ int st_py_read_metric(PyObject *given, int32_t *metric) {
     do names[count] = st_nearest_metric_name(count);
     while (names[count++] != NULL);
     return st_py_read_word(given, "metric", names, metric);
+}
+
+int st_py_read_gpu(PyObject *given, const char **device) {
+    *device = NULL;
+    if (given == NULL || given == Py_None) return 0;
+    if (st_py_read_device(given, device) < 0) return -1;
+    if (strcmp(*device, "cpu") == 0 || strcmp(*device, "cpu:0") == 0 || strcmp(*device, "auto") == 0) *device = NULL;
+    return 0;
 }
 
 /* Arguments of a call, borrowed; NULL where one is not given. */
@@ -198,17 +212,18 @@ static PyObject *answer_within(st_py_state *state, const search *made) {
 /* ---- the functions --------------------------------------------------------------------------------------------------------- */
 
 PyObject *st_py_nearest(PyObject *module, PyObject *arguments, PyObject *words) {
-    static char *names[] = {"queries", "database", "k", "metric", "search", "leave_out", NULL};
+    static char *names[] = {"queries", "database", "k", "metric", "search", "leave_out", "device", NULL};
     st_py_state *state = st_py_state_of(module);
-    PyObject *wanted;
+    PyObject *wanted, *device = NULL;
     given from = {0};
     search made = {.queries_name = "queries", .database_name = "database"};
     int64_t k;
-    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOO|O$OO:nearest", names, &from.queries, &from.database, &wanted, &from.metric,
-                                     &from.search, &from.leave_out))
+    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOO|O$OOO:nearest", names, &from.queries, &from.database, &wanted, &from.metric,
+                                     &from.search, &from.leave_out, &device))
         return NULL;
     if (st_py_is_tensor(state, from.queries) || st_py_is_tensor(state, from.database))
         return st_py_call_for_tensors("_nearest", arguments, words);
+    if (st_py_read_gpu(device, &made.device) < 0) return NULL;
     return st_py_read_integer(wanted, "k", &k) < 0 ? NULL : search_for(state, &from, k, &made, answer);
 }
 

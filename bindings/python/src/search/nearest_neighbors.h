@@ -15,4 +15,7 @@ int st_py_check_vectors(const st_py_array *array, const char *name, int least_di
 /* Parses a metric name. NULL means "l2". */
 int st_py_read_metric(PyObject *given, int32_t *metric);
 
+/* Parses a device name, and sets *device to NULL for the CPU. "auto" is the CPU, which needs no upload. */
+int st_py_read_gpu(PyObject *given, const char **device);
+
 #endif

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Narrow rows and few queries give the bits of a float64 search, and packed bits give their Hamming distances."""
+import numpy as np
+import pytest
+
+import spiraltorch as st
+
+
+def assert_same(found, wanted):
+    np.testing.assert_array_equal(found[1], wanted[1])
+    assert np.asarray(found[0]).tobytes() == np.asarray(wanted[0]).tobytes()
+
+
+@pytest.mark.parametrize("metric", ["l2", "dot", "cosine"])
+@pytest.mark.parametrize("dtype", ["float32", "float16", "int8", "uint8"])
+def test_every_form_of_query(metric, dtype):
+    random = np.random.default_rng(3)
+    low = 0 if dtype == "uint8" else -128
+    for cols in (15, 32, 47, 300):
+        database = random.integers(low, low + 256, (700, cols)).astype(dtype)
+        queries = random.integers(-255, 256, (30, cols)).astype("float64")
+        queries[1::4] += 0.5  # floats
+        queries[2::8] += 1e-9  # not even float32
+        queries[3], queries[7, 0], queries[11, 0] = 0, 256, np.nan
+        for kind in ("float32", "float64"):
+            wanted = st.nearest(queries.astype(kind), database.astype("float64"), 5, metric)
+            for count in (1, 2, 3, 5, 12, 24):
+                assert_same(st.nearest(queries[:count].astype(kind), database, 5, metric), [part[:count] for part in wanted])
+
+
+@pytest.mark.parametrize("cols", [2**14, 2**17])
+def test_integer_sums_do_not_overflow(cols):
+    database = np.full((40, cols), 255, "uint8")
+    database[np.arange(40), np.arange(40)] = np.arange(40)[::-1]
+    found = st.nearest(np.full(cols, -255, "int16"), database, 2)
+    assert found.indices.tolist() == [39, 38] and found.values[0] == (cols - 1) * 510**2 + 255**2
+
+
+def test_few_queries_among_many_copies():
+    database = np.tile(np.random.default_rng(4).normal(size=(3, 40)).astype("float32"), (3000, 1))
+    found = st.nearest(database[:6], database, 3, leave_out=[[0], [], [2, 5, 8], [], [], []])
+    assert found.indices.tolist() == [[3, 6, 9], [1, 4, 7], [11, 14, 17], [0, 3, 6], [1, 4, 7], [2, 5, 8]]
+
+
+def distances_of(queries, database):
+    return np.unpackbits(queries[:, None] ^ database, axis=-1).sum(-1).astype("float64")
+
+
+def lowest(distances, k):
+    order = distances.argsort(axis=1, kind="stable")[:, :k]
+    return np.take_along_axis(distances, order, 1), order
+
+
+@pytest.mark.parametrize("size", [1, 4, 7, 8, 16, 32, 45, 48, 64, 96, 128, 131])
+def test_hamming(size):
+    random = np.random.default_rng(size)
+    database, queries = (random.integers(0, 256, (rows, size), dtype="uint8") for rows in (4500, 5))
+    distances = distances_of(queries, database)
+    wanted = lowest(distances, 7)
+    assert_same(st.nearest(queries, database, 7, "hamming"), wanted)
+    assert_same(st.nearest(queries.view("int8"), database.view("int8"), 7, "hamming"), wanted)
+    assert_same(st.nearest(np.asfortranarray(queries), np.asfortranarray(database), 7, "hamming"), wanted)
+    assert_same(st.nearest(queries, database[::-1], 7, "hamming"), lowest(distances[:, ::-1], 7))
+
+
+@pytest.mark.parametrize("count", [3, 1100])
+def test_hamming_with_filters_and_a_radius(count):
+    random = np.random.default_rng(5)
+    database, queries = (random.integers(0, 256, (rows, 2), dtype="uint8") for rows in (500, count))
+    distances = distances_of(queries, database)
+    for share in (0.08, 0.7):
+        allowed = random.random(distances.shape) < share
+        wanted = lowest(np.where(allowed, distances, np.inf), 4)
+        assert_same(st.nearest(queries, database, 4, "hamming", search=allowed), wanted)
+        assert_same(st.nearest(queries, database, 4, "hamming", leave_out=~allowed), wanted)
+    for radius in (-1, 0, 4, 4.5, np.inf):
+        found, near = st.within(queries, database, radius, "hamming"), distances <= radius
+        assert_same(found, (distances[near], near.nonzero()[1]))
+
+
+def test_an_index_of_bits(tmp_path):
+    database = np.random.default_rng(6).integers(0, 256, (200, 6), dtype="uint8")
+    index = st.Index(database[:150], metric="hamming")
+    index.add(database[150:].tolist())
+    index.remove(0)
+    index.save(tmp_path / "bits.index")
+    wanted = st.nearest(database[:3], database, 4, "hamming", leave_out=[0])
+    assert_same(st.Index.load(tmp_path / "bits.index", check=True).search(database[:3].tolist(), 4), wanted)
+    tensor = st.tensor(database, dtype=st.uint8)
+    assert st.nearest(tensor[:3], tensor, 4, "hamming", leave_out=[0]).values.tolist() == wanted.values.tolist()
+
+
+BITS = np.zeros((2, 4), "uint8")
+
+
+@pytest.mark.parametrize(("call", "words"), [
+    (lambda: st.nearest(BITS, BITS.astype("float32"), 1, "hamming"), "vectors have dtype f32; pack their bits"),
+    (lambda: st.nearest(BITS.view("int8"), BITS, 1, "hamming"), "queries have dtype i8"),
+    (lambda: st.Index(BITS.astype("int32"), metric="hamming"), "pack their bits"),
+    (lambda: st.Index(BITS, metric="hamming").add(BITS.view("int8")), "dtype is i8"),
+    (lambda: st.Index([[1, 256]], metric="hamming"), "integers from 0 to 255"),
+])
+def test_hamming_needs_packed_bits(call, words):
+    with pytest.raises(ValueError, match=words):
+        call()
