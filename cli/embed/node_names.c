@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "spiraltorch/delimited.h"
+
 static uint64_t hash_of(const char *text, size_t length) {
     uint64_t hash = 0xcbf29ce484222325u; /* FNV-1a */
     for (size_t i = 0; i < length; i++) hash = (hash ^ (unsigned char)text[i]) * 0x100000001b3u;
@@ -68,7 +70,10 @@ int64_t st_names_add(st_names *names, const char *text, size_t length) {
 }
 
 int64_t st_names_find(const st_names *names, const char *text, size_t length) {
-    return names->slot_count > 0 ? names->slots[find_slot(names, text, length)] - 1 : -1;
+    int64_t number = names->slot_count > 0 ? names->slots[find_slot(names, text, length)] - 1 : -1;
+    for (int64_t i = 0; i < names->count && number < 0; i++)
+        if (st_delimited_same_name(st_names_at(names, i), (int64_t)strlen(st_names_at(names, i)), text, (int64_t)length)) number = i;
+    return number;
 }
 
 void st_names_drop(st_names *names, int64_t count) {

@@ -19,7 +19,7 @@ typedef struct st_names {
 /* Returns the number of a name, and adds the name if it is new. Returns -1 if out of memory. */
 int64_t st_names_add(st_names *names, const char *text, size_t length);
 
-/* Returns the number of a name, or -1 if it is unknown. */
+/* Returns the number of a name, or -1 if it is unknown. If no name has these bytes, one in another encoding may match. */
 int64_t st_names_find(const st_names *names, const char *text, size_t length);
 
 const char *st_names_at(const st_names *names, int64_t number);

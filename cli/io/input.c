@@ -426,6 +426,11 @@ static st_status count_text(st_input *input, const st_delimited_block *text) {
         input->first_unread = info.first_unread;
         input->unread_in = st_input_has_files(&input->options) ? input->options.paths[input->file] : NULL;
     }
+    if (input->repeated_headers == 0 && info.repeated_headers > 0 && !input->options.quiet) {
+        input->repeated_headers = info.repeated_headers;
+        st_progress_hide(&input->progress);
+        st_input_note(input, NULL, "lines that repeat the header were skipped");
+    }
     int64_t known = input->before.bytes + info.bytes - input->progress.done;
     st_progress_add(&input->progress, input->about.size < 0 ? text->count : known);
     if (text->count > 0) {

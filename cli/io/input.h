@@ -48,6 +48,7 @@ typedef struct st_input {
     int64_t unread, first_unread; /* of `missing`, as st_delimited_info has them */
     const char *unread_in;        /* several files: the one that first_unread is a line of */
     int64_t beyond;               /* integers that 64 bits do not hold */
+    int64_t repeated_headers;     /* nonzero once a note has reported one */
     st_input_units units;
     int32_t cells; /* how text is read, and in which unit: as the first file says that has one */
     char unit[8];

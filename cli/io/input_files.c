@@ -55,7 +55,7 @@ static int keep_about(st_input *input) {
     st_delimited_info *about = &input->about;
     const int32_t count = about->show_count + about->by_count;
     size_t bytes = (size_t)count * sizeof(char *) + strlen(about->column) + strlen(about->note) + strlen(about->unit) +
-                   (size_t)about->header_length + 4;
+                   strlen(about->column_unit) + (size_t)about->header_length + 5;
     for (int32_t i = 0; i < count; i++) bytes += strlen(about->names[i]) + 1;
     const char **names = malloc(bytes);
     if (!names) return st_cli_fail(input->options.command, "out of memory");
@@ -65,6 +65,7 @@ static int keep_about(st_input *input) {
     about->column = keep_text(&to, about->column, strlen(about->column));
     about->note = keep_text(&to, about->note, strlen(about->note));
     about->unit = keep_text(&to, about->unit, strlen(about->unit));
+    about->column_unit = keep_text(&to, about->column_unit, strlen(about->column_unit));
     if (about->header) about->header = keep_text(&to, about->header, (size_t)about->header_length);
     input->kept = names;
     return ST_CLI_OK;
@@ -81,13 +82,17 @@ static char *join(const char *const *names, int32_t count) {
     return list;
 }
 
+static int is_same_name(const char *a, const char *b) {
+    return strcasecmp(a, b) == 0 || st_delimited_same_name(a, (int64_t)strlen(a), b, (int64_t)strlen(b));
+}
+
 /* Whether the columns that were found are called as those of the first file; positions are, where that has no names. */
 static int has_columns(const st_input *input, const st_delimited_info *found) {
     const st_delimited_info *about = &input->about;
     if (!about->has_header) return 1;
-    if (!found->has_header || (input->options.text.column && strcasecmp(about->column, found->column) != 0)) return 0;
+    if (!found->has_header || (input->options.text.column && !is_same_name(about->column, found->column))) return 0;
     for (int32_t i = 0; i < about->show_count + about->by_count; i++)
-        if (strcasecmp(about->names[i], found->names[i]) != 0) return 0;
+        if (!is_same_name(about->names[i], found->names[i])) return 0;
     return 1;
 }
 
@@ -136,6 +141,12 @@ static int check_records(const st_input *input, const char *path, const st_delim
                        is_header ? "separator" : "header", input->name);
 }
 
+/* Whether the headers of two files give different units. Units in the cells are checked or converted by the reader. */
+static int has_other_unit(const st_delimited_info *first, const st_delimited_info *found) {
+    if (*found->unit || found->cells == ST_CELLS_DURATIONS || found->cells == ST_CELLS_DATES) return 0;
+    return *first->column_unit && *found->column_unit && strcmp(first->column_unit, found->column_unit) != 0;
+}
+
 static int open_file(const st_input *input, const char *path, int threads, st_delimited **reader, st_delimited_info *found) {
     st_delimited_options options = input->options.text;
     options.threads = threads;
@@ -143,6 +154,9 @@ static int open_file(const st_input *input, const char *path, int threads, st_de
     if (input->cells == ST_CELLS_DURATIONS) options.cells = ST_CELLS_DURATIONS;
     if (*input->unit) options.unit = input->unit;
     const int status = open_by_names(input, path, &options, reader, found);
+    if (status == ST_CLI_OK && has_other_unit(&input->about, found))
+        return st_cli_fail(input->options.command, "%s: column %s is in %s, but in %s in %s; convert them to one unit", path, found->column,
+                           found->column_unit, input->about.column_unit, input->name);
     return status == ST_CLI_OK ? check_records(input, path, found) : status;
 }
 
@@ -166,7 +180,7 @@ static int check_file(st_input *input, const char *path) {
     if (!can_repeat && input->options.again) return fail_pipe(input, path);
     if (size == 0 || !can_repeat || is_standard(path)) return ST_CLI_OK;
     st_delimited *reader = NULL;
-    st_delimited_info found = {.struct_size = sizeof found, .note = ""};
+    st_delimited_info found = {.struct_size = sizeof found, .note = "", .unit = "", .column_unit = ""};
     const int status = open_file(input, path, 1, &reader, &found);
     st_delimited_close(reader);
     return status;
@@ -203,7 +217,7 @@ static void find_unit(st_input *input, const st_delimited_info *found) {
 
 static int open_at(st_input *input, int32_t at) {
     const char *path = input->options.paths[at];
-    st_delimited_info found = {.struct_size = sizeof found, .note = "", .unit = ""};
+    st_delimited_info found = {.struct_size = sizeof found, .note = "", .unit = "", .column_unit = ""};
     st_delimited_close(input->text);
     input->text = NULL;
     input->file = at;

@@ -8,7 +8,7 @@
 static const char *const headers[] = {"auto", "yes", "no", NULL};    /* as ST_HEADER_* */
 static const char *const missing[] = {"skip", "error", "any", NULL}; /* as ST_MISSING_* */
 static const char *const decimals[] = {"auto", ".", ",", NULL};
-static const char *const types[] = {"number", "date", "dmy", "mdy", NULL}; /* the last two as ST_DAY_FIRST and ST_MONTH_FIRST */
+static const char *const types[] = {"number", "date", "dmy", "mdy", "ymd", NULL}; /* the last three from ST_DAY_FIRST on */
 static const char *const m_suffixes[] = {"auto", "minutes", "milli", "meters", NULL};
 enum { M_AUTO, M_MINUTES, M_MILLI, M_METERS };
 
@@ -27,7 +27,7 @@ int32_t st_text_setup_options(st_text_setup *text, st_option *options) {
          NULL},
         {"missing", 0, ST_OPTION_WORD, "skip|error|any",
          "text: skip empty cells, NA, NULL and similar (default); report\nthem as an error; or skip any cell that is not a number",
-         &text->missing, 0, 0, missing, NULL},
+         &text->missing, 0, 0, missing, &text->has_missing},
         {"null", 0, ST_OPTION_TEXT, "CELL[,...]", "text: more values to treat as missing, such as -999,unknown", &text->options.null, 0, 0,
          NULL, NULL},
         {"decimal", 0, ST_OPTION_WORD, "C", "text: the decimal separator, . or , (default: detected)", &text->decimal, 0, 0, decimals,
@@ -37,9 +37,11 @@ int32_t st_text_setup_options(st_text_setup *text, st_option *options) {
          NULL, NULL},
         {"m-suffix", 0, ST_OPTION_WORD, "minutes|milli|meters",
          "text: what m means in 250m; required if such cells are mixed\nwith bare numbers", &text->m_suffix, 0, 0, m_suffixes, NULL},
-        {"type", 0, ST_OPTION_WORD, "number|date|dmy|mdy",
-         "text: the column's type; dmy and mdy are dates such as 05/06/2024\nwith the day or the month first", &text->type, 0, 0, types,
-         NULL},
+        {"type", 0, ST_OPTION_WORD, "number|date|dmy|mdy|ymd",
+         "text: the column's type; dmy, mdy and ymd are dates such as\n05/06/24 with the day, the month or the year first", &text->type, 0,
+         0, types, NULL},
+        {"time-format", 0, ST_OPTION_TEXT, "FORMAT", "text: read dates with the codes of strptime and %f, as in\n'%d.%m.%y %H:%M:%S.%f'",
+         &text->options.time_format, 0, 0, NULL, NULL},
     };
     _Static_assert(sizeof own / sizeof own[0] == ST_TEXT_SETUP_OPTIONS, "the header says how many");
     memcpy(options, own, sizeof own);
@@ -62,21 +64,22 @@ static int32_t delimiter_of(const char *text) {
 
 static const char *first_given(const st_text_setup *text) {
     const st_delimited_options *options = &text->options;
-    return options->column       ? "column"
-           : options->show       ? "show"
-           : options->by         ? "by"
-           : text->delimiter     ? "delimiter"
-           : text->header        ? "header"
-           : options->skip_lines ? "skip-lines"
-           : options->comment    ? "comment"
-           : text->missing       ? "missing"
-           : options->null       ? "null"
-           : text->decimal       ? "decimal"
-           : text->thousands     ? "thousands"
-           : text->units         ? "units"
-           : text->m_suffix      ? "m-suffix"
-           : text->type          ? "type"
-                                 : NULL;
+    return options->column        ? "column"
+           : options->show        ? "show"
+           : options->by          ? "by"
+           : text->delimiter      ? "delimiter"
+           : text->header         ? "header"
+           : options->skip_lines  ? "skip-lines"
+           : options->comment     ? "comment"
+           : text->missing        ? "missing"
+           : options->null        ? "null"
+           : text->decimal        ? "decimal"
+           : text->thousands      ? "thousands"
+           : text->units          ? "units"
+           : text->m_suffix       ? "m-suffix"
+           : text->type           ? "type"
+           : options->time_format ? "time-format"
+                                  : NULL;
 }
 
 int st_text_setup_check(st_text_setup *text, const char *command) {
@@ -85,15 +88,22 @@ int st_text_setup_check(st_text_setup *text, const char *command) {
     options->header = text->header;
     options->missing = text->missing;
     options->decimal = text->decimal ? *decimals[text->decimal] : 0;
-    options->cells = text->type ? ST_CELLS_DATES : text->units ? ST_CELLS_UNITS : ST_CELLS_NUMBERS;
+    const int has_dates = text->type || options->time_format;
+    options->cells = has_dates ? ST_CELLS_DATES : text->units ? ST_CELLS_UNITS : ST_CELLS_NUMBERS;
     options->day = text->type > 1 ? text->type - 1 : ST_DAY_AUTO;
     text->given = first_given(text);
-    if (text->type && text->units) {
-        return st_cli_usage(command, "--units: reads sizes, but --type date reads dates; leave one of them out");
+    if (options->time_format && options->day != ST_DAY_AUTO) {
+        return st_cli_usage(command, "--type: sets the order of dates, and so does --time-format; leave one of them out");
     }
-    if (text->m_suffix != M_AUTO && (text->type || text->units)) {
+    if (has_dates && text->units) {
+        return st_cli_usage(command, "--units: reads sizes, but %s reads dates; leave one of them out",
+                            text->type ? "--type date" : "--time-format");
+    }
+    if (text->m_suffix != M_AUTO && (has_dates || text->units)) {
         return st_cli_usage(command, "--m-suffix: does not apply to the %s; leave one of them out",
-                            text->units ? "sizes of --units" : "dates of --type");
+                            text->units  ? "sizes of --units"
+                            : text->type ? "dates of --type"
+                                         : "dates of --time-format");
     }
     if (text->m_suffix == M_MINUTES) options->cells = ST_CELLS_DURATIONS;
     if (text->m_suffix == M_MILLI) options->cells = ST_CELLS_MILLI;

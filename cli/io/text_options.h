@@ -6,13 +6,14 @@
 #include "spiraltorch/delimited.h"
 #include "support/options.h"
 
-enum { ST_TEXT_SETUP_OPTIONS = 12 };
+enum { ST_TEXT_SETUP_OPTIONS = 13 };
 
 typedef struct st_text_setup {
     st_delimited_options options; /* complete after st_text_setup_check; strings point into argv */
     const char *given;            /* after st_text_setup_check: the first text-only option given, or NULL */
     const char *delimiter, *thousands;
     int32_t header, missing, decimal, type, units, m_suffix; /* indices into keyword lists, or flags */
+    int32_t has_missing;                                     /* --missing was given */
 } st_text_setup;
 
 /* Writes ST_TEXT_SETUP_OPTIONS option definitions that parse into a zeroed `text`. Returns their count. */

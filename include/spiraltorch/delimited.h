@@ -36,8 +36,11 @@ enum { ST_HEADER_AUTO = 0, ST_HEADER_YES = 1, ST_HEADER_NO = 2 };
 enum { ST_CELLS_NUMBERS = 0, ST_CELLS_UNITS = 1, ST_CELLS_DATES = 2, ST_CELLS_TEXT = 3, ST_CELLS_NONE = 4, ST_CELLS_DURATIONS = 5 };
 /* Numbers with an optional suffix m for thousandths, as Kubernetes writes CPU quantities: 250m is 0.25. */
 enum { ST_CELLS_MILLI = 6 };
-/* The order of day and month in a date such as 05/06/2024. */
-enum { ST_DAY_AUTO = 0, ST_DAY_FIRST = 1, ST_MONTH_FIRST = 2 };
+/* The order of day and month in a date such as 05/06/2024. ST_YEAR_FIRST is for two-digit years, as in 24-06-05. */
+enum { ST_DAY_AUTO = 0, ST_DAY_FIRST = 1, ST_MONTH_FIRST = 2, ST_YEAR_FIRST = 3 };
+/* Flags for the parts that a timestamp has. Two-digit years are 1969 to 2068, and a missing year is ST_ASSUMED_YEAR, a leap year. */
+enum { ST_TIME_HAS_CENTURY = 1, ST_TIME_HAS_YEAR = 2, ST_TIME_HAS_DAY = 4, ST_TIME_HAS_CLOCK = 8, ST_TIME_HAS_ZONE = 16 };
+enum { ST_ASSUMED_YEAR = 2000 };
 /* Skip missing cells, or reject them. ST_MISSING_ANY also skips non-numeric cells and records with more fields than the first line. */
 enum { ST_MISSING_LEFT_OUT = 0, ST_MISSING_REFUSED = 1, ST_MISSING_ANY = 2 };
 
@@ -54,14 +57,25 @@ typedef struct st_delimited_options {
     int64_t line_limit;   /* maximum record length in bytes; 0: 64 MiB */
     const char *comment;  /* skip lines with this prefix; NULL: none */
     const char *column;   /* the column to read: a header name, a 1-based position, or -1 for the last field (each line's last
-                             word in whitespace-separated text); NULL: lines have only one field */
+                             word in whitespace-separated text); NULL: lines have only one field. With ST_CELLS_DATES, also a
+                             date column and a time column, separated by a comma */
     const char *show;     /* comma-separated names or positions of columns to return as text; NULL: none. Unless a column has
                              that name, "9-" means the raw record from field 9 on, and "file" means the file's path */
     const char *by;       /* more text columns, given like `show`, to group by */
     const char *null;     /* comma-separated extra markers for missing values; numbers match in any spelling; NULL: none */
     int64_t first_record; /* number of the first record, for a file that continues earlier files */
-    int32_t day;          /* ST_DAY_AUTO (detect from the first lines), ST_DAY_FIRST or ST_MONTH_FIRST */
+    int32_t day;          /* ST_DAY_AUTO (detect from the first lines), ST_DAY_FIRST, ST_MONTH_FIRST or ST_YEAR_FIRST */
     const char *unit;     /* unit of the numbers, such as info.unit of another file, or "m" for meters; NULL: detect */
+    /*
+     * With ST_CELLS_DATES: the format of the timestamps, in the codes of strptime; NULL: detect. The codes are %Y %y %m %b %B %h %d %e %j
+     * %a %A %H %k %I %l %p %M %S %z %Z %s %F %D %T %R %r %n %t %%, and %f for a fraction of a second. Names are English.
+     */
+    const char *time_format;
+    /*
+     * Nonzero: records are consecutive samples. Unless missing cells are rejected, a line that was cut short is then a missing record, and
+     * an occasional empty line in a file with one column takes a record number.
+     */
+    int32_t is_series;
 } st_delimited_options;
 
 /* The detected format, and running counts. The reader owns the strings, which are valid until it is closed. */
@@ -101,6 +115,12 @@ typedef struct st_delimited_info {
      * 0. If its key recurs in the first 100 records, the line is read as data instead.
      */
     int64_t doubtful_header;
+    int64_t table_line;       /* line number of the header, or else of the first record */
+    int64_t position;         /* 1-based position of the numeric column; 0: the last word of each line */
+    int64_t repeated_headers; /* lines so far that repeat a line of the header, and were skipped; they are not records */
+    const char *column_unit;  /* for display, in UTF-8: the unit of the values, from the cells, a row of units or the preamble; or "" */
+    double sample_interval;   /* seconds from one record to the next, if the header gives them; otherwise 0 */
+    int32_t time_parts;       /* with ST_CELLS_DATES: the ST_TIME_HAS_* flags of the first timestamp */
 } st_delimited_info;
 
 /* A block of numbers, in file order. The pointers are valid until the next call of st_delimited_next, _rewind or _close. */
@@ -154,6 +174,12 @@ ST_API st_status st_delimited_rewind(st_delimited *reader);
 
 /* Closes the reader, even in the middle of a file. NULL is allowed. */
 ST_API void st_delimited_close(st_delimited *reader);
+
+/*
+ * Returns 1 if two names are the same text, and otherwise 0. Each may be UTF-8, precomposed or decomposed, or else Windows-1252. Column
+ * names are matched this way. Lengths are in bytes.
+ */
+ST_API int32_t st_delimited_same_name(const char *a, int64_t a_length, const char *b, int64_t b_length);
 
 /*
  * Formats a number from a block in its shortest round-trip form, and returns the length. The output matches st_format_element for a

@@ -153,8 +153,8 @@ def test_counting_the_first_words_of_phrases():
     assert counts("10.0.0.1 GET /a\n10.0.0.1 GET /b\n") == ([("10.0.0.1", 2)], "")
 
 
-@pytest.mark.parametrize("cell, cause", [("180 cm", "unsupported unit"), ("175cm", "unsupported unit"), ("5'11\"", "such as inches"),
-                                         ("(5)", "minus sign"), ("<0.5", "a bound"), ("1:05:00 PM", "24-hour clock")])
+@pytest.mark.parametrize("cell, cause", [("18 hands", "unsupported unit"), ("175th", "unsupported unit"), ("5'11\"", "such as inches"),
+                                         ("<0.5", "a bound")])
 def test_an_error_names_why_a_cell_is_not_a_number(cell, cause):
     message = error("topk", "-k", 1, "-c", "v", "-", input=column(cell, cell), status=1)
     assert cause in message and "with a point" not in message

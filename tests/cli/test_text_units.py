@@ -85,7 +85,9 @@ def test_a_unit_that_was_not_read(text, arguments):
 
 def test_a_zone_that_was_not_read():
     text = "2024-05-06 09:00:00 CEST a\n2024-05-06 08:00:00 UTC b\n"
-    assert "the time zone name after 1 time was ignored" in ranked(text, "-c", 1, "--type", "date")[1]
+    assert ranked(text, "-c", 1, "--type", "date") == (["2024-05-06 08:00:00 UTC", "2024-05-06 09:00:00 CEST"], "")
+    for doubtful in ("CST", "WEST"):
+        assert "the time zone name after 1 time was ignored" in ranked(text.replace("CEST", doubtful), "-c", 1, "--type", "date")[1]
     assert ranked(text.replace("CEST", "INFO"), "-c", 1, "--type", "date")[1] == ""
 
 

@@ -49,7 +49,10 @@ static uint64_t read_all(const char *path, const st_delimited_options *options, 
             sum = mix_texts(reader, i, info.show_count + info.by_count, sum);
         }
     }
-    if (status != ST_OK) {
+    if (status == ST_OK) {
+        require(st_delimited_get_info(reader, &info) == ST_OK);
+        sum = mix(mix(sum, &info.records, sizeof info.records), &info.repeated_headers, sizeof info.repeated_headers);
+    } else {
         require(status == ST_E_FORMAT || status == ST_E_ARGUMENT);
         for (const char *at = st_last_message(); *at != '\0'; at++) require((unsigned char)*at >= 0x20 && *at != 0x7f);
         const char *line = strstr(st_last_message(), ", line ");
@@ -68,15 +71,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes) {
     static const int32_t cells[] = {ST_CELLS_NUMBERS, ST_CELLS_UNITS, ST_CELLS_DATES, ST_CELLS_DURATIONS};
     static const char *const comments[] = {NULL, NULL, "#", "//"};
     if (bytes < 3 || bytes > MOST) return 0;
+    const int has_dates = cells[data[1] / 16 % 4] == ST_CELLS_DATES;
     const st_delimited_options options = {
         .struct_size = sizeof options,
         .delimiter = delimiters[data[0] % 8],
-        .column = columns[data[0] / 8 % 8],
+        .column = has_dates && data[2] % 4 == 1 ? "b,a" : columns[data[0] / 8 % 8],
         .show = shows[data[0] / 64],
         .header = data[1] % 3,
         .comment = comments[data[1] / 4 % 4],
         .cells = cells[data[1] / 16 % 4],
         .missing = data[1] / 64 % 2,
+        .is_series = data[1] / 128,
+        .time_format = has_dates && data[2] % 4 == 2 ? "%d %b %H:%M" : NULL,
         .skip_lines = data[2] % 4 == 3,
         .line_limit = data[2] / 4 % 4 == 3 ? 8 : 0,
     };

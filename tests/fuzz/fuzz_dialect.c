@@ -27,6 +27,7 @@ static void check_found(const st_dialect *dialect, size_t length) {
     require(dialect->column >= 0 && (dialect->column < dialect->fields || dialect->fields == 0));
     require_clean(dialect->names[ST_DIALECT_COLUMNS]);
     require_clean(dialect->note);
+    require_clean(dialect->column_unit);
 }
 
 static void read_records(const st_dialect *dialect, const char *content, size_t length, int is_whole) {

@@ -99,7 +99,7 @@ int st_is_complex(const char *text, size_t length) {
 /* A number with a measure: SIZE beside a sign, MEASURED beside a word; -1: none. */
 static int look_at_measure(const char *text, size_t length) {
     char bare[ST_MEASURED_BYTES], groups;
-    uint32_t measure;
+    uint64_t measure;
     const st_plain_field number = {.text = bare, .length = st_measure_take(text, length, bare, &measure)};
     if (number.length == 0 || measure == 0 || st_number_marks(&number, &groups) == ST_MARKS_NO_NUMBER) return -1;
     while (measure > 0xff) measure >>= 8;
@@ -134,5 +134,7 @@ int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell) {
         letters += is_letter(text[i]) && !is_of_time;
         digits += is_digit(text[i]);
     }
+    st_date time;
+    if (letters > 0 && digits > 0 && (st_is_date(text, length) || st_time_of_day_read(text, length, &time))) return ST_LOOKS_DATE;
     return letters > 0 ? ST_LOOKS_NAME : digits > 0 ? ST_LOOKS_DATE : ST_LOOKS_SIGNS;
 }

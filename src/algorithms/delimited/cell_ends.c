@@ -122,7 +122,7 @@ typedef struct next_words {
 static next_words look_behind(const st_first_lines *lines, const st_dialect *dialect) {
     const int32_t cells = dialect->cells.cells;
     next_words found = {0};
-    uint32_t first = 0, measure;
+    uint64_t first = 0, measure;
     for (int at = dialect->has_header; at < lines->count; at++) {
         const char *end = lines->text + lines->records[at].start + lines->records[at].length;
         st_plain_field cell;
@@ -186,7 +186,7 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
             if (i < dialect->show_count) takes_rest = takes_rest || is_text_after_numbers(lines, dialect, position);
             if (i == count) takes_rest = number_takes_rest(lines, dialect, takes_rest);
         }
-        if (dialect->takes[at] != ST_TAKES_FIELD) continue;
+        if (dialect->takes[at] != ST_TAKES_FIELD || (i == count && dialect->has_time_column)) continue;
         if (takes_rest) dialect->takes[at] = ST_TAKES_REST;
         if (takes_rest || i < count) continue;
         if (options->cells == ST_CELLS_DATES)

@@ -8,6 +8,7 @@
 #include "delimited/dates.h"
 #include "delimited/durations.h"
 #include "delimited/size_units.h"
+#include "delimited/time_format.h"
 #include "delimited/unit_affixes.h"
 #include "spiraltorch/delimited.h"
 
@@ -150,9 +151,9 @@ static int read_grouped(const st_cell_rules *rules, const char *text, size_t len
     return rules->cells == ST_CELLS_UNITS && st_units_read(text, length, rules->decimal, value, rest);
 }
 
-/* Nothing, or dashes alone, which logs and printed tables have for it. */
-static int is_missing(const char *text, size_t length) {
+int st_cell_is_missing(const char *text, size_t length) {
     size_t dashes = 0;
+    if (length > 0 && is_digit(text[length - 1])) return 0;
     while (dashes < length && text[dashes] == '-') dashes++;
     if (dashes == length) return 1;
     for (size_t i = 0; i < sizeof missing_words / sizeof missing_words[0]; i++)
@@ -178,25 +179,49 @@ static int read_with_m(const st_cell_rules *rules, const char *text, size_t leng
     return 1;
 }
 
+int st_cell_read_date(const st_cell_rules *rules, const char *text, size_t length, st_date *date) {
+    if (rules->time_format == NULL) return st_date_read(text, length, rules->day, date);
+    return length > 0 && st_time_format_read(rules->time_format, text, length, date) == length ? ST_DATE : ST_NO_DATE;
+}
+
+const char *st_cell_date_end(const st_cell_rules *rules, const char *text, const char *word_end, const char *end, int spans_words) {
+    st_date date;
+    const size_t length = (size_t)(end - text);
+    const char *const stop = text + (rules->time_format != NULL ? st_time_format_read(rules->time_format, text, length, &date)
+                                                                : st_date_length(text, length, spans_words));
+    return stop > word_end && (stop == end || is_blank(*stop)) ? stop : word_end;
+}
+
+/* A plain number followed by the column's measure. This is faster than identifying the measure. */
+static int read_with_suffix(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
+    for (uint64_t suffix = rules->measure; suffix != 0; suffix >>= 8)
+        if (length == 0 || (unsigned char)text[--length] != (suffix & 0xff)) return 0;
+    length -= length > 0 && text[length - 1] == ' ';
+    return length > 0 && is_digit(text[length - 1]) && read_bare(text, length, rules->decimal, 1, value, rest);
+}
+
 /* Neither the plain number that nearly every cell is, nor one with blanks around it. */
 static int read_other(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
-    if (is_missing(text, length)) return ST_CELL_MISSING;
+    if (st_cell_is_missing(text, length)) return ST_CELL_MISSING;
     if (rules->cells == ST_CELLS_DATES) {
-        int64_t seconds;
-        const int found = st_date_read(text, length, rules->day, &seconds, rest);
+        st_date date;
+        const int found = st_cell_read_date(rules, text, length, &date);
         if (found != ST_DATE) return found == ST_EITHER_DATE ? ST_CELL_AMBIGUOUS : ST_CELL_TEXT;
-        *value = (double)seconds;
+        *value = (double)date.seconds;
+        *rest = date.nanoseconds;
         return ST_CELL_NUMBER;
     }
     if (rules->cells == ST_CELLS_DURATIONS) {
         *rest = 0;
         return read_duration(rules, text, length, value) ? ST_CELL_NUMBER : ST_CELL_TEXT;
     }
+    if (rules->cells == ST_CELLS_NUMBERS && rules->measure != 0 && read_with_suffix(rules, text, length, value, rest))
+        return ST_CELL_NUMBER;
     if (read_grouped(rules, text, length, value, rest)) return ST_CELL_NUMBER;
     const char *const whole = text;
     const size_t whole_length = length;
     char bare[ST_MEASURED_BYTES + ST_CELL_SLACK];
-    uint32_t measure;
+    uint64_t measure;
     const size_t used = st_measure_take(text, length, bare, &measure);
     if (used > 0 && (measure == 0 || measure == rules->measure)) {
         memset(bare + used, 0, ST_CELL_SLACK);

@@ -7,14 +7,16 @@
 #include <stdint.h>
 
 #include "base/digits.h"
+#include "delimited/dates.h"
 #include "spiraltorch/delimited.h"
 
 typedef struct st_cell_rules {
-    int32_t cells;    /* ST_CELLS_* of delimited.h */
-    char decimal;     /* '.' or ',' */
-    char thousands;   /* ',' '.' ' ' '\'' or another; 0 for none. ' ' and '\'' also match their Unicode variants */
-    uint32_t measure; /* the unit that numbers may have, numbered as in unit_affixes.h; 0 for none */
-    int32_t day;      /* ST_DAY_* */
+    int32_t cells;           /* ST_CELLS_* of delimited.h */
+    char decimal;            /* '.' or ',' */
+    char thousands;          /* ',' '.' ' ' '\'' or another; 0 for none. ' ' and '\'' also match their Unicode variants */
+    uint64_t measure;        /* the unit that numbers may have, numbered as in unit_affixes.h; 0 for none */
+    int32_t day;             /* ST_DAY_* */
+    const char *time_format; /* as in st_delimited_options */
 } st_cell_rules;
 
 /* Whether this cell type yields numbers. Sizes, dates and durations do. */
@@ -35,7 +37,16 @@ enum { ST_CELL_SLACK = 32 };
  */
 int st_cell_read_any(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest);
 
-/* The same, with an inline fast path for short numbers. This is the hot spot of text input. */
+/* Whether a trimmed cell is empty, has only dashes, or is a marker such as NA. */
+int st_cell_is_missing(const char *text, size_t length);
+
+/* Parses a trimmed cell as a timestamp, and returns ST_DATE, ST_NO_DATE or ST_EITHER_DATE. */
+int st_cell_read_date(const st_cell_rules *rules, const char *text, size_t length, st_date *date);
+
+/* Returns the end of a timestamp that starts a line and may span its words, as in st_date_length; `word_end` if there is none. */
+const char *st_cell_date_end(const st_cell_rules *rules, const char *text, const char *word_end, const char *end, int spans_words);
+
+/* The same as st_cell_read_any, with an inline fast path for short numbers. This is the hot spot of text input. */
 static inline int st_cell_read(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
     static const double powers[16] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15};
     uint64_t digits, bits;

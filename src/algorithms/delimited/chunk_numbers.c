@@ -35,17 +35,39 @@ static int64_t count_fields(const st_text_chunk *piece, const st_record_rules *r
     int64_t count = (int64_t)piece->scan.ends[row + 1] - (int64_t)piece->scan.ends[row];
     for (; count > 0 && st_text_chunk_field(piece, rules, row, count - 1, ST_TAKES_FIELD, &text, &length); count--) {
         st_field_unquote(rules->dialect->quotes, &text, &length);
+        st_trim_blanks(&text, &length);
         if (length > 0) break;
     }
     return count;
 }
 
-/* Whether a line is no record: one of blanks alone, where a tab that parts fields is no blank, or a comment. */
-static int is_left_out(const st_record_rules *rules, const char *record, size_t length) {
+/* Whether a line has only whitespace. A tab that delimits fields does not count. */
+static int is_empty_line(const st_record_rules *rules, const char *record, size_t length) {
     const char tab = rules->dialect->delimiter != '\t' ? '\t' : ' ';
     size_t blanks = 0;
     while (blanks < length && (record[blanks] == ' ' || record[blanks] == '\r' || record[blanks] == tab)) blanks++;
-    return blanks == length || st_is_comment(rules, record, length);
+    return blanks == length;
+}
+
+/* Whether a record repeats a line of the header, as where files were concatenated or a logger restarted. */
+static int repeats_header(const st_record_rules *rules, const char *record, size_t length) {
+    const char line_end = rules->dialect->line_end, *line = rules->header_lines;
+    if (length > 3 && memcmp(record, "\xef\xbb\xbf", 3) == 0) record += 3, length -= 3;
+    for (size_t left = rules->header_lines_length; left > length;) {
+        if ((line[length] == line_end || line[length] == '\r') && memcmp(line, record, length) == 0) return 1;
+        const char *const end = memchr(line, line_end, left);
+        if (end == NULL) break;
+        left -= (size_t)(end + 1 - line);
+        line = end + 1;
+    }
+    return 0;
+}
+
+/* Whether a record has fewer fields than the first one, or ends the file without a line break. */
+static int is_cut_short(const st_text_chunk *piece, const st_record_rules *rules, size_t row) {
+    const st_scan *scan = &piece->scan;
+    if (scan->marks[scan->ends[row + 1]] >= piece->length) return 1;
+    return rules->dialect->delimiter != ST_DELIMITER_BLANKS && scan->ends[row + 1] - scan->ends[row] < rules->dialect->record_fields;
 }
 
 /* What a cell says that is no plain number: without its quotes it may be one. */
@@ -77,12 +99,16 @@ static int read_first_word(const st_dialect *dialect, const char *cell, size_t l
     return st_cell_read(&dialect->cells, word, size, value, rest);
 }
 
-/* Leaves out a record of which no number can be had. */
-static int pass_over(st_text_chunk *piece, size_t at) {
-    if (piece->unread++ == 0) piece->first_unread = at;
+static int count_missing(st_text_chunk *piece) {
     piece->missing++;
     piece->column.record_count++;
     return 1;
+}
+
+/* Leaves out a record of which no number can be had. */
+static int pass_over(st_text_chunk *piece, size_t at) {
+    if (piece->unread++ == 0) piece->first_unread = at;
+    return count_missing(piece);
 }
 
 /* Whether a cell is a number that an option reads, as 1,234,567: to leave it out would give a wrong answer. */
@@ -109,6 +135,33 @@ static int read_cell(const st_record_rules *rules, const char *cell, size_t leng
     return kind == ST_CELL_TEXT ? read_quoted(rules, cell, length, value, rest) : kind;
 }
 
+size_t st_text_chunk_join_time(const st_text_chunk *piece, const st_record_rules *rules, size_t row, char joined[ST_JOINED_BYTES]) {
+    enum { LONGEST = (ST_JOINED_BYTES - ST_CELL_SLACK) / 2 };
+    const st_dialect *dialect = rules->dialect;
+    const int64_t positions[] = {dialect->column, dialect->time_column};
+    size_t used = 0;
+    for (int i = 0; i < 2; i++) {
+        const char *text;
+        size_t length;
+        if (!st_text_chunk_field(piece, rules, row, positions[i], ST_TAKES_FIELD, &text, &length)) return 0;
+        st_number_unquote(dialect, &text, &length);
+        st_trim_blanks(&text, &length);
+        if (st_cell_is_missing(text, length)) return 0;
+        if (length > LONGEST) length = LONGEST; /* still too long for a timestamp */
+        if (i > 0) joined[used++] = ' ';
+        memcpy(joined + used, text, length);
+        used += length;
+    }
+    memset(joined + used, 0, ST_CELL_SLACK);
+    return used;
+}
+
+static int read_joined(const st_text_chunk *piece, const st_record_rules *rules, size_t row, double *value, uint32_t *rest) {
+    char joined[ST_JOINED_BYTES];
+    const size_t length = st_text_chunk_join_time(piece, rules, row, joined);
+    return length > 0 ? st_cell_read(&rules->dialect->cells, joined, length, value, rest) : ST_CELL_MISSING;
+}
+
 int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **cell, size_t *length,
                          double *value, uint32_t *rest) {
     const st_dialect *dialect = rules->dialect;
@@ -121,8 +174,8 @@ int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rule
         return dialect->cells.cells == ST_CELLS_NONE ? ST_CELL_NUMBER : ST_CELL_MISSING;
     }
     if (dialect->cells.cells == ST_CELLS_NONE) return ST_CELL_NUMBER;
-    int kind = read_cell(rules, *cell, *length, value, rest);
-    if (kind == ST_CELL_TEXT && dialect->place_count > 0) {
+    int kind = dialect->has_time_column ? read_joined(piece, rules, row, value, rest) : read_cell(rules, *cell, *length, value, rest);
+    if (kind == ST_CELL_TEXT && dialect->place_count > 0 && !dialect->has_time_column) {
         kind = read_first_word(dialect, *cell, *length, value, rest);
     } else if (kind == ST_CELL_TEXT && (takes >= ST_TAKES_OFFSET || (takes == ST_TAKES_REST && !dialect->has_header))) {
         /* Other text may follow. */
@@ -158,9 +211,11 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
     st_text_chunk_record(piece, rules, row, &record, &length);
     const size_t at = (size_t)(record - text);
     if (length > rules->limit) return stop_at(piece, ST_TROUBLE_LONG, at, 0), 0;
-    if (is_left_out(rules, record, length)) return 1;
+    if (is_empty_line(rules, record, length)) return piece->column.record_count += dialect->counts_empty_lines, 1;
+    if (st_is_comment(rules, record, length)) return 1;
     if (!rules->takes_wide && (int64_t)(piece->scan.ends[row + 1] - piece->scan.ends[row]) > dialect->fields) {
         const int64_t fields = count_fields(piece, rules, row);
+        if (fields > dialect->fields && repeats_header(rules, record, length)) return piece->repeated_headers++, 1;
         if (fields > dialect->fields && rules->skips_unread) return pass_over(piece, at);
         if (fields > dialect->fields) return stop_at(piece, ST_TROUBLE_FIELDS, at, (size_t)fields), 0;
     }
@@ -179,21 +234,20 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
         column->records[column->count++] = column->record_count++;
         return 1;
     }
-    if (kind == ST_CELL_MISSING && !rules->refuses_missing) {
-        piece->missing++;
-        column->record_count++;
-        return 1;
-    }
+    if ((kind != ST_CELL_MISSING || rules->is_series) && repeats_header(rules, record, length)) return piece->repeated_headers++, 1;
+    if (kind == ST_CELL_MISSING && !rules->refuses_missing) return count_missing(piece);
+    if (rules->allows_cut_lines && is_cut_short(piece, rules, row)) return count_missing(piece);
     if (kind == ST_CELL_TEXT && rules->skips_unread && !is_number_with_marks(rules, cell, cell_length)) return pass_over(piece, at);
     const int trouble = kind == ST_CELL_MISSING ? ST_TROUBLE_MISSING : kind == ST_CELL_TEXT ? ST_TROUBLE_TEXT : ST_TROUBLE_AMBIGUOUS;
     stop_at(piece, trouble, (size_t)(cell - text), cell_length);
+    piece->trouble_row = row;
     return 0;
 }
 
 st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules *rules) {
     const st_dialect *dialect = rules->dialect;
     const st_scan *scan = &piece->scan;
-    piece->missing = piece->unread = 0;
+    piece->missing = piece->unread = piece->repeated_headers = 0;
     piece->units = (st_unit_counts){0};
     piece->counts_units = st_units_are_counted(dialect);
     piece->column = (st_column){.cells = &dialect->cells, .marks = scan->marks, .ends = scan->ends};
@@ -204,7 +258,8 @@ st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules
     const size_t rows = piece->scan.end_count - 1;
     piece->lines = piece->scan.has_quotes ? st_text_chunk_lines(piece, rules, piece->next) : (int64_t)rows;
     const int is_plain = dialect->delimiter != ST_DELIMITER_BLANKS && st_cells_are_numbers(dialect->cells.cells) &&
-                         rules->comment_length == 0 && !rules->nulls.has_numbers && piece->length <= rules->limit;
+                         !dialect->has_time_column && rules->comment_length == 0 && !rules->nulls.has_numbers &&
+                         piece->length <= rules->limit;
     for (size_t row = 0; row < rows; row++) {
         if (is_plain) row = read_plain(piece, rules, row, rows);
         if (row < rows && !read_record(piece, rules, row)) break;

@@ -6,6 +6,7 @@
 #include "base/fail.h"
 #include "base/show_text.h"
 #include "delimited/first_lines.h"
+#include "delimited/name_encodings.h"
 
 typedef struct table {
     const char *file;
@@ -19,10 +20,9 @@ typedef struct wanted {
     size_t length;
 } wanted;
 
-/* How a name may differ from the field's text: not at all; by a "#" that some programs put before line 1; in capital letters of ASCII. */
-enum { AS_IT_IS = 0, AFTER_MARK, IN_ANY_CASE, WAYS };
-
-static char lower(char c) { return (char)(c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c); }
+/* How a name may differ from the field's text: not at all; by a "#" that some programs put before line 1; in its encoding; in that and in
+ * its case. */
+enum { AS_IT_IS = 0, AFTER_MARK, IN_ANY_ENCODING, IN_ANY_CASE, WAYS };
 
 /* Whether the field says `text`, with one quote for two, and without the blanks around it. */
 static int says(const st_plain_field *field, const char *text, size_t length, int way) {
@@ -34,9 +34,12 @@ static int says(const st_plain_field *field, const char *text, size_t length, in
         own.length--;
     }
     st_trim_blanks(&own.text, &own.length);
+    if (way >= IN_ANY_ENCODING) {
+        char copy[1024];
+        return own.length <= sizeof copy && st_names_match(copy, st_plain_field_copy(&own, copy), text, length, way == IN_ANY_CASE);
+    }
     for (size_t i = 0; i < own.length; i++, at++) {
-        if (at == length) return 0;
-        if (own.text[i] != text[at] && (way != IN_ANY_CASE || lower(own.text[i]) != lower(text[at]))) return 0;
+        if (at == length || own.text[i] != text[at]) return 0;
         i += own.is_quoted && own.text[i] == '"';
     }
     return at == length;
@@ -96,7 +99,7 @@ static const char *list_line_1(const table *in, char *list, size_t size) {
     while (st_plain_fields_next(&fields, &field)) {
         char shown[48];
         st_trim_blanks(&field.text, &field.length);
-        st_show_text(shown, sizeof shown, field.text, field.length);
+        st_show_name(shown, sizeof shown, field.text, field.length);
         used += (size_t)snprintf(list + used, size - used, "%s%s", fields.count > 1 ? ", " : "", shown);
         if (used < size) continue;
         memcpy(list + size - 4, "...", 4);
@@ -164,7 +167,7 @@ static void call(const table *in, int64_t position, char name[ST_DIALECT_NAME_BY
         st_trim_blanks(&field.text, &field.length);
         if (field.length == 0) return;
         if (field.length > sizeof copy) field.length = sizeof copy;
-        st_show_text(name, ST_DIALECT_NAME_BYTES, copy, st_plain_field_copy(&field, copy));
+        st_show_name(name, ST_DIALECT_NAME_BYTES, copy, st_plain_field_copy(&field, copy));
         return;
     }
 }
@@ -293,8 +296,11 @@ static int is_name(const table *in, const char *text, size_t length) {
     return !is_digits(text, length) && find_name(in, text, length, found) > 0;
 }
 
+/* options->column as a list, if it may name a date column and a time column; otherwise NULL. */
+static const char *date_columns(const st_delimited_options *options) { return options->cells == ST_CELLS_DATES ? options->column : NULL; }
+
 int st_columns_stand_in(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
-    const char *const lists[] = {options->show, options->by};
+    const char *const lists[] = {options->show, options->by, date_columns(options)};
     const table in = {"", lines, dialect};
     if (options->column != NULL && is_name(&in, options->column, strlen(options->column))) return 1;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
@@ -343,9 +349,9 @@ static int is_there(const table *in, const char *text, size_t length) {
 }
 
 int st_columns_are_there(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect) {
-    const char *const lists[] = {options->show, options->by};
+    const char *const lists[] = {options->show, options->by, date_columns(options)};
     const table in = {"", lines, dialect};
-    if (options->column != NULL && !is_there(&in, options->column, strlen(options->column))) return 0;
+    if (options->column != NULL && date_columns(options) == NULL && !is_there(&in, options->column, strlen(options->column))) return 0;
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         for (const char *text = lists[i]; text != NULL && !is_there(&in, text, strlen(text));) {
             const size_t length = strcspn(text, ",");
@@ -374,13 +380,27 @@ int64_t st_columns_ranked(const st_delimited_options *options, const st_first_li
     return is_name || position >= count ? -1 : position;
 }
 
+static st_status find_ranked(const table *in, const st_delimited_options *options, st_dialect *dialect) {
+    const char *const text = options->column;
+    char *const called = dialect->names[ST_DIALECT_COLUMNS], time_called[ST_DIALECT_NAME_BYTES];
+    uint8_t *const takes = &dialect->takes[ST_DIALECT_COLUMNS];
+    const wanted name = {"column", text, date_columns(options) != NULL ? first_of_list(in, text) : strlen(text)};
+    st_status status = find_column(in, &name, &dialect->column, called, takes);
+    if (status != ST_OK || text[name.length] == '\0') return status;
+    const wanted time = {"column", text + name.length + 1, strlen(text + name.length + 1)};
+    status = find_column(in, &time, &dialect->time_column, time_called, takes);
+    dialect->has_time_column = status == ST_OK;
+    const size_t used = strlen(called);
+    if (status == ST_OK && used + 1 + strlen(time_called) < ST_DIALECT_NAME_BYTES) {
+        called[used] = ',';
+        memcpy(called + used + 1, time_called, strlen(time_called) + 1);
+    }
+    return status;
+}
+
 st_status st_columns_find(const st_delimited_options *options, const char *file, const st_first_lines *lines, st_dialect *dialect) {
     const table in = {file, lines, dialect};
-    st_status status = ST_OK;
-    if (options->column != NULL) {
-        const wanted name = {"column", options->column, strlen(options->column)};
-        status = find_column(&in, &name, &dialect->column, dialect->names[ST_DIALECT_COLUMNS], &dialect->takes[ST_DIALECT_COLUMNS]);
-    }
+    st_status status = options->column != NULL ? find_ranked(&in, options, dialect) : ST_OK;
     if (status == ST_OK) status = find_list(&in, "show", options->show, 0, dialect, &dialect->show_count);
     if (status == ST_OK) status = find_list(&in, "by", options->by, dialect->show_count, dialect, &dialect->by_count);
     if (status == ST_OK && options->column == NULL && options->cells != ST_CELLS_NONE) status = find_only_column(&in, dialect);

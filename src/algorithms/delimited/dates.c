@@ -1,270 +1,313 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* dates.c - parses dates and times in many formats, and formats them as ISO 8601. */
+/*
+ * dates.c - parses timestamps without a format string. The grammar, with optional parts in brackets:
+ *
+ *     timestamp = [weekday] date [separator time [zone] [year [zone]]]  |  time date
+ *
+ *     date        2024-03-01   2024/3/1   2024:03:01   20240301   2024-03   2024-Mar-01      the year first
+ *                 1 March 2024   01-Mar-24   01MAR2024   Mar 1st, 2024   Mar  1              a named month
+ *                 01/03/2024   1.3.24                                                        needs an order
+ *     separator   spaces, T, _, -, a colon, a comma, or "at"
+ *     time        22:58   22:58:03.25   22:58:03:250   10:58 PM   22-58-03   22.58.03   225803
+ *     zone        Z   +01:00   CET   GMT+1   +0000 UTC   +01:00[Europe/Paris]   +0100 (CET)
+ *
+ * The year comes last in the output of date(1), and syslog has none. The whole may be in brackets.
+ */
 #include "delimited/dates.h"
 
-#include <math.h>
-#include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
-#include "base/fp_env.h"
-#include "spiraltorch/delimited.h"
+#include "delimited/date_fields.h"
 
-enum { DAY = 86400, BILLION = 1000000000 };
+typedef struct parser {
+    st_date_cursor in;
+    st_date_fields fields;
+    int is_in_line;  /* other words may follow, so a doubtful word is not part of the timestamp */
+    int needs_order; /* the date is numbers[0, 3), and fields has no date yet */
+    int numbers[3];
+    char mark;            /* between the numbers */
+    const char *accepted; /* the end of the longest complete timestamp so far; NULL: none */
+    const char *time_end;
+} parser;
 
-/*
- * Days since 1970-01-01 in the Gregorian calendar, whose rules begin anew every 400 years of 146,097 days. A year that starts in March has
- * its odd day at the end, so that the days before a month are a line through five months of 153 (Hinnant, "chrono-compatible low-level
- * date algorithms").
- */
-static int64_t days_from_date(int64_t year, int month, int day) {
-    year -= month < 3;
-    const int64_t era = year / 400, year_of_era = year % 400; /* the year is 0 or more */
-    const int64_t day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    return era * 146097 + year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year - 719468;
+/* Faster than strchr, because the compiler unrolls it for a literal. */
+static inline int is_one_of(char c, const char *set) {
+    while (*set != '\0' && *set != c) set++;
+    return *set != '\0';
 }
 
-static void date_from_days(int64_t days, int *year, int *month, int *day) {
-    days += 719468; /* since 0000-03-01 */
-    const int64_t era = days / 146097, rest = days % 146097;
-    const int64_t year_of_era = (rest - rest / 1460 + rest / 36524 - rest / 146096) / 365;
-    const int64_t day_of_year = rest - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    const int64_t march = (5 * day_of_year + 2) / 153; /* months since March */
-    *day = (int)(day_of_year - (153 * march + 2) / 5 + 1);
-    *month = (int)(march < 10 ? march + 3 : march - 9);
-    *year = (int)(era * 400 + year_of_era + (*month < 3));
+/* Records that a complete timestamp ends here, if a word does. Returns whether the text ends too. */
+static int accept(parser *state) {
+    st_date_cursor after = state->in;
+    st_take(&after, ']');
+    if (after.at == after.end || *after.at == ' ' || *after.at == '\t') state->accepted = after.at;
+    return after.at == after.end;
 }
 
-static int days_of_month(int year, int month) {
-    static const char days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    const int is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    return days[month - 1] + (month == 2 && is_leap);
-}
+/* ---- the date ---- */
 
-struct cursor {
-    const char *at, *end;
-};
-
-static int take(struct cursor *cursor, char wanted) {
-    if (cursor->at == cursor->end || *cursor->at != wanted) return 0;
-    cursor->at++;
+/* A year of four digits, or of two if they are allowed. */
+static int take_year(parser *state, int allows_short) {
+    const int digits = st_count_digits(&state->in, 5);
+    if (digits != 4 && (digits != 2 || !allows_short)) return 0;
+    const int year = st_take_digits(&state->in, digits, digits);
+    state->fields.year = digits == 4 ? year : st_full_year(year);
+    state->fields.parts |= digits == 4 ? ST_TIME_HAS_YEAR | ST_TIME_HAS_CENTURY : ST_TIME_HAS_YEAR;
     return 1;
 }
 
-/* Exactly `count` digits that say a number of least to most; -1 where they do not. */
-static int take_number(struct cursor *cursor, int count, int least, int most) {
-    int value = 0;
-    if (cursor->end - cursor->at < count) return -1;
-    for (int i = 0; i < count; i++) {
-        const char c = *cursor->at++;
-        if (c < '0' || c > '9') return -1;
-        value = 10 * value + c - '0';
+static void skip_ordinal_suffix(st_date_cursor *in) {
+    static const char suffixes[][3] = {"st", "nd", "rd", "th"};
+    for (size_t i = 0; i < sizeof suffixes / sizeof suffixes[0]; i++) {
+        if (st_peek(in, 0) != suffixes[i][0] || st_peek(in, 1) != suffixes[i][1]) continue;
+        in->at += 2;
+        return;
     }
-    return value >= least && value <= most ? value : -1;
 }
 
-static int take_fraction(struct cursor *cursor, uint32_t *nanoseconds) {
-    const char *first = cursor->at;
-    uint32_t unit = BILLION / 10;
-    for (; cursor->at < cursor->end && *cursor->at >= '0' && *cursor->at <= '9'; cursor->at++) {
-        if (unit == 0 && *cursor->at != '0') return 0;
-        *nanoseconds += (uint32_t)(*cursor->at - '0') * unit;
-        unit /= 10;
-    }
-    return cursor->at > first;
+/* What stands beside the name of a month: a dash or a slash, or punctuation and spaces, or nothing. Returns whether it has spaces. */
+static int skip_gap(st_date_cursor *in) {
+    if (st_take(in, '-') || st_take(in, '/')) return 0;
+    st_take(in, '.');
+    st_take(in, ',');
+    return st_take_spaces(in);
 }
 
-/* AM or PM behind a time whose hours go from 1 to 12: *hour becomes that of the day. Returns 0 for other hours. */
-static int take_half_day(struct cursor *cursor, int *hour) {
-    const char *at = cursor->at;
-    if (at < cursor->end && *at == ' ') at++;
-    if (cursor->end - at < 2 || (strncasecmp(at, "AM", 2) != 0 && strncasecmp(at, "PM", 2) != 0)) return 1;
-    if (*hour < 1 || *hour > 12) return 0;
-    *hour = *hour % 12 + ((*at | 0x20) == 'p' ? 12 : 0);
-    cursor->at = at + 2;
+/* The year after a named month and its day, if there is one. After a space, two digits may be the hour instead. */
+static void take_optional_year(parser *state, int allows_spaced_short) {
+    const st_date_cursor before = state->in;
+    const int is_spaced = skip_gap(&state->in);
+    if (!take_year(state, !is_spaced || (allows_spaced_short && st_peek(&state->in, 2) != ':'))) state->in = before;
+}
+
+static int take_year_first(parser *state) {
+    st_date_cursor *const in = &state->in;
+    st_date_fields *const fields = &state->fields;
+    take_year(state, 0);
+    const char mark = st_peek(in, 0);
+    if (!is_one_of(mark, "-/.:_ ")) return 0;
+    const char *const month = ++in->at;
+    fields->month = mark != ' ' ? st_take_digits(in, 1, 2) : -1;
+    if (fields->month < 0) fields->month = st_take_month(in);
+    if (!st_take(in, mark)) return mark == '-' && in->at - month == 2 && (in->at == in->end || state->is_in_line);
+    fields->day = st_take_digits(in, 1, 2);
+    return fields->month > 0 && fields->day > 0 && st_count_digits(in, 1) == 0;
+}
+
+static int take_month_first(parser *state) {
+    state->fields.month = st_take_month(&state->in);
+    if (state->fields.month == 0) return 0;
+    skip_gap(&state->in);
+    if (take_year(state, 0)) return 1;
+    state->fields.day = st_take_digits(&state->in, 1, 2);
+    if (state->fields.day < 0 || st_count_digits(&state->in, 1) > 0) return 0;
+    skip_ordinal_suffix(&state->in);
+    take_optional_year(state, 0);
     return 1;
 }
 
-/* Seconds of the day. 24:00 is its end, and a leap second the first of the next minute, as in the time of POSIX. */
-static int take_time(struct cursor *cursor, int has_marks, int64_t *seconds, uint32_t *nanoseconds) {
-    int hour =
-        has_marks && cursor->end - cursor->at > 1 && cursor->at[1] == ':' ? take_number(cursor, 1, 0, 9) : take_number(cursor, 2, 0, 24);
-    if (hour < 0 || (has_marks && !take(cursor, ':'))) return 0;
-    const int minute = take_number(cursor, 2, 0, 59);
-    if (minute < 0) return 0;
-    int second = 0;
-    if (has_marks ? take(cursor, ':') : cursor->at < cursor->end && *cursor->at >= '0' && *cursor->at <= '9') {
-        second = take_number(cursor, 2, 0, 60);
-        if (second < 0) return 0;
-        if ((take(cursor, '.') || take(cursor, ',')) && !take_fraction(cursor, nanoseconds)) return 0;
-    }
-    if (has_marks && !take_half_day(cursor, &hour)) return 0;
-    *seconds = hour * 3600 + minute * 60 + second;
-    return *seconds + (*nanoseconds != 0) <= DAY;
-}
-
-/* Z, or UTC by name as databases write it, or hours and minutes ahead of it, which are taken off. */
-static int take_offset(struct cursor *cursor, int64_t *seconds) {
-    take(cursor, ' '); /* as git writes it */
-    if (take(cursor, 'Z') || take(cursor, 'z')) return 1;
-    if (cursor->end - cursor->at == 3 && (memcmp(cursor->at, "UTC", 3) == 0 || memcmp(cursor->at, "GMT", 3) == 0)) {
-        cursor->at = cursor->end;
+/* A date that begins with one or two digits. */
+static int take_short_first(parser *state) {
+    st_date_cursor *const in = &state->in;
+    state->fields.day = state->numbers[0] = st_take_digits(in, 1, 2);
+    state->mark = st_peek(in, 0);
+    if (is_one_of(state->mark, "/-.") && (unsigned)(st_peek(in, 1) - '0') < 10) {
+        in->at++;
+        state->needs_order = 1;
+        state->numbers[1] = st_take_digits(in, 1, 2);
+        if (!st_take(in, state->mark) || !take_year(state, 1)) return 0;
+        state->numbers[2] = state->fields.year % 100;
         return 1;
     }
-    const int is_behind = take(cursor, '-');
-    if (!is_behind && !take(cursor, '+')) return 0;
-    const int hours = take_number(cursor, 2, 0, 23);
-    int minutes = 0;
-    if (cursor->at < cursor->end) {
-        take(cursor, ':');
-        minutes = take_number(cursor, 2, 0, 59);
-    }
-    const int64_t ahead = hours * 3600 + minutes * 60;
-    *seconds += is_behind ? ahead : -ahead;
-    return hours >= 0 && minutes >= 0;
+    skip_ordinal_suffix(in);
+    skip_gap(in);
+    state->fields.month = st_take_month(in);
+    if (state->fields.month > 0) take_optional_year(state, 1);
+    return state->fields.month > 0;
 }
 
-/* ---- as ISO 8601 has them ---- */
+static int take_date(parser *state) {
+    st_date_fields *const fields = &state->fields;
+    const int digits = st_count_digits(&state->in, 15);
+    fields->parts |= ST_TIME_HAS_DAY;
+    if (digits == 4) return take_year_first(state);
+    if (digits <= 2) return digits == 0 ? take_month_first(state) : take_short_first(state);
+    if (digits != 8 && digits != 12 && digits != 14) return 0;
+    fields->year = st_take_digits(&state->in, 4, 4);
+    fields->month = st_take_digits(&state->in, 2, 2);
+    fields->day = st_take_digits(&state->in, 2, 2);
+    fields->parts |= ST_TIME_HAS_YEAR | ST_TIME_HAS_CENTURY;
+    return 1;
+}
 
-static int read_iso(struct cursor cursor, int64_t *seconds, uint32_t *nanoseconds) {
-    int64_t time = 0;
-    uint32_t fraction = 0;
-    const int year = take_number(&cursor, 4, 1, 9999);
-    const int has_marks = take(&cursor, '-');
-    const int month = take_number(&cursor, 2, 1, 12);
-    if (year < 0 || month < 0) return ST_NO_DATE;
-    const int has_day = !has_marks || cursor.at < cursor.end;
-    if (has_day && has_marks && !take(&cursor, '-')) return ST_NO_DATE;
-    const int day = has_day ? take_number(&cursor, 2, 1, days_of_month(year, month)) : 1;
-    if (day < 0) return ST_NO_DATE;
-    if (cursor.at < cursor.end) {
-        if (!take(&cursor, 'T') && !take(&cursor, 't') && !take(&cursor, ' ')) return ST_NO_DATE;
-        if (!take_time(&cursor, has_marks, &time, &fraction)) return ST_NO_DATE;
-        if (cursor.at < cursor.end && !take_offset(&cursor, &time)) return ST_NO_DATE;
+/* ---- the time ---- */
+
+/* Milliseconds may follow a colon. They have three digits, unlike the frames of a video timecode. */
+static int take_optional_fraction(st_date_cursor *in, st_date_fields *fields) {
+    st_date_cursor after = *in;
+    const int has_point = st_take(&after, '.') || st_take(&after, ',');
+    if (!has_point && (!st_take(&after, ':') || st_count_digits(&after, 4) != 3)) return 1;
+    *in = after;
+    return st_take_fraction(in, &fields->nanoseconds);
+}
+
+/* Seconds are optional only with colons or without marks, as 22-05 could be an hour and an offset. */
+static int take_time(st_date_cursor *in, int needs_colons, st_date_fields *fields) {
+    fields->hour = st_take_digits(in, 1, 2);
+    const char mark = st_peek(in, 0);
+    const int is_packed = (unsigned)(mark - '0') < 10;
+    if (fields->hour < 0 || (mark != ':' && (needs_colons || (!is_packed && !is_one_of(mark, "-._"))))) return 0;
+    in->at += !is_packed;
+    fields->minute = st_take_digits(in, 2, 2);
+    const int has_seconds = is_packed ? st_count_digits(in, 1) : st_take(in, mark);
+    if (has_seconds) fields->second = st_take_digits(in, 2, 2);
+    if (fields->minute < 0 || fields->second < 0) return 0;
+    if (has_seconds ? !take_optional_fraction(in, fields) : mark != ':' && !is_packed) return 0;
+    fields->parts |= ST_TIME_HAS_CLOCK;
+    if (in->at == in->end) return 1;
+    st_date_cursor after = *in;
+    st_take_spaces(&after);
+    const int half_day = st_take_half_day(&after);
+    if (half_day != 0) *in = after;
+    return half_day == 0 || st_apply_half_day(half_day, &fields->hour);
+}
+
+/* Returns whether the separator has spaces. */
+static int skip_separator(st_date_cursor *in) {
+    const char next = st_peek(in, 0);
+    if (is_one_of(next, "Tt_-:")) {
+        in->at++;
+        return 0;
     }
-    if (cursor.at != cursor.end) return ST_NO_DATE;
-    *seconds = days_from_date(year, month, day) * DAY + time;
-    *nanoseconds = fraction;
+    st_take(in, ',');
+    const int is_spaced = st_take_spaces(in);
+    if (is_spaced && st_peek(in, 0) == 'a' && st_peek(in, 1) == 't' && st_peek(in, 2) == ' ') in->at += 3;
+    return is_spaced;
+}
+
+/* ---- the zone ---- */
+
+static void skip_enclosed(st_date_cursor *in, char open, char close) {
+    const char *const end = st_peek(in, 0) == open ? memchr(in->at, close, (size_t)(in->end - in->at)) : NULL;
+    if (end != NULL) in->at = end + 1;
+}
+
+/* After an offset, the zone's name adds nothing. Java writes it in brackets, Go as an abbreviation, and JavaScript in parentheses. */
+static void skip_zone_comment(parser *state) {
+    int offset;
+    skip_enclosed(&state->in, '[', ']');
+    st_date_cursor after = state->in;
+    if (state->is_in_line || !st_take_spaces(&after)) return;
+    const char *const start = after.at;
+    if (st_take_zone_name(&after, &offset) == ST_ZONE_UNKNOWN) skip_enclosed(&after, '(', ')');
+    if (after.at > start) state->in = after;
+}
+
+static void take_optional_zone(parser *state) {
+    st_date_cursor after = state->in;
+    int offset;
+    st_take_spaces(&after);
+    st_date_cursor name = after;
+    const int is_word = st_peek(&after, 0) >= 'A' && st_peek(&after, 1) >= 'A';
+    if (state->is_in_line && is_word && st_take_zone_name(&name, &offset) != ST_ZONE_KNOWN) return;
+    if ((state->fields.parts & ST_TIME_HAS_ZONE) != 0 || !st_take_zone(&after, &state->fields)) return;
+    state->in = after;
+    skip_zone_comment(state);
+}
+
+/* ---- the timestamp ---- */
+
+static void parse_time_first(parser *state) {
+    if (!take_time(&state->in, 1, &state->fields) || !skip_separator(&state->in) || !take_date(state)) return;
+    state->time_end = state->in.at;
+    if ((state->fields.parts & ST_TIME_HAS_YEAR) != 0) accept(state);
+}
+
+static void parse(parser *state) {
+    st_date_cursor *const in = &state->in;
+    const st_date_fields *const fields = &state->fields;
+    st_take(in, '[');
+    const int digits = st_count_digits(in, 3);
+    if (digits > 0 && digits < 3 && st_peek(in, digits) == ':') {
+        parse_time_first(state);
+        return;
+    }
+    const int has_weekday = digits == 0 && st_take_weekday(in) > 0;
+    if (has_weekday) skip_gap(in);
+    if (!take_date(state)) return;
+    state->time_end = in->at;
+    const int has_year = (fields->parts & ST_TIME_HAS_YEAR) != 0;
+    if (has_year && accept(state)) return;
+    const int is_spaced = skip_separator(in);
+    if (!take_time(in, is_spaced && state->is_in_line, &state->fields)) return;
+    state->time_end = in->at;
+    if (accept(state)) return;
+    take_optional_zone(state);
+    if (accept(state) || has_year) return;
+    if ((state->is_in_line && !has_weekday) || !st_take_spaces(in) || !take_year(state, 0) || accept(state)) return;
+    take_optional_zone(state);
+    accept(state);
+}
+
+static parser start(const char *text, size_t length, int is_in_line) {
+    return (parser){.in = {text, text + length}, .fields = ST_NO_DATE_FIELDS, .is_in_line = is_in_line};
+}
+
+/* With dashes, two-digit years often come first, so that 24-03-01 says nothing. With slashes and points they are taken to come last. */
+static int may_be_year_first(const parser *state) { return state->mark == '-' && (state->fields.parts & ST_TIME_HAS_CENTURY) == 0; }
+
+static int implied_order(const parser *state) {
+    if (!state->needs_order || may_be_year_first(state)) return ST_DAY_AUTO;
+    return state->numbers[0] > 12 ? ST_DAY_FIRST : state->numbers[1] > 12 ? ST_MONTH_FIRST : ST_DAY_AUTO;
+}
+
+static int apply_order(parser *state, int order) {
+    const int *const numbers = state->numbers;
+    st_date_fields *const fields = &state->fields;
+    if (order == ST_DAY_AUTO) order = implied_order(state);
+    if (order == ST_DAY_AUTO && (numbers[0] != numbers[1] || may_be_year_first(state))) return ST_EITHER_DATE;
+    if (order == ST_YEAR_FIRST && (fields->parts & ST_TIME_HAS_CENTURY) != 0) return ST_NO_DATE;
+    if (order == ST_YEAR_FIRST) fields->year = st_full_year(numbers[0]);
+    fields->month = numbers[order == ST_MONTH_FIRST ? 0 : 1];
+    fields->day = numbers[order == ST_YEAR_FIRST ? 2 : order == ST_MONTH_FIRST ? 1 : 0];
     return ST_DATE;
 }
 
-/* ---- and as others do ---- */
-
-/* The first three letters of a month, and the rest of its name or none of it. */
-static int take_month(struct cursor *cursor) {
-    static const char *const names[] = {"January", "February", "March",     "April",   "May",      "June",
-                                        "July",    "August",   "September", "October", "November", "December"};
-    size_t length = 0;
-    while (cursor->at + length < cursor->end && ((unsigned char)cursor->at[length] | 0x20) >= 'a' && length < 10) length++;
-    for (int i = 0; i < 12; i++)
-        if ((length == 3 || length == strlen(names[i])) && strncasecmp(cursor->at, names[i], length) == 0) {
-            cursor->at += length;
-            return i + 1;
-        }
-    return 0;
-}
-
-static int is_digit_at(const struct cursor *cursor, int place) {
-    return cursor->end - cursor->at > place && cursor->at[place] >= '0' && cursor->at[place] <= '9';
-}
-
-/* One digit or two. */
-static int take_short(struct cursor *cursor) { return take_number(cursor, is_digit_at(cursor, 1) ? 2 : 1, 0, 99); }
-
-/* The numbers of a day, in the order in which they stand. */
-typedef struct day_numbers {
-    int number[3];
-    int is_year_first, is_named; /* the month is a word in the middle */
-} day_numbers;
-
-/* Takes them, with one mark between them. */
-static int take_day(struct cursor *cursor, day_numbers *day) {
-    int *const number = day->number;
-    day->is_year_first = is_digit_at(cursor, 1) && is_digit_at(cursor, 2); /* not in 5/6/2024 */
-    number[0] = day->is_year_first ? take_number(cursor, 4, 1, 9999) : take_short(cursor);
-    if (number[0] < 0 || cursor->at == cursor->end || strchr("/-. ", *cursor->at) == NULL) return 0;
-    const char mark = *cursor->at++;
-    number[1] = day->is_year_first ? 0 : take_month(cursor);
-    day->is_named = number[1] > 0;
-    if (!day->is_named) number[1] = mark != ' ' ? take_short(cursor) : -1;
-    if (number[1] < 0 || !take(cursor, mark)) return 0;
-    number[2] = day->is_year_first ? take_short(cursor) : take_number(cursor, 4, 1, 9999);
-    return number[2] > 0 && !is_digit_at(cursor, 0);
-}
-
-/* Which order the numbers have by themselves. */
-static int find_order(const day_numbers *day) {
-    if (day->is_year_first || day->is_named) return ST_DAY_AUTO;
-    return day->number[0] > 12 ? ST_DAY_FIRST : day->number[1] > 12 ? ST_MONTH_FIRST : ST_DAY_AUTO;
-}
-
-static int count_days(const day_numbers *from, int order, int64_t *days) {
-    const int *const number = from->number;
-    const int has_order = !from->is_year_first && !from->is_named;
-    if (has_order && order == ST_DAY_AUTO) order = find_order(from);
-    if (has_order && order == ST_DAY_AUTO && number[0] != number[1]) return ST_EITHER_DATE;
-    const int is_month_first = has_order && order == ST_MONTH_FIRST;
-    const int year = number[from->is_year_first ? 0 : 2], month = number[is_month_first ? 0 : 1];
-    const int day = number[from->is_year_first ? 2 : is_month_first ? 1 : 0];
-    if (month < 1 || month > 12 || day < 1 || day > days_of_month(year, month)) return ST_NO_DATE;
-    *days = days_from_date(year, month, day);
-    return ST_DATE;
-}
-
-static int read_other(struct cursor cursor, int order, int64_t *seconds, uint32_t *nanoseconds) {
-    day_numbers day;
-    int64_t days, time = 0;
-    uint32_t fraction = 0;
-    take(&cursor, '[');
-    if (cursor.end > cursor.at && cursor.end[-1] == ']') cursor.end--;
-    if (!take_day(&cursor, &day)) return ST_NO_DATE;
-    if (cursor.at < cursor.end) {
-        if (!take(&cursor, ':') && !take(&cursor, 'T') && !take(&cursor, ' ')) return ST_NO_DATE;
-        if (!take_time(&cursor, 1, &time, &fraction)) return ST_NO_DATE;
-        if (cursor.at < cursor.end && !take_offset(&cursor, &time)) return ST_NO_DATE;
-    }
-    if (cursor.at != cursor.end) return ST_NO_DATE;
-    const int found = count_days(&day, order, &days);
+int st_date_read(const char *text, size_t length, int order, st_date *date) {
+    parser state = start(text, length, 0);
+    parse(&state);
+    if (state.accepted != text + length) return ST_NO_DATE;
+    const int found = state.needs_order ? apply_order(&state, order) : ST_DATE;
     if (found != ST_DATE) return found;
-    *seconds = days * DAY + time;
-    *nanoseconds = fraction;
-    return ST_DATE;
+    date->nanoseconds = state.fields.nanoseconds;
+    date->parts = state.fields.parts;
+    return st_date_fields_to_seconds(&state.fields, &date->seconds) ? ST_DATE : ST_NO_DATE;
 }
 
-int st_date_read(const char *text, size_t length, int order, int64_t *seconds, uint32_t *nanoseconds) {
-    const struct cursor cursor = {text, text + length};
-    const int found = read_iso(cursor, seconds, nanoseconds);
-    return found == ST_DATE ? found : read_other(cursor, order, seconds, nanoseconds);
+int st_is_date(const char *text, size_t length) {
+    st_date date;
+    return st_date_read(text, length, ST_DAY_AUTO, &date) != ST_NO_DATE;
 }
 
 int st_date_order(const char *text, size_t length) {
-    struct cursor cursor = {text, text + length};
-    day_numbers day;
-    take(&cursor, '[');
-    return take_day(&cursor, &day) ? find_order(&day) : ST_DAY_AUTO;
+    parser state = start(text, length, 0);
+    parse(&state);
+    return (state.fields.parts & ST_TIME_HAS_YEAR) != 0 ? implied_order(&state) : ST_DAY_AUTO;
 }
 
-int32_t st_format_date(double value, uint32_t rest, char text[32]) {
-    ST_PLAIN_FLOATS;
-    /* From a day before the year 1 to one after 9999: offsets reach there, and back. */
-    if (!(value >= -62135683200.0 && value < 253402387200.0)) return st_format_exact(value, rest, text);
-    const double whole = floor(value);
-    const double part = round((value - whole) * BILLION) + rest; /* a value between two dates has a fraction of its own */
-    const int64_t carried = (int64_t)(part / BILLION);
-    const int64_t seconds = (int64_t)whole + carried;
-    uint32_t nanoseconds = (uint32_t)(part - (double)carried * BILLION);
-    const int64_t days = (seconds - (seconds % DAY + DAY) % DAY) / DAY;
-    const int time = (int)(seconds - days * DAY);
-    int year, month, day, places = 9;
-    date_from_days(days, &year, &month, &day);
-    int used = snprintf(text, 32, "%04d-%02d-%02d", year, month, day);
-    if (time == 0 && nanoseconds == 0) return used;
-    used += snprintf(text + used, 32 - (size_t)used, "T%02d:%02d:%02d", time / 3600, time / 60 % 60, time % 60);
-    if (nanoseconds != 0) {
-        for (; nanoseconds % 10 == 0; nanoseconds /= 10) places--;
-        used += snprintf(text + used, 32 - (size_t)used, ".%0*u", places, nanoseconds);
-    }
-    text[used++] = 'Z';
-    text[used] = '\0';
-    return used;
+size_t st_date_length(const char *text, size_t length, int spans_words) {
+    parser state = start(text, length, 1);
+    parse(&state);
+    if (state.accepted == NULL || (!spans_words && memchr(text, ' ', (size_t)(state.time_end - text)) != NULL)) return 0;
+    return (size_t)(state.accepted - text);
+}
+
+int st_time_of_day_read(const char *text, size_t length, st_date *time) {
+    st_date_cursor in = {text, text + length};
+    st_date_fields fields = {.year = 1970, .month = 1, .day = 1};
+    if (length < 5 || (st_count_digits(&(st_date_cursor){in.end - 1, in.end}, 1) > 0 && in.end[-4] != ':')) return 0;
+    if (!take_time(&in, 1, &fields) || in.at != in.end) return 0;
+    time->nanoseconds = fields.nanoseconds;
+    time->parts = fields.parts;
+    return st_date_fields_to_seconds(&fields, &time->seconds);
 }

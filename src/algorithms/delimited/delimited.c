@@ -13,6 +13,7 @@
 #include "base/struct_compat.h"
 #include "delimited/chunk_reader.h"
 #include "delimited/delimited_internal.h"
+#include "delimited/name_encodings.h"
 #include "delimited/record_errors.h"
 #include "delimited/scalar_records.h"
 #include "delimited/unit_affixes.h"
@@ -33,14 +34,15 @@ struct st_delimited {
     const char *line_end;
     char unit[ST_MEASURE_BYTES];
     int json; /* ST_JSON_*: what helps where the text cannot be read */
-    void *path, *comment, *null, *header, *copy;
-    size_t path_room, comment_room, null_room, header_room, copy_room;
+    void *path, *comment, *null, *time_format, *header, *header_lines, *copy;
+    size_t path_room, comment_room, null_room, time_format_room, header_room, header_lines_room, copy_room;
     int64_t first_record;
     int64_t first_place, first_line; /* of the first record after the header */
 
     const st_text_chunk *piece; /* whose numbers are the present block; NULL: none */
     int64_t line;               /* where the next piece begins */
-    int64_t records, missing, unread, first_unread, beyond;
+    int64_t records, missing, unread, first_unread, beyond, repeated_headers;
+    int is_cut_counted; /* the last line, if it ends within quotes */
     st_unit_counts units;
     st_status failed;
     char message[ST_MESSAGE_BYTES];
@@ -78,6 +80,27 @@ static st_status refuse_first(st_delimited *reader, size_t mark, size_t end, int
     return st_text_chunk_fail(piece, &reader->rules, reader->source.name, 1);
 }
 
+/* Sets the unit as the cells write it, and as it is displayed. */
+static void name_units(st_delimited *reader) {
+    st_dialect *dialect = &reader->dialect;
+    st_measure_name(dialect->cells.measure, reader->unit);
+    const char *const unit = dialect->cells.cells == ST_CELLS_DURATIONS ? "s" : reader->unit;
+    if (*unit != '\0') st_show_name(dialect->column_unit, sizeof dialect->column_unit, unit, strlen(unit));
+}
+
+/* Keeps the lines above the first record, except a long preamble. `text` starts the file. */
+static st_status keep_header_lines(st_delimited *reader, const char *text) {
+    enum { LONGEST_PREAMBLE = 4096 };
+    const st_dialect *dialect = &reader->dialect;
+    st_record_rules *rules = &reader->rules;
+    if (!rules->is_series && (rules->refuses_missing || rules->skips_unread)) return ST_OK;
+    const size_t start = dialect->header > LONGEST_PREAMBLE ? dialect->header : 0;
+    const st_status status = copy_text(reader, &reader->header_lines, &reader->header_lines_room, text + start, dialect->first - start);
+    rules->header_lines = reader->header_lines;
+    rules->header_lines_length = status == ST_OK ? dialect->first - start : 0;
+    return status;
+}
+
 /* Reads until the dialect can be found, and leaves the text with the first piece. */
 static st_status read_first(st_delimited *reader, const st_delimited_options *options) {
     st_text_chunk *piece = &reader->pieces.slot[0].piece;
@@ -100,11 +123,12 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
     reader->first_place = reader->pieces.place = (int64_t)piece->next;
     reader->first_line = reader->line = dialect->first_line;
     reader->line_end = find_line_end(dialect, (const char *)piece->text, piece->length);
-    st_measure_name(dialect->cells.measure, reader->unit);
+    name_units(reader);
     for (int i = 0; i < ST_DIALECT_COLUMNS; i++) reader->name_pointers[i] = dialect->names[i];
     if (!dialect->has_header) return ST_OK;
-    const char *header = (const char *)piece->text + piece->next - dialect->first + dialect->header;
-    return copy_text(reader, &reader->header, &reader->header_room, header, dialect->header_length);
+    const char *const start = (const char *)piece->text + piece->next - dialect->first;
+    const st_status status = copy_text(reader, &reader->header, &reader->header_room, start + dialect->header, dialect->header_length);
+    return status == ST_OK ? keep_header_lines(reader, start) : status;
 }
 
 static st_status set_rules(st_delimited *reader, const st_delimited_options *options, st_isa isa) {
@@ -119,6 +143,8 @@ static st_status set_rules(st_delimited *reader, const st_delimited_options *opt
     rules->limit = options->line_limit > MOST_LIMIT ? MOST_LIMIT : options->line_limit > 0 ? (size_t)options->line_limit : DEFAULT_LIMIT;
     rules->refuses_missing = options->missing == ST_MISSING_REFUSED;
     rules->skips_unread = options->missing == ST_MISSING_ANY;
+    rules->is_series = options->is_series != 0;
+    rules->allows_cut_lines = rules->is_series && !rules->refuses_missing;
     rules->kernels = st_scan_kernels_for(isa);
     return ST_OK;
 }
@@ -132,6 +158,11 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
         status = copy_text(reader, &reader->comment, &reader->comment_room, options->comment, reader->rules.comment_length);
         if (status != ST_OK) return status;
         options->comment = reader->comment;
+    }
+    if (options->time_format != NULL) {
+        status = copy_text(reader, &reader->time_format, &reader->time_format_room, options->time_format, strlen(options->time_format));
+        if (status != ST_OK) return status;
+        options->time_format = reader->time_format;
     }
     reader->pieces.rules = &reader->rules;
     reader->pieces.source = &reader->source;
@@ -231,6 +262,12 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .lone_m = reader->units.lone_m,
         .other_spans = reader->units.other_spans,
         .doubtful_header = dialect->doubtful_header,
+        .table_line = dialect->table_line,
+        .position = dialect->column + 1,
+        .repeated_headers = reader->repeated_headers,
+        .column_unit = dialect->column_unit,
+        .sample_interval = dialect->sample_interval,
+        .time_parts = dialect->time_parts,
     };
     ST_SIZED_WRITE(st_delimited_info, info, &own);
     return ST_OK;
@@ -276,9 +313,15 @@ static st_status read_block(st_delimited *reader) {
         if (reader->unread == 0 && piece->unread > 0)
             reader->first_unread = reader->line + st_text_chunk_lines(piece, &reader->rules, piece->first_unread);
         reader->unread += piece->unread;
+        reader->repeated_headers += piece->repeated_headers;
         st_unit_counts_add(&reader->units, &piece->units);
         reader->line += piece->lines;
     } while (piece->column.count == 0 && piece->scan.end_count > 1);
+    if (piece->column.count == 0 && piece->is_cut_in_quotes && !reader->is_cut_counted) {
+        reader->is_cut_counted = 1;
+        reader->records++;
+        reader->missing++;
+    }
     reader->piece = piece;
     reader->beyond += count_beyond(reader);
     return ST_OK;
@@ -325,6 +368,11 @@ st_status st_delimited_text(st_delimited *reader, int64_t at, int32_t which, con
     *text = "";
     if (which == ST_TEXT_RECORD) {
         st_text_chunk_record(piece, &reader->rules, piece->column.rows[at], text, &bytes);
+    } else if (which == ST_TEXT_NUMBER && dialect->has_time_column) {
+        const st_status status = st_grow(&reader->host, &reader->copy, &reader->copy_room, ST_JOINED_BYTES);
+        if (status != ST_OK) return status;
+        bytes = st_text_chunk_join_time(piece, &reader->rules, piece->column.rows[at], reader->copy);
+        *text = reader->copy;
     } else {
         const int is_there = find_field(reader, piece->column.rows[at], which, text, &bytes);
         const int is_field = which == ST_TEXT_NUMBER || dialect->takes[which] != ST_TAKES_AS_IT_STANDS;
@@ -380,7 +428,8 @@ st_status st_delimited_rewind(st_delimited *reader) {
     reader->piece = NULL;
     reader->line = reader->first_line;
     reader->records = reader->first_record;
-    reader->missing = reader->unread = reader->first_unread = reader->beyond = 0;
+    reader->missing = reader->unread = reader->first_unread = reader->beyond = reader->repeated_headers = 0;
+    reader->is_cut_counted = 0;
     reader->units = (st_unit_counts){0};
     reader->failed = ST_OK;
     return ST_OK;
@@ -395,6 +444,8 @@ void st_delimited_close(st_delimited *reader) {
     st_release(&host, reader->comment, reader->comment_room);
     st_release(&host, reader->null, reader->null_room);
     st_release(&host, reader->header, reader->header_room);
+    st_release(&host, reader->header_lines, reader->header_lines_room);
+    st_release(&host, reader->time_format, reader->time_format_room);
     st_release(&host, reader->copy, reader->copy_room);
     st_release(&host, reader, sizeof *reader);
 }

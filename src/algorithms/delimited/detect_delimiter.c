@@ -4,6 +4,7 @@
 
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
+#include "delimited/unit_affixes.h"
 
 /* How a character parts the first lines. */
 typedef struct parting {
@@ -113,6 +114,13 @@ static int has_blanks_within(st_dialect *dialect, const st_plain_text *text) {
     return lines.count > 0;
 }
 
+static int has_physical_unit(const char *text, size_t length) {
+    char bare[ST_MEASURED_BYTES], groups;
+    uint64_t measure;
+    const st_plain_field number = {.text = bare, .length = st_measure_take(text, length, bare, &measure)};
+    return number.length > 0 && st_measure_is_physical(measure) && st_number_marks(&number, &groups) != ST_MARKS_NO_NUMBER;
+}
+
 /* Whether each line is one number as the options have them: "2024-01-05 10:00:00" as a date, "1 234". */
 static int is_list_of_cells(st_dialect *dialect, const st_plain_text *text) {
     st_first_lines lines;
@@ -126,7 +134,7 @@ static int is_list_of_cells(st_dialect *dialect, const st_plain_text *text) {
         uint32_t rest;
         if (lines.records[i].length > 1 && memcmp(record, "- ", 2) == 0) return 0; /* may be a bullet, not a sign */
         found += st_cell_read(&dialect->cells, record, lines.records[i].length, &value, &rest) == ST_CELL_NUMBER ||
-                 st_duration_has_words(record, lines.records[i].length);
+                 st_duration_has_words(record, lines.records[i].length) || has_physical_unit(record, lines.records[i].length);
     }
     return found > 0 && found >= lines.count - 1; /* a header is none */
 }
@@ -168,6 +176,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
             loosely = candidates[i];
         }
     }
+    if (chosen == ',' && is_list && options->cells == ST_CELLS_DATES && is_list_of_cells(dialect, text)) return 0; /* Mar 1, 2024 */
     if (chosen == ',' && !comma_in_numbers && options->thousands != ' ' && best.numbers < best.cells && are_fractions(dialect, text))
         return ' ';
     if (chosen != 0 && !(comma_in_numbers && chosen == ',')) return chosen;

@@ -13,6 +13,7 @@
 #include "delimited/dates.h"
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
+#include "delimited/name_encodings.h"
 #include "delimited/unit_affixes.h"
 
 typedef struct seen {
@@ -20,6 +21,7 @@ typedef struct seen {
     int points;                           /* numbers of any column whose point parts a fraction; and of the ranked one */
     int own_points, own_either, own_groups;
     int own_commas, own_exponents; /* decimal commas; points before an exponent, which part fractions whatever the decimal sign is */
+    int own_bare, own_mixed;       /* nonzero numbers without a measure; numbers with a measure unlike the first */
     char groups;                   /* what parts groups of digits beside decimal commas; 0: none has such */
     char example[24];              /* the first that can be either */
     char fraction[24];             /* the first of the ranked column that is below 1 and has no measure; "" */
@@ -91,11 +93,12 @@ static void leave_out_text(const st_dialect *dialect, st_plain_field *field) {
  */
 static int has_durations(const st_first_lines *lines, const st_dialect *dialect) {
     int found = 0, numbers = 0, others = 0, is_mixed = 0;
-    uint32_t first = 0;
+    uint64_t first = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
         st_plain_field cell;
         char bare[ST_MEASURED_BYTES], groups;
-        uint32_t measure, rest;
+        uint64_t measure;
+        uint32_t rest;
         double value;
         if (!st_first_lines_ranked(dialect, lines, at, &cell)) continue;
         leave_out_text(dialect, &cell);
@@ -131,12 +134,14 @@ static seen look(const st_first_lines *lines, st_dialect *dialect) {
             const int is_own = dialect->column == ST_COLUMN_LAST ? !fields.has_more : fields.count - 1 == dialect->column;
             if (is_own && st_first_lines_ranked(&words, lines, at, &field)) leave_out_text(dialect, &field);
             char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
-            uint32_t measure = 0;
+            uint64_t measure = 0;
             const size_t length = st_measure_take(field.text, field.length, bare, &measure);
             if (length == 0) measure = 0;
             if (length > 0 && (measure != 0 || bare[0] == '-' || bare[0] == '+')) field = (st_plain_field){.text = bare, .length = length};
             look_at(&field, is_own, &found);
             if (is_own && dialect->cells.measure == 0) dialect->cells.measure = measure;
+            found.own_mixed += is_own && measure != 0 && measure != dialect->cells.measure;
+            found.own_bare += is_own && length > 0 && measure == 0 && strpbrk(bare, "123456789") != NULL;
             if (is_own && measure == 0 && found.fraction[0] == '\0' && is_below_1(&field))
                 st_show_text(found.fraction, sizeof found.fraction, field.text, field.length);
         }
@@ -144,16 +149,59 @@ static seen look(const st_first_lines *lines, st_dialect *dialect) {
     return found;
 }
 
+/* The trimmed timestamp of a record, with all of its words. Returns 0 if the record is too short. */
+static int find_timestamp(const st_dialect *dialect, const st_first_lines *lines, int at, st_plain_field *cell) {
+    const int takes = dialect->takes[ST_DIALECT_COLUMNS];
+    const char *const end = lines->text + lines->records[at].start + lines->records[at].length;
+    if (!st_first_lines_ranked(dialect, lines, at, cell)) return 0;
+    st_trim_blanks(&cell->text, &cell->length);
+    if (cell->is_quoted || (takes != ST_TAKES_OFFSET && takes != ST_TAKES_MOMENT)) return 1;
+    const char *const stop = st_cell_date_end(&dialect->cells, cell->text, cell->text + cell->length, end, takes == ST_TAKES_MOMENT);
+    cell->length = (size_t)(stop - cell->text);
+    return 1;
+}
+
 /* The order of days such as 13/06/2024, of the first that has only one. */
 static int32_t find_day_order(const st_first_lines *lines, const st_dialect *dialect) {
     int order = ST_DAY_AUTO;
     for (int at = dialect->has_header; at < lines->count && order == ST_DAY_AUTO; at++) {
         st_plain_field cell;
-        if (!st_first_lines_ranked(dialect, lines, at, &cell)) continue;
-        st_trim_blanks(&cell.text, &cell.length);
-        order = st_date_order(cell.text, cell.length);
+        if (find_timestamp(dialect, lines, at, &cell)) order = st_date_order(cell.text, cell.length);
     }
     return order;
+}
+
+/* Sets time_parts from the first timestamp, and notes what it leaves open. */
+static void describe_dates(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
+    st_date date = {0};
+    st_plain_field cell = {.text = ""};
+    char shown[48];
+    for (int at = dialect->has_header; at < lines->count && dialect->time_parts == 0; at++) {
+        if (!find_timestamp(dialect, lines, at, &cell)) continue;
+        if (st_cell_read_date(&dialect->cells, cell.text, cell.length, &date) == ST_DATE) dialect->time_parts = date.parts;
+    }
+    if (dialect->time_parts == 0) return;
+    if (dialect->has_time_column) dialect->time_parts |= ST_TIME_HAS_CLOCK;
+    if (options->time_format != NULL) return;
+    st_show_text(shown, sizeof shown, cell.text, cell.length);
+    if ((date.parts & ST_TIME_HAS_YEAR) == 0)
+        st_dialect_note(dialect, "%s has no year, so %d was assumed", shown, ST_ASSUMED_YEAR);
+    else if ((date.parts & ST_TIME_HAS_CENTURY) == 0 && options->day == ST_DAY_AUTO && dialect->cells.day == ST_DAY_FIRST)
+        st_dialect_note(dialect, "%s was read as day, month and year; --type ymd reads the year first", shown);
+}
+
+/* A physical unit applies only if no number in the first lines lacks it. */
+static void check_physical_unit(const st_delimited_options *options, const seen *found, st_dialect *dialect) {
+    char name[ST_MEASURE_BYTES], shown[ST_DIALECT_UNIT_BYTES];
+    if (options->unit != NULL || !st_measure_is_physical(dialect->cells.measure)) return;
+    if (found->own_bare > 0 || options->cells != ST_CELLS_NUMBERS) {
+        dialect->cells.measure = 0;
+        return;
+    }
+    if (found->own_mixed > 0) return; /* reading those cells fails */
+    st_measure_name(dialect->cells.measure, name);
+    st_dialect_note(dialect, "the numbers were read in %s, the unit of the first cells",
+                    st_show_name(shown, sizeof shown, name, strlen(name)));
 }
 
 /* 08:30 may be hours and minutes, unless a fraction (1:23.4) or a longer clock (1:02:03) in the first lines shows otherwise. */
@@ -176,6 +224,7 @@ static void note_short_clocks(const st_first_lines *lines, st_dialect *dialect) 
 void st_number_marks_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     st_cell_rules *const cells = &dialect->cells;
     if (options->cells == ST_CELLS_DATES && cells->day == ST_DAY_AUTO) cells->day = find_day_order(lines, dialect);
+    if (options->cells == ST_CELLS_DATES) describe_dates(options, lines, dialect);
     if (options->unit != NULL) cells->measure = st_measure_number(options->unit);
     if (options->cells == ST_CELLS_NUMBERS && cells->measure == 0 && has_durations(lines, dialect)) cells->cells = ST_CELLS_DURATIONS;
     if (cells->cells == ST_CELLS_DURATIONS) {
@@ -184,6 +233,7 @@ void st_number_marks_find(const st_delimited_options *options, const st_first_li
     }
     if (options->cells != ST_CELLS_NUMBERS && options->cells != ST_CELLS_UNITS && options->cells != ST_CELLS_MILLI) return;
     seen found = look(lines, dialect);
+    check_physical_unit(options, &found, dialect);
     if (found.own_commas == 0) found.own_points += found.own_exponents;
     if (cells->measure == '%' && found.fraction[0] != '\0')
         st_dialect_note(dialect, "%s appears among percentages, and was taken as %s%%", found.fraction, found.fraction);

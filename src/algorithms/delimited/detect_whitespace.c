@@ -51,10 +51,7 @@ static int is_number(const st_cell_rules *rules, const st_plain_field *cell) {
 /* Whether text is one number, a date or a time, or a day with its time. */
 static int is_value(const st_dialect *dialect, const st_plain_field *text) {
     const int kind = st_cell_classify(&dialect->cells, text);
-    int64_t seconds;
-    uint32_t nanoseconds;
-    if (kind == ST_LOOKS_DATE)
-        return !has_character(text, ' ') || st_date_read(text->text, text->length, ST_DAY_AUTO, &seconds, &nanoseconds) != ST_NO_DATE;
+    if (kind == ST_LOOKS_DATE) return !has_character(text, ' ') || st_is_date(text->text, text->length);
     return kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/fail.h"
 #include "delimited/first_lines.h"
+#include "delimited/time_format.h"
 
 /* A TSV whose line 1 opens a quote that does not close within this much is taken to have quotes as characters. */
 enum { MOST_OF_A_HEADER = 1 << 20 };
@@ -31,10 +32,13 @@ static st_status check_options(const st_delimited_options *options) {
         return st_fail(ST_E_ARGUMENT, "options.thousands: must be an ASCII character that is not part of a number, such as ,");
     if (thousands != 0 && thousands == (options->decimal != 0 ? options->decimal : '.'))
         return st_fail(ST_E_ARGUMENT, "options.thousands: %c is also the decimal separator; give another options.decimal", (char)thousands);
-    if (options->day < ST_DAY_AUTO || options->day > ST_MONTH_FIRST)
-        return st_fail(ST_E_ARGUMENT, "options.day: %d is none of ST_DAY_AUTO, ST_DAY_FIRST and ST_MONTH_FIRST", options->day);
+    if (options->day < ST_DAY_AUTO || options->day > ST_YEAR_FIRST)
+        return st_fail(ST_E_ARGUMENT, "options.day: %d is none of ST_DAY_AUTO, ST_DAY_FIRST, ST_MONTH_FIRST and ST_YEAR_FIRST",
+                       options->day);
     if (options->skip_lines < 0) return st_fail(ST_E_ARGUMENT, "options.skip_lines: %lld is below 0", (long long)options->skip_lines);
-    return ST_OK;
+    if (options->time_format == NULL) return ST_OK;
+    if (options->cells != ST_CELLS_DATES) return st_fail(ST_E_ARGUMENT, "options.time_format: needs options.cells ST_CELLS_DATES");
+    return st_time_format_check(options->time_format);
 }
 
 /* Whether a quote after this character may open a field: any mark that may part fields, or a line's end. */
@@ -151,27 +155,62 @@ static int is_total(const st_dialect *dialect, const st_first_lines *lines) {
  * title or remarks above the table: leaves them out, and says so. An empty line sets any remarks apart, as
  * those of `top`.
  */
-static void skip_title(const st_delimited_options *options, const char *file, const st_plain_text *from, st_first_lines *lines,
-                       st_dialect *dialect) {
+static int skip_title(const st_delimited_options *options, const char *file, const st_plain_text *from, st_first_lines *lines,
+                      st_dialect *dialect) {
     st_plain_text text = *from;
     const size_t start = lines->records[0].start;
+    const int needs_names = st_columns_are_there(options, lines, dialect) && !is_total(dialect, lines);
     for (int i = 0; i < MOST_OF_A_TITLE; i++) {
         st_first_lines later = {0};
         st_dialect other = *dialect;
         other.note[0] = '\0';
-        if (!st_plain_skip_line(&other, &text) || !st_plain_skip_empty(&other, &text)) return;
-        if (read_first(options, file, &text, &later, &other) != ST_OK || later.count == 0) return;
+        if (!st_plain_skip_line(&other, &text) || !st_plain_skip_empty(&other, &text)) return 0;
+        if (read_first(options, file, &text, &later, &other) != ST_OK || later.count == 0) return 0;
         const st_plain_record *header = &later.records[0];
         if (!st_columns_are_there(options, &later, &other)) continue;
+        if (count_cells(&other, text.text + header->start, header->length) < (needs_names ? 2 : 1)) continue;
+        if (needs_names && !st_first_line_has_names(&other, &later, dialect->fields)) return 0;
         const int is_apart = follows_empty_line(&other, text.text, header->start) && st_columns_stand_in(options, &later, &other);
         if (!is_apart &&
             !is_above_table(&other, text.text, start, header->start, count_cells(&other, text.text + header->start, header->length)))
-            return;
+            return 0;
         *lines = later;
         *dialect = other;
-        st_dialect_note(dialect, "the table was taken to begin at line %lld; options.skip_lines overrides this", (long long)header->line);
-        return;
+        return 1;
     }
+    return 0;
+}
+
+/* Whether line 1 has at most one cell, and more empty fields, as a title that a spreadsheet saved. */
+static int is_padded_title(const st_dialect *dialect, const st_first_lines *lines) {
+    return dialect->delimiter != ' ' && dialect->fields > 2 &&
+           count_cells(dialect, lines->text + lines->records[0].start, lines->records[0].length) <= 1;
+}
+
+/* With ST_MISSING_ANY, lines of text are skipped anyway, and count as records. Detecting more of them would renumber the others. */
+static int skips_any_text(const st_delimited_options *options) { return options->missing == ST_MISSING_ANY && !options->is_series; }
+
+/* Moves `lines` to the start of the table, and returns whether anything stands above it. The line that has the named columns wins. */
+static int find_table(const st_delimited_options *options, const char *file, const st_plain_text *from, st_first_lines *lines,
+                      st_dialect *dialect) {
+    st_plain_text text = *from;
+    st_first_lines later = {0};
+    st_dialect other = *dialect;
+    other.note[0] = '\0';
+    const int are_there = st_columns_are_there(options, lines, dialect);
+    if (are_there && skips_any_text(options)) return is_total(dialect, lines) && skip_title(options, file, from, lines, dialect);
+    const int has_preamble = options->header != ST_HEADER_NO && (options->column != NULL || options->by != NULL) &&
+                             st_preamble_skip(options, dialect, &text) && read_first(options, file, &text, &later, &other) == ST_OK &&
+                             later.count > 0;
+    if (!has_preamble || !st_columns_are_there(options, &later, &other)) {
+        const int may_be_title = options->header == ST_HEADER_AUTO && st_cells_are_numbers(options->cells) &&
+                                 is_padded_title(dialect, lines) && !st_columns_stand_in(options, lines, dialect);
+        if ((!are_there || may_be_title || is_total(dialect, lines)) && skip_title(options, file, from, lines, dialect)) return 1;
+        if (are_there || !has_preamble) return 0;
+    }
+    *lines = later;
+    *dialect = other;
+    return 1;
 }
 
 /*
@@ -200,6 +239,23 @@ static int is_padded(const char *content, const st_first_lines *lines) {
     return 1;
 }
 
+/* Sets where the header and the records are. */
+static void locate_records(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
+    int64_t filled;
+    dialect->first = dialect->header = lines->records[0].start;
+    dialect->first_line = dialect->table_line = lines->records[0].line;
+    if (dialect->has_header) {
+        dialect->header_length = lines->records[0].length;
+        dialect->first = lines->after_first;
+        dialect->first_line = lines->line_after_first;
+    }
+    if (lines->count > dialect->has_header) dialect->record_fields = st_first_lines_count(dialect, lines, dialect->has_header, &filled);
+    /* Where empty lines are frequent, they are spacing. */
+    const int64_t span = lines->records[lines->count - 1].line - dialect->first_line + 1, records = lines->count - dialect->has_header;
+    dialect->counts_empty_lines =
+        options->is_series && options->missing != ST_MISSING_REFUSED && dialect->fields == 1 && 5 * (span - records) <= records;
+}
+
 st_status st_dialect_find(const st_delimited_options *options, const char *file, const char *content, size_t length, int is_whole,
                           st_dialect *dialect) {
     st_first_lines lines = {0};
@@ -211,26 +267,24 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     dialect->line_end = find_line_end(content, length, is_whole);
     /* Whether line 1 has names shows in columns of numbers, also where text is what is wanted. */
     const int32_t cells = st_cells_are_numbers(options->cells) ? options->cells : ST_CELLS_NUMBERS;
-    dialect->cells =
-        (st_cell_rules){cells, options->decimal != 0 ? (char)options->decimal : '.', (char)options->thousands, 0, options->day};
+    dialect->cells = (st_cell_rules){
+        cells, options->decimal != 0 ? (char)options->decimal : '.', (char)options->thousands, 0, options->day, options->time_format};
     for (int64_t i = 0; i < options->skip_lines; i++) st_plain_skip_line(dialect, &text);
     status = read_first(options, file, &text, &lines, dialect);
     if (status != ST_OK) return status;
     if (lines.count == 0) return find_empty(options, file, &text, dialect);
-    const int has_title = !st_columns_are_there(options, &lines, dialect) || is_total(dialect, &lines);
-    if (options->skip_lines == 0 && has_title) skip_title(options, file, &text, &lines, dialect);
+    if (options->skip_lines == 0 && find_table(options, file, &text, &lines, dialect))
+        st_dialect_note(dialect, "the table was taken to begin at line %lld; options.skip_lines overrides this",
+                        (long long)lines.records[0].line);
+    st_plain_record units;
+    const int has_units =
+        options->header != ST_HEADER_NO && !skips_any_text(options) && st_units_row_remove(&text, &lines, dialect, &units);
     try_places(options, &lines, dialect);
-    st_header_find(options, &lines, st_columns_stand_in(options, &lines, dialect), dialect);
+    st_header_find(options, &lines, has_units || st_columns_stand_in(options, &lines, dialect), dialect);
     dialect->is_padded = dialect->delimiter == '|' && is_padded(content, &lines);
-    dialect->first = lines.records[0].start;
-    dialect->first_line = lines.records[0].line;
-    if (dialect->has_header) {
-        dialect->header = lines.records[0].start;
-        dialect->header_length = lines.records[0].length;
-        dialect->first = lines.after_first;
-        dialect->first_line = lines.line_after_first;
-    }
+    locate_records(options, &lines, dialect);
     status = st_columns_find(options, file, &lines, dialect);
+    if (status == ST_OK) st_column_unit_find(&lines, has_units ? &units : NULL, dialect);
     if (status == ST_OK) st_number_marks_find(options, &lines, dialect);
     if (!st_cells_are_numbers(options->cells)) dialect->cells.cells = options->cells;
     return status;

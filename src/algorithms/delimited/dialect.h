@@ -30,7 +30,7 @@ enum { ST_COLUMN_LAST = -1, ST_COLUMN_FILE = -2 };
  */
 enum { ST_TAKES_FIELD = 0, ST_TAKES_REST, ST_TAKES_AS_IT_STANDS, ST_TAKES_OFFSET, ST_TAKES_MOMENT, ST_TAKES_SPAN, ST_TAKES_UNIT };
 
-enum { ST_DIALECT_COLUMNS = 64, ST_DIALECT_NAME_BYTES = 64, ST_DIALECT_NOTE_BYTES = 512 };
+enum { ST_DIALECT_COLUMNS = 64, ST_DIALECT_NAME_BYTES = 64, ST_DIALECT_UNIT_BYTES = 32, ST_DIALECT_NOTE_BYTES = 512 };
 
 typedef struct st_dialect {
     char delimiter;      /* ' ' for runs of whitespace; 0 if a record is one field */
@@ -49,7 +49,9 @@ typedef struct st_dialect {
     int32_t place_count;
     uint32_t places[ST_DIALECT_COLUMNS];
 
-    int64_t column; /* 0-based field positions; the only field if no column is named */
+    int64_t column;          /* 0-based field positions; the only field if no column is named */
+    int32_t has_time_column; /* `column` has dates, and time_column their times of day */
+    int64_t time_column;
     int32_t show_count, by_count;
     int64_t columns[ST_DIALECT_COLUMNS];                       /* the show columns, then the by columns */
     char names[ST_DIALECT_COLUMNS + 1][ST_DIALECT_NAME_BYTES]; /* their names, then the name of `column` */
@@ -59,6 +61,14 @@ typedef struct st_dialect {
     int64_t first_line; /* its 1-based line number */
     size_t header;      /* location of the header record, without its line break */
     size_t header_length;
+    int64_t record_fields;      /* in the first record */
+    int32_t counts_empty_lines; /* they take a record number */
+
+    /* As in st_delimited_info. */
+    int64_t table_line;
+    char column_unit[ST_DIALECT_UNIT_BYTES];
+    double sample_interval;
+    int32_t time_parts;
     char note[ST_DIALECT_NOTE_BYTES]; /* what was assumed if the evidence was mixed; otherwise "" */
 } st_dialect;
 

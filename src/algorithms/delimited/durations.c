@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/decimal.h"
+#include "delimited/dates.h"
 
 /* One unit is so many seconds, times 10^-places; the largest stand first. */
 typedef struct time_unit {
@@ -157,6 +158,11 @@ static int read_iso(cursor *in) {
 
 int st_duration_read(const char *text, size_t length, char decimal, int scale, double *value) {
     cursor in = {.at = text, .end = text + length, .decimal = decimal, .scale = scale};
+    st_date time;
+    if (st_time_of_day_read(text, length, &time)) {
+        *value = st_nearest_double((uint64_t)time.seconds * 1000000000 + time.nanoseconds, scale - 9);
+        return 1;
+    }
     in.is_negative = take(&in, '-');
     if (!in.is_negative) take(&in, '+');
     if (in.at == in.end || !(take(&in, 'P') ? read_iso(&in) : read_parts(&in))) return 0;

@@ -8,7 +8,7 @@
 /*
  * Parses text[0, length) as seconds times 10^scale. Accepts numbers with units, largest unit first; h:m:s or m:s, with optional leading
  * days; and ISO 8601 without years or months. m means minutes, a week is 7 days, and a year is 365. Returns 1, or 0 if the text is not a
- * duration. A bare number is not one.
+ * duration. A bare number is not one. A time of day such as 10:58 PM is the time since midnight.
  */
 int st_duration_read(const char *text, size_t length, char decimal, int scale, double *value);
 

@@ -37,8 +37,10 @@ int64_t st_first_lines_count(const st_dialect *dialect, const st_first_lines *li
     st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
     st_plain_field field;
     *filled = 0;
-    while (st_plain_fields_next(&fields, &field))
+    while (st_plain_fields_next(&fields, &field)) {
+        st_trim_blanks(&field.text, &field.length);
         if (field.length > 0) *filled = fields.count;
+    }
     return fields.count;
 }
 

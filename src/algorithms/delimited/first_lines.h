@@ -87,6 +87,18 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
  */
 void st_header_find(const st_delimited_options *options, const st_first_lines *lines, int is_named, st_dialect *dialect);
 
+/* Advances `text` to the header, if a preamble precedes it. Otherwise returns 0. */
+int st_preamble_skip(const st_delimited_options *options, const st_dialect *dialect, st_plain_text *text);
+
+/* Whether line 1 has a name for each of several columns. The first may be empty. */
+int st_first_line_has_names(const st_dialect *dialect, const st_first_lines *lines, int64_t columns);
+
+/* If a row of units follows line 1, moves it from `lines` to *units, and sets dialect->sample_interval. Otherwise returns 0. */
+int st_units_row_remove(const st_plain_text *text, st_first_lines *lines, st_dialect *dialect, st_plain_record *units);
+
+/* Sets dialect->column_unit from the row of units, or from the preamble if `units` is NULL. The columns must be resolved first. */
+void st_column_unit_find(const st_first_lines *lines, const st_plain_record *units, st_dialect *dialect);
+
 /* Whether an option gives a non-numeric column name that occurs in line 1. */
 int st_columns_stand_in(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
 

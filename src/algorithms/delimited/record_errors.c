@@ -7,9 +7,11 @@
 
 #include "base/fail.h"
 #include "base/show_text.h"
+#include "delimited/date_fields.h"
 #include "delimited/dates.h"
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
+#include "delimited/time_format.h"
 #include "delimited/unit_affixes.h"
 #include "delimited/unquote.h"
 
@@ -39,8 +41,6 @@ static int is_one_of(char c, const char *set) { return c != '\0' && strchr(set, 
 
 /* The cause, if a cell begins like a number and has a notation that is not supported; otherwise NULL. */
 static const char *explain_notation(const char *cell, size_t length) {
-    if (length > 2 && cell[0] == '(' && cell[length - 1] == ')' && is_one_of(cell[1], "0123456789.$"))
-        return "not a number, because of its parentheses; write a negative amount with a minus sign";
     if (length > 1 && (cell[0] == '<' || cell[0] == '>'))
         return "a bound, not a number; replace it with a value, or skip such cells with --missing any";
     size_t at = length > 0 && (cell[0] == '-' || cell[0] == '+');
@@ -48,8 +48,7 @@ static const char *explain_notation(const char *cell, size_t length) {
     while (at < length && is_one_of(cell[at], "0123456789.,: ")) at++;
     if (at == length) return NULL;
     const char next = cell[at], letter = (char)(next | ' ');
-    if (memchr(cell, ':', at) != NULL)
-        return (letter == 'a' || letter == 'p') ? "a 12-hour time, not a number; write it on the 24-hour clock, as 13:05:00" : NULL;
+    if (memchr(cell, ':', at) != NULL) return NULL;
     if (next == '\'' || next == '"')
         return "not a number, because ' and \" are not read as units; convert it to one number, such as inches";
     if (cell[at - 1] == '0' && letter == 'x') return NULL; /* hexadecimal */
@@ -63,7 +62,7 @@ static const char *explain_notation(const char *cell, size_t length) {
 static const char *advise(const st_record_rules *rules, const char *cell, size_t length) {
     const st_dialect *dialect = rules->dialect;
     char bare[ST_MEASURED_BYTES];
-    uint32_t measure;
+    uint64_t measure;
     const size_t used = st_measure_take(cell, length, bare, &measure);
     const st_plain_field field = {.text = used > 0 ? bare : cell, .length = used > 0 ? used : length};
     const st_cell_rules dates = {.cells = ST_CELLS_DATES, .decimal = '.'};
@@ -73,24 +72,20 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
     char groups;
     const int marks = st_number_marks(&field, &groups);
     if (st_is_complex(cell, length)) return "a complex number; spiraltorch fft reads those from .npy files";
-    if (dialect->cells.cells == ST_CELLS_DATES && dialect->cells.day != ST_DAY_AUTO && st_date_order(cell, length) != ST_DAY_AUTO)
-        return dialect->cells.day == ST_DAY_FIRST ? "not a day-first date; --type mdy reads month-first dates"
-                                                  : "not a month-first date; --type dmy reads day-first dates";
-    if (dialect->cells.cells == ST_CELLS_DATES) return "not a date; write it as 2026-12-31 or 2026-12-31T23:59:59Z";
     if (marks == ST_MARKS_THOUSANDS_COMMA && dialect->cells.decimal != ',') return "not a number by itself; --thousands , reads it";
     if (st_duration_is_period(cell, length) && !st_duration_read(cell, length, '.', 0, &value))
         return "not a duration of fixed length; write years and months as days, as in P30D; --missing any skips such cells";
     if (length > 0 && cell[length - 1] == ',') return "not a number, because it ends with a comma; --missing any skips such cells";
     if (marks == ST_MARKS_DECIMAL_COMMA && dialect->cells.decimal != ',') return "not a number by itself; --decimal , reads it";
-    if (used > 0 && measure != dialect->cells.measure && marks != ST_MARKS_NO_NUMBER)
+    const int is_size = st_cell_read(&units, cell, length, &value, &rest) == ST_CELL_NUMBER;
+    if (used > 0 && measure != dialect->cells.measure && (!is_size || dialect->cells.measure != 0) && marks != ST_MARKS_NO_NUMBER)
         return dialect->cells.measure != 0 ? "in a different unit than the other cells; convert them to one unit"
                                            : "not a plain number like those in the first lines; remove its unit";
     if (marks == ST_MARKS_POINT && dialect->cells.decimal == ',')
         return "not a number with a decimal comma like the others; --decimal . reads it";
     if (st_has_lone_m(cell, length) && st_duration_read(cell, length, dialect->cells.decimal, 0, &value))
         return "ambiguous; say what m means: --m-suffix minutes, --m-suffix milli, --m-suffix meters, or --units for MiB";
-    if (st_cell_read(&units, cell, length, &value, &rest) == ST_CELL_NUMBER)
-        return "not a number by itself; --units reads sizes, as 4.0K and 12MiB";
+    if (is_size) return "not a number by itself; --units reads sizes, as 4.0K and 12MiB";
     if (st_duration_read(cell, length, dialect->cells.decimal, 0, &value))
         return "not a plain number like those in the first lines; remove its unit";
     if (st_cell_read(&dates, cell, length, &value, &rest) != ST_CELL_TEXT) return "a date, not a number; --type date reads it";
@@ -100,6 +95,48 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
     return dialect->cells.decimal == ','
                ? "not a number; write it with a decimal comma, or leave the cell empty; --missing any skips such cells"
                : "not a number; write it in decimal with a point, or leave the cell empty; --missing any skips such cells";
+}
+
+/* Whether the text ends with an abbreviation such as CST, or with a name in brackets such as [Europe/Paris], after a valid timestamp. */
+static int has_unresolved_zone(const char *cell, size_t length) {
+    const char *const bracket = length > 0 ? memchr(cell + 1, '[', length - 1) : NULL;
+    size_t end = bracket != NULL ? (size_t)(bracket - cell) : length - (length < 3 ? length : 3);
+    st_date_cursor name = {cell + end, cell + length};
+    if (bracket == NULL && st_take_zone_name(&name, &(int){0}) != ST_ZONE_AMBIGUOUS) return 0;
+    while (end > 0 && cell[end - 1] == ' ') end--;
+    return st_is_date(cell, end);
+}
+
+/* Excel counts days since 1899-12-30. These are the years 1954 to 2118. */
+static int may_be_excel_date(const char *cell, size_t length) {
+    st_date_cursor in = {cell, cell + length};
+    const int days = st_take_digits(&in, 5, 5);
+    return days >= 20000 && days < 80000 && (in.at == in.end || *in.at == '.' || *in.at == ',');
+}
+
+static st_status fail_date(const st_cell_rules *rules, const char *where, const char *cell, size_t length) {
+    char shown[80], format[ST_SUGGESTED_FORMAT_BYTES], hint[ST_SUGGESTED_FORMAT_BYTES + 80];
+    st_trim_blanks(&cell, &length);
+    st_show_text(shown, sizeof shown, cell, length);
+    const int order = st_date_order(cell, length);
+    if (rules->time_format == NULL && rules->day != ST_DAY_AUTO && order != ST_DAY_AUTO && order != rules->day)
+        return st_fail(ST_E_FORMAT, "%s: \"%s\" is %s", where, shown,
+                       order == ST_MONTH_FIRST ? "not a day-first date; --type mdy reads month-first dates"
+                                               : "not a month-first date; --type dmy reads day-first dates");
+    if (may_be_excel_date(cell, length))
+        return st_fail(ST_E_FORMAT, "%s: \"%s\" is not a date; if it is one of Excel's serial dates, read it as a number of days", where,
+                       shown);
+    const int has_zone = rules->time_format == NULL && has_unresolved_zone(cell, length);
+    if (st_time_format_suggest(cell, length, format))
+        snprintf(hint, sizeof hint, "--time-format '%s' %s", format,
+                 has_zone ? "ignores the zone" : "reads it, if the fields are in that order");
+    else
+        snprintf(hint, sizeof hint, "write it as 2026-12-31T23:59:59Z, or give its format with --time-format");
+    return st_fail(ST_E_FORMAT, "%s: \"%s\" %s; %s", where, shown,
+                   rules->time_format != NULL ? "does not match --time-format"
+                   : has_zone                 ? "has a time zone that gives no fixed offset; write one such as +0200"
+                                              : "is not a date in a known format",
+                   hint);
 }
 
 /* Says which cell is wrong, and then what is wrong with it. */
@@ -112,13 +149,21 @@ static st_status fail_cell(const st_text_chunk *piece, const st_record_rules *ru
     if (dialect->column != ST_COLUMN_LAST) snprintf(field, sizeof field, "field %lld", position);
     snprintf(where, sizeof where, "%s, line %lld, %s%s%s%s", file, line, field, is_named ? " (" : "", is_named ? name : "",
              is_named ? ")" : "");
-    if (piece->trouble == ST_TROUBLE_MISSING) return st_fail(ST_E_FORMAT, "%s: is missing, which is not allowed; fill it in", where);
+    if (piece->trouble == ST_TROUBLE_MISSING)
+        return st_fail(ST_E_FORMAT, "%s: is missing, which is not allowed; fill it in%s", where,
+                       rules->is_series ? ", or interpolate it with --missing skip" : "");
+    char joined[ST_JOINED_BYTES];
     size_t length = piece->trouble_length;
     st_number_unquote(dialect, &cell, &length);
+    if (dialect->has_time_column) {
+        length = st_text_chunk_join_time(piece, rules, piece->trouble_row, joined);
+        cell = joined;
+    }
+    if (dialect->cells.cells == ST_CELLS_DATES && piece->trouble == ST_TROUBLE_TEXT) return fail_date(&dialect->cells, where, cell, length);
     st_show_text(shown, sizeof shown, cell, length);
     if (piece->trouble == ST_TROUBLE_AMBIGUOUS)
         return st_fail(ST_E_FORMAT, "%s: \"%s\" can be read in two ways; say %s", where, shown,
-                       dialect->cells.cells == ST_CELLS_DATES ? "--type dmy or --type mdy"
+                       dialect->cells.cells == ST_CELLS_DATES ? "--type dmy or --type mdy, or --type ymd if a two-digit year comes first"
                        : dialect->cells.decimal == ','        ? "--decimal . or --thousands ."
                                                               : "--decimal , or --thousands ,");
     return st_fail(ST_E_FORMAT, "%s: \"%s\" is %s", where, shown, advise(rules, cell, length));

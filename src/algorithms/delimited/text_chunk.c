@@ -6,7 +6,6 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "delimited/dates.h"
 #include "delimited/durations.h"
 #include "delimited/quoted_records.h"
 #include "delimited/scalar_records.h"
@@ -86,6 +85,9 @@ st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules
         piece->scan.mark_count = piece->scan.end_count = 1;
         status = st_scan_quoted_records(piece, rules, end);
     }
+    piece->is_cut_in_quotes = rules->allows_cut_lines && piece->trouble == ST_TROUBLE_OPEN_QUOTE &&
+                              memchr(text + piece->trouble_at, rules->dialect->line_end, piece->length - piece->trouble_at) == NULL;
+    if (piece->is_cut_in_quotes) piece->trouble = ST_TROUBLE_NONE;
     piece->next = find_next(piece);
     if (piece->scan.has_nul) stop_at_nul(piece);
     if (piece->scan.end_count > ST_PIECE_RECORDS + 1) {
@@ -179,31 +181,6 @@ static const char *end_between_blanks(const st_dialect *dialect, const char *at,
     return stop;
 }
 
-/* The end of an offset that is the next word, as +0200 or -0700]; `at`: it is none. */
-static const char *end_of_offset(const char *at, const char *end) {
-    enum { LEAST = 3 };
-    const char *const sign = at + (at < end);
-    const char *word = sign + 1;
-    if (end - sign < LEAST || (*sign != '+' && *sign != '-')) return at;
-    while (word < end && !is_blank(*word)) {
-        if ((*word < '0' || *word > '9') && *word != ':' && *word != ']') return at;
-        word++;
-    }
-    return word - sign < LEAST ? at : word;
-}
-
-/* The end of a day and the time that is the next word, as in 2024-05-06 13:55:36; `stop`, the day's end: there is none. */
-static const char *end_of_time(const char *at, const char *stop, const char *end) {
-    const char *word = stop;
-    int64_t seconds;
-    uint32_t nanoseconds;
-    if (end - stop < 2 || stop[1] < '0' || stop[1] > '9' || memchr(at, ':', (size_t)(stop - at)) != NULL) return stop;
-    for (word++; word < end && !is_blank(*word);) word++;
-    if (memchr(stop, ':', (size_t)(word - stop)) == NULL) return stop;
-    if (end - word > 2 && (word[1] == 'A' || word[1] == 'P') && word[2] == 'M' && (end - word == 3 || is_blank(word[3]))) word += 3;
-    return st_date_read(at, (size_t)(word - at), ST_DAY_AUTO, &seconds, &nanoseconds) != ST_NO_DATE ? word : stop;
-}
-
 /* A field of text[0, length). */
 static int find_between_blanks(const st_dialect *dialect, int64_t position, int takes, const char **text, size_t *length) {
     const char *at = *text, *end = at + *length;
@@ -225,8 +202,8 @@ static int find_between_blanks(const st_dialect *dialect, int64_t position, int 
     *text = at;
     const int takes_rest = takes == ST_TAKES_REST || takes == ST_TAKES_AS_IT_STANDS;
     const char *stop = takes_rest ? end : end_between_blanks(dialect, at, end);
-    if (takes == ST_TAKES_MOMENT) stop = end_of_time(at, stop, end);
-    if (takes == ST_TAKES_OFFSET || takes == ST_TAKES_MOMENT) stop = end_of_offset(stop, end);
+    if (takes == ST_TAKES_OFFSET || takes == ST_TAKES_MOMENT)
+        stop = st_cell_date_end(&dialect->cells, at, stop, end, takes == ST_TAKES_MOMENT);
     if (takes == ST_TAKES_SPAN) stop = at + st_duration_end(at, (size_t)(end - at), (size_t)(stop - at));
     if (takes == ST_TAKES_UNIT) stop = st_unit_end(dialect->cells.cells, stop, end);
     *length = (size_t)(stop - at);

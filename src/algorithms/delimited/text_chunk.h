@@ -26,7 +26,10 @@ typedef struct st_record_rules {
     size_t comment_length; /* of dialect->comment; 0 without comments */
     size_t limit;          /* longest record in bytes */
     int refuses_missing;
-    int skips_unread; /* skip cells that are not numbers */
+    int skips_unread;                /* skip cells that are not numbers */
+    int is_series, allows_cut_lines; /* see st_delimited_options.is_series */
+    const char *header_lines;        /* the lines that are skipped if they recur, each with its line break */
+    size_t header_lines_length;
     st_nulls nulls;
     int takes_wide; /* records may have more fields than line 1 */
     const st_scan_kernels *kernels;
@@ -61,11 +64,14 @@ typedef struct st_text_chunk {
     int trouble;
     size_t trouble_at;     /* offset whose line the error names */
     size_t trouble_length; /* of the cell at trouble_at; for FIELDS, the field count */
+    size_t trouble_row;    /* of that cell */
 
     int64_t lines; /* up to `next` */
     int64_t missing;
     int64_t unread; /* how many of `missing` were skipped by rules->skips_unread */
     size_t first_unread;
+    int64_t repeated_headers;
+    int is_cut_in_quotes; /* the source ends within a quoted field of a line that was cut short, which is not among the records */
     st_unit_counts units;
     int counts_units;
     st_column column;
@@ -100,6 +106,10 @@ int64_t st_text_chunk_lines(const st_text_chunk *piece, const st_record_rules *r
 void st_text_chunk_record(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **text, size_t *length);
 int st_text_chunk_field(const st_text_chunk *piece, const st_record_rules *rules, size_t row, int64_t position, int takes,
                         const char **text, size_t *length);
+
+/* For a date and a time in two columns: joins them with a space, followed by ST_CELL_SLACK. Returns the length; 0 if either is missing. */
+enum { ST_JOINED_BYTES = 2 * 64 + 1 + ST_CELL_SLACK };
+size_t st_text_chunk_join_time(const st_text_chunk *piece, const st_record_rules *rules, size_t row, char joined[ST_JOINED_BYTES]);
 
 /* Gets and parses the ranked cell, and returns ST_CELL_*. The cell is missing if the record is too short. */
 int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rules, size_t row, const char **cell, size_t *length,

@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * unit_affixes.c - numbers with a unit, as in spreadsheets, df and logs: 12.5%, $1,234.50, -$45, 1.234,50 EUR, 41ms. A column can be ranked
- * if all of its cells have the same unit, which is detected from the first lines.
+ * unit_affixes.c - numbers with a unit, as in spreadsheets, df and logs: 12.5%, $1,234.50, -$45, 1.234,50 EUR, 41ms, 5 kg. A column can be
+ * ranked if all of its cells have the same unit, which is detected from the first lines.
  */
 #include "delimited/unit_affixes.h"
 
 #include <string.h>
+
+#include "delimited/durations.h"
+#include "delimited/unit_symbols.h"
 
 static int is_digit(char c) { return c >= '0' && c <= '9'; }
 
@@ -46,23 +49,58 @@ static int is_measure(const char *text, size_t length, int is_behind) {
     return is_code(text, length);
 }
 
-/* All have at most four bytes. */
-static uint32_t number_of(const char *text, size_t length) {
-    uint32_t number = 0;
+/* Durations are not among these, because they are converted. Directly after the digits, K, T and t are sizes. */
+static int is_physical(const char *text, size_t length, int is_apart) {
+    char one[1 + ST_MEASURE_BYTES + 32] = "1";
+    double seconds;
+    if (length >= ST_MEASURE_BYTES || !st_is_unit_symbol(text, length)) return 0;
+    memcpy(one + 1, text, length);
+    return !st_duration_read(one, 1 + length, '.', 0, &seconds) && (is_apart || length > 1 || strchr("KTt", text[0]) == NULL);
+}
+
+/* A measure's number has the bytes of its name. */
+static uint64_t number_of(const char *text, size_t length) {
+    uint64_t number = 0;
     for (size_t i = 0; i < length; i++) number = number << 8 | (unsigned char)text[i];
     return number;
 }
 
-uint32_t st_measure_number(const char *name) {
+uint64_t st_measure_number(const char *name) {
     const size_t length = strlen(name);
     return length < ST_MEASURE_BYTES ? number_of(name, length) : 0;
 }
 
-void st_measure_name(uint32_t measure, char name[ST_MEASURE_BYTES]) {
+void st_measure_name(uint64_t measure, char name[ST_MEASURE_BYTES]) {
     size_t length = 0;
-    for (int shift = 24; shift >= 0; shift -= 8)
+    for (int shift = 8 * (ST_MEASURE_BYTES - 2); shift >= 0; shift -= 8)
         if (measure >> shift != 0) name[length++] = (char)(measure >> shift & 0xff);
     name[length] = '\0';
+}
+
+int st_measure_is_physical(uint64_t measure) {
+    char name[ST_MEASURE_BYTES];
+    st_measure_name(measure, name);
+    return !is_measure(name, strlen(name), 1) && is_physical(name, strlen(name), 1);
+}
+
+/* Removes an accountant's minus: parentheses around the text, or a minus after it. Returns whether there was one. */
+static int take_negation(const char **text, size_t *length) {
+    if (*length < 2) return 0;
+    const int has_parentheses = **text == '(' && (*text)[*length - 1] == ')';
+    if (!has_parentheses && (*text)[*length - 1] != '-') return 0;
+    *text += has_parentheses;
+    *length -= has_parentheses ? 2 : 1;
+    return 1;
+}
+
+static int begins_number(char c) { return is_digit(c) || c == '.' || c == ',' || c == '-' || c == '('; }
+
+/* The length of what follows the last digit of the number. The exponent of a unit, as in m/s2, is not such a digit. */
+static size_t count_suffix(const char *text, size_t length) {
+    const char base = length > 2 ? text[length - 2] : '\0';
+    size_t count = base == 'm' || base == 's' || base == '^';
+    while (count < length && !is_digit(text[length - 1 - count]) && text[length - 1 - count] != '.') count++;
+    return count;
 }
 
 /* A minus or plus, which may stand on either side of a currency. */
@@ -75,14 +113,15 @@ static char take_sign(const char **text, size_t *length) {
     return (char)(bytes > 0 ? sign : 0);
 }
 
-size_t st_measure_take(const char *text, size_t length, char bare[ST_MEASURED_BYTES], uint32_t *measure) {
-    size_t before = 0, behind = 0;
+size_t st_measure_take(const char *text, size_t length, char bare[ST_MEASURED_BYTES], uint64_t *measure) {
+    size_t before = 0;
     *measure = 0;
     trim(&text, &length);
     if (length >= ST_MEASURED_BYTES) return 0;
+    int negations = take_negation(&text, &length);
     char sign = take_sign(&text, &length);
     if (sign != 0) trim(&text, &length); /* instruments align their signs: "- 0.9" */
-    while (before < length && !is_digit(text[before]) && text[before] != '.' && text[before] != ',' && text[before] != '-') before++;
+    while (before < length && !begins_number(text[before])) before++;
     if (before == length) return 0;
     if (before > 0) {
         const char *name = text;
@@ -94,16 +133,20 @@ size_t st_measure_take(const char *text, size_t length, char bare[ST_MEASURED_BY
         length -= before;
         if (sign == 0) sign = take_sign(&text, &length);
     }
-    while (behind < length && !is_digit(text[length - 1 - behind]) && text[length - 1 - behind] != '.') behind++;
+    size_t behind = count_suffix(text, length);
     if (behind == length) return 0;
+    behind -= behind > 0 && (text[length - behind] == ')' || text[length - behind] == '-');
     if (behind > 0) {
-        const char *name = text + length - behind;
+        const char *const suffix = text + length - behind, *name = suffix;
         size_t size = behind;
         trim(&name, &size);
-        if (*measure != 0 || !is_measure(name, size, 1)) return 0;
+        if (*measure != 0 || !(is_measure(name, size, 1) || is_physical(name, size, name > suffix))) return 0;
         *measure = number_of(name, size);
         length -= behind;
     }
+    negations += take_negation(&text, &length);
+    if (negations > (sign == 0) || (negations > 0 && (text[0] == '-' || text[0] == '+'))) return 0;
+    if (negations > 0) sign = '-';
     bare[0] = sign;
     memcpy(bare + (sign != 0), text, length);
     return length + (sign != 0);

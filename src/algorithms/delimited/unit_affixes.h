@@ -7,16 +7,20 @@
 #include <stdint.h>
 
 /* The maximum size of a number with a measure, and of a measure's name including its NUL. */
-enum { ST_MEASURED_BYTES = 64, ST_MEASURE_BYTES = 5 };
+enum { ST_MEASURED_BYTES = 64, ST_MEASURE_BYTES = 8 };
 
 /*
- * Copies a number to `bare` without its measure or surrounding whitespace, and with a Unicode minus replaced by "-". Returns the copy's
- * length, or 0 if the text is too long or has no digit. *measure identifies the measure, and is 0 for none.
+ * Copies a number to `bare` without its measure or surrounding whitespace, and with "-" for any notation of a negative
+ * number: a Unicode minus, (5) or 5-. Returns the copy's length, or 0 if the text is too long or has no digit. *measure identifies the
+ * measure, and is 0 for none.
  */
-size_t st_measure_take(const char *text, size_t length, char bare[ST_MEASURED_BYTES], uint32_t *measure);
+size_t st_measure_take(const char *text, size_t length, char bare[ST_MEASURED_BYTES], uint64_t *measure);
 
 /* Convert between a measure's name and its number. "" and 0 mean none. */
-uint32_t st_measure_number(const char *name);
-void st_measure_name(uint32_t measure, char name[ST_MEASURE_BYTES]);
+uint64_t st_measure_number(const char *name);
+void st_measure_name(uint64_t measure, char name[ST_MEASURE_BYTES]);
+
+/* Whether a measure is a unit such as kg or mV, and not a currency, a percent sign, a temperature or a fraction of a second. */
+int st_measure_is_physical(uint64_t measure);
 
 #endif

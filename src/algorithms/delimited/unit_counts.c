@@ -11,9 +11,11 @@
 
 static int is_digit(char c) { return c >= '0' && c <= '9'; }
 
-/* Whether numbers measure seconds or a part of one, by the last letter that s, ms, us and ns share, and no other measure has. */
+/* Whether numbers measure seconds or a part of one: s, ms, us or ns, or microseconds with a micro sign or a mu. */
 static int has_spans(const st_cell_rules *rules) {
-    return rules->cells == ST_CELLS_DURATIONS || (rules->cells == ST_CELLS_NUMBERS && (rules->measure & 0xff) == 's');
+    if (rules->cells != ST_CELLS_NUMBERS || (rules->measure & 0xff) != 's') return rules->cells == ST_CELLS_DURATIONS;
+    const uint64_t prefix = rules->measure >> 8;
+    return prefix == 0 || prefix == 'm' || prefix == 'u' || prefix == 'n' || prefix == 0xc2b5 || prefix == 0xcebc;
 }
 
 static int has_zones(const st_dialect *dialect) { return dialect->cells.cells == ST_CELLS_DATES && dialect->delimiter == ' '; }
@@ -23,9 +25,9 @@ int st_units_are_counted(const st_dialect *dialect) {
 }
 
 /* Whether a span is one number of this measure: 5m12s is none of s. */
-static int has_measure(const char *cell, size_t length, uint32_t wanted) {
+static int has_measure(const char *cell, size_t length, uint64_t wanted) {
     char bare[ST_MEASURED_BYTES];
-    uint32_t measure = 0;
+    uint64_t measure = 0;
     size_t at = 0;
     while (at < length && (is_digit(cell[at]) || cell[at] == '.')) at++;
     for (size_t i = at; i < length && length - at < ST_MEASURE_BYTES; i++) measure = measure << 8 | (unsigned char)cell[i];

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "delimited/date_fields.h"
 #include "delimited/durations.h"
 #include "delimited/size_units.h"
 
@@ -38,12 +39,8 @@ const char *st_unit_end(int32_t cells, const char *stop, const char *end) {
 }
 
 int st_is_zone(const st_plain_field *word) {
-    static const char names[] =
-        " ACDT ACST ADT AEDT AEST AKDT AKST AST AWST BRT BST CAT CDT CEST CET CST EAT EDT EEST EET EST HDT HKT HST IDT IST JST KST"
-        " MDT MEST MESZ MET MEZ MSK MST NDT NST NZDT NZST PDT PKT PST SAST SGT SST WAT WEST WET WIB WIT WITA ";
-    char name[8] = " ";
-    if (word->length < 3 || word->length > 4 || word->text[0] < 'A' || word->text[0] > 'Z') return 0;
-    memcpy(name + 1, word->text, word->length);
-    name[1 + word->length] = ' ';
-    return strstr(names, name) != NULL;
+    st_date_cursor in = {word->text, word->text + word->length};
+    int offset = 0;
+    const int kind = st_take_zone_name(&in, &offset);
+    return in.at == in.end && (kind == ST_ZONE_AMBIGUOUS || offset != 0);
 }

@@ -17,7 +17,7 @@ double st_unit_factor(int32_t cells, const st_plain_field *word);
 /* Returns the end of the unit that follows a number after one space, or `stop`, the number's end, if there is none. */
 const char *st_unit_end(int32_t cells, const char *stop, const char *end);
 
-/* Whether a word names a time zone other than UTC. Such names are not interpreted, because some are ambiguous: CST, IST, BST. */
+/* Whether a word may name a time zone other than UTC. */
 int st_is_zone(const st_plain_field *word);
 
 #endif

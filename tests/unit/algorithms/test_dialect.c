@@ -292,7 +292,7 @@ static void test_measures(void **state) {
     (void)state;
     static const struct {
         const char *text;
-        uint32_t measure;
+        uint64_t measure;
     } examples[] = {{"a,b\n5%,7\n", '%'},
                     {"a,b\n,$3\n$5,7\n", '$'},
                     {"a,b\n5,7%\n", 0},
@@ -303,7 +303,8 @@ static void test_measures(void **state) {
         const st_delimited_options options = {.struct_size = sizeof options, .column = "a"};
         st_dialect dialect;
         assert_int_equal(find(&options, examples[i].text, strlen(examples[i].text), 1, &dialect), ST_OK);
-        if (dialect.cells.measure != examples[i].measure) fail_msg("\"%s\": %x", examples[i].text, dialect.cells.measure);
+        if (dialect.cells.measure != examples[i].measure)
+            fail_msg("\"%s\": %llx", examples[i].text, (unsigned long long)dialect.cells.measure);
     }
     static const example lines[] = {
         {"web1 41ms\nweb2 870ms\n", "2", "blanks record 2, 2", NULL},

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * detect_layout.c - detects what instruments and loggers write above their data: a preamble, and a row of units below the names.
+ *
+ *     Model,MDO3054         X,CH1,Start,Increment        "TOA5","Station",...      the preamble
+ *     Vertical Units,V      Sequence,Volt,-3e-3,5e-6     "TIMESTAMP","AirTC"       the names
+ *     TIME,CH1              0,0.024                      "TS","Deg C"              the units
+ *     -2e-3,0.04            1,0.008                      "","Avg"                  how values were processed
+ *     Tektronix             Rigol                        Campbell Scientific
+ *
+ * The evidence is in the file, not in the selected column, so that all columns get the same layout. Data lines begin with a number or a
+ * timestamp, and no line of a preamble does.
+ */
+#include <math.h>
+#include <string.h>
+#include <strings.h>
+
+#include "delimited/first_lines.h"
+#include "delimited/name_encodings.h"
+#include "delimited/unit_symbols.h"
+
+enum { LONGEST_PREAMBLE = 256 }; /* in lines */
+
+static const char no_text[ST_CELL_SLACK] = "";
+
+static int is_value(int looks) { return looks != ST_LOOKS_MISSING && looks != ST_LOOKS_NAME && looks != ST_LOOKS_SIGNS; }
+
+static int equals(const st_plain_field *field, const char *word) {
+    return field->length == strlen(word) && strncasecmp(field->text, word, field->length) == 0;
+}
+
+/* The trimmed field at a 0-based position; empty if the record is too short. A leading "# " is not a field. */
+static st_plain_field field_at(const st_dialect *dialect, const char *text, const st_plain_record *record, int64_t position) {
+    st_plain_fields fields = st_plain_fields_of(dialect, text + record->start, record->length);
+    st_plain_field field;
+    if (dialect->delimiter == ' ' && fields.length > 2 && memcmp(fields.record, "# ", 2) == 0) fields.at = 2;
+    while (st_plain_fields_next(&fields, &field)) {
+        if (fields.count - 1 != position) continue;
+        st_trim_blanks(&field.text, &field.length);
+        return field;
+    }
+    return (st_plain_field){.text = no_text};
+}
+
+static int looks_at(const st_dialect *dialect, const st_first_lines *lines, int at, int64_t position) {
+    const st_plain_field field = field_at(dialect, lines->text, &lines->records[at], position);
+    return st_cell_classify(&dialect->cells, &field);
+}
+
+static int is_toa5(const char *text, size_t length) {
+    return length > 6 && (memcmp(text, "\"TOA5\"", 6) == 0 || memcmp(text, "TOA5,", 5) == 0);
+}
+
+/* ---- the row of units ---- */
+
+/* Removes the brackets of [mV] or (mV). Returns whether there were any. */
+static int strip_brackets(st_plain_field *field) {
+    if (field->length < 2) return 0;
+    const char first = field->text[0], last = field->text[field->length - 1];
+    if (!(first == '[' && last == ']') && !(first == '(' && last == ')')) return 0;
+    field->text++;
+    field->length -= 2;
+    return 1;
+}
+
+static int is_unit(st_plain_field field) {
+    if (field.length > 0 && field.text[0] == '#') field.text++, field.length--;
+    return strip_brackets(&field) || st_is_unit_symbol(field.text, field.length) || equals(&field, "Sequence") || equals(&field, "unit") ||
+           equals(&field, "units");
+}
+
+/* Whether record 1 has units: most of its cells above values are units, none is a value, and it has no other text. */
+static int has_units_row(const st_dialect *dialect, const st_first_lines *lines) {
+    enum { ROWS = 8 };
+    int64_t names, columns;
+    int units = 0, others = 0;
+    if (lines->count < 3 || is_value(looks_at(dialect, lines, 0, 0))) return 0;
+    st_first_lines_count(dialect, lines, 0, &names);
+    st_first_lines_count(dialect, lines, 2, &columns);
+    for (int64_t column = 0; column < columns && column < ST_FIRST_COLUMNS; column++) {
+        const st_plain_field cell = field_at(dialect, lines->text, &lines->records[1], column);
+        const int looks = st_cell_classify(&dialect->cells, &cell);
+        int is_above_values = 0;
+        if (looks == ST_LOOKS_MISSING) continue;
+        if (is_value(looks) || column >= names) return 0;
+        for (int at = 2; at < lines->count && at < 2 + ROWS; at++) is_above_values |= is_value(looks_at(dialect, lines, at, column));
+        if (!is_above_values && !is_unit(cell)) return 0;
+        units += is_above_values && is_unit(cell);
+        others += !is_unit(cell);
+    }
+    const st_plain_record *const records = lines->records;
+    const int is_repeated = records[0].length == records[1].length &&
+                            memcmp(lines->text + records[0].start, lines->text + records[1].start, records[0].length) == 0;
+    return units > 0 && units >= others && !is_repeated;
+}
+
+/* Rigol's Start and Increment have a value in the row of units, and none below it. Returns the increment, or 0. */
+static double find_increment(const st_dialect *dialect, const st_first_lines *lines) {
+    const st_cell_rules rules = {.cells = ST_CELLS_NUMBERS, .decimal = '.'};
+    int64_t names;
+    st_first_lines_count(dialect, lines, 0, &names);
+    const st_plain_field name = field_at(dialect, lines->text, &lines->records[0], names - 1);
+    const st_plain_field cell = field_at(dialect, lines->text, &lines->records[1], names - 1);
+    double interval;
+    uint32_t rest;
+    if (!equals(&name, "Increment") || st_cell_read(&rules, cell.text, cell.length, &interval, &rest) != ST_CELL_NUMBER) return 0;
+    return interval > 0 && isnormal(interval) && isnormal(1 / interval) ? interval : 0;
+}
+
+int st_units_row_remove(const st_plain_text *text, st_first_lines *lines, st_dialect *dialect, st_plain_record *units) {
+    const int has_toa5_header = is_toa5(text->text, text->length) && lines->records[0].line == 2 && lines->count >= 3;
+    const int rows = has_toa5_header ? 2 : has_units_row(dialect, lines);
+    if (rows == 0) return 0;
+    *units = lines->records[1];
+    dialect->sample_interval = find_increment(dialect, lines);
+    st_plain_text after = *text;
+    st_plain_record last;
+    after.next = lines->records[rows].start;
+    after.line = lines->records[rows].line;
+    st_plain_next(dialect, &after, &last);
+    lines->after_first = after.next;
+    lines->line_after_first = after.line;
+    lines->count -= rows;
+    memmove(lines->records + 1, lines->records + 1 + rows, (size_t)(lines->count - 1) * sizeof lines->records[0]);
+    return 1;
+}
+
+/* Tektronix gives the units in the preamble: Horizontal Units for the first column, and Vertical Units for the others. */
+static st_plain_field find_preamble_unit(const st_dialect *dialect, const char *content) {
+    st_plain_text preamble = {.text = content, .length = dialect->header, .is_whole = 1};
+    st_plain_record record;
+    for (int i = 0; i < LONGEST_PREAMBLE && st_plain_next(dialect, &preamble, &record) == ST_PLAIN_RECORD; i++) {
+        const st_plain_field key = field_at(dialect, content, &record, 0);
+        if (!equals(&key, dialect->column == 0 ? "Horizontal Units" : "Vertical Units")) continue;
+        const st_plain_field unit = field_at(dialect, content, &record, dialect->column == 0 ? 1 : dialect->column);
+        if (st_is_unit_symbol(unit.text, unit.length)) return unit;
+    }
+    return (st_plain_field){.text = no_text};
+}
+
+void st_column_unit_find(const st_first_lines *lines, const st_plain_record *units, st_dialect *dialect) {
+    const char *const name = dialect->names[ST_DIALECT_COLUMNS];
+    st_plain_field unit = units != NULL ? field_at(dialect, lines->text, units, dialect->column) : find_preamble_unit(dialect, lines->text);
+    /* Between spaces, a column without a unit shifts the others. */
+    const int is_shifted = units != NULL && dialect->delimiter == ' ' && dialect->place_count == 0 &&
+                           field_at(dialect, lines->text, units, dialect->fields - 1).length == 0;
+    strip_brackets(&unit);
+    if (!is_shifted && dialect->cells.cells != ST_CELLS_NONE && st_cell_classify(&dialect->cells, &unit) != ST_LOOKS_MISSING)
+        st_show_name(dialect->column_unit, sizeof dialect->column_unit, unit.text, unit.length);
+    if (units == NULL) return;
+    if (dialect->column_unit[0] == '\0')
+        st_dialect_note(dialect, "line %lld was taken as a row of units", (long long)units->line);
+    else
+        st_dialect_note(dialect, "line %lld was taken as a row of units: %s is in %s", (long long)units->line, name, dialect->column_unit);
+}
+
+/* ---- the preamble ---- */
+
+static int begins_with_digits(const char *text, size_t length) {
+    size_t at = 0;
+    while (at < length && text[at] != '\0' && strchr(" \"[+-.", text[at]) != NULL) at++;
+    return at < length && text[at] >= '0' && text[at] <= '9';
+}
+
+/* Returns the number of columns if the records are data: nearly all begin with digits, and most of their cells are values. Otherwise 0. */
+static int64_t count_data_columns(const st_dialect *dialect, const st_first_lines *body) {
+    int64_t columns, values = 0;
+    int begun = 0;
+    if (body->count < 2) return 0;
+    for (int at = 0; at < body->count; at++) begun += begins_with_digits(body->text + body->records[at].start, body->records[at].length);
+    st_first_lines_count(dialect, body, 0, &columns);
+    for (int64_t column = 0; column < columns && column < ST_FIRST_COLUMNS; column++)
+        values += is_value(looks_at(dialect, body, 0, column));
+    return columns > 1 && 2 * values > columns && 10 * begun >= 9 * body->count ? columns : 0;
+}
+
+int st_first_line_has_names(const st_dialect *dialect, const st_first_lines *lines, int64_t columns) {
+    if (lines->count == 0 || is_value(looks_at(dialect, lines, 0, 0))) return 0;
+    for (int64_t column = 1; column < columns && column < ST_FIRST_COLUMNS; column++)
+        if (looks_at(dialect, lines, 0, column) != ST_LOOKS_NAME) return 0;
+    return columns > 1;
+}
+
+int st_preamble_skip(const st_delimited_options *options, const st_dialect *from, st_plain_text *text) {
+    st_plain_text data = *text, last = *text, before_last = *text;
+    st_dialect dialect = *from;
+    st_first_lines lines;
+    int above = 0;
+    if (text->next == 0 && is_toa5(text->text, text->length)) return st_plain_skip_line(from, text);
+    for (;; above++) {
+        if (above > LONGEST_PREAMBLE || !st_plain_skip_empty(from, &data)) return 0;
+        if (begins_with_digits(data.text + data.next, data.length - data.next)) break;
+        before_last = last;
+        last = data;
+        st_plain_skip_line(from, &data);
+    }
+    if (above < 2) return 0;
+    st_separator_find(options, &data, &dialect);
+    st_first_lines_read(&dialect, &data, &lines);
+    const int64_t columns = count_data_columns(&dialect, &lines);
+    if (columns == 0) return 0;
+    st_first_lines_read(&dialect, &before_last, &lines);
+    const int has_units = has_units_row(&dialect, &lines);
+    if (has_units && above == 2) return 0;
+    st_first_lines_read(&dialect, &last, &lines);
+    if (!has_units && !st_first_line_has_names(&dialect, &lines, columns)) return 0;
+    *text = has_units ? before_last : last;
+    return 1;
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* unit_symbols.c - a vocabulary of units. A fixed list keeps a typing error such as 12o, or a word such as 3rd, from passing as one. */
+#include "delimited/unit_symbols.h"
+
+#include <string.h>
+#include <strings.h>
+
+/* Each list has a space after every word. */
+static const char prefixes[] = "p n u \u00b5 \u03bc \xb5 m c d h k M G T ";
+static const char prefixed[] =
+    "m g s A K V W J N C F H S T Pa Hz Wh Ah VA var VAr eV l L t bar mol Ohm ohm \u03a9 \u2126 Sv Gy Bq cal rad lx lm "
+    "cd bps bit Vpp Vrms ";
+static const char symbols[] = "% \u2030 \u00b0 \u00b0C \u00b0F \xb0 \xb0"
+                              "C \xb0"
+                              "F \u2103 %RH h d dB dBm dBV dBA dBFS pH $ \u20ac \u00a3 \u00a5 \x80 \xa3 USD EUR GBP JPY CHF ";
+/* These match in any case, and with a plural s. */
+static const char names[] =
+    "volt amp ampere watt ohm hertz joule kelvin celsius fahrenheit pascal newton meter metre gram liter litre second "
+    "sec minute min hour hr day degree deg degc degf percent rpm bpm ppm ppb psi atm torr mmhg inhg lb lbf oz ft inch "
+    "yd mi mile mph kph kmh kn knot gal ha lux ntu count px ";
+
+static int is_listed(const char *list, const char *text, size_t length, int ignores_case) {
+    for (size_t size; *list != '\0'; list += size + 1) {
+        size = strcspn(list, " ");
+        if (size == length && (ignores_case ? strncasecmp(list, text, size) : memcmp(list, text, size)) == 0) return 1;
+    }
+    return 0;
+}
+
+/* The length without an exponent: m2, m^3, s-1, or a superscript 2 or 3. */
+static size_t without_exponent(const char *text, size_t length) {
+    if (length < 2) return length;
+    const char last = text[length - 1];
+    if (last == '\xb2' || last == '\xb3') return length - 1 - (text[length - 2] == '\xc2');
+    if (last < '1' || last > '3') return length;
+    length -= text[length - 2] == '-' ? 2 : 1;
+    return length > 0 && text[length - 1] == '^' ? length - 1 : length;
+}
+
+static int is_single_unit(const char *text, size_t length) {
+    length = without_exponent(text, length);
+    if (length == 0) return 0;
+    if (is_listed(prefixed, text, length, 0) || is_listed(symbols, text, length, 0) || is_listed(names, text, length, 1)) return 1;
+    if (text[length - 1] == 's' && is_listed(names, text, length - 1, 1)) return 1;
+    for (size_t prefix = 1; prefix <= 2 && prefix < length; prefix++)
+        if (is_listed(prefixes, text, prefix, 0) && is_listed(prefixed, text + prefix, length - prefix, 0)) return 1;
+    return length == 2 && memcmp(text, "Nm", 2) == 0;
+}
+
+int st_is_unit_symbol(const char *text, size_t length) {
+    enum { LONGEST = 24 };
+    size_t start = 0;
+    if (length > LONGEST) return 0;
+    for (size_t at = 0; at <= length; at++) {
+        if (at < length && text[at] != '/' && text[at] != '*' && text[at] != ' ') continue;
+        if (!is_single_unit(text + start, at - start)) return 0;
+        start = at + 1;
+    }
+    return 1;
+}
