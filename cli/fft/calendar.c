@@ -39,6 +39,33 @@ int64_t st_times_first_turn(const st_times *times) {
     return 0;
 }
 
+int64_t st_times_count_repeats(const st_times *times) {
+    int64_t repeats = 0;
+    int rises = 0, falls = 0;
+    for (int64_t i = 1; i < times->count; i++) {
+        const double step = times->offsets[i] - times->offsets[i - 1];
+        if (!isfinite(step)) return 0;
+        repeats += step == 0;
+        rises |= step > 0;
+        falls |= step < 0;
+    }
+    return rises && falls ? 0 : repeats;
+}
+
+void st_times_pass_new_year(st_times *times) {
+    const double leap_day = DAY * (double)days_since_1970(ST_ASSUMED_YEAR, 2, 29);
+    double added = 0, before = time_at(times, 0);
+    for (int64_t i = 1; i < times->count; i++) {
+        const double now = time_at(times, i);
+        if (fabs(now - before) > 300 * DAY)
+            added += now < before ? 366 * DAY : -366 * DAY;
+        else if (fmin(now, before) < leap_day && fmax(now, before) >= leap_day + DAY)
+            added += now > before ? -DAY : DAY;
+        times->offsets[i] += added;
+        before = now;
+    }
+}
+
 void st_times_pass_midnight(st_times *times) {
     double added = 0, before = 0;
     for (int64_t i = 0; i < times->count; i++) {
@@ -167,7 +194,7 @@ static const st_stamp_layout *choose_layout(const st_times *numbers, int digits,
         const st_stamp_layout *layout = &layouts[i];
         if (!may_fit(layout, digits, day) || !convert(numbers, layout, scratch)) continue;
         if (layout->is_certain) return layout;
-        if (st_times_first_turn(scratch) != 0) continue;
+        if (st_times_first_turn(scratch) != 0 && st_times_count_repeats(scratch) == 0) continue;
         if (least < 0) least = irregularity(numbers);
         const double found = irregularity(scratch);
         const int is_likely = best == NULL && ends_with_year(layout) && shortest_step(numbers) >= 9999;
@@ -238,7 +265,9 @@ static int follows_change(double time, int jump, double step) {
 int64_t st_times_remove_dst(st_times *times, double *first) {
     if (times->count < 3) return 0;
     double *const offsets = times->offsets;
-    const double direction = offsets[1] + offsets[2] > 2 * offsets[0] ? 1 : -1;
+    int64_t moved = 2;
+    while (moved + 1 < times->count && offsets[moved] == offsets[0]) moved++;
+    const double direction = offsets[1] + offsets[moved] > 2 * offsets[0] ? 1 : -1;
     double before = offsets[0], usual = fabs(offsets[2] - offsets[1]), removed = 0;
     int64_t jumps = 0;
     for (int64_t i = 1; i < times->count; i++) {

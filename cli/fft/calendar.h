@@ -22,6 +22,9 @@ typedef struct st_stamp_layout {
 /* Returns the index of the first time that is not finite, repeats, or reverses the direction; 0 if there is none. */
 int64_t st_times_first_turn(const st_times *times);
 
+/* Returns how many times equal the one before, or 0 if the others do not all move in one direction. */
+int64_t st_times_count_repeats(const st_times *times);
+
 /*
  * If the numbers are packed timestamps such as 2024013123, converts them to seconds (since 1970 if they have a date) and sets *layout.
  * Otherwise sets it to NULL. digits is the width of the first number, including leading zeros. day is ST_DAY_AUTO, ST_DAY_FIRST or
@@ -34,6 +37,9 @@ int st_times_skip_to_hundreds(const st_times *times);
 
 /* For times of day in seconds: adds a day whenever the clock passes midnight. */
 void st_times_pass_midnight(st_times *times);
+
+/* For dates that lack a year and were read in ST_ASSUMED_YEAR: continues past New Year, and removes February 29 if no time is on it. */
+void st_times_pass_new_year(st_times *times);
 
 /*
  * For local times in seconds since 1970: removes the one-hour jumps of daylight saving time in North America, Europe, Australia and New

@@ -6,6 +6,7 @@
 
 #include "commands.h"
 #include "fft/fft_output.h"
+#include "fft/lost_samples.h"
 #include "fft/signal_plots.h"
 #include "fft/time_column.h"
 #include "fft/tones.h"
@@ -18,13 +19,13 @@
 static const char name[] = "fft";
 
 static const char *const windows[] = {"hann", "none", NULL}, *const methods[] = {"sum", "spectral", NULL};
-static const char *const days[] = {"dmy", "mdy", NULL}; /* from ST_DAY_FIRST on */
+static const char *const days[] = {"dmy", "mdy", "ymd", NULL}; /* from ST_DAY_FIRST on */
 
 /* Peaks that a picture names without --peaks; and the segments of --density, as SciPy has them. */
 enum { USUAL_NAMED = 5, USUAL_SEGMENT = 256 };
 
 typedef struct wish {
-    const char *path, *output, *order_text, *differint_text, *rate_text, *device, *time, *picture, *spectrogram;
+    const char *path, *output, *order_text, *differint_text, *rate_text, *device, *time, *time_format, *picture, *spectrogram;
     int64_t axis, peaks, threads, segment;
     int32_t inverse, real, has_peaks, json, quiet, density, is_plain, has_window, is_spectral, has_method, day, has_day, time_as;
     double order, rate;
@@ -56,6 +57,9 @@ static void warn_of_channels(const st_signal *signal) {
 }
 
 static int wants_times(const wish *want) { return want->time == NULL || strcmp(want->time, "none") != 0; }
+
+/* Whether an output takes the rows as they stand, and so needs a number in each. */
+static int needs_all_rows(const wish *want) { return wants_transform(want) || want->density || want->is_plain; }
 
 /* Too few numbers cannot be fitted. */
 static int has_plain_peaks(const wish *want, const st_signal *signal) { return want->is_plain || signal->cols < ST_TONES_LEAST_NUMBERS; }
@@ -106,7 +110,8 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
     if (status == ST_CLI_OK) status = st_signal_settle(signal, input->name, want->axis);
     if (status == ST_CLI_OK && input->array == NULL && signal->along != signal->dims - 1)
         return st_cli_usage(name, "--axis: each %s of %s is a row already; leave it out", is_table ? "column" : "channel", input->name);
-    if (status == ST_CLI_OK && is_table && wants_times(want)) status = st_time_column_read(signal, input, want->time, want->time_as);
+    if (status == ST_CLI_OK && is_table && wants_times(want))
+        status = st_time_column_read(signal, input, want->time, want->time_as, want->time_format);
     if (status != ST_CLI_OK) return status;
     if (want->rate_text) {
         signal->rate = want->rate;
@@ -114,7 +119,9 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
     }
     warn_of_channels(signal);
     tell_of_times(want, signal);
-    return ST_CLI_OK;
+    if (!input->is_text) return ST_CLI_OK;
+    st_samples_note_sentinels(signal);
+    return st_samples_resolve_lost(signal, input->name, needs_all_rows(want));
 }
 
 /* ---- the work -------------------------------------------------------------------------------------------------------------- */
@@ -213,6 +220,10 @@ static int check_company(const wish *want) {
         return st_cli_usage(name, "%s: analyzes the untransformed signal; leave %s out", first_analysis(want), change);
     if (want->time_as != ST_TIME_AS_AUTO && (want->time == NULL || !wants_times(want)))
         return st_cli_usage(name, "--time-as: says how to read a column of times; name it with --time");
+    if (want->time_format && (want->time == NULL || !wants_times(want)))
+        return st_cli_usage(name, "--time-format: says how to read a column of times; name it with --time");
+    if (want->time_format && want->has_day)
+        return st_cli_usage(name, "--type: sets the order of dates, and so does --time-format; leave one of them out");
     if (want->has_window && !want->has_peaks) return st_cli_usage(name, "--window: says how peaks are found; add --peaks K");
     if (want->has_method && !want->differint_text) return st_cli_usage(name, "--method: says how to differentiate; add --differint A");
     if (want->segment > 0 && !want->density && !want->spectrogram)
@@ -246,13 +257,14 @@ static int check(wish *want) {
         return st_cli_usage(name, "-o: '%s' names no file; give one, as in -o spectrum.npy, or leave it out to print", want->output);
     status = st_text_setup_check(&want->text, name);
     want->text.options.day = want->has_day ? ST_DAY_FIRST + want->day : ST_DAY_AUTO;
-    want->text.options.missing = ST_MISSING_REFUSED; /* the others would move together */
+    want->text.options.is_series = 1;
+    if (!want->text.has_missing && needs_all_rows(want)) want->text.options.missing = ST_MISSING_REFUSED;
     return status;
 }
 
-/* How text is read, but for what speaks of missing cells: a signal has a number in each row. */
+/* The text options, except those for dates, which apply to the time column here. */
 static int32_t add_text_options(st_text_setup *text, st_option *options) {
-    static const char *const others[] = {"missing", "null", "type"};
+    static const char *const others[] = {"type", "time-format"};
     int32_t count = 0;
     const int32_t all = st_text_setup_options(text, options);
     for (int32_t i = 0; i < all; i++) {
@@ -262,6 +274,10 @@ static int32_t add_text_options(st_text_setup *text, st_option *options) {
             options[i].value = "NAME|N[,...]";
             options[i].about = "text: the columns to transform, by name or 1-based position; each\nis one signal";
         }
+        if (strcmp(options[i].name, "missing") == 0)
+            options[i].about = "text: empty cells and NaN are lost samples (default for fitted\n"
+                               "peaks and plots; otherwise interpolated) or errors (default for\n"
+                               "other outputs); any: so is every cell that is not a number";
         if (!is_other) options[count++] = options[i];
     }
     return count;
@@ -284,13 +300,17 @@ int st_cli_fft(int argc, char **argv) {
          &want.is_plain, 0, 0, windows, &want.has_window},
         {"time", 0, ST_OPTION_TEXT, "NAME|N|none",
          "text: the time column, which sets the unit of frequency (Hz for\n"
-         "dates). Default: the first column, used only to detect lost rows",
+         "dates); DATE,TIME joins two. Default: the first column, used only\n"
+         "to detect lost rows",
          &want.time, 0, 0, NULL, NULL},
         {"time-as", 0, ST_OPTION_WORD, "number|hh:mm|mm:ss|utc",
          "text: how to read --time: as plain numbers, not packed dates;\n08:30 as hh:mm or mm:ss; or dates without daylight saving time",
          &want.time_as, 0, 0, st_time_readings, NULL},
-        {"type", 0, ST_OPTION_WORD, "dmy|mdy", "text: whether dates such as 05/06/2024 start with the day or the month", &want.day, 0, 0,
-         days, &want.has_day},
+        {"time-format", 0, ST_OPTION_TEXT, "FORMAT",
+         "text: the format of --time, with the codes of strptime and %f,\nas in '%d.%m.%y %H:%M:%S.%f'", &want.time_format, 0, 0, NULL,
+         NULL},
+        {"type", 0, ST_OPTION_WORD, "dmy|mdy|ymd", "text: whether dates such as 05/06/24 start with the day, the\nmonth or the year",
+         &want.day, 0, 0, days, &want.has_day},
         {"density", 0, ST_OPTION_FLAG, NULL, "Welch's power spectral density, as in scipy.signal.welch", &want.density, 0, 0, NULL, NULL},
         {"segment", 0, ST_OPTION_NUMBER, "N", "samples per segment for --density (256) and --spectrogram", &want.segment, 2, INT32_MAX,
          NULL, NULL},
@@ -320,8 +340,8 @@ int st_cli_fft(int argc, char **argv) {
         .about = "Computes the discrete Fourier transform of signals of any length. Prints position, real part and imaginary part.\n"
                  "With --peaks K, prints the frequency, period and amplitude of the strongest oscillations.\n",
         .notes = "INPUT is a file, or - for standard input: a real or complex .npy array; a .wav file, with one row per channel\n"
-                 "and its own sample rate; or text, with one number per line or a table with --column. A missing cell is an error\n"
-                 "that names its line. The whole input is held in memory. float32 and complex64 are transformed in single precision.\n"
+                 "and its own sample rate; or text, with one number per line or a table with --column. Rows of units and preambles\n"
+                 "are detected. The whole input is held in memory. float32 and complex64 are transformed in single precision.\n"
                  "Peaks are fitted together with the mean and a linear trend. A table with a time column may have lost rows.\n"
                  "n samples resolve frequencies that differ by at least rate / n.\n",
         .examples = "  spiraltorch fft --column temperature --rate 24 --peaks 3 log.csv   # hourly: cycles per day\n"

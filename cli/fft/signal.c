@@ -74,33 +74,65 @@ static int check_finite(const st_signal *signal, const st_input *input, const st
     const double *numbers = block->elements;
     int64_t at = 0, line = 0, length = 0;
     const char *cell = "";
-    while (at < block->count && isfinite(numbers[at])) at++;
+    const int allows_nan = input->options.text.missing != ST_MISSING_REFUSED;
+    while (at < block->count && (isfinite(numbers[at]) || (allows_nan && isnan(numbers[at])))) at++;
     if (at == block->count) return ST_CLI_OK;
     if (st_delimited_line(input->text, at, &line) != ST_OK || st_delimited_text(input->text, at, ST_TEXT_NUMBER, &cell, &length) != ST_OK)
         return st_cli_fail(signal->command, "%s", st_last_message());
-    return st_cli_fail(signal->command, "%s, line %lld: %.*s is not a finite number, and would spoil all results; replace it", input->name,
-                       (long long)line, (int)(length < 40 ? length : 40), cell);
+    return st_cli_fail(signal->command, "%s, line %lld: %.*s is not a finite number, and would spoil all results; replace it%s",
+                       input->name, (long long)line, (int)(length < 40 ? length : 40), cell,
+                       isnan(numbers[at]) ? ", or interpolate it with --missing skip" : ", or mark it as missing with --null");
+}
+
+/* Appends NaN until there are `wanted` numbers. */
+static void mark_lost(st_signal *signal, int64_t *count, int64_t wanted) {
+    while (*count < wanted) ((double *)signal->numbers)[(*count)++] = (double)NAN;
+}
+
+/* Stores each number at the index of its record. */
+static int read_text(st_signal *signal, st_input *input) {
+    int64_t count = 0, room = 0, numbers = 0;
+    for (;;) {
+        st_input_block block;
+        int status = st_input_next(input, &block);
+        if (status == ST_CLI_OK) status = reserve(signal, input->records, &room);
+        if (status == ST_CLI_OK) status = check_finite(signal, input, &block);
+        if (status != ST_CLI_OK) return status;
+        if (block.count == 0) break;
+        for (int64_t i = 0; i < block.count; i++) {
+            mark_lost(signal, &count, block.records[i]);
+            ((double *)signal->numbers)[count++] = ((const double *)block.elements)[i];
+        }
+        numbers += block.count;
+    }
+    const int64_t empty_lines = input->records - input->missing - numbers; /* at the end, they are not samples */
+    mark_lost(signal, &count, input->records - empty_lines);
+    st_progress_hide(&input->progress);
+    st_input_note_minutes(input);
+    if (input->options.text.column != NULL) snprintf(signal->names[0], sizeof signal->names[0], "%s", input->about.column);
+    snprintf(signal->units[0], sizeof signal->units[0], "%s", input->about.column_unit);
+    signal->dims = 1;
+    signal->shape[0] = count;
+    return ST_CLI_OK;
 }
 
 int st_signal_read(st_signal *signal, st_input *input) {
     int64_t count = 0, room = 0;
     signal->dtype = input->dtype == ST_F32 ? ST_F32 : ST_F64;
-    signal->is_complex = !input->is_text && input->info.is_complex;
+    if (input->is_text) return read_text(signal, input);
+    signal->is_complex = input->info.is_complex;
     for (;;) {
         st_input_block block;
         int status = st_input_next(input, &block);
         if (status == ST_CLI_OK && block.count == 0) break;
         if (status == ST_CLI_OK) status = reserve(signal, count + block.count, &room);
-        if (status == ST_CLI_OK && input->is_text) status = check_finite(signal, input, &block);
         if (status != ST_CLI_OK) return status;
         take(signal, input, &block, count);
         count += block.count;
     }
     st_progress_hide(&input->progress);
-    st_input_note_minutes(input);
-    signal->dims = input->is_text ? 1 : input->info.dims;
-    signal->shape[0] = count;
-    if (!input->is_text) memcpy(signal->shape, input->info.shape, sizeof signal->shape);
+    signal->dims = input->info.dims;
+    memcpy(signal->shape, input->info.shape, sizeof signal->shape);
     return ST_CLI_OK;
 }
 

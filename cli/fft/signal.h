@@ -23,22 +23,24 @@ typedef struct st_signal {
     void *numbers; /* (real, imaginary) pairs if complex */
     double rate;   /* samples per unit of time; 0 if unknown */
     int32_t is_in_seconds;
-    double *places; /* the cols sample times, in steps from the first; NULL for 0, 1, 2 ... */
+    double *places;  /* the cols sample times, in steps from the first; NULL for 0, 1, 2 ... */
+    double interval; /* seconds per step of a table's first column, if its header says so; otherwise 0 */
     struct {
         char name[ST_SIGNAL_NAME];
         double step; /* in the time column's unit; 0 without a time column */
         int32_t is_in_seconds;
     } time;
     char names[ST_SIGNAL_COLUMNS][ST_SIGNAL_NAME]; /* column names if the rows come from a table; otherwise empty */
+    char units[ST_SIGNAL_COLUMNS][ST_SIGNAL_NAME]; /* the units of rows from text, if known; otherwise empty */
 } st_signal;
 
 /* ---- Reading: call one of the three readers, then st_signal_settle. Call st_signal_free even on failure. ---- */
 
-/* Reads a whole array or column. float32 and complex64 keep their precision; other types become double. */
+/* Reads a whole array or column. float32 and complex64 keep their precision; other types become double. Lost samples become NaN. */
 int st_signal_read(st_signal *signal, st_input *input);
 
-/* Reads the columns listed in the options of a deferred input. */
-int st_signal_read_table(st_signal *signal, const st_input *table);
+/* Reads the columns listed in the options of a deferred input. Stores the detected layout in those options, for all later passes. */
+int st_signal_read_table(st_signal *signal, st_input *table);
 
 int st_signal_read_wav(st_signal *signal, const st_input *input);
 

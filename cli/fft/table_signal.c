@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * table_signal.c - reads table columns as the rows of a signal, one pass per column, so that each column's format is detected separately.
+ * table_signal.c - reads table columns as the rows of a signal, one pass per column. Each column's number format is
+ * detected separately, but the layout only once, so that all passes number the rows alike.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -46,10 +47,19 @@ static int append(st_signal *signal, const st_input *input, st_signal *column, i
         memcpy(numbers + rows * cols, column->numbers, (size_t)cols * sizeof *numbers);
     st_signal_take_rows(signal, numbers, rows + 1, cols);
     snprintf(signal->names[rows], sizeof signal->names[rows], "%s", input->about.column);
+    memcpy(signal->units[rows], column->units[0], sizeof signal->units[rows]);
     return ST_CLI_OK;
 }
 
-static int read_column(st_signal *signal, const st_input *table, const char *name, int64_t rows) {
+static void keep_layout(st_signal *signal, st_delimited_options *options, const st_delimited_info *found) {
+    if (found->fields == 0) return;
+    options->skip_lines = found->table_line - 1;
+    options->delimiter = found->delimiter;
+    options->header = found->has_header ? ST_HEADER_YES : ST_HEADER_NO;
+    signal->interval = found->sample_interval;
+}
+
+static int read_column(st_signal *signal, st_input *table, const char *name, int64_t rows) {
     st_input_options options = table->options;
     st_signal column = {.command = signal->command};
     st_input input;
@@ -57,14 +67,17 @@ static int read_column(st_signal *signal, const st_input *table, const char *nam
     options.format = ST_INPUT_FORMAT_TEXT;
     options.defers_text = 0;
     int status = st_input_open(&input, &options);
+    input.repeated_headers = table->repeated_headers; /* one note is enough */
+    if (status == ST_CLI_OK && rows == 0) keep_layout(signal, &table->options.text, &input.about);
     if (status == ST_CLI_OK) status = st_signal_read(&column, &input);
     if (status == ST_CLI_OK) status = append(signal, &input, &column, rows);
+    table->repeated_headers = input.repeated_headers;
     st_signal_free(&column);
     st_input_close(&input);
     return status;
 }
 
-int st_signal_read_table(st_signal *signal, const st_input *table) {
+int st_signal_read_table(st_signal *signal, st_input *table) {
     char *const list = strdup(table->options.text.column);
     int status = list != NULL ? ST_CLI_OK : st_signal_no_memory(signal);
     int64_t rows = 0;

@@ -6,8 +6,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
-#include "fft/calendar.h"
+#include "fft/lost_samples.h"
+#include "fft/row_times.h"
+#include "fft/time_reader.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 
@@ -17,98 +20,39 @@ enum { SPAN_A_ROW = 16, LEAST_SPAN = 1 << 20 };
 const char *const st_time_readings[] = {"auto", "number", "hh:mm", "mm:ss", "utc", NULL};
 
 typedef struct timeline {
-    st_times times;
+    st_time_cells column;
     int32_t reading; /* ST_TIME_AS_* */
-    int32_t cells;   /* ST_CELLS_*, as the column was read */
-    int32_t day;     /* ST_DAY_AUTO, ST_DAY_FIRST or ST_MONTH_FIRST */
     int is_dates, is_in_seconds;
-    char name[ST_SIGNAL_NAME];
-    char first_cell[64];
+    int is_sequence; /* the column counts the intervals that the header gives */
 
     /* What was assumed. */
     const st_stamp_layout *layout;
     int may_be_hours;
     int64_t dst_jumps;
     double first_dst_jump;
+    int64_t untimed;  /* rows with a number but no time */
+    int64_t doubled;  /* rows that repeat the one before */
+    char *is_doubled; /* for each row; NULL if none is */
+    double mean_rate; /* if timestamps repeat; otherwise 0 */
 } timeline;
 
-static st_status open_column(const st_input *table, const char *column, int32_t cells, st_delimited **reader) {
-    st_delimited_options options = table->options.text;
-    options.column = column;
-    options.cells = cells;
-    options.unit = NULL;
-    return st_delimited_open(NULL, table->options.path, &options, reader);
-}
-
-static void take_time(timeline *line, st_delimited *reader, const st_delimited_block *block, int64_t at) {
-    st_times *times = &line->times;
-    const double rest = block->rests == NULL ? 0 : block->rests[at] * (line->is_dates ? 1e-9 : 1);
-    const char *cell;
-    int64_t length;
-    if (times->count == 0) times->origin = block->values[at];
-    if (times->count == 0 && st_delimited_text(reader, at, ST_TEXT_NUMBER, &cell, &length) == ST_OK)
-        snprintf(line->first_cell, sizeof line->first_cell, "%.*s", (int)length, cell);
-    times->offsets[times->count++] = block->values[at] - times->origin + rest;
-}
-
-/* Up to `most` times and one more, as numbers or as dates. */
-static st_status read_times(const st_input *table, const char *column, int32_t cells, int64_t most, timeline *line) {
-    st_delimited_info info = {.struct_size = sizeof info};
-    st_delimited_block block = {.struct_size = sizeof block, .count = 1};
-    st_delimited *reader = NULL;
-    line->is_dates = cells == ST_CELLS_DATES;
-    st_status status = open_column(table, column, cells, &reader);
-    if (status != ST_OK) return status;
-    if (st_delimited_get_info(reader, &info) == ST_OK) snprintf(line->name, sizeof line->name, "%s", info.column);
-    line->cells = info.cells;
-    line->is_in_seconds = line->is_dates || info.cells == ST_CELLS_DURATIONS;
-    while (status == ST_OK && block.count > 0 && line->times.count <= most && !st_cli_interrupted()) {
-        status = st_delimited_next(reader, &block);
-        for (int64_t at = 0; status == ST_OK && at < block.count && line->times.count <= most; at++) take_time(line, reader, &block, at);
-    }
-    st_delimited_close(reader);
-    return status;
-}
-
-/* The line of the file that has time `index`, for a message; -1: not known. */
-static int64_t find_line(const st_input *table, const char *column, const timeline *line, int64_t index) {
-    st_delimited_block block = {.struct_size = sizeof block};
-    st_delimited *reader = NULL;
-    int64_t found = -1;
-    if (open_column(table, column, line->cells == ST_CELLS_DATES ? ST_CELLS_DATES : ST_CELLS_NUMBERS, &reader) != ST_OK) return -1;
-    while (st_delimited_next(reader, &block) == ST_OK && block.count > 0 && index >= block.count) index -= block.count;
-    if (st_delimited_line(reader, index, &found) != ST_OK) found = -1;
-    st_delimited_close(reader);
-    return found;
-}
-
-static int begins_with_number(const st_input *table, const char *column) {
-    st_delimited_options options = table->options.text;
-    st_delimited_block block = {.struct_size = sizeof block};
-    st_delimited *reader = NULL;
-    options.column = column;
-    options.missing = ST_MISSING_ANY;
-    if (st_delimited_open(NULL, table->options.path, &options, &reader) != ST_OK) return 0;
-    const int does = st_delimited_next(reader, &block) == ST_OK && block.count > 0 && block.records[0] == 0;
-    st_delimited_close(reader);
-    return does;
-}
-
-/* Whether a date names its time zone: Z, UTC, GMT or an offset after the time of day. */
-static int has_zone(const char *cell) {
-    const char *time = strpbrk(cell, ":T");
-    return time != NULL && (strpbrk(time, "Zz+-") != NULL || strstr(cell, "UTC") != NULL || strstr(cell, "GMT") != NULL);
+/* Whether a row of units or the name says that the numbers are seconds. */
+static int is_labeled_seconds(const st_time_cells *column) {
+    static const char *const units[] = {"s", "sec", "second", "seconds"};
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
+        if (strcasecmp(column->unit, units[i]) == 0) return 1;
+    return strstr(column->name, "(s)") != NULL || strstr(column->name, "[s]") != NULL;
 }
 
 /* Whether the column is a clock with two parts, as in 08:30. */
 static int is_short_clock(const timeline *line) {
-    const char *colon = strchr(line->first_cell, ':');
-    return line->cells == ST_CELLS_DURATIONS && colon != NULL && strchr(colon + 1, ':') == NULL;
+    const char *colon = strchr(line->column.first_cell, ':');
+    return line->column.cells == ST_CELLS_DURATIONS && colon != NULL && strpbrk(colon + 1, ":Mm") == NULL;
 }
 
 /* The reader takes such a clock as minutes and seconds. */
 static void read_short_clock(timeline *line) {
-    st_times *times = &line->times;
+    st_times *times = &line->column.times;
     line->may_be_hours = line->reading == ST_TIME_AS_AUTO;
     for (int64_t i = 0; i < times->count; i++) {
         const double seconds = times->origin + times->offsets[i];
@@ -120,37 +64,85 @@ static void read_short_clock(timeline *line) {
 
 /* Turns what the column shows into elapsed time. */
 static int interpret(st_signal *signal, timeline *line) {
+    st_times *times = &line->column.times;
+    const int32_t cells = line->column.cells, parts = line->column.parts;
+    line->is_dates = cells == ST_CELLS_DATES && (parts == 0 || (parts & ST_TIME_HAS_DAY) != 0);
+    line->is_in_seconds = cells != ST_CELLS_NUMBERS || line->is_sequence;
+    const int lacks_year = line->is_dates && parts != 0 && (parts & ST_TIME_HAS_YEAR) == 0;
+    for (int64_t i = 0; i < times->count && line->is_sequence; i++) times->offsets[i] *= signal->interval;
     if (is_short_clock(line)) read_short_clock(line);
-    if (line->cells == ST_CELLS_DURATIONS) st_times_pass_midnight(&line->times);
-    if (line->cells == ST_CELLS_NUMBERS && line->reading != ST_TIME_AS_NUMBER) {
-        const int digits = (int)strspn(line->first_cell + strspn(line->first_cell, " "), "0123456789");
-        if (st_times_unpack(&line->times, digits, line->day, &line->layout) != 0) return st_signal_no_memory(signal);
+    if (cells == ST_CELLS_DATES && !line->is_dates) times->origin = fmod(times->origin, 86400);
+    if (cells != ST_CELLS_NUMBERS && !line->is_dates) st_times_pass_midnight(times);
+    if (lacks_year) st_times_pass_new_year(times);
+    if (!line->is_in_seconds && line->reading != ST_TIME_AS_NUMBER && !is_labeled_seconds(&line->column)) {
+        const int digits = (int)strspn(line->column.first_cell + strspn(line->column.first_cell, " "), "0123456789");
+        if (st_times_unpack(&line->column.times, digits, line->column.options.day, &line->layout) != 0) return st_signal_no_memory(signal);
         line->is_in_seconds = line->layout != NULL;
         line->is_dates = line->layout != NULL && line->layout->has_date;
     }
-    if (line->is_dates && line->reading != ST_TIME_AS_UTC && !has_zone(line->first_cell))
-        line->dst_jumps = st_times_remove_dst(&line->times, &line->first_dst_jump);
-    const int fits = line->reading == ST_TIME_AS_NUMBER ? line->cells == ST_CELLS_NUMBERS
+    if (line->is_dates && line->reading != ST_TIME_AS_UTC && !lacks_year && (parts & ST_TIME_HAS_ZONE) == 0)
+        line->dst_jumps = st_times_remove_dst(&line->column.times, &line->first_dst_jump);
+    const int fits = line->reading == ST_TIME_AS_NUMBER ? line->column.cells == ST_CELLS_NUMBERS
                      : line->reading == ST_TIME_AS_UTC  ? line->is_dates
                                                         : line->reading == ST_TIME_AS_AUTO || is_short_clock(line);
     if (fits) return ST_CLI_OK;
     return st_cli_usage(signal->command, "--time-as: %s does not describe the times in column %s; leave it out",
-                        st_time_readings[line->reading], line->name);
+                        st_time_readings[line->reading], line->column.name);
 }
 
-static void note_assumptions(const st_signal *signal, const timeline *line) {
+static int is_near_integer(double value) { return round(value) >= 1 && fabs(value / round(value) - 1) < 1e-3; }
+
+/* Excel counts days since 1899-12-30: whether the numbers are such dates of 1954 to 2118, a round step of the clock apart. */
+static int may_be_excel_dates(const timeline *line, double step) {
+    const double origin = line->column.times.origin, seconds = 86400 * step;
+    const char *const name = line->column.name;
+    if (line->is_in_seconds || line->reading != ST_TIME_AS_AUTO || is_labeled_seconds(&line->column)) return 0;
+    if (origin < 20000 || origin >= 80000) return 0;
+    if (strstr(name, "date") != NULL || strstr(name, "Date") != NULL || strstr(name, "DATE") != NULL) return 1;
+    const double unit = seconds < 0.999 ? 0 : seconds < 59.9 ? 1 : seconds < 3590 ? 60 : 3600;
+    if (unit == 0) return is_near_integer(1 / seconds);
+    return step < 0.9 && is_near_integer(seconds / unit) && is_near_integer((unit == 3600 ? 24 : 60) * unit / seconds);
+}
+
+static void note_repairs(const st_signal *signal, const timeline *line) {
+    const char *const name = line->column.name;
+    if (line->column.options.column == line->column.pair) st_signal_note(signal, "columns %s were read as a date and its time", name);
+    if (line->column.guess != NULL)
+        st_signal_note(signal, "the dates in column %s were read with the %s; --type dmy, mdy or ymd sets the order", name,
+                       line->column.guess);
+    if (line->doubled > 0)
+        st_signal_note(signal, "dropped %lld doubled row%s, with the time and the numbers of the row before", (long long)line->doubled,
+                       line->doubled == 1 ? "" : "s");
+    if (line->untimed > 0)
+        st_signal_note(signal, "interpolated %lld missing time%s in column %s", (long long)line->untimed, line->untimed == 1 ? "" : "s",
+                       name);
+    if (line->mean_rate > 0)
+        st_signal_note(signal, "times repeat in column %s, so rows were spaced evenly at their mean rate of %.7g per %s", name,
+                       line->mean_rate, line->is_in_seconds ? "second" : "unit");
+}
+
+static void note_assumptions(const st_signal *signal, const timeline *line, double step) {
     char day[32];
+    note_repairs(signal, line);
+    if (line->is_sequence) st_signal_note(signal, "the header's Increment gives a sample rate of %.7g Hz", 1 / signal->interval);
+    if (line->column.unit[0] != '\0' && !line->is_in_seconds && !is_labeled_seconds(&line->column))
+        st_signal_note(signal, "column %s is in %s; with --time %s, frequencies are per %s", line->column.name, line->column.unit,
+                       line->column.name, line->column.unit);
+    if (may_be_excel_dates(line, step))
+        st_signal_note(signal, "column %s may have Excel's serial dates, whose unit is a day; with --time %s, frequencies are per day",
+                       line->column.name, line->column.name);
     if (line->layout != NULL && !line->layout->is_certain)
-        st_signal_note(signal, "column %s was read as %s; --time %s --time-as number reads plain numbers%s", line->name, line->layout->name,
-                       line->name, strchr("DM", line->layout->name[0]) != NULL ? ", and --type dmy or mdy sets the order" : "");
+        st_signal_note(signal, "column %s was read as %s; --time %s --time-as number reads plain numbers%s", line->column.name,
+                       line->layout->name, line->column.name,
+                       strchr("DM", line->layout->name[0]) != NULL ? ", and --type dmy or mdy sets the order" : "");
     if (line->may_be_hours)
-        st_signal_note(signal, "column %s was read as minutes and seconds; --time %s --time-as hh:mm reads hours and minutes", line->name,
-                       line->name);
+        st_signal_note(signal, "column %s was read as minutes and seconds; --time %s --time-as hh:mm reads hours and minutes",
+                       line->column.name, line->column.name);
     if (line->dst_jumps == 0) return;
     st_format_date(line->first_dst_jump, 0, day);
     st_signal_note(signal,
                    "column %s jumps by an hour on %.10s%s, which was taken as daylight saving time; --time %s --time-as utc keeps it",
-                   line->name, day, line->dst_jumps > 1 ? " and later" : "", line->name);
+                   line->column.name, day, line->dst_jumps > 1 ? " and later" : "", line->column.name);
 }
 
 static int compare(const void *a, const void *b) {
@@ -167,12 +159,12 @@ typedef struct usual_step {
 
 /* Steps of two lengths, a last digit apart, that keep the times within it of even ones. Lost rows make that nearly a whole step. */
 static int is_rounded(const timeline *line, const double *steps, size_t count) {
-    const double mean = (line->times.offsets[count] - line->times.offsets[0]) / (double)count;
+    const double mean = (line->column.times.offsets[count] - line->column.times.offsets[0]) / (double)count;
     double low = 0, high = 0;
     for (size_t i = 0; i < count; i++) {
         if (fmin(steps[i] - steps[0], steps[count - 1] - steps[i]) > 1e-3 * steps[0]) return 0;
-        low = fmin(low, (line->times.offsets[i] - line->times.offsets[0]) / mean - (double)i);
-        high = fmax(high, (line->times.offsets[i] - line->times.offsets[0]) / mean - (double)i);
+        low = fmin(low, (line->column.times.offsets[i] - line->column.times.offsets[0]) / mean - (double)i);
+        high = fmax(high, (line->column.times.offsets[i] - line->column.times.offsets[0]) / mean - (double)i);
     }
     const double digit = (steps[count - 1] - steps[0]) / fabs(mean);
     return count >= 16 && digit < 0.85 && high - low <= 2 * digit; /* the mean is of rounded times, too */
@@ -180,12 +172,13 @@ static int is_rounded(const timeline *line, const double *steps, size_t count) {
 
 /* Where steps are about whole numbers of the short ones, the span tells these best, as times are rounded and months differ. */
 static usual_step find_step(const timeline *line) {
-    const size_t count = (size_t)line->times.count - 1;
+    const size_t count = (size_t)line->column.times.count - 1;
     double *const steps = malloc(count * sizeof *steps), sum = 0, shorts = 0, near = 0, whole = 0, counted = 0;
     if (steps == NULL) return (usual_step){.step = 0};
-    for (size_t i = 0; i < count; i++) steps[i] = fabs(line->times.offsets[i + 1] - line->times.offsets[i]);
+    for (size_t i = 0; i < count; i++) steps[i] = fabs(line->column.times.offsets[i + 1] - line->column.times.offsets[i]);
     qsort(steps, count, sizeof *steps, compare);
-    const double median = steps[(count - 1) / 2], low = steps[count / 5], span = fabs(line->times.offsets[count] - line->times.offsets[0]);
+    const double median = steps[(count - 1) / 2], low = steps[count / 5],
+                 span = fabs(line->column.times.offsets[count] - line->column.times.offsets[0]);
     for (size_t i = 0; i < count; i++)
         if (steps[i] <= 1.51 * low && 1.51 * steps[i] >= low) sum += steps[i], shorts++;
     for (size_t i = 0; i < count; i++) {
@@ -203,94 +196,163 @@ static usual_step find_step(const timeline *line) {
 /* Turns the times into the signal's places, where rows are not even. */
 static void take_places(st_signal *signal, timeline *line, const usual_step *usual) {
     const double step = usual->step;
-    const double first = line->times.offsets[0];
+    const double first = line->column.times.offsets[0];
     int is_even = 1;
-    for (int64_t i = 0; i < line->times.count; i++) {
-        line->times.offsets[i] = fabs(line->times.offsets[i] - first) / step;
-        is_even = is_even && fabs(line->times.offsets[i] - (double)i) < 0.01;
+    for (int64_t i = 0; i < line->column.times.count; i++) {
+        line->column.times.offsets[i] = fabs(line->column.times.offsets[i] - first) / step;
+        is_even = is_even && fabs(line->column.times.offsets[i] - (double)i) < 0.01;
     }
-    memcpy(signal->time.name, line->name, sizeof line->name);
+    memcpy(signal->time.name, line->column.name, sizeof line->column.name);
     signal->time.step = step;
-    signal->time.is_in_seconds = line->is_in_seconds;
+    signal->time.is_in_seconds = line->is_in_seconds || is_labeled_seconds(&line->column);
     if (is_even || usual->is_rounded) return;
-    signal->places = line->times.offsets;
-    line->times.offsets = NULL;
+    signal->places = line->column.times.offsets;
+    line->column.times.offsets = NULL;
 }
 
 /* Uses times that rise or fall throughout. A column that no option names must also look like times. */
 static int use_times(st_signal *signal, const st_input *table, timeline *line, int is_named) {
-    const st_times *times = &line->times;
+    const st_times *times = &line->column.times;
     const usual_step usual = find_step(line);
     const double step = usual.step, span = fabs(times->offsets[times->count - 1] - times->offsets[0]) / step;
     if (step == 0) return st_signal_no_memory(signal);
     if (!line->is_in_seconds && line->reading == ST_TIME_AS_AUTO && st_times_skip_to_hundreds(times)) {
-        st_signal_note(signal, "column %s skips to each next hundred, as a packed date does; %s", line->name,
+        st_signal_note(signal, "column %s skips to each next hundred, as a packed date does; %s", line->column.name,
                        is_named ? "these gaps count as lost rows (--time none: they do not)"
                                 : "even spacing is assumed (if rows are lost, name the column with --time)");
         if (!is_named) return ST_CLI_OK;
     }
     if (!is_named && !line->is_dates && !usual.is_regular) {
         if (usual.is_grid && !usual.is_rounded && span > (double)times->count)
-            st_signal_note(signal, "even spacing is assumed; if column %s has their times, some are lost: add --time %s", line->name,
-                           line->name);
+            st_signal_note(signal, "even spacing is assumed; if column %s has their times, some are lost: add --time %s", line->column.name,
+                           line->column.name);
         return ST_CLI_OK;
     }
     if (isfinite(1 / step) && span <= fmax(LEAST_SPAN, SPAN_A_ROW * (double)times->count)) {
-        note_assumptions(signal, line);
+        note_assumptions(signal, line, step);
         take_places(signal, line, &usual);
         return ST_CLI_OK;
     }
     if (is_named)
         return st_cli_fail(signal->command, "%s: column %s spans %.0f steps with %lld rows; split the file at its pauses", table->name,
-                           line->name, span, (long long)times->count);
+                           line->column.name, span, (long long)times->count);
     st_signal_note(signal, "column %s spans %.0f steps with %lld rows, so even spacing is assumed; split the file at its pauses",
-                   line->name, span, (long long)times->count);
+                   line->column.name, span, (long long)times->count);
     return ST_CLI_OK;
 }
 
-static int settle(st_signal *signal, const st_input *table, timeline *line, const char *column) {
-    const st_times *times = &line->times;
-    const int is_named = column != NULL;
-    if (!is_named && times->count != signal->cols) return ST_CLI_OK;
-    for (int64_t row = 0; row < signal->outer && !is_named; row++)
-        if (strcmp(signal->names[row], line->name) == 0) return ST_CLI_OK;
-    if (times->count != signal->cols)
-        return st_cli_fail(signal->command, "%s: column %s does not have one time per sample; use --header to say whether line 1 has names",
-                           table->name, line->name);
-    if (times->count < 2) return ST_CLI_OK;
-    const int status = interpret(signal, line);
-    if (status != ST_CLI_OK) return status;
-    const int64_t turn = st_times_first_turn(times);
-    if (!is_named && (turn != 0 || times->offsets[1] < times->offsets[0])) return ST_CLI_OK;
-    if (turn == 0) return use_times(signal, table, line, is_named);
+/* Ignores the times of lost samples, because a line that was cut short may have a wrong one. */
+static void drop_lost(const st_signal *signal, timeline *line) {
+    st_time_cells *column = &line->column;
+    int64_t kept = 0, samples = 0;
+    for (int64_t i = 0; i < column->times.count; i++) {
+        if (st_sample_is_lost(signal, column->records[i])) continue;
+        column->records[kept] = column->records[i];
+        column->times.offsets[kept++] = column->times.offsets[i];
+    }
+    for (int64_t i = 0; i < signal->cols; i++) samples += !st_sample_is_lost(signal, i);
+    column->times.count = kept;
+    line->untimed = samples - kept;
+}
+
+static int is_doubled(const st_signal *signal, const st_time_cells *column, int64_t i) {
+    return column->times.offsets[i] == column->times.offsets[i - 1] &&
+           st_samples_are_equal(signal, column->records[i], column->records[i - 1]);
+}
+
+/* Marks the doubled rows, and numbers the others as if those were gone. */
+static int drop_doubled(st_signal *signal, timeline *line) {
+    st_time_cells *column = &line->column;
+    line->is_doubled = calloc((size_t)signal->cols, 1);
+    if (line->is_doubled == NULL) return st_signal_no_memory(signal);
+    for (int64_t i = 1; i < column->times.count; i++) line->is_doubled[column->records[i]] = (char)is_doubled(signal, column, i);
+    for (int64_t i = 0; i < column->times.count; i++) {
+        if (line->is_doubled[column->records[i]]) {
+            line->doubled++;
+            continue;
+        }
+        column->records[i - line->doubled] = column->records[i] - line->doubled;
+        column->times.offsets[i - line->doubled] = column->times.offsets[i];
+    }
+    column->times.count -= line->doubled;
+    return ST_CLI_OK;
+}
+
+/* A time repeats in a row that was written twice, or because the clock is coarse. Repeats that are neither remain. */
+static int resolve_repeats(st_signal *signal, timeline *line, int is_named) {
+    st_time_cells *column = &line->column;
+    const int64_t repeats = st_times_count_repeats(&column->times);
+    int64_t doubled = 0;
+    if (repeats == 0) return ST_CLI_OK;
+    for (int64_t i = 1; i < column->times.count; i++) doubled += is_doubled(signal, column, i);
+    if (doubled == repeats && column->times.count > 2 && (repeats == 1 || 10 * repeats <= column->times.count))
+        return column->options.missing != ST_MISSING_REFUSED ? drop_doubled(signal, line) : ST_CLI_OK;
+    if (is_named || line->is_in_seconds) line->mean_rate = st_times_spread_repeats(&column->times, column->records);
+    return line->mean_rate < 0 ? st_signal_no_memory(signal) : ST_CLI_OK;
+}
+
+static int fail_turn(const st_signal *signal, const st_input *table, const timeline *line, int64_t turn) {
+    const st_time_cells *column = &line->column;
+    const int may_drop = column->options.missing == ST_MISSING_REFUSED && is_doubled(signal, column, turn);
     return st_cli_fail(
         signal->command,
         "%s, line %lld: the time in column %s repeats, changes direction or is not finite; sort the rows, or give only --rate%s",
-        table->name, (long long)find_line(table, column, line, turn), line->name,
-        line->may_be_hours ? "; --time-as hh:mm reads hours and minutes" : "");
+        table->name, (long long)st_time_cells_line(table, column, column->records[turn]), column->name,
+        line->may_be_hours ? "; --time-as hh:mm reads hours and minutes"
+        : may_drop         ? "; --missing skip drops doubled rows"
+                           : "");
 }
 
-int st_time_column_read(st_signal *signal, const st_input *table, const char *column, int32_t reading) {
-    st_input named = {.options = table->options};
-    timeline line = {
-        .times.offsets = malloc((size_t)(signal->cols + 1) * sizeof(double)), .reading = reading, .day = table->options.text.day};
-    if (line.times.offsets == NULL) return st_signal_no_memory(signal);
-    const char *const which = column != NULL ? column : "1";
-    st_status read = read_times(table, which, ST_CELLS_NUMBERS, signal->cols, &line);
-    if (read == ST_E_FORMAT && line.times.count == 0) {
-        /* What has numbers in its first line is no column of dates, and its own reason stands. */
-        const int is_numbers = begins_with_number(table, which);
-        read = read_times(table, which, is_numbers ? ST_CELLS_NUMBERS : ST_CELLS_DATES, signal->cols, &line);
+static int settle(st_signal *signal, const st_input *table, timeline *line, int is_named) {
+    st_time_cells *column = &line->column;
+    st_times *times = &column->times;
+    for (int64_t row = 0; row < signal->outer && !is_named; row++)
+        if (strcmp(signal->names[row], column->name) == 0) return ST_CLI_OK;
+    const int has_all_rows = column->rows == signal->cols;
+    if (has_all_rows) drop_lost(signal, line);
+    if (!has_all_rows || line->untimed > (is_named ? times->count : times->count / 10))
+        return is_named ? st_cli_fail(signal->command, "%s: column %s does not have one time per sample; name another, or give only --rate",
+                                      table->name, column->name)
+                        : ST_CLI_OK;
+    if (times->count < 2) return ST_CLI_OK;
+    int status = interpret(signal, line);
+    if (status == ST_CLI_OK) status = resolve_repeats(signal, line, is_named);
+    if (status != ST_CLI_OK) return status;
+    const int64_t turn = st_times_first_turn(times);
+    if (!is_named && (turn != 0 || times->offsets[1] < times->offsets[0])) return ST_CLI_OK;
+    if (turn != 0) return fail_turn(signal, table, line, turn);
+    if (times->count < signal->cols - line->doubled) st_times_fill_rows(times, column->records, signal->cols - line->doubled);
+    status = use_times(signal, table, line, is_named);
+    if (signal->time.step > 0 && line->doubled > 0) st_samples_remove(signal, line->is_doubled);
+    return status;
+}
+
+static int read_and_settle(st_signal *signal, const st_input *table, timeline *line, const char *column, const char *format) {
+    const st_status read = st_time_cells_read(table, column != NULL ? column : "1", format, &line->column);
+    if (st_cli_interrupted()) return ST_CLI_INTERRUPTED;
+    if (read != ST_OK) {
+        st_input named = {.options = table->options};
+        named.options.column_word = "time";
+        return column != NULL ? st_input_fail_text(&named, read) : ST_CLI_OK;
     }
-    named.options.column_word = "time";
-    const int status = st_cli_interrupted() ? ST_CLI_INTERRUPTED
-                       : read == ST_OK      ? settle(signal, table, &line, column)
-                       : column != NULL     ? st_input_fail_text(&named, read)
-                                            : ST_CLI_OK;
-    if (column != NULL && signal->time.step > 0) {
+    line->is_sequence = signal->interval > 0 && line->reading == ST_TIME_AS_AUTO && strcasecmp(line->column.unit, "Sequence") == 0;
+    const int status = settle(signal, table, line, column != NULL);
+    if ((column != NULL || line->is_sequence) && signal->time.step > 0) {
         signal->rate = 1 / signal->time.step;
         signal->is_in_seconds = signal->time.is_in_seconds;
     }
-    free(line.times.offsets);
+    return status;
+}
+
+int st_time_column_read(st_signal *signal, const st_input *table, const char *column, int32_t reading, const char *format) {
+    timeline line = {.column.room = signal->cols + 1, .reading = reading}; /* one more shows that the column is too long */
+    line.column.times.offsets = malloc((size_t)line.column.room * sizeof(double));
+    line.column.records = malloc((size_t)line.column.room * sizeof(int64_t));
+    const int status = line.column.times.offsets != NULL && line.column.records != NULL
+                           ? read_and_settle(signal, table, &line, column, format)
+                           : st_signal_no_memory(signal);
+    free(line.column.times.offsets);
+    free(line.column.records);
+    free(line.is_doubled);
     return status;
 }
