@@ -29,6 +29,8 @@ _ABSENT: typing.Any = object()
 
 
 class _Member:
+    """A parameter or buffer of the layer, or None if it has none of this name."""
+
     def __init__(self, default: typing.Any) -> None:
         self._default = default
 

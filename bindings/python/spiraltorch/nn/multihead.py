@@ -127,7 +127,7 @@ class MultiheadAttention(Module):
     def _attend(self, parts: typing.Sequence[Tensor], attn_mask: typing.Optional[Tensor],
                 key_padding_mask: typing.Optional[Tensor], needs_shares: bool) -> typing.Tuple[Tensor, typing.Optional[Tensor]]:
         """Compute attention from the full (batch, heads, queries, keys) score matrix, with the masks added to it."""
-        q, k, v = (split_heads(each, self.num_heads) for each in parts)
+        q, k, v = (split_heads(part, self.num_heads) for part in parts)
         operands = q, k, v, score_mask(q, attn_mask, key_padding_mask), self.dropout if self.training else 0.0
         found, shares = attend(*operands) if needs_shares else (scaled_dot_product_attention(*operands), None)
         return found.transpose(1, 2).flatten(2), shares

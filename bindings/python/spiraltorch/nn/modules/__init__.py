@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import importlib
-import sys
+
+from ..._core.exports import alias_submodules
 
 __all__ = []
 
@@ -28,8 +29,7 @@ _PATHS = {
 
 for _own, _aliases in _PATHS.items():
     _module = importlib.import_module(f"..{_own}", __name__)
-    for _alias in _aliases.split():
-        globals()[_alias] = sys.modules[f"{__name__}.{_alias}"] = _module
+    alias_submodules(__name__, _module, _aliases)
     _classes = {name: value for name in _module.__all__ if isinstance(value := getattr(_module, name), type)}
     globals().update(_classes)
     __all__ += [name for name in _classes if name not in __all__]
