@@ -121,7 +121,12 @@ static REAL F(powers)(size_t count, const REAL *x, REAL least, REAL *y) {
             y[i + lane] = F(exp)(x[i + lane] - least);
             sums[lane] += y[i + lane];
         }
-    for (; i < count; i++) total += y[i] = F(exp)(x[i] - least);
+    if (i < count) { /* the rest is padded, because scalar exponentials would take longer than a row of a hundred */
+        REAL rest[F(LANES)] = {0};
+        for (size_t lane = 0; lane < count - i; lane++) rest[lane] = x[i + lane] - least;
+        _Pragma("GCC unroll 1") for (size_t lane = 0; lane < F(LANES); lane++) rest[lane] = F(exp)(rest[lane]);
+        for (size_t lane = 0; lane < count - i; lane++) total += y[i + lane] = rest[lane];
+    }
     for (int lane = 0; lane < F(LANES); lane++) total += sums[lane];
     return total;
 }
