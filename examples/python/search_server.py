@@ -1,88 +1,136 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""An HTTP vector search service built on the standard library. Clients add and delete notes while others search them.
+"""A semantic search service with reranking and streamed answers. Clients add and delete notes while others search them.
     python3 examples/python/search_server.py notes &
-    curl -X PUT localhost:8000/notes/cats -d 'A cat sat on a mat'
-    curl 'localhost:8000/search?q=cats+on+mats&k=3'
-    curl -X DELETE localhost:8000/notes/cats
+    curl -X PUT localhost:8000/notes/cat -d 'Our cat is called Miso. She sleeps by the stove.'
+    curl 'localhost:8000/search?q=pets&k=3'
+    curl -N 'localhost:8000/answer?q=What+is+the+name+of+our+cat'
+    curl -X DELETE localhost:8000/notes/cat
 
-The texts are stored in the SQLite database notes.db, and their vectors in notes.index, under the same ids. For better results, replace
-embed() with an embedding model.
+An embedding model finds candidates, a cross-encoder orders them, and a chat model answers from the best ones in server-sent events. The
+texts are stored in the SQLite database notes.db, and their vectors in notes.index, under the same names.
+
+The models, 450 MB, are downloaded once. Needs: pip install numpy huggingface_hub tokenizers jinja2, and spiraltorch.
 """
 import argparse
 import json
 import os
 import sqlite3
 import threading
-import zlib
-from array import array
-from contextlib import closing
+from contextlib import closing, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any, Iterator, NamedTuple
 from urllib.parse import parse_qs, unquote, urlsplit
 
 import spiraltorch as st
 
-WIDTH, MOST_BYTES = 512, 1 << 20
+MOST_BYTES = 1 << 20
+CANDIDATES = 20  # that are reranked, at least
+SOURCES, SOURCE_CHARACTERS, ANSWER_TOKENS = 3, 1000, 200
+CONCURRENT_ANSWERS = 4
 
 
-def embed(text: str) -> "array[float]":
-    """Counts groups of three letters by their hash: texts that share many point in similar directions."""
-    vector = array("f", bytes(4 * WIDTH))
-    padded = f"  {text.lower()}  "
-    for at in range(len(padded) - 2):
-        vector[zlib.crc32(padded[at:at + 3].encode()) % WIDTH] += 1
-    return vector
+class Models(NamedTuple):
+    """All threads share these."""
+
+    embedder: Any
+    reranker: Any
+    generator: Any
 
 
 class Notes:
     """Texts by name, and an index of their vectors."""
 
-    def __init__(self, path: str) -> None:
-        self.table, self.path = path + ".db", path + ".index"
+    def __init__(self, path: str, models: Models) -> None:
+        self.table, self.path, self.models = path + ".db", path + ".index", models
         self.changing = threading.Lock()  # over both at once; searches need none
-        self.index = st.Index.load(self.path) if os.path.exists(self.path) else st.Index(metric="cosine")
         with closing(self.connect()) as table, table:
             table.execute("CREATE TABLE IF NOT EXISTS notes (name TEXT PRIMARY KEY, text TEXT)")
+            self.index = self.open_index(table.execute("SELECT name, text FROM notes").fetchall())
 
     def connect(self) -> sqlite3.Connection:
         return sqlite3.connect(self.table, timeout=60)
 
+    def open_index(self, notes: list[tuple[str, str]]) -> st.Index:
+        """Load the index, or rebuild it if it lacks notes or comes from another model."""
+        if notes and os.path.exists(self.path):
+            index = st.Index.load(self.path)
+            with suppress(ValueError):  # the vectors have another size
+                if len(index) == len(notes) and index.search(self.models.embedder.embed(notes[0][1]), 1)[0][0] > 0.999:
+                    return index
+        index = st.Index(metric="cosine")
+        if notes:
+            index.add(self.models.embedder.embed([text for _, text in notes], progress=True), [name for name, _ in notes])
+            index.save(self.path)
+        return index
+
     def put(self, name: str, text: str) -> None:
+        vector = self.models.embedder.embed(text)
         with self.changing, closing(self.connect()) as table:
             with table:
                 table.execute("INSERT OR REPLACE INTO notes VALUES (?, ?)", (name, text))
-            self.index.add(embed(text), name, replace=True)
+            self.index.add(vector, name, replace=True)
             self.index.save(self.path)
 
     def delete(self, name: str) -> bool:
         with self.changing, closing(self.connect()) as table:
-            is_there = self.index.remove(name) > 0
+            if not len(self.index) or not self.index.remove(name):
+                return False
             self.index.save(self.path)
             with table:
                 table.execute("DELETE FROM notes WHERE name = ?", (name,))
-        return is_there
+        return True
 
-    def search(self, query: str, k: int) -> "list[dict[str, object]]":
+    def search(self, query: str, k: int) -> list[dict[str, Any]]:
         found = []
-        similarities, names = self.index.search(embed(query), k)
+        similarities, names = self.index.search(self.models.embedder.embed(query), max(k, CANDIDATES))
         with closing(self.connect()) as table:
             for similarity, name in zip(similarities, names, strict=True):
                 row = table.execute("SELECT text FROM notes WHERE name = ?", (name,)).fetchone()
-                if row is not None:  # there are fewer than k, or it was just removed
+                if row is not None:  # there are fewer notes, or it was just removed
                     found.append({"name": name, "similarity": round(float(similarity), 4), "text": row[0]})
-        return found
+        scores = self.models.reranker.rerank(query, [note["text"] for note in found])
+        best = st.topk(scores, min(k, len(found))).indices if found else []
+        return [{**found[row], "score": round(float(scores[row]), 4)} for row in best]
+
+    def answer(self, question: str, sources: list[dict[str, Any]]) -> Iterator[str]:
+        context = "\n".join(note["text"][:SOURCE_CHARACTERS] for note in sources)
+        content = f"{context}\n\nAnswer briefly from the text above: {question[:SOURCE_CHARACTERS]}"
+        messages = [{"role": "user", "content": content}]
+        pieces: Iterator[str] = self.models.generator.chat(messages, ANSWER_TOKENS, stream=True, temperature=0)
+        return pieces
 
 
 class Handler(BaseHTTPRequestHandler):
     notes: Notes
+    answering: threading.Semaphore
+    timeout = 60  # seconds that a stalled client may occupy a thread
 
-    def answer(self, status: int, content: object) -> None:
+    def reply(self, status: int, content: object) -> None:
         body = json.dumps(content).encode() + b"\n"
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
+
+    def event(self, kind: str, content: object) -> None:
+        self.wfile.write(f"event: {kind}\ndata: {json.dumps(content)}\n\n".encode())
+
+    def stream_answer(self, question: str) -> None:
+        sources = self.notes.search(question, SOURCES)
+        try:
+            pieces = self.notes.answer(question, sources)
+        except ValueError as error:  # the prompt exceeds the model's context
+            return self.reply(400, {"error": str(error)})
+        with suppress(ConnectionError):  # generation stops when the client leaves
+            self.send_response(200)
+            self.send_header("Content-Type", "text/event-stream")
+            self.end_headers()
+            self.event("sources", [note["name"] for note in sources])
+            for piece in pieces:
+                self.event("text", piece)
+            self.event("done", None)
 
     def name(self) -> str:
         """The note that a path such as /notes/cats is about."""
@@ -93,37 +141,49 @@ class Handler(BaseHTTPRequestHandler):
         url = urlsplit(self.path)
         words = parse_qs(url.query)
         k = words.get("k", ["10"])[0]
-        if url.path != "/search" or "q" not in words or not (k.isascii() and k.isdigit() and len(k) < 4):
-            return self.answer(404, {"error": "ask for /search?q=WORDS&k=10, k up to 999"})
-        return self.answer(200, self.notes.search(words["q"][0], int(k)))
+        if url.path not in ("/search", "/answer") or "q" not in words or not (k.isascii() and k.isdigit() and len(k) < 4):
+            return self.reply(404, {"error": "request /search?q=WORDS&k=10, with k up to 999, or /answer?q=QUESTION"})
+        if url.path == "/search":
+            return self.reply(200, self.notes.search(words["q"][0], int(k)))
+        if not self.answering.acquire(blocking=False):
+            return self.reply(503, {"error": "too many answers are being generated; try again"})
+        try:
+            return self.stream_answer(words["q"][0])
+        finally:
+            self.answering.release()
 
     def do_PUT(self) -> None:
         length = self.headers.get("Content-Length", "")
         if not self.name() or not length.isdigit() or int(length) > MOST_BYTES:
-            return self.answer(400, {"error": f"put up to {MOST_BYTES} bytes of text to /notes/NAME"})
+            return self.reply(400, {"error": f"put up to {MOST_BYTES} bytes of text to /notes/NAME"})
         self.notes.put(self.name(), self.rfile.read(int(length)).decode(errors="replace"))
-        return self.answer(200, {"notes": len(self.notes.index)})
+        return self.reply(200, {"notes": len(self.notes.index)})
 
     def do_DELETE(self) -> None:
         is_there = bool(self.name()) and self.notes.delete(self.name())
-        return self.answer(200 if is_there else 404, {"notes": len(self.notes.index)})
+        return self.reply(200 if is_there else 404, {"notes": len(self.notes.index)})
 
     def log_message(self, format: str, *arguments: object) -> None:
         """Says nothing of each request."""
 
 
-def make_server(path: str, port: int) -> ThreadingHTTPServer:
+def make_server(path: str, port: int, models: Models) -> ThreadingHTTPServer:
     """A server that accepts only local connections."""
-    return ThreadingHTTPServer(("127.0.0.1", port), type("Handler", (Handler,), {"notes": Notes(path)}))
+    state = {"notes": Notes(path, models), "answering": threading.Semaphore(CONCURRENT_ANSWERS)}
+    return ThreadingHTTPServer(("127.0.0.1", port), type("Handler", (Handler,), state))
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("notes", help="where the notes are kept: NOTES.db and NOTES.index")
     parser.add_argument("--port", type=int, default=8000)
+    parser.add_argument("--embedder", default="all-MiniLM-L6-v2", help="a name on huggingface.co, or a folder")
+    parser.add_argument("--reranker", default="cross-encoder/ms-marco-MiniLM-L6-v2")
+    parser.add_argument("--generator", default="HuggingFaceTB/SmolLM2-135M-Instruct")
     options = parser.parse_args()
-    with make_server(options.notes, options.port) as server:
-        print(f"http://127.0.0.1:{server.server_port}")
+    models = Models(st.models.load(options.embedder), st.models.load(options.reranker), st.models.load(options.generator, dtype="bfloat16"))
+    with make_server(options.notes, options.port, models) as server:
+        print(f"http://127.0.0.1:{server.server_port}", flush=True)
         try:
             server.serve_forever()
         except KeyboardInterrupt:

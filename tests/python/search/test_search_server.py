@@ -1,11 +1,18 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The example's service finds what stays, and never what is removed, while notes come and go."""
+"""The example's service finds what stays, and never what is removed, while notes come and go.
+
+The models are mocks. tests/python/pretrained/test_served_models.py runs the service with real ones.
+"""
+import contextlib
 import importlib.util
 import json
 import threading
+import types
+import zlib
 from http.client import HTTPConnection
 from urllib.parse import quote
 
+import numpy
 import pytest
 from project_paths import ROOT
 
@@ -22,11 +29,45 @@ def load_example():
     return module
 
 
+class Trigrams:
+    """Counts groups of three letters by their hash, so that texts that share many point in similar directions."""
+
+    def __init__(self, width=512):
+        self.width = width
+
+    def embed(self, texts, progress=False):
+        if not isinstance(texts, str):
+            return numpy.stack([self.embed(text) for text in texts])
+        hashes = [zlib.crc32(f"  {texts}  "[at:at + 3].encode()) % self.width for at in range(len(texts) + 2)]
+        return numpy.bincount(hashes, minlength=self.width).astype("float32")
+
+    def rerank(self, query, documents):
+        return numpy.array([-len(set(query.split()) ^ set(text.split())) for text in documents], "float32")
+
+
+def echo(messages, tokens, stream, temperature):
+    return iter(messages[0]["content"].splitlines(keepends=True))
+
+
+@contextlib.contextmanager
+def serving(example, path, chat=echo, width=512):
+    with example.make_server(str(path), 0, example.Models(Trigrams(width), Trigrams(), types.SimpleNamespace(chat=chat))) as server:
+        thread = threading.Thread(target=server.serve_forever, args=(0.01,))
+        thread.start()
+        try:
+            yield server
+        finally:
+            server.shutdown()
+            thread.join()
+
+
 def ask(port, method, path, body=None):
     connection = HTTPConnection("127.0.0.1", port, timeout=60)
     try:
         connection.request(method, path, body)
         response = connection.getresponse()
+        if response.getheader("Content-Type") == "text/event-stream":
+            return response.status, [json.loads(line[5:]) for line in response if line.startswith(b"data:")]
         return response.status, json.loads(response.read())
     finally:
         connection.close()
@@ -46,11 +87,15 @@ def test_a_thousand_searches_while_notes_change(example, tmp_path):
             name, text = list(STAYING.items())[turn % len(STAYING)]
             if notes.search(text, 3)[0]["name"] != name:
                 mistakes.append(name)
+            if turn % 50 == 0:
+                _, (sources, *pieces, _) = ask(server.server_port, "GET", f"/answer?q={quote(text)}")
+                if sources[0] != name or pieces[0] != text + "\n":
+                    mistakes.append(pieces)
 
-    with example.make_server(str(tmp_path / "notes"), 0) as server:
+    example.CONCURRENT_ANSWERS = 8  # a client may be back before its last handler has finished
+    with serving(example, tmp_path / "notes") as server:
         notes = server.RequestHandlerClass.notes
-        serving = threading.Thread(target=server.serve_forever)
-        serving.start()
+        assert find(server.server_port, "nothing yet") == [] and ask(server.server_port, "DELETE", "/notes/none")[0] == 404
         for name, text in STAYING.items():
             assert ask(server.server_port, "PUT", f"/notes/{quote(name)}", text)[0] == 200
         searching = [threading.Thread(target=search) for _ in range(4)]
@@ -65,7 +110,32 @@ def test_a_thousand_searches_while_notes_change(example, tmp_path):
             assert not any(name.startswith("goes") for name in find(server.server_port, f"something else, number {turn}", 99))
         assert ask(server.server_port, "DELETE", "/notes/goes1")[0] == 404
         assert ask(server.server_port, "GET", "/search?q=a&k=-1")[0] == 404
-        server.shutdown()
-        serving.join()
     assert mistakes == [] and turn > 1
-    assert [note["name"] for note in example.Notes(str(tmp_path / "notes")).search(STAYING["stays 3"], 1)] == ["stays 3"]
+
+
+def test_generation_stops_when_the_client_leaves(example, tmp_path):
+    stopped = threading.Event()
+
+    def endless(*arguments, **options):
+        try:
+            while True:
+                yield "more"
+        finally:
+            stopped.set()
+
+    example.CONCURRENT_ANSWERS = 1
+    with serving(example, tmp_path / "notes", endless) as server:
+        connection = HTTPConnection("127.0.0.1", server.server_port, timeout=60)
+        connection.request("GET", "/answer?q=why")
+        with connection.getresponse() as response:
+            assert response.readline() == b"event: sources\n" and ask(server.server_port, "GET", "/answer?q=why")[0] == 503
+        assert stopped.wait(60)
+
+
+def test_notes_outlast_a_restart_and_a_change_of_model(example, tmp_path):
+    with serving(example, tmp_path / "notes") as server:
+        for name, text in STAYING.items():
+            ask(server.server_port, "PUT", f"/notes/{quote(name)}", text)
+    for width in (512, 300):
+        with serving(example, tmp_path / "notes", width=width) as server:
+            assert find(server.server_port, STAYING["stays 4"], 1) == ["stays 4"]
