@@ -3,7 +3,8 @@
 """Benchmarks what a server does with pretrained models: best CPU time of interleaved calls on one thread, with verified results.
 
 usage: PYTHONPATH=build/release/python python3 bench/serving.py [embed] [gpt2] [llama] [threads] [--rounds N]
-Needs: pip install onnxruntime torch transformers. The models, 1 GB, are downloaded once. `threads` measures elapsed time, and needs two idle cores.
+Needs: pip install onnxruntime torch transformers. The models, 1 GB, are downloaded once.
+`threads` measures elapsed time, and needs two idle cores.
 """
 from __future__ import annotations
 

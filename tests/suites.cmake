@@ -130,6 +130,8 @@ if(TARGET spiraltorch_python)
     st_add_pytest(oldest/dask ARGS tests/python/clusters PYTHON system COST 20)
     st_add_pytest(dask/clusters ARGS tests/python/clusters SIZE ci COST 30)
     st_add_pytest(models/pretrained ARGS tests/python/pretrained SIZE ci COST 30 ENV "HF_HOME=${test_cache}/huggingface")
+    st_add_pytest(models/served ARGS tests/python/pretrained/test_served_models.py COST 90
+        ENV "HF_HOME=${test_cache}/huggingface" ST_TEST_LARGE_MODELS=1)
     st_add_pytest(docs/site ARGS tests/docs SIZE ci COST 20)
     # The wheel is compiled with the flags of this build, so ccache has its objects.
     st_add_pytest(package/wheel ARGS tests/package/test_wheel.py PYTHON system SIZE ci COST 40

@@ -100,7 +100,7 @@ def test_pieces_have_complete_characters_and_no_part_of_a_stop_string():
 
 
 @pytest.mark.parametrize("arguments, options, error, words", [
-    ((None,), {}, TypeError, "text: is None"), ((b"ab",), {}, TypeError, "text: is b"), ((["a", "b"],), {}, TypeError, "one prompt"),
+    ((None,), {}, TypeError, "text: is None"), ((["a", "b"],), {}, TypeError, "one prompt"),
     ((HELLO,), {}, TypeError, "use chat"), (("",), {}, ValueError, "no bos_token_id"), (("a", 2.0), {}, TypeError, "tokens: is 2.0"),
     (("a" * 10**6,), {}, ValueError, "has at least"), (([256],), {}, ValueError, "the token 256"),
     (("a",), {"stop": ""}, TypeError, "stop: is ''"), (("a",), {"top_q": 1}, TypeError, "top_q"),

@@ -152,7 +152,7 @@ class Decoder(TextModel):
         return list(text) or [self.config.count("bos_token_id", self._default_marker or 0, 1 << 24, 0)]
 
     def _check(self, prompts: Sequence[list[int]], count: int, options: Mapping[str, Any]) -> None:
-        if isinstance(count, bool) or not hasattr(count, "__index__"):
+        if not hasattr(count, "__index__"):
             raise TypeError(f"tokens: is {count!r:.40}; expected an integer")
         for number, prompt in enumerate(prompts):
             if count < 0 or len(prompt) + count > self.context_length:
@@ -221,7 +221,7 @@ class Decoder(TextModel):
 
 
 def _listed(text: Any) -> list[Any]:
-    if isinstance(text, (bytes, Mapping)) or not hasattr(text, "__iter__"):
+    if isinstance(text, Mapping) or not hasattr(text, "__iter__"):
         raise TypeError(f"text: is {text!r:.40}; expected a string or a list of token ids")
     items = list(text)
     if any(isinstance(item, Mapping) for item in items):

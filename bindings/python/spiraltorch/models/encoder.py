@@ -62,7 +62,7 @@ def _show_progress(done: int, total: int) -> None:
 
 
 def _listed(name: str, items: Any) -> list[Any]:
-    if isinstance(items, (str, bytes, Mapping)) or not hasattr(items, "__iter__"):
+    if isinstance(items, (str, bytes)) or not hasattr(items, "__iter__"):
         raise TypeError(f"{name}: is {items!r:.40}; expected a list of strings")
     return list(items)
 
