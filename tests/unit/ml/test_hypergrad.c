@@ -323,6 +323,27 @@ static void test_without_weights(void **state) {
     }
 }
 
+static void test_state(void **state) {
+    (void)state;
+    const float given[6] = {1, 2, 3, 4, 5, 6}, damaged[4] = {0, NAN, 0, 0};
+    float found[6];
+    for (int32_t optimiser = ST_OPTIMISER_PLAIN; optimiser <= ST_OPTIMISER_ADAM; optimiser++) {
+        st_hypergrad *tape = tape_of(optimiser, ST_STEP_GEODESIC, 2, 2, 0.05);
+        for (int32_t part = -1; part <= ST_HYPERGRAD_ADAM + 1; part++) {
+            const int64_t count = part == ST_HYPERGRAD_ADAM ? 6 : 4;
+            const st_status expected = part >= 0 && part <= optimiser - ST_OPTIMISER_PLAIN ? ST_OK : ST_E_ARGUMENT;
+            assert_int_equal(st_hypergrad_set_state(tape, part, count, given), expected);
+            assert_int_equal(st_hypergrad_set_state(tape, part, 4, damaged), ST_E_ARGUMENT);
+            assert_int_equal(st_hypergrad_get_state(tape, part, count - 1, found), ST_E_ARGUMENT);
+            assert_int_equal(st_hypergrad_get_state(tape, part, count, NULL), ST_E_ARGUMENT);
+            assert_int_equal(st_hypergrad_get_state(tape, part, count, found), expected);
+            if (expected == ST_OK) assert_memory_equal(found, given, (size_t)count * sizeof(float));
+        }
+        st_hypergrad_destroy(tape);
+    }
+    assert_int_equal(st_hypergrad_get_state(NULL, 0, 4, found), ST_E_ARGUMENT);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_every_optimiser_arrives),
@@ -333,6 +354,7 @@ int main(void) {
         cmocka_unit_test(test_defaults),
         cmocka_unit_test(test_refusals),
         cmocka_unit_test(test_rows_that_nothing_was_added_to),
+        cmocka_unit_test(test_state),
         cmocka_unit_test(test_no_memory),
         cmocka_unit_test(test_without_weights),
     };
