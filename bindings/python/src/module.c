@@ -217,6 +217,7 @@ static PyMethodDef functions[] = {
     {"callback", st_py_callback, METH_VARARGS, "Record a node whose backward pass calls a function."},
     {"set_views", st_py_set_views, METH_NOARGS, "Has parts of tensors share their memory from now on."},
     {"limit_gradients", st_py_limit_gradients, METH_VARARGS, "Shortens tensors' gradients to a norm; returns the one that they had."},
+    {"draw", st_py_draw, METH_VARARGS, "Fill a buffer with uniform or normal numbers from a PCG64 state."},
     {"is_recording", st_py_is_recording, METH_NOARGS, "Whether this thread's operations are recorded."},
     {"set_recording", st_py_set_recording, METH_O, "Whether this thread's are from now on; returns what was before."},
     {"set_tensor_type", st_py_set_tensor_type, METH_O, "The subclass of Value that operations answer with."},

@@ -10,6 +10,7 @@ import typing
 from .._core import dtypes
 from .._core.dtypes import dtype, dtype_of, finfo, int64, numpy
 from .._core.exports import set_module
+from .._core.grad_mode import tracks_grad
 from .._core.placement import resolve
 from .creation import check_placement, device_like, filled, finish
 from .fallback import on_host
@@ -17,6 +18,7 @@ from .operators.primitives import Number, Operand, check_range, float_dtype
 from .operators.shapes import broadcast_shapes
 from .operators.table import op
 from .ops import Tensor, _empty, _sizes, _wrap
+from .streams import LEAST_NATIVE, Stream
 
 _BLOCK = 1 << 16  # numbers that are drawn at a time: they are float64, and must not double the memory of a large tensor
 _STATE_WORDS = (2, 2, 4, 4, 1, 1)  # of 32 bits: the seed, dropout's count, and the four numbers of NumPy's PCG64
@@ -114,9 +116,23 @@ def seed() -> int:
     return _default.seed()
 
 
+def _draw_into(x: Tensor, draw: typing.Callable[[int], typing.Any]) -> bool:
+    """Fill x without a temporary, unseen by autograd, and return True. Return False if that is not possible for this tensor."""
+    is_long = isinstance(draw, Stream) and math.prod(x._shape) >= LEAST_NATIVE
+    if not (is_long and x._device is None and x._kind in ("float32", "float64") and typing.cast(Stream, draw).fill(x._stored())):
+        return False
+    x._changed()
+    return True
+
+
 def _drawn(shape: typing.Tuple[int, ...], kind: dtype, draw: typing.Callable[[int], typing.Any]) -> Tensor:
     """Return a tensor with the numbers of ``draw(count)`` in row-major order."""
     result = _empty(shape, kind)
+    if 0 < (count := math.prod(shape)) < LEAST_NATIVE and kind is not dtypes.bfloat16:
+        result._elements()[...] = draw(count).reshape(shape)
+        return result
+    if _draw_into(result, draw):
+        return result
     flat = result.reshape(-1)
     for first in range(0, len(flat), _BLOCK):
         numbers = draw(min(_BLOCK, len(flat) - first))
@@ -130,6 +146,14 @@ def _drawn(shape: typing.Tuple[int, ...], kind: dtype, draw: typing.Callable[[in
 def _of_parts(kind: dtype, draw: typing.Callable[[int], typing.Any], scale: float = 1) -> typing.Callable[[int], typing.Any]:
     """Return `draw`, or for a complex dtype a function that draws both parts."""
     return (lambda count: draw(2 * count).view("complex128") * scale) if kind.is_complex else draw
+
+
+def _uniform(kind: dtype, generator: typing.Optional[Generator]) -> typing.Callable[[int], typing.Any]:
+    return _of_parts(kind, Stream(_numpy_rng(generator), False, limit=1 - finfo(kind).eps / 2))  # rounding must not give 1
+
+
+def _normal(kind: dtype, generator: typing.Optional[Generator]) -> typing.Callable[[int], typing.Any]:
+    return _of_parts(kind, Stream(_numpy_rng(generator), True), math.sqrt(0.5))
 
 
 def _float_dtype(name: str, given: typing.Any) -> dtype:
@@ -147,12 +171,10 @@ def rand(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[G
          requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
     """Return samples from the uniform distribution on [0, 1), float32 by default."""
     gpu = check_placement(device, placement)
-    kind, numbers = _float_dtype("rand", dtype), _numpy_rng(generator)
+    kind = _float_dtype("rand", dtype)
     if gpu == "meta":
         return finish(filled(_sizes(shape or (size,)), kind._code, 0, gpu), requires_grad)
-    below = 1 - finfo(kind).eps / 2  # rounded to float32, a number near 1 would be 1
-    draw = _of_parts(kind, lambda count: numpy.minimum(numbers.random(count), below))
-    return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad, gpu)
+    return finish(_drawn(_sizes(shape or (size,)), kind, _uniform(kind, generator)), requires_grad, gpu)
 
 
 @op(method=False)
@@ -163,8 +185,7 @@ def randn(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[
     kind = dtype_of(dtype) or dtypes.default_float
     if gpu == "meta":
         return finish(filled(_sizes(shape or (size,)), kind._code, 0, gpu), requires_grad)
-    draw = _of_parts(kind, _numpy_rng(generator).standard_normal, math.sqrt(0.5))
-    return finish(_drawn(_sizes(shape or (size,)), kind, draw), requires_grad, gpu)
+    return finish(_drawn(_sizes(shape or (size,)), kind, _normal(kind, generator)), requires_grad, gpu)
 
 
 @op(method=False)
@@ -265,16 +286,24 @@ def _refill(x: Tensor, draw: typing.Callable[[int], typing.Any]) -> Tensor:
     return x.fill_(_drawn(x._shape, x.dtype, draw))
 
 
+def _refill_scaled(x: Tensor, draw: typing.Callable[[int], typing.Any], scale: Number, offset: Number) -> Tensor:
+    """Fill x with ``draw * scale + offset``, computed in its dtype."""
+    if isinstance(scale, Tensor) or isinstance(offset, Tensor) or tracks_grad(x) or not _draw_into(x, draw):
+        return x.fill_(_drawn(x._shape, x.dtype, draw) * scale + offset)
+    x = x if scale == 1 else x.mul_(scale)
+    return x if offset == 0 and scale > 0 else x.add_(offset)
+
+
 @op(function=False)
 def normal_(x: Tensor, mean: Number = 0, std: Number = 1, *, generator: typing.Any = None) -> Tensor:
     """Fill this tensor with samples from a normal distribution, and return it."""
-    return x.fill_(randn(x._shape, dtype=x.dtype, generator=generator) * std + mean)
+    return _refill_scaled(x, _normal(x.dtype, generator), std, mean)
 
 
 @op(function=False, keywords={"from": "a", "to": "b"})
 def uniform_(x: Tensor, a: Number = 0, b: Number = 1, *, generator: typing.Any = None) -> Tensor:
     """Fill this tensor with samples from the uniform distribution between `a` and `b`, and return it."""
-    return x.fill_(rand(x._shape, dtype=x.dtype, generator=generator) * (b - a) + a)
+    return _refill_scaled(x, _uniform(_float_dtype("uniform_", x.dtype), generator), b - a, a)
 
 
 @op(function=False)

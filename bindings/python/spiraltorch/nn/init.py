@@ -11,6 +11,7 @@ import typing
 from .._core.dtypes import float64, numpy
 from .._tensor import random as _random
 from .._tensor.ops import _wrap
+from .._tensor.streams import normal_stream, uniform_stream
 from .._tensor.tensor import Tensor
 from ..special import ndtri
 
@@ -28,7 +29,7 @@ def _filled(tensor: Tensor, numbers: typing.Any) -> Tensor:
 
 def _sampled(tensor: Tensor, draw: typing.Callable[[int], typing.Any]) -> Tensor:
     """Fill `tensor` with the numbers of ``draw(count)``. Nothing is drawn for the meta device."""
-    if tensor.is_meta:
+    if tensor.is_meta or _random._draw_into(tensor, draw):
         return tensor
     return _filled(tensor, _random._drawn(tuple(tensor.shape), tensor.dtype, _random._of_parts(tensor.dtype, draw)))
 
@@ -50,13 +51,13 @@ def ones_(tensor: Tensor) -> Tensor:
 
 def uniform_(tensor: Tensor, a: float = 0.0, b: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from the uniform distribution between `a` and `b`, and return it."""
-    return _sampled(tensor, lambda count: _random._numpy_rng(generator).uniform(a, b, count))
+    return _sampled(tensor, uniform_stream(_random._numpy_rng(generator), a, b))
 
 
 def normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from a normal distribution, and return it."""
     deviation = std * math.sqrt(0.5) if tensor.dtype.is_complex else std
-    return _sampled(tensor, lambda count: _random._numpy_rng(generator).normal(mean, deviation, count))
+    return _sampled(tensor, normal_stream(_random._numpy_rng(generator), mean, deviation))
 
 
 def trunc_normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, a: float = -2.0, b: float = 2.0,

@@ -15,6 +15,7 @@ PyObject *st_py_operate(PyObject *module, PyObject *const *arguments, Py_ssize_t
 PyObject *st_py_set_views(PyObject *module, PyObject *unused);
 PyObject *st_py_borrow(PyObject *module, PyObject *array);
 PyObject *st_py_limit_gradients(PyObject *module, PyObject *arguments);
+PyObject *st_py_draw(PyObject *module, PyObject *arguments);
 PyObject *st_py_callback(PyObject *module, PyObject *arguments);
 
 /* Frees the tape when the module is destroyed, if no values remain. */
