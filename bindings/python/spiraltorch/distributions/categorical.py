@@ -1,65 +1,195 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The categorical distribution."""
+"""Distributions over classes."""
 from __future__ import annotations
 
+import math
 import typing
 
-from .._core.dtypes import finfo, int64, numpy
-from .._tensor.random import multinomial
+from .._core.dtypes import finfo, int64
+from .._tensor.base import Size
+from .._tensor.functions import arange, as_tensor, broadcast_shapes, eye, multinomial
 from .._tensor.tensor import Tensor
+from . import constraints
+from .continuous import open_uniform
+from .distribution import Constraints, Distribution, Validate
+from .parameters import Operand, Shape, draw, probs_to_logits
 
-__all__ = ["Categorical"]
+__all__ = ["Categorical", "Multinomial", "OneHotCategorical", "OneHotCategoricalStraightThrough", "RelaxedOneHotCategorical"]
+
+_Optional = typing.Optional[Tensor]
 
 
-class Categorical:
-    """A distribution over the classes 0 to n - 1, given by either `probs` or `logits` along the last axis.
+class _Classes(Distribution):
+    """A distribution with the probabilities of n classes, given by either `probs` or `logits` along the last axis."""
 
-    Neither needs to be normalized. The arguments are always validated, and `validate_args` is ignored.
-    """
+    arg_constraints: Constraints = {"probs": constraints.dependent(event_dim=1), "logits": constraints.dependent(event_dim=1)}
 
-    def __init__(self, probs: typing.Optional[Tensor] = None, logits: typing.Optional[Tensor] = None,
-                 validate_args: typing.Any = None) -> None:
-        given = probs if probs is not None else logits
+    def __init__(self, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
+        given, name = probs if probs is not None else logits, type(self).__name__
         if given is None or (probs is not None and logits is not None):
-            raise ValueError("Categorical: give either probs or logits")
-        if given.ndim < 1:
-            raise ValueError("Categorical: probs or logits must have at least one axis, for the classes")
-        if probs is not None and not ((probs.numpy() >= 0).all() and probs.numpy().any(-1).all()):
-            raise ValueError("probs: has NaN or numbers below 0, or a row of zeros")
-        if logits is not None and numpy.isnan(logits.detach().numpy()).any():
-            raise ValueError("logits: has NaN")
-        if probs is not None:
-            self.probs = probs / probs.sum(-1, keepdim=True)
-            # A weight of 0 would have no logarithm, and its gradient be infinite.
-            least = finfo(probs.dtype).eps
-            self.logits = self.probs.clamp(least, 1 - least).log()
-        else:
-            self.logits = typing.cast(Tensor, logits).log_softmax(-1)
+            raise ValueError(f"{name}: give either probs or logits")
+        if not isinstance(given, Tensor) or given.ndim < 1:
+            raise ValueError(f"{name}: probs or logits must be a tensor with at least one axis, for the classes")
+        super().__init__(given.shape[:-1], () if isinstance(self, Categorical) else given.shape[-1:], validate_args)
+        if probs is None:
+            if self._validate_args and given.isnan().any():
+                raise ValueError("logits: has NaN")
+            self.logits = given.log_softmax(-1)
             self.probs = self.logits.exp()
+        else:
+            if self._validate_args and not ((probs >= 0).all() and probs.any(-1).all()):
+                raise ValueError("probs: has NaN or numbers below 0, or a row of zeros")
+            self.probs = probs / probs.sum(-1, keepdim=True)
+            self.logits = probs_to_logits(self.probs)
 
     @property
-    def batch_shape(self) -> typing.Tuple[int, ...]:
+    def batch_shape(self) -> Size:
         """The shape of ``probs`` without its last axis."""
-        return self.probs.shape[:-1]
+        return Size(self.probs.shape[:-1])
 
-    def sample(self, sample_shape: typing.Sequence[int] = ()) -> Tensor:
-        """Return random class indices, with the shape ``(*sample_shape, *batch_shape)``."""
-        shape = tuple(sample_shape)
-        count = int(numpy.prod(shape))
-        drawn = multinomial(self.probs.detach().reshape(-1, self.probs.shape[-1]), count, replacement=True)
-        return drawn.t().reshape(*shape, *self.batch_shape)
+    @property
+    def param_shape(self) -> Shape:
+        """The shape of ``probs``."""
+        return self.probs.shape
+
+    @property
+    def _num_events(self) -> int:
+        return self.probs.shape[-1]
+
+    def _draw_classes(self, sample_shape: Shape) -> Tensor:
+        shape = self._extended_shape(sample_shape)[:len(sample_shape) + len(self.batch_shape)]
+        drawn = multinomial(self.probs.detach().reshape(-1, self._num_events), math.prod(sample_shape), replacement=True)
+        return drawn.t().reshape(shape)
+
+    def _log_prob_of_classes(self, classes: Tensor) -> Tensor:
+        shape = tuple(broadcast_shapes(classes.shape, self.batch_shape))
+        logits = self.logits if shape == self.batch_shape else self.logits.expand(*shape, self._num_events)
+        return logits.gather(-1, classes.to(int64).expand(shape).unsqueeze(-1)).squeeze(-1)
+
+    def _entropy_of_classes(self) -> Tensor:
+        return -(self.logits.clamp(min=finfo(self.logits.dtype).min) * self.probs).sum(-1)
+
+
+class Categorical(_Classes):
+    """A distribution over the classes 0 to n - 1, given by `probs` or `logits` along the last axis. Neither needs to be normalized."""
+
+    has_enumerate_support = True
+
+    @property
+    def support(self) -> typing.Any:
+        """The integers from 0 to n - 1."""
+        return constraints.integer_interval(0, self._num_events - 1)
+
+    @property
+    def mean(self) -> Tensor:
+        return self.probs.new_full(self.batch_shape, math.nan)
+
+    @property
+    def mode(self) -> Tensor:
+        return self.probs.argmax(-1)
+
+    @property
+    def variance(self) -> Tensor:
+        return self.mean
+
+    def sample(self, sample_shape: Shape = ()) -> Tensor:
+        return self._draw_classes(sample_shape)
 
     def log_prob(self, value: Tensor) -> Tensor:
-        """Return the log-probability of each class index in `value`, which is broadcast against ``batch_shape``."""
-        classes = self.probs.shape[-1]
-        places = value.numpy()
-        if not ((places >= 0) & (places < classes) & (places == numpy.floor(places))).all():
-            raise ValueError(f"value: has an invalid class; expected integers from 0 to {classes - 1}")
-        shape = numpy.broadcast_shapes(value.shape, self.batch_shape)
-        logits = self.logits if shape == self.batch_shape else self.logits.expand(*shape, classes)
-        return logits.gather(-1, value.to(int64).expand(shape).unsqueeze(-1)).squeeze(-1)
+        value = as_tensor(value)
+        if self._validate_args and not self.support.check(value).all():
+            raise ValueError(f"value: has an invalid class; expected integers from 0 to {self._num_events - 1}")
+        return self._log_prob_of_classes(value)
+
+    def enumerate_support(self, expand: bool = True) -> Tensor:
+        return self._enumerated(arange(self._num_events, device=self.probs.device), expand)
 
     def entropy(self) -> Tensor:
-        """Return the entropy in nats, with the shape ``batch_shape``."""
-        least = finfo(self.logits.dtype).min
-        return -(self.logits.clamp(min=least) * self.probs).sum(-1)
+        return self._entropy_of_classes()
+
+
+class OneHotCategorical(_Classes):
+    """Like ``Categorical``, but a value is a one-hot vector."""
+
+    support, has_enumerate_support = constraints.one_hot, True
+
+    def _one_hot(self, classes: Tensor) -> Tensor:
+        return (classes.unsqueeze(-1) == arange(self._num_events, device=classes.device)).to(self.probs.dtype)
+
+    @property
+    def mean(self) -> Tensor:
+        return self.probs
+
+    @property
+    def mode(self) -> Tensor:
+        return self._one_hot(self.probs.argmax(-1))
+
+    @property
+    def variance(self) -> Tensor:
+        return self.probs * (1 - self.probs)
+
+    def sample(self, sample_shape: Shape = ()) -> Tensor:
+        return self._one_hot(self._draw_classes(sample_shape))
+
+    def log_prob(self, value: Tensor) -> Tensor:
+        return self._log_prob_of_classes(self._checked(value).argmax(-1))
+
+    def enumerate_support(self, expand: bool = True) -> Tensor:
+        return self._enumerated(eye(self._num_events).to(self.probs), expand)
+
+    def entropy(self) -> Tensor:
+        return self._entropy_of_classes()
+
+
+class OneHotCategoricalStraightThrough(OneHotCategorical):
+    """A ``OneHotCategorical`` whose ``rsample`` passes the gradient on to the probabilities (Bengio and others, 2013)."""
+
+    has_rsample = True
+
+    def rsample(self, sample_shape: Shape = ()) -> Tensor:
+        return self.sample(sample_shape) + (self.probs - self.probs.detach())
+
+
+class Multinomial(_Classes):
+    """The number of times that each class occurs in `total_count` draws. ``log_prob`` also takes counts with a smaller sum."""
+
+    def __init__(self, total_count: int = 1, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
+        super().__init__(probs, logits, validate_args)
+        self.total_count, self.support = total_count, constraints.multinomial(total_count)
+
+    @property
+    def mean(self) -> Tensor:
+        return self.total_count * self.probs
+
+    @property
+    def variance(self) -> Tensor:
+        return self.mean * (1 - self.probs)
+
+    def sample(self, sample_shape: Shape = ()) -> Tensor:
+        probs = self.probs.data.cpu().double().expand(self._extended_shape(sample_shape))
+        counts = probs.new_full(probs.shape[:-1], self.total_count, dtype=int64)
+        return draw("multinomial", self.probs, counts, probs / probs.sum(-1, keepdim=True))
+
+    def log_prob(self, value: Tensor) -> Tensor:
+        value = self._checked(value).to(self.logits.dtype)
+        orders = (value.sum(-1) + 1).lgamma() - (value + 1).lgamma().sum(-1)
+        return orders + (value * self.logits.where((value != 0) | self.logits.isfinite(), 0)).sum(-1)
+
+
+class RelaxedOneHotCategorical(_Classes):
+    """The Concrete or Gumbel-softmax distribution (Maddison and others, 2017). Samples approach one-hot as `temperature` goes to 0."""
+
+    support, has_rsample = constraints.simplex, True
+
+    def __init__(self, temperature: Operand, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
+        super().__init__(probs, logits, validate_args)
+        self.temperature = temperature if isinstance(temperature, Tensor) else self.logits.new_tensor(temperature)
+
+    def rsample(self, sample_shape: Shape = ()) -> Tensor:
+        noise = -(-open_uniform(self._extended_shape(sample_shape), self.logits).log()).log()
+        return ((self.logits + noise) / self.temperature).softmax(-1).clamp(min=finfo(noise.dtype).tiny)
+
+    def log_prob(self, value: Tensor) -> Tensor:
+        count, logarithm = self._num_events, self._checked(value).log()
+        scores = (self.logits - self.temperature * logarithm).log_softmax(-1)
+        return (scores - logarithm).sum(-1) + (count - 1) * self.temperature.log() + math.lgamma(count)

@@ -1,0 +1,182 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Distributions, transforms and divergences: values and gradients are PyTorch's, and samples have the right moments."""
+import importlib
+import pickle
+
+import numpy
+import pytest
+
+pytestmark = pytest.mark.torch
+theirs = pytest.importorskip("torch")
+import spiraltorch as ours  # noqa: E402
+
+D = ours.distributions
+
+
+def matrix(a):
+    return a.unsqueeze(-1) * a.unsqueeze(-2) + (a / 2).diag_embed()
+
+
+# Each is made from a module, a 2 x 3 tensor in (0.3, 2), and a vector of 3 in (0.2, 0.8).
+CASES = {
+    **{name: lambda d, a, b, name=name: getattr(d, name)(a, b)
+       for name in "Normal Laplace Cauchy Gumbel Gamma LogNormal".split()},
+    **{name: lambda d, a, b, name=name: getattr(d, name)(a * b) for name in "Exponential Chi2 Poisson HalfNormal HalfCauchy".split()},
+    **{f"{name} by {key}": lambda d, a, b, name=name, key=key: getattr(d, name)(**{key: a * b / 2})
+       for name in "Bernoulli Geometric Categorical OneHotCategorical".split() for key in ("probs", "logits")},
+    "Uniform": lambda d, a, b: d.Uniform(-b, a),
+    "Beta": lambda d, a, b: d.Beta(a + 1, b + 1),
+    "StudentT": lambda d, a, b: d.StudentT(a + 6, 0.5, b),
+    "Binomial": lambda d, a, b: d.Binomial(5, logits=a - b),
+    "NegativeBinomial": lambda d, a, b: d.NegativeBinomial(a + 2, b),
+    "Multinomial": lambda d, a, b: d.Multinomial(6, a * b),
+    "RelaxedBernoulli": lambda d, a, b: d.RelaxedBernoulli(b[0] + 1, logits=a),
+    "RelaxedOneHotCategorical": lambda d, a, b: d.RelaxedOneHotCategorical(b[0] + 1, a),
+    "Dirichlet": lambda d, a, b: d.Dirichlet(a + b + 1),
+    "covariance": lambda d, a, b: d.MultivariateNormal(a, matrix(b)),
+    "precision": lambda d, a, b: d.MultivariateNormal(b, precision_matrix=matrix(a)),
+    "scale_tril": lambda d, a, b: d.MultivariateNormal(a, scale_tril=matrix(a[:1] * b).tril()),
+    "low rank": lambda d, a, b: d.LowRankMultivariateNormal(b, a.T, b),
+    "Independent": lambda d, a, b: d.Independent(d.Normal(a, b), 1),
+    "mixture": lambda d, a, b: d.MixtureSameFamily(d.Categorical(a), d.Normal(a, b)),
+    "mixture of vectors": lambda d, a, b: d.MixtureSameFamily(d.Categorical(b[:2]), d.Independent(d.Laplace(a, b), 1)),
+    "squashed": lambda d, a, b: d.TransformedDistribution(d.Normal(a, b), [d.TanhTransform(), d.AffineTransform(1, -2)]),
+    "broadcast": lambda d, a, b: d.TransformedDistribution(d.Normal(b, 1), [d.AffineTransform(a, b, event_dim=1), d.SigmoidTransform()]),
+    "composed": lambda d, a, b: d.TransformedDistribution(d.Gumbel(a, b), d.ComposeTransform(
+        [d.SoftplusTransform(), d.PowerTransform(b), d.IndependentTransform(d.ExpTransform().inv, 1)])),
+}
+PAIRS = [*((name, name) for name in CASES if name.split()[0] in (
+    "Normal Laplace Cauchy Gumbel Gamma LogNormal Exponential Chi2 Poisson HalfNormal Bernoulli Geometric Categorical OneHotCategorical "
+    "Uniform Beta Dirichlet covariance low Independent squashed").split()), ("precision", "low rank"), ("low rank", "scale_tril"),
+    ("Normal", "Laplace"), *((name, "Normal") for name in "Beta Exponential Gamma Gumbel Laplace Uniform".split())]
+
+
+def create(torch, name, seed=0):
+    rng = numpy.random.default_rng(seed)
+    leaves = [torch.tensor(array, requires_grad=True) for array in (rng.uniform(0.3, 2, (2, 3)), rng.uniform(0.2, 0.8, 3))]
+    return CASES[name](torch.distributions, *leaves), leaves
+
+
+def check(function, *names):
+    """Compare ``function(torch, *distributions)`` and its gradients."""
+    results = []
+    for torch in (theirs, ours):
+        distributions, leaves = zip(*(create(torch, name, seed) for seed, name in enumerate(names)), strict=True)
+        try:
+            result = function(torch, *distributions)
+        except NotImplementedError:
+            assert torch is theirs
+            return
+        if result.requires_grad and result.isfinite().all():
+            result.square().sum().backward()
+        results.append([result, *(x.detach() * 0 if x.grad is None else x.grad for pair in leaves for x in pair)])
+    for expected, found in zip(*results, strict=True):
+        assert tuple(found.shape) == tuple(expected.shape)
+        numpy.testing.assert_allclose(found.detach().numpy(), expected.detach().numpy(), rtol=1e-6, atol=1e-8)
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_values_and_gradients(name):
+    ours.manual_seed(0)
+    mine, reference = create(ours, name)[0], create(theirs, name)[0]
+    for attribute in ("batch_shape", "event_shape", "has_rsample", "has_enumerate_support"):
+        assert getattr(mine, attribute) == getattr(reference, attribute)
+    values = mine.sample((4,)).numpy()
+    assert values.shape == reference.sample((4,)).shape and values.dtype == reference.sample().numpy().dtype
+    for statistic in ("mean", "mode", "variance", "stddev"):
+        check(lambda torch, d, statistic=statistic: getattr(d, statistic), name)
+    check(lambda torch, d: d.log_prob(torch.tensor(values)), name)
+    check(lambda torch, d: d.expand((4, *d.batch_shape)).log_prob(torch.tensor(values[0])), name)
+    check(lambda torch, d: d.enumerate_support(), name)
+    if name != "Multinomial":
+        check(lambda torch, d: d.entropy(), name)
+    if name not in ("RelaxedBernoulli", "RelaxedOneHotCategorical"):
+        check(lambda torch, d: d.cdf(torch.tensor(values)).detach(), name)
+        check(lambda torch, d: d.icdf(torch.tensor([0.1, 0.5, 0.8], dtype=torch.float64)), name)
+
+
+@pytest.mark.parametrize("p, q", PAIRS)
+def test_divergences(p, q):
+    check(lambda torch, p, q: torch.distributions.kl_divergence(p, q), p, q)
+
+
+@pytest.mark.parametrize("name", [name for name in CASES if "Cauchy" not in name and not name.startswith("Categorical")])
+def test_samples_and_their_gradients_have_the_right_means(name):
+    ours.manual_seed(1)
+    theirs.manual_seed(1)
+    moments = []
+    for torch in (ours, theirs):
+        distribution, leaves = create(torch, name)
+        values = (distribution.rsample if distribution.has_rsample else distribution.sample)((4000,))
+        assert values.requires_grad == distribution.has_rsample
+        bounded = torch.stack([values.atan().mean(0), values.cos().mean(0)])
+        if values.requires_grad:
+            bounded[0, ..., 0].sum().backward()
+        moments.append(numpy.concatenate([x.detach().numpy().ravel() for x in (bounded, *(x.grad for x in leaves if x.grad is not None))]))
+    numpy.testing.assert_allclose(*moments, atol=0.06, rtol=0.06)
+
+
+def test_the_gradient_of_gamma_samples_keeps_their_quantiles():
+    ours.manual_seed(2)
+    a = ours.tensor([0.01, 0.3, 1, 7, 2000], dtype=ours.float64).repeat(20).requires_grad_()
+    x = D.Gamma(a, 1).rsample()
+    x.sum().backward()
+    expected = theirs._standard_gamma_grad(*(theirs.tensor(t.tolist(), dtype=theirs.float64) for t in (a, x)))
+    numpy.testing.assert_allclose(a.grad.numpy(), expected, rtol=2e-3, atol=1e-200)
+
+
+@pytest.mark.parametrize("message, call", [
+    ("scale", lambda: D.Normal(0, 0)), ("loc", lambda: D.Normal(float("nan"), 1)), ("low", lambda: D.Uniform(1, 1)),
+    ("probs", lambda: D.Bernoulli(1.5)), ("either", lambda: D.Bernoulli()), ("numbers", lambda: D.Normal([0, 1], 1)),
+    ("covariance_matrix", lambda: D.MultivariateNormal(ours.zeros(2), ours.ones(2, 2) - ours.eye(2))),
+    ("support", lambda: D.Poisson(1).log_prob(ours.tensor(0.5))), ("event shape", lambda: D.Dirichlet(ours.ones(2)).log_prob(ours.ones(3))),
+    ("tensor", lambda: D.Normal(0, 1).log_prob(0.5))])
+def test_invalid_arguments(message, call):
+    with pytest.raises(ValueError, match=message):
+        call()
+
+
+def test_integer_parameters_and_logits_of_zero():
+    assert D.Normal(ours.tensor([0, 1]), 1).sample().frac().all() and D.Categorical(ours.tensor([1, 1])).log_prob(1).exp() == 0.5
+    logits = ours.zeros(2, requires_grad=True)
+    D.Bernoulli(logits=logits).log_prob(ours.tensor([0, 1])).sum().backward()
+    assert logits.grad.tolist() == [-0.5, 0.5]
+
+
+def test_validation_can_be_switched_off():
+    assert D.Uniform(0, 1, validate_args=False).log_prob(ours.tensor(2.0)).item() == -numpy.inf
+
+
+def test_masked_classes_have_finite_gradients():
+    logits = ours.tensor([0.0, 1.0, 2.0], requires_grad=True)
+    p, q = (D.Categorical(logits=x.masked_fill(ours.tensor([True, False, False]), -numpy.inf)) for x in (logits, 2 * logits))
+    D.kl_divergence(p, q).backward()
+    assert logits.grad.isfinite().all() and D.kl_divergence(D.Categorical(logits=logits), q).item() == numpy.inf
+
+
+def test_subclasses_registration_and_pickling():
+    class Cube(D.Transform):
+        domain = codomain = D.constraints.real
+        bijective, sign = True, 1
+
+        def _call(self, x):
+            return x**3
+
+        def log_abs_det_jacobian(self, x, y):
+            return (3 * x**2).log()
+
+    class Cubed(D.TransformedDistribution):
+        def __init__(self, loc):
+            self.loc = loc
+            super().__init__(D.Normal(loc, 1), [Cube(cache_size=1)])
+
+    cubed = Cubed(ours.zeros(2))
+    y = cubed.rsample()
+    x = y.sign() * y.abs()**(1 / 3)
+    assert cubed.log_prob(y).tolist() == pytest.approx((cubed.base_dist.log_prob(x) - (3 * x**2).log()).tolist(), abs=1e-5)
+    with pytest.raises(NotImplementedError, match="register_kl"):
+        D.kl_divergence(cubed, cubed.base_dist)
+    D.register_kl(Cubed, D.Distribution)(lambda p, q: p.loc + 7)
+    assert D.kl_divergence(cubed, cubed.base_dist).tolist() == [7, 7]
+    copy = pickle.loads(pickle.dumps(D.Independent(D.Normal(ours.zeros(2), 2), 1)))
+    assert copy.stddev.tolist() == [2, 2] and importlib.import_module("spiraltorch.distributions.normal").Normal is D.Normal
