@@ -62,14 +62,14 @@ if TYPE_CHECKING:
     from . import (
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
         distributions as distributions, fft as fft, func as func, linalg as linalg, lorentz as lorentz, models as models, mps as mps,
-        nn as nn, optim as optim, poincare as poincare, special as special, torch as torch, transformers as transformers, utils as utils,
-        xarray as xarray, zspace as zspace,
+        nn as nn, optim as optim, poincare as poincare, sparse as sparse, special as special, testing as testing, torch as torch,
+        transformers as transformers, utils as utils, xarray as xarray, zspace as zspace,
     )
     from ._accelerate.switch import Acceleration, accelerate
     from ._core.devices import (
         channels_last as channels_last, channels_last_3d as channels_last_3d, compile as compile, contiguous_format as contiguous_format,
         device as device, layout as layout, legacy_contiguous_format as legacy_contiguous_format, memory_format as memory_format,
-        preserve_format as preserve_format, strided as strided,
+        preserve_format as preserve_format, sparse_coo as sparse_coo, strided as strided,
     )
     from ._core.dtypes import (
         bfloat16 as bfloat16, complex64 as complex64, complex128 as complex128, dtype as dtype, finfo as finfo, float16 as float16,
@@ -81,6 +81,7 @@ if TYPE_CHECKING:
         enable_grad as enable_grad, inference_mode as inference_mode, is_grad_enabled as is_grad_enabled, no_grad as no_grad,
         set_grad_enabled as set_grad_enabled,
     )
+    from ._core.printing import set_printoptions as set_printoptions
     from ._core.torch_mode import as_torch as as_torch
     from ._hyperbolic.embedding import Embedding, embed, load_embedding
     from ._io.serialization import load as load, save as save
@@ -154,11 +155,12 @@ _SELDOM = {"Acceleration": "_accelerate.switch", "accelerate": "_accelerate.swit
 # By PyTorch's names, and where they are. The operators are in their table instead.
 _LEARNING = {name: module for module, names in {
     "_core.devices": "channels_last channels_last_3d compile contiguous_format device layout legacy_contiguous_format memory_format "
-                     "preserve_format strided",
+                     "preserve_format sparse_coo strided",
     "_core.dtypes": "bfloat16 bool cdouble cfloat complex64 complex128 double dtype finfo float float16 float32 float64 half iinfo int "
                     "int8 int16 int32 int64 long short uint8 uint16 uint32 uint64 float8_e4m3fn float8_e4m3fnuz float8_e5m2 "
                     "float8_e5m2fnuz float8_e8m0fnu",
     "_core.grad_mode": "enable_grad inference_mode is_grad_enabled no_grad set_grad_enabled",
+    "_core.printing": "set_printoptions",
     "_core.torch_mode": "as_torch",
     "_io.serialization": "load save",
     "_tensor.base": "Size",
@@ -181,7 +183,7 @@ _ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", "on_cuda": "math",
             "capi": "ctypes", "numpy": "numpy",
             **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft func linalg lorentz mesh models "
-                            "mps nn optim poincare return_types special utils zspace".split(), "numpy")}
+                            "mps nn optim poincare return_types sparse special testing utils zspace".split(), "numpy")}
 
 
 def __getattr__(name: str) -> object:

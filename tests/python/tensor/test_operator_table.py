@@ -46,9 +46,9 @@ def test_functions_return_tensors_or_explain():
     with pytest.raises(TypeError, match="flatten: expected a tensor, but got list"):
         st.flatten([1, 2])
     with pytest.raises(AttributeError, match="SpiralTorch does not implement it"):
-        st.sparse_coo_tensor  # noqa: B018
+        st.sparse_csr_tensor  # noqa: B018
     with pytest.raises(AttributeError, match="SpiralTorch does not implement it"):
-        st.ones(1).to_sparse  # noqa: B018
+        st.ones(1).to_sparse_csr  # noqa: B018
 
 
 def test_asking_for_a_name_does_not_import_numpy():

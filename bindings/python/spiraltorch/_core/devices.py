@@ -79,14 +79,14 @@ class _Constant:
 
 
 class layout(_Constant):
-    """The way in which a tensor stores its elements. ``strided`` is the only one."""
+    """The way in which a tensor stores its elements. All are ``strided``, except for ``sparse.SparseTensor``."""
 
 
 class memory_format(_Constant):
     """An order of axes in memory. It affects no value, and creation functions such as ``zeros_like`` always use row-major order."""
 
 
-strided = layout("strided")
+strided, sparse_coo = layout("strided"), layout("sparse_coo")
 contiguous_format, preserve_format, channels_last, channels_last_3d = map(
     memory_format, ("contiguous_format", "preserve_format", "channels_last", "channels_last_3d"))
 legacy_contiguous_format = contiguous_format

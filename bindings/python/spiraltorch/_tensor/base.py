@@ -9,6 +9,7 @@ from .. import _engine
 from .._core import devices, placement, torch_mode
 from .._core.dtypes import DTYPES, dtype as dtype, float32, numpy
 from .._core.exports import set_module
+from .._core.printing import format_elements
 
 # DLPack's type codes of the dtypes that NumPy cannot exchange (bool before NumPy 1.25). They pass through it as unsigned integers.
 DLPACK_UNSIGNED, DLPACK_CODES = 1, {"bfloat16": 4, "bool": 6}
@@ -71,7 +72,7 @@ class TensorBase(_engine.Value):
 
     @property
     def is_sparse(self) -> bool:
-        """Always False: all tensors are dense."""
+        """Always False. A ``sparse.SparseTensor`` is not a Tensor."""
         return False
 
     @property
@@ -159,7 +160,7 @@ class TensorBase(_engine.Value):
         return format(self.item(), how) if (how or torch_mode.torch_meaning) and not self._shape else format(str(self), how)
 
     def __repr__(self) -> str:
-        text = numpy.array2string(self.numpy(force=True), separator=", ", precision=4, prefix="tensor(")
+        text = format_elements(self.numpy(force=True))
         more = "" if self._device is None else f", device='{self.device}'"
         more += "" if self._kind in ("float32", "float64", "int64", "bool") else f", dtype={self.dtype}"
         more += ", requires_grad=True" if self.requires_grad else ""

@@ -127,17 +127,17 @@ class _Relabeled:
         self.array, self.kind = array, ""
 
     def __dlpack_device__(self) -> typing.Any:
-        return self.array.__dlpack_device__()
+        return self.array.__dlpack_device__() if hasattr(self.array, "__dlpack_device__") else (1, 0)
 
     def __dlpack__(self, **options: typing.Any) -> typing.Any:
-        capsule = self.array.__dlpack__(**options)
+        capsule = self.array if type(self.array).__name__ == "PyCapsule" else self.array.__dlpack__(**options)
         self.kind = next((kind for kind, code in DLPACK_CODES.items() if _engine.relabel_capsule(capsule, code, DLPACK_UNSIGNED)), "")
         return capsule
 
 
 @op(method=False)
 def from_dlpack(array: typing.Any) -> Tensor:
-    """Return a tensor with a copy of a CPU array that has ``__dlpack__``. Unlike in PyTorch, the memory is not shared."""
+    """Return a tensor with a copy of a CPU array that has ``__dlpack__``, or of a capsule. Unlike in PyTorch, the memory is not shared."""
     if isinstance(array, Tensor):
         return tensor(array)
     source = _Relabeled(array)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from .._core import placement
-from . import creation, random, storage  # noqa: F401
+from . import creation, random, sparse, storage  # noqa: F401
 from .base import TensorBase
 from .fallback import with_retry
 from .operators import (  # noqa: F401

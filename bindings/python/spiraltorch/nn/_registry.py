@@ -13,6 +13,7 @@ from __future__ import annotations
 import collections
 import typing
 
+from .._tensor.sparse import SparseTensor
 from .._tensor.tensor import Tensor
 from .parameter import Buffer, Parameter
 
@@ -128,6 +129,8 @@ class Registry:
             self._register("_modules", name, value)
         elif isinstance(value, Buffer):
             self.register_buffer(name, typing.cast(Tensor, value), vars(value)["persistent"])
+        elif name in self._buffers and isinstance(value, SparseTensor):
+            self.register_buffer(name, typing.cast(Tensor, value))
         elif name in self._buffers and isinstance(value, Tensor):
             self._register("_buffers", name, value)
         else:
@@ -177,8 +180,8 @@ class Registry:
             setattr(self, name, param)
 
     def register_buffer(self, name: str, tensor: typing.Optional[Tensor], persistent: bool = True) -> None:
-        """Add a tensor attribute that is not trained. It is part of ``state_dict`` unless `persistent` is False."""
-        is_tensor = isinstance(tensor, Tensor)
+        """Add a tensor attribute that is not trained. It is part of ``state_dict`` unless it is sparse or `persistent` is False."""
+        is_tensor, persistent = isinstance(tensor, (Tensor, SparseTensor)), persistent and not isinstance(tensor, SparseTensor)
         self._register("_buffers", name, tensor if is_tensor else None)
         (self._non_persistent_buffers_set.discard if persistent else self._non_persistent_buffers_set.add)(name)
         if not is_tensor:

@@ -289,7 +289,7 @@ def _convert(tensor: Tensor, fn: _Conversion) -> Tensor:
     if isinstance(tensor, _Uninitialized):
         tensor._take(fn(tensor.data))
         return tensor
-    if not tensor._is_parameter and not (tensor.requires_grad and tensor.is_leaf):
+    if tensor.is_sparse or not (tensor._is_parameter or (tensor.requires_grad and tensor.is_leaf)):
         return fn(tensor)
     new = fn(old := tensor.data)
     if new is old:

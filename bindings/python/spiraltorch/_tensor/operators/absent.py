@@ -10,7 +10,7 @@ import typing
 NAMES = """
     apply_ as_subclass ccol_indices chalf coalesce col_indices crow_indices dense_dim dequantize dim_order hash_tensor indices
     int_repr is_coalesced is_set_to map_ qscheme row_indices share_memory_ smm sparse_dim sparse_mask sspaddmm
-    storage to_dense to_mkldnn to_padded_tensor to_sparse to_sparse_bsc to_sparse_bsr to_sparse_coo to_sparse_csc to_sparse_csr
+    storage to_mkldnn to_padded_tensor to_sparse_bsc to_sparse_bsr to_sparse_csc to_sparse_csr
 """.split()
 
 

@@ -117,6 +117,8 @@ def binary_function(primitive: str, compares: bool = False) -> typing.Callable[[
         try:
             return _map(code, x, other)
         except TypeError:
+            if getattr(other, "is_sparse", False) and primitive in ("add", "sub", "mul"):
+                return typing.cast(Tensor, getattr(other, f"__r{primitive}__")(x))
             return _map(code, *operands((x, other), compares, primitive))
 
     def division(x: Tensor, other: Operand) -> Tensor:

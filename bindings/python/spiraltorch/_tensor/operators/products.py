@@ -52,6 +52,8 @@ def matmul(x: Tensor, other: Tensor) -> Tensor:
     A vector counts as a row if it is the first argument, and as a column if it is the second.
     """
     if not isinstance(other, Tensor):
+        if getattr(other, "is_sparse", False):
+            return other.__rmatmul__(x)
         other = ops._cast(other, x.dtype)
     left, right = x._shape, other._shape
     if not left or not right:

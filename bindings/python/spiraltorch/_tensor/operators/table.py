@@ -84,6 +84,8 @@ class Form:
 
     def call_with_other_input(self, first: typing.Any, /, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
         """Call a function whose first argument is not a tensor. An array becomes one, and some operators take numbers."""
+        if getattr(first, "is_sparse", False):
+            return getattr(first, self.name)(*args, **keywords)
         if self.name in _PYTHON_OPERATORS and not keywords and not torch_mode.torch_meaning:
             return _PYTHON_OPERATORS[self.name](first, *args)
         if isinstance(first, numpy.ndarray):  # as in ``array + x``, floats follow the tensor

@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""TensorBoard logs, compatible with ``torch.utils.tensorboard``. The package tensorboardX writes them, and must be installed."""
+from __future__ import annotations
+
+import functools
+import os
+import typing
+import warnings
+
+from .._tensor.fallback import map_tensors
+
+try:
+    import tensorboardX
+except ModuleNotFoundError as error:
+    error.msg = "spiraltorch.utils.tensorboard needs tensorboardX: pip install tensorboardX"
+    raise
+
+__all__ = ["SummaryWriter"]
+
+_Number = typing.Optional[float]
+
+
+def _arrays(value: typing.Any) -> typing.Any:
+    """Replace tensors with arrays, or scalars with numbers. tensorboardX would import PyTorch to convert them."""
+    return map_tensors(lambda x: x.numpy(force=True) if x.ndim else x.item(), value)
+
+
+def _delegate(name: str) -> typing.Callable[..., typing.Any]:
+    @functools.wraps(getattr(tensorboardX.SummaryWriter, name), assigned=("__name__", "__qualname__"))
+    def method(self: SummaryWriter, *args: typing.Any, **options: typing.Any) -> typing.Any:
+        return getattr(self._writer, name)(*_arrays(args), **_arrays(options))
+
+    method.__doc__ = f"Call ``{name}`` of tensorboardX's writer, with arrays in place of tensors."
+    return method
+
+
+class SummaryWriter:
+    """Writes event files for TensorBoard to `log_dir`, by default a new folder in ./runs whose name ends with `comment`.
+
+    Events are written in the background, at the latest after `flush_secs` seconds or `max_queue` events. Call ``close`` at the end, or use
+    a ``with`` block. `purge_step` hides the events of an earlier run from that step on.
+    """
+
+    def __init__(self, log_dir: typing.Union[str, os.PathLike[str], None] = None, comment: str = "",
+                 purge_step: typing.Optional[int] = None, max_queue: int = 10, flush_secs: int = 120, filename_suffix: str = "") -> None:
+        self._writer = tensorboardX.SummaryWriter(log_dir and os.fspath(log_dir), comment=comment, purge_step=purge_step,
+                                                  max_queue=max_queue, flush_secs=flush_secs, filename_suffix=filename_suffix)
+        self.log_dir: str = self._writer.logdir
+
+    def __enter__(self) -> SummaryWriter:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._writer.close()
+
+    def get_logdir(self) -> str:
+        """Return the folder of the event files."""
+        return self.log_dir
+
+    def add_scalar(self, tag: str, scalar_value: typing.Any, global_step: _Number = None, walltime: _Number = None,
+                   new_style: bool = False) -> None:
+        """Log a number, as float32. TensorBoard shows both values of `new_style` alike, so it has no effect."""
+        self._writer.add_scalar(tag, *_arrays((scalar_value, global_step)), walltime)
+
+    def add_hparams(self, hparam_dict: typing.Dict[str, typing.Any], metric_dict: typing.Dict[str, typing.Any], *,
+                    run_name: typing.Optional[str] = None, global_step: _Number = None) -> None:
+        """Log hyperparameters with the metrics that they gave, in the subfolder `run_name`."""
+        self._writer.add_hparams(*_arrays((hparam_dict, metric_dict)), run_name, global_step)
+
+    def add_graph(self, model: typing.Any, input_to_model: typing.Any = None, verbose: bool = False, use_strict_trace: bool = True) -> None:
+        """Warn that no graph is logged. That needs PyTorch's tracer."""
+        warnings.warn("add_graph: SpiralTorch cannot trace a model, so the log will have no graph", stacklevel=2)
+
+
+for _name in ("add_audio add_custom_scalars add_embedding add_figure add_histogram add_histogram_raw add_image add_image_with_boxes "
+              "add_images add_mesh add_pr_curve add_pr_curve_raw add_scalars add_text add_video close flush").split():
+    setattr(SummaryWriter, _name, _delegate(_name))
