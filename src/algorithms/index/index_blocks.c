@@ -26,8 +26,8 @@ st_status st_index_block_create(const st_host *host, const st_row_shape *shape, 
     if (add_part(rows, shape->row_bytes, &bytes, &vectors) && add_part(rows * has_squares, sizeof(double), &bytes, &squares) &&
         add_part(rows, sizeof(int64_t), &bytes, &ids) && add_part(shape->has_names ? rows : 0, sizeof(uint64_t), &bytes, &places) &&
         add_part(text_room, 1, &bytes, &text) && add_part(rows * has_codes, st_code_size((size_t)shape->cols), &bytes, &codes) &&
-        add_part(run_room, sizeof(int64_t), &bytes, &starts) &&
-        add_part(run_room + has_codes, (size_t)shape->cols * sizeof(float), &bytes, &centers) && st_add_size(bytes, CACHE_LINE, &bytes))
+        add_part(run_room, sizeof(int64_t), &bytes, &starts) && add_part(run_room, (size_t)shape->cols * sizeof(float), &bytes, &centers) &&
+        st_add_size(bytes, CACHE_LINE, &bytes))
         memory = st_allocate(host, bytes);
     if (memory == NULL)
         return st_fail(ST_E_MEMORY, "no memory for %lld vectors of %zu bytes in an index", (long long)room, shape->row_bytes);

@@ -42,7 +42,7 @@ static void choose_center(const st_row_shape *shape, const st_index_block *befor
     const st_code_source source = st_index_code_source(shape, block);
     const float *current = last_center(shape, row == 0 ? before : block);
     const int64_t last = end - row < WINDOW ? end : row + WINDOW, first = last < WINDOW ? 0 : last - WINDOW;
-    float *mean = center_of(shape, codes, codes->runs);
+    float *mean = center_of(shape, codes, codes->runs); /* no search sees it yet */
     if (st_code_center(&source, first, last - first, current, mean))
         start_run(shape, codes, row, mean);
     else if (row == 0)

@@ -54,7 +54,7 @@ typedef struct st_index_codes {
     uint8_t *rows;   /* NULL if the block has no codes */
     int64_t *starts; /* strictly ascending */
     float *centers;
-    int64_t run_room;     /* capacity in runs; memory for one more center follows as scratch space, unless the block is mapped */
+    int64_t run_room;     /* capacity in runs */
     _Atomic int64_t runs; /* includes runs that start after the rows of an older state */
 } st_index_codes;
 

@@ -71,6 +71,35 @@ def test_corrupt_codes_are_detected(tmp_path, from_end, needs_check):
         st.Index.load(path, check=needs_check)
 
 
+@pytest.mark.parametrize("seed", range(4))
+def test_unchecked_random_codes_give_real_rows_with_their_exact_values(tmp_path, seed):
+    path, code_bytes = tmp_path / "a.index", len(ROWS) * 64
+    st.Index(ROWS).save(path)
+    with path.open("r+b") as file:
+        file.seek(128 + ROWS.nbytes + 8 * len(ROWS))
+        file.write(np.random.default_rng(seed).bytes(code_bytes))
+    queries = ROWS[:1 + 3 * seed]
+    for query, values, ids in zip(queries, *st.Index.load(path).search(queries, 5)):
+        assert values.tolist() == st.nearest(query, ROWS[ids], 5).values.tolist()
+
+
+def test_ids_that_version_1_cannot_store_upgrade_the_file(tmp_path):
+    path = shutil.copyfile(VERSION_1, tmp_path / "old.index")
+    index = st.Index.load(path)
+    index.add(ROWS[:2, :32], ids=[-7, 2**63 - 1])
+    index.save()
+    assert header_of(path) == (2, 1)
+    assert st.Index.load(path, check=True).search(ROWS[:2, :32], 1).ids.tolist() == [[-7], [2**63 - 1]]
+
+
+def test_each_query_excludes_its_own_ids():
+    sparse = pytest.importorskip("scipy.sparse")
+    index, queries = st.Index(ROWS), ROWS[:9]
+    first = index.search(queries, 8).ids
+    excluded = sparse.csr_matrix((np.ones(36), first[:, :4].ravel(), np.arange(0, 37, 4)), shape=(9, len(ROWS)))
+    assert index.search(queries, 4, leave_out=excluded).ids.tolist() == first[:, 4:].tolist()
+
+
 @pytest.mark.parametrize(("rows", "first_pass"), [(ROWS, False), (ROWS[:, :31], True), (ROWS.astype("float16"), True)])
 def test_indexes_without_codes(tmp_path, rows, first_pass):
     path = tmp_path / "a.index"
