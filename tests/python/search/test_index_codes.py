@@ -79,7 +79,7 @@ def test_unchecked_random_codes_give_real_rows_with_their_exact_values(tmp_path,
         file.seek(128 + ROWS.nbytes + 8 * len(ROWS))
         file.write(np.random.default_rng(seed).bytes(code_bytes))
     queries = ROWS[:1 + 3 * seed]
-    for query, values, ids in zip(queries, *st.Index.load(path).search(queries, 5)):
+    for query, values, ids in zip(queries, *st.Index.load(path).search(queries, 5), strict=True):
         assert values.tolist() == st.nearest(query, ROWS[ids], 5).values.tolist()
 
 
