@@ -163,7 +163,8 @@ st_status st_cpu_group_rank(const st_backend *backend, const st_rank_request *re
 }
 
 st_status st_cpu_group_quantiles(const st_backend *backend, const st_quantile_request *request, const st_group_rows *groups,
-                                 const st_quantile_points *points, const void *input, void *values, const st_backend_services *services) {
+                                 const st_quantile_points *points, const void *input, const double *q, void *values,
+                                 const st_backend_services *services) {
     const struct cpu *cpu = backend->self;
-    return st_cpu_run_group_quantiles(&cpu->table, &cpu->pickers, request, groups, points, input, values, services);
+    return st_cpu_run_group_quantiles(&cpu->table, &cpu->pickers, request, groups, points, input, q, values, services);
 }

@@ -28,12 +28,16 @@ st_status st_cpu_order_statistics(const st_backend *backend, const st_order_stat
 st_status st_cpu_quantiles(const st_backend *backend, const st_quantile_request *request, const void *input, const double *q, void *values,
                            const st_backend_services *services, int *is_done);
 
-/* Ranks groups, which are the rows of a resolved request, by a Choice that splits none; buffers are checked. ST_E_MEMORY. */
+/*
+ * Ranks groups, which are the rows of a resolved request, by a Choice that splits none; buffers are checked. If groups is NULL, the rows are
+ * those of a matrix. ST_E_MEMORY.
+ */
 st_status st_cpu_group_rank(const st_backend *backend, const st_rank_request *request, const st_choice *choice, const st_group_rows *groups,
                             const st_rank_buffers *buffers, const st_backend_services *services);
 
 /* The same for quantiles. `points` has them sorted, without room for the points. ST_E_MEMORY. */
 st_status st_cpu_group_quantiles(const st_backend *backend, const st_quantile_request *request, const st_group_rows *groups,
-                                 const st_quantile_points *points, const void *input, void *values, const st_backend_services *services);
+                                 const st_quantile_points *points, const void *input, const double *q, void *values,
+                                 const st_backend_services *services);
 
 #endif

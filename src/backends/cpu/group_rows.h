@@ -16,6 +16,7 @@ typedef struct st_group_rows {
     int64_t count;          /* number of groups */
     int64_t first, end;     /* the first offset and the last */
     int64_t longest;        /* longer groups are skipped */
+    int64_t batched;        /* so are groups of 1 to this many elements */
 } st_group_rows;
 
 enum { ST_GROUP_COST = 16, ST_GROUP_ITEM = 1 << 17 };
@@ -30,6 +31,8 @@ static inline int64_t st_group_at(const st_group_rows *groups, int64_t number, i
     *first = from < groups->first ? groups->first : from < groups->end ? from : groups->end;
     return to < *first ? 0 : (to < groups->end ? to : groups->end) - *first;
 }
+
+static inline int st_group_is_batched(const st_group_rows *groups, int64_t length) { return length > 0 && length <= groups->batched; }
 
 /* Returns the number of work items, at least 1. */
 static inline int64_t st_group_items(const st_group_rows *groups) {

@@ -39,8 +39,8 @@ st_status st_cpu_run_groups(const st_cpu_table *table, const st_rank_request *re
 
 /* Quantiles of groups, by checked requests. `points` has them sorted, without room for the points. ST_E_MEMORY. */
 st_status st_cpu_run_group_quantiles(const st_cpu_table *table, const st_pickers *pickers, const st_quantile_request *request,
-                                     const st_group_rows *groups, const st_quantile_points *points, const void *input, void *values,
-                                     const st_backend_services *services);
+                                     const st_group_rows *groups, const st_quantile_points *points, const void *input, const double *q,
+                                     void *values, const st_backend_services *services);
 
 /* Runs a checked band request; allocates nothing. ST_E_CAPACITY. */
 st_status st_cpu_run_band(const st_cpu_table *table, const st_band_request *request, const st_band_buffers *buffers,

@@ -7,6 +7,7 @@
 #include "base/pool.h"
 #include "cpu/row_statistics.h"
 #include "cpu/run.h"
+#include "cpu/sample_select.h"
 #include "cpu/tiny_rows.h"
 #include "rank/element_number.h"
 
@@ -16,9 +17,10 @@ struct job {
     st_quantile_points points; /* each worker has its own in its scratch */
     const char *input;
     char *values, *scratch;
-    size_t worker_bytes;
+    size_t sampler_bytes, worker_bytes; /* a worker's memory starts with its sampler, if there is one */
     int64_t items;
     st_row_ranker ranker;
+    st_sampler_spec sampler;
 };
 
 /* What a worker works in: its points, the ranks, what is found there, the elements, and a row's keys. */
@@ -47,7 +49,7 @@ static size_t measure(const struct job *job) {
     const size_t lists = (size_t)job->points.count * sizeof(st_quantile_point) + 3 * bytes_of_list(job);
     size_t bytes;
     if (!st_multiply_size((size_t)job->groups->longest, job->ranker.size == 8 ? 8 : 4, &bytes)) return 0;
-    return st_add_size(bytes, lists + 63, &bytes) ? bytes / 64 * 64 : 0;
+    return st_add_size(bytes, job->sampler_bytes + lists + 63, &bytes) ? bytes / 64 * 64 : 0;
 }
 
 /* ---- one group --------------------------------------------------------------------------------------------------------------- */
@@ -58,13 +60,16 @@ enum { FEW = 8 };
 typedef struct answerer {
     const struct job *job;
     room own;
+    st_sampler *sampler;                       /* NULL if there are too many quantiles for it */
     st_quantile_points points[ST_HANDFUL + 1]; /* by length; the first for all others */
     st_quantile_point kept[ST_HANDFUL][FEW];
 } answerer;
 
 static void open_answerer(const struct job *job, int32_t worker, answerer *made) {
     made->job = job;
-    made->own = lay_out(job, job->scratch + (size_t)worker * job->worker_bytes);
+    char *const memory = job->scratch + (size_t)worker * job->worker_bytes;
+    made->sampler = job->sampler_bytes != 0 ? st_sampler_init(&job->sampler, memory) : NULL;
+    made->own = lay_out(job, memory + job->sampler_bytes);
     for (int i = 0; i <= ST_HANDFUL; i++) {
         made->points[i] = job->points;
         made->points[i].points = i == 0 ? made->own.points : made->kept[i - 1];
@@ -106,6 +111,9 @@ static int64_t count_nans(const struct job *job, const char *elements, int64_t l
 /* Returns 0 where the call is stopped. */
 static int answer_more(answerer *by, const char *elements, int64_t length, char *to) {
     const struct job *job = by->job;
+    if (by->sampler != NULL && st_sampler_run(by->sampler, elements, (ptrdiff_t)job->request->col_stride, (size_t)length, to,
+                                              (ptrdiff_t)job->request->value_stride) != ST_SAMPLER_GAVE_UP)
+        return 1;
     const int64_t numbers = numbers_among(job, length, count_nans(job, elements, length));
     if (numbers == 0) {
         st_quantile_points_clear(&job->points, to, job->request->value_stride);
@@ -137,6 +145,7 @@ static void answer_groups(void *argument, int64_t item, int32_t worker) {
     for (int64_t number = st_group_item(job->groups, item, job->items); number < end && goes_on; number++) {
         int64_t first;
         const int64_t length = st_group_at(job->groups, number, &first);
+        if (st_group_is_batched(job->groups, length)) continue;
         const char *elements = job->input + first * job->request->col_stride * (int64_t)job->ranker.size;
         if (length <= ST_HANDFUL)
             answer_handful(&by, elements, length, job->values + number * step);
@@ -146,8 +155,8 @@ static void answer_groups(void *argument, int64_t item, int32_t worker) {
 }
 
 st_status st_cpu_run_group_quantiles(const st_cpu_table *table, const st_pickers *pickers, const st_quantile_request *request,
-                                     const st_group_rows *groups, const st_quantile_points *points, const void *input, void *values,
-                                     const st_backend_services *services) {
+                                     const st_group_rows *groups, const st_quantile_points *points, const void *input, const double *q,
+                                     void *values, const st_backend_services *services) {
     struct job job = {.request = request,
                       .groups = groups,
                       .points = *points,
@@ -157,11 +166,22 @@ st_status st_cpu_run_group_quantiles(const st_cpu_table *table, const st_pickers
                       .ranker = st_row_ranker_of(table, pickers, request->dtype, ST_NAN_GREATEST)};
     const int32_t workers = job.items < services->threads ? (int32_t)job.items : services->threads;
     size_t bytes;
+    job.sampler = (st_sampler_spec){.isa = job.ranker.kernels->isa,
+                                    .dtype = request->dtype,
+                                    .method = request->method,
+                                    .omits_nan = request->nan == ST_QUANTILE_NAN_OMITTED,
+                                    .max_cols = (size_t)groups->longest,
+                                    .q = q,
+                                    .count = (size_t)request->count,
+                                    .workers = 1};
+    if (request->count <= ST_SAMPLER_MAX_QUANTILES && groups->longest > ST_HANDFUL) job.sampler_bytes = st_sampler_bytes(&job.sampler);
     job.worker_bytes = measure(&job);
-    if (job.worker_bytes == 0 || !st_multiply_size(job.worker_bytes, (size_t)workers, &bytes)) bytes = SIZE_MAX;
-    job.scratch = bytes == SIZE_MAX ? NULL : st_allocate(services->host, bytes);
-    if (job.scratch == NULL) return st_fail(ST_E_MEMORY, "no memory for the keys of %lld elements", (long long)groups->longest);
+    if (job.worker_bytes == 0 || !st_multiply_size(job.worker_bytes, (size_t)workers, &bytes) || !st_add_size(bytes, 64, &bytes))
+        bytes = SIZE_MAX;
+    char *memory = bytes == SIZE_MAX ? NULL : st_allocate(services->host, bytes);
+    if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for the keys of %lld elements", (long long)groups->longest);
+    job.scratch = memory + (64 - (uintptr_t)memory % 64) % 64;
     const int is_done = st_pool_run_stoppable(services->pool, workers, job.items, answer_groups, &job);
-    st_release(services->host, job.scratch, bytes);
+    st_release(services->host, memory, bytes);
     return is_done ? ST_OK : st_stopped();
 }

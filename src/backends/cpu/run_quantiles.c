@@ -16,9 +16,6 @@
 /* Elements that make waking another thread worthwhile, and about as many as a thread takes at a time. */
 enum { MIN_SHARED = 1 << 16, ITEM_ELEMENTS = 1 << 15 };
 
-/* Each quantile of a long row takes its own passes, so multiselect is faster for more than these. */
-enum { MAX_SAMPLED_QUANTILES = 6 };
-
 /* The most ranks that a network keeps for all quantiles and NaN counts. */
 enum { MAX_NETWORK_POINTS = 1 << 17 };
 
@@ -120,7 +117,7 @@ static size_t row_cost(const st_quantile_request *request, size_t size) {
     const size_t cols = (size_t)request->cols, count = (size_t)request->count;
     const size_t per_quantile = min_size(220, 70 + 2 * cols) + cols * (size == 4 ? 7 : 12) / 20;
     const size_t copying = request->col_stride == 1 ? 0 : cols / 2;
-    return copying + (count <= MAX_SAMPLED_QUANTILES ? count * per_quantile : 500 + 4 * cols + 60 * count);
+    return copying + (count <= ST_SAMPLER_MAX_QUANTILES ? count * per_quantile : 500 + 4 * cols + 60 * count);
 }
 
 static int prefers_network(const st_quantile_request *request, size_t size, size_t vector_bytes) {
@@ -180,7 +177,7 @@ st_status st_cpu_run_quantiles(st_isa isa, const st_quantile_request *request, c
                       .result_size = (size_t)st_dtype_size(st_quantile_dtype(request->dtype, request->method))};
     *is_done = 0;
     job.uses_network = prefers_network(request, job.size, st_quantile_kernels_for(isa)->vector_bytes);
-    if (!job.uses_network && request->count > MAX_SAMPLED_QUANTILES) return ST_OK;
+    if (!job.uses_network && request->count > ST_SAMPLER_MAX_QUANTILES) return ST_OK;
     size_t bytes = job.uses_network ? plan_network(&job, isa, q) : plan_sampler(&job, isa, q, services);
     const size_t items = ((size_t)request->rows - 1) / job.item_rows + 1;
     const int is_serial = items == 1 || job.sampler.workers > 1 || request->rows <= MIN_SHARED / request->cols;

@@ -286,6 +286,7 @@ static void rank_uneven(const struct job *job, int64_t first, int64_t end, char 
     st_cpu_row few = alike, row;
     for (int64_t position = first; position < end; position++) {
         few.elements = find_row(job, position, &few.length);
+        if (job->groups != NULL && st_group_is_batched(job->groups, (int64_t)few.length)) continue;
         const st_window window = st_window_of(job->request, few.length);
         if (window.lo == window.hi) {
             fill_rest(job, position, 0);

@@ -13,6 +13,9 @@
 /* Rows of up to ST_SAMPLER_SHORT_ROW elements are filtered at once, and longer ones in chunks. */
 enum { ST_SAMPLER_SHORT_ROW = 1 << 15, ST_SAMPLER_MAX_BAND = 16 };
 
+/* Each quantile takes its own passes, so multiselect is faster for more than these. */
+enum { ST_SAMPLER_MAX_QUANTILES = 6 };
+
 /* What to compute for each row. All fields must be valid. */
 typedef struct st_sampler_spec {
     st_isa isa;

@@ -15,6 +15,7 @@
 #include "base/struct_compat.h"
 #include "cpu/cpu_backend.h"
 #include "engine/quantiles.h"
+#include "engine/short_groups.h"
 #include "rank/element_number.h"
 #include "rank/request.h"
 
@@ -143,12 +144,14 @@ static st_status rank_short(st_context *context, const st_rank_request *request,
     enum { LEAST = 1024 }; /* plans for shorter rows count on several being ranked side by side */
     const st_rank_request usual = request_for(request, about(all->rows.count, 1), about(all->usual < LONG ? all->usual : LONG, LEAST));
     const st_backend_services services = st_services_of(context, request->threads);
+    st_group_rows rows = all->rows;
     st_plan plan;
-    const st_status status = st_plan_request(context, &usual, "cpu", NULL, &plan);
+    st_status status = st_rank_short_groups(context, request, &rows, buffers);
+    if (status == ST_OK) status = st_plan_request(context, &usual, "cpu", NULL, &plan);
     if (status != ST_OK) return status;
     plan.choice.use_2ce = 0;
     plan.choice.midk = plan.choice.bottomk = 1;
-    return st_cpu_group_rank(&context->registry.items[CPU].backend, request, &plan.choice, &all->rows, buffers, &services);
+    return st_cpu_group_rank(&context->registry.items[CPU].backend, request, &plan.choice, &rows, buffers, &services);
 }
 
 /* Ranks a long group as the one row of a call, and fills what it leaves of its output. */
@@ -242,12 +245,14 @@ st_status st_group_rank(st_context *context, const st_rank_request *request, con
 static st_status answer_all(st_context *context, const st_quantile_request *request, const extent *all, const st_quantile_points *points,
                             const char *input, const double *q, char *values) {
     const st_backend_services services = st_services_of(context, request->threads);
+    st_group_rows rows = all->rows;
     st_status status = ST_OK;
     int64_t first = 0, length = 0;
     if (request->nan == ST_QUANTILE_NAN_REFUSED)
         status = refuse_nan(context, all, request->dtype, request->col_stride, request->threads, input);
+    if (status == ST_OK) status = st_short_group_quantiles(context, request, &rows, input, q, values);
     if (status == ST_OK)
-        status = st_cpu_group_quantiles(&context->registry.items[CPU].backend, request, &all->rows, points, input, values, &services);
+        status = st_cpu_group_quantiles(&context->registry.items[CPU].backend, request, &rows, points, input, q, values, &services);
     for (int64_t group = next_long(all, 0, &first, &length); group < all->rows.count && status == ST_OK;
          group = next_long(all, group + 1, &first, &length)) {
         st_quantile_request one = *request;

@@ -152,6 +152,28 @@ static void test_as_one_row_each(void **state) {
     free(input);
 }
 
+/* Enough groups of similar lengths to be batched, with an empty and a longer one among them. */
+static void test_batches_of_similar_lengths(void **state) {
+    (void)state;
+    static const int64_t lengths[] = {1, 4, 14, 30, 60, 125, 500, 1020};
+    static const unsigned char bytes[] = {0, 0, 0, 0x80, 0x7f, 0xff, 0xff, 0xf0, 0xfc, 0x7c};
+    static int64_t offsets[MOST_GROUPS + 1];
+    static char input[2 * MOST_ELEMENTS * 8];
+    st_random_seed(&random_numbers, 2);
+    st_context *context = open_context(NULL, 3);
+    for (int round = 0; round < 24; round++) {
+        for (int64_t i = 0; i < MOST_GROUPS; i++)
+            offsets[i + 1] = offsets[i] + (i == 7 ? 0 : i == 9 ? 1500 : lengths[round % 8] + below(8));
+        for (int64_t i = 0; i < 2 * offsets[MOST_GROUPS] * 8; i++) /* the last rounds have only the elements that padding uses */
+            input[i] = (char)(round < 8 ? below(256) : round < 16 ? bytes[below(sizeof bytes)] : 0xff * (round % 2));
+        for (int call = 0; call < 6; call++) {
+            check_ranking(context, input, MOST_GROUPS, offsets);
+            check_quantiles(context, input, MOST_GROUPS, offsets);
+        }
+    }
+    st_context_destroy(context);
+}
+
 static void refused(st_status status, st_status wanted, const char *text) {
     assert_int_equal(status, wanted);
     if (strstr(st_last_message(), text) == NULL) fail_msg("\"%s\" does not say \"%s\"", st_last_message(), text);
@@ -219,8 +241,10 @@ static void test_nothing_at_all(void **state) {
 
 static void test_failing_memory(void **state) {
     (void)state;
-    static float elements[LONG + 10], values[4];
-    const int64_t offsets[] = {0, 4, 4, LONG + 4, LONG + 10};
+    enum { GROUPS = 100 };
+    static float elements[LONG + 6 * GROUPS], values[GROUPS];
+    int64_t offsets[GROUPS + 1] = {0, 4, 4, LONG + 4};
+    for (int i = 3; i < GROUPS; i++) offsets[i + 1] = offsets[i] + 6; /* enough for a batch */
     const double half = 0.5;
     for (int64_t fail_at = 1, failed = 1; failed; fail_at++) {
         st_failing_host failing;
@@ -228,9 +252,9 @@ static void test_failing_memory(void **state) {
         st_quantile_request quantile;
         st_failing_host_open(&failing, fail_at);
         st_context *context = open_context(&failing.host, 2);
-        st_rank_request_init(&request, ST_TOPK, 4, 0, 1);
+        st_rank_request_init(&request, ST_TOPK, GROUPS, 0, 1);
         request.outputs = ST_OUT_VALUES;
-        st_quantile_request_init(&quantile, 4, 0, 1);
+        st_quantile_request_init(&quantile, GROUPS, 0, 1);
         const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = elements, .values = values};
         if (context != NULL) {
             const st_status ranked = st_group_rank(context, &request, offsets, &buffers);
@@ -245,8 +269,8 @@ static void test_failing_memory(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_example), cmocka_unit_test(test_as_one_row_each),
-                                       cmocka_unit_test(test_refusals), cmocka_unit_test(test_nothing_at_all),
-                                       cmocka_unit_test(test_failing_memory)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_example),    cmocka_unit_test(test_as_one_row_each),
+                                       cmocka_unit_test(test_refusals),       cmocka_unit_test(test_nothing_at_all),
+                                       cmocka_unit_test(test_failing_memory), cmocka_unit_test(test_batches_of_similar_lengths)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
