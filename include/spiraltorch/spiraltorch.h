@@ -32,6 +32,7 @@
 #include "io.h"
 #include "json.h"
 #include "json_parser.h"
+#include "keys.h"
 #include "learn.h"
 #include "linear_model.h"
 #include "lorentz.h"

@@ -19,6 +19,7 @@ TOPICS = {
     "dask": ["docs/guide/distributed.md#Dask"],
     "embedding": ["docs/ml/hierarchy-embeddings.md"],
     "fft": ["docs/guide/fft.md"],
+    "groups": ["docs/guide/groups.md"],
     "nearest": ["docs/guide/knn.md", "docs/guide/vector-index.md"],
     "sparse": ["docs/guide/sparse.md"],
     "planning": ["docs/tuning/planner.md"],

@@ -14,6 +14,12 @@ class _Viewed(Protocol):
 class _Sparse(Protocol):
     def tocsr(self) -> Any: ...
 
+class _ArrowStream(Protocol):
+    def __arrow_c_stream__(self) -> Any: ...
+
+class _ArrowArray(Protocol):
+    def __arrow_c_array__(self) -> Any: ...
+
 class _Exporter(Protocol):
     def __dlpack__(self, *, stream: Any = ...) -> Any: ...
     def __dlpack_device__(self) -> tuple[Any, Any]: ...
@@ -24,6 +30,8 @@ _X = TypeVar("_X", bound=_Exporter | Value)
 _NanRule = Literal["greatest", "least", "last", "error"]
 _NanUse = Literal["propagate", "omit", "error"]
 _Lengths = _Exporter | _Buffer | _Viewed | Sequence[int] | None
+_Arrow = _ArrowStream | _ArrowArray
+_Keys = _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any]
 _Method = Literal[
     "linear", "lower", "higher", "midpoint", "nearest", "inverted_cdf", "averaged_inverted_cdf", "closest_observation",
     "interpolated_inverted_cdf", "hazen", "weibull", "median_unbiased", "normal_unbiased",
@@ -55,6 +63,11 @@ class TopK(NamedTuple, Generic[_V]):
     values: _V
     indices: Any
 
+class Grouped(NamedTuple):
+    keys: Any
+    values: Any
+    indices: Any
+
 class Sample(NamedTuple):
     tokens: Any
     logprobs: Any
@@ -73,17 +86,28 @@ class Band(NamedTuple, Generic[_V]):
 def topk(
     x: _X, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
     lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
+    offsets: Any = None, by: None = None,
 ) -> TopK[_X]: ...
 @overload
 def topk(
     x: _Buffer, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
     lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
+    offsets: Any = None, by: None = None,
 ) -> TopK[Array]: ...
 @overload
 def topk(
-    x: _Viewed | _Sparse, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
+    x: _Viewed | _Sparse | _Arrow,
+    k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
     lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
+    offsets: Any = None, by: None = None,
 ) -> TopK[Any]: ...
+@overload
+def topk(
+    x: _Exporter | _Buffer | _Viewed | _Arrow,
+    k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest", lengths: None = None,
+    device: str | None = "auto", out: None = None, axis: int | None = ...,
+    offsets: None = None, by: _Keys | None = None,
+) -> Grouped: ...
 @overload
 def top_k(
     x: _X, k: int, /, *, axis: int | None = -1, mode: Literal["largest", "smallest"] = "largest", sorted: bool = True,
@@ -148,19 +172,30 @@ def bottomk2d(
 def rank_window(
     x: _X, lo: int, hi: int, dim: int | None = -1, descending: bool = False, sorted: bool = True, *, nan: _NanRule = "greatest",
     lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None, axis: int | None = ...,
+    offsets: Any = None, by: None = None,
 ) -> TopK[_X]: ...
 @overload
 def rank_window(
     x: _Buffer, lo: int, hi: int, dim: int | None = -1, descending: bool = False, sorted: bool = True, *,
     nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None,
     axis: int | None = ...,
+    offsets: Any = None, by: None = None,
 ) -> TopK[Array]: ...
 @overload
 def rank_window(
-    x: _Viewed, lo: int, hi: int, dim: int | None = -1, descending: bool = False, sorted: bool = True, *,
+    x: _Viewed | _Arrow,
+    lo: int, hi: int, dim: int | None = -1, descending: bool = False, sorted: bool = True, *,
     nan: _NanRule = "greatest", lengths: _Lengths = None, device: str | None = "auto", out: Sequence[Any] | None = None,
     axis: int | None = ...,
+    offsets: Any = None, by: None = None,
 ) -> TopK[Any]: ...
+@overload
+def rank_window(
+    x: _Exporter | _Buffer | _Viewed | _Arrow,
+    lo: int, hi: int, dim: int | None = -1, descending: bool = False, sorted: bool = True, *, nan: _NanRule = "greatest",
+    lengths: None = None, device: str | None = "auto", out: None = None, axis: int | None = ...,
+    offsets: None = None, by: _Keys | None = None,
+) -> Grouped: ...
 @overload
 def band_compact(
     x: _X, lower: float, upper: float, dim: int | None = -1, *, device: str | None = "auto", axis: int | None = ...,
@@ -196,9 +231,10 @@ def merge(
     offsets: Iterable[int] | None = None,
 ) -> TopK[Any]: ...
 def quantile(
-    x: _Exporter | _Buffer | _Viewed | Sequence[Any], q: Any, dim: int | Sequence[int] | None = None, *, method: _Method = "linear",
+    x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], q: Any, dim: int | Sequence[int] | None = None, *,
+    method: _Method = "linear",
     keepdim: bool = False, nan: _NanUse = "propagate", device: str | None = "auto", axis: int | Sequence[int] | None = ...,
-    keepdims: bool = ..., weights: Any = None, lengths: Any = None,
+    keepdims: bool = ..., weights: Any = None, lengths: Any = None, offsets: Any = None, by: Any = None,
 ) -> Any: ...
 def rolling_quantile(
     x: _Exporter | _Buffer | _Viewed, q: Any, window: int, dim: int = -1, *, min_count: int | None = None, center: bool = False,
@@ -212,6 +248,12 @@ def stream_quantile(
     chunks: Iterable[Any] | _Exporter | _Buffer | _Viewed | Callable[[], Any], q: Any, *, method: _Method = "linear",
     nan: _NanUse = "propagate",
 ) -> Any: ...
+def group_rank(
+    chunks: tuple[Any, ...], grouping: Any, groups: int, lo: int, hi: int, descending: bool, sorted: bool, nan: str, /,
+) -> TopK[Any]: ...
+def group_quantiles(chunks: tuple[Any, ...], grouping: Any, groups: int, q: Any, method: str, nan: str, /) -> TopK[Any]: ...
+def factorize(chunks: tuple[Any, ...], codes: Any, size: int, is_text: bool, /) -> tuple[Any, int]: ...
+def arrow_import(x: Any, name: str, /) -> tuple[object, list[tuple[Any, ...]]]: ...
 def quantile_places(q: Sequence[float], method: str, length: int, /) -> list[tuple[int, int, float]]: ...
 def trimmed_mean(
     x: _Exporter | _Buffer | _Viewed, proportiontocut: float, dim: int | None = None, *, keepdim: bool = False,

@@ -11,16 +11,16 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from typing import Any
 
-    from ._engine import _Buffer, _Exporter, _Method, _NanUse, _Viewed
+    from ._engine import _Arrow, _Buffer, _Exporter, _Method, _NanUse, _Viewed
 
 
-def median(x: _Exporter | _Buffer | _Viewed | Sequence[Any], dim: int | Sequence[int] | None = None, keepdim: bool = False, *,
-           method: _Method = "lower", nan: _NanUse = "propagate", device: str | None = "auto", axis: Any = ...,
-           keepdims: Any = ..., weights: Any = None, lengths: Any = None) -> Any:
+def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int | Sequence[int] | None = None, keepdim: bool = False,
+           *, method: _Method = "lower", nan: _NanUse = "propagate", device: str | None = "auto", axis: Any = ...,
+           keepdims: Any = ..., weights: Any = None, lengths: Any = None, offsets: Any = None, by: Any = None) -> Any:
     """The median along an axis, by selection in place of a sort.
 
-    x, lengths: as in quantile. dim, or axis: the axis, or a tuple of axes; None, as in NumPy and torch, takes all elements.
-        keepdim=True, or keepdims=True, leaves 1 in place of the axis.
+    x, lengths, offsets, by: as in quantile. dim, or axis: the axis, or a tuple of axes; None, as in NumPy and torch, takes all
+        elements. keepdim=True, or keepdims=True, leaves 1 in place of the axis.
     method: of an even number of elements the lower of the two in the middle, as torch has it; "linear", as in NumPy, is
         half-way between the two; and all other methods of quantile. spiraltorch.numpy.median is a drop-in for NumPy's.
     nan: a row with NaN gives NaN ("propagate"), is ranked without them ("omit"), or is an "error".
@@ -37,6 +37,9 @@ def median(x: _Exporter | _Buffer | _Viewed | Sequence[Any], dim: int | Sequence
     >>> spiraltorch.median(x, dim=1, method="linear").tolist()
     [2.5, 7.5]
     """
+    if offsets is not None or by is not None:
+        return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, device=device, axis=axis, keepdims=keepdims, weights=weights,
+                        lengths=lengths, offsets=offsets, by=by)
     if isinstance(x, Value) and (method, nan) == ("lower", "propagate") and device in ("auto", "cpu", None) and weights is lengths is None:
         from ._core import torch_mode
 

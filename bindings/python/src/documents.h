@@ -4,7 +4,8 @@
 #define ST_PY_DOCUMENTS_H
 
 #define ST_PY_DOC_TOPK                                                                                                           \
-    "topk(x, k, dim=-1, largest=True, sorted=True, *, nan='greatest', lengths=None, device='auto', out=None, axis=...)\n--\n\n"  \
+    "topk(x, k, dim=-1, largest=True, sorted=True, *, nan='greatest', lengths=None, device='auto', out=None, axis=..., "         \
+    "offsets=None, by=None)\n--\n\n"                                                                                             \
     "The k largest elements along an axis, and where they are.\n\n"                                                              \
     "x: an array of 1 to 8 axes, of NumPy, torch, a library with DLPack, a buffer, or what NumPy can view, such as a\n"          \
     "    Series of pandas; float16, bfloat16, float32, float64, or an integer of 8 to 64 bits; any strides. It is read\n"        \
@@ -15,6 +16,10 @@
     "nan: where NaN ranks: 'greatest' (as torch), 'least', 'last' (after all numbers, as NumPy) or 'error'.\n"                   \
     "lengths: how many elements of each row count: integers, of the shape of x without the axis. A row of fewer\n"               \
     "    than k ends in index -1 and value 0.\n"                                                                                 \
+    "offsets: selects from each group x[offsets[i]:offsets[i + 1]] of 1-D values. The results have shape (groups, k), are\n"     \
+    "    padded as with lengths, and indices count within the group. An Arrow list column is treated the same way.\n"            \
+    "by: one key per element of 1-D values, in any order. Returns Grouped(keys, values, indices): the distinct keys in\n"        \
+    "    order of first appearance, and results of shape (groups, k) whose indices are positions in x.\n"                        \
     "device: where it runs: 'auto', or an id of devices(). out: a pair of arrays to fill, (values, indices).\n\n"                \
     "Returns TopK(values, indices), new arrays of x's library, or of NumPy for what it views: x's dtype and int64, with\n"       \
     "k in place of the axis.\n"                                                                                                  \
@@ -64,7 +69,7 @@
 
 #define ST_PY_DOC_RANK_WINDOW                                                                                                    \
     "rank_window(x, lo, hi, dim=-1, descending=False, sorted=True, *, nan='greatest', lengths=None, device='auto', "             \
-    "out=None, axis=...)\n--\n\n"                                                                                                \
+    "out=None, axis=..., offsets=None, by=None)\n--\n\n"                                                                         \
     "The elements of ranks lo to hi, hi left out, along an axis, as a sort would place them.\n\n"                                \
     "lo, hi: 0 <= lo <= hi <= the length of the axis; descending=True counts ranks from the largest. All else as in topk.\n\n"   \
     "Returns TopK(values, indices), with hi - lo in place of the axis, and raises what topk raises.\n\n"                         \
@@ -115,13 +120,15 @@
 
 #define ST_PY_DOC_QUANTILE                                                                                                       \
     "quantile(x, q, dim=None, *, method='linear', keepdim=False, nan='propagate', device='auto', axis=..., keepdims=..., "       \
-    "weights=None, lengths=None)\n"                                                                                              \
+    "weights=None, lengths=None, offsets=None, by=None)\n"                                                                       \
     "--\n\n"                                                                                                                     \
     "Quantiles along an axis, by selection in place of a sort.\n\n"                                                              \
     "x: as in topk. q: a number in 0 to 1, or a sequence or an array of them. dim, or axis: the axis, or a tuple of axes;\n"     \
     "    None, as in NumPy and torch, takes all elements. keepdim=True, or keepdims=True, leaves 1 in place of each.\n"          \
     "    x may also be a list of equally shaped arrays, which counts as axis 0. Masked elements are omitted.\n"                  \
     "lengths: as in topk, the number of leading elements to use in each row. An empty row gives NaN.\n"                          \
+    "offsets, by: groups of 1-D values, as in topk. The last axis of the result runs over the groups. With by, returns\n"        \
+    "    Grouped(keys, values, indices); indices has the first position of each value, or is None if method interpolates.\n"     \
     "weights: numbers from 0 on, shaped as x or as what is ranked. A quantile is then the least element up to which at\n"        \
     "    least q of the weight lies: the method inverted_cdf, and no other.\n"                                                   \
     "method: NumPy's names: linear, lower, higher, midpoint, nearest, inverted_cdf, averaged_inverted_cdf,\n"                    \

@@ -18,6 +18,7 @@
 #include "select/banding.h"
 #include "select/function_table.h"
 #include "select/gpu_select.h"
+#include "select/grouping.h"
 #include "select/merge.h"
 #include "select/ranking.h"
 #include "select/rolling.h"
@@ -58,6 +59,13 @@ static int add(PyObject *module, const char *name, PyObject *object) {
     return object == NULL ? -1 : PyModule_AddObjectRef(module, name, object);
 }
 
+static int add_groups(PyObject *module) {
+    PyObject *type = named_tuple_type("Grouped", "keys values indices", "The distinct keys, and the values and row numbers for each key.");
+    const int failed = add(module, "Grouped", type) < 0;
+    Py_XDECREF(type);
+    return failed || PyModule_AddFunctions(module, st_py_group_functions) < 0 ? -1 : PyModule_AddFunctions(module, st_py_key_functions);
+}
+
 static int execute(PyObject *module) {
     st_py_state *state = st_py_state_of(module);
     memset(state, 0, sizeof *state);
@@ -85,7 +93,7 @@ static int execute(PyObject *module) {
         PyModule_AddFunctions(module, st_py_sketch_functions) < 0 || PyModule_AddFunctions(module, st_py_agent_functions) < 0 || PyModule_AddFunctions(module, st_py_stage_functions) < 0)
         return -1;
     if (PyModule_AddFunctions(module, st_py_sparse_functions) < 0) return -1;
-    if (st_py_add_primitives(module) < 0 || st_py_add_device_functions(module) < 0) return -1;
+    if (add_groups(module) < 0 || st_py_add_primitives(module) < 0 || st_py_add_device_functions(module) < 0) return -1;
     return PyModule_AddStringConstant(module, "__version__", st_version());
 }
 

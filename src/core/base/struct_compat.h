@@ -46,6 +46,7 @@
 #define ST_LAST_st_index_search_options leave_out_ends
 #define ST_LAST_st_index_vectors replaces
 #define ST_LAST_st_json_parser release
+#define ST_LAST_st_key_column validity_offset
 #define ST_LAST_st_logit_changes penalties
 #define ST_LAST_st_memory_buffers indices_stride
 #define ST_LAST_st_merge_request indices

@@ -278,8 +278,9 @@ def test_integers_with_gaps_of_pandas():
         assert st.topk(pandas.Series([LARGE + 1, LARGE + 2], dtype=dtype), 1).indices.tolist() == [1]
     assert st.topk(pandas.Series([4, None, 7], dtype="Int64"), 1, nan="least").indices.tolist() == [2]
     assert st.topk(pandas.DataFrame({"a": [4, None], "b": [7.5, 2]}, dtype="Float64"), 1, 0, nan="least").indices.tolist() == [[0, 0]]
+    assert st.topk(pandas.Series([LARGE + 1, LARGE + 2, None], dtype="Int64"), 2).values.tolist() == [None, LARGE + 2]
     with pytest.raises(ValueError, match="x: its Int64 became float64"):
-        st.topk(pandas.Series([LARGE + 1, LARGE + 2, None], dtype="Int64"), 1)
+        st.band_compact(pandas.Series([LARGE + 1, LARGE + 2, None], dtype="Int64"), 0, 1)
     with pytest.raises(ValueError, match="x: its int64 became float64.*columns of one dtype"):
         st.topk(pandas.DataFrame({"a": [LARGE + 1, LARGE + 2], "b": [0.5, 1]}), 1, 0)
     assert st.topk(pandas.DataFrame({"a": [3, 4], "b": [1e300, 1]}), 1, 0).indices.tolist() == [[1, 0]]
@@ -291,8 +292,9 @@ def test_integers_with_gaps_of_polars_and_pyarrow():
     for make in (polars.Series, pyarrow.array, lambda numbers: pyarrow.chunked_array([numbers])):
         assert st.topk(make([LARGE + 1, LARGE + 2]), 1).indices.tolist() == [1]
         assert st.topk(make([4, None, 7]), 1, nan="least").indices.tolist() == [2]
+        assert st.topk(make([LARGE + 1, LARGE + 2, None]), 2).values.tolist() == [None, LARGE + 2]
         with pytest.raises(ValueError, match="x: its [Ii]nt64 became float64"):
-            st.topk(make([LARGE + 1, LARGE + 2, None]), 1)
+            st.band_compact(make([LARGE + 1, LARGE + 2, None]), 0, 1)
 
 
 def test_what_has_no_capsule_today_may_have_a_view():

@@ -102,7 +102,7 @@ def _of_array(x: Any, q: list[float], dim: Any, axis: Any, method: Any, nan: Any
 
 
 def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: Any = False, nan: Any = "propagate", device: Any = "auto",
-             axis: Any = ..., keepdims: Any = ..., weights: Any = None, lengths: Any = None) -> Any:
+             axis: Any = ..., keepdims: Any = ..., weights: Any = None, lengths: Any = None, offsets: None = None, by: None = None) -> Any:
     """The fallback of spiraltorch.quantile, which has already validated all arguments except x, the axes, weights and lengths."""
     _check_labels(x, weights)
     points = np.asarray(q, "f8")

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "arrays/arrays.h"
+#include "arrays/arrow.h"
 #include "common/callbacks.h"
 
 /* The head of a dtype, and of an array. */
@@ -208,17 +209,19 @@ static PyObject *numbers_of(PyObject *object, PyObject *view) {
 
 int st_py_numpy_view(st_py_state *state, PyObject *object, const char *name, st_py_array *array) {
     PyObject *type = (PyObject *)Py_TYPE(object);
-    if (!PyObject_HasAttr(type, ST_PY_INTERNED(state, __array__)) && !PyObject_HasAttr(type, ST_PY_INTERNED(state, __array_interface__))) return 0;
+    const int has_array =
+        PyObject_HasAttr(type, ST_PY_INTERNED(state, __array__)) || PyObject_HasAttr(type, ST_PY_INTERNED(state, __array_interface__));
+    if (!has_array && !st_py_is_arrow(state, object)) return 0;
     if (st_py_warn_of_lazy(object, name) < 0) return -1;
-    PyObject *module = PyImport_ImportModule("spiraltorch._core.masks");
-    array->view = module == NULL ? NULL : PyObject_CallMethod(module, "unmasked_array", "Os", object, name);
+    PyObject *module = PyImport_ImportModule(has_array ? "spiraltorch._core.masks" : "spiraltorch._select.columns");
+    array->view = module == NULL ? NULL : PyObject_CallMethod(module, has_array ? "unmasked_array" : "import_array", "Os", object, name);
     Py_XDECREF(module);
-    if (array->view != NULL && PyObject_HasAttrString(type, "to_numpy")) array->view = numbers_of(object, array->view);
+    if (array->view != NULL && has_array && PyObject_HasAttrString(type, "to_numpy")) array->view = numbers_of(object, array->view);
     if (array->view == NULL) return -1;
     array->object = array->view;
     int found = st_py_numpy_import(state, array->view, name, 0, array);
     if (found == 0) found = st_py_buffer_import(array->view, name, 0, array);
-    return found > 0 && check_exact(object, name, array) < 0 ? -1 : found;
+    return found > 0 && has_array && check_exact(object, name, array) < 0 ? -1 : found;
 }
 
 int st_py_numpy_is_same(const st_py_array *array) {

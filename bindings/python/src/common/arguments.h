@@ -5,7 +5,7 @@
 
 #include "common/binding.h"
 
-enum { ST_PY_MOST_ARGUMENTS = 12 };
+enum { ST_PY_MOST_ARGUMENTS = 14 };
 
 /* What a function takes, in order: names are ST_PY_NAME_*. */
 typedef struct st_py_signature {

@@ -10,6 +10,7 @@
 #include "select/explain.h"
 #include "arrays/lengths.h"
 #include "select/gpu_select.h"
+#include "select/grouping.h"
 #include "arrays/outcomes.h"
 #include "select/selecting.h"
 
@@ -221,16 +222,19 @@ static PyObject *topk_of_times(const question *asked) {
 
 PyObject *st_py_topk(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
     static const st_py_signature signature = {
-        "topk", 0, 5, 2, 10,
-        {NAME(x), NAME(k), NAME(dim), NAME(largest), NAME(sorted), NAME(nan), NAME(lengths), NAME(device), NAME(out), NAME(axis)}};
-    PyObject *v[ST_PY_MOST_ARGUMENTS];
+        "topk", 0, 5, 2, 12,
+        {NAME(x), NAME(k), NAME(dim), NAME(largest), NAME(sorted), NAME(nan), NAME(lengths), NAME(device), NAME(out), NAME(axis),
+         NAME(offsets), NAME(by)}};
+    const st_py_state *state = st_py_state_of(module);
+    PyObject *v[ST_PY_MOST_ARGUMENTS], *found;
     const char *axis_name = "dim";
     int is_largest;
-    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0) return NULL;
+    if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0) return NULL;
+    if (st_py_try_groups(state, "topk", v[0], v[10], v[11], arguments, count, keywords, &found)) return found;
     if (st_py_read_alias(&v[2], &axis_name, v[9], "axis") < 0 || st_py_read_flag(v[3], 1, &is_largest) < 0) return NULL;
     const question asked = {.kind = is_largest ? ST_TOPK : ST_BOTTOMK, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2],
                             .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7], .out = v[8]};
-    PyObject *found = answer(module, &asked);
+    found = answer(module, &asked);
     const int has_out = asked.out != NULL && asked.out != Py_None;
     return found == NULL && !has_out && st_py_was_time(asked.x) ? topk_of_times(&asked) : found;
 }
@@ -284,12 +288,15 @@ PyObject *st_py_bottomk2d(PyObject *module, PyObject *const *arguments, Py_ssize
 
 PyObject *st_py_rank_window(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
     static const st_py_signature signature = {
-        "rank_window", 0, 6, 3, 11,
-        {NAME(x), NAME(lo), NAME(hi), NAME(dim), NAME(descending), NAME(sorted), NAME(nan), NAME(lengths), NAME(device), NAME(out), NAME(axis)}};
-    PyObject *v[ST_PY_MOST_ARGUMENTS];
+        "rank_window", 0, 6, 3, 13,
+        {NAME(x), NAME(lo), NAME(hi), NAME(dim), NAME(descending), NAME(sorted), NAME(nan), NAME(lengths), NAME(device), NAME(out), NAME(axis),
+         NAME(offsets), NAME(by)}};
+    const st_py_state *state = st_py_state_of(module);
+    PyObject *v[ST_PY_MOST_ARGUMENTS], *found;
     const char *axis_name = "dim";
     int is_descending;
-    if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0) return NULL;
+    if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0) return NULL;
+    if (st_py_try_groups(state, "rank_window", v[0], v[11], v[12], arguments, count, keywords, &found)) return found;
     if (st_py_read_alias(&v[3], &axis_name, v[10], "axis") < 0 || st_py_read_flag(v[4], 0, &is_descending) < 0) return NULL;
     const question asked = {.kind = ST_WINDOW, .descending = is_descending, .axis_name = axis_name, .x = v[0], .lo = v[1], .hi = v[2],
                             .dim = v[3], .sorted = v[5], .nan = v[6], .lengths = v[7], .device = v[8], .out = v[9]};

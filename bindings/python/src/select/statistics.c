@@ -9,6 +9,7 @@
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/narrow.h"
+#include "select/grouping.h"
 #include "select/quantile_blocks.h"
 
 static const char *const nan_words[] = {"propagate", "omit", "error", NULL}; /* in the order of ST_PY_NAN_PROPAGATES */
@@ -140,14 +141,14 @@ static int is_list(PyObject *given) { return given != NULL && (PyTuple_Check(giv
 static int is_given(PyObject *value) { return value != NULL && value != Py_None; }
 
 PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
-    enum { X, Q, DIM, METHOD, KEEPDIM, NAN_USE, DEVICE, AXIS, KEEPDIMS, WEIGHTS, LENGTHS, COUNT };
+    enum { X, Q, DIM, METHOD, KEEPDIM, NAN_USE, DEVICE, AXIS, KEEPDIMS, WEIGHTS, LENGTHS, OFFSETS, BY, COUNT };
     static const st_py_signature signature = {.function = "quantile",
                                               .positional = 3,
                                               .required = 2,
                                               .count = COUNT,
                                               .names = {ST_PY_NAME_x, ST_PY_NAME_q, ST_PY_NAME_dim, ST_PY_NAME_method, ST_PY_NAME_keepdim,
                                                         ST_PY_NAME_nan, ST_PY_NAME_device, ST_PY_NAME_axis, ST_PY_NAME_keepdims,
-                                                        ST_PY_NAME_weights, ST_PY_NAME_lengths}};
+                                                        ST_PY_NAME_weights, ST_PY_NAME_lengths, ST_PY_NAME_offsets, ST_PY_NAME_by}};
     st_py_state *state = st_py_state_of(module);
     PyObject *values[COUNT], *result = NULL;
     if (st_py_read_arguments(state, &signature, arguments, count, keywords, values) < 0) {
@@ -156,6 +157,7 @@ PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_
         return st_py_forward(ST_PY_TENSOR_SELECTION, "_torch_quantile", arguments, count, keywords);
     }
     PyObject *given = values[X];
+    if (st_py_try_groups(state, "quantile", given, values[OFFSETS], values[BY], arguments, count, keywords, &result)) return result;
     place where = {.dim = values[DIM], .axis = values[AXIS], .keepdim = values[KEEPDIM], .keepdims = values[KEEPDIMS]};
     st_py_array x;
     st_py_job work = {.compute = st_py_compute_quantiles};

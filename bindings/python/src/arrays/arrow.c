@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* arrow.c - see arrow.h. The structs follow the specifications of the Arrow C data interface and C stream interface. */
+#include "arrays/arrow.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct arrow_schema {
+    const char *format, *name, *metadata;
+    int64_t flags, child_count;
+    struct arrow_schema **children, *dictionary;
+    void (*release)(struct arrow_schema *);
+    void *private_data;
+} arrow_schema;
+
+typedef struct arrow_array {
+    int64_t length, null_count, offset, buffer_count, child_count;
+    const void **buffers;
+    struct arrow_array **children, *dictionary;
+    void (*release)(struct arrow_array *);
+    void *private_data;
+} arrow_array;
+
+typedef struct arrow_stream {
+    int (*get_schema)(struct arrow_stream *, arrow_schema *);
+    int (*get_next)(struct arrow_stream *, arrow_array *);
+    const char *(*get_last_error)(struct arrow_stream *);
+    void (*release)(struct arrow_stream *);
+    void *private_data;
+} arrow_stream;
+
+/* Deeper types are described without their children. No supported type is that deep. */
+enum { MAX_DEPTH = 4 };
+
+static const char array_name[] = "arrow_array";
+
+int st_py_is_arrow(const st_py_state *state, PyObject *object) {
+    PyTypeObject *type = Py_TYPE(object);
+    if (type == state->numpy.type || type == state->torch.type || type == state->tensor) return 0;
+    return PyObject_HasAttr((PyObject *)type, ST_PY_INTERNED(state, __arrow_c_stream__)) ||
+           PyObject_HasAttr((PyObject *)type, ST_PY_INTERNED(state, __arrow_c_array__));
+}
+
+/* Takes over `item`, which may be NULL with an exception. */
+static int append(PyObject *list, PyObject *item) {
+    const int status = item == NULL ? -1 : PyList_Append(list, item);
+    Py_XDECREF(item);
+    return status;
+}
+
+static int is_consistent(const arrow_schema *schema, const arrow_array *array) {
+    if (schema == NULL || schema->format == NULL || (schema->child_count > 0 && schema->children == NULL)) return 0;
+    return array == NULL || (array->length >= 0 && array->offset >= 0 && array->child_count == schema->child_count &&
+                             (array->buffer_count <= 0 || array->buffers != NULL) && (array->child_count <= 0 || array->children != NULL) &&
+                             (array->dictionary == NULL) == (schema->dictionary == NULL));
+}
+
+/* array NULL: an empty chunk without buffers. */
+static PyObject *describe(const char *name, const arrow_schema *schema, const arrow_array *array, int depth) {
+    static const arrow_array empty;
+    if (!is_consistent(schema, array)) return PyErr_Format(PyExc_ValueError, "%s: its Arrow array does not match its schema", name);
+    const arrow_array *shown = array != NULL ? array : &empty;
+    PyObject *addresses = PyList_New(0), *children = PyList_New(0), *dictionary = NULL, *result = NULL;
+    int failed = addresses == NULL || children == NULL;
+    for (int64_t i = 0; i < shown->buffer_count && !failed; i++)
+        failed = append(addresses, PyLong_FromSize_t((uintptr_t)shown->buffers[i])) < 0;
+    for (int64_t i = 0; i < schema->child_count && depth < MAX_DEPTH && !failed; i++)
+        failed = append(children, describe(name, schema->children[i], array != NULL ? array->children[i] : NULL, depth + 1)) < 0;
+    if (!failed)
+        dictionary = schema->dictionary != NULL && depth < MAX_DEPTH ? describe(name, schema->dictionary, shown->dictionary, depth + 1)
+                                                                     : Py_NewRef(Py_None);
+    if (dictionary != NULL)
+        result = Py_BuildValue("sLLLOOO", schema->format, (long long)shown->length, (long long)shown->null_count, (long long)shown->offset,
+                               addresses, children, dictionary);
+    Py_XDECREF(dictionary);
+    Py_XDECREF(children);
+    Py_XDECREF(addresses);
+    return result;
+}
+
+static PyObject *import_array(PyObject *capsules, const char *name) {
+    if (!PyTuple_Check(capsules) || PyTuple_Size(capsules) != 2)
+        return PyErr_Format(PyExc_TypeError, "%s: __arrow_c_array__ did not return two capsules", name);
+    const arrow_schema *schema = PyCapsule_GetPointer(PyTuple_GetItem(capsules, 0), "arrow_schema");
+    const arrow_array *array = schema == NULL ? NULL : PyCapsule_GetPointer(PyTuple_GetItem(capsules, 1), array_name);
+    if (array == NULL) return NULL;
+    if (schema->release == NULL || array->release == NULL) return PyErr_Format(PyExc_ValueError, "%s: its Arrow array was released", name);
+    PyObject *chunk = describe(name, schema, array, 0);
+    return chunk == NULL ? NULL : Py_BuildValue("O[N]", capsules, chunk);
+}
+
+/* A producer's release callback may run Python code, which must not see a pending exception. */
+static void release_array(PyObject *capsule) {
+    PyObject *type, *value, *traceback;
+    PyErr_Fetch(&type, &value, &traceback);
+    arrow_array *array = PyCapsule_GetPointer(capsule, array_name);
+    if (array->release != NULL) array->release(array);
+    free(array);
+    PyErr_Restore(type, value, traceback);
+}
+
+static int fail_stream(arrow_stream *stream, const char *name, int code) {
+    const char *message = stream->get_last_error(stream);
+    PyErr_Format(PyExc_OSError, "%s: its Arrow stream failed: %s", name, message != NULL ? message : strerror(code));
+    return -1;
+}
+
+/* Appends the next array to both lists. Returns 1, 0 at the end of the stream, or -1. */
+static int read_chunk(arrow_stream *stream, const arrow_schema *schema, const char *name, PyObject *owners, PyObject *chunks) {
+    arrow_array *array = calloc(1, sizeof *array);
+    PyObject *owner = array == NULL ? PyErr_NoMemory() : PyCapsule_New(array, array_name, release_array);
+    if (owner == NULL) free(array);
+    if (append(owners, owner) < 0 || array == NULL) return -1;
+    PyThreadState *thread = PyEval_SaveThread(); /* a query engine's threads may need the GIL to produce the array */
+    const int code = stream->get_next(stream, array);
+    PyEval_RestoreThread(thread);
+    if (code != 0) {
+        array->release = NULL;
+        return fail_stream(stream, name, code);
+    }
+    if (array->release == NULL) return 0;
+    return append(chunks, describe(name, schema, array, 0)) < 0 || PyErr_CheckSignals() < 0 ? -1 : 1;
+}
+
+static PyObject *import_stream(PyObject *capsule, const char *name) {
+    arrow_stream *stream = PyCapsule_GetPointer(capsule, "arrow_array_stream");
+    arrow_schema schema = {.release = NULL};
+    if (stream == NULL) return NULL;
+    if (stream->release == NULL) return PyErr_Format(PyExc_ValueError, "%s: its Arrow stream was released", name);
+    PyThreadState *thread = PyEval_SaveThread();
+    const int code = stream->get_schema(stream, &schema);
+    PyEval_RestoreThread(thread);
+    if (code != 0) {
+        fail_stream(stream, name, code);
+        return NULL;
+    }
+    PyObject *owners = PyList_New(0), *chunks = PyList_New(0);
+    int status = owners == NULL || chunks == NULL ? -1 : 1;
+    while (status > 0) status = read_chunk(stream, &schema, name, owners, chunks);
+    if (status == 0 && PyList_Size(chunks) == 0) status = append(chunks, describe(name, &schema, NULL, 0));
+    PyObject *result = status == 0 ? PyTuple_Pack(2, owners, chunks) : NULL;
+    Py_XDECREF(chunks);
+    Py_XDECREF(owners);
+    if (schema.release != NULL) schema.release(&schema);
+    return result;
+}
+
+PyObject *st_py_arrow_import(PyObject *module, PyObject *arguments) {
+    const st_py_state *state = st_py_state_of(module);
+    PyObject *object, *type, *value, *traceback;
+    const char *name;
+    if (!PyArg_ParseTuple(arguments, "Os:arrow_import", &object, &name)) return NULL;
+    PyObject *const array_method = ST_PY_INTERNED(state, __arrow_c_array__);
+    const int is_array = PyObject_HasAttr((PyObject *)Py_TYPE(object), array_method);
+    PyObject *exported = PyObject_CallMethodObjArgs(object, is_array ? array_method : ST_PY_INTERNED(state, __arrow_c_stream__), NULL);
+    if (exported == NULL) return NULL;
+    PyObject *result = is_array ? import_array(exported, name) : import_stream(exported, name);
+    PyErr_Fetch(&type, &value, &traceback);
+    Py_DECREF(exported);
+    PyErr_Restore(type, value, traceback);
+    return result;
+}

@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * grouping.c - see grouping.h. Values are a tuple of chunks, each (1-D array, validity bitmap or None, first bit). Groups are given by
+ * int32 codes and their number, or by int64 offsets and -1. Offsets require a single chunk without nulls.
+ */
+#include "select/grouping.h"
+
+#include <stdlib.h>
+
+#include "arrays/arrow.h"
+#include "arrays/outcomes.h"
+#include "common/arguments.h"
+#include "common/callbacks.h"
+#include "select/statistics.h"
+
+/* An array with DLPack does not need NumPy, which _select/groups.py imports. */
+static int must_avoid_numpy(const st_py_state *state, PyObject *x) {
+    return PyDict_GetItemString(PyImport_GetModuleDict(), "numpy") == NULL &&
+           PyObject_HasAttr((PyObject *)Py_TYPE(x), ST_PY_INTERNED(state, __dlpack__));
+}
+
+int st_py_try_groups(const st_py_state *state, const char *function, PyObject *x, PyObject *offsets, PyObject *by,
+                     PyObject *const *arguments, Py_ssize_t count, PyObject *keywords, PyObject **result) {
+    const int has_groups = (offsets != NULL && offsets != Py_None) || (by != NULL && by != Py_None);
+    if (!has_groups && (!st_py_is_arrow(state, x) || must_avoid_numpy(state, x))) return 0;
+    *result = st_py_forward("spiraltorch._select.groups", function, arguments, count, keywords);
+    if (*result != Py_NotImplemented) return 1;
+    Py_CLEAR(*result);
+    return 0;
+}
+
+int st_py_open_validity(PyObject *validity, int64_t bits, Py_buffer *view, const uint8_t **bytes) {
+    *bytes = NULL;
+    if (validity == Py_None) return 0;
+    if (PyObject_GetBuffer(validity, view, PyBUF_SIMPLE) < 0) return -1;
+    *bytes = view->buf;
+    if ((bits + 7) / 8 <= view->len) return 0;
+    PyErr_SetString(PyExc_ValueError, "the validity bitmap is too short");
+    return -1;
+}
+
+typedef struct held_chunk {
+    st_py_array array;
+    Py_buffer validity;
+} held_chunk;
+
+/* What a call holds. Zero-initialize it. */
+typedef struct grouped_call {
+    held_chunk *held;
+    st_chunk *chunks;
+    Py_ssize_t count;   /* of chunks that were imported */
+    Py_buffer grouping; /* codes or offsets */
+    int has_offsets;
+    int64_t groups;
+    st_py_outcome values, indices;
+    st_py_context *context;
+} grouped_call;
+
+static int open_chunk(st_py_state *state, PyObject *item, grouped_call *call) {
+    held_chunk *held = &call->held[call->count];
+    st_chunk *chunk = &call->chunks[call->count];
+    PyObject *array, *validity;
+    int first_bit;
+    if (!PyArg_ParseTuple(item, "OOi", &array, &validity, &first_bit) || st_py_array_import(state, array, "x", 0, &held->array) < 0)
+        return -1;
+    call->count++;
+    if (held->array.dims != 1 || held->array.dtype != call->held->array.dtype) {
+        PyErr_Format(PyExc_ValueError, "x: has %d axes; groups require 1-D values of one dtype", held->array.dims);
+        return -1;
+    }
+    *chunk = (st_chunk){held->array.data, held->array.shape[0], held->array.strides[0], NULL, first_bit};
+    return st_py_open_validity(validity, first_bit + chunk->length, &held->validity, &chunk->validity);
+}
+
+static int open_grouping(PyObject *grouping, int64_t groups, grouped_call *call) {
+    int64_t rows = 0;
+    for (Py_ssize_t i = 0; i < call->count; i++) rows += call->chunks[i].length;
+    if (PyObject_GetBuffer(grouping, &call->grouping, PyBUF_SIMPLE) < 0) return -1;
+    call->has_offsets = groups < 0;
+    call->groups = call->has_offsets ? call->grouping.len / (Py_ssize_t)sizeof(int64_t) - 1 : groups;
+    const int64_t *offsets = call->grouping.buf;
+    if (call->has_offsets ? call->groups >= 0 && call->count == 1 && call->chunks->validity == NULL && offsets[call->groups] <= rows
+                          : call->grouping.len == rows * (int64_t)sizeof(int32_t))
+        return 0;
+    PyErr_SetString(PyExc_ValueError, "the offsets or codes do not match the values");
+    return -1;
+}
+
+static int open_call(st_py_state *state, PyObject *chunks, PyObject *grouping, int64_t groups, grouped_call *call) {
+    const Py_ssize_t count = PyTuple_Size(chunks);
+    if (count < 1) {
+        PyErr_SetString(PyExc_ValueError, "x: has no chunks");
+        return -1;
+    }
+    call->held = calloc((size_t)count, sizeof *call->held);
+    call->chunks = calloc((size_t)count, sizeof *call->chunks);
+    if (call->held == NULL || call->chunks == NULL) {
+        PyErr_NoMemory();
+        return -1;
+    }
+    for (Py_ssize_t i = 0; i < count; i++)
+        if (open_chunk(state, PyTuple_GetItem(chunks, i), call) < 0) return -1;
+    return open_grouping(grouping, groups, call);
+}
+
+/* Creates the outputs and enters the context. */
+static int begin_run(st_py_state *state, grouped_call *call, st_dtype dtype, int32_t dims, const int64_t *shape, int has_indices) {
+    const st_py_array *like = &call->held->array;
+    if (st_py_outcome_make(state, like, dtype, dims, shape, &call->values) < 0) return -1;
+    if (has_indices && st_py_outcome_make(state, like, ST_I64, dims, shape, &call->indices) < 0) return -1;
+    for (Py_ssize_t i = 0; i < call->count; i++)
+        if (st_py_array_check_same(state, &call->held[i].array, "x") < 0) return -1;
+    return (call->context = st_py_context_enter_here(state)) == NULL ? -1 : 0;
+}
+
+/* Leaves the context, and returns (values, indices or None). */
+static PyObject *end_run(st_py_state *state, grouped_call *call, st_status status) {
+    if (status != ST_OK) st_py_raise(state, status);
+    if (st_py_context_leave(call->context) < 0 || status != ST_OK) return NULL;
+    const st_py_array *like = &call->held->array;
+    PyObject *values = st_py_outcome_finish(state, like, &call->values);
+    if (values == NULL) return NULL;
+    PyObject *items[] = {values, call->indices.object != NULL ? st_py_outcome_finish(state, like, &call->indices) : Py_NewRef(Py_None)};
+    return st_py_named_tuple(state->topk, 2, items);
+}
+
+static void close_call(grouped_call *call) {
+    st_py_outcome_drop(&call->indices);
+    st_py_outcome_drop(&call->values);
+    PyBuffer_Release(&call->grouping);
+    for (Py_ssize_t i = 0; i < call->count; i++) {
+        PyBuffer_Release(&call->held[i].validity);
+        st_py_array_release(&call->held[i].array);
+    }
+    free(call->chunks);
+    free(call->held);
+}
+
+static PyObject *run_rank(st_py_state *state, grouped_call *call, st_rank_request *request) {
+    const int64_t shape[] = {call->groups, request->hi - request->lo};
+    request->rows = call->groups;
+    request->dtype = call->held->array.dtype;
+    request->col_stride = call->chunks->length > 1 ? call->chunks->stride : 1;
+    if (begin_run(state, call, request->dtype, 2, shape, 1) < 0) return NULL;
+    st_context *engine = st_py_context_engine(call->context);
+    const st_rank_buffers buffers = {
+        .struct_size = sizeof buffers, .input = call->chunks->data, .values = call->values.array.data, .indices = call->indices.array.data};
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status =
+        call->has_offsets ? st_group_rank(engine, request, call->grouping.buf, &buffers)
+                          : st_keyed_rank(engine, request, call->chunks, call->count, call->grouping.buf, buffers.values, buffers.indices);
+    PyEval_RestoreThread(thread);
+    return end_run(state, call, status);
+}
+
+static PyObject *group_rank(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *chunks, *grouping, *nan, *result = NULL;
+    long long groups, lo, hi;
+    int is_descending, is_sorted;
+    if (!PyArg_ParseTuple(arguments, "O!OLLLppO", &PyTuple_Type, &chunks, &grouping, &groups, &lo, &hi, &is_descending, &is_sorted, &nan))
+        return NULL;
+    if (lo < 0 || hi < lo) return PyErr_Format(PyExc_ValueError, "the ranks %lld to %lld are invalid", lo, hi);
+    st_rank_request request;
+    st_rank_request_init(&request, lo > 0 ? ST_WINDOW : is_descending ? ST_TOPK : ST_BOTTOMK, 0, 0, hi);
+    request.lo = lo;
+    request.hi = hi;
+    request.descending = is_descending;
+    request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
+    grouped_call call = {.count = 0};
+    if (st_py_read_word(nan, "nan", st_py_nan_words, &request.nan_rule) == 0 && open_call(state, chunks, grouping, groups, &call) == 0)
+        result = run_rank(state, &call, &request);
+    close_call(&call);
+    return result;
+}
+
+/* lead: the number of quantiles if they are an axis of the result, otherwise -1. */
+static PyObject *run_quantiles(st_py_state *state, grouped_call *call, st_quantile_request *request, const double *q, int64_t lead) {
+    const int64_t shape[] = {lead, call->groups};
+    const int has_indices = !call->has_offsets && st_quantile_dtype(ST_I64, request->method) == ST_I64;
+    request->rows = request->value_stride = call->groups;
+    request->value_row_stride = 1;
+    request->count = lead < 0 ? 1 : lead;
+    request->dtype = call->held->array.dtype;
+    request->col_stride = call->chunks->length > 1 ? call->chunks->stride : 1;
+    if (begin_run(state, call, st_quantile_dtype(request->dtype, request->method), lead < 0 ? 1 : 2, shape + (lead < 0), has_indices) < 0)
+        return NULL;
+    st_context *engine = st_py_context_engine(call->context);
+    void *values = call->values.array.data, *indices = has_indices ? call->indices.array.data : NULL;
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = call->has_offsets
+                                 ? st_group_quantiles(engine, request, call->grouping.buf, call->chunks->data, q, values)
+                                 : st_keyed_quantiles(engine, request, call->chunks, call->count, call->grouping.buf, q, values, indices);
+    PyEval_RestoreThread(thread);
+    return end_run(state, call, status);
+}
+
+static PyObject *group_quantiles(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *chunks, *grouping, *quantiles, *method, *nan, *result = NULL;
+    long long groups;
+    double *q = NULL;
+    int64_t lead;
+    if (!PyArg_ParseTuple(arguments, "O!OLOOO", &PyTuple_Type, &chunks, &grouping, &groups, &quantiles, &method, &nan)) return NULL;
+    st_quantile_request request;
+    st_quantile_request_init(&request, 0, 0, 0);
+    grouped_call call = {.count = 0};
+    if (st_py_read_method(method, &request.method) == 0 && st_py_read_nan_use(nan, &request.nan) == 0 &&
+        st_py_read_quantiles(quantiles, &q, &lead) == 0 && open_call(state, chunks, grouping, groups, &call) == 0)
+        result = run_quantiles(state, &call, &request, q, lead);
+    close_call(&call);
+    free(q);
+    return result;
+}
+
+PyMethodDef st_py_group_functions[] = {
+    {"group_rank", group_rank, METH_VARARGS, "Return the values and indices of a rank window of each group."},
+    {"group_quantiles", group_quantiles, METH_VARARGS, "Return the quantiles of each group, and their rows or None."},
+    {"arrow_import", st_py_arrow_import, METH_VARARGS, "Return the owner and the chunks of an Arrow array or stream."},
+    {NULL, NULL, 0, NULL}};

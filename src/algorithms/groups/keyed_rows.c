@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* keyed_rows.c - see keyed_rows.h. Each code is read once per pass and checked, because another thread may be changing it. */
+#include "groups/keyed_rows.h"
+
+#include <math.h>
+
+#include "base/cancellation.h"
+#include "base/fail.h"
+#include "base/memory.h"
+#include "groups/validity.h"
+#include "rank/element_number.h"
+#include "rank/request.h"
+
+enum { ROWS_PER_POLL = 1 << 16 };
+
+static st_status check_chunk(const st_keyed_rows *rows, int64_t number) {
+    const st_chunk *chunk = &rows->chunks[number];
+    const st_rank_request row = {.dtype = rows->dtype, .rows = 1, .cols = chunk->length, .col_stride = chunk->stride};
+    int64_t low, high;
+    if (chunk->length < 0 || chunk->length > (INT64_MAX >> 4) - rows->count || !st_request_extent(&row, &low, &high))
+        return st_fail(ST_E_ARGUMENT, "chunks[%lld] has a negative length, or its length or stride is too large", (long long)number);
+    if (chunk->validity_offset < 0 || chunk->validity_offset > INT64_MAX - chunk->length)
+        return st_fail(ST_E_ARGUMENT, "chunks[%lld].validity_offset is negative or too large", (long long)number);
+    if (chunk->length == 0) return ST_OK;
+    if (chunk->data == NULL) return st_fail(ST_E_ARGUMENT, "chunks[%lld].data is NULL", (long long)number);
+    return st_input_check(chunk->data, rows->dtype, 1, chunk->length, 0, chunk->stride);
+}
+
+st_status st_keyed_rows_check(st_keyed_rows *rows, int64_t groups) {
+    if (groups > INT32_MAX) return st_fail(ST_E_ARGUMENT, "rows is %lld; codes allow at most %d groups", (long long)groups, INT32_MAX);
+    if (rows->chunk_count < 0) return st_fail(ST_E_ARGUMENT, "chunk_count is %lld; it must be at least 0", (long long)rows->chunk_count);
+    if (rows->chunk_count > 0 && rows->chunks == NULL) return st_fail(ST_E_ARGUMENT, "chunks is NULL");
+    rows->groups = (size_t)groups;
+    rows->size = (size_t)st_dtype_size(rows->dtype);
+    for (int64_t i = 0; i < rows->chunk_count; i++) {
+        const st_status status = check_chunk(rows, i);
+        if (status != ST_OK) return status;
+        rows->count += rows->chunks[i].length;
+        rows->has_integer_nulls |= rows->chunks[i].validity != NULL && !st_is_float(rows->dtype);
+    }
+    if (rows->count > 0 && rows->codes == NULL) return st_fail(ST_E_ARGUMENT, "codes is NULL");
+    if (st_is_float(rows->dtype)) {
+        uint64_t nan;
+        st_element_store(rows->dtype, &nan, NAN);
+        rows->nan_bits = st_element_bits(&nan, (uint32_t)rows->size * 8);
+    }
+    return ST_OK;
+}
+
+/* ---- Passes ---- */
+
+static st_status load_groups(const st_keyed_rows *rows, st_keyed_block *block) {
+    const uint32_t groups = (uint32_t)rows->groups;
+    const size_t count = block->count;
+    uint32_t is_special = 0;
+    memcpy(block->groups, rows->codes + block->first, count * sizeof *rows->codes);
+    for (size_t i = 0; i < count; i++) is_special |= block->groups[i] >= groups;
+    for (size_t i = 0; is_special && i < count; i++) {
+        if (block->groups[i] + 1 > groups)
+            return st_fail(ST_E_ARGUMENT, "codes[%lld] is %d; it must be -1 or less than the number of groups, %u",
+                           (long long)block->first + (long long)i, (int32_t)block->groups[i], groups);
+        block->groups[i] = block->groups[i] < groups ? block->groups[i] : groups;
+    }
+    return ST_OK;
+}
+
+INLINE void load_bits(size_t size, const st_chunk *chunk, int64_t start, st_keyed_block *block) {
+    const ptrdiff_t step = (ptrdiff_t)chunk->stride * (ptrdiff_t)size, count = (ptrdiff_t)block->count;
+    const char *const first = (const char *)chunk->data + start * step;
+    if (size == sizeof *block->bits && chunk->stride == 1) {
+        memcpy(block->bits, first, block->count * size);
+        return;
+    }
+#pragma GCC unroll 4
+    for (ptrdiff_t i = 0; i < count; i++) {
+        union {
+            uint8_t u8;
+            uint16_t u16;
+            uint32_t u32;
+            uint64_t u64;
+        } element;
+        memcpy(&element, first + i * step, size);
+        block->bits[i] = size == 1 ? element.u8 : size == 2 ? element.u16 : size == 4 ? element.u32 : element.u64;
+    }
+}
+
+static void load_values(const st_keyed_rows *rows, const st_chunk *chunk, int64_t start, st_keyed_block *block) {
+    switch (rows->size) {
+        case 1: load_bits(1, chunk, start, block); break;
+        case 2: load_bits(2, chunk, start, block); break;
+        case 4: load_bits(4, chunk, start, block); break;
+        default: load_bits(8, chunk, start, block); break;
+    }
+    block->has_nulls = chunk->validity != NULL && rows->has_integer_nulls;
+    for (size_t i = 0; chunk->validity != NULL && i < block->count; i++) {
+        block->is_null[i] = (uint8_t)st_is_null(chunk->validity, chunk->validity_offset + start + (int64_t)i);
+        block->bits[i] ^= (block->bits[i] ^ rows->nan_bits) & -(uint64_t)block->is_null[i];
+    }
+}
+
+static st_status reject_nan(const st_keyed_rows *rows, const st_keyed_block *block) {
+    const st_order order = st_order_of(rows->dtype, 0, ST_NAN_GREATEST);
+    for (size_t i = 0; i < block->count; i++) {
+        const int is_nan = (block->bits[i] & order.mask >> 1) > order.infinity || (block->has_nulls && block->is_null[i]);
+        if (is_nan && block->groups[i] < rows->groups)
+            return st_fail(ST_E_NAN, "row %lld is NaN or null, and the rule is error", (long long)block->first + (long long)i);
+    }
+    return ST_OK;
+}
+
+st_status st_keyed_pass(const st_keyed_rows *rows, void (*visit)(void *argument, const st_keyed_block *block), void *argument) {
+    st_keyed_block block;
+    block.first = 0;
+    for (const st_chunk *chunk = rows->chunks; block.first < rows->count; chunk++) {
+        for (int64_t start = 0; start < chunk->length; start += ST_KEYED_BLOCK) {
+            if (start % ROWS_PER_POLL == 0 && st_is_stopped()) return st_stopped();
+            block.count = (size_t)(chunk->length - start < ST_KEYED_BLOCK ? chunk->length - start : ST_KEYED_BLOCK);
+            load_values(rows, chunk, start, &block);
+            st_status status = load_groups(rows, &block);
+            if (status == ST_OK && rows->rejects_nan) status = reject_nan(rows, &block);
+            if (status != ST_OK) return status;
+            visit(argument, &block);
+            block.first += (int64_t)block.count;
+        }
+    }
+    return ST_OK;
+}
+
+/* ---- Counting sort ---- */
+
+typedef struct counting {
+    int64_t *counts; /* negative for a group that a null has emptied */
+    st_null_use nulls;
+} counting;
+
+static void count_block(void *argument, const st_keyed_block *block) {
+    const counting job = *(const counting *)argument;
+    const size_t count = block->count;
+    for (size_t i = 0; i < count; i++) job.counts[block->groups[i]]++;
+    for (size_t i = 0; block->has_nulls && job.nulls != ST_NULL_KEPT && i < count; i++) {
+        int64_t *total = &job.counts[block->groups[i]];
+        if (block->is_null[i]) *total = job.nulls == ST_NULL_DROPPED ? *total - 1 : INT64_MIN;
+    }
+}
+
+st_status st_keyed_offsets(const st_keyed_rows *rows, st_null_use nulls, int64_t *offsets) {
+    counting job = {offsets + 1, nulls};
+    memset(offsets, 0, (rows->groups + 2) * sizeof *offsets);
+    const st_status status = st_keyed_pass(rows, count_block, &job);
+    offsets[rows->groups + 1] = 0;
+    for (size_t i = 0; i <= rows->groups; i++) offsets[i + 1] = offsets[i] + (offsets[i + 1] > 0 ? offsets[i + 1] : 0);
+    return status;
+}
+
+/* The part of the output that a group has not filled yet. */
+typedef struct cursor {
+    int64_t next, end;
+} cursor;
+
+typedef struct scattering {
+    st_partition to;
+    cursor *cursors;
+    size_t size;
+    int skips_nulls;
+} scattering;
+
+static void scatter_block(void *argument, const st_keyed_block *block) {
+    const scattering job = *(const scattering *)argument;
+    const int skips_nulls = job.skips_nulls && block->has_nulls;
+    const size_t count = block->count;
+    int64_t positions[ST_KEYED_BLOCK];
+    for (size_t i = 0; i < count; i++) {
+        cursor *group = &job.cursors[block->groups[i]];
+        positions[i] = group->next == group->end || (skips_nulls && block->is_null[i]) ? -1 : group->next++;
+        __builtin_prefetch(job.to.elements + positions[i] * (ptrdiff_t)job.size, 1);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (positions[i] < 0) continue;
+        st_store_bits(job.size, block->bits[i], job.to.elements + (size_t)positions[i] * job.size);
+        if (job.to.row_numbers != NULL) job.to.row_numbers[positions[i]] = block->first + (int64_t)i;
+    }
+}
+
+st_status st_partition_rows(const st_keyed_rows *rows, st_null_use nulls, int with_row_numbers, st_partition *partition) {
+    const uint64_t numbered = with_row_numbers ? (uint64_t)rows->count : 0, words = 3 * ((uint64_t)rows->groups + 2) + numbered;
+    const uint64_t bytes = words * sizeof(int64_t) + (uint64_t)rows->count * rows->size;
+    *partition = (st_partition){.offsets = bytes > PTRDIFF_MAX ? NULL : st_allocate(rows->host, (size_t)bytes), .bytes = (size_t)bytes};
+    if (partition->offsets == NULL) return st_fail(ST_E_MEMORY, "no memory to sort %lld rows by group", (long long)rows->count);
+    partition->row_numbers = with_row_numbers ? partition->offsets + (words - numbered) : NULL;
+    partition->elements = (char *)(partition->offsets + words);
+    const st_status status = st_keyed_offsets(rows, nulls, partition->offsets);
+    if (status != ST_OK) return status;
+    scattering job = {*partition, (cursor *)(void *)(partition->offsets + rows->groups + 2), rows->size, nulls != ST_NULL_KEPT};
+    for (size_t i = 0; i <= rows->groups; i++) job.cursors[i] = (cursor){partition->offsets[i], partition->offsets[i + 1]};
+    const st_status scattered = st_keyed_pass(rows, scatter_block, &job);
+    for (size_t i = 0; i < rows->groups && scattered == ST_OK; i++)
+        if (job.cursors[i].next != job.cursors[i].end) return st_fail(ST_E_ARGUMENT, "codes or validity changed during the call");
+    return scattered;
+}
+
+void st_partition_free(const st_keyed_rows *rows, st_partition *partition) {
+    st_release(rows->host, partition->offsets, partition->bytes);
+    partition->offsets = NULL;
+}

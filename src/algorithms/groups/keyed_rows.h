@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* keyed_rows.h - passes over chunked values and their group codes, and copying the values in group order. */
+#ifndef ST_GROUPS_KEYED_ROWS_H
+#define ST_GROUPS_KEYED_ROWS_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "rank/element_bits.h"
+#include "spiraltorch/keys.h"
+
+/* The input of a keyed call. */
+typedef struct st_keyed_rows {
+    const st_host *host;
+    const st_chunk *chunks;
+    int64_t chunk_count;
+    const int32_t *codes;
+    st_dtype dtype;
+    int rejects_nan; /* a pass fails at the first NaN or null */
+    /* Set by st_keyed_rows_check: */
+    size_t groups;
+    int64_t count;     /* of rows */
+    size_t size;       /* of an element */
+    uint64_t nan_bits; /* 0 for integers */
+    int has_integer_nulls;
+} st_keyed_rows;
+
+/* Validates the chunks and pointers, and completes *rows. The dtype must be valid, and groups not negative. ST_E_ARGUMENT. */
+st_status st_keyed_rows_check(st_keyed_rows *rows, int64_t groups);
+
+enum { ST_KEYED_BLOCK = 256 };
+
+/* Consecutive rows. Those with code -1 are in an extra group, number `groups`, so arrays by group need one more entry. */
+typedef struct st_keyed_block {
+    int64_t first; /* row number */
+    size_t count;
+    int has_nulls; /* only for integers: null floats have become NaN */
+    uint32_t groups[ST_KEYED_BLOCK];
+    uint64_t bits[ST_KEYED_BLOCK];   /* zero-extended elements; nan_bits for a null */
+    uint8_t is_null[ST_KEYED_BLOCK]; /* set only if has_nulls */
+} st_keyed_block;
+
+/* Calls visit for all blocks in order. Errors: ST_E_ARGUMENT (a code), ST_E_NAN, ST_E_STATE (canceled). */
+st_status st_keyed_pass(const st_keyed_rows *rows, void (*visit)(void *argument, const st_keyed_block *block), void *argument);
+
+/* What counting and partitioning do with a null integer. */
+typedef enum st_null_use { ST_NULL_KEPT, ST_NULL_DROPPED, ST_NULL_EMPTIES_GROUP } st_null_use;
+
+/* Writes groups + 2 offsets: the running total of the groups' sizes, with an empty extra group. Errors: those of a pass. */
+st_status st_keyed_offsets(const st_keyed_rows *rows, st_null_use nulls, int64_t *offsets);
+
+/* The values in group order, and in row order within a group. */
+typedef struct st_partition {
+    int64_t *offsets;
+    int64_t *row_numbers; /* of each element; NULL unless requested */
+    char *elements;
+    size_t bytes; /* of the one allocation, which starts at offsets */
+} st_partition;
+
+/* A stable counting sort. Call st_partition_free afterward, even after an error. Errors: those of a pass, ST_E_MEMORY. */
+st_status st_partition_rows(const st_keyed_rows *rows, st_null_use nulls, int with_row_numbers, st_partition *partition);
+void st_partition_free(const st_keyed_rows *rows, st_partition *partition);
+
+#endif

@@ -1,0 +1,367 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* test_keys.c - keys.h: the encoder against a linear search, and keyed calls against grouped calls on a sorted copy. */
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "failing_host.h"
+#include "random_elements.h"
+#include "spiraltorch/spiraltorch.h"
+
+static st_random generator;
+
+static int64_t below(int64_t end) { return (int64_t)st_random_below(&generator, (uint64_t)end); }
+
+static st_context *open_context(const st_host *host) {
+    st_context *context = NULL;
+    const st_context_options options = {
+        .struct_size = sizeof options, .threads = 2, .host = host, .heuristics = ST_HEURISTICS_NONE, .wgpu_library = "none"};
+    return st_context_create(&options, &context) == ST_OK ? context : NULL;
+}
+
+static void expect_error(st_status status, st_status expected, const char *text) {
+    assert_int_equal(status, expected);
+    if (strstr(st_last_message(), text) == NULL) fail_msg("\"%s\" does not contain \"%s\"", st_last_message(), text);
+}
+
+static int is_null(const uint8_t *validity, int64_t bit) { return (validity[bit / 8] >> bit % 8 & 1) == 0; }
+
+/* ---- The encoder ---- */
+
+enum { KEYS = 500, MAX_KEY = 40, FIRST_BIT = 5 };
+
+/* The same keys in every layout. The buffer has its exact size, so that a sanitizer sees any read beyond it. */
+typedef struct strings {
+    char *buffer;
+    int64_t size, wide[KEYS + 1];
+    int32_t narrow[KEYS + 1], views[KEYS][4];
+    uint8_t validity[KEYS / 8 + 2];
+} strings;
+
+/* Keys are mostly zero bytes, so many differ only in their length or in one byte. fixed_size 0: any size. */
+static void make_strings(strings *made, int64_t fixed_size) {
+    memset(made, 0, sizeof *made);
+    for (int i = 0; i < KEYS; i++) made->wide[i + 1] = made->wide[i] + (fixed_size != 0 ? fixed_size : below(MAX_KEY));
+    made->size = made->wide[KEYS];
+    made->buffer = malloc((size_t)made->size);
+    assert_non_null(made->buffer);
+    for (int64_t i = 0; i < made->size; i++) made->buffer[i] = (char)(below(16) == 0 ? 16 + below(2) : 0);
+    for (size_t i = 0; i < sizeof made->validity; i++) made->validity[i] = (uint8_t)(below(256) | below(256) | below(256));
+    for (int i = 0; i < KEYS; i++) {
+        const int32_t size = made->views[i][0] = (int32_t)(made->wide[i + 1] - made->wide[i]);
+        made->narrow[i + 1] = (int32_t)made->wide[i + 1];
+        made->views[i][3] = made->narrow[i];
+        if (size <= 12) memcpy(&made->views[i][1], made->buffer + made->wide[i], (size_t)size);
+    }
+}
+
+static st_key_column column_of(const strings *keys, int layout, const void *items, int64_t item_size) {
+    return (st_key_column){sizeof(st_key_column), layout, KEYS,           items,    item_size, (const void *const *)&keys->buffer,
+                           &keys->size,           1,      keys->validity, FIRST_BIT};
+}
+
+static int are_equal(const strings *keys, int a, int b) {
+    const int nulls = is_null(keys->validity, FIRST_BIT + a) + is_null(keys->validity, FIRST_BIT + b);
+    const int64_t size = keys->wide[a + 1] - keys->wide[a];
+    if (nulls > 0) return nulls == 2;
+    return size == keys->wide[b + 1] - keys->wide[b] &&
+           memcmp(keys->buffer + keys->wide[a], keys->buffer + keys->wide[b], (size_t)size) == 0;
+}
+
+static void check_codes(st_key_encoder *encoder, const strings *keys, st_key_column column) {
+    int32_t codes[KEYS], count = 0;
+    assert_int_equal(st_key_encoder_add(encoder, &column, codes), ST_OK);
+    for (int i = 0; i < KEYS; i++) {
+        const void *key;
+        int64_t size;
+        int first = 0;
+        while (!are_equal(keys, first, i)) first++;
+        assert_int_equal(codes[i], first == i ? count++ : codes[first]);
+        assert_int_equal(st_key_encoder_key(encoder, codes[i], &key, &size), ST_OK);
+        assert_int_equal(key == NULL, is_null(keys->validity, FIRST_BIT + i));
+        if (key == NULL) continue;
+        assert_int_equal(size, keys->wide[i + 1] - keys->wide[i]);
+        assert_memory_equal(key, keys->buffer + keys->wide[i], (size_t)size);
+        assert_int_equal(st_key_encoder_find(encoder, keys->buffer + keys->wide[i], size), codes[i]);
+    }
+    assert_int_equal(st_key_encoder_count(encoder), count);
+    assert_int_equal(st_key_encoder_find(encoder, "absent", 6), -1);
+}
+
+static void test_all_layouts_give_the_same_codes(void **state) {
+    (void)state;
+    static strings keys;
+    st_random_seed(&generator, 1);
+    for (int64_t size = 0; size < 35; size++) {
+        st_key_encoder *encoder;
+        assert_int_equal(st_key_encoder_open(NULL, &encoder), ST_OK);
+        make_strings(&keys, size % 7 == 0 ? 0 : size);
+        check_codes(encoder, &keys, column_of(&keys, ST_KEYS_VIEWS, keys.views, 16));
+        check_codes(encoder, &keys, column_of(&keys, ST_KEYS_OFFSETS, keys.narrow, 4));
+        check_codes(encoder, &keys, column_of(&keys, ST_KEYS_OFFSETS, keys.wide, 8));
+        if (size % 7 != 0) check_codes(encoder, &keys, column_of(&keys, ST_KEYS_FIXED, keys.buffer, size));
+        free(keys.buffer);
+        st_key_encoder_close(encoder);
+    }
+}
+
+static void test_corrupt_offsets_and_views_stay_inside_the_buffers(void **state) {
+    (void)state;
+    static strings keys;
+    static const int32_t wrong[] = {-1, INT32_MIN, INT32_MAX, 1 << 20};
+    int32_t codes[KEYS];
+    st_key_encoder *encoder;
+    st_random_seed(&generator, 2);
+    assert_int_equal(st_key_encoder_open(NULL, &encoder), ST_OK);
+    for (int round = 0; round < 48; round++) {
+        make_strings(&keys, 20);
+        memset(keys.validity, 0xff, sizeof keys.validity);
+        keys.narrow[below(KEYS + 1)] = keys.views[below(KEYS)][round % 3 == 0 ? 0 : round % 3 + 1] = wrong[round % 4];
+        const st_key_column offsets = column_of(&keys, ST_KEYS_OFFSETS, keys.narrow, 4),
+                            views = column_of(&keys, ST_KEYS_VIEWS, keys.views, 16);
+        expect_error(st_key_encoder_add(encoder, &offsets, codes), ST_E_ARGUMENT, "outside the buffers");
+        expect_error(st_key_encoder_add(encoder, &views, codes), ST_E_ARGUMENT, "outside the buffers");
+        free(keys.buffer);
+    }
+    st_key_encoder_close(encoder);
+}
+
+/* Enough keys for batched lookups, as integers and as keys of 24 bytes. Each allocation fails once. */
+static void test_many_keys_with_failing_memory(void **state) {
+    (void)state;
+    enum { DISTINCT = 18000, LENGTH = 2 * DISTINCT };
+    static int64_t keys[LENGTH];
+    static int32_t codes[LENGTH];
+    for (int64_t i = 0; i < LENGTH; i++) keys[i] = i % DISTINCT << 32;
+    for (int64_t words = 1; words <= 3; words += 2) {
+        const st_key_column column = {sizeof column, ST_KEYS_FIXED, LENGTH / words, keys, .item_size = 8 * words};
+        for (int64_t fail_at = 1, failed = 1; failed; fail_at++) {
+            st_failing_host failing;
+            st_key_encoder *encoder;
+            st_failing_host_open(&failing, fail_at);
+            st_status status = st_key_encoder_open(&failing.host, &encoder);
+            if (status == ST_OK) status = st_key_encoder_add(encoder, &column, codes);
+            failed = failing.failures > 0;
+            assert_int_equal(status, failed ? ST_E_MEMORY : ST_OK);
+            for (int64_t i = 0; !failed && i < column.length; i++) assert_int_equal(codes[i], i % (DISTINCT / words));
+            st_key_encoder_close(encoder);
+            assert_true(st_failing_host_close(&failing));
+        }
+    }
+}
+
+/* ---- Keyed calls ---- */
+
+enum { ROWS = 3000, MAX_GROUPS = 200, MAX_WIDTH = 40, CHUNKS = 3, MAX_Q = 4, OUTPUTS = MAX_GROUPS * MAX_WIDTH };
+
+/* Keyed input, and the same numbers as doubles in group order, with NaN for nulls. */
+typedef struct table {
+    st_dtype dtype;
+    int64_t groups, offsets[MAX_GROUPS + 1], rows[ROWS];
+    int32_t codes[ROWS];
+    double numbers[ROWS], sorted[ROWS];
+    uint64_t storage[2 * ROWS];
+    uint8_t validity[ROWS / 8 + 1];
+    st_chunk chunks[CHUNKS];
+} table;
+
+/* Returns a value that orders like the element. The extremes of an integer dtype become -100 and 100. */
+static double number_of(st_dtype dtype, const void *element) {
+    double number;
+    assert_int_equal(st_quantile_between(dtype, element, element, 0, ST_F64, &number), ST_OK);
+    return dtype <= ST_BF16 ? number : fmax(fmin(number, 100), -100);
+}
+
+static void make_element(st_dtype dtype, char *element) {
+    static const double floats[] = {NAN, -NAN, INFINITY, -INFINITY, 0.0, -0.0, 0.0, -0.0, 1, -1, 2.5, -7};
+    const int64_t size = st_dtype_size(dtype);
+    const uint64_t top = (uint64_t)1 << (8 * size - 1), integers[] = {0, 1, 2, 3, UINT64_MAX, dtype % 2 == ST_I8 % 2 ? top : 0, 5};
+    const uint64_t integer = below(8) == 0 && dtype % 2 == ST_I8 % 2 ? top - 1 : integers[below(7)];
+    const double number = below(4) == 0 ? (double)below(50) - 25 : floats[below(12)];
+    if (dtype > ST_BF16)
+        memcpy(element, &integer, (size_t)size); /* little-endian */
+    else
+        assert_int_equal(st_quantile_between(ST_F64, &number, &number, 0, dtype, element), ST_OK);
+}
+
+static void make_table(table *made) {
+    const st_dtype dtype = made->dtype = (st_dtype)(ST_F32 + below(ST_U64));
+    const int64_t size = st_dtype_size(dtype), stride = 1 + below(2), cut = below(ROWS), ends[] = {0, cut, cut, ROWS};
+    const int64_t null_odds = below(2) == 0 ? 0 : 2 + below(100);
+    made->groups = 1 + below(below(2) == 0 ? 4 : MAX_GROUPS);
+    memset(made->validity, 0, sizeof made->validity);
+    for (int64_t row = 0; row < ROWS; row++) {
+        char *element = (char *)made->storage + row * stride * size;
+        const int is_valid = null_odds == 0 || below(null_odds) != 0;
+        make_element(dtype, element);
+        made->validity[row / 8] |= (uint8_t)(is_valid << row % 8);
+        made->numbers[row] = is_valid ? number_of(dtype, element) : (double)NAN;
+        made->codes[row] = (int32_t)(below(1 + below(made->groups + 1)) - 1);
+    }
+    for (int i = 0; i < CHUNKS; i++)
+        made->chunks[i] = (st_chunk){(char *)made->storage + ends[i] * stride * size, ends[i + 1] - ends[i], stride,
+                                     null_odds != 0 ? made->validity : NULL, ends[i]};
+    for (int64_t group = 0, at = 0; group < made->groups; made->offsets[++group] = at) {
+        for (int64_t row = 0; row < ROWS; row++) {
+            if (made->codes[row] != group) continue;
+            made->rows[at] = row;
+            made->sorted[at++] = made->numbers[row];
+        }
+    }
+}
+
+static void check_rank(st_context *context, const table *input) {
+    static int64_t indices[OUTPUTS], expected[OUTPUTS];
+    static uint64_t values[OUTPUTS];
+    st_rank_request request;
+    st_rank_request_init(&request, (int32_t)(ST_TOPK + below(4)), input->groups, 0, 1 + below(below(2) == 0 ? 6 : MAX_WIDTH));
+    request.nan_rule = (int32_t)below(3);
+    request.order = (int32_t)below(2);
+    request.descending = (int32_t)below(2);
+    request.dtype = ST_F64;
+    request.outputs = ST_OUT_INDICES;
+    if (request.kind == ST_WINDOW) request.lo = below(request.hi);
+    const int64_t width = request.kind == ST_WINDOW ? request.hi - request.lo : request.k, size = st_dtype_size(input->dtype);
+    const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input->sorted, .indices = expected};
+    assert_int_equal(st_group_rank(context, &request, input->offsets, &buffers), ST_OK);
+    request.dtype = input->dtype;
+    assert_int_equal(st_keyed_rank(context, &request, input->chunks, CHUNKS, input->codes, values, indices), ST_OK);
+    for (int64_t i = 0; i < input->groups * width; i++) {
+        const int64_t row = expected[i] < 0 ? -1 : input->rows[input->offsets[i / width] + expected[i]];
+        const char *value = (const char *)values + i * size;
+        assert_int_equal(indices[i], row);
+        if (row >= 0 && !is_null(input->validity, row))
+            assert_memory_equal(value, (const char *)input->storage + row * input->chunks->stride * size, (size_t)size);
+        else if (row >= 0 && input->dtype <= ST_BF16)
+            assert_true(isnan(number_of(input->dtype, value)));
+        else
+            assert_memory_equal(value, &(uint64_t){0}, (size_t)size);
+    }
+}
+
+static void check_quantiles(st_context *context, const table *input) {
+    static const int32_t methods[] = {ST_QUANTILE_LOWER, ST_QUANTILE_HIGHER, ST_QUANTILE_NEAREST, ST_QUANTILE_INVERTED_CDF};
+    static int64_t indices[MAX_GROUPS * MAX_Q];
+    static uint64_t values[MAX_GROUPS * MAX_Q];
+    static double expected[MAX_GROUPS * MAX_Q];
+    double q[MAX_Q];
+    st_quantile_request request;
+    st_quantile_request_init(&request, input->groups, 0, 1 + below(MAX_Q));
+    for (int i = 0; i < MAX_Q; i++) q[i] = (double)below(9) / 8;
+    request.method = methods[below(4)];
+    request.nan = below(4) == 0 ? ST_QUANTILE_NAN_PROPAGATES : ST_QUANTILE_NAN_OMITTED;
+    request.dtype = ST_F64;
+    assert_int_equal(st_group_quantiles(context, &request, input->offsets, input->sorted, q, expected), ST_OK);
+    request.dtype = input->dtype;
+    assert_int_equal(st_keyed_quantiles(context, &request, input->chunks, CHUNKS, input->codes, q, values, indices), ST_OK);
+    for (int64_t i = 0; i < input->groups * request.count; i++) {
+        const double value = number_of(input->dtype, (const char *)values + i * st_dtype_size(input->dtype));
+        int64_t at = input->offsets[i / request.count];
+        while (!isnan(expected[i]) && input->sorted[at] != expected[i]) at++;
+        assert_int_equal(indices[i], isnan(expected[i]) ? -1 : input->rows[at]);
+        assert_true(!isnan(expected[i]) ? value == expected[i] : input->dtype <= ST_BF16 ? isnan(value) : value == 0);
+    }
+}
+
+static void test_keyed_calls_match_grouped_calls(void **state) {
+    (void)state;
+    static table input;
+    st_random_seed(&generator, 3);
+    st_context *context = open_context(NULL);
+    for (int round = 0; round < 200; round++) {
+        make_table(&input);
+        for (int call = 0; call < 4; call++) check_rank(context, &input);
+        check_quantiles(context, &input);
+    }
+    st_context_destroy(context);
+}
+
+static void test_the_example_and_invalid_arguments(void **state) {
+    (void)state;
+    float elements[] = {5, 2, 9, 4, 7}, values[3];
+    int32_t codes[5];
+    int64_t indices[3];
+    const double half = 0.5;
+    st_key_column keys = {sizeof keys, ST_KEYS_FIXED, 5, "babca", .item_size = 1};
+    st_chunk chunk = {elements, 5, .stride = 1};
+    st_key_encoder *encoder;
+    st_rank_request request;
+    st_quantile_request quantile;
+    st_context *context = open_context(NULL);
+    assert_int_equal(st_key_encoder_open(NULL, &encoder), ST_OK);
+    assert_int_equal(st_key_encoder_add(encoder, &keys, codes), ST_OK);
+    st_rank_request_init(&request, ST_TOPK, st_key_encoder_count(encoder), 0, 1);
+    st_quantile_request_init(&quantile, 3, 0, 1);
+    assert_int_equal(st_keyed_rank(context, &request, &chunk, 1, codes, values, indices), ST_OK);
+    assert_memory_equal(values, ((float[]){9, 7, 4}), sizeof values);
+    assert_memory_equal(indices, ((int64_t[]){2, 4, 3}), sizeof indices);
+    assert_int_equal(st_keyed_quantiles(context, &quantile, &chunk, 1, codes, &half, values, indices), ST_OK);
+    assert_memory_equal(values, ((float[]){7, 4.5F, 4}), sizeof values);
+    assert_memory_equal(indices, ((int64_t[]){-1, -1, -1}), sizeof indices);
+
+    expect_error(st_key_encoder_add(encoder, &keys, NULL), ST_E_ARGUMENT, "codes is NULL");
+    expect_error(st_key_encoder_key(encoder, 3, &keys.items, &keys.length), ST_E_ARGUMENT, "code is 3");
+    keys.layout = ST_KEYS_OFFSETS;
+    expect_error(st_key_encoder_add(encoder, &keys, codes), ST_E_ARGUMENT, "item_size is 1");
+    expect_error(st_keyed_rank(context, &request, NULL, 1, codes, values, indices), ST_E_ARGUMENT, "chunks is NULL");
+    expect_error(st_keyed_rank(context, &request, &chunk, 1, codes, values, NULL), ST_E_ARGUMENT, "indices is NULL");
+    expect_error(st_keyed_rank(context, NULL, &chunk, 1, codes, values, indices), ST_E_ARGUMENT, "request");
+    elements[3] = NAN;
+    request.nan_rule = ST_NAN_ERROR;
+    quantile.nan = ST_QUANTILE_NAN_REFUSED;
+    expect_error(st_keyed_rank(context, &request, &chunk, 1, codes, values, indices), ST_E_NAN, "row 3 is NaN");
+    expect_error(st_keyed_quantiles(context, &quantile, &chunk, 1, codes, &half, values, NULL), ST_E_NAN, "row 3 is NaN");
+    codes[3] = -1;
+    assert_int_equal(st_keyed_rank(context, &request, &chunk, 1, codes, NULL, indices), ST_OK);
+    codes[3] = 3;
+    expect_error(st_keyed_rank(context, &request, &chunk, 1, codes, values, indices), ST_E_ARGUMENT, "codes[3] is 3");
+    codes[3] = -2;
+    expect_error(st_keyed_quantiles(context, &quantile, &chunk, 1, codes, &half, values, NULL), ST_E_ARGUMENT, "codes[3] is -2");
+    chunk.length = -1;
+    expect_error(st_keyed_rank(context, &request, &chunk, 1, codes, values, indices), ST_E_ARGUMENT, "chunks[0]");
+    st_key_encoder_close(encoder);
+    st_context_destroy(context);
+}
+
+static void test_keyed_calls_with_failing_memory(void **state) {
+    (void)state;
+    static const float elements[] = {5, 2, 9, 4, 7};
+    static const int32_t codes[] = {0, 1, 0, 2, 1};
+    const st_chunk chunk = {elements, 5, .stride = 1};
+    const double half = 0.5;
+    float values[3 * 9];
+    int64_t indices[3 * 9];
+    for (int64_t fail_at = 1, failed = 1; failed; fail_at++) {
+        st_failing_host failing;
+        st_rank_request request;
+        st_quantile_request quantile;
+        st_failing_host_open(&failing, fail_at);
+        st_context *context = open_context(&failing.host);
+        st_status status = context != NULL ? ST_OK : ST_E_MEMORY;
+        for (int64_t k = 1; k <= 9 && status == ST_OK; k += 8) {
+            st_rank_request_init(&request, ST_TOPK, 3, 0, k);
+            status = st_keyed_rank(context, &request, &chunk, 1, codes, values, indices);
+        }
+        st_quantile_request_init(&quantile, 3, 0, 1);
+        quantile.method = ST_QUANTILE_LOWER;
+        if (status == ST_OK) status = st_keyed_quantiles(context, &quantile, &chunk, 1, codes, &half, values, indices);
+        st_context_destroy(context);
+        failed = failing.failures > 0;
+        assert_true(status == ST_OK || (failed && status == ST_E_MEMORY));
+        assert_true(st_failing_host_close(&failing));
+    }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_all_layouts_give_the_same_codes),   cmocka_unit_test(test_corrupt_offsets_and_views_stay_inside_the_buffers),
+        cmocka_unit_test(test_many_keys_with_failing_memory),     cmocka_unit_test(test_keyed_calls_match_grouped_calls),
+        cmocka_unit_test(test_the_example_and_invalid_arguments), cmocka_unit_test(test_keyed_calls_with_failing_memory)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
