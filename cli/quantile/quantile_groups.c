@@ -36,14 +36,14 @@ static int gone_through(void *argument, int64_t group, const st_number_source *s
 static int give(void *argument, int64_t group) {
     const grouping *run = argument;
     st_quantile_job *job = run->job;
-    const int64_t count = run->numbers.counts[group], nans = run->numbers.nans[group];
+    const int64_t count = run->numbers.tallies[group].numbers, nans = run->numbers.tallies[group].nans;
     const int is_nan = count == 0 || (nans > 0 && job->nan == ST_QUANTILE_NAN_PROPAGATES);
     for (int32_t i = 0; is_nan && i < job->count; i++) {
         run->values[i] = (double)NAN;
         run->rests[i] = 0;
     }
     job->nans += nans;
-    return st_quantile_out_row(&job->out, run->numbers.groups.list[group].name, count, run->values, run->rests);
+    return st_quantile_out_row(&job->out, st_groups_name(&run->numbers.groups, group).fields, count, run->values, run->rests);
 }
 
 int st_quantile_groups(st_quantile_job *job) {

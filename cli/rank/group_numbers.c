@@ -25,32 +25,29 @@ int st_group_numbers_start(st_group_numbers *numbers, const char *command, st_in
     memset(numbers, 0, sizeof *numbers);
     numbers->command = command;
     numbers->input = input;
-    for (int32_t i = 0; i < input->about.by_count; i++) numbers->names.which[numbers->names.count++] = input->about.show_count + i;
     return st_number_spill_start(&numbers->all, command, 1, 1 << 20);
 }
 
-/* Room for the counts of a group that is new. */
-static int reserve(st_group_numbers *numbers, int64_t groups) {
-    const int64_t room = 2 * groups > 1024 ? 2 * groups : 1024;
-    int64_t *counts = realloc(numbers->counts, (size_t)room * sizeof *counts);
-    if (!counts) return fail_memory(numbers);
-    numbers->counts = counts;
-    int64_t *nans = realloc(numbers->nans, (size_t)room * sizeof *nans);
-    if (!nans) return fail_memory(numbers);
-    numbers->nans = nans;
-    memset(counts + numbers->room, 0, (size_t)(room - numbers->room) * sizeof *counts);
-    memset(nans + numbers->room, 0, (size_t)(room - numbers->room) * sizeof *nans);
-    numbers->room = room;
-    return ST_CLI_OK;
-}
-
-int st_group_numbers_find(st_group_numbers *numbers, int64_t at, int64_t *group) {
-    const int status = st_texts_read(&numbers->name, numbers->input, at, &numbers->names);
+static int read_batch(st_group_numbers *numbers, const st_input_block *block, int64_t first, int count,
+                      int (*nan)(void *argument, int64_t record), void *argument) {
+    int32_t groups[ST_GROUP_BATCH];
+    int status = st_groups_of_records(&numbers->groups, numbers->input, first, count, groups);
     if (status != ST_CLI_OK) return status;
-    const st_group *found = st_groups_find(&numbers->groups, numbers->name.bytes, numbers->name.used);
-    if (!found) return fail_memory(numbers);
-    *group = found - numbers->groups.list;
-    return *group < numbers->room ? ST_CLI_OK : reserve(numbers, *group + 1);
+    st_group_tally *tallies = st_groups_grow(&numbers->groups, numbers->tallies, sizeof *tallies, &numbers->capacity);
+    if (tallies == NULL) return fail_memory(numbers);
+    numbers->tallies = tallies;
+    const double *values = (const double *)block->elements + first;
+    for (int i = 0; i < count; i++) __builtin_prefetch(&tallies[groups[i]], 1);
+    for (int i = 0; i < count && status == ST_CLI_OK; i++) {
+        if (isnan(values[i])) {
+            tallies[groups[i]].nans++;
+            if (nan) status = nan(argument, block->records[first + i]);
+        } else {
+            tallies[groups[i]].numbers++;
+            status = st_number_spill_one(&numbers->all, values[i], block->rests ? block->rests[first + i] : 0, (uint32_t)groups[i]);
+        }
+    }
+    return status;
 }
 
 int st_group_numbers_read(st_group_numbers *numbers, int (*nan)(void *argument, int64_t record), void *argument) {
@@ -58,19 +55,8 @@ int st_group_numbers_read(st_group_numbers *numbers, int (*nan)(void *argument, 
         st_input_block block;
         int status = st_input_next(numbers->input, &block);
         if (status != ST_CLI_OK || block.count == 0) return status;
-        const double *values = block.elements;
-        for (int64_t i = 0; i < block.count && status == ST_CLI_OK; i++) {
-            int64_t group = 0;
-            status = st_group_numbers_find(numbers, i, &group);
-            if (status != ST_CLI_OK) break;
-            if (isnan(values[i])) {
-                numbers->nans[group]++;
-                if (nan) status = nan(argument, block.records[i]);
-                continue;
-            }
-            numbers->counts[group]++;
-            status = st_number_spill_one(&numbers->all, values[i], block.rests ? block.rests[i] : 0, (uint32_t)group);
-        }
+        for (int64_t i = 0; i < block.count && status == ST_CLI_OK; i += ST_GROUP_BATCH)
+            status = read_batch(numbers, &block, i, st_group_batch_size(&block, i), nan, argument);
         if (status != ST_CLI_OK) return status;
     }
 }
@@ -81,7 +67,7 @@ int st_group_numbers_read(st_group_numbers *numbers, int (*nan)(void *argument, 
 static int put_in_order(const st_group_numbers *numbers, st_number_spill *from, int64_t first, int64_t last, int64_t *starts,
                         double *values, uint32_t *rests, int *has_rests) {
     int status = st_number_spill_rewind(from);
-    for (int64_t i = first; i < last; i++) starts[i - first + 1] = starts[i - first] + numbers->counts[i];
+    for (int64_t i = first; i < last; i++) starts[i - first + 1] = starts[i - first] + numbers->tallies[i].numbers;
     while (status == ST_CLI_OK) {
         st_number_block block;
         status = st_number_spill_next(from, &block);
@@ -106,7 +92,7 @@ static int visit_held(const st_group_numbers *numbers, st_number_spill *from, in
     int status = starts && values && rests ? ST_CLI_OK : fail_memory(numbers);
     if (status == ST_CLI_OK) status = put_in_order(numbers, from, first, last, starts, values, rests, &has_rests);
     for (int64_t i = first; i < last && status == ST_CLI_OK; i++) {
-        const int64_t count = numbers->counts[i], at = starts[i - first] - count;
+        const int64_t count = numbers->tallies[i].numbers, at = starts[i - first] - count;
         if (count > 0) status = visitor->held(visitor->argument, i, values + at, has_rests ? rests + at : NULL, count);
         if (status == ST_CLI_OK) status = visitor->end(visitor->argument, i);
     }
@@ -129,11 +115,11 @@ static int part(const st_group_numbers *numbers, int64_t count, int64_t first, i
     int64_t in_part = 0, start = first;
     for (int64_t i = first; i < last; i++) {
         /* So a group that is too large for memory gets a part of its own. */
-        if (i > start && in_part + numbers->counts[i] > each && parts < PARTS - 1) {
+        if (i > start && in_part + numbers->tallies[i].numbers > each && parts < PARTS - 1) {
             ends[parts++] = start = i;
             in_part = 0;
         }
-        in_part += numbers->counts[i];
+        in_part += numbers->tallies[i].numbers;
     }
     ends[parts++] = last;
     return parts;
@@ -189,8 +175,6 @@ int st_group_numbers_visit(st_group_numbers *numbers, const st_group_visitor *vi
 void st_group_numbers_end(st_group_numbers *numbers) {
     st_number_spill_end(&numbers->all);
     st_groups_free(&numbers->groups);
-    free(numbers->counts);
-    free(numbers->nans);
-    free(numbers->name.bytes);
+    free(numbers->tallies);
     memset(numbers, 0, sizeof *numbers);
 }

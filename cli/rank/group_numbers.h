@@ -11,15 +11,17 @@
 #include "rank/group_table.h"
 #include "text/number_spill.h"
 
+typedef struct st_group_tally {
+    int64_t numbers, nans; /* numbers excludes NaNs */
+} st_group_tally;
+
 typedef struct st_group_numbers {
     const char *command;
     st_input *input;
     st_groups groups;
-    int64_t *counts, *nans; /* per group: non-NaN numbers, and NaNs */
-    int64_t room;
+    st_group_tally *tallies; /* by group */
+    int64_t capacity;
     st_number_spill all;
-    st_texts_wanted names; /* the columns that identify a group */
-    st_texts name;         /* their text in the current record */
 } st_group_numbers;
 
 /*
@@ -35,9 +37,6 @@ typedef struct st_group_visitor {
 
 /* Initializes with the input's grouping columns. */
 int st_group_numbers_start(st_group_numbers *numbers, const char *command, st_input *input);
-
-/* Finds the group of number `at` of the current block, and adds the group if it is new. */
-int st_group_numbers_find(st_group_numbers *numbers, int64_t at, int64_t *group);
 
 /* Reads the whole input. nan is called with the record of each NaN. If it is NULL, NaNs are only counted. */
 int st_group_numbers_read(st_group_numbers *numbers, int (*nan)(void *argument, int64_t record), void *argument);

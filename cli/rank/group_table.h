@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* group_table.h - maps each group key to its running top-k. */
+/* group_table.h - numbers the groups of text input in order of first appearance, with the library's key encoder. */
 #ifndef ST_CLI_RANK_GROUP_TABLE_H
 #define ST_CLI_RANK_GROUP_TABLE_H
 
@@ -7,45 +7,54 @@
 #include <stdint.h>
 
 #include "rank/running_topk.h"
+#include "spiraltorch/keys.h"
 
-typedef struct st_group {
-    const char *name; /* its key fields, for st_texts_next */
-    size_t bytes;     /* total size of the key */
-    st_running_topk keeper;
-} st_group;
+/* The most records that are looked up at once. Batches hide the cache misses of a large table. */
+enum { ST_GROUP_BATCH = 256 };
 
-typedef struct st_group_chunk st_group_chunk;
-
-/* Slots store the hash, so that a collision does not have to load the other group. */
-typedef struct st_group_slot {
-    uint32_t hash;
-    uint32_t group; /* its index in the list plus 1; 0 if free */
-} st_group_slot;
+/* Returns the size of the batch that starts with number `first` of a block. */
+static inline int st_group_batch_size(const st_input_block *block, int64_t first) {
+    return block->count - first < ST_GROUP_BATCH ? (int)(block->count - first) : ST_GROUP_BATCH;
+}
 
 /* A zeroed struct has no groups. */
 typedef struct st_groups {
-    st_group *list; /* in order of first appearance */
-    int64_t count, room;
-    st_group_slot *table; /* its size is a power of two, and at most half is taken */
-    int64_t slots;
-    st_group_chunk *chunks; /* the names */
-    uint64_t seed;
+    st_key_encoder *encoder;
+    int64_t count;
+    st_texts batch;           /* the names of the current batch */
+    st_running_topk *keepers; /* by group, after st_groups_reserve_keepers */
+    int64_t keeper_capacity;
 } st_groups;
 
-/* Returns the group with this key, and creates it if it is new. Valid until the next call. Returns NULL if out of memory. */
-st_group *st_groups_find(st_groups *groups, const char *name, size_t bytes);
-
-/* Returns the group with this key, or NULL. */
-const st_group *st_groups_look_up(const st_groups *groups, const char *name, size_t bytes);
+/* A group's key fields, for st_texts_next. */
+typedef struct st_group_name {
+    const char *fields;
+    size_t bytes;
+} st_group_name;
 
 /*
- * Prefetching, because with many groups every lookup is a cache miss. Hash the keys of a batch of records. Call st_groups_near for all of
- * them with step 0, then with 1, then with 2. Then call st_groups_find_hashed.
+ * Writes the groups of up to ST_GROUP_BATCH numbers of the input's current block, starting with number `first`, and adds new groups. Prints
+ * errors, and returns an exit status or ST_CLI_OK.
  */
-uint32_t st_groups_hash(st_groups *groups, const char *name, size_t bytes);
-void st_groups_near(const st_groups *groups, uint32_t hash, int step);
+int st_groups_of_records(st_groups *groups, st_input *input, int64_t first, int count, int32_t *numbers);
 
-st_group *st_groups_find_hashed(st_groups *groups, uint32_t hash, const char *name, size_t bytes);
+/* Adds a group unless it exists. Returns 0, or -1 if out of memory. */
+int st_groups_add(st_groups *groups, const char *name, size_t bytes);
+
+/* Returns the number of the group with this name, or -1. */
+int32_t st_groups_look_up(const st_groups *groups, const char *name, size_t bytes);
+
+/* The name is valid until a group is added. */
+st_group_name st_groups_name(const st_groups *groups, int64_t number);
+
+/*
+ * Grows an array of *capacity items of `size` bytes to at least one item per group, and zeroes the new items. Returns the array, or NULL if
+ * out of memory, in which case the old one remains valid.
+ */
+void *st_groups_grow(const st_groups *groups, void *items, size_t size, int64_t *capacity);
+
+/* Gives every group a keeper. Returns 0, or -1 if out of memory. */
+int st_groups_reserve_keepers(st_groups *groups);
 
 void st_groups_free(st_groups *groups);
 

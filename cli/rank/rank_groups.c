@@ -10,18 +10,17 @@
 #include "rank/rank_text.h"
 #include "support/options.h"
 
-typedef struct each_group {
-    st_sum sum;
+typedef struct group_count {
+    int64_t count;
     int64_t record; /* its first */
-} each_group;
+} group_count;
 
 typedef struct grouping {
     st_rank_job *job;
-    st_texts_wanted names;
-    st_texts name;
     st_groups groups;
-    each_group *list; /* beside groups.list */
-    int64_t room;
+    group_count *counts; /* by group */
+    st_sum *sums;        /* by group; NULL for --each count */
+    int64_t count_capacity, sum_capacity;
     int64_t first; /* the group of the first record */
 } grouping;
 
@@ -29,36 +28,41 @@ static int no_memory(const grouping *run) {
     return st_cli_fail(run->job->command, "out of memory for %lld groups", (long long)run->groups.count);
 }
 
-/* The group of number `at` of the present block. */
-static each_group *find(grouping *run, const st_input_block *block, int64_t at, int *status) {
-    *status = st_texts_read(&run->name, &run->job->input, at, &run->names);
-    if (*status != ST_CLI_OK) return NULL;
-    const int64_t before = run->groups.count;
-    const st_group *group = st_groups_find(&run->groups, run->name.bytes, run->name.used);
-    if (group && run->groups.count > run->room) {
-        const int64_t room = 2 * run->room + 1024;
-        each_group *list = realloc(run->list, (size_t)room * sizeof *list);
-        if (!list) group = NULL;
-        if (list) run->list = list;
-        if (list) run->room = room;
-    }
-    if (!group) {
-        run->groups.count = before;
-        *status = no_memory(run);
-        return NULL;
-    }
-    each_group *found = &run->list[group - run->groups.list];
-    if (run->groups.count > before) *found = (each_group){.record = block->records[at]};
-    return found;
-}
-
-static int fail_sum(const grouping *run, int failed, const each_group *of) {
-    const char *texts = run->groups.list[of - run->list].name;
+static int fail_sum(const grouping *run, int failed, int64_t group) {
+    const char *texts = st_groups_name(&run->groups, group).fields;
     int64_t length;
     if (failed == ST_SUM_NO_MEMORY) return no_memory(run);
     const char *name = st_texts_next(&texts, &length);
     return st_cli_fail(run->job->command, "--each: the numbers of '%.*s' add up to more than %s; --each mean does not overflow",
-                       (int)(length < 64 ? length : 64), name, of->sum.is_whole ? "64 bits hold" : "float64 holds");
+                       (int)(length < 64 ? length : 64), name, run->sums[group].is_whole ? "64 bits hold" : "float64 holds");
+}
+
+static int add_to_sums(grouping *run, const st_input_block *block, int64_t first, int count, const int32_t *groups) {
+    st_sum *sums = st_groups_grow(&run->groups, run->sums, sizeof *sums, &run->sum_capacity);
+    if (sums == NULL) return no_memory(run);
+    run->sums = sums;
+    const double *values = (const double *)block->elements + first;
+    for (int i = 0; i < count; i++) __builtin_prefetch(&sums[groups[i]], 1);
+    for (int i = 0; i < count; i++) {
+        const int failed = st_sum_add(&sums[groups[i]], values[i], block->rests ? block->rests[first + i] : 0);
+        if (failed) return fail_sum(run, failed, groups[i]);
+    }
+    return ST_CLI_OK;
+}
+
+static int read_batch(grouping *run, const st_input_block *block, int64_t first) {
+    const int count = st_group_batch_size(block, first);
+    int32_t groups[ST_GROUP_BATCH];
+    for (int64_t i = first; run->job->nan_rule == ST_NAN_ERROR && i < first + count; i++)
+        if (isnan(((const double *)block->elements)[i])) return st_job_nan(run->job, 0, block->records[i]);
+    const int status = st_groups_of_records(&run->groups, &run->job->input, first, count, groups);
+    if (status != ST_CLI_OK) return status;
+    group_count *counts = st_groups_grow(&run->groups, run->counts, sizeof *counts, &run->count_capacity);
+    if (counts == NULL) return no_memory(run);
+    run->counts = counts;
+    for (int i = 0; i < count; i++)
+        if (counts[groups[i]].count++ == 0) counts[groups[i]].record = block->records[first + i];
+    return run->job->each == ST_EACH_COUNT ? ST_CLI_OK : add_to_sums(run, block, first, count, groups);
 }
 
 static int read_all(grouping *run) {
@@ -66,14 +70,8 @@ static int read_all(grouping *run) {
         st_input_block block;
         int status = st_input_next(&run->job->input, &block);
         if (status != ST_CLI_OK || block.count == 0) return status;
-        const double *values = block.elements;
-        for (int64_t i = 0; i < block.count; i++) {
-            if (isnan(values[i]) && run->job->nan_rule == ST_NAN_ERROR) return st_job_nan(run->job, 0, block.records[i]);
-            each_group *group = find(run, &block, i, &status);
-            if (!group) return status;
-            const int failed = st_sum_add(&group->sum, values[i], block.rests ? block.rests[i] : 0);
-            if (failed) return fail_sum(run, failed, group);
-        }
+        for (int64_t i = 0; i < block.count && status == ST_CLI_OK; i += ST_GROUP_BATCH) status = read_batch(run, &block, i);
+        if (status != ST_CLI_OK) return status;
     }
 }
 
@@ -81,27 +79,27 @@ static int read_all(grouping *run) {
 static int count_doubtful_header(grouping *run) {
     st_delimited_info *about = &run->job->input.about;
     if (about->doubtful_header == 0) return ST_CLI_OK;
-    run->name.used = 0;
-    for (int32_t i = 0; i < run->names.count; i++) {
-        const char *name = about->names[run->names.which[i]];
-        if (st_texts_append(&run->name, name, (int64_t)strlen(name)) != 0) return no_memory(run);
+    st_texts *key = &run->groups.batch;
+    key->used = 0;
+    for (int32_t i = 0; i < about->by_count; i++) {
+        const char *name = about->names[about->show_count + i];
+        if (st_texts_append(key, name, (int64_t)strlen(name)) != 0) return no_memory(run);
     }
-    const st_group *group = st_groups_look_up(&run->groups, run->name.bytes, run->name.used);
-    if (group == NULL) {
+    const int32_t group = st_groups_look_up(&run->groups, key->bytes, key->used);
+    if (group < 0) {
         st_input_note_header(&run->job->input, NULL, about->doubtful_header);
         return ST_CLI_OK;
     }
     if (about->by_count == 1) about->names = &run->job->input.options.text.by; /* the column has no name after all */
-    run->first = group - run->groups.list;
+    run->first = group;
     for (int64_t i = 0; i < run->groups.count; i++) {
-        run->list[i].record = i == run->first ? 0 : run->list[i].record + 1;
-        run->list[i].sum.count += i == run->first;
+        run->counts[i].record = i == run->first ? 0 : run->counts[i].record + 1;
+        run->counts[i].count += i == run->first;
     }
     return ST_CLI_OK;
 }
 
-static int has_letter(const st_group *group) {
-    const char *texts = group->name;
+static int has_letter(const char *texts) {
     int64_t length;
     const char *key = st_texts_next(&texts, &length);
     for (int64_t i = 0; i < length; i++)
@@ -116,33 +114,33 @@ static void note_first_words(const grouping *run) {
     if (input->about.delimiter != ST_DELIMITER_BLANKS || options->delimiter != ST_DELIMITER_AUTO) return;
     if (options->column != NULL || strcmp(options->by, "1") != 0) return;
     for (int64_t i = 0; i < run->groups.count; i++) {
-        if (!has_letter(&run->groups.list[i])) continue;
+        if (!has_letter(st_groups_name(&run->groups, i).fields)) continue;
         st_job_note(run->job, "lines were split at whitespace, and their first words counted; --by 1- counts whole lines");
         return;
     }
 }
 
-static int number_of(const grouping *run, each_group *group, double *value, uint32_t *rest) {
-    *value = (double)group->sum.count;
+static int number_of(const grouping *run, int64_t group, double *value, uint32_t *rest) {
+    *value = (double)run->counts[group].count;
     *rest = 0;
     if (run->job->each == ST_EACH_COUNT) return ST_SUM_OK;
-    return run->job->each == ST_EACH_SUM ? st_sum_total(&group->sum, value, rest) : st_sum_mean(&group->sum, value, rest);
+    return run->job->each == ST_EACH_SUM ? st_sum_total(&run->sums[group], value, rest) : st_sum_mean(&run->sums[group], value, rest);
 }
 
 /* Keeps a group with its name, if it is among the best so far. */
 static int keep(grouping *run, const st_running_topk_rules *rules, st_running_topk *keeper, int64_t at) {
-    const st_group *group = &run->groups.list[at];
     st_entries *list = &keeper->entries;
     double value;
     uint32_t rest;
-    const int failed = number_of(run, &run->list[at], &value, &rest);
-    if (failed) return fail_sum(run, failed, &run->list[at]);
+    const int failed = number_of(run, at, &value, &rest);
+    if (failed) return fail_sum(run, failed, at);
     if (!st_running_topk_wants(rules, keeper, value, rest)) return ST_CLI_OK;
-    const int status = st_running_topk_add(rules, keeper, value, rest, run->list[at].record);
-    if (status != ST_CLI_OK || list->count == 0 || list->records[list->count - 1] != run->list[at].record) return status;
-    char *name = malloc(group->bytes);
+    const int status = st_running_topk_add(rules, keeper, value, rest, run->counts[at].record);
+    if (status != ST_CLI_OK || list->count == 0 || list->records[list->count - 1] != run->counts[at].record) return status;
+    const st_group_name key = st_groups_name(&run->groups, at);
+    char *name = malloc(key.bytes);
     if (!name) return no_memory(run);
-    memcpy(name, group->name, group->bytes);
+    memcpy(name, key.fields, key.bytes);
     return st_entries_set_text(list, list->count - 1, name) == 0 ? ST_CLI_OK : no_memory(run);
 }
 
@@ -181,16 +179,14 @@ static int give(grouping *run) {
 
 int st_job_groups(st_rank_job *job) {
     grouping run = {.job = job};
-    const st_delimited_info *about = &job->input.about;
-    for (int32_t i = 0; i < about->by_count; i++) run.names.which[run.names.count++] = about->show_count + i;
     int status = read_all(&run);
     if (status == ST_CLI_OK) note_first_words(&run);
     if (status == ST_CLI_OK) status = count_doubtful_header(&run);
     if (status == ST_CLI_OK) status = st_note_padded_keys(job, &run.groups);
     if (status == ST_CLI_OK) status = give(&run);
-    for (int64_t i = 0; i < run.groups.count; i++) st_sum_free(&run.list[i].sum);
+    for (int64_t i = 0; i < run.sum_capacity; i++) st_sum_free(&run.sums[i]);
     st_groups_free(&run.groups);
-    free(run.list);
-    free(run.name.bytes);
+    free(run.counts);
+    free(run.sums);
     return status;
 }

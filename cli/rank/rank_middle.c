@@ -51,17 +51,17 @@ static int held(void *argument, int64_t group, const double *values, const uint3
     middle *run = argument;
     st_held_numbers numbers = {.all = {.count = count, .values = values, .rests = rests}};
     const st_number_source source = st_held_numbers_source(&numbers);
-    return st_window_find(run->job, &source, count, run->numbers.nans[group], &run->ends[group]);
+    return st_window_find(run->job, &source, count, run->numbers.tallies[group].nans, &run->ends[group]);
 }
 
 static int gone_through(void *argument, int64_t group, const st_number_source *source) {
     middle *run = argument;
-    return st_window_find(run->job, source, -1, run->numbers.nans[group], &run->ends[group]);
+    return st_window_find(run->job, source, -1, run->numbers.tallies[group].nans, &run->ends[group]);
 }
 
 static int end_group(void *argument, int64_t group) {
     const middle *run = argument;
-    return run->numbers.counts[group] > 0 ? ST_CLI_OK : held(argument, group, NULL, NULL, 0);
+    return run->numbers.tallies[group].numbers > 0 ? ST_CLI_OK : held(argument, group, NULL, NULL, 0);
 }
 
 static int find_ends(middle *run) {
@@ -77,7 +77,8 @@ static int find_ends(middle *run) {
     if (status == ST_CLI_OK) status = st_note_padded_keys(job, &run->numbers.groups);
     if (status != ST_CLI_OK) return status;
     run->ends = calloc((size_t)run->numbers.groups.count + 1, sizeof *run->ends);
-    return run->ends ? st_group_numbers_visit(&run->numbers, &visitor) : fail_memory(run);
+    if (run->ends == NULL || st_groups_reserve_keepers(&run->numbers.groups) != 0) return fail_memory(run);
+    return st_group_numbers_visit(&run->numbers, &visitor);
 }
 
 /* ---- what lies between ---------------------------------------------------------------------------------------------------- */
@@ -93,25 +94,31 @@ static int keep(middle *run, st_entries *list, const st_input_block *block, int6
     return text && st_entries_set_text(list, list->count - 1, text) != 0 ? fail_memory(run) : status;
 }
 
+static int fail_changed(const middle *run) {
+    return st_cli_fail(run->job->command, "%s: changed while it was read; copy it first", run->job->input.name);
+}
+
 static int gather_block(middle *run, st_entries *row, const st_input_block *block) {
     const int has_groups = run->job->input.about.by_count > 0;
     const double *values = block->elements;
     const double low = row && run->ends->descending ? run->ends->last : run->ends->first;
     const double high = row && run->ends->descending ? run->ends->first : run->ends->last;
+    st_groups *groups = &run->numbers.groups;
+    const int64_t known = groups->count;
+    int32_t numbers[ST_GROUP_BATCH] = {0};
     int status = ST_CLI_OK;
     for (int64_t i = 0; i < block->count && status == ST_CLI_OK; i++) {
         if (!has_groups && (values[i] < low || values[i] > high)) continue; /* nearly all; a NaN goes on */
-        int64_t group = 0;
-        if (has_groups) status = st_group_numbers_find(&run->numbers, i, &group);
-        if (status != ST_CLI_OK) return status;
+        if (has_groups && i % ST_GROUP_BATCH == 0) {
+            status = st_groups_of_records(groups, &run->job->input, i, st_group_batch_size(block, i), numbers);
+            if (status != ST_CLI_OK) return status;
+            if (groups->count != known) return fail_changed(run); /* the new ones have no ends */
+        }
+        const int32_t group = numbers[i % ST_GROUP_BATCH];
         if (!st_window_takes(&run->ends[group], values[i], block->rests ? block->rests[i] : 0)) continue;
-        status = keep(run, has_groups ? &run->numbers.groups.list[group].keeper.entries : row, block, i);
+        status = keep(run, has_groups ? &groups->keepers[group].entries : row, block, i);
     }
     return status;
-}
-
-static int fail_changed(const middle *run) {
-    return st_cli_fail(run->job->command, "%s: changed while it was read; copy it first", run->job->input.name);
 }
 
 static int gather(middle *run, st_entries *row) {
@@ -122,10 +129,9 @@ static int gather(middle *run, st_entries *row) {
         status = st_input_next(&run->job->input, &block);
         if (status != ST_CLI_OK || block.count == 0) break;
         status = gather_block(run, row, &block);
-        if (run->numbers.groups.count != groups) return fail_changed(run); /* the new ones have no ends */
     }
     for (int64_t i = 0; i < (groups > 0 ? groups : 1) && status == ST_CLI_OK; i++) {
-        const st_entries *list = groups > 0 ? &run->numbers.groups.list[i].keeper.entries : row;
+        const st_entries *list = groups > 0 ? &run->numbers.groups.keepers[i].entries : row;
         if (list->count != run->ends[i].count) return fail_changed(run);
     }
     return status;
@@ -157,8 +163,8 @@ static int give_groups(middle *run) {
     int status = ST_CLI_OK;
     for (int pass = run->job->text_out.is_terminal ? 0 : 1; pass < 2; pass++) {
         for (int64_t i = 0; i < run->numbers.groups.count && status == ST_CLI_OK; i++) {
-            const st_group *group = &run->numbers.groups.list[i];
-            status = give_row(run, &group->keeper, group->name, pass == 0);
+            const st_groups *groups = &run->numbers.groups;
+            status = give_row(run, &groups->keepers[i], st_groups_name(groups, i).fields, pass == 0);
         }
     }
     return status;

@@ -14,12 +14,12 @@
 typedef struct text_run {
     st_rank_job *job;
     st_running_topk_rules rules;
-    st_texts_wanted wanted, names; /* with each number; those of its group */
+    st_texts_wanted wanted; /* with each number */
+    int has_groups;
     int64_t lo;
     st_running_topk keeper;
     st_groups groups;
-    st_texts names_of_some; /* one after the other */
-    int32_t nan_first;      /* one came out before a number */
+    int32_t nan_first; /* one came out before a number */
 } text_run;
 
 /* ---- reading ------------------------------------------------------------------------------------------------------ */
@@ -28,43 +28,28 @@ static int no_memory(const text_run *run) {
     return st_cli_fail(run->job->command, "out of memory for %lld groups", (long long)run->groups.count);
 }
 
-static int add_to_group(text_run *run, st_group *group, const st_input_block *block, int64_t at) {
+static int add_to_group(text_run *run, st_running_topk *keeper, const st_input_block *block, int64_t at) {
     const st_running_topk_rules *rules = &run->rules;
     const double value = ((const double *)block->elements)[at];
     const uint32_t rest = block->rests ? block->rests[at] : 0;
-    st_entries *list = &group->keeper.entries;
-    if (!st_running_topk_wants(rules, &group->keeper, value, rest)) return ST_CLI_OK;
-    int status = st_running_topk_add(rules, &group->keeper, value, rest, block->records[at]);
+    st_entries *list = &keeper->entries;
+    if (!st_running_topk_wants(rules, keeper, value, rest)) return ST_CLI_OK;
+    int status = st_running_topk_add(rules, keeper, value, rest, block->records[at]);
     const int is_in = status == ST_CLI_OK && list->count > 0 && list->records[list->count - 1] == block->records[at];
     if (!is_in || run->wanted.count == 0) return status;
     char *text = st_texts_copy(&run->job->input, at, &run->wanted, &status);
     return text && st_entries_set_text(list, list->count - 1, text) != 0 ? no_memory(run) : status;
 }
 
-/* Records that are looked up together: see group_table.h. */
-enum { SOME = 64 };
-
-static int add_some(text_run *run, const st_input_block *block, int64_t from, int count) {
-    struct {
-        size_t start, bytes;
-        uint32_t hash;
-    } keys[SOME];
-    st_texts *names = &run->names_of_some;
-    int status = ST_CLI_OK;
-    names->used = 0;
-    for (int i = 0; i < count; i++) {
-        keys[i].start = names->used;
-        status = st_texts_add(names, &run->job->input, from + i, &run->names);
-        if (status != ST_CLI_OK) return status;
-        keys[i].bytes = names->used - keys[i].start;
-        keys[i].hash = st_groups_hash(&run->groups, names->bytes + keys[i].start, keys[i].bytes);
-    }
-    for (int step = 0; step < 3; step++)
-        for (int i = 0; i < count; i++) st_groups_near(&run->groups, keys[i].hash, step);
-    for (int i = 0; i < count && status == ST_CLI_OK; i++) {
-        st_group *group = st_groups_find_hashed(&run->groups, keys[i].hash, names->bytes + keys[i].start, keys[i].bytes);
-        status = group ? add_to_group(run, group, block, from + i) : no_memory(run);
-    }
+static int add_batch(text_run *run, const st_input_block *block, int64_t first) {
+    const int count = st_group_batch_size(block, first);
+    int32_t groups[ST_GROUP_BATCH];
+    int status = st_groups_of_records(&run->groups, &run->job->input, first, count, groups);
+    if (status != ST_CLI_OK) return status;
+    if (st_groups_reserve_keepers(&run->groups) != 0) return no_memory(run);
+    st_running_topk *keepers = run->groups.keepers;
+    for (int i = 0; i < count; i++) __builtin_prefetch(&keepers[groups[i]].limit);
+    for (int i = 0; i < count && status == ST_CLI_OK; i++) status = add_to_group(run, &keepers[groups[i]], block, first + i);
     return status;
 }
 
@@ -73,9 +58,9 @@ static int read_all(text_run *run) {
         st_input_block block;
         int status = st_input_next(&run->job->input, &block);
         if (status != ST_CLI_OK || block.count == 0) return status;
-        if (run->names.count == 0) status = st_running_topk_add_block(&run->rules, &run->keeper, &block, &run->wanted);
-        for (int64_t i = 0; run->names.count > 0 && i < block.count && status == ST_CLI_OK; i += SOME)
-            status = add_some(run, &block, i, (int)(block.count - i < SOME ? block.count - i : SOME));
+        if (!run->has_groups) status = st_running_topk_add_block(&run->rules, &run->keeper, &block, &run->wanted);
+        for (int64_t i = 0; run->has_groups && i < block.count && status == ST_CLI_OK; i += ST_GROUP_BATCH)
+            status = add_batch(run, &block, i);
         if (status != ST_CLI_OK) return status;
     }
 }
@@ -102,11 +87,11 @@ static int give_row(text_run *run, st_running_topk *keeper, const char *name, in
 }
 
 static int give_all(text_run *run) {
-    if (run->names.count == 0) return give_row(run, &run->keeper, NULL, 0);
+    if (!run->has_groups) return give_row(run, &run->keeper, NULL, 0);
     int status = ST_CLI_OK;
     for (int pass = run->job->text_out.is_terminal ? 0 : 1; pass < 2; pass++) {
         for (int64_t i = 0; i < run->groups.count && status == ST_CLI_OK; i++)
-            status = give_row(run, &run->groups.list[i].keeper, run->groups.list[i].name, pass == 0);
+            status = give_row(run, &run->groups.keepers[i], st_groups_name(&run->groups, i).fields, pass == 0);
     }
     return status;
 }
@@ -150,15 +135,13 @@ int st_job_text(st_rank_job *job) {
     st_job_window(job, 0, &run.lo, &hi, &descending);
     st_running_topk_rules_start(&run.rules, job, hi, descending);
     st_text_out_wanted(&job->text_out, &run.wanted);
-    const st_delimited_info *about = &job->input.about;
-    for (int32_t i = 0; i < about->by_count; i++) run.names.which[run.names.count++] = about->show_count + i;
-    run.rules.least = run.names.count > 0 ? 4 : 1024;
+    run.has_groups = job->input.about.by_count > 0;
+    run.rules.least = run.has_groups ? 4 : 1024;
     int status = read_all(&run);
     if (status == ST_CLI_OK) status = st_note_padded_keys(job, &run.groups);
     if (status == ST_CLI_OK) status = give_all(&run);
     if (status == ST_CLI_OK) st_text_notes(job, run.nan_first);
     st_entries_free(&run.keeper.entries);
     st_groups_free(&run.groups);
-    free(run.names_of_some.bytes);
     return status;
 }
