@@ -1,0 +1,203 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Times top-k and quantiles by group on one thread, compared with polars and DuckDB, and prints Markdown tables.
+
+A speedup is the best peer's time divided by SpiralTorch's. Times are the least CPU time of interleaved runs. Every result is checked.
+Each peer gets its data in its own memory format, and the fastest of several ways to write the query. The command-line part times our whole
+process, but only the query of the peers, without starting Python.
+
+usage: PYTHONPATH=build/release/python python3 bench/groups.py [segments] [keys] [cli] [--json FILE]
+"""
+from __future__ import annotations
+
+import argparse
+import importlib
+import importlib.metadata
+import io
+import json
+import os
+import pathlib
+import resource
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
+
+import numpy as np
+from selection import HOPELESS, OURS
+
+os.environ["POLARS_MAX_THREADS"] = "1"
+PEERS = ["polars", "duckdb", "pyarrow"]
+try:
+    pl, duckdb, pa = map(importlib.import_module, PEERS)
+except ModuleNotFoundError:
+    sys.exit(f"a peer is missing: pip install {' '.join(PEERS)}")
+st = importlib.import_module("spiraltorch")
+
+ROWS = 2_000_000
+
+
+class Case(NamedTuple):
+    name: str
+    calls: dict[str, Callable[[], Any]]  # a peer's variants are named "peer: variant"
+    numbers: Callable[[Any], Any]  # extracts the selected values from our result
+
+
+def connect(table: Any = None) -> Any:
+    database = duckdb.connect(config={"threads": 1})
+    database.execute("set enable_progress_bar = false")
+    if table is not None:
+        database.from_arrow(table).create("t")
+    return database
+
+
+def segment_cases(length: int, k: int, dtype: str) -> Iterator[Case]:
+    random = np.random.default_rng(0)
+    lengths = np.maximum(random.poisson(length, ROWS // length), 1)
+    offsets = np.concatenate([[0], lengths.cumsum()])
+    x = random.standard_normal(offsets[-1]).astype(dtype)
+    frame = pl.DataFrame({"key": pl.Series(np.repeat(np.arange(len(lengths)), lengths)).set_sorted(), "x": x})
+    lists = pl.Series("x", pa.LargeListArray.from_arrays(offsets, x))
+    name = f"groups of about {length}, {dtype}"
+    yield Case(f"top {k}, {name}", {OURS: lambda: st.topk(x, k, offsets=offsets),
+                                    "polars: group_by": lambda: frame.group_by("key").agg(pl.col("x").top_k(k))["x"],
+                                    "polars: list.eval": lambda: lists.list.eval(pl.element().top_k(k)),
+                                    "polars: list.sort": lambda: lists.list.sort(descending=True).list.head(k)},
+               lambda found: found.values[found.indices >= 0])
+    yield Case(f"median, {name}", {OURS: lambda: st.median(x, offsets=offsets, method="linear"),
+                                   "polars: group_by": lambda: frame.group_by("key").agg(pl.col("x").median())["x"],
+                                   "polars: list.median": lists.list.median}, lambda found: found)
+
+
+def segments(_: argparse.Namespace) -> Iterator[Case]:
+    for length, k in ((20, 3), (500, 3), (500, 15)):
+        for dtype in ("float32", "float64"):
+            yield from (case for case in segment_cases(length, k, dtype) if k == 3 or case.name.startswith("top"))
+
+
+def key_cases(groups: int, kind: str) -> Iterator[Case]:
+    random = np.random.default_rng(0)
+    codes, x = random.integers(0, groups, ROWS), random.standard_normal(ROWS)
+    distinct = {"integers": lambda: np.arange(groups), "64-bit hashes": lambda: random.integers(0, 2**63, groups),
+                "short strings": lambda: [f"user{i}" for i in range(groups)],
+                "long strings": lambda: [f"customer.{i}@example.com" for i in range(groups)]}[kind]()
+    table = pa.table({"key": pa.array(distinct).take(codes), "x": x})
+    frame, database = pl.from_arrow(table), connect(table)
+    name = f"{groups:,} keys, {kind}"
+    yield Case(f"top 3, {name}", {OURS: lambda: st.topk(table["x"], 3, by=table["key"]),
+                                  "polars": lambda: frame.group_by("key").agg(pl.col("x").top_k(3))["x"],
+                                  "duckdb": lambda: database.sql("select key, max(x, 3) as x from t group by key").to_arrow_table()["x"]},
+               lambda found: found.values[found.indices >= 0])
+    if kind in ("integers", "short strings"):
+        yield Case(f"median, {name}",
+                   {OURS: lambda: st.quantile(table["x"], 0.5, by=table["key"]),
+                    "polars": lambda: frame.group_by("key").agg(pl.col("x").median())["x"],
+                    "duckdb": lambda: database.sql("select key, median(x) as x from t group by key").to_arrow_table()["x"]},
+                   lambda found: found.values)
+
+
+def keys(_: argparse.Namespace) -> Iterator[Case]:
+    for groups in (1000, 100_000):
+        for kind in ("integers", "64-bit hashes", "short strings", "long strings"):
+            yield from key_cases(groups, kind)
+
+
+def cli(options: argparse.Namespace) -> Iterator[Case]:
+    random = np.random.default_rng(0)
+    with tempfile.TemporaryDirectory() as folder:
+        path, output = f"{folder}/requests.csv", pathlib.Path(folder, "output.csv")
+        users = pl.Series([f"user{i}" for i in range(200_000)]).gather(random.integers(0, 200_000, options.cli_rows))
+        pl.DataFrame({"id": np.arange(len(users)), "key": users, "x": random.lognormal(3, 1, len(users)).round(3)}).write_csv(path)
+        database, x = connect(), pl.col("x")
+
+        def ours(arguments: str) -> pathlib.Path:
+            with output.open("wb") as file:
+                subprocess.run([options.program, *arguments.split(), "--threads", "1", "--by", "key", path], stdout=file, check=True)
+            return output
+
+        def polars(query: Any, engine: str) -> Any:
+            found = query.collect(engine=engine)
+            found.write_csv(io.BytesIO())
+            return found["x"]
+
+        def case(name: str, arguments: str, query: Any, sql: str) -> Case:
+            return Case(f"{name}, 200,000 keys", {OURS: lambda: ours(arguments),
+                                                  "polars: streaming": lambda: polars(query, "streaming"),
+                                                  "polars: in-memory": lambda: polars(query, "in-memory"),
+                                                  "duckdb": lambda: database.sql(sql.format(f"read_csv('{path}')")).to_arrow_table()["x"]},
+                        lambda found: [float(line.split()[-1]) for line in found.read_text().splitlines()])
+
+        grouped = pl.scan_csv(path).group_by("key")
+        yield case("p99", "quantile -p 99 -c x", grouped.agg(x.quantile(0.99, "linear")),
+                   "select key, quantile_cont(x, 0.99) as x from {} group by key")
+        yield case("top 10 by count", "topk -k 10 --each count", grouped.len("x").top_k(10, by="x"),
+                   "select key, count(*) as x from {} group by key order by x desc limit 10")
+        yield case("top 3 of each", "topk -k 3 -c x", grouped.agg(x.top_k(3)).explode("x"),
+                   "select key, unnest(max(x, 3)) as x from {} group by key")
+
+
+def cpu_seconds() -> float:
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return time.process_time() + children.ru_utime + children.ru_stime
+
+
+def sample(call: Callable[[], Any]) -> float:
+    start = cpu_seconds()
+    call()
+    return cpu_seconds() - start
+
+
+def measure(case: Case, repeats: int) -> dict[str, float]:
+    expected, times = np.sort(case.numbers(case.calls[OURS]())), {}
+    for name, call in case.calls.items():
+        start = cpu_seconds()
+        result = call()
+        times[name] = cpu_seconds() - start
+        if name != OURS:
+            column = pl.Series(result)
+            found = np.sort((column.explode() if column.dtype == pl.List else column).to_numpy())
+            if found.shape != expected.shape or not np.allclose(found, expected, rtol=1e-5, atol=1e-6):
+                sys.exit(f"{case.name}: {name} has another result")
+    for repeat in range(1, repeats):
+        limit = (2 if repeat == 1 else 1) * HOPELESS * min(seconds for name, seconds in times.items() if name != OURS)
+        times |= {name: min(seconds, sample(case.calls[name])) for name, seconds in times.items() if name == OURS or seconds <= limit}
+    best: dict[str, float] = {}
+    for name, seconds in times.items():
+        best[name.partition(":")[0]] = min(seconds, best.get(name.partition(":")[0], seconds))
+    return best
+
+
+def report(part: str, cases: Iterator[Case], options: argparse.Namespace) -> Iterator[dict[str, Any]]:
+    names = [OURS, "polars"] if part == "segments" else [OURS, "polars", "duckdb"]
+    print(f"\n| {part} | {' | '.join(f'{name}, ms' for name in names)} | speedup |\n|{'---|' * (len(names) + 2)}")
+    for case in (case for case in cases if options.match in case.name):
+        seconds = measure(case, options.repeats)
+        speedup = min(seconds[name] for name in names[1:]) / seconds[OURS]
+        print(f"| {case.name} | {' | '.join(f'{seconds[name] * 1e3:.1f}' for name in names)} | {speedup:.1f} |", flush=True)
+        yield {"part": part, "case": case.name, "seconds": seconds, "speedup": speedup}
+
+
+def main() -> None:
+    parts = {part.__name__: part for part in (segments, keys, cli)}
+    parser = argparse.ArgumentParser(allow_abbrev=False, description=(__doc__ or "").rpartition("usage:")[0])
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"any of {', '.join(parts)}; the default is all")
+    parser.add_argument("--match", default="", help="run only the cases whose name contains this text")
+    parser.add_argument("--repeats", type=int, default=4)
+    parser.add_argument("--program", default="build/release/spiraltorch")
+    parser.add_argument("--cli-rows", type=int, default=4_000_000)
+    parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="also write the versions, times and speedups to this file")
+    options = parser.parse_args()
+    if not set(options.parts) <= set(parts) or options.repeats < 1:
+        parser.error(f"the parts are {', '.join(parts)}, and --repeats must be at least 1")
+    versions = {OURS: st.__version__, **{name: importlib.metadata.version(name) for name in PEERS}}
+    print(", ".join(f"{name} {version}" for name, version in versions.items()))
+    st.set_num_threads(1)
+    results = [result for name in options.parts or parts for result in report(name, parts[name](options), options)]
+    if options.json:
+        options.json.write_text(json.dumps({"versions": versions, "results": results}, indent=1) + "\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
