@@ -353,6 +353,7 @@ static st_status find_state(const st_hypergrad *tape, int32_t part, int64_t coun
 }
 
 st_status st_hypergrad_get_state(const st_hypergrad *tape, int32_t part, int64_t count, float *values) {
+    ST_PLAIN_FLOATS;
     void *elements = NULL;
     const st_status status = find_state(tape, part, count, values, &elements);
     if (elements != NULL && values != NULL) memcpy(values, elements, (size_t)count * sizeof(float));

@@ -97,6 +97,16 @@ def test_a_subclass_of_a_fused_optimizer_keeps_its_own_state(as_torch, monkeypat
     assert state["count"] == state["step"] == 3
 
 
+def test_common_private_names_are_free_for_subclasses():
+    optimizer = optim.AdamW([weight()], amsgrad=True)
+    scheduler = optim.lr_scheduler.StepLR(optimizer, 1, 0.5)
+    for name in "_step _state _update _hooks _buffers _index _rates _factor _ratio".split():
+        setattr(optimizer, name, 7)
+        setattr(scheduler, name, 7)
+    scheduler.step()
+    assert train(optimizer, 2) == train(optim.AdamW([weight()], 5e-4, amsgrad=True), 2)
+
+
 def test_hooks():
     optimizer, calls = optim.SGD([weight()], 0.1), []
     with optimizer.register_step_pre_hook(lambda _, args, kwargs: (args, {"closure": lambda: 7})):

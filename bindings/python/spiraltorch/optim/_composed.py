@@ -84,7 +84,7 @@ class BuiltinOptimizer(Optimizer):
 
 
 class ComposedOptimizer(BuiltinOptimizer):
-    """An optimizer that updates each parameter on its own. A subclass defines ``_buffers`` and ``_update``.
+    """An optimizer that updates each parameter on its own. A subclass defines ``_buffer_names`` and ``_apply_rule``.
 
     This class does the rest: `maximize`, counting steps, and creating the state. It computes halves in float32, and treats a complex
     number as two real ones.
@@ -93,11 +93,11 @@ class ComposedOptimizer(BuiltinOptimizer):
     _counts_steps = True
     _scalars: typing.Tuple[str, ...] = ()  # the other items of the state that do not have the parameter's shape
 
-    def _buffers(self, group: Group) -> typing.Tuple[str, ...]:
+    def _buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
         """Return the names of the state tensors with the parameter's shape."""
         raise NotImplementedError
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         """Update the real tensor `x` and the tensors in `state` in place, but not `grad`. `step` counts from 1."""
         raise NotImplementedError
 
@@ -117,11 +117,11 @@ class ComposedOptimizer(BuiltinOptimizer):
             with enable_grad():
                 loss = closure()
         self._follow()
-        self._step()
+        self._step_groups()
         return loss
 
     @no_grad()
-    def _step(self) -> None:
+    def _step_groups(self) -> None:
         state = self._own_state()
         for group in self.param_groups:
             options = {**group, "lr": float(group["lr"])}
@@ -131,7 +131,7 @@ class ComposedOptimizer(BuiltinOptimizer):
                 if (grad := param.grad) is not None:
                     self._step_parameter(param, -grad if group.get("maximize") else grad, state.setdefault(param, {}), options)
 
-    def _prepare(self, param: Tensor, entry: Entry, group: Group) -> None:
+    def _prepare_entry(self, param: Tensor, entry: Entry, group: Group) -> None:
         """Create the missing items of a parameter's state, and convert the others if the parameter has changed its device or dtype."""
         kind = self._state_dtype(param)
         if self._counts_steps and not isinstance(entry.get("step"), Tensor):
@@ -139,7 +139,7 @@ class ComposedOptimizer(BuiltinOptimizer):
         for name in self._scalars:
             if not isinstance(entry.get(name), Tensor):
                 entry[name] = scalar(entry.get(name, self._initial_value(name, group)))
-        for name in self._buffers(group):
+        for name in self._buffer_names(group):
             buffer = entry.get(name)
             if buffer is None:
                 entry[name] = zeros_like(param, dtype=kind)
@@ -149,30 +149,30 @@ class ComposedOptimizer(BuiltinOptimizer):
                 entry[name] = as_tensor_(buffer, kind, param.device)
 
     def _step_parameter(self, param: Tensor, grad: Tensor, entry: Entry, group: Group) -> None:
-        is_new = not any(entry.get(name) is not None for name in self._buffers(group))
-        self._prepare(param, entry, group)
+        is_new = not any(entry.get(name) is not None for name in self._buffer_names(group))
+        self._prepare_entry(param, entry, group)
         step = int(entry["step"].add_(1)) if self._counts_steps else 1 if is_new else 2
         if param.is_complex():
-            parts = {**entry, **{name: view_as_real(entry[name]) for name in self._buffers(group)}}
-            self._update(view_as_real(param), view_as_real(grad), parts, step, group)
+            parts = {**entry, **{name: view_as_real(entry[name]) for name in self._buffer_names(group)}}
+            self._apply_rule(view_as_real(param), view_as_real(grad), parts, step, group)
         elif (kind := self._state_dtype(param)) is param.dtype:
-            self._update(param, grad, entry, step, group)
+            self._apply_rule(param, grad, entry, step, group)
         else:
             wide = param.to(kind)
-            self._update(wide, grad.to(kind), entry, step, group)
+            self._apply_rule(wide, grad.to(kind), entry, step, group)
             param.copy_(wide)
 
     def _loaded_entry(self, entry: Entry, param: Tensor, group: Group) -> Entry:
         entry = super()._loaded_entry(entry, param, group)
         self._check_entry("state_dict", entry, group)
-        for name in self._buffers(group):
+        for name in self._buffer_names(group):
             if entry.get(name) is not None and (shape := tuple(numpy.shape(entry[name]))) != param._shape:
                 raise ValueError(f"state_dict: {name} has shape {shape}, but its parameter has {param._shape}")
         return entry
 
     def _check_entry(self, argument: str, entry: Entry, group: Group) -> None:
         """Raise ValueError, naming `argument`, if a parameter has only a part of its state."""
-        needed = {*self._buffers(group), *self._scalars}
+        needed = {*self._buffer_names(group), *self._scalars}
         names = {name for name, value in entry.items() if value is not None}
         has_step = "step" in names or not self._counts_steps
         if names & needed and not (needed <= names and has_step):

@@ -37,8 +37,8 @@ class FusedOptimizer(ComposedOptimizer):
     _kernel_buffers: typing.Tuple[str, ...] = ()  # PyTorch's names of the kernel's state tensors
     _kernels: typing.Optional[typing.List[typing.Optional[_engine.Optimiser]]] = None  # one for each group; None: it has no parameters
     _opened: typing.Sequence[typing.Tuple[Tensor, ...]] = ()  # the parameters that each of these has
-    _state: typing.Optional[State] = None
-    _is_exposed = False  # whether the program may have a reference to _state
+    _entries: typing.Optional[State] = None
+    _is_exposed = False  # whether the program may have a reference to _entries
 
     def _options(self, group: Group) -> typing.Optional[Options]:
         """Return (kind, learning rate, momentum or beta1, beta2 or rho, epsilon, weight decay, nesterov), or None if no kernel fits."""
@@ -66,29 +66,29 @@ class FusedOptimizer(ComposedOptimizer):
             groups = {id(param): group for group in self.param_groups for param in group["params"]}
             state = collections.defaultdict(dict, {key: self._loaded_entry(entry, key, groups[id(key)]) if id(key) in groups else entry
                                                    for key, entry in state.items()})
-        self._state, self._is_exposed = state, True
+        self._entries, self._is_exposed = state, True
 
     def _own_state(self) -> State:
-        if self._state is None:
-            self._state = collections.defaultdict(dict)
-            self._update_entries(self._state)
-        return self._state
+        if self._entries is None:
+            self._entries = collections.defaultdict(dict)
+            self._update_entries(self._entries)
+        return self._entries
 
     def _copy_state(self) -> State:
-        if self._state is not None:
+        if self._entries is not None:
             return super()._copy_state()
-        return {param: self._read(kernel, place) for kernel, place, param, _ in self._slots()}
+        return {param: self._read_kernel(kernel, place) for kernel, place, param, _ in self._slots()}
 
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
         kept = {name: value for name, value in super().__getstate__().items() if name not in ("_kernels", "_opened", "_is_exposed")}
-        return {**kept, "_state": collections.defaultdict(dict, self._copy_state())}
+        return {**kept, "_entries": collections.defaultdict(dict, self._copy_state())}
 
     def __setstate__(self, state: typing.Dict[str, typing.Any]) -> None:
         """Restore a pickle, or the result of ``load_state_dict``. Older pickles have a state dict under "_moving"."""
         state = {**state, "_kernels": None, "_opened": (), "_is_exposed": False}
         older = state.pop("_moving", None)
-        if older is None and "_state" not in state and "state" in state:
-            state["_state"] = state.pop("state")
+        if older is None and "_entries" not in state and "state" in state:
+            state["_entries"] = state.pop("state")
         super().__setstate__(state)
         if older is not None:
             self.load_state_dict(older)
@@ -116,41 +116,41 @@ class FusedOptimizer(ComposedOptimizer):
             self._close_kernels()
         super()._follow()
 
-    def _step(self) -> None:
+    def _step_groups(self) -> None:
         options: typing.List[typing.Any] = [self._options(group) for group in self.param_groups]
         if None in options or (self._kernels is None and any(x.is_complex() for group in self.param_groups for x in group["params"])):
             self._close_kernels()
-            super()._step()
+            super()._step_groups()
             return
         if self._kernels is None:
             opened = [tuple(group["params"]) for group in self.param_groups]
             self._kernels = [open_optimizer(params, chosen) if params else None for params, chosen in zip(opened, options, strict=True)]
             self._opened = opened
-        state = self._state
+        state = self._entries
         stays = state is not None and ((self._is_exposed and torch_mode.torch_meaning) or self._has_other_items(state))
         if state is not None:
-            self._write(state, is_shared=stays)
+            self._write_kernels(state, is_shared=stays)
         for kernel, chosen in zip(self._kernels, options, strict=True):
             if kernel is not None:
                 kernel.step(chosen)
         if state is not None and stays:
             self._update_entries(state)
         else:
-            self._state, self._is_exposed = None, False
+            self._entries, self._is_exposed = None, False
 
     def _has_other_items(self, state: State) -> bool:
         """Return whether the state has something that the kernels do not keep."""
         known, opened = {"step", *self._kernel_buffers}, {id(param) for params in self._opened for param in params}
         return any(id(key) not in opened or not known.issuperset(entry) for key, entry in state.items())
 
-    def _read(self, kernel: _engine.Optimiser, place: int) -> Entry:
+    def _read_kernel(self, kernel: _engine.Optimiser, place: int) -> Entry:
         """Return a copy of one parameter's state in the C library, on the CPU."""
         steps, *tensors = kernel.get_state(place)
         if tensors[0] is None:
             return {}
         return {**({"step": scalar(steps)} if self._counts_steps else {}), **dict(zip(self._kernel_buffers, tensors, strict=False))}
 
-    def _write(self, state: State, is_shared: bool) -> None:
+    def _write_kernels(self, state: State, is_shared: bool) -> None:
         """Give the state to the C library, which copies the tensors unless they are shared. Raises ValueError if it does not fit."""
         for kernel, place, param, number in self._slots():
             entry = state.get(param, {})
@@ -169,7 +169,7 @@ class FusedOptimizer(ComposedOptimizer):
         for kernel, place, param, _ in self._slots():
             entry = state.get(param, {})
             if entry.get(self._kernel_buffers[0]) is None or int(entry.get("step", 1)) == 0:
-                for name, new in self._read(kernel, place).items():
+                for name, new in self._read_kernel(kernel, place).items():
                     _store(state.setdefault(param, entry), name, new if name == "step" else new.to(param.device))
             elif "step" in entry:
                 _store(entry, "step", scalar(kernel.get_steps(place)))

@@ -43,10 +43,10 @@ class RMSprop(ComposedOptimizer):
         super().__init__(params, lr=lr, momentum=momentum, alpha=alpha, eps=eps, centered=centered, weight_decay=weight_decay,
                          maximize=maximize, differentiable=differentiable)
 
-    def _buffers(self, group: Group) -> _Names:
+    def _buffer_names(self, group: Group) -> _Names:
         return ("square_avg", *["momentum_buffer"] * (group["momentum"] > 0), *["grad_avg"] * bool(group["centered"]))
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, alpha = with_decay(grad, x, group), group["alpha"]
         square = state["square_avg"].mul_(alpha).addcmul_(grad, grad, value=1 - alpha)
         if group["centered"]:
@@ -69,15 +69,15 @@ class Adagrad(ComposedOptimizer):
                          initial_accumulator_value=initial_accumulator_value, maximize=maximize, differentiable=differentiable)
         for group in self.param_groups:  # as in PyTorch, the state exists before the first step
             for param in group["params"]:
-                self._prepare(param, self.state[param], group)
+                self._prepare_entry(param, self.state[param], group)
 
-    def _buffers(self, group: Group) -> _Names:
+    def _buffer_names(self, group: Group) -> _Names:
         return ("sum",)
 
     def _initial_value(self, name: str, group: Group) -> float:
         return float(group["initial_accumulator_value"])
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad = with_decay(grad, x, group)
         scale = state["sum"].addcmul_(grad, grad).sqrt().add_(group["eps"])
         x.addcdiv_(grad, scale, value=-group["lr"] / (1 + (step - 1) * group["lr_decay"]))
@@ -91,10 +91,10 @@ class Adamax(ComposedOptimizer):
                  capturable: bool = False) -> None:
         super().__init__(params, lr=lr, betas=betas, eps=eps, weight_decay=weight_decay, maximize=maximize, differentiable=differentiable)
 
-    def _buffers(self, group: Group) -> _Names:
+    def _buffer_names(self, group: Group) -> _Names:
         return "exp_avg", "exp_inf"
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, (beta1, beta2) = with_decay(grad, x, group), group["betas"]
         largest = state["exp_inf"].mul_(beta2).clamp_(min=grad.abs().add_(group["eps"]))
         x.addcdiv_(state["exp_avg"].lerp_(grad, 1 - beta1), largest, value=-group["lr"] / (1 - beta1**step))
@@ -111,13 +111,13 @@ class NAdam(ComposedOptimizer):
         super().__init__(params, lr=lr, betas=betas, eps=eps, weight_decay=weight_decay, momentum_decay=momentum_decay,
                          decoupled_weight_decay=decoupled_weight_decay, maximize=maximize, differentiable=differentiable)
 
-    def _buffers(self, group: Group) -> _Names:
+    def _buffer_names(self, group: Group) -> _Names:
         return "exp_avg", "exp_avg_sq"
 
     def _initial_value(self, name: str, group: Group) -> float:
         return name == "mu_product"
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, (beta1, beta2) = with_decay(grad, x, group), group["betas"]
         mean, square = _update_moments(grad, state, group)
         now, following = (beta1 * (1 - 0.96**(t * group["momentum_decay"]) / 2) for t in (step, step + 1))
@@ -136,7 +136,7 @@ class RAdam(ComposedOptimizer):
         super().__init__(params, lr=lr, betas=betas, eps=eps, weight_decay=weight_decay, maximize=maximize,
                          decoupled_weight_decay=decoupled_weight_decay, differentiable=differentiable)
 
-    def _buffers(self, group: Group) -> _Names:
+    def _buffer_names(self, group: Group) -> _Names:
         return "exp_avg", "exp_avg_sq"
 
     def _loaded_group(self, group: Group, loaded: Group) -> Group:
@@ -144,7 +144,7 @@ class RAdam(ComposedOptimizer):
             raise ValueError(f"state_dict: has the option {name!r}, which RAdam lacks; load it into the optimizer that saved it")
         return super()._loaded_group(group, loaded)
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         beta1, beta2 = group["betas"]
         mean, square = _update_moments(with_decay(grad, x, group), state, group)
         size, correction = group["lr"] / (1 - beta1**step), 1 - beta2**step
@@ -169,13 +169,13 @@ class ASGD(ComposedOptimizer):
         super().__init__(params, lr=lr, lambd=lambd, alpha=alpha, t0=t0, weight_decay=weight_decay, maximize=maximize,
                          differentiable=differentiable)
 
-    def _buffers(self, group: Group) -> _Names:
+    def _buffer_names(self, group: Group) -> _Names:
         return ("ax",)
 
     def _initial_value(self, name: str, group: Group) -> float:
         return float({"eta": group["lr"], "mu": 1}.get(name, 0))
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, size = with_decay(grad, x, group), float(state["eta"])
         state["ax"].lerp_(x.mul_(1 - group["lambd"] * size).add_(grad, alpha=-size), float(state["mu"]))
         state["eta"].fill_(group["lr"] / (1 + group["lambd"] * group["lr"] * step)**group["alpha"])
@@ -196,13 +196,13 @@ class Rprop(ComposedOptimizer):
                  differentiable: bool = False) -> None:
         super().__init__(params, lr=lr, etas=etas, step_sizes=step_sizes, maximize=maximize, differentiable=differentiable)
 
-    def _buffers(self, group: Group) -> _Names:
+    def _buffer_names(self, group: Group) -> _Names:
         return "prev", "step_size"
 
     def _initial_value(self, name: str, group: Group) -> float:
         return group["lr"] if name == "step_size" else 0
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         agreement, (shrink, grow) = grad * state["prev"], group["etas"]
         has_flipped = agreement < 0
         factor = agreement.new_ones(agreement.shape).masked_fill_(has_flipped, shrink).masked_fill_(agreement > 0, grow)
@@ -229,10 +229,10 @@ class Adafactor(ComposedOptimizer):
         super()._check_group(group)
         _check_real(self, group)
 
-    def _buffers(self, group: Group) -> _Names:
+    def _buffer_names(self, group: Group) -> _Names:
         return ()
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         def average(name: str, new: Tensor) -> Tensor:
             state[name] = state[name].to(new).lerp_(new, step**group["beta2_decay"]) if name in state else new
             return typing.cast(Tensor, state[name])
@@ -283,10 +283,10 @@ class Muon(ComposedOptimizer):
             if param.ndim != 2:
                 raise ValueError(f"params: one has shape {param.shape}, but Muon updates only matrices; use AdamW for the others")
 
-    def _buffers(self, group: Group) -> _Names:
+    def _buffer_names(self, group: Group) -> _Names:
         return ("momentum_buffer",)
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         (rows, columns), (a, b, c) = x.shape, group["ns_coefficients"]
         update = state["momentum_buffer"].lerp_(grad, 1 - group["momentum"])
         update = grad.lerp(update, group["momentum"]) if group["nesterov"] else update

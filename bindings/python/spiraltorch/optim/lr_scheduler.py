@@ -11,6 +11,7 @@ import math
 import types
 import typing
 
+from ._arguments import groups_of, per_group, require
 from .optimizer import Group, Optimizer, StateDict
 
 __all__ = [
@@ -22,25 +23,6 @@ _Rates = typing.List[float]
 _PerGroup = typing.Union[float, typing.Sequence[float]]
 _Function = typing.Callable[[float], float]
 _Saved = typing.Mapping[str, typing.Any]
-
-
-def _require(is_valid: object, name: str, value: object, requirement: str) -> None:
-    if not is_valid:
-        raise ValueError(f"{name}: {value!r}; it must be {requirement}")
-
-
-def _groups_of(optimizer: Optimizer) -> typing.List[Group]:
-    if not hasattr(optimizer, "param_groups"):
-        raise TypeError(f"optimizer: expected an optimizer, but got {type(optimizer).__name__}")
-    return optimizer.param_groups
-
-
-def _per_group(name: str, value: typing.Any, optimizer: Optimizer) -> typing.List[typing.Any]:
-    count = len(_groups_of(optimizer))
-    values = list(value) if isinstance(value, (list, tuple)) else [value] * count
-    if len(values) != count:
-        raise ValueError(f"{name}: has {len(values)} values, but the optimizer has {count} parameter groups")
-    return values
 
 
 def _cosine(start: float, end: float, fraction: float) -> float:
@@ -58,14 +40,14 @@ class LRScheduler:
     To resume, load the states of the optimizer and of the scheduler. Alternatively, load the optimizer's state, then pass `last_epoch`.
     """
 
-    _key: typing.Optional[str] = None  # an attribute by which the saved state of this kind of scheduler is recognized
+    _state_key: typing.Optional[str] = None  # an attribute by which the saved state of this kind of scheduler is recognized
     _step_count = 0
     _is_initial = False  # whether the constructor is taking the first step
     _get_lr_called_within_step = False
 
     def __init__(self, optimizer: Optimizer, last_epoch: int = -1) -> None:
         self.optimizer, self.last_epoch = optimizer, last_epoch
-        for group in _groups_of(optimizer):
+        for group in groups_of(optimizer):
             if last_epoch == -1:
                 group.setdefault("initial_lr", group["lr"])
             elif "initial_lr" not in group:
@@ -78,13 +60,13 @@ class LRScheduler:
         self.step()
         self._is_initial = False
 
-    def _rates(self) -> _Rates:
+    def _current_lrs(self) -> _Rates:
         return [group["lr"] for group in self.optimizer.param_groups]
 
     def _set_rates(self, rates: typing.Iterable[float]) -> None:
         for group, rate in zip(self.optimizer.param_groups, rates, strict=True):
             group["lr"] = rate
-        self._last_lr = self._rates()
+        self._last_lr = self._current_lrs()
 
     def get_lr(self) -> _Rates:
         """Compute the learning rate of each parameter group for epoch ``last_epoch``. ``step`` calls this method."""
@@ -114,7 +96,7 @@ class LRScheduler:
 
     def load_state_dict(self, state_dict: _Saved) -> None:
         """Restore a saved state. Raises ValueError, and changes nothing, if it belongs to another kind of scheduler."""
-        key = self._key
+        key = self._state_key
         if key is not None and key not in state_dict and ("base_lrs" in state_dict or not set(state_dict) <= set(vars(self))):
             raise ValueError(f"state_dict: has {sorted(state_dict)} but no {key}; load it into the scheduler that saved it")
         vars(self).update(self._loaded(state_dict))
@@ -131,52 +113,52 @@ _LRScheduler = LRScheduler  # its name before PyTorch 2.0
 
 
 class _FactorScheduler(LRScheduler):
-    """A schedule ``base_lr * _factor(epoch)``, applied as a ratio to the current learning rate."""
+    """A schedule ``base_lr * _factor_at(epoch)``, applied as a ratio to the current learning rate."""
 
-    def _factor(self, epoch: int) -> float:
+    def _factor_at(self, epoch: int) -> float:
         raise NotImplementedError
 
-    def _ratio(self, epoch: int) -> typing.Optional[float]:
+    def _ratio_at(self, epoch: int) -> typing.Optional[float]:
         """Return the factor of `epoch` over that of the epoch before, or None if that was 0."""
         if epoch == 0 or self._is_initial:
-            return self._factor(0) if epoch == 0 else 1
-        now, before = self._factor(epoch), self._factor(epoch - 1)
+            return self._factor_at(0) if epoch == 0 else 1
+        now, before = self._factor_at(epoch), self._factor_at(epoch - 1)
         return 1 if now == before else now / before if before else None
 
     def get_lr(self) -> _Rates:
         """Return the current learning rates, times the change of the schedule in epoch ``last_epoch``."""
-        ratio = self._ratio(self.last_epoch)
-        return self._get_closed_form_lr() if ratio is None else [rate * ratio for rate in self._rates()]
+        ratio = self._ratio_at(self.last_epoch)
+        return self._get_closed_form_lr() if ratio is None else [rate * ratio for rate in self._current_lrs()]
 
     def _get_closed_form_lr(self) -> _Rates:
-        return [rate * self._factor(self.last_epoch) for rate in self.base_lrs]
+        return [rate * self._factor_at(self.last_epoch) for rate in self.base_lrs]
 
 
 class StepLR(_FactorScheduler):
     """Multiply the learning rates by `gamma` every `step_size` epochs."""
 
-    _key = "step_size"
+    _state_key = "step_size"
 
     def __init__(self, optimizer: Optimizer, step_size: int, gamma: float = 0.1, last_epoch: int = -1) -> None:
-        _require(step_size >= 1, "step_size", step_size, "at least 1")
+        require(step_size >= 1, "step_size", step_size, "at least 1")
         self.step_size, self.gamma = step_size, gamma
         super().__init__(optimizer, last_epoch)
 
     def _loaded(self, state_dict: _Saved) -> _Saved:
-        _require(state_dict.get("step_size", 1) >= 1, "state_dict: step_size", state_dict.get("step_size"), "at least 1")
+        require(state_dict.get("step_size", 1) >= 1, "state_dict: step_size", state_dict.get("step_size"), "at least 1")
         return state_dict
 
-    def _factor(self, epoch: int) -> float:
+    def _factor_at(self, epoch: int) -> float:
         return self.gamma**(epoch // self.step_size)
 
-    def _ratio(self, epoch: int) -> float:
+    def _ratio_at(self, epoch: int) -> float:
         return self.gamma if epoch > 0 and epoch % self.step_size == 0 else 1
 
 
 class MultiStepLR(_FactorScheduler):
     """Multiply the learning rates by `gamma` at each of the epochs in `milestones`."""
 
-    _key = "milestones"
+    _state_key = "milestones"
 
     def __init__(self, optimizer: Optimizer, milestones: typing.Iterable[int], gamma: float = 0.1, last_epoch: int = -1) -> None:
         self.milestones, self.gamma = collections.Counter(milestones), gamma
@@ -189,93 +171,93 @@ class MultiStepLR(_FactorScheduler):
     def _loaded(self, state_dict: _Saved) -> _Saved:
         return {**state_dict, "milestones": collections.Counter(state_dict.get("milestones", self.milestones))}
 
-    def _factor(self, epoch: int) -> float:
+    def _factor_at(self, epoch: int) -> float:
         return self.gamma**sum(count for milestone, count in self.milestones.items() if milestone <= epoch)
 
-    def _ratio(self, epoch: int) -> float:
+    def _ratio_at(self, epoch: int) -> float:
         return self.gamma**self.milestones[epoch]
 
 
 class ExponentialLR(_FactorScheduler):
     """Multiply the learning rates by `gamma` in every epoch."""
 
-    _key = "gamma"
+    _state_key = "gamma"
 
     def __init__(self, optimizer: Optimizer, gamma: float, last_epoch: int = -1) -> None:
         self.gamma = gamma
         super().__init__(optimizer, last_epoch)
 
-    def _factor(self, epoch: int) -> float:
+    def _factor_at(self, epoch: int) -> float:
         return self.gamma**epoch
 
-    def _ratio(self, epoch: int) -> float:
+    def _ratio_at(self, epoch: int) -> float:
         return 1 if self._is_initial else self.gamma
 
 
 class ConstantLR(_FactorScheduler):
     """Scale the learning rates by `factor` during the first `total_iters` epochs."""
 
-    _key = "factor"
+    _state_key = "factor"
 
     def __init__(self, optimizer: Optimizer, factor: float = 1 / 3, total_iters: int = 5, last_epoch: int = -1) -> None:
-        _require(0 <= factor <= 1, "factor", factor, "in [0, 1]")
+        require(0 <= factor <= 1, "factor", factor, "in [0, 1]")
         self.factor, self.total_iters = factor, total_iters
         super().__init__(optimizer, last_epoch)
 
-    def _factor(self, epoch: int) -> float:
+    def _factor_at(self, epoch: int) -> float:
         return self.factor if epoch < self.total_iters else 1
 
-    def _ratio(self, epoch: int) -> typing.Optional[float]:
-        return (1 / self.factor if self.factor else None) if epoch == self.total_iters > 0 else super()._ratio(epoch)
+    def _ratio_at(self, epoch: int) -> typing.Optional[float]:
+        return (1 / self.factor if self.factor else None) if epoch == self.total_iters > 0 else super()._ratio_at(epoch)
 
 
 class LinearLR(_FactorScheduler):
     """Scale the learning rates by a factor that goes linearly from `start_factor` to `end_factor` in `total_iters` epochs."""
 
-    _key = "start_factor"
+    _state_key = "start_factor"
 
     def __init__(self, optimizer: Optimizer, start_factor: float = 1 / 3, end_factor: float = 1.0, total_iters: int = 5,
                  last_epoch: int = -1) -> None:
-        _require(0 < start_factor <= 1, "start_factor", start_factor, "in (0, 1]")
-        _require(0 <= end_factor <= 1, "end_factor", end_factor, "in [0, 1]")
+        require(0 < start_factor <= 1, "start_factor", start_factor, "in (0, 1]")
+        require(0 <= end_factor <= 1, "end_factor", end_factor, "in [0, 1]")
         self.start_factor, self.end_factor, self.total_iters = start_factor, end_factor, total_iters
         super().__init__(optimizer, last_epoch)
 
-    def _factor(self, epoch: int) -> float:
+    def _factor_at(self, epoch: int) -> float:
         return self.start_factor + (self.end_factor - self.start_factor) * min(epoch, self.total_iters) / (self.total_iters or 1)
 
 
 class PolynomialLR(_FactorScheduler):
     """Scale the learning rates by ``(1 - epoch / total_iters) ** power``, down to 0."""
 
-    _key = "power"
+    _state_key = "power"
 
     def __init__(self, optimizer: Optimizer, total_iters: int = 5, power: float = 1.0, last_epoch: int = -1) -> None:
         self.total_iters, self.power = total_iters, power
         super().__init__(optimizer, last_epoch)
 
-    def _factor(self, epoch: int) -> float:
+    def _factor_at(self, epoch: int) -> float:
         return float((1 - min(epoch, self.total_iters) / (self.total_iters or 1))**self.power)
 
 
 class CosineAnnealingLR(LRScheduler):
     """Lower the learning rates to `eta_min` along half a cosine in `T_max` epochs (Loshchilov and Hutter, 2017). Then they rise again."""
 
-    _key = "T_max"
+    _state_key = "T_max"
 
     def __init__(self, optimizer: Optimizer, T_max: int, eta_min: float = 0.0, last_epoch: int = -1) -> None:
-        _require(T_max > 0, "T_max", T_max, "positive")
+        require(T_max > 0, "T_max", T_max, "positive")
         self.T_max, self.eta_min = T_max, eta_min
         super().__init__(optimizer, last_epoch)
 
     def get_lr(self) -> _Rates:
         """Return the current learning rates, with their distance from ``eta_min`` scaled by the change of the cosine."""
         if self._is_initial:
-            return self._rates()
+            return self._current_lrs()
         now, before = (_cosine(1, 0, epoch / self.T_max) for epoch in (self.last_epoch, self.last_epoch - 1))
         if before == 0:
-            return [rate + (base - self.eta_min) * now for rate, base in zip(self._rates(), self.base_lrs, strict=True)]
-        return [self.eta_min + (rate - self.eta_min) * now / before for rate in self._rates()]
+            return [rate + (base - self.eta_min) * now for rate, base in zip(self._current_lrs(), self.base_lrs, strict=True)]
+        return [self.eta_min + (rate - self.eta_min) * now / before for rate in self._current_lrs()]
 
     def _get_closed_form_lr(self) -> _Rates:
         return [_cosine(rate, self.eta_min, self.last_epoch / self.T_max) for rate in self.base_lrs]
@@ -287,10 +269,10 @@ class CosineAnnealingLR(LRScheduler):
 class _FunctionScheduler(LRScheduler):
     """A scheduler with a function for each parameter group."""
 
-    _key = "lr_lambdas"
+    _state_key = "lr_lambdas"
 
     def __init__(self, optimizer: Optimizer, lr_lambda: typing.Union[_Function, typing.Sequence[_Function]], last_epoch: int = -1) -> None:
-        self.lr_lambdas = _per_group("lr_lambda", lr_lambda, optimizer)
+        self.lr_lambdas = per_group("lr_lambda", lr_lambda, optimizer)
         if not all(map(callable, self.lr_lambdas)):
             raise TypeError(f"lr_lambda: {lr_lambda!r}; expected a function of the epoch, or one for each parameter group")
         super().__init__(optimizer, last_epoch)
@@ -319,7 +301,7 @@ class MultiplicativeLR(_FunctionScheduler):
 
     def get_lr(self) -> _Rates:
         """Return the current learning rates, scaled for epoch ``last_epoch``."""
-        pairs = zip(self._rates(), self.lr_lambdas, strict=True)
+        pairs = zip(self._current_lrs(), self.lr_lambdas, strict=True)
         return [rate if self._is_initial else rate * function(self.last_epoch) for rate, function in pairs]
 
 
@@ -329,11 +311,11 @@ class MultiplicativeLR(_FunctionScheduler):
 class CosineAnnealingWarmRestarts(LRScheduler):
     """Cosine annealing to `eta_min` that restarts after `T_0` epochs. Each period is `T_mult` times as long as the one before."""
 
-    _key = "T_0"
+    _state_key = "T_0"
 
     def __init__(self, optimizer: Optimizer, T_0: int, T_mult: int = 1, eta_min: float = 0.0, last_epoch: int = -1) -> None:
-        _require(T_0 >= 1 and T_0 == int(T_0), "T_0", T_0, "a positive integer")
-        _require(T_mult >= 1 and T_mult == int(T_mult), "T_mult", T_mult, "a positive integer")
+        require(T_0 >= 1 and T_0 == int(T_0), "T_0", T_0, "a positive integer")
+        require(T_mult >= 1 and T_mult == int(T_mult), "T_mult", T_mult, "a positive integer")
         self.T_0, self.T_mult, self.eta_min = T_0, T_mult, eta_min
         self.T_i, self.T_cur = T_0, typing.cast(float, last_epoch)  # the length of the current period, and the position in it
         super().__init__(optimizer, last_epoch)
@@ -347,7 +329,7 @@ class CosineAnnealingWarmRestarts(LRScheduler):
         if epoch is None:
             self.last_epoch, self.T_cur = self.last_epoch + 1, self.T_cur + 1
         else:
-            _require(0 <= epoch < math.inf, "epoch", epoch, "finite and at least 0")
+            require(0 <= epoch < math.inf, "epoch", epoch, "finite and at least 0")
             self.last_epoch, self.T_cur, self.T_i = math.floor(epoch), epoch, self.T_0
         if self.T_mult == 1:
             self.T_cur %= self.T_i
@@ -366,8 +348,8 @@ class _MomentumScheduler(LRScheduler):
         if "momentum" not in optimizer.defaults and "betas" not in optimizer.defaults:
             raise ValueError(f"cycle_momentum: {type(optimizer).__name__} has neither momentum nor betas; pass cycle_momentum=False")
         self.use_beta1 = "betas" in optimizer.defaults
-        self.base_momentums = _per_group("base_momentum", lowest, optimizer)
-        self.max_momentums = _per_group("max_momentum", highest, optimizer)
+        self.base_momentums = per_group("base_momentum", lowest, optimizer)
+        self.max_momentums = per_group("max_momentum", highest, optimizer)
         if last_epoch == -1:
             for group, low, high in zip(optimizer.param_groups, self.base_momentums, self.max_momentums, strict=True):
                 group.update(base_momentum=low, max_momentum=high)
@@ -383,16 +365,16 @@ class CyclicLR(_MomentumScheduler):
     "exp_range". Alternatively, `scale_fn` computes the scale from the number of the cycle, or of the step if `scale_mode` is "iterations".
     """
 
-    _key = "step_ratio"
+    _state_key = "step_ratio"
 
     def __init__(self, optimizer: Optimizer, base_lr: _PerGroup, max_lr: _PerGroup, step_size_up: int = 2000,
                  step_size_down: typing.Optional[int] = None, mode: str = "triangular", gamma: float = 1.0,
                  scale_fn: typing.Optional[_Function] = None, scale_mode: str = "cycle", cycle_momentum: bool = True,
                  base_momentum: _PerGroup = 0.8, max_momentum: _PerGroup = 0.9, last_epoch: int = -1) -> None:
-        _require(scale_fn or mode in ("triangular", "triangular2", "exp_range"), "mode", mode, "triangular, triangular2 or exp_range")
-        _require(scale_mode in ("cycle", "iterations"), "scale_mode", scale_mode, "cycle or iterations")
-        _require(step_size_up > 0, "step_size_up", step_size_up, "positive")
-        base_lrs, self.max_lrs = _per_group("base_lr", base_lr, optimizer), _per_group("max_lr", max_lr, optimizer)
+        require(scale_fn or mode in ("triangular", "triangular2", "exp_range"), "mode", mode, "triangular, triangular2 or exp_range")
+        require(scale_mode in ("cycle", "iterations"), "scale_mode", scale_mode, "cycle or iterations")
+        require(step_size_up > 0, "step_size_up", step_size_up, "positive")
+        base_lrs, self.max_lrs = per_group("base_lr", base_lr, optimizer), per_group("max_lr", max_lr, optimizer)
         self.total_size = float(step_size_up + (step_size_up if step_size_down is None else step_size_down))
         self.step_ratio, self.mode, self.gamma, self._scale_fn_custom = step_size_up / self.total_size, mode, gamma, scale_fn
         self.scale_mode = scale_mode if scale_fn else "iterations" if mode == "exp_range" else "cycle"
@@ -436,7 +418,7 @@ class OneCycleLR(_MomentumScheduler):
     first value over `final_div_factor`; with `three_phase`, by way of the first value. `anneal_strategy` is "cos" or "linear".
     """
 
-    _key = "total_steps"
+    _state_key = "total_steps"
 
     def __init__(self, optimizer: Optimizer, max_lr: _PerGroup, total_steps: typing.Optional[int] = None,
                  epochs: typing.Optional[int] = None, steps_per_epoch: typing.Optional[int] = None, pct_start: float = 0.3,
@@ -446,15 +428,15 @@ class OneCycleLR(_MomentumScheduler):
             if epochs is None or steps_per_epoch is None:
                 raise ValueError("total_steps: is required, unless both epochs and steps_per_epoch are given")
             total_steps = epochs * steps_per_epoch
-        _require(total_steps >= 1, "total_steps", total_steps, "at least 1")
-        _require(0 <= pct_start <= 1, "pct_start", pct_start, "in [0, 1]")
-        _require(anneal_strategy in ("cos", "linear"), "anneal_strategy", anneal_strategy, "cos or linear")
+        require(total_steps >= 1, "total_steps", total_steps, "at least 1")
+        require(0 <= pct_start <= 1, "pct_start", pct_start, "in [0, 1]")
+        require(anneal_strategy in ("cos", "linear"), "anneal_strategy", anneal_strategy, "cos or linear")
         peak, first, top = pct_start * total_steps - 1.0, ("initial_lr", "max_momentum"), ("max_lr", "base_momentum")
         corners = [(0, *first), (peak, *top), *[(2 * peak, *first)] * three_phase, (total_steps - 1, "min_lr", "max_momentum")]
         self._schedule_phases: typing.List[Group] = [
             {"end_step": end[0], "start_lr": start[1], "end_lr": end[1], "start_momentum": start[2], "end_momentum": end[2]}
             for start, end in zip(corners, corners[1:], strict=False)]
-        self.total_steps, self._anneal_func_type, peaks = total_steps, anneal_strategy, _per_group("max_lr", max_lr, optimizer)
+        self.total_steps, self._anneal_func_type, peaks = total_steps, anneal_strategy, per_group("max_lr", max_lr, optimizer)
         self._prepare_momentum(optimizer, cycle_momentum, base_momentum, max_momentum, last_epoch)
         if last_epoch == -1:
             for group, rate in zip(optimizer.param_groups, peaks, strict=True):
@@ -487,17 +469,17 @@ class ReduceLROnPlateau(LRScheduler):
     is "abs". After a reduction, `cooldown` epochs do not count. No rate falls below `min_lr`, and reductions of at most `eps` are skipped.
     """
 
-    _key = "patience"
+    _state_key = "patience"
 
     def __init__(self, optimizer: Optimizer, mode: str = "min", factor: float = 0.1, patience: int = 10, threshold: float = 1e-4,
                  threshold_mode: str = "rel", cooldown: int = 0, min_lr: _PerGroup = 0, eps: float = 1e-8) -> None:
-        _require(mode in ("min", "max"), "mode", mode, "min or max")
-        _require(factor < 1, "factor", factor, "below 1")
-        _require(threshold_mode in ("rel", "abs"), "threshold_mode", threshold_mode, "rel or abs")
+        require(mode in ("min", "max"), "mode", mode, "min or max")
+        require(factor < 1, "factor", factor, "below 1")
+        require(threshold_mode in ("rel", "abs"), "threshold_mode", threshold_mode, "rel or abs")
         self.optimizer, self.mode, self.factor, self.patience, self.cooldown, self.eps = optimizer, mode, factor, patience, cooldown, eps
-        self.threshold, self.threshold_mode, self.min_lrs = threshold, threshold_mode, _per_group("min_lr", min_lr, optimizer)
+        self.threshold, self.threshold_mode, self.min_lrs = threshold, threshold_mode, per_group("min_lr", min_lr, optimizer)
         self.default_min_lr = None if isinstance(min_lr, (list, tuple)) else min_lr
-        self.last_epoch, self._last_lr, self.mode_worse = 0, self._rates(), math.inf if mode == "min" else -math.inf
+        self.last_epoch, self._last_lr, self.mode_worse = 0, self._current_lrs(), math.inf if mode == "min" else -math.inf
         self._reset()
 
     def _reset(self) -> None:
@@ -516,14 +498,14 @@ class ReduceLROnPlateau(LRScheduler):
 
     def step(self, metrics: typing.SupportsFloat, epoch: typing.Optional[int] = None) -> None:  # type: ignore[override]
         """Record this epoch's metric, such as the validation loss, and reduce the learning rates if it has stopped improving."""
-        value, rates = float(metrics), self._rates()
+        value, rates = float(metrics), self._current_lrs()
         self.last_epoch = self.last_epoch + 1 if epoch is None else epoch
         self.best, self.num_bad_epochs = (value, 0) if self.is_better(value, self.best) else (self.best, self.num_bad_epochs + 1)
         if self.in_cooldown:
             self.cooldown_counter, self.num_bad_epochs = self.cooldown_counter - 1, 0
         if self.num_bad_epochs > self.patience:
             if len(self.min_lrs) != len(rates):  # a group was added
-                self.min_lrs = _per_group("min_lr", self.min_lrs if self.default_min_lr is None else self.default_min_lr, self.optimizer)
+                self.min_lrs = per_group("min_lr", self.min_lrs if self.default_min_lr is None else self.default_min_lr, self.optimizer)
             lowered = [max(rate * self.factor, least) for rate, least in zip(rates, self.min_lrs, strict=True)]
             rates = [new if old - new > self.eps else old for old, new in zip(rates, lowered, strict=True)]
             self.cooldown_counter, self.num_bad_epochs = self.cooldown, 0
@@ -536,7 +518,7 @@ class ReduceLROnPlateau(LRScheduler):
 class _CombinedScheduler(LRScheduler):
     """A scheduler that delegates to others."""
 
-    _key = "_schedulers"
+    _state_key = "_schedulers"
 
     def __init__(self, optimizer: typing.Optional[Optimizer], schedulers: typing.Sequence[LRScheduler]) -> None:
         if not schedulers:
@@ -546,7 +528,7 @@ class _CombinedScheduler(LRScheduler):
             raise ValueError("schedulers: ReduceLROnPlateau needs a metric; call its step separately")
         if any(scheduler.optimizer is not self.optimizer for scheduler in schedulers):
             raise ValueError("schedulers: must all belong to the same optimizer")
-        self._last_lr = self._rates()
+        self._last_lr = self._current_lrs()
 
     def state_dict(self) -> StateDict:
         """Return the scheduler's attributes, with the states of its parts."""
@@ -570,7 +552,7 @@ class ChainedScheduler(_CombinedScheduler):
         """Advance each scheduler by one epoch, or move it to `epoch`."""
         for scheduler in self._schedulers:
             scheduler.step(*() if epoch is None else (epoch,))
-        self._last_lr = self._rates()
+        self._last_lr = self._current_lrs()
 
 
 class SequentialLR(_CombinedScheduler):
@@ -579,7 +561,7 @@ class SequentialLR(_CombinedScheduler):
     def __init__(self, optimizer: Optimizer, schedulers: typing.Sequence[LRScheduler], milestones: typing.Sequence[int],
                  last_epoch: int = -1) -> None:
         super().__init__(optimizer, schedulers)
-        _require(len(milestones) == len(schedulers) - 1, "milestones", milestones, "one epoch for each scheduler after the first")
+        require(len(milestones) == len(schedulers) - 1, "milestones", milestones, "one epoch for each scheduler after the first")
         self._milestones, self.last_epoch = list(milestones), last_epoch + 1
         self._set_rates([group["initial_lr"] for group in optimizer.param_groups])  # each constructor has taken a step
         self._rewind(self._schedulers)
@@ -594,7 +576,7 @@ class SequentialLR(_CombinedScheduler):
 
     def _initial_step(self) -> None:
         self._schedulers[bisect.bisect_right(self._milestones, 0)]._initial_step()
-        self._last_lr = self._rates()
+        self._last_lr = self._current_lrs()
 
     def step(self, epoch: typing.Optional[int] = None) -> None:
         """Advance by one epoch, or go to `epoch`."""
@@ -602,4 +584,4 @@ class SequentialLR(_CombinedScheduler):
         index = bisect.bisect_right(self._milestones, self.last_epoch)
         own_epoch = self.last_epoch - (self._milestones[index - 1] if index else 0)
         self._schedulers[index].step(*() if epoch is None and own_epoch else (own_epoch,))
-        self._last_lr = self._rates()
+        self._last_lr = self._current_lrs()

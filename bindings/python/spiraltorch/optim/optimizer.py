@@ -64,7 +64,7 @@ def _with_hooks(step: _Hook) -> _Hook:
     """Wrap a class's ``step``. If it calls that of a base class, the hooks still run only once."""
     @functools.wraps(step)
     def call(self: Optimizer, /, *args: typing.Any, **kwargs: typing.Any) -> typing.Any:
-        if self._hooks is None or type(self).step is not call:
+        if self._hook_tables is None or type(self).step is not call:
             return step(self, *args, **kwargs)
         args = (self, *args)
         for hook in self._hooks_of("before step"):
@@ -87,7 +87,7 @@ class Optimizer:
     parameter in ``state[parameter]``. ``state_dict`` and pickling then work without further code.
     """
 
-    _hooks: typing.Optional[typing.Dict[str, typing.OrderedDict[typing.Any, _Hook]]] = None
+    _hook_tables: typing.Optional[typing.Dict[str, typing.OrderedDict[typing.Any, _Hook]]] = None
     _indexed: typing.Optional[typing.Tuple[int, typing.Set[int]]] = None  # a number of groups, and the ids of their parameters
 
     def __init_subclass__(cls, **options: typing.Any) -> None:
@@ -118,7 +118,7 @@ class Optimizer:
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
         """Return the attributes for copy and pickle. As in PyTorch, hooks are left out."""
         self._follow()
-        return {name: value for name, value in vars(self).items() if name not in ("_hooks", "_indexed")}
+        return {name: value for name, value in vars(self).items() if name not in ("_hook_tables", "_indexed")}
 
     def __setstate__(self, state: typing.Dict[str, typing.Any]) -> None:
         vars(self).update(state)
@@ -139,7 +139,7 @@ class Optimizer:
         if self.param_groups and ("param_names" in group) != ("param_names" in self.param_groups[0]):
             raise ValueError("params: only some groups have named parameters; name all of them, or none")
         self._check_group(group)
-        self._index(group["params"])
+        self._index_params(group["params"])
         self.param_groups.append(group)
 
     def _check_group(self, group: Group) -> None:
@@ -153,7 +153,7 @@ class Optimizer:
             if value is required:
                 raise ValueError(f"{name}: is required; pass it to {type(self).__name__}, or set it in each parameter group")
 
-    def _index(self, params: typing.List[Tensor]) -> None:
+    def _index_params(self, params: typing.List[Tensor]) -> None:
         """Raise ValueError if another group has one of these parameters. The ids are cached, so that n groups take O(n) time."""
         new, (count, known) = set(map(id, params)), self._indexed or (-1, set())
         if count != len(self.param_groups) or not known.isdisjoint(new):  # the groups may have been edited
@@ -269,33 +269,33 @@ class Optimizer:
     # ---- hooks ----------------------------------------------------------------------------------------------------------
 
     def _hooks_of(self, event: str) -> typing.List[_Hook]:
-        return [] if self._hooks is None else list(self._hooks[event].values())
+        return [] if self._hook_tables is None else list(self._hook_tables[event].values())
 
-    def _register(self, event: str, hook: _Hook, prepend: bool = False) -> RemovableHandle:
-        if self._hooks is None:
-            self._hooks = collections.defaultdict(collections.OrderedDict)
-        return add_hook(self._hooks[event], hook, prepend)
+    def _register_hook(self, event: str, hook: _Hook, prepend: bool = False) -> RemovableHandle:
+        if self._hook_tables is None:
+            self._hook_tables = collections.defaultdict(collections.OrderedDict)
+        return add_hook(self._hook_tables[event], hook, prepend)
 
     def register_step_pre_hook(self, hook: _Hook) -> RemovableHandle:
         """Call ``hook(optimizer, args, kwargs)`` before each step. It may return new ``(args, kwargs)``. Returns a handle to remove it."""
-        return self._register("before step", hook)
+        return self._register_hook("before step", hook)
 
     def register_step_post_hook(self, hook: _Hook) -> RemovableHandle:
         """Call ``hook(optimizer, args, kwargs)`` after each step. Returns a handle to remove it."""
-        return self._register("after step", hook)
+        return self._register_hook("after step", hook)
 
     def register_state_dict_pre_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
         """Call ``hook(optimizer)`` before ``state_dict``; with `prepend`, ahead of the other hooks."""
-        return self._register("before state_dict", hook, prepend)
+        return self._register_hook("before state_dict", hook, prepend)
 
     def register_state_dict_post_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
         """Call ``hook(optimizer, state_dict)`` with the result of ``state_dict``. It may return a replacement."""
-        return self._register("after state_dict", hook, prepend)
+        return self._register_hook("after state_dict", hook, prepend)
 
     def register_load_state_dict_pre_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
         """Call ``hook(optimizer, state_dict)`` with a shallow copy of the argument of ``load_state_dict``. It may return a replacement."""
-        return self._register("before load", hook, prepend)
+        return self._register_hook("before load", hook, prepend)
 
     def register_load_state_dict_post_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
         """Call ``hook(optimizer)`` after ``load_state_dict``."""
-        return self._register("after load", hook, prepend)
+        return self._register_hook("after load", hook, prepend)

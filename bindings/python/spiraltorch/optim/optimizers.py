@@ -46,10 +46,10 @@ class SGD(FusedOptimizer):
             return None
         return _MOMENTUM if momentum else _PLAIN, group["lr"], momentum, 0, 0, group["weight_decay"], group["nesterov"]
 
-    def _buffers(self, group: Group) -> typing.Tuple[str, ...]:
+    def _buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
         return self._kernel_buffers if group["momentum"] else ()
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad = with_decay(grad, x, group)
         if momentum := group["momentum"]:
             velocity = state["momentum_buffer"].mul_(momentum).add_(grad, alpha=1 if step == 1 else 1 - group["dampening"])
@@ -81,10 +81,10 @@ class Adam(FusedOptimizer):
             return None
         return _ADAMW if is_decoupled and self._kind == _ADAM else self._kind, group["lr"], beta1, beta2, group["eps"], decay, False
 
-    def _buffers(self, group: Group) -> typing.Tuple[str, ...]:
+    def _buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
         return (*self._kernel_buffers, "max_exp_avg_sq") if group.get("amsgrad") else self._kernel_buffers
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, (beta1, beta2) = with_decay(grad, x, group), group["betas"]
         mean = state["exp_avg"].lerp_(grad, 1 - beta1)
         square = state["exp_avg_sq"].mul_(beta2).addcmul_(grad, grad, value=1 - beta2)
@@ -137,13 +137,13 @@ class SparseAdam(Adam):
     def __init__(self, params: Params, lr: float = 1e-3, betas: _Betas = (0.9, 0.999), eps: float = 1e-8, maximize: bool = False) -> None:
         super().__init__(params, lr, betas, eps, maximize=maximize)
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         if x.ndim < 2:
-            super()._update(x, grad, state, step, group)
+            super()._apply_rule(x, grad, state, step, group)
             return
         rows = grad.flatten(1).any(1).nonzero().flatten()
-        part, moments = x[rows], {name: state[name][rows] for name in self._buffers(group)}
-        super()._update(part, grad[rows], moments, step, group)
+        part, moments = x[rows], {name: state[name][rows] for name in self._buffer_names(group)}
+        super()._apply_rule(part, grad[rows], moments, step, group)
         x[rows] = part
         for name, moment in moments.items():
             state[name][rows] = moment
@@ -167,10 +167,10 @@ class Adadelta(FusedOptimizer):
             return None
         return _ADADELTA, group["lr"], 0, group["rho"], group["eps"], group["weight_decay"], False
 
-    def _buffers(self, group: Group) -> typing.Tuple[str, ...]:
+    def _buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
         return self._kernel_buffers
 
-    def _update(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, rho, eps = with_decay(grad, x, group), group["rho"], group["eps"]
         square = state["square_avg"].mul_(rho).addcmul_(grad, grad, value=1 - rho)
         delta = (state["acc_delta"] + eps).div_(square + eps).sqrt_().mul_(grad)

@@ -59,8 +59,8 @@ class Hypergrad(Optimizer):
     def __init__(self, params: Params, lr: float = 0.01, curvature: float = -1.0, optimiser: str = "plain", momentum: float = 0.9,
                  memory: float = 0.999) -> None:
         self._tapes: State = collections.defaultdict(dict)  # for each parameter, its tape and the options that this was created with
-        super().__init__(params if isinstance(params, Tensor) else list(params) or [{"params": []}], lr=lr, curvature=curvature,
-                         optimiser=optimiser, momentum=momentum, memory=memory)
+        given: typing.Any = params if isinstance(params, Tensor) else list(params) or [{"params": []}]  # it may have no parameters
+        super().__init__(given, lr=lr, curvature=curvature, optimiser=optimiser, momentum=momentum, memory=memory)
 
     def _own_state(self) -> State:
         return self._tapes

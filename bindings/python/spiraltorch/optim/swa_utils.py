@@ -10,7 +10,8 @@ from .._core.grad_mode import no_grad
 from .._tensor.functions import tensor
 from .._tensor.tensor import Tensor
 from ..nn.module import Module
-from .lr_scheduler import LRScheduler, _per_group, _require
+from ._arguments import per_group, require
+from .lr_scheduler import LRScheduler
 from .optimizer import Optimizer
 
 __all__ = ["AveragedModel", "SWALR", "get_ema_avg_fn", "get_ema_multi_avg_fn", "get_swa_avg_fn", "get_swa_multi_avg_fn", "update_bn"]
@@ -35,7 +36,7 @@ def get_swa_avg_fn() -> _Average:
 
 def get_ema_avg_fn(decay: float = 0.999) -> _Average:
     """Return the `avg_fn` of an exponential moving average."""
-    _require(0 <= decay <= 1, "decay", decay, "in [0, 1]")
+    require(0 <= decay <= 1, "decay", decay, "in [0, 1]")
     return lambda average, value, count: decay * average + (1 - decay) * value
 
 
@@ -108,13 +109,13 @@ def update_bn(loader: typing.Iterable[typing.Any], model: Module, device: typing
 class SWALR(LRScheduler):
     """Move the learning rates to `swa_lr` in `anneal_epochs` epochs, and keep them there. `anneal_strategy` is "cos" or "linear"."""
 
-    _key = "anneal_epochs"
+    _state_key = "anneal_epochs"
 
     def __init__(self, optimizer: Optimizer, swa_lr: typing.Union[float, typing.Sequence[float]], anneal_epochs: int = 10,
                  anneal_strategy: str = "cos", last_epoch: int = -1) -> None:
-        _require(anneal_strategy in ("cos", "linear"), "anneal_strategy", anneal_strategy, "cos or linear")
-        _require(anneal_epochs >= 0, "anneal_epochs", anneal_epochs, "at least 0")
-        for rate, group in zip(_per_group("swa_lr", swa_lr, optimizer), optimizer.param_groups, strict=True):
+        require(anneal_strategy in ("cos", "linear"), "anneal_strategy", anneal_strategy, "cos or linear")
+        require(anneal_epochs >= 0, "anneal_epochs", anneal_epochs, "at least 0")
+        for rate, group in zip(per_group("swa_lr", swa_lr, optimizer), optimizer.param_groups, strict=True):
             group["swa_lr"] = rate
         self.anneal_epochs, self._anneal_strategy = anneal_epochs, anneal_strategy
         super().__init__(optimizer, last_epoch)
