@@ -31,15 +31,22 @@ __all__ = ["BF16", "F16", "F32", "F64", "I8", "I16", "I32", "I64", "U8", "U16", 
 F32, F64, F16, BF16, I8, U8, I16, U16, I32, U32, I64, U64 = range(1, 13)
 
 _MATRIX = (ctypes.c_void_p, ctypes.c_int32, ctypes.c_void_p, ctypes.c_int64, ctypes.c_int64)
-_Selection = ctypes.CFUNCTYPE(ctypes.c_int32, *_MATRIX, ctypes.c_int64, ctypes.c_void_p, ctypes.c_void_p)
+_SELECTION = (*_MATRIX, ctypes.c_int64, ctypes.c_void_p, ctypes.c_void_p)
 
 
 class _Table(ctypes.Structure):
     """The first members of st_python_api."""
 
     _fields_ = (("struct_size", ctypes.c_uint32), ("context", ctypes.c_void_p), ("last_message", ctypes.CFUNCTYPE(ctypes.c_char_p)),
-                ("topk", _Selection), ("midk", _Selection), ("bottomk", _Selection),
-                ("quantile", ctypes.CFUNCTYPE(ctypes.c_int32, *_MATRIX, ctypes.c_double, ctypes.c_void_p)))
+                *((name, ctypes.c_void_p) for name in ("topk", "midk", "bottomk", "quantile")))
+
+
+def _function(name: str, parameters: tuple[Any, ...], docstring: str) -> Any:
+    """Return a member of the table as a ctypes function. It pickles by name, because its address differs between processes."""
+    base: Any = ctypes.CFUNCTYPE(ctypes.c_int32, *parameters)
+    members = {"_flags_": base._flags_, "_argtypes_": parameters, "_restype_": ctypes.c_int32, "__doc__": docstring,
+               "__module__": __name__, "__reduce__": lambda self: name}
+    return type(base)(name, (base,), members)(getattr(_table, name))
 
 
 capsule: Any = _engine.function_table()
@@ -47,7 +54,10 @@ _get_pointer = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.py_object, ctypes.c_cha
 _table = _Table.from_address(_get_pointer(capsule, b"spiraltorch.capi.capsule"))
 
 context: int = _table.context
-topk, midk, bottomk, quantile = _table.topk, _table.midk, _table.bottomk, _table.quantile
+topk = _function("topk", _SELECTION, "st_topk: write the k largest elements of each row, and their indices.")
+midk = _function("midk", _SELECTION, "st_midk: write the k middle elements of each row, and their indices.")
+bottomk = _function("bottomk", _SELECTION, "st_bottomk: write the k smallest elements of each row, and their indices.")
+quantile = _function("quantile", (*_MATRIX, ctypes.c_double, ctypes.c_void_p), "st_quantile: write the quantile q of each row.")
 
 
 def last_message() -> str:

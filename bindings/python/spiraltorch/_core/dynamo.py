@@ -11,13 +11,14 @@ TYPE_CHECKING = False  # importing typing would slow down `import spiraltorch`
 if TYPE_CHECKING:
     import typing
 
+COMPILER = "torch._dynamo"
 _hooks: list[AfterImport] = []  # at most one, even after a reload: a substitute cannot be registered twice
 
 
 def install_hook() -> None:
     """Register the substitutes now if the compiler is loaded, or else when it is imported. Called by ``import spiraltorch``."""
     if not _hooks:
-        _hooks.append(AfterImport("torch._dynamo", register_substitutes))
+        _hooks.append(AfterImport(COMPILER, register_substitutes))
 
 
 def register_substitutes() -> None:
