@@ -76,6 +76,11 @@ typedef struct st_delimited_options {
      * an occasional empty line in a file with one column takes a record number.
      */
     int32_t is_series;
+    /*
+     * For a pipe that may never end; may be NULL. It is polled while reading, from any thread. Once it returns nonzero, which it must keep
+     * doing, the input ends after the last complete line.
+     */
+    int32_t (*is_cut)(void);
 } st_delimited_options;
 
 /* The detected format, and running counts. The reader owns the strings, which are valid until it is closed. */

@@ -33,7 +33,7 @@ struct st_delimited {
     const char *name_pointers[ST_DIALECT_COLUMNS];
     const char *line_end;
     char unit[ST_MEASURE_BYTES];
-    int json; /* ST_JSON_*: what helps where the text cannot be read */
+    int records_kind; /* ST_RECORDS_* */
     void *path, *comment, *null, *time_format, *header, *header_lines, *copy;
     size_t path_room, comment_room, null_room, time_format_room, header_room, header_lines_room, copy_room;
     int64_t first_record;
@@ -109,7 +109,8 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
         st_status status = st_text_chunk_fill(piece, &reader->rules, &reader->source, wanted);
         if (status != ST_OK) return status;
         const char *text = piece->text;
-        reader->json = st_json_kind(text, piece->length);
+        if ((status = st_refuse_tar(reader->source.name, text, piece->length)) != ST_OK) return status;
+        reader->records_kind = st_records_kind(text, piece->length);
         const size_t mark = piece->length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
         status = st_dialect_find(options, reader->source.name, text + mark, piece->length - mark, piece->is_last, &reader->dialect);
         const int is_long = status == ST_E_STATE ? piece->length > reader->rules.limit : dialect->header_length > reader->rules.limit;
@@ -151,7 +152,7 @@ static st_status set_rules(st_delimited *reader, const st_delimited_options *opt
 
 static st_status open_reader(st_delimited *reader, const char *path, st_delimited_options *options, const st_delimited_tuning *tuning) {
     st_status status = set_rules(reader, options, tuning->isa);
-    if (status == ST_OK) status = st_source_open_data(&reader->host, path, ST_DATA_TEXT, &reader->source);
+    if (status == ST_OK) status = st_source_open_cuttable(&reader->host, path, ST_DATA_TEXT, options->is_cut, &reader->source);
     if (status != ST_OK) return status;
     reader->first_record = reader->records = options->first_record;
     if (options->comment != NULL) {
@@ -177,10 +178,10 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
     return status == ST_OK ? st_nulls_read(&reader->dialect.cells, reader->null, &reader->rules.nulls) : status;
 }
 
-/* Where JSON was taken for a table, that is the mistake to tell of. */
+/* If JSON or logfmt failed to parse as a table, the format is the cause to report. */
 static st_status explain(const st_delimited *reader, st_status status) {
     const int is_unread = status == ST_E_FORMAT || status == ST_E_ARGUMENT;
-    return is_unread && reader->json != ST_JSON_NONE ? st_refuse_json(reader->source.name, reader->json) : status;
+    return is_unread && reader->records_kind != ST_RECORDS_TABLE ? st_refuse_records(reader->source.name, reader->records_kind) : status;
 }
 
 /* As a context has it where its options say nothing. */

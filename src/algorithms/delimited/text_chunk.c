@@ -24,6 +24,10 @@ st_status st_text_chunk_fill(st_text_chunk *piece, const st_record_rules *rules,
         st_source_read(source, piece->offset + (int64_t)piece->length, (char *)piece->text + piece->length, missing, -1, &got);
     piece->length += got;
     piece->is_last = got < missing;
+    if (piece->is_last && source->is_cut != NULL && source->is_cut()) { /* "12" may be the start of "123" */
+        const char *text = piece->text;
+        while (piece->length > 0 && text[piece->length - 1] != '\n' && text[piece->length - 1] != '\r') piece->length--;
+    }
     memset((char *)piece->text + piece->length, 0, 1 + ST_SCAN_SLACK); /* wide loads read past the text */
     return read;
 }

@@ -143,10 +143,15 @@ static const char *part_path(const char *path, char archive[PATH_BYTES]) {
 }
 
 st_status st_source_open_data(const st_host *host, const char *path, int data, st_source *source) {
+    return st_source_open_cuttable(host, path, data, NULL, source);
+}
+
+st_status st_source_open_cuttable(const st_host *host, const char *path, int data, int32_t (*is_cut)(void), st_source *source) {
     char archive[PATH_BYTES];
     const char *member = part_path(path, archive);
     st_status status = st_source_open(member != NULL ? archive : path, source);
     if (status != ST_OK) return status;
+    source->is_cut = is_cut;
     status = settle(host, member, data, source);
     if (status != ST_OK) st_source_close(source);
     return status;

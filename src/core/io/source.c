@@ -69,12 +69,16 @@ void st_source_close(st_source *source) {
     source->file = -1;
 }
 
-/* Waits until a pipe has something, or until it must not be waited for. Returns 1, 0 (stop) or -1 (errno). */
-static int wait_for_data(int file, int stop_file) {
-    struct pollfd files[2] = {{.fd = file, .events = POLLIN}, {.fd = stop_file, .events = POLLIN}}; /* -1 is skipped */
+enum { WAIT_CUT = 2, CUT_POLL_MS = 50 };
+
+/* Waits until a pipe has something, or until it must not be waited for. Returns 1, 0 (stop), WAIT_CUT or -1 (errno). */
+static int wait_for_data(const st_source *source, int stop_file) {
+    struct pollfd files[2] = {{.fd = source->file, .events = POLLIN}, {.fd = stop_file, .events = POLLIN}}; /* -1 is skipped */
     for (;;) {
-        if (poll(files, 2, -1) > 0) return files[1].revents != 0 ? 0 : 1;
-        if (errno != EINTR && errno != EAGAIN) return -1;
+        if (source->is_cut != NULL && source->is_cut()) return WAIT_CUT;
+        const int ready = poll(files, 2, source->is_cut != NULL ? CUT_POLL_MS : -1);
+        if (ready > 0) return files[1].revents != 0 ? 0 : 1;
+        if (ready < 0 && errno != EINTR && errno != EAGAIN) return -1;
     }
 }
 
@@ -105,7 +109,7 @@ st_status st_source_read(const st_source *source, int64_t offset, void *buffer, 
     if (source->stage != NULL) return read_stage(source, offset, buffer, bytes, stop_file, got);
     /* Linux moves at most 2 GiB a call; more than SSIZE_MAX would be undefined elsewhere. */
     const size_t most = (size_t)1 << 30;
-    int must_wait = stop_file >= 0 && !source->seekable;
+    int must_wait = (stop_file >= 0 || source->is_cut != NULL) && !source->seekable;
     const int64_t there = source->size > offset ? source->size - offset : 0;
     if (source->is_part && there < (int64_t)bytes) bytes = (size_t)there;
     *got = 0;
@@ -113,7 +117,8 @@ st_status st_source_read(const st_source *source, int64_t offset, void *buffer, 
         const size_t wanted = bytes - *got < most ? bytes - *got : most;
         char *at = (char *)buffer + *got;
         const int64_t place = source->base + offset + (int64_t)*got;
-        const int ready = must_wait ? wait_for_data(source->file, stop_file) : 1;
+        const int ready = must_wait ? wait_for_data(source, stop_file) : 1;
+        if (ready == WAIT_CUT) return ST_OK;
         if (ready == 0) {
             *got = 0;
             return ST_OK;

@@ -27,6 +27,7 @@ typedef struct st_source {
     int64_t base;                   /* where the data begins: standard input may have been read from before */
     int64_t size;                   /* bytes from base on; -1 where not seekable */
     int is_part;                    /* of a file: what follows it is not read */
+    int32_t (*is_cut)(void);        /* nonzero ends a pipe early; may be NULL */
     st_stage *stage;                /* NULL: the bytes are those of the file */
     char name[ST_SHOWN_PATH_BYTES]; /* the path, fit for a message */
 } st_source;

@@ -58,6 +58,11 @@ st_status st_refuse_foreign_archive(const char *name, const char *member) {
     return ST_OK;
 }
 
+st_status st_refuse_tar(const char *name, const char *text, size_t length) {
+    const int is_tar = length >= 512 && memcmp(text + 257, "ustar", 5) == 0 && memchr(text, '\0', 257) != NULL;
+    return is_tar ? refuse(name, "a tar archive", "tar -xOf FILE") : ST_OK;
+}
+
 static size_t skip_space(const char *text, size_t length, size_t at) {
     while (at < length && (text[at] == ' ' || (text[at] >= '\t' && text[at] <= '\r'))) at++;
     return at;
@@ -70,18 +75,34 @@ static int begins_object(const char *text, size_t length, size_t at) {
     return at < length && text[at] == '"';
 }
 
-int st_json_kind(const char *text, size_t length) {
-    const size_t mark = length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, first = skip_space(text, length, mark);
-    if (first < length && text[first] == '[')
-        return begins_object(text, length, skip_space(text, length, first + 1)) ? ST_JSON_WHOLE : ST_JSON_NONE;
-    if (!begins_object(text, length, first)) return ST_JSON_NONE;
-    const char *end = memchr(text + first, '\n', length - first);
-    while (end != NULL && (end[-1] == '\r' || end[-1] == ' ')) end--;
-    return end == NULL || end[-1] == '}' ? ST_JSON_LINES : ST_JSON_WHOLE;
+/* Whether the line at `at` starts with two key=value pairs, separated by a space. A value may be quoted. */
+static int begins_logfmt(const char *text, size_t length, size_t at) {
+    for (int pairs = 0;; at++) {
+        const size_t start = at;
+        while (at < length && (unsigned char)text[at] > ' ' && strchr("=\",;|", text[at]) == NULL) at++;
+        if (at == start || at == length || text[at] != '=') return 0;
+        if (++pairs == 2) return 1;
+        for (int is_quoted = 0; at < length && text[at] != '\n' && (is_quoted || text[at] != ' '); at++) {
+            if (text[at] == '"') is_quoted = !is_quoted;
+            if (text[at] == '\\' && is_quoted && at + 1 < length) at++;
+        }
+        if (at == length || text[at] != ' ') return 0;
+    }
 }
 
-st_status st_refuse_json(const char *name, int kind) {
-    if (kind == ST_JSON_LINES)
+int st_records_kind(const char *text, size_t length) {
+    const size_t mark = length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0, first = skip_space(text, length, mark);
+    if (first < length && text[first] == '[')
+        return begins_object(text, length, skip_space(text, length, first + 1)) ? ST_RECORDS_JSON : ST_RECORDS_TABLE;
+    if (!begins_object(text, length, first)) return begins_logfmt(text, length, first) ? ST_RECORDS_LOGFMT : ST_RECORDS_TABLE;
+    const char *end = memchr(text + first, '\n', length - first);
+    while (end != NULL && (end[-1] == '\r' || end[-1] == ' ')) end--;
+    return end == NULL || end[-1] == '}' ? ST_RECORDS_JSON_LINES : ST_RECORDS_JSON;
+}
+
+st_status st_refuse_records(const char *name, int kind) {
+    if (kind == ST_RECORDS_LOGFMT) return refuse(name, "a logfmt file", "sed -n 's/.* KEY=\\([^ ]*\\).*/\\1/p' FILE");
+    if (kind == ST_RECORDS_JSON_LINES)
         return refuse(name, "a file of JSON lines",
                       "python3 -c \"import pandas; pandas.read_json('FILE', lines=True).to_csv('FILE.csv', index=False)\"");
     return refuse(name, "a JSON file", PANDAS("read_json"));

@@ -13,9 +13,12 @@ st_status st_refuse_foreign(const char *name, const unsigned char *bytes, size_t
 /* The same for a zip-based format, given the name of one member. */
 st_status st_refuse_foreign_archive(const char *name, const char *member);
 
-/* Some JSON files also parse as delimited text, so JSON is detected from the first bytes but reported only if parsing fails. */
-enum { ST_JSON_NONE = 0, ST_JSON_LINES, ST_JSON_WHOLE };
-int st_json_kind(const char *text, size_t length);
-st_status st_refuse_json(const char *name, int kind);
+/* The same for a tar archive, whose magic bytes are at offset 257. */
+st_status st_refuse_tar(const char *name, const char *text, size_t length);
+
+/* JSON and logfmt may also parse as delimited text, so they are detected from the first bytes but reported only if parsing fails. */
+enum { ST_RECORDS_TABLE = 0, ST_RECORDS_JSON_LINES, ST_RECORDS_JSON, ST_RECORDS_LOGFMT };
+int st_records_kind(const char *text, size_t length);
+st_status st_refuse_records(const char *name, int kind);
 
 #endif
