@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -51,4 +52,29 @@ int st_cli_is_same_file(const char *one, const char *other) {
     /* Windows has no inode numbers. */
     if (stat(one, &first) != 0 || stat(other, &second) != 0 || first.st_ino == 0) return strcmp(one, other) == 0;
     return first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+const char *st_cli_extension(const char *path) {
+    const char *name = path + st_cli_folder_length(path), *dot = strrchr(name, '.');
+    return dot != NULL && dot != name ? dot : "";
+}
+
+void st_cli_note_extension(const char *command, const char *path, const char *extension, const char *format) {
+    const char *given = st_cli_extension(path);
+    if (*given && strcasecmp(given, extension) != 0)
+        st_cli_fail(command, "%s will be %s, despite its name; %s is the usual extension", path, format, extension);
+}
+
+void st_cli_note_prefix(const char *command, const char *prefix) {
+    static const char *const extensions[] = {".csv", ".tsv", ".txt", ".json", ".xlsx", ".parquet", ".npy", ".npz"};
+    for (size_t i = 0; prefix != NULL && i < sizeof extensions / sizeof extensions[0]; i++)
+        if (strcasecmp(st_cli_extension(prefix), extensions[i]) == 0)
+            st_cli_fail(command, "-o takes a prefix, and writes NumPy arrays such as %s.values.npy; for text, leave it out and use > FILE",
+                        prefix);
+}
+
+int st_cli_check_picture(const char *command, const char *path) {
+    const int status = st_cli_check_writable(command, path);
+    if (status == ST_CLI_OK) st_cli_note_extension(command, path, ".png", "a PNG image");
+    return status;
 }

@@ -14,6 +14,18 @@ char *st_cli_folder_of(const char *path);
 /* Checks before long work that `path` can be written. Returns ST_CLI_OK, or prints an error and returns an exit status. */
 int st_cli_check_writable(const char *command, const char *path);
 
+/* The same for a plot, with a note if the name does not end in .png. */
+int st_cli_check_picture(const char *command, const char *path);
+
+/* Returns the extension of the file name with its dot, or "". */
+const char *st_cli_extension(const char *path);
+
+/* Prints a note if the path has an extension other than that of the file's real `format`, such as "a PNG image". */
+void st_cli_note_extension(const char *command, const char *path, const char *extension, const char *format);
+
+/* The same for the prefix of -o, if it looks like the name of a whole file. */
+void st_cli_note_prefix(const char *command, const char *prefix);
+
 /* Whether two paths name one file. Files that do not exist yet are compared by name. A NULL path names no file. */
 int st_cli_is_same_file(const char *one, const char *other);
 
