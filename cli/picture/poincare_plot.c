@@ -12,7 +12,7 @@
 #include "spiraltorch/poincare.h"
 #include "spiraltorch/status.h"
 
-enum { SIDE = 1200, GROUPS = 10 };
+enum { SIDE = 1200, GROUPS = 10, MAX_NAMES = 2 * GROUPS };
 
 static const char font[] = "/usr/share/fonts/truetype/dejavu/DejaVuSans-Bold.ttf";
 static const colour paper = {0.985f, 0.98f, 0.965f, 1}, disk = {1, 1, 1, 1}, rim = {0.25f, 0.27f, 0.32f, 1};
@@ -31,6 +31,8 @@ typedef struct picture {
     int *groups;    /* each node's colour */
     int64_t heads[GROUPS];
     int group_count;
+    int64_t named[MAX_NAMES]; /* the root, the heads, and large branches between them */
+    int name_count;
 } picture;
 
 /* How many nodes are in each one's tree: whoever has no child left to wait for is counted with its parent. */
@@ -52,13 +54,17 @@ static void count_trees(picture *of) {
     }
 }
 
-/* The children of a node, or the roots for -1, that are no small part of all; -1: over GROUPS. */
+/* Finds the largest children of a node, or roots for -1, largest first. Beyond the root's children, small parts of the tree are left out.
+ */
 static int find_children(const picture *of, int64_t node, int64_t children[GROUPS]) {
+    const int is_top = node >= 0 && of->from->parents[node] < 0 && of->group_count == 1;
     int found = 0;
     for (int64_t i = 0; i < of->from->count; i++) {
-        if (of->from->parents[i] != node || of->sizes[i] * 60 < of->from->count) continue;
-        if (found == GROUPS) return -1;
-        children[found++] = i;
+        if (of->from->parents[i] != node || (!is_top && of->sizes[i] * 60 < of->from->count)) continue;
+        if (found == GROUPS && of->sizes[i] <= of->sizes[children[GROUPS - 1]]) continue;
+        int at = found < GROUPS ? found++ : GROUPS - 1;
+        for (; at > 0 && of->sizes[children[at - 1]] < of->sizes[i]; at--) children[at] = children[at - 1];
+        children[at] = i;
     }
     return found;
 }
@@ -66,19 +72,22 @@ static int find_children(const picture *of, int64_t node, int64_t children[GROUP
 /* Begins with the roots, and takes the largest group apart into its children until there are enough. Small ones stay grey. */
 static void choose_groups(picture *of) {
     const int64_t count = of->from->count;
-    const int roots = find_children(of, -1, of->heads);
-    of->group_count = roots > 0 ? roots : 0;
+    of->group_count = find_children(of, -1, of->heads);
     while (of->group_count > 0 && of->group_count < GROUPS) {
         int largest = 0;
         int64_t children[GROUPS] = {0};
         for (int i = 1; i < of->group_count; i++)
             if (of->sizes[of->heads[i]] > of->sizes[of->heads[largest]]) largest = i;
         const int found = find_children(of, of->heads[largest], children);
-        if (found <= 0 || of->group_count - 1 + found > GROUPS) break;
+        if (found == 0 || of->group_count - 1 + found > GROUPS) break;
+        if (of->name_count < MAX_NAMES - GROUPS) of->named[of->name_count++] = of->heads[largest];
         of->heads[largest] = of->heads[--of->group_count];
         for (int i = 0; i < found; i++) of->heads[of->group_count++] = children[i];
     }
-    for (int group = 0; group < of->group_count; group++) of->groups[of->heads[group]] = group + 1;
+    for (int group = 0; group < of->group_count; group++) {
+        of->groups[of->heads[group]] = group + 1;
+        of->named[of->name_count++] = of->heads[group];
+    }
     for (int64_t at = count; at-- > 0;) { /* parents first */
         const int64_t node = of->order[at], up = of->from->parents[node];
         if (of->groups[node] == 0 && up >= 0) of->groups[node] = of->groups[up];
@@ -163,22 +172,27 @@ static void draw_nodes(strokes *on, const picture *of) {
     }
 }
 
-/* Names stand beside their nodes, where they cover the fewest others. */
+/* Names stand beside their nodes, where they cover the fewest other names and named nodes. */
 static void draw_names(strokes *on, const picture *of) {
-    double taken[GROUPS][4]; /* left, top, right, bottom */
+    double taken[2 * MAX_NAMES][4]; /* left, top, right, bottom */
+    for (int i = 0; i < of->name_count; i++) {
+        double at[2];
+        place(of->places + 2 * of->named[i], at);
+        memcpy(taken[i], (double[]){at[0] - 2, at[1] - 2, at[0] + 2, at[1] + 2}, sizeof taken[i]);
+    }
     const double height = SIDE / 48.0;
-    for (int group = 0; group < of->group_count; group++) {
+    for (int i = 0; i < of->name_count; i++) {
         char text[DISK_NAME];
         double node[2], best[2] = {0, 0}, least = INFINITY;
-        const char *name = of->from->name(of->from->user, of->heads[group], text);
-        place(of->places + 2 * of->heads[group], node);
+        const char *name = of->from->name(of->from->user, of->named[i], text);
+        place(of->places + 2 * of->named[i], node);
         const double half = strokes_text_width(on, height, name) / 2 + 4;
         for (int way = 0; way < 64; way++) {
             const int ring = 1 + way / 16;
             const double away = height * ring, turn = way % 16 * 0.3927;
             const double at[2] = {node[0] + (away + half) * cos(turn), node[1] + away * sin(turn)};
             double cost = away / height + (hypot(at[0] - SIDE / 2.0, at[1] - SIDE / 2.0) + half > 0.5 * SIDE ? 50 : 0);
-            for (int other = 0; other < group; other++) {
+            for (int other = 0; other < of->name_count + i; other++) {
                 const double wide = fmin(at[0] + half, taken[other][2]) - fmax(at[0] - half, taken[other][0]);
                 const double high = fmin(at[1] + height, taken[other][3]) - fmax(at[1] - height, taken[other][1]);
                 if (wide > 0 && high > 0) cost += 10 + wide * high / (height * height);
@@ -188,8 +202,8 @@ static void draw_names(strokes *on, const picture *of) {
             memcpy(best, at, sizeof best);
         }
         const double box[4] = {best[0] - half, best[1] - height, best[0] + half, best[1] + height};
-        memcpy(taken[group], box, sizeof box);
-        const colour of_group = colours[group + 1];
+        memcpy(taken[of->name_count + i], box, sizeof box);
+        const colour of_group = of->groups[of->named[i]] > 0 ? colours[of->groups[of->named[i]]] : rim;
         strokes_text(on, best, height, name, (colour){0.7f * of_group.red, 0.7f * of_group.green, 0.7f * of_group.blue, 1}, disk);
     }
 }

@@ -19,7 +19,8 @@ typedef struct disk_hierarchy {
 
 /*
  * Draws a node for each row of points (count x 2), and a geodesic to its parent. The root of the largest tree is moved to the center. The
- * largest groups get colors and labels. Writes a PNG atomically. Returns 1, or 0 with the reason in `why`.
+ * largest branches get colors. They, the root and the nodes between them get labels.
+ * Writes a PNG atomically. Returns 1, or 0 with the reason in `why`.
  */
 int disk_picture_write(const char *path, const disk_hierarchy *from, const st_tensor *points, double curvature, char why[PNG_FILE_WHY]);
 
