@@ -6,12 +6,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <math.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "io/conversion_hint.h"
 #include "io/input_files.h"
 #include "io/spill.h"
 #include "io/total_row.h"
@@ -54,6 +56,9 @@ static void spell_options(const st_input_options *options, const char *message, 
 
 static int fail_with(const char *command, const st_input_options *options, st_status status) {
     char text[2048];
+    if (options != NULL && st_conversion_hint_print(options, st_last_message())) {
+        return ST_CLI_FAILED;
+    }
     spell_options(options, st_last_message(), text, sizeof text);
     int code = st_cli_fail(command, "%s", text);
     return status == ST_E_ARGUMENT ? ST_CLI_USAGE : code;
@@ -150,7 +155,7 @@ static int is_member(const char *path, int *seen) {
 /* ---- opening --------------------------------------------------------------------------------------------------------
  */
 
-static int open_array(st_input *input, int is_raw) {
+static int open_array(st_input *input, int is_raw, int is_npy) {
     st_array_options options = {.struct_size = sizeof options, .format = is_raw ? ST_FORMAT_RAW : ST_FORMAT_NPY};
     options.cols = is_raw ? input->options.cols : 0;
     options.dtype = is_raw || input->options.dtype == ST_BF16 ? input->options.dtype : 0;
@@ -160,6 +165,9 @@ static int open_array(st_input *input, int is_raw) {
     st_interrupt_wait_end();
     if (status != ST_OK) {
         input->array = NULL;
+        if (status == ST_E_FORMAT && !is_raw && !is_npy && input->options.array_hint != NULL) {
+            return st_cli_fail(input->options.command, "%s; %s", st_last_message(), input->options.array_hint);
+        }
         return st_input_fail(input->options.command, status);
     }
     input->info.struct_size = sizeof input->info;
@@ -172,12 +180,17 @@ static int open_array(st_input *input, int is_raw) {
     return ST_CLI_OK;
 }
 
+enum { CUT_POLL_MS = 50 };
+
 int st_input_copy_pipe(const st_input *input) {
     char block[1 << 16];
     st_spill spill;
     int failed = 0;
     st_spill_start(&spill, NULL);
-    while (!failed && !st_cli_interrupted()) {
+    while (!failed && !st_cli_interrupted() && !st_interrupt_has_cut_input()) {
+        if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, CUT_POLL_MS) == 0) {
+            continue;
+        }
         st_interrupt_wait_begin();
         const ssize_t count = read(STDIN_FILENO, block, sizeof block);
         st_interrupt_wait_end();
@@ -270,6 +283,12 @@ static int check_array(const st_input *input, int is_raw) {
     return ST_CLI_OK;
 }
 
+/* The pipe has been read, so Ctrl-C interrupts again. A signal that is already pending still counts as a cut. */
+static void end_cutting(void) {
+    st_interrupt_has_cut_input();
+    st_interrupt_allow_cut(0);
+}
+
 static int open_found(st_input *input, int seen) {
     const st_input_options *options = &input->options;
     int format = options->format;
@@ -288,8 +307,13 @@ static int open_found(st_input *input, int seen) {
     if (format == ST_INPUT_FORMAT_TEXT) {
         input->is_text = 1;
         int status = check_text(input);
+        if (options->allows_partial && !input->again && !st_input_has_files(options)) {
+            input->options.text.is_cut = st_interrupt_has_cut_input;
+            st_interrupt_allow_cut(1);
+        }
         if (status == ST_CLI_OK && options->again && !input->again) {
             status = st_input_copy_pipe(input);
+            end_cutting();
         }
         return status == ST_CLI_OK && !options->defers_text ? open_text(input) : status;
     }
@@ -300,7 +324,7 @@ static int open_found(st_input *input, int seen) {
     }
     int status = check_array(input, is_raw);
     if (status == ST_CLI_OK) {
-        status = open_array(input, is_raw);
+        status = open_array(input, is_raw, seen == MAGIC);
     }
     if (status == ST_CLI_OK && options->dtype && options->dtype != input->dtype) {
         return st_cli_usage(options->command, "--dtype: %s holds %s, not %s; leave --dtype out", input->name,
@@ -404,7 +428,7 @@ static int fail_reading(st_input *input, st_status status) {
     if (st_cli_interrupted()) {
         return ST_CLI_INTERRUPTED;
     }
-    return st_input_fail(input->options.command, status);
+    return st_input_fail_text(input, status);
 }
 
 /* Counts what a block of text has, together with the files before. */
@@ -481,6 +505,9 @@ static int next_text(st_input *input, st_input_block *block) {
         if (code != ST_CLI_OK || st_cli_interrupted()) {
             return code != ST_CLI_OK ? code : ST_CLI_INTERRUPTED;
         }
+    }
+    if (text.count == 0) {
+        end_cutting();
     }
     block->count = text.count;
     block->elements = text.values;

@@ -28,6 +28,9 @@ typedef struct st_input_options {
     int32_t takes_wav;     /* a .wav file is told by is_wav, and left to the caller */
     int32_t defers_text;   /* text is made ready to be read again and again, but no reader is opened */
     int32_t describes_raw; /* dtype and cols are for raw binary alone: .npy is read as it says of itself */
+    int32_t allows_partial;  /* Ctrl-C ends text from a pipe early, and the command goes on with what it has read */
+    const char *time_column; /* another column that the command needs; NULL: none */
+    const char *array_hint;  /* what the command takes, for an input that is no array; NULL: no hint */
     int32_t quiet;
 } st_input_options;
 

@@ -132,6 +132,8 @@ int st_setup_check(st_setup *setup) {
         return st_cli_usage(setup->command,
                             "--lines: prints whole records, and --show some of their fields; leave one of them out");
     }
+    st_cli_note_prefix(setup->command, setup->prefix);
+    setup->input.allows_partial = setup->prefix == NULL;
     return ST_CLI_OK;
 }
 

@@ -18,6 +18,7 @@ enum { WORKING, WAITING, ABANDONED };
 /* Signals reach a program through nothing but globals. */
 static atomic_int caught; /* lock-free, so a handler may set it */
 static atomic_int state;
+static atomic_int may_cut, has_cut;
 static void (*clean_call)(void *argument);
 static void *clean_argument;
 static sigset_t watched;
@@ -68,7 +69,7 @@ static void end_by(int number) {
 static void *watch(void *argument) {
     (void)argument;
     int number = 0;
-    while (sigwait(&watched, &number) != 0) {
+    while (sigwait(&watched, &number) != 0 || (number == SIGINT && may_cut && !atomic_exchange(&has_cut, 1))) {
     }
     caught = number;
     for (;;) {
@@ -114,6 +115,17 @@ void st_interrupt_wait_end(void) {
             pause(); /* the watcher has taken over, and is about to end the program */
         }
     }
+}
+
+void st_interrupt_allow_cut(int is_on) { may_cut = is_on; }
+
+/* Ctrl-C also ends the writer of a pipe, so the reader may see the end before the watcher has taken the signal. */
+int32_t st_interrupt_has_cut_input(void) {
+    sigset_t pending;
+    while (may_cut && !has_cut && !caught && sigpending(&pending) == 0 && sigismember(&pending, SIGINT)) {
+        nanosleep(&(struct timespec){0, 1000 * 1000}, NULL);
+    }
+    return has_cut;
 }
 
 void st_interrupt_pass_on(void) {

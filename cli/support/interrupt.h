@@ -3,6 +3,8 @@
 #ifndef ST_CLI_INTERRUPT_H
 #define ST_CLI_INTERRUPT_H
 
+#include <stdint.h>
+
 /* The handler for commands that only look at st_cli_interrupted; main.c sets it for all. */
 void st_interrupt_handle(void);
 
@@ -19,6 +21,15 @@ void st_interrupt_clean(void (*clean)(void *argument), void *argument);
 
 void st_interrupt_wait_begin(void);
 void st_interrupt_wait_end(void);
+
+/*
+ * While this is on, the first Ctrl-C does not interrupt. It only cuts the input short, so that the command can print its result so far.
+ * A second Ctrl-C interrupts as usual. Needs st_interrupt_watch.
+ */
+void st_interrupt_allow_cut(int is_on);
+
+/* Whether that has happened. Any thread may call it. */
+int32_t st_interrupt_has_cut_input(void);
 
 /* The last step of main after a command gave 130: a program ended by SIGTERM says so to its parent. */
 void st_interrupt_pass_on(void);

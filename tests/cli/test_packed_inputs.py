@@ -206,9 +206,9 @@ def test_other_kinds_are_named(tmp_path):
                        "in.xls": bytes.fromhex("d0cf11e0a1b11ae1") + bytes(500), "in.h5": b"\x89HDF\r\n\x1a\n" + bytes(90),
                        "in.bz2": bz2.compress(TABLE.encode()), "in.xz": lzma.compress(TABLE.encode())}.items():
         (tmp_path / name).write_bytes(data)
-    for name, what, command in [("xlsx", "Excel", "libreoffice"), ("ods", "OpenDocument", "libreoffice"), ("sqlite", "SQLite", "sqlite3 "),
-                                ("parquet", "Parquet", "read_parquet"), ("arrow", "Arrow", "read_feather"), ("xls", "Excel", "libreoffice"),
-                                ("h5", "HDF5", "h5py"), ("bz2", "bzip2", "bzip2 -dk"), ("xz", "xz", "xz -dk")]:
+    for name, what, command in [("xlsx", "Excel", "read_excel"), ("ods", "OpenDocument", "read_excel"), ("sqlite", "SQLite", "sqlite3 "),
+                                ("parquet", "Parquet", "read_parquet"), ("arrow", "Arrow", "read_feather"), ("xls", "Excel", "read_excel"),
+                                ("h5", "HDF5", "h5py"), ("bz2", "bzip2", "bzip2 -dc"), ("xz", "xz", "xz -dc")]:
         said = error("topk", *BY_SCORE, tmp_path / f"in.{name}", status=1)
         assert what in said and command in said
 
