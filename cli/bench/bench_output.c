@@ -7,6 +7,7 @@
 
 #include "bench/bench.h"
 #include "io/sink_forms.h"
+#include "support/terminal.h"
 
 /* ---- tables: rows of cells --------------------------------------------------------------------------------------- */
 
@@ -43,12 +44,15 @@ static void print_aligned(const table *all) {
         }
     }
     for (int64_t r = -1; r < all->rows; r++) {
+        if (r < 0) st_terminal_bold(1);
         for (int c = 0; c < all->columns; c++) {
             const char *text = r < 0 ? all->titles[c] : all->cells[r * all->columns + c];
             const int last = c == all->columns - 1;
             const int width = is_word(all->titles[c]) ? (last ? 0 : -widths[c]) : widths[c];
-            printf("%*s%s", width, text, last ? "\n" : "  ");
+            printf("%*s%s", width, text, last ? "" : "  ");
         }
+        if (r < 0) st_terminal_bold(0);
+        putchar('\n');
     }
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "fft/print_columns.h"
 #include "io/sink_forms.h"
@@ -26,6 +27,18 @@ typedef struct results {
 static double frequency_at(const results *all, int64_t place) {
     const int64_t cols = all->signal->cols, length = all->how->segment > 0 ? all->how->segment : cols;
     return (double)(2 * place >= cols && all->how->segment == 0 ? place - cols : place) * st_signal_rate(all->signal) / (double)length;
+}
+
+/* A terminal's table has no column for the number of the only row. */
+static int is_numbered(const st_signal *signal) {
+    return signal->dims > 1 && !(signal->outer * signal->inner == 1 && isatty(STDOUT_FILENO));
+}
+
+/* The unit that all rows share, or NULL. */
+static const char *shared_unit(const st_signal *signal) {
+    for (int64_t row = 1; *signal->units[0] && row < st_signal_rows(signal); row++)
+        if (strcmp(signal->units[row], signal->units[0]) != 0) return NULL;
+    return signal->units[0];
 }
 
 static double frequency_of(const results *all, const st_peak *peak) {
@@ -146,7 +159,7 @@ static int write_file(const st_results *how, const st_signal *signal) {
 }
 
 int st_results_put_signal(const st_results *how, const st_signal *signal) {
-    const results all = {.how = how, .signal = signal, .is_numbered = signal->dims > 1, .rows = signal->outer * signal->inner};
+    const results all = {.how = how, .signal = signal, .is_numbered = is_numbered(signal), .rows = signal->outer * signal->inner};
     if (how->output) return write_file(how, signal);
     if (how->json) return print_json(&all);
     const char *const names[] = {"row", how->has_frequencies ? "frequency" : "position",
@@ -157,6 +170,7 @@ int st_results_put_signal(const st_results *how, const st_signal *signal) {
     st_columns columns = {
         .count = 2 + signal->is_complex + all.is_numbered, .lines = all.rows * signal->cols, .write = write_result, .of = &all};
     memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
+    columns.units[all.is_numbered] = how->has_frequencies && signal->is_in_seconds ? "Hz" : NULL;
     return st_columns_print(&columns);
 }
 
@@ -164,10 +178,12 @@ int st_results_put_signal(const st_results *how, const st_signal *signal) {
 
 int st_results_put_peaks(const st_results *how, const st_signal *signal, const st_peaks *peaks) {
     static const char *const names[] = {"row", "frequency", "period", "amplitude"};
-    results all = {.how = how, .signal = signal, .is_numbered = signal->dims > 1, .rows = st_signal_rows(signal), .found = peaks};
+    results all = {.how = how, .signal = signal, .is_numbered = is_numbered(signal), .rows = st_signal_rows(signal), .found = peaks};
     if (how->json) return print_peaks_json(&all);
     st_columns columns = {.count = 3 + all.is_numbered, .write = write_peak, .of = &all};
     memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
+    const char *const units[] = {signal->is_in_seconds ? "Hz" : NULL, signal->is_in_seconds ? "s" : NULL, shared_unit(signal)};
+    memcpy(columns.units + all.is_numbered, units, sizeof units);
     all.printed = calloc((size_t)(all.rows * peaks->k) + 1, sizeof *all.printed);
     if (all.printed == NULL) return st_signal_no_memory(signal);
     for (int64_t row = 0; row < all.rows; row++)

@@ -10,6 +10,7 @@ enum { ST_MOST_COLUMNS = 4 };
 typedef struct st_columns {
     int32_t count;
     const char *names[ST_MOST_COLUMNS];
+    const char *units[ST_MOST_COLUMNS]; /* NULL or "": none */
     int64_t lines;
     void (*write)(const void *of, int64_t line, int32_t column, char text[32]); /* a C string; called twice for a table */
     const void *of;

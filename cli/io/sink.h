@@ -14,6 +14,7 @@ typedef struct st_sink_options {
     const char *prefix; /* -o; NULL: standard output */
     int32_t json;
     int32_t names; /* lines begin with those of the columns */
+    int32_t is_computed; /* the values are no elements of the input, so a table rounds them */
     st_dtype dtype;
     int64_t width; /* elements of every row; -1: each row its own (compact) */
     int64_t rows;  /* -1: not known until the end */

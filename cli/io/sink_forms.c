@@ -10,6 +10,7 @@
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/standard_output.h"
+#include "support/terminal.h"
 
 int st_sink_stdout_failed(void) {
     int cause = errno;
@@ -42,15 +43,28 @@ static const char *show_index(const st_sink *sink, int64_t index, char shown[256
 
 static void widen(int *width, int needed) { *width = needed > *width ? needed : *width; }
 
+static int32_t format_value(const st_sink *sink, const void *values, int64_t at, char text[32]) {
+    const st_dtype dtype = sink->options.dtype;
+    const int32_t length = st_format_element(dtype, (const char *)values + at * st_dtype_size(dtype), text);
+    return sink->form == ST_SINK_TABLE && sink->options.is_computed ? st_terminal_round(text) : length;
+}
+
+/* A table of one row has no column for its number. */
+static void print_cells(const st_sink *sink, const char *row, const char *position, const char *index, const char *value) {
+    if (sink->options.rows != 1) {
+        printf("%*s  ", sink->widths[0], row);
+    }
+    printf("%*s  %*s  %*s", sink->widths[1], position, sink->widths[2], index, sink->widths[3], value);
+}
+
 static void measure(st_sink *sink, int64_t count, const void *values, const int64_t *indices) {
     char text[32];
-    int64_t size = st_dtype_size(sink->options.dtype);
     widen(&sink->widths[0], digits(sink->row));
     widen(&sink->widths[1], digits(sink->position + count - 1));
     for (int64_t i = 0; i < count; i++) {
         char shown[256];
         widen(&sink->widths[2], (int)strlen(show_index(sink, indices[i], shown)));
-        widen(&sink->widths[3], st_format_element(sink->options.dtype, (const char *)values + i * size, text));
+        widen(&sink->widths[3], format_value(sink, values, i, text));
     }
 }
 
@@ -62,8 +76,10 @@ static void print_header(st_sink *sink) {
     widen(&sink->widths[2], 5);
     widen(&sink->widths[2], options->cols > 0 ? digits(options->cols - 1) : 0);
     widen(&sink->widths[3], 5);
-    printf("%*s  %*s  %*s  %*s\n", sink->widths[0], "row", sink->widths[1], "position", sink->widths[2], "index",
-           sink->widths[3], "value");
+    st_terminal_bold(1);
+    print_cells(sink, "row", "position", "index", "value");
+    st_terminal_bold(0);
+    putchar('\n');
     sink->header = 1;
 }
 
@@ -87,14 +103,13 @@ static int print_piece(st_sink *sink, int64_t count, const void *values, const i
             print_header(sink);
         }
     }
-    int64_t size = st_dtype_size(sink->options.dtype);
     for (int64_t i = 0; i < count; i++) {
         char row[32], position[32], shown[256], value[32];
         int64_t place = sink->position + i;
         st_format_element(ST_I64, &sink->row, row);
         st_format_element(ST_I64, &place, position);
         const char *index = show_index(sink, indices[i], shown);
-        st_format_element(sink->options.dtype, (const char *)values + i * size, value);
+        format_value(sink, values, i, value);
         if (!is_table) {
             fputs(row, stdout);
             putchar('\t');
@@ -105,8 +120,8 @@ static int print_piece(st_sink *sink, int64_t count, const void *values, const i
             fputs(value, stdout);
             putchar('\n');
         } else {
-            printf("%*s  %*s  %*s  %*s\n", sink->widths[0], row, sink->widths[1], position, sink->widths[2], index,
-                   sink->widths[3], value);
+            print_cells(sink, row, position, index, value);
+            putchar('\n');
         }
         if (i % 1024 == 0 && st_cli_interrupted()) {
             return ST_CLI_INTERRUPTED;

@@ -2,10 +2,12 @@
 /* devices_command.c - what this machine can run on, and what this program is: devices and version. */
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "commands.h"
 #include "io/input.h"
 #include "support/options.h"
+#include "support/terminal.h"
 #include "io/sink_forms.h"
 #include "spiraltorch/spiraltorch.h"
 
@@ -33,7 +35,7 @@ static void write_device(st_json_writer *json, const st_device_info *info) {
     st_json_end_object(json);
 }
 
-enum { COLUMNS = 7, CELL = 224 };
+enum { COLUMNS = 7, CELL = 224, NOTE_WIDTH = 80 };
 
 static void format_bytes(int64_t bytes, char cell[CELL]) {
     if (bytes <= 0) {
@@ -75,7 +77,18 @@ static int each_device(const st_context *context, int widths[COLUMNS], int print
         for (int column = 0; column < COLUMNS; column++) {
             int length = (int)strlen(cells[column]);
             widths[column] = length > widths[column] ? length : widths[column];
-            if (prints && column == COLUMNS - 1) {
+            if (prints && i < 0 && column == 0) {
+                st_terminal_bold(1);
+            }
+            if (prints && column == COLUMNS - 1 && isatty(STDOUT_FILENO)) { /* where a note goes under its line */
+                if (i < 0) {
+                    st_terminal_bold(0);
+                }
+                putchar('\n');
+                if (i >= 0 && *cells[column]) {
+                    st_terminal_wrap(cells[column], printf("%*s", widths[0] + 2, ""), widths[0] + 2, NOTE_WIDTH);
+                }
+            } else if (prints && column == COLUMNS - 1) {
                 puts(cells[column]);
             } else if (prints && column >= 3) {
                 printf("%*s  ", widths[column], cells[column]);

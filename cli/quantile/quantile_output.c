@@ -17,6 +17,7 @@
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/paths.h"
+#include "support/terminal.h"
 #include "text/entries.h"
 #include "text/escape_text.h"
 
@@ -68,7 +69,7 @@ static int put_line(st_quantile_out *out, const char *group, const void *values,
     }
     for (int32_t i = 0; i < out->options.count && status == ST_CLI_OK; i++) {
         const int32_t length = format(out, values, rests, i, text);
-        status = put_cell(out, column + i, text, length);
+        status = put_cell(out, column + i, text, out->form == ST_SINK_TABLE ? st_terminal_round(text) : length);
     }
     if (out->form == ST_SINK_LINES) putchar('\n');
     return status;
@@ -79,11 +80,12 @@ static int put_names(st_quantile_out *out) {
     const st_delimited_info *about = &out->input->about;
     int status = ST_CLI_OK;
     for (int32_t i = 0; i < out->columns && status == ST_CLI_OK; i++) {
-        char name[33] = "p";
+        char name[33] = "p", heading[ST_HEADING_BYTES];
         const int32_t at = i - leading(out);
         if (at >= 0) {
             st_format_element(ST_F64, &out->options.percents[at], name + 1);
-            status = put_cell(out, i, name, (int64_t)strlen(name));
+            st_terminal_heading(heading, name, out->form == ST_SINK_TABLE ? about->column_unit : NULL);
+            status = put_cell(out, i, heading, (int64_t)strlen(heading));
         } else {
             const char *text = out->input->is_text ? about->names[about->show_count + i] : "row";
             status = put_cell(out, i, text, (int64_t)strlen(text));
@@ -98,6 +100,7 @@ static int print_table(st_quantile_out *out) {
     int64_t room = 0;
     int status = ST_CLI_OK;
     for (int64_t line = 0; line <= out->row && status == ST_CLI_OK; line++) {
+        if (line == 0) st_terminal_bold(1);
         for (int32_t i = 0; i < out->columns && status == ST_CLI_OK; i++) {
             int64_t length = 0;
             if (st_spill_read(&out->lines, &length, sizeof length) != 0) status = fail_spill(out);
@@ -115,6 +118,7 @@ static int print_table(st_quantile_out *out) {
             st_shown_print(text, length);
             if (is_name) printf("%*s", pad, "");
         }
+        if (line == 0) st_terminal_bold(0);
         putchar('\n');
         if (ferror(stdout)) status = st_sink_stdout_failed();
         if (st_cli_interrupted()) status = ST_CLI_INTERRUPTED;

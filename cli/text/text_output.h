@@ -16,9 +16,11 @@
 typedef struct st_text_out_options {
     const char *prefix; /* -o; NULL for standard output */
     int32_t json;
-    int32_t lines; /* print whole records */
-    int32_t names; /* print a header line, as for a table */
-    int64_t k;     /* elements requested per row; -1 if each row has its own count (compact) */
+    int32_t lines;       /* print whole records */
+    int32_t names;       /* print a header line, as for a table */
+    int32_t is_computed; /* the values are sums or means, so a table rounds them */
+    int32_t is_count;    /* the values are counts, which have no unit */
+    int64_t k;           /* elements requested per row; -1 if each row has its own count (compact) */
 } st_text_out_options;
 
 /* A JSON list that is buffered while other lists are written, and copied out at the end. */

@@ -6,6 +6,7 @@
 #include "io/sink_forms.h"
 #include "support/interrupt.h"
 #include "support/options.h"
+#include "support/terminal.h"
 #include "text/escape_text.h"
 #include "text/output_formats.h"
 
@@ -38,7 +39,7 @@ static void fill(const st_text_out *out, const char *group, const st_entries *li
     const char *texts = list->texts ? list->texts[at] : NULL;
     line->count = 0;
     for (int32_t i = 0; group && i < about->by_count; i++) add_text(line, &group);
-    if (line->count == 0) add_integer(line, 0, out->row);
+    if (line->count == 0 && out->form != ST_TEXT_AS_TABLE) add_integer(line, 0, out->row);
     add_integer(line, 1, position);
     for (int32_t i = 0; i < about->show_count; i++) add_text(line, &texts);
     if (about->show_count == 0) add_integer(line, 2, list->records[at]);
@@ -48,7 +49,8 @@ static void fill(const st_text_out *out, const char *group, const st_entries *li
         return;
     }
     char *digits = line->digits[3];
-    const int32_t length = st_format_exact(list->values[at], list->rests ? list->rests[at] : 0, digits);
+    int32_t length = st_format_exact(list->values[at], list->rests ? list->rests[at] : 0, digits);
+    if (out->form == ST_TEXT_AS_TABLE && out->options.is_computed) length = st_terminal_round(digits);
     line->cells[line->count++] = (one_cell){.text = digits, .length = length};
 }
 
@@ -80,7 +82,6 @@ static void print_cells(const st_text_out *out, const one_line *line) {
         st_shown_print(cell->text, cell->length);
         if (cell->is_text > 0) printf("%*s", pad, "");
     }
-    putchar('\n');
 }
 
 static void print_line(const one_line *line) {
@@ -100,10 +101,11 @@ static void print_names(st_text_out *out) {
     const st_delimited_info *about = &out->input->about;
     const char *names[ST_MOST_TEXTS + 3];
     one_line line = {.count = 0};
+    char heading[ST_HEADING_BYTES];
     int texts_from = 0;
     if (about->by_count > 0) {
         for (int32_t i = 0; i < about->by_count; i++) names[line.count++] = name_of(about->names[about->show_count + i]);
-    } else {
+    } else if (out->form != ST_TEXT_AS_TABLE) {
         names[line.count++] = "row";
         texts_from = 1;
     }
@@ -112,7 +114,8 @@ static void print_names(st_text_out *out) {
     for (int32_t i = 0; i < about->show_count; i++) names[line.count++] = name_of(about->names[i]);
     const int last = line.count;
     if (about->show_count == 0) names[line.count++] = "index";
-    names[line.count++] = "value";
+    const int has_unit = out->form == ST_TEXT_AS_TABLE && about->cells == ST_CELLS_NUMBERS && !out->options.is_count;
+    names[line.count++] = st_terminal_heading(heading, "value", has_unit ? about->column_unit : NULL);
     for (int i = 0; i < line.count; i++) {
         const int is_text = i >= texts_from && i != position && i < last;
         line.cells[i] = (one_cell){.text = names[i], .length = (int64_t)strlen(names[i]), .is_text = is_text};
@@ -120,7 +123,10 @@ static void print_names(st_text_out *out) {
         out->widths[i] = width > out->widths[i] ? width : out->widths[i];
     }
     if (out->form == ST_TEXT_AS_TABLE) {
+        st_terminal_bold(1);
         print_cells(out, &line);
+        st_terminal_bold(0);
+        putchar('\n');
     } else {
         print_line(&line);
     }
@@ -169,6 +175,7 @@ static int print_piece(st_text_out *out, const char *group, const st_entries *li
             fill(out, group, list, at, out->position + i, &line);
             if (out->form == ST_TEXT_AS_TABLE) {
                 print_cells(out, &line);
+                putchar('\n');
             } else {
                 print_line(&line);
             }

@@ -4,6 +4,7 @@ import json
 import math
 import os
 import pathlib
+import pty
 import subprocess
 
 import numpy as np
@@ -48,6 +49,25 @@ def error(*arguments, status, **options):
     assert len(lines) == 1, done.err
     assert lines[0].startswith("spiraltorch")
     return lines[0]
+
+
+def on_a_terminal(*arguments, **variables):
+    """What a command writes where standard output is a terminal; without bold text, unless the variables say so."""
+    master, slave = pty.openpty()
+    subprocess.run([PROGRAM, *map(str, arguments)], stdout=slave, stderr=subprocess.DEVNULL, stdin=subprocess.DEVNULL, check=True,
+                   env={**os.environ, "NO_COLOR": "1", "TERM": "xterm", **variables})
+    os.close(slave)
+    shown = b""
+    while True:
+        try:
+            part = os.read(master, 1 << 16)
+        except OSError:
+            break
+        if not part:
+            break
+        shown += part
+    os.close(master)
+    return shown.decode(errors="surrogateescape").replace("\r\n", "\n")
 
 
 def to_bf16(values):

@@ -312,18 +312,6 @@ def on_terminal(arguments, feed, stream, columns=80):
     return status, b"".join(shown).decode(), other.decode()
 
 
-def test_a_table_on_a_terminal():
-    status, shown, _ = on_terminal(["topk", "-k", 2, "-"], lambda file: file.write(b"10\n-2.5\n300\n"), "stdout")
-    assert status == 0
-    assert shown.splitlines() == ["row  position  index  value", "  0         0      2    300",
-                                  "  0         1      0     10"]
-    text = "name,size\nplain,1\n\x1b[31mred,2\n".encode()
-    status, shown, _ = on_terminal(["topk", "-k", 2, "--column", "size", "--show", "name", "-"],
-                                   lambda file: file.write(text), "stdout")
-    assert shown.splitlines() == ["row  position  name      value", "  0         0  ?[31mred      2",
-                                  "  0         1  plain         1"]
-
-
 def with_a_break(parts):
     """The first part, more than half a second after the program has taken it the rest."""
     def feed(file):

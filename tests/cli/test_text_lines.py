@@ -1,33 +1,12 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Whole records and several columns: what comes out of a table is a table, and no file steers a terminal."""
 import json
-import os
-import pty
-import subprocess
 
 import pytest
-from cli_program import PROGRAM, error, run
+from cli_program import error, on_a_terminal, run
 
 TABLE = 'name,city,score\nann,Oslo,7\nbob,"New\nYork, NY",9\n\ncid,Rome,NA\ndee,"say ""hi""",8\n'
 SCORE = ["--column", "score", "--quiet"]
-
-
-def on_a_terminal(*arguments):
-    """What a command writes where standard output is a terminal."""
-    master, slave = pty.openpty()
-    subprocess.run([PROGRAM, *map(str, arguments)], stdout=slave, stderr=subprocess.DEVNULL, stdin=subprocess.DEVNULL, check=True)
-    os.close(slave)
-    shown = b""
-    while True:
-        try:
-            part = os.read(master, 1 << 16)
-        except OSError:
-            break
-        if not part:
-            break
-        shown += part
-    os.close(master)
-    return shown.decode(errors="surrogateescape").replace("\r\n", "\n")
 
 
 def test_records_come_as_they_stand():
@@ -101,8 +80,8 @@ def test_a_terminal_is_not_steered(tmp_path):
     lines = on_a_terminal("topk", "-k", 3, "--column", "n", "--lines", path)
     assert lines == "name,n\n?[2Jred??,2\ncaf\u00e9,1\n?,0\n"
     table = on_a_terminal("topk", "-k", 3, "--column", "n", "--show", "name", path)
-    assert table.splitlines() == ["row  position  name       value", "  0         0  ?[2Jred??      2",
-                                  "  0         1  caf\u00e9           1", "  0         2  ?              0"]
+    assert table.splitlines() == ["position  name       value", "       0  ?[2Jred??      2",
+                                  "       1  caf\u00e9           1", "       2  ?              0"]
 
 
 @pytest.mark.parametrize("more, words", [
