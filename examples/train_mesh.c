@@ -138,7 +138,7 @@ static st_status draw(const study *s, const char *path) {
     char why[PNG_FILE_WHY] = "no memory";
     chart picture;
     if (!chart_open(&picture, 1, 520)) return st_apply_message(ST_E_MEMORY, why);
-    chart_begin(&picture, 0, (chart_axis){0, STEPS, "step"}, (chart_axis){0, 90, "test accuracy of agent 0, %"}, 1);
+    chart_begin(&picture, 0, (chart_axis){0, STEPS, "step", 0}, (chart_axis){0, 90, "test accuracy of agent 0, %", 0}, 1);
     for (int way = WAYS - 1; way >= 0; way--) chart_curve(&picture, s->curves[way], STEPS / LOOK + 1, LOOK, names[way], way);
     const int is_written = chart_write(&picture, path, why);
     chart_close(&picture);

@@ -15,6 +15,7 @@
 #include "rank/rank_setup.h"
 #include "support/interrupt.h"
 #include "support/options.h"
+#include "support/paths.h"
 
 static const char name[] = "fft";
 
@@ -29,6 +30,7 @@ typedef struct wish {
     int64_t axis, peaks, threads, segment;
     int32_t inverse, real, has_peaks, json, quiet, density, is_plain, has_window, is_spectral, has_method, day, has_day, time_as;
     double order, rate;
+    st_plot_range range;
     st_text_setup text;
 } wish;
 
@@ -95,6 +97,7 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
                                                                                       : NULL,
                                       .again = is_table,
                                       .defers_text = is_table,
+                                      .time_column = wants_times(want) ? want->time : NULL,
                                       .takes_complex = 1,
                                       .takes_wav = 1,
                                       .quiet = want->quiet};
@@ -157,10 +160,10 @@ static int analyse(const wish *want, const st_signal *signal, st_context *contex
         how.segment = want->segment > 0 ? want->segment : USUAL_SEGMENT;
         status = st_signal_density(signal, context, &how.segment, &density);
     }
-    if (status == ST_CLI_OK && want->picture)
-        status = want->density ? st_signal_draw_density(want->picture, &density, how.segment, &peaks)
-                               : st_signal_draw_spectrum(want->picture, signal, context, &peaks);
-    if (status == ST_CLI_OK && want->spectrogram) status = st_signal_draw_spectrogram(want->spectrogram, signal, context, want->segment);
+    const st_signal_plot spectrum = {want->picture, signal, context, &want->range, how.segment};
+    const st_signal_plot spectrogram = {want->spectrogram, signal, context, &want->range, want->segment};
+    if (status == ST_CLI_OK && want->picture) status = st_signal_draw_spectrum(&spectrum, &peaks, want->density ? &density : NULL);
+    if (status == ST_CLI_OK && want->spectrogram) status = st_signal_draw_spectrogram(&spectrogram);
     if (status == ST_CLI_OK && want->has_peaks) status = st_results_put_peaks(&how, signal, &peaks);
     if (status == ST_CLI_OK && want->density) status = st_results_put_signal(&how, &density);
     st_peaks_free(&peaks);
@@ -228,6 +231,9 @@ static int check_company(const wish *want) {
     if (want->has_method && !want->differint_text) return st_cli_usage(name, "--method: says how to differentiate; add --differint A");
     if (want->segment > 0 && !want->density && !want->spectrogram)
         return st_cli_usage(name, "--segment: is for --density and --spectrogram; add one of them");
+    if ((want->range.text || want->range.is_log) && !want->picture && !want->spectrogram)
+        return st_cli_usage(name, "%s: is for plots; add --picture FILE or --spectrogram FILE",
+                            want->range.text ? "--range" : "--log-frequency");
     if (want->picture && want->spectrogram && strcmp(want->picture, want->spectrogram) == 0)
         return st_cli_usage(name, "--spectrogram: would replace the plot in %s; name another file", want->picture);
     return ST_CLI_OK;
@@ -248,6 +254,7 @@ static int check(wish *want) {
     if (status != ST_CLI_OK) return status;
     if (want->rate <= 0) return st_cli_usage(name, "--rate: '%s'; give a positive number of samples per unit of time", want->rate_text);
     status = check_company(want);
+    if (status == ST_CLI_OK) status = st_plot_range_read(name, &want->range);
     if (status == ST_CLI_OK) status = check_picture("--picture", want->picture);
     if (status == ST_CLI_OK) status = check_picture("--spectrogram", want->spectrogram);
     if (status != ST_CLI_OK) return status;
@@ -255,6 +262,7 @@ static int check(wish *want) {
         return st_cli_usage(name, "--json: prints the result, but -o writes it to a file; leave one of them out");
     if (want->output && (!*want->output || strcmp(want->output, "-") == 0))
         return st_cli_usage(name, "-o: '%s' names no file; give one, as in -o spectrum.npy, or leave it out to print", want->output);
+    if (want->output) st_cli_note_extension(name, want->output, ".npy", "a NumPy array");
     status = st_text_setup_check(&want->text, name);
     want->text.options.day = want->has_day ? ST_DAY_FIRST + want->day : ST_DAY_AUTO;
     want->text.options.is_series = 1;
@@ -316,6 +324,10 @@ int st_cli_fft(int argc, char **argv) {
          NULL, NULL},
         {"picture", 0, ST_OPTION_TEXT, "FILE", "plot the spectrum or the density in decibels, as PNG", &want.picture, 0, 0, NULL, NULL},
         {"spectrogram", 0, ST_OPTION_TEXT, "FILE", "plot the spectrogram, as PNG", &want.spectrogram, 0, 0, NULL, NULL},
+        {"range", 0, ST_OPTION_TEXT, "LOW:HIGH|all",
+         "the frequencies that plots show, such as 50:2000 or :2000;\ndefault: from 0 to the highest that stands out", &want.range.text, 0,
+         0, NULL, NULL},
+        {"log-frequency", 0, ST_OPTION_FLAG, NULL, "give plots a logarithmic frequency axis", &want.range.is_log, 0, 0, NULL, NULL},
         {"order", 0, ST_OPTION_TEXT, "A", "fractional Fourier transform of order A, between time (0) and\nfrequency (1); -A inverts A",
          &want.order_text, 0, 0, NULL, NULL},
         {"differint", 0, ST_OPTION_TEXT, "A", "fractional derivative of order A; a negative order integrates", &want.differint_text, 0, 0,
@@ -346,6 +358,7 @@ int st_cli_fft(int argc, char **argv) {
                  "n samples resolve frequencies that differ by at least rate / n.\n",
         .examples = "  spiraltorch fft --column temperature --rate 24 --peaks 3 log.csv   # hourly: cycles per day\n"
                     "  spiraltorch fft --column x,y,z --time t --peaks 3 --picture spectrum.png vibration.csv\n"
+                    "  spiraltorch fft --picture spectrum.png --range 20:5000 sound.wav\n"
                     "  spiraltorch fft --spectrogram sound.png sound.wav\n"
                     "  spiraltorch fft signal.npy -o spectrum.npy\n"
                     "  spiraltorch fft --inverse --real spectrum.npy -o signal.npy\n"

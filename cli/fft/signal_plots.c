@@ -15,12 +15,12 @@
 #include "fft/windowed_fft.h"
 #include "picture/chart.h"
 
-enum { MOST_CURVES = 8, MOST_SPECTROGRAMS = 4, MOST_NAMED = 12, TEXT = 160, CURVES_HIGH = 720, SPECTROGRAM_HIGH = 480 };
+enum { MOST_CURVES = 8, MOST_SPECTROGRAMS = 4, MOST_NAMED = 12, MIN_BINS = 32, TEXT = 160, CURVES_HIGH = 720, SPECTROGRAM_HIGH = 480 };
 
 /* Decibels from the top of a chart to its bottom, at most. */
 static const double curves_range = 140, spectrogram_range = 90;
 
-int st_signal_picture_check(const char *command, const char *path) { return st_cli_check_writable(command, path); }
+int st_signal_picture_check(const char *command, const char *path) { return st_cli_check_picture(command, path); }
 
 /* What time is counted in. */
 static void name_unit(const st_signal *signal, char unit[TEXT]) {
@@ -76,6 +76,25 @@ static int finish(const st_signal *signal, chart *on, const char *path) {
     return st_cli_interrupted() ? ST_CLI_INTERRUPTED : is_good ? ST_CLI_OK : st_cli_fail(signal->command, "%s", why);
 }
 
+/*
+ * Sets the frequency axis for bins that are `step` apart. Without --range, a linear axis ends a little above `highest`, the highest
+ * frequency of interest, if that is positive and saves much room.
+ */
+static int choose_frequencies(const st_signal_plot *plot, double step, double highest, char title[3 * TEXT], chart_axis *axis) {
+    const st_plot_range *range = plot->range;
+    const double nyquist = st_signal_rate(plot->signal) / 2, zoomed = fmax(1.2 * highest, MIN_BINS * step);
+    *axis = (chart_axis){range->is_log ? fmax(range->low, fmin(step, nyquist / 2)) : range->low, fmin(range->high, nyquist), title,
+                         range->is_log};
+    name_frequencies(plot->signal, title);
+    if (range->text == NULL && !range->is_log && highest > 0 && zoomed < 0.6 * nyquist) {
+        axis->high = zoomed;
+        snprintf(title + strlen(title), TEXT, "; --range all goes on to %.6g", nyquist);
+    }
+    if (range->text == NULL || strcmp(range->text, "all") == 0 || axis->high - axis->low >= 2 * step) return ST_CLI_OK;
+    return st_cli_usage(plot->signal->command, "--range: %s has too few of the frequencies, which go from 0 to %.6g in steps of %.6g",
+                        range->text, nyquist, step);
+}
+
 /* ---- spectra --------------------------------------------------------------------------------------------------------------- */
 
 /* Rows of decibels, at frequencies from 0 that are `step` apart. */
@@ -84,34 +103,67 @@ typedef struct curves {
     int64_t rows, count;
     double step;
     int is_density;
+    chart_axis levels; /* the range of the values */
 } curves;
 
-static void name_peaks(chart *on, const st_signal *signal, const curves *all, int64_t row, const st_peaks *peaks) {
-    for (int64_t i = 0; i < peaks->counts[row] && i < MOST_NAMED; i++) {
-        const st_peak *peak = &peaks->peaks[row * peaks->k + i];
-        const double frequency = peak->cycles / peaks->span * st_signal_rate(signal);
-        const int64_t nearest = (int64_t)fmin(round(frequency / all->step), (double)all->count - 1);
-        char text[TEXT];
-        snprintf(text, sizeof text, "%.5g%s", frequency, signal->is_in_seconds ? " Hz" : "");
-        chart_mark(on, frequency, all->is_density ? all->values[row * all->count + nearest] : 20 * log10(peak->amplitude), text, row);
-    }
+/* A peak to label. */
+typedef struct marker {
+    double frequency, level;
+    int64_t row;
+} marker;
+
+static int64_t bin_of(const curves *all, double frequency) { return (int64_t)fmin(round(frequency / all->step), (double)all->count - 1); }
+
+/* Keeps the peaks that stand out of the spectrum, at their level in the curves that are shown. Returns their number. */
+static int choose_markers(const st_signal *signal, const st_peaks *peaks, const curves *spectrum, const curves *shown, marker *markers) {
+    int count = 0;
+    for (int64_t row = 0; row < shown->rows; row++)
+        for (int64_t i = 0; i < peaks->counts[row] && i < MOST_NAMED; i++) {
+            const st_peak *peak = &peaks->peaks[row * peaks->k + i];
+            const double frequency = peak->cycles / peaks->span * st_signal_rate(signal), level = 20 * log10(peak->amplitude);
+            if (!st_is_above_noise(spectrum->values + row * spectrum->count, spectrum->count, bin_of(spectrum, frequency), level)) continue;
+            markers[count++] =
+                (marker){frequency, shown->is_density ? shown->values[row * shown->count + bin_of(shown, frequency)] : level, row};
+        }
+    return count;
 }
 
-static int draw_curves(const char *path, const st_signal *signal, const curves *all, const st_peaks *peaks) {
-    char title[2 * TEXT], name[TEXT];
-    chart_axis x = {0, st_signal_rate(signal) / 2, title}, y = {.title = all->is_density ? name_densities(signal) : "amplitude (dB re 1)"};
+static void draw_markers(chart *on, const st_signal *signal, const marker *markers, int count) {
+    for (int has_dots = 0; has_dots < 2; has_dots++)
+        for (const marker *at = markers; at < markers + count; at++) {
+            char text[TEXT];
+            if (at->frequency < on->x.low || at->frequency > on->x.high || at->level < on->y.low) continue;
+            snprintf(text, sizeof text, "%.5g%s", at->frequency, signal->is_in_seconds ? " Hz" : "");
+            if (has_dots)
+                chart_label(on, at->frequency, at->level, text, at->row);
+            else
+                chart_dot(on, at->frequency, at->level, at->row);
+        }
+}
+
+static int draw_curves(const st_signal_plot *plot, const st_peaks *peaks, const curves *spectrum, const curves *shown) {
+    const st_signal *signal = plot->signal;
+    marker markers[MOST_CURVES * MOST_NAMED];
+    const int count = choose_markers(signal, peaks, spectrum, shown, markers);
+    char title[3 * TEXT], name[TEXT];
+    chart_axis x, y = shown->levels;
     chart on;
-    name_frequencies(signal, title);
-    make_decibels(all->values, all->rows * all->count, all->is_density ? 10 : 20, curves_range, &y);
+    double highest = 0;
+    for (int64_t row = 0; row < spectrum->rows; row++)
+        highest = fmax(highest, (double)st_last_strong_bin(spectrum->values + row * spectrum->count, spectrum->count) * spectrum->step);
+    for (int i = 0; i < count; i++) highest = markers[i].level >= y.low ? fmax(highest, markers[i].frequency) : highest;
+    const int status = choose_frequencies(plot, shown->step, highest, title, &x);
+    if (status != ST_CLI_OK) return status;
+    y.title = shown->is_density ? name_densities(signal) : "amplitude (dB re 1)";
     y.high += (y.high - y.low) / 8; /* room for names */
     if (!chart_open(&on, 1, CURVES_HIGH)) return st_signal_no_memory(signal);
     chart_begin(&on, 0, x, y, 1);
-    for (int64_t row = 0; row < all->rows; row++) {
+    for (int64_t row = 0; row < shown->rows; row++) {
         name_row(signal, row, name);
-        chart_curve(&on, all->values + row * all->count, all->count, all->step, name, row);
+        chart_curve(&on, shown->values + row * shown->count, shown->count, shown->step, name, row);
     }
-    for (int64_t row = 0; row < all->rows; row++) name_peaks(&on, signal, all, row, peaks);
-    return finish(signal, &on, path);
+    draw_markers(&on, signal, markers, count);
+    return finish(signal, &on, plot->path);
 }
 
 static int fill_amplitudes(const st_signal *signal, const st_windowed *windowed, double *line, const curves *all) {
@@ -127,28 +179,31 @@ static int fill_amplitudes(const st_signal *signal, const st_windowed *windowed,
     return ST_CLI_OK;
 }
 
-int st_signal_draw_spectrum(const char *path, const st_signal *signal, st_context *context, const st_peaks *peaks) {
+static int draw_density(const st_signal_plot *plot, const st_peaks *peaks, const curves *spectrum, const st_signal *density) {
+    curves all = {.rows = spectrum->rows, .count = density->cols, .step = st_signal_rate(density) / (double)plot->segment, .is_density = 1};
+    all.values = malloc((size_t)(all.rows * all.count + 1) * sizeof(double));
+    if (all.values == NULL) return st_signal_no_memory(density);
+    int status = ST_CLI_OK;
+    for (int64_t row = 0; row < all.rows && status == ST_CLI_OK; row++) status = st_signal_line(density, row, all.values + row * all.count);
+    if (status == ST_CLI_OK) make_decibels(all.values, all.rows * all.count, 10, curves_range, &all.levels);
+    if (status == ST_CLI_OK) status = draw_curves(plot, peaks, spectrum, &all);
+    free(all.values);
+    return status;
+}
+
+int st_signal_draw_spectrum(const st_signal_plot *plot, const st_peaks *peaks, const st_signal *density) {
+    const st_signal *signal = plot->signal;
     st_windowed windowed;
-    int status = st_windowed_open(&windowed, signal, context);
+    int status = st_windowed_open(&windowed, signal, plot->context);
     curves all = {
-        .rows = rows_drawn(signal, path, MOST_CURVES), .count = windowed.last + 1, .step = st_signal_rate(signal) / windowed.span};
+        .rows = rows_drawn(signal, plot->path, MOST_CURVES), .count = windowed.last + 1, .step = st_signal_rate(signal) / windowed.span};
     all.values = malloc((size_t)(all.rows * all.count + signal->cols) * sizeof(double));
     if (status == ST_CLI_OK)
         status =
             all.values != NULL ? fill_amplitudes(signal, &windowed, all.values + all.rows * all.count, &all) : st_signal_no_memory(signal);
     st_windowed_close(&windowed);
-    if (status == ST_CLI_OK) status = draw_curves(path, signal, &all, peaks);
-    free(all.values);
-    return status;
-}
-
-int st_signal_draw_density(const char *path, const st_signal *density, int64_t segment, const st_peaks *peaks) {
-    curves all = {.rows = rows_drawn(density, path, MOST_CURVES), .count = density->cols, .is_density = 1};
-    all.step = st_signal_rate(density) / (double)segment;
-    all.values = malloc((size_t)(all.rows * all.count + 1) * sizeof(double));
-    int status = all.values != NULL ? ST_CLI_OK : st_signal_no_memory(density);
-    for (int64_t row = 0; row < all.rows && status == ST_CLI_OK; row++) status = st_signal_line(density, row, all.values + row * all.count);
-    if (status == ST_CLI_OK) status = draw_curves(path, density, &all, peaks);
+    if (status == ST_CLI_OK) make_decibels(all.values, all.rows * all.count, 20, curves_range, &all.levels);
+    if (status == ST_CLI_OK) status = density != NULL ? draw_density(plot, peaks, &all, density) : draw_curves(plot, peaks, &all, &all);
     free(all.values);
     return status;
 }
@@ -180,48 +235,101 @@ static int fill_course(const st_signal *signal, const st_segments *segments, int
     return ST_CLI_OK;
 }
 
-static int draw_courses(const char *path, const st_signal *signal, const st_segments *segments, double *lines, int64_t length,
-                        chart_field *field) {
-    const int64_t rows = rows_drawn(signal, path, MOST_SPECTROGRAMS);
+/* The buffers of a spectrogram with one segment length. */
+typedef struct spectrogram {
+    st_segments segments;
+    chart_field field;
+    int64_t length; /* of a row with even spacing */
+    double *lines;  /* room for a row, and for `length` even numbers */
+} spectrogram;
+
+/* band: the fraction of all frequencies that is shown. Call close_spectrogram even on failure. */
+static int open_spectrogram(const st_signal_plot *plot, double band, spectrogram *made) {
+    const st_signal *signal = plot->signal;
+    const int64_t length = signal->places != NULL ? (int64_t)round(signal->places[signal->cols - 1]) + 1 : signal->cols;
+    int64_t segment = plot->segment > 0 ? plot->segment : 16;
+    /* About as many segments as frequencies that are shown. */
+    while (plot->segment == 0 && 2 * (double)segment * band <= 2048 && (double)(segment * segment) * band <= 2 * (double)length &&
+           (band == 1 || 16 * segment <= length))
+        segment *= 2;
+    const int status = st_segments_open(&made->segments, signal, plot->context, length, segment);
+    made->length = length;
+    made->field = (chart_field){.columns = made->segments.count < CHART_WIDE ? made->segments.count : CHART_WIDE,
+                                .rows = made->segments.frequencies,
+                                .step = st_signal_rate(signal) / (double)made->segments.length,
+                                .scale = {.title = name_densities(signal)}};
+    made->lines = malloc((size_t)(signal->cols + (signal->places != NULL ? length : 0)) * sizeof *made->lines);
+    made->field.values = malloc((size_t)(made->field.columns * made->field.rows) * sizeof *made->field.values);
+    return status != ST_CLI_OK || (made->lines != NULL && made->field.values != NULL) ? status : st_signal_no_memory(signal);
+}
+
+static void close_spectrogram(spectrogram *made) {
+    st_segments_close(&made->segments);
+    free(made->lines);
+    free(made->field.values);
+}
+
+static int fill_spectrogram(const st_signal *signal, int64_t row, spectrogram *made) {
+    chart_field *field = &made->field;
+    const int status = fill_course(signal, &made->segments, row, made->lines, made->length, field);
+    if (status == ST_CLI_OK) make_decibels(field->values, field->columns * field->rows, 10, spectrogram_range, &field->scale);
+    return status;
+}
+
+/* Finds the highest frequency that is strong at any time in any row, or 0. */
+static int find_highest(const st_signal_plot *plot, int64_t rows, double *highest) {
+    spectrogram probe;
+    const chart_field *field = &probe.field;
+    int status = open_spectrogram(plot, 1, &probe);
+    for (int64_t row = 0; row < rows && status == ST_CLI_OK; row++) {
+        status = fill_spectrogram(plot->signal, row, &probe);
+        if (status != ST_CLI_OK) break;
+        double *maxima = field->values; /* the first column becomes the maximum of all */
+        for (int64_t i = field->rows; i < field->columns * field->rows; i++)
+            maxima[i % field->rows] = fmax(maxima[i % field->rows], maxima[i]);
+        *highest = fmax(*highest, (double)st_last_strong_bin(maxima, field->rows) * field->step);
+    }
+    close_spectrogram(&probe);
+    return status;
+}
+
+static int draw_spectrograms(const st_signal_plot *plot, int64_t rows, double highest, spectrogram *made) {
+    const st_signal *signal = plot->signal;
+    const st_segments *segments = &made->segments;
     const double rate = st_signal_rate(signal), start = (double)(segments->length - segments->hop) / 2 / rate;
-    char unit[TEXT], times[3 * TEXT], frequencies[2 * TEXT], name[TEXT];
-    const chart_axis x = {start, start + (double)(segments->count * segments->hop) / rate, times}, y = {0, rate / 2, frequencies};
-    int status = ST_CLI_OK;
+    char unit[TEXT], times[3 * TEXT], frequencies[3 * TEXT], name[TEXT];
+    const chart_axis x = {start, start + (double)(segments->count * segments->hop) / rate, times, 0};
+    chart_axis y;
     chart on;
+    int status = choose_frequencies(plot, made->field.step, highest, frequencies, &y);
+    if (status != ST_CLI_OK) return status;
     name_unit(signal, unit);
-    name_frequencies(signal, frequencies);
     if (!chart_open(&on, rows > 0 ? rows : 1, SPECTROGRAM_HIGH)) return st_signal_no_memory(signal);
     for (int64_t row = 0; row < rows && status == ST_CLI_OK; row++) {
-        status = fill_course(signal, segments, row, lines, length, field);
+        status = fill_spectrogram(signal, row, made);
         if (status != ST_CLI_OK) break;
         name_row(signal, row, name);
         snprintf(times, sizeof times, "%s%stime (%s)", name, *name ? ": " : "", signal->is_in_seconds ? "s" : unit);
-        make_decibels(field->values, field->columns * field->rows, 10, spectrogram_range, &field->scale);
         chart_begin(&on, row, x, y, 0);
-        chart_paint(&on, field);
+        chart_paint(&on, &made->field);
     }
-    if (status == ST_CLI_OK) return finish(signal, &on, path);
+    if (status == ST_CLI_OK) return finish(signal, &on, plot->path);
     chart_close(&on);
     return status;
 }
 
-int st_signal_draw_spectrogram(const char *path, const st_signal *signal, st_context *context, int64_t segment) {
-    const int64_t length = signal->places != NULL ? (int64_t)round(signal->places[signal->cols - 1]) + 1 : signal->cols;
-    st_segments segments;
-    /* About as many segments as frequencies. */
-    for (int64_t usual = 2048; segment == 0; usual /= 2) segment = usual * usual <= 8 * length || usual == 16 ? usual : 0;
-    int status = st_segments_open(&segments, signal, context, length, segment);
-    chart_field field = {.columns = segments.count < CHART_WIDE ? segments.count : CHART_WIDE,
-                         .rows = segments.frequencies,
-                         .step = st_signal_rate(signal) / (double)segments.length,
-                         .scale = {.title = name_densities(signal)}};
-    double *const lines = malloc((size_t)(signal->cols + (signal->places != NULL ? length : 0)) * sizeof *lines);
-    field.values = malloc((size_t)(field.columns * field.rows) * sizeof *field.values);
-    if (status == ST_CLI_OK)
-        status = lines && field.values ? draw_courses(path, signal, &segments, lines, length, &field) : st_signal_no_memory(signal);
-    st_segments_close(&segments);
-    free(lines);
-    free(field.values);
+int st_signal_draw_spectrogram(const st_signal_plot *plot) {
+    const st_plot_range *range = plot->range;
+    const int64_t rows = rows_drawn(plot->signal, plot->path, MOST_SPECTROGRAMS);
+    const double nyquist = st_signal_rate(plot->signal) / 2;
+    double highest = 0;
+    spectrogram made;
+    int status = range->text == NULL ? find_highest(plot, rows, &highest) : ST_CLI_OK;
+    if (status != ST_CLI_OK) return status;
+    const double shown = highest > 0 ? 1.2 * highest : fmin(range->high, nyquist) - range->low;
+    status = open_spectrogram(plot, shown > 0 && shown < 0.6 * nyquist ? shown / nyquist : 1, &made);
+    if (status == ST_CLI_OK) status = draw_spectrograms(plot, rows, highest, &made);
+    close_spectrogram(&made);
     return status;
 }
 
@@ -231,19 +339,11 @@ int st_signal_picture_check(const char *command, const char *path) {
     return st_cli_fail(command, "%s: this build cannot draw plots, which need the headers of libpng and FreeType", path);
 }
 
-int st_signal_draw_spectrum(const char *path, const st_signal *signal, st_context *context, const st_peaks *peaks) {
-    (void)context, (void)peaks;
-    return st_signal_picture_check(signal->command, path);
+int st_signal_draw_spectrum(const st_signal_plot *plot, const st_peaks *peaks, const st_signal *density) {
+    (void)peaks, (void)density;
+    return st_signal_picture_check(plot->signal->command, plot->path);
 }
 
-int st_signal_draw_density(const char *path, const st_signal *density, int64_t segment, const st_peaks *peaks) {
-    (void)segment, (void)peaks;
-    return st_signal_picture_check(density->command, path);
-}
-
-int st_signal_draw_spectrogram(const char *path, const st_signal *signal, st_context *context, int64_t segment) {
-    (void)context, (void)segment;
-    return st_signal_picture_check(signal->command, path);
-}
+int st_signal_draw_spectrogram(const st_signal_plot *plot) { return st_signal_picture_check(plot->signal->command, plot->path); }
 
 #endif

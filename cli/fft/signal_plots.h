@@ -4,17 +4,23 @@
 #define ST_CLI_FFT_SIGNAL_PLOTS_H
 
 #include "fft/peaks.h"
+#include "fft/plot_range.h"
+
+typedef struct st_signal_plot {
+    const char *path;
+    const st_signal *signal;
+    st_context *context;
+    const st_plot_range *range;
+    int64_t segment; /* of the density or the spectrogram; for the latter, 0 derives it from the signal's length */
+} st_signal_plot;
 
 /* Checks that plots are supported and path is writable. */
 int st_signal_picture_check(const char *command, const char *path);
 
-/* Plots amplitudes in decibels, and labels the peaks. */
-int st_signal_draw_spectrum(const char *path, const st_signal *signal, st_context *context, const st_peaks *peaks);
+/* Plots amplitudes in decibels, or the result of st_signal_density if that is given. Labels the peaks that are not noise. */
+int st_signal_draw_spectrum(const st_signal_plot *plot, const st_peaks *peaks, const st_signal *density);
 
-/* Plots the result of st_signal_density for that segment length. */
-int st_signal_draw_density(const char *path, const st_signal *density, int64_t segment, const st_peaks *peaks);
-
-/* Plots one spectrogram per row. segment is the segment length; 0 derives it from the signal's length. */
-int st_signal_draw_spectrogram(const char *path, const st_signal *signal, st_context *context, int64_t segment);
+/* Plots one spectrogram per row. */
+int st_signal_draw_spectrogram(const st_signal_plot *plot);
 
 #endif

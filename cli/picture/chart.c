@@ -5,6 +5,7 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { TEXT = 16, LEFT = 90, RIGHT = 40, RIGHT_OF_FIELD = 130, TOP = 48, BOTTOM = 66, COLOURS = 8 };
 
@@ -22,7 +23,16 @@ void chart_close(chart *picture) { strokes_close(&picture->on); }
 
 int chart_has_text(const chart *picture) { return picture->on.font != NULL; }
 
-static double share_of(const chart_axis *axis, double value) { return fmin(1, fmax(0, (value - axis->low) / (axis->high - axis->low))); }
+static double share_of(const chart_axis *axis, double value) {
+    const double share = axis->is_log ? log(fmax(value, axis->low) / axis->low) / log(axis->high / axis->low)
+                                      : (value - axis->low) / (axis->high - axis->low);
+    return fmin(1, fmax(0, share));
+}
+
+static double value_at(const chart_axis *axis, double share) {
+    return axis->is_log ? axis->low * pow(axis->high / axis->low, share) : axis->low + share * (axis->high - axis->low);
+}
+
 static double x_of(const chart *picture, double x) { return picture->left + share_of(&picture->x, x) * (picture->right - picture->left); }
 
 static double y_on(const chart *picture, const chart_axis *axis, double y) {
@@ -39,8 +49,21 @@ static void write_text(chart *picture, double x, double y, int side, const char 
     strokes_text(&picture->on, at, TEXT, text, shade, paper);
 }
 
+/* Tick `number` of a logarithmic axis: at 1, 2 and 5 times each power of ten, or only at the powers if there are many. */
+static int log_tick(const chart_axis *axis, int most, int number, double *value) {
+    const int per_decade = 3 * log10(axis->high / axis->low) <= most + 3 ? 3 : 1;
+    for (int i = 0, passed = 0; passed <= number; i++) {
+        const int decade = i / per_decade;
+        *value = pow(10, floor(log10(axis->low)) + decade) * (i % per_decade == 0 ? 1 : i % per_decade == 1 ? 2 : 5);
+        if (!(*value > 0 && *value <= axis->high * (1 + 1e-9))) return 0;
+        passed += *value >= axis->low * (1 - 1e-9);
+    }
+    return 1;
+}
+
 /* Tick `number` of at most `most`, at multiples of 1, 2 or 5 times a power of ten. 0: beyond the axis. */
 static int tick(const chart_axis *axis, int most, int number, double *value, char text[32]) {
+    if (axis->is_log && axis->high >= 10 * axis->low) return log_tick(axis, most, number, value) && snprintf(text, 32, "%.7g", *value) > 0;
     const double least = (axis->high - axis->low) / most, power = pow(10, floor(log10(least)));
     const double step = power * (least <= power ? 1 : least <= 2 * power ? 2 : least <= 5 * power ? 5 : 10);
     *value = (ceil(axis->low / step) + number) * step + 0.0;
@@ -78,8 +101,10 @@ void chart_curve(chart *picture, const double *values, int64_t count, double ste
     write_text(picture, picture->legend, picture->top - 26, -1, name, shade);
     picture->legend -= strokes_text_width(&picture->on, TEXT, name) + 20;
     shade.alpha = 0.85f;
-    for (int64_t i = 0; i < count;) {
-        const int is_first = i == 0;
+    const int64_t first = (int64_t)ceil(picture->x.low / step - 1e-9);
+    count = (int64_t)fmin((double)count, floor(picture->x.high / step + 1e-9) + 1);
+    for (int64_t i = first; i < count;) {
+        const int is_first = i == first;
         double largest = values[i];
         ends[0] = ends[2];
         ends[1] = ends[3];
@@ -91,22 +116,35 @@ void chart_curve(chart *picture, const double *values, int64_t count, double ste
     }
 }
 
-static int is_free(const chart *picture, double x, double y, double width) {
-    for (int32_t i = 0; i < picture->text_count; i++)
-        if (fabs(picture->texts[i][0] - x) < (picture->texts[i][2] + width) / 2 + 6 && fabs(picture->texts[i][1] - y) < TEXT + 2) return 0;
-    return picture->text_count < CHART_MOST_TEXTS && y > picture->top;
+static int is_free(const chart *picture, const double box[4]) {
+    for (int32_t i = 0; i < picture->box_count; i++) {
+        const double *other = picture->boxes[i];
+        if (fabs(other[0] - box[0]) < (other[2] + box[2]) / 2 && fabs(other[1] - box[1]) < (other[3] + box[3]) / 2) return 0;
+    }
+    return box[1] > picture->top && box[0] - box[2] / 2 >= picture->left && box[0] + box[2] / 2 <= CHART_WIDE;
 }
 
-void chart_mark(chart *picture, double x, double y, const char *text, int64_t number) {
-    const double dot[] = {x_of(picture, x), y_on(picture, &picture->y, y)}, width = strokes_text_width(&picture->on, TEXT, text);
-    const double middle = fmin(fmax(dot[0], picture->left + width / 2 + 4), CHART_WIDE - width / 2 - 4);
-    strokes_dot(&picture->on, dot, 4, colours[number % COLOURS]);
-    for (int tries = 1; tries <= 3; tries++) {
-        const double above = dot[1] - tries * (TEXT + 3);
-        if (!is_free(picture, middle, above, width)) continue;
-        double *kept = picture->texts[picture->text_count++];
-        kept[0] = middle, kept[1] = above, kept[2] = width;
-        write_text(picture, middle, above, 0, text, colours[number % COLOURS]);
+static int take_box(chart *picture, const double box[4]) {
+    if (picture->box_count == CHART_MOST_BOXES) return 0;
+    memcpy(picture->boxes[picture->box_count++], box, sizeof picture->boxes[0]);
+    return 1;
+}
+
+void chart_dot(chart *picture, double x, double y, int64_t number) {
+    const double box[] = {x_of(picture, x), y_on(picture, &picture->y, y), 10, 10};
+    strokes_dot(&picture->on, box, 4, colours[number % COLOURS]);
+    take_box(picture, box);
+}
+
+void chart_label(chart *picture, double x, double y, const char *text, int64_t number) {
+    /* In half widths and in lines: above the dot, then to its right and left, then farther up. */
+    static const double places[][2] = {{0, 1}, {1, 1}, {1, 0}, {-1, 1}, {-1, 0}, {0, 2}, {1, 2}, {-1, 2}, {0, 3}};
+    const double width = strokes_text_width(&picture->on, TEXT, text) + 8;
+    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+        const double box[] = {x_of(picture, x) + places[i][0] * (width / 2 + 6), y_on(picture, &picture->y, y) - places[i][1] * (TEXT + 3),
+                              width, TEXT + 2};
+        if (!is_free(picture, box) || !take_box(picture, box)) continue;
+        write_text(picture, box[0], box[1], 0, text, colours[number % COLOURS]);
         return;
     }
 }
@@ -133,11 +171,11 @@ static void paint_scale(chart *picture, const chart_axis *scale) {
 
 void chart_paint(chart *picture, const chart_field *field) {
     const int64_t wide = (int64_t)(picture->right - picture->left), high = (int64_t)(picture->bottom - picture->top);
-    const double rows_a_pixel = (picture->y.high - picture->y.low) / field->step / (double)high;
-    for (int64_t x = 0; x < wide; x++)
-        for (int64_t y = 0; y < high; y++) {
+    for (int64_t y = 0; y < high; y++) {
+        const int64_t low = llround(value_at(&picture->y, (double)y / (double)high) / field->step);
+        const int64_t above = llround(value_at(&picture->y, (double)(y + 1) / (double)high) / field->step);
+        for (int64_t x = 0; x < wide; x++) {
             const int64_t first = x * field->columns / wide, end = (x + 1) * field->columns / wide;
-            const int64_t low = llround((double)y * rows_a_pixel), above = llround((double)(y + 1) * rows_a_pixel);
             double largest = -HUGE_VAL;
             for (int64_t column = first; column == first || column < end; column++)
                 for (int64_t row = low; row == low || row < above; row++)
@@ -145,6 +183,7 @@ void chart_paint(chart *picture, const chart_field *field) {
             strokes_pixel(&picture->on, (int64_t)picture->left + x, (int64_t)picture->bottom - 1 - y,
                           heat_of(share_of(&field->scale, largest)));
         }
+    }
     paint_scale(picture, &field->scale);
 }
 

@@ -8,12 +8,13 @@
 #include "png_file.h"
 #include "rasterizer.h"
 
-enum { CHART_WIDE = 1280, CHART_MOST_TEXTS = 128 };
+enum { CHART_WIDE = 1280, CHART_MOST_BOXES = 256 };
 
-/* low must be less than high. */
+/* low must be less than high, and positive on a logarithmic axis. */
 typedef struct chart_axis {
     double low, high;
     const char *title;
+    int is_log;
 } chart_axis;
 
 typedef struct chart {
@@ -22,8 +23,8 @@ typedef struct chart {
     double left, top, right, bottom; /* the current chart's plot area */
     chart_axis x, y;
     double legend; /* where the next legend entry ends */
-    int32_t text_count;
-    double texts[CHART_MOST_TEXTS][3]; /* center and width of the labels in the plot area */
+    int32_t box_count;
+    double boxes[CHART_MOST_BOXES][4]; /* center, width and height of the dots and labels in the plot area */
 } chart;
 
 /* A heat map of values[column * rows + row]. Columns divide the x axis evenly. Row r is at y = r * step. */
@@ -47,8 +48,11 @@ void chart_begin(chart *picture, int64_t number, chart_axis x, chart_axis y, int
 /* Draws values[i] at x = i * step. number is the curve's 0-based index, which selects its color. */
 void chart_curve(chart *picture, const double *values, int64_t count, double step, const char *name, int64_t number);
 
-/* Draws a dot in a curve's color, with a label above it if there is space. */
-void chart_mark(chart *picture, double x, double y, const char *text, int64_t number);
+/* Draws a dot in a curve's color. */
+void chart_dot(chart *picture, double x, double y, int64_t number);
+
+/* Labels the dot at (x, y), if there is a place nearby that covers no dot and no label. Draw all dots first. */
+void chart_label(chart *picture, double x, double y, const char *text, int64_t number);
 
 void chart_paint(chart *picture, const chart_field *field);
 
