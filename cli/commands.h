@@ -19,4 +19,7 @@ int st_cli_rewrite(int argc, char **argv);
 int st_cli_embed(int argc, char **argv);
 int st_cli_version(int argc, char **argv);
 
+/* The subcommands of kdsl, ending with NULL. */
+extern const char *const st_cli_kdsl_parts[];
+
 #endif

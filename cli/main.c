@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "commands.h"
+#include "io/conversion_hint.h"
+#include "support/completion.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/standard_output.h"
@@ -53,60 +55,100 @@ int st_cli_embed(int argc, char **argv) {
 }
 #endif
 
-typedef struct entry {
-    const char *name;
-    int (*run)(int argc, char **argv);
-    const char *about;
-} entry;
+static int run_completion(int argc, char **argv);
 
-static const entry entries[] = {
-    {"topk", st_cli_rank, "the k largest of every row, with their positions"},
-    {"bottomk", st_cli_rank, "the k smallest"},
-    {"midk", st_cli_rank, "the k in the middle of the order; -k 1 is the lower median"},
-    {"window", st_cli_rank, "any range of ranks, ascending or descending"},
-    {"quantile", st_cli_quantile, "percentiles, also of each group: the median, p95, p99"},
-    {"nearest", st_cli_nearest, "the nearest vectors of a database, which may be larger than memory"},
-    {"compact", st_cli_compact, "the elements between two bounds, in their own order"},
-    {"fft", st_cli_fft, "between time and frequency: spectra, and the strongest oscillations"},
-    {"embed", st_cli_embed, "a map of a hierarchy, in hyperbolic space, and who is near whom"},
-    {"devices", st_cli_devices, "what this machine can run on"},
-    {"plan", st_cli_plan, "how a request would be run, and why"},
-    {"kdsl", st_cli_kdsl, "rule programs: checked, evaluated, laid out"},
-    {"bench", st_cli_bench, "times on this machine, beside other ways to do the same"},
-    {"tune", st_cli_tune, "which plans are fastest on this machine, measured into a table"},
-    {"table", st_cli_table, "measured tables: looked over, installed, as a C header"},
-    {"rewrite", st_cli_rewrite, "what was learned while programs ran, and taking it back"},
-    {"version", st_cli_version, "the version, and the features built in"},
+static const st_command_entry entries[] = {
+    {"topk", st_cli_rank, "the k largest of every row, with their positions", NULL, 0},
+    {"bottomk", st_cli_rank, "the k smallest", NULL, 0},
+    {"midk", st_cli_rank, "the k in the middle of the order; -k 1 is the lower median", NULL, 0},
+    {"window", st_cli_rank, "any range of ranks, ascending or descending", NULL, 0},
+    {"quantile", st_cli_quantile, "percentiles, also of each group: the median, p95, p99", NULL, 0},
+    {"nearest", st_cli_nearest, "the nearest vectors in a database, which may be larger than memory", NULL, 0},
+    {"compact", st_cli_compact, "the elements between two bounds, in their own order", NULL, 0},
+    {"fft", st_cli_fft, "spectra, and the strongest frequencies of a signal", NULL, 0},
+    {"embed", st_cli_embed, "a map of a hierarchy in hyperbolic space, and its neighbors", NULL, 0},
+    {"devices", st_cli_devices, "the CPU and GPUs of this machine", NULL, 0},
+    {"plan", st_cli_plan, "how a request would be run, and why", NULL, 0},
+    {"kdsl", st_cli_kdsl, "check, evaluate, fit and format SpiralK rules", st_cli_kdsl_parts, 1},
+    {"bench", st_cli_bench, "time selections on this machine, beside other implementations", NULL, 0},
+    {"tune", st_cli_tune, "measure which plans are fastest on this machine", NULL, 0},
+    {"table", st_cli_table, "inspect, merge and install tuning tables", NULL, 0},
+    {"rewrite", st_cli_rewrite, "inspect and undo what online autotuning learned", NULL, 0},
+    {"completion", run_completion, "a Tab completion script for bash, zsh or fish", st_completion_shells, 0},
+    {"version", st_cli_version, "the version, and the features built in", NULL, 0},
+    {NULL, NULL, NULL, NULL, 0},
 };
 
-enum { ENTRIES = sizeof entries / sizeof entries[0] };
+/* The overview describes the first DATA_COMMANDS, and only names the others. */
+enum { ENTRIES = sizeof entries / sizeof entries[0] - 1, DATA_COMMANDS = 9 };
+
+static int run_completion(int argc, char **argv) { return st_completion_command(argc, argv, entries); }
+
+static const char usage[] = "usage: spiraltorch COMMAND [options]\n";
+
+static const char examples[] = "examples:\n"
+                               "  seq 1000 | spiraltorch topk -k 3                    # the 3 largest numbers\n"
+                               "  spiraltorch topk --column size --show name list.csv # the 10 largest, by name\n"
+                               "  spiraltorch quantile --column ms --by host log.csv  # percentiles per host\n"
+                               "  spiraltorch topk -k 5 scores.npy -o best            # writes best.*.npy\n";
+
+static void print_overview(FILE *to) {
+    fprintf(to, "%sExact top-k, medians and percentiles of CSV, text and .npy files.\n\n%s\ncommands:\n", usage, examples);
+    for (int i = 0; i < DATA_COMMANDS; i++) {
+        fprintf(to, "  %-9s %s\n", entries[i].name, entries[i].about);
+    }
+    for (int i = DATA_COMMANDS; i < ENTRIES; i++) {
+        fprintf(to, "%s %s", i == DATA_COMMANDS ? "  also:" : ",", entries[i].name);
+    }
+    fputs("\n\nFor one command: spiraltorch topk -h. For all of them: spiraltorch --help\n", to);
+}
 
 static void print_help(void) {
-    fputs("usage: spiraltorch COMMAND [options]\n\n"
-          "SpiralTorch finds the largest, smallest or middle elements of rows of numbers: exactly, ties by lowest\n"
-          "position, the same bits on every run. It reads .npy files, raw binary and text, from files or pipes,\n"
-          "and needs little memory however long they are.\n\n"
-          "commands:\n",
-          stdout);
-    for (size_t i = 0; i < ENTRIES; i++) {
+    printf("%s\n"
+           "SpiralTorch finds the largest, smallest or middle elements of rows of numbers:\n"
+           "exactly, with ties by lowest position, and the same bits on every run. It reads\n"
+           ".npy files, raw binary and text, from files or pipes, in little memory.\n\n"
+           "commands:\n",
+           usage);
+    for (int i = 0; i < ENTRIES; i++) {
         printf("  %-9s %s\n", entries[i].name, entries[i].about);
     }
-    fputs("\nEach command explains itself: spiraltorch topk --help\n\n"
-          "examples:\n"
-          "  seq 1000 | spiraltorch topk -k 3 -                       the 3 largest numbers of a list\n"
-          "  spiraltorch topk -k 10 --column size --show name list.csv  the 10 largest rows of a table, by name\n"
-          "  spiraltorch topk -k 5 scores.npy -o best                 best.values.npy and best.indices.npy\n"
-          "  spiraltorch midk -k 1 --axis 0 samples.npy               the median of every column\n"
-          "  spiraltorch plan --kind topk --rows 8 --cols 65536 -k 64 --explain\n\n"
-          "exit status: 0 done, 1 failed, 2 wrong usage, 130 interrupted\n",
-          stdout);
+    printf("\nEach command explains itself: spiraltorch topk -h, or --help for all options.\n\n%s\n"
+           "exit status: 0 done, 1 failed, 2 wrong usage, 130 interrupted\n",
+           examples);
+}
+
+/* Names that people try, because other tools have them. */
+static const char *suggestion_for(const char *name) {
+    static const char *const suggestions[][2] = {
+        {"median", "quantile -p 50"},
+        {"percentile", "quantile -p 50,95,99"},
+        {"sort", "topk -k N (largest first) or spiraltorch bottomk -k N (smallest first)"},
+        {"max", "topk -k 1"},
+        {"min", "bottomk -k 1"},
+        {"count", "topk --by COLUMN --each count"},
+        {"sum", "topk --column COLUMN --by COLUMN --each sum"},
+        {"knn", "nearest"},
+        {"spectrum", "fft --peaks 5"},
+    };
+    for (size_t i = 0; i < sizeof suggestions / sizeof suggestions[0]; i++) {
+        if (strcmp(name, suggestions[i][0]) == 0) {
+            return suggestions[i][1];
+        }
+    }
+    return NULL;
 }
 
 static int run_command(int argc, char **argv) {
     if (argc < 2) {
-        return st_cli_usage(NULL, "a command is missing; see spiraltorch --help");
+        print_overview(stderr);
+        return ST_CLI_USAGE;
     }
-    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 || strcmp(argv[1], "help") == 0) {
+    if (strcmp(argv[1], "-h") == 0) {
+        print_overview(stdout);
+        return ST_CLI_OK;
+    }
+    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "help") == 0) {
         if (argc > 2 && strcmp(argv[1], "help") == 0) {
             for (size_t i = 0; i < ENTRIES; i++) {
                 if (strcmp(argv[2], entries[i].name) == 0) {
@@ -127,6 +169,9 @@ static int run_command(int argc, char **argv) {
         }
         names[i] = entries[i].name;
     }
+    if (suggestion_for(name)) {
+        return st_cli_usage(NULL, "'%s': no such command; use spiraltorch %s", name, suggestion_for(name));
+    }
     const char *nearest = st_options_nearest(name, names);
     if (nearest) {
         return st_cli_usage(NULL, "'%s': no such command; did you mean '%s'?", name, nearest);
@@ -142,6 +187,7 @@ int main(int argc, char **argv) {
     hold_standard_descriptors();
     set_signals();
     quiet_mesa();
+    st_conversion_hint_start(argc, argv);
     if (!isatty(STDOUT_FILENO)) {
         setvbuf(stdout, buffer, _IOFBF, sizeof buffer);
     }
@@ -155,6 +201,12 @@ int main(int argc, char **argv) {
     if (fflush(stdout) != 0) {
         st_cli_output_failed(errno);
         failed = 1;
+    }
+    if (st_interrupt_has_cut_input()) {
+        if (status == ST_CLI_OK) {
+            st_cli_fail(argv[1], "interrupted; this is a partial result, for the input so far");
+        }
+        status = ST_CLI_INTERRUPTED;
     }
     if (status == ST_CLI_INTERRUPTED) {
         st_interrupt_pass_on();

@@ -11,6 +11,7 @@
 #include "spiraltorch/index.h"
 #include "support/interrupt.h"
 #include "support/options.h"
+#include "support/paths.h"
 
 static const char name[] = "nearest";
 
@@ -24,7 +25,20 @@ typedef struct wish {
     int32_t has_k, metric, has_metric, json, quiet;
 } wish;
 
+static const char array_hint[] = "nearest takes .npy arrays with one vector per row, not text. Save numbers with numpy.save(path, "
+                                 "numpy.loadtxt(FILE, delimiter=',')), or embed sentences with spiraltorch.models";
+
+/* Without -k, a database of fewer rows gives all of them. rows is negative if unknown. */
+static wish with_rows(const wish *want, int64_t rows) {
+    wish adjusted = *want;
+    if (!want->has_k && rows > 0 && rows < want->k) adjusted.k = rows;
+    adjusted.has_k = 1;
+    return adjusted;
+}
+
 static int64_t cols_of(const st_input *input) { return input->info.shape[input->info.dims - 1]; }
+
+static int64_t rows_of(const st_input *input) { return input->info.dims == 1 ? 1 : input->info.shape[0]; }
 
 /* Opens an array with a row for each vector; one axis is one vector. */
 static int open_matrix(const wish *want, const char *path, st_input *input) {
@@ -34,6 +48,7 @@ static int open_matrix(const wish *want, const char *path, st_input *input) {
                                       .dtype = want->dtype != NULL ? st_dtype_from_name(want->dtype) : 0,
                                       .cols = want->cols,
                                       .describes_raw = want->cols > 0,
+                                      .array_hint = array_hint,
                                       .quiet = want->quiet};
     const int status = st_input_open(input, &options);
     if (status != ST_CLI_OK) return status;
@@ -111,7 +126,7 @@ static st_status search_block(st_nearest_search *search, const st_input_block *b
 }
 
 static int check_rows(const wish *want, const st_input *database, int64_t rows) {
-    if (want->k <= rows) return ST_CLI_OK;
+    if (with_rows(want, rows).k <= rows) return ST_CLI_OK;
     return st_cli_usage(name, "-k: %lld, but %s has %lld rows", (long long)want->k, database->name, (long long)rows);
 }
 
@@ -140,6 +155,7 @@ static int write_answers(const wish *want, int64_t cols, int64_t queries, st_pro
     const st_sink_options options = {.command = name,
                                      .prefix = want->prefix,
                                      .json = want->json,
+                                     .is_computed = 1,
                                      .dtype = ST_F64,
                                      .width = want->k,
                                      .rows = queries,
@@ -171,7 +187,8 @@ static int write_found(const wish *want, st_input *database, st_nearest_search *
     return status;
 }
 
-static int search_database(const wish *want, const char *queries, st_dtype dtype, int64_t count, st_input *database) {
+static int search_database(const wish *given, const char *queries, st_dtype dtype, int64_t count, st_input *database) {
+    const wish adjusted = with_rows(given, rows_of(database)), *want = &adjusted;
     const st_nearest_options more = {.struct_size = sizeof more, .query_dtype = dtype};
     const st_context_options options = {.struct_size = sizeof options,
                                         .threads = (int32_t)want->threads,
@@ -220,13 +237,14 @@ static int check_index(const wish *want, const st_input *queries, const st_index
     return ST_CLI_OK;
 }
 
-static int search_index(const wish *want, st_context *context, st_index *index, st_input *queries) {
+static int search_index(const wish *given, st_context *context, st_index *index, st_input *queries) {
     st_index_info info = {.struct_size = sizeof info};
     st_nearest_request request;
     char *vectors = NULL;
     int64_t count = 0, *ids = NULL;
     double *values = NULL;
     (void)st_index_get_info(index, &info);
+    const wish adjusted = with_rows(given, info.count), *want = &adjusted;
     int status = check_index(want, queries, &info);
     if (status == ST_CLI_OK) status = read_queries(queries, &vectors, &count);
     if (status == ST_CLI_OK) {
@@ -291,7 +309,6 @@ static int execute(const wish *want) {
 }
 
 static int check(const wish *want) {
-    if (!want->has_k) return st_cli_usage(name, "-k: missing; say how many neighbors, as in -k 10");
     if (want->prefix != NULL && want->json)
         return st_cli_usage(name, "--json: prints the result, but -o writes it to files; leave one of them out");
     if (strcmp(want->queries, "-") == 0 && strcmp(want->database, "-") == 0)
@@ -305,9 +322,10 @@ static int check(const wish *want) {
 
 int st_cli_nearest(int argc, char **argv) {
     const char *operands[2];
-    wish want = {.threads = 0};
+    wish want = {.k = ST_DEFAULT_K};
     const st_option options[] = {
-        {"k", 'k', ST_OPTION_NUMBER, "K", "number of neighbors per query", &want.k, 1, INT64_MAX, NULL, &want.has_k},
+        {"k", 'k', ST_OPTION_NUMBER, "K", "number of neighbors per query; default: 10, or all of a smaller\ndatabase", &want.k, 1,
+         INT64_MAX, NULL, &want.has_k},
         {"metric", 0, ST_OPTION_WORD, "METRIC",
          "l2 (default): squared distance, smallest first; dot or cosine:\nsimilarity, largest first; hamming: differing bits\nof u8 or i8 "
          "vectors, smallest first",
@@ -325,7 +343,7 @@ int st_cli_nearest(int argc, char **argv) {
     };
     const st_command command = {
         .name = name,
-        .usage = "-k K [options] QUERIES DATABASE",
+        .usage = "[-k K] [options] QUERIES DATABASE",
         .about = "Finds the exact K nearest neighbors in DATABASE of each row of QUERIES. Sums use double precision, and ties go to\n"
                  "the lowest index. Prints row (the query), position (0 is the nearest), index (the database row) and value.\n",
         .notes = "Both inputs are .npy arrays with one vector per row, of floats or of integers of up to 32 bits. They may be .gz,\n"
@@ -347,6 +365,7 @@ int st_cli_nearest(int argc, char **argv) {
     want.database = operands[1];
     status = check(&want);
     if (status != ST_CLI_OK) return status;
+    st_cli_note_prefix(name, want.prefix);
     st_interrupt_watch();
     return execute(&want);
 }

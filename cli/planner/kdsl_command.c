@@ -250,7 +250,7 @@ static int lay_out(int argc, char **argv) {
 
 /* ---- the command ------------------------------------------------------------------------------------------------- */
 
-static const char *const parts[] = {"check", "eval", "fit", "fmt", NULL};
+const char *const st_cli_kdsl_parts[] = {"check", "eval", "fit", "fmt", NULL};
 
 int st_cli_kdsl(int argc, char **argv) {
     static int (*const runs[])(int, char **) = {check, st_kdsl_eval, st_kdsl_fit, lay_out};
@@ -280,12 +280,12 @@ int st_cli_kdsl(int argc, char **argv) {
             return status;
         }
     }
-    for (int i = 0; parts[i]; i++) {
-        if (strcmp(part, parts[i]) == 0) {
+    for (int i = 0; st_cli_kdsl_parts[i]; i++) {
+        if (strcmp(part, st_cli_kdsl_parts[i]) == 0) {
             return runs[i](argc - 1, argv + 1);
         }
     }
-    const char *nearest = st_options_nearest(part, parts);
+    const char *nearest = st_options_nearest(part, st_cli_kdsl_parts);
     if (nearest) {
         return st_cli_usage("kdsl", "'%s' is not one of check, eval, fit, fmt; did you mean '%s'?", part, nearest);
     }

@@ -249,7 +249,7 @@ int st_kdsl_eval(int argc, char **argv) {
                  "that can hold for it. FILE may be - for standard input. Without --device or --caps the device is the\n"
                  "one that auto means, with subgroups where --sg says so.\n",
         .notes = st_kdsl_notes,
-        .examples = "  spiraltorch kdsl eval --rows 8 --cols 65536 -k 64 --sg ~/.spiraltorch/heur.kdsl\n"
+        .examples = "  spiraltorch kdsl eval --rows 8 --cols 65536 -k 64 --sg rules.kdsl\n"
                     "  spiraltorch kdsl eval --rows 1 --cols 1000000 -k 10 --caps cuda:32,1024 --json rules.kdsl\n"
                     "  echo 'tile: sel(c > 32768, 2048, 512)' | spiraltorch kdsl eval --rows 8 --cols 65536 -k 64 -\n",
         .options = options,

@@ -2,6 +2,7 @@
 /* quantile_command.c - the quantile command: parses its options, and picks the method that suits the input. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "commands.h"
 #include "quantile/percentages.h"
@@ -11,6 +12,8 @@
 #include "rank/unit_warnings.h"
 #include "support/interrupt.h"
 #include "support/options.h"
+
+#define DEFAULT_PERCENTILES "0,25,50,75,90,95,99,100"
 
 static const char about[] =
     "Computes exact percentiles of every row; -p 50 is the median. Prints one line per row, with the percentiles in the\n"
@@ -67,7 +70,7 @@ static int find_axis(st_quantile_job *job, const st_setup *setup, st_quantile_ou
     job->rank.dtype = input->dtype;
     job->rank.size = st_dtype_size(input->dtype);
     out->dtype = st_quantile_dtype(input->dtype, job->method);
-    out->is_numbered = input->info.dims > 1;
+    out->is_numbered = input->info.dims > 1 && !(axes.rows == 1 && isatty(STDOUT_FILENO));
     out->dims = input->info.dims;
     memcpy(out->shape, input->info.shape, sizeof out->shape);
     out->shape[axes.along] = job->count;
@@ -105,7 +108,6 @@ static int execute(st_quantile_job *job, const st_setup *setup) {
 }
 
 static int check(st_quantile_job *job, st_setup *setup, const char *percents, const char *method) {
-    if (!percents) return st_cli_usage(job->rank.command, "-p: missing; say which percentiles, as in -p 50,95,99");
     int status = st_percentages_read(job->rank.command, percents, ST_QUANTILE_MOST, job->percents, &job->count);
     if (status == ST_CLI_OK) status = read_method(method, &job->method);
     if (status == ST_CLI_OK) status = st_setup_check(setup);
@@ -133,11 +135,12 @@ static int32_t add_shared(st_setup *setup, st_option *options, int32_t count) {
 int st_cli_quantile(int argc, char **argv) {
     st_quantile_job job = {.rank = {.command = "quantile"}};
     st_setup setup;
-    const char *percents = NULL, *method = NULL;
+    const char *percents = DEFAULT_PERCENTILES, *method = NULL;
     st_setup_start(&setup, job.rank.command);
     const st_option own[] = {
-        {"percentiles", 'p', ST_OPTION_TEXT, "LIST", "percentages from 0 to 100, separated by commas; also median, min, max", &percents, 0,
-         0, NULL, NULL},
+        {"percentiles", 'p', ST_OPTION_TEXT, "LIST",
+         "percentages from 0 to 100, separated by commas; also median, min, max;\ndefault: " DEFAULT_PERCENTILES, &percents, 0, 0, NULL,
+         NULL},
         {"method", 0, ST_OPTION_TEXT, "METHOD", "interpolation method; default: linear; the others are listed below", &method, 0, 0, NULL,
          NULL},
         {"nan", 0, ST_OPTION_WORD, "RULE", "NaN handling: propagate (default) gives nan for the row, omit skips\nNaNs, error fails",
@@ -152,7 +155,7 @@ int st_cli_quantile(int argc, char **argv) {
     int32_t count = sizeof own / sizeof own[0];
     count = add_shared(&setup, options, count);
     const st_command command = {.name = job.rank.command,
-                                .usage = "-p LIST [options] [INPUT ...]",
+                                .usage = "[-p LIST] [options] [INPUT ...]",
                                 .about = about,
                                 .notes = notes,
                                 .examples = examples,

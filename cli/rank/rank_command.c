@@ -19,26 +19,26 @@ typedef struct page {
 } page;
 
 static const page pages[] = {
-    {"topk", ST_TOPK, "-k K [options] [INPUT ...]",
+    {"topk", ST_TOPK, "[-k K] [options] [INPUT ...]",
      "Finds the K largest elements of every row, largest first; equal ones come lowest index first.\n",
      "  seq 1000 | spiraltorch topk -k 3 -\n"
-     "  du -ah /usr/share | spiraltorch topk -k 10 --column 1 --show 2 --units\n"
      "  spiraltorch topk -k 5 --column price --show name,city list.csv\n"
-     "  spiraltorch topk -k 5 --column price --lines list.csv     # whole records, header first\n"
      "  spiraltorch topk -k 3 --column ms --by host --ties all log.csv\n"
+     "  spiraltorch topk -k 10 --axis 0 scores.npy -o best        # best.values.npy, best.indices.npy\n"
+     "  du -ah /usr/share | spiraltorch topk -k 10 --column 1 --show 2 --units\n"
+     "  spiraltorch topk -k 5 --column price --lines list.csv     # whole records, header first\n"
      "  spiraltorch topk -k 10 --column price --by city --each sum sales.csv\n"
      "  spiraltorch topk -k 1 --column 2 --delimiter ';' --decimal , --header no --missing error list.txt\n"
      "  spiraltorch topk -k 5 --column total --thousands , --skip-lines 3 --comment '#' report.csv\n"
-     "  spiraltorch topk -k 10 --axis 0 scores.npy -o best       # best.values.npy, best.indices.npy\n"
      "  spiraltorch topk -k 100 --dtype f32 --cols 1000000 samples.bin --json\n"},
-    {"midk", ST_MIDK, "-k K [options] [INPUT ...]",
+    {"midk", ST_MIDK, "[-k K] [options] [INPUT ...]",
      "Finds the K elements in the middle of every row's order, ascending: ranks (n-K)/2 to (n-K)/2 + K - 1. With\n"
      "-k 1 that is the lower median. Text is read several times; what comes through a pipe is kept in a file in\n"
      "TMPDIR for that.\n",
      "  spiraltorch midk -k 1 latencies.txt                       # the median\n"
      "  spiraltorch midk -k 1 --axis 0 samples.npy -o median\n"
      "  spiraltorch midk -k 5 --column 2 --show 1 list.csv\n"},
-    {"bottomk", ST_BOTTOMK, "-k K [options] [INPUT ...]",
+    {"bottomk", ST_BOTTOMK, "[-k K] [options] [INPUT ...]",
      "Finds the K smallest elements of every row, smallest first; equal ones come lowest index first.\n",
      "  spiraltorch bottomk -k 10 distances.npy -o nearest\n"
      "  printf '3\\n1\\n2\\n' | spiraltorch bottomk -k 1\n"
@@ -59,6 +59,9 @@ static int find_axis(st_rank_job *job, const st_setup *setup) {
     int status = st_setup_shape(setup, &job->input, &axes);
     if (status != ST_CLI_OK) {
         return status;
+    }
+    if (job->has_default_k && job->k > axes.cols) {
+        job->k = job->width = job->sink.options.width = axes.cols;
     }
     const char *option = job->kind == ST_WINDOW ? "--hi" : "-k";
     int64_t asked = job->kind == ST_WINDOW ? job->hi : job->k;
@@ -101,7 +104,8 @@ static int run(st_rank_job *job) {
 }
 
 static int execute_text(st_rank_job *job, const st_setup *setup) {
-    const st_text_out_options options = {.prefix = setup->prefix, .json = setup->json, .lines = setup->lines, .names = setup->names, .k = job->width};
+    const st_text_out_options options = {.prefix = setup->prefix, .json = setup->json, .lines = setup->lines, .names = setup->names,
+                                         .is_computed = job->each != ST_EACH_NONE, .is_count = job->each == ST_EACH_COUNT, .k = job->width};
     int status = st_setup_text(setup, &job->input);
     if (status == ST_CLI_OK) {
         status = st_text_out_open(&job->text_out, &job->input, &options);
@@ -197,7 +201,7 @@ int st_cli_rank(int argc, char **argv) {
     st_setup_start(&setup, about->name);
     int32_t unsorted = 0, has_k = 0, has_lo = 0, has_hi = 0, each = 0, has_each = 0;
     const st_option rank_options[] = {
-        {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row", &job.k, 0, INT64_MAX, NULL, &has_k},
+        {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row; default: 10, or all of a shorter row", &job.k, 0, INT64_MAX, NULL, &has_k},
         {"unsorted", 0, ST_OPTION_FLAG, NULL, "give them in ascending index order, not by rank", &unsorted, 0, 0, NULL,
          NULL},
         {"nan", 0, ST_OPTION_WORD, "RULE",
@@ -242,7 +246,8 @@ int st_cli_rank(int argc, char **argv) {
         return status;
     }
     if (!is_window && !has_k) {
-        return st_cli_usage(job.command, "-k: missing; say how many elements to keep of every row, as in -k 10");
+        job.k = ST_DEFAULT_K;
+        job.has_default_k = 1;
     }
     status = is_window ? check_window(&job, has_lo, has_hi) : ST_CLI_OK;
     if (status == ST_CLI_OK) {

@@ -29,6 +29,7 @@ typedef struct st_rank_job {
     int32_t ties;      /* text: all that equal the last come out too */
     int32_t each;      /* ST_EACH_* */
     int32_t lines;     /* text: whole records come out */
+    int32_t has_default_k; /* -k was not given, so a shorter row lowers it */
     int32_t nan_given; /* the person said where NaN ranks */
     int64_t width;     /* elements of a row of output */
     st_context *context;

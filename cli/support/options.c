@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "support/short_help.h"
+
 static void print_error(const char *command, const char *format, va_list arguments) {
     char text[2048];
     int length = vsnprintf(text, sizeof text, format, arguments);
@@ -292,7 +294,7 @@ static int read_short(const st_command *command, int argc, char **argv, int *pos
             }
         }
         if (!option && *text == 'h') {
-            st_options_help(command);
+            st_short_help(command);
             return ST_CLI_DONE;
         }
         if (!option) {
@@ -394,7 +396,19 @@ static void print_option(const char *name, char letter, const char *value, const
     }
 }
 
+static void (*help_receiver)(const st_command *command, void *argument);
+static void *help_argument;
+
+void st_options_divert_help(void (*receiver)(const st_command *command, void *argument), void *argument) {
+    help_receiver = receiver;
+    help_argument = argument;
+}
+
 void st_options_help(const st_command *command) {
+    if (help_receiver) {
+        help_receiver(command, help_argument);
+        return;
+    }
     printf("usage: spiraltorch %s%s%s\n\n%s", command->name, *command->usage ? " " : "", command->usage,
            command->about);
     fputs("\noptions:\n", stdout);
@@ -402,7 +416,7 @@ void st_options_help(const st_command *command) {
         const st_option *option = &command->options[i];
         print_option(option->name, option->letter, option->value, option->about);
     }
-    print_option("help", 'h', NULL, "print this page");
+    print_option("help", 'h', NULL, "print this page; -h prints a short one");
     if (command->notes) {
         printf("\n%s", command->notes);
     }

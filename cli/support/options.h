@@ -54,8 +54,14 @@ enum { ST_CLI_OK = 0, ST_CLI_FAILED = 1, ST_CLI_USAGE = 2, ST_CLI_INTERRUPTED = 
  */
 int st_options_read(const st_command *command, int argc, char **argv, const char **operands);
 
+/* What -k is if it is not given, unless a row is shorter. */
+enum { ST_DEFAULT_K = 10 };
+
 /* Prints the command's help to standard output. */
 void st_options_help(const st_command *command);
+
+/* From now on, st_options_help passes the command to `receiver` instead of printing. NULL restores printing. */
+void st_options_divert_help(void (*receiver)(const st_command *command, void *argument), void *argument);
 
 /* A whole number in [low, high] in decimal; 1 where text is one. */
 int st_options_number(const char *text, int64_t low, int64_t high, int64_t *number);

@@ -86,7 +86,6 @@ def test_refusals(vectors):
     for arguments, status, words in (
         (["-k", 30_001, *paths], 2, ["-k: 30001", "30000 rows"]),
         (["-k", 1, paths[0]], 2, ["DATABASE", "usage"]),
-        (paths, 2, ["-k: missing"]),
         (["-k", 1, paths[0], folder / "wide.npy"], 1, ["37 numbers", "of 5"]),
         (["-k", 1, "-", "-"], 2, ["both standard input"]),
         (["-k", 1, paths[0], folder / "long.npy"], 1, ["dtype i64", "astype('int32')"]),

@@ -60,7 +60,6 @@ def test_standard_input_needs_no_name():
 
 
 def test_usage():
-    assert "-p" in error("quantile", "-", status=2, input="1\n")
     assert "did you mean 'linear'" in error("quantile", "-p", 5, "--method", "liner", "-", status=2, input="1\n")
     assert "no numbers" in error("quantile", "-p", 5, "-", status=2, input="")
 

@@ -11,7 +11,7 @@ import pytest
 from cli_program import KINDS, PROGRAM, error, run
 
 COMMANDS = [*KINDS, "quantile", "nearest", "compact", "fft", "embed", "devices", "plan", "kdsl", "bench", "tune",
-            "table", "rewrite", "version"]
+            "table", "rewrite", "completion", "version"]
 MANUAL = pathlib.Path(__file__).parents[2] / "docs" / "man" / "spiraltorch.1"
 PLAN = ["plan", "--kind", "topk", "--rows", "8", "--cols", "100", "-k", "4"]
 
@@ -19,10 +19,11 @@ EVAL = ["kdsl", "eval", "--rows", "8", "--cols", "100", "-k", "4"]
 
 
 @pytest.mark.parametrize("arguments, words", [
-    ([], ["command", "--help"]),
+    (["median"], ["use spiraltorch quantile -p 50"]),
+    (["sort"], ["topk -k N", "bottomk -k N"]),
+    (["completion", "csh"], ["'csh'", "bash, zsh, fish"]),
     (["tpok"], ["'tpok'", "did you mean 'topk'"]),
     (["frobnicate"], ["'frobnicate'", "--help"]),
-    (["topk", "-"], ["-k", "missing", "-k 10"]),
     (["topk", "-k"], ["-k", "value is missing"]),
     (["topk", "-k", "x", "-"], ["-k: 'x'", "whole number"]),
     (["topk", "-k", "-1", "-"], ["-k: '-1'", "at least 0"]),
@@ -171,14 +172,12 @@ def test_help_teaches(command):
     text, names, _ = options_of(command)
     assert text.startswith(f"usage: spiraltorch {command}")
     assert "--help" in names and "examples:" in text and f"spiraltorch {command}" in text.split("examples:")[1]
-    assert run(command, "-h", check=0).out == text
     assert run("help", command, check=0).out == text
 
 
 def test_help_of_the_program_names_every_command():
     text = run("--help", check=0).out
     assert all(re.search(rf"^  {command} ", text, re.M) for command in COMMANDS)
-    assert run("-h", check=0).out == text
 
 
 @pytest.mark.parametrize("command", KINDS)
