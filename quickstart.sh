@@ -20,24 +20,31 @@ if ! build >"$log" 2>&1; then
 fi
 rm -f "$log"
 
-show() {
-    printf '\n$ %s\n' "$1"
-}
 [ -n "${XDG_RUNTIME_DIR:-}" ] || export NODEVICE_SELECT=1 # else Mesa looks for a desktop, and complains
 PATH=$(pwd)/build/release:$(pwd)/build/release/examples:$PATH
+mkdir -p build/quickstart
+cd build/quickstart
 
-show "spiraltorch devices"
-spiraltorch devices
+step() { # EXPLANATION COMMAND
+    printf '\n# %s\n$ %s\n' "$1" "$2"
+    eval "$2"
+}
 
-# The largest packages of this machine, by name, out of a pipe. (A removed package that left files has no size.)
-if command -v dpkg-query >/dev/null 2>&1; then
-    show "dpkg-query -W -f '\${Installed-Size}\\t\${Package}\\n' | grep '^[0-9]' | spiraltorch topk -k 10 --column 1 --show 2 -"
-    dpkg-query -W -f '${Installed-Size}\t${Package}\n' | grep '^[0-9]' | spiraltorch topk -k 10 --column 1 --show 2 -
+step "What this machine can run on." "spiraltorch devices"
+
+if command -v dpkg-query >/dev/null 2>&1; then # a removed package that left files has no size
+    step "Top-k of text from a pipe: the largest packages here, in KiB." \
+        "dpkg-query -W -f '\${Installed-Size}\\t\${Package}\\n' | grep '^[0-9]' | spiraltorch topk -k 5 -c 1 --show 2"
 fi
 
-# 1,000 pictures of clothes, named by their 10 nearest among 60,000.
-show "knn_fashion"
-knn_fashion
+step "Classify 1,000 images of clothes by their nearest neighbors, and keep some distances." "knn_fashion --distances distances.npy"
 
-show "spiraltorch plan --kind bottomk --rows 1000 --cols 60000 -k 10 --explain"
-spiraltorch plan --kind bottomk --rows 1000 --cols 60000 -k 10 --explain
+step "Select the 10 smallest of each row, beside a heap and a sort. A ratio of 1 is as fast as reading the data." \
+    "spiraltorch bench distances.npy --kinds bottomk -k 10 --against heap,qsort --reps 5"
+
+step "The plan that was chosen for this data, and why." "spiraltorch plan distances.npy --kind bottomk -k 10 --explain"
+
+step "Measure the other plans on this data. With --install, later calls would use the winner." \
+    "spiraltorch tune distances.npy --kinds bottomk -k 10,1000 --budget 10"
+
+printf '\nThe program is build/release/spiraltorch. Continue with docs/getting-started/cli.md or python.md.\n'

@@ -3,7 +3,9 @@
  * knn_fashion.c - k-nearest-neighbor classification of Fashion-MNIST by majority vote among 60,000 training images. Prints the accuracy,
  * and draws some test images next to their neighbors.
  *
- *     knn_fashion [FOLDER with the four Fashion-MNIST files] [TESTS] [PICTURE.png]
+ *     knn_fashion [--distances FILE.npy] [FOLDER with the four Fashion-MNIST files] [TESTS] [PICTURE.png]
+ *
+ * --distances also saves the squared distances from up to 32 test images to all training images, as real data for a selection.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +18,7 @@
 #include "png_file.h"
 #endif
 
-enum { NEIGHBOURS = 10, CLASSES = 10 };
+enum { NEIGHBOURS = 10, CLASSES = 10, SAVED_TESTS = 32 };
 
 /* Of the picture: a Fashion-MNIST image, the pixels that one of its own becomes, its frame, and what is free around that. */
 enum { SIDE = 28, SCALE = 2, FRAME = 4, GAP = 3, CELL = SIDE * SCALE + 2 * (FRAME + GAP), WIDTH = (NEIGHBOURS + 1) * CELL };
@@ -76,6 +78,36 @@ static st_status name_all(const idx_set *train, const idx_set *test, int64_t *ne
     return status;
 }
 
+static float squared_distance(const float *a, const float *b) {
+    float sums[SIDE] = {0}, total = 0; /* one sum per column, so that the loop vectorizes */
+    for (int row = 0; row < SIDE; row++, a += SIDE, b += SIDE)
+        for (int col = 0; col < SIDE; col++) sums[col] += (a[col] - b[col]) * (a[col] - b[col]);
+    for (int col = 0; col < SIDE; col++) total += sums[col];
+    return total;
+}
+
+static int save_distances(const char *path, const idx_set *train, const idx_set *test) {
+    const size_t rows = test->count < SAVED_TESTS ? test->count : SAVED_TESTS, cols = train->count;
+    float *distances = malloc(rows * cols * sizeof *distances);
+    st_npy_writer *writer = NULL;
+    st_status status =
+        distances != NULL ? st_npy_create(NULL, path, ST_F32, 2, (int64_t[]){(int64_t)rows, (int64_t)cols}, &writer) : ST_E_MEMORY;
+    for (size_t col = 0; status == ST_OK && col < cols; col++)
+        for (size_t row = 0; row < rows; row++)
+            distances[row * cols + col] = squared_distance(test->images + row * test->pixels, train->images + col * train->pixels);
+    if (status == ST_OK) status = st_npy_append(writer, distances, (int64_t)(rows * cols));
+    if (status == ST_OK)
+        status = st_npy_commit(writer);
+    else
+        st_npy_discard(writer);
+    if (status == ST_OK)
+        printf("distances:  %s, %zu x %zu\n", path, rows, cols);
+    else
+        fprintf(stderr, "knn_fashion: %s\n", distances == NULL ? "no memory" : st_last_message());
+    free(distances);
+    return status == ST_OK;
+}
+
 #ifdef WITH_PNG
 
 /* Fills a square from (x, y) on with one colour. */
@@ -128,6 +160,8 @@ static int draw_neighbours(const char *path, const idx_set *train, const idx_set
 #endif
 
 int main(int argc, char **argv) {
+    const char *distances = argc > 2 && strcmp(argv[1], "--distances") == 0 ? argv[2] : NULL;
+    if (distances != NULL) argc -= 2, argv += 2;
     const char *folder = argc > 1 ? argv[1] : "/usr/share/datasets/fashion-mnist";
     const long tests = argc > 2 ? strtol(argv[2], NULL, 10) : 1000;
     idx_set train = {0}, test = {0};
@@ -141,6 +175,7 @@ int main(int argc, char **argv) {
         neighbours = malloc(test.count * NEIGHBOURS * sizeof *neighbours);
         is_done = neighbours != NULL && name_all(&train, &test, neighbours) == ST_OK;
         if (!is_done) fprintf(stderr, "knn_fashion: %s\n", neighbours == NULL ? "no memory" : st_last_message());
+        if (is_done && distances != NULL) is_done = save_distances(distances, &train, &test);
         if (is_done && argc > 3) is_done = draw_neighbours(argv[3], &train, &test, neighbours);
     }
     free(neighbours);

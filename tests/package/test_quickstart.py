@@ -25,7 +25,7 @@ def shown(printed, command):
     for piece in printed.split("\n$ ")[1:]:
         head, _, body = piece.partition("\n")
         if command in head:
-            return body
+            return body.partition("\n\n# ")[0]
     raise AssertionError(f"no {command} in:\n{printed}")
 
 
@@ -48,10 +48,10 @@ def test_packages(printed):
     command = ["dpkg-query", "-W", "-f", "${Installed-Size}\t${Package}\n"]
     listed = subprocess.run(command, capture_output=True, text=True, check=True).stdout.splitlines()
     sizes = [(int(size), name) for size, name in (line.split("\t") for line in listed) if size]
-    expected = sorted(sizes, key=lambda item: -item[0])[:10]  # stable: equal sizes in the list's order
+    expected = sorted(sizes, key=lambda item: -item[0])[:5]  # stable: equal sizes in the list's order
     rows = [line.split("\t") for line in shown(printed, "dpkg-query").strip().splitlines()]
     assert [(int(row[3]), row[2]) for row in rows] == expected
-    assert [row[1] for row in rows] == [str(position) for position in range(10)]
+    assert [row[1] for row in rows] == [str(position) for position in range(5)]
 
 
 def test_neighbours(printed):
@@ -63,7 +63,13 @@ def test_neighbours(printed):
 
 def test_plan(printed):
     body = shown(printed, "spiraltorch plan")
-    assert "bottomk of 1000 x 60000 f32, k 10" in body and re.search(r"kernel +cpu/", body)
+    assert "bottomk of 32 x 60000 f32, k 10" in body and re.search(r"kernel +cpu/", body)
+
+
+def test_the_selection_is_timed_and_tuned(printed):
+    timed = [line.split("\t")[0] for line in shown(printed, "spiraltorch bench").splitlines() if "\t" in line]
+    assert timed[-3:] == ["spiraltorch", "qsort", "heap"]
+    assert re.search(r"^bottomk f32 32x60000 k 1000\b", shown(printed, "spiraltorch tune"), re.M)
 
 
 def test_the_ctypes_bridge_finds_the_library(printed):
