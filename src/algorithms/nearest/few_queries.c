@@ -61,7 +61,7 @@ st_query_form st_form_of_query(const st_searcher *searcher) {
 }
 
 /*
- * A sum has one chain per lane. Its terms are rounded up to five times, and the horizontal sum adds four more roundings. For l2 the error
+ * A sum has at least one chain per lane. Its terms are rounded up to five times, and joining the chains adds six more. For l2 the error
  * is relative to s. For dot it is relative to |q'| |x'|, at most half the sum of the squares, which the kernel subtracts with `slack`.
  * Integer sums are exact until they are converted to floats, so the same bound holds for them.
  */
@@ -151,7 +151,7 @@ static void take_found(st_searcher *searcher, const tile *of, size_t slot, const
  * next block, which keeps the memory busy while they compute.
  */
 static void plan_prefetch(size_t row_bytes, size_t block_rows, tile *tiles, size_t count) {
-    const size_t least = count > 1 ? block_rows * row_bytes : 4 * row_bytes, share = row_bytes / count;
+    const size_t least = count > 1 ? block_rows * row_bytes : tiles[0].few.count > 1 ? 2 * row_bytes : 0, share = row_bytes / count;
     for (size_t i = 0; i < count; i++) {
         tiles[i].few.share = (ST_FEW_SHARES + count - 1) / count;
         tiles[i].few.distance = (least > AHEAD_BYTES ? least : AHEAD_BYTES) + i * block_rows * share;
@@ -163,7 +163,10 @@ static void plan_prefetch(size_t row_bytes, size_t block_rows, tile *tiles, size
 static void point_at_rows(const st_searcher *searcher, size_t first, size_t rows, int64_t stride_bytes, const void **to) {
     const char *all = searcher->part->rows;
     const size_t block = searcher->part->search->filter->cols;
-    for (size_t i = 0; i < block; i++) to[i] = all + (int64_t)searcher->numbers[first + i < rows ? first + i : rows - 1] * stride_bytes;
+    const uint32_t *numbers = searcher->numbers;
+    const size_t here = first >= rows ? 0 : rows - first < block ? rows - first : block;
+    for (size_t i = 0; i < here; i++) to[i] = all + (int64_t)numbers[first + i] * stride_bytes;
+    for (size_t i = here; i < block; i++) to[i] = all + (int64_t)numbers[rows - 1] * stride_bytes;
 }
 
 static void convert_rows(st_searcher *searcher, const tile *of, size_t first, size_t count, const void **to) {
@@ -180,7 +183,7 @@ static void search_tiles(st_searcher *searcher, tile *tiles, size_t count, size_
     const st_nearest_search *search = searcher->part->search;
     const st_filter_kernel *kernel = search->filter;
     const int64_t size = st_dtype_size(search->request.dtype), stride = search->request.row_stride * size;
-    const size_t row_bytes = search->cols * (size_t)size, rows_ahead = 4 + AHEAD_BYTES / row_bytes;
+    const size_t row_bytes = search->cols * (size_t)size, rows_ahead = 2 + AHEAD_BYTES / row_bytes;
     const int is_in_place = tiles[0].form != ST_QUERY_ORIGIN && dtype_in_place(search) != 0;
     /* Fetching the gaps that a filter leaves would take as long as searching them. */
     const int has_gaps = searcher->numbers[rows - 1] - searcher->numbers[0] >= rows + rows / 8 || stride != (int64_t)row_bytes;

@@ -28,7 +28,7 @@ INLINE vector load_first(const float *from, size_t count) {
 typedef int16_t shorts __attribute__((vector_size(sizeof(vector))));
 typedef uint32_t words __attribute__((vector_size(sizeof(vector))));
 
-enum { CACHE_LINE = 64, MOST_ROWS_AT_ONCE = 4 };
+enum { CACHE_LINE = 64, MOST_SLOTS = 4 };
 
 /* The variant of the inner loop. Its members are constants wherever it is used. With is_integer, a `vector` holds the bits of integers. */
 typedef struct variant {
@@ -36,19 +36,26 @@ typedef struct variant {
     int is_integer, is_apart, queries;
 } variant;
 
-/* The partial sums of LANES rows. */
+/* The partial sums of a block of rows. */
 typedef struct partial_sums {
-    vector sums[ST_FEW_TILE][LANES], squares[LANES];
+    vector sums[ST_FEW_TILE][COLS], squares[COLS];
 } partial_sums;
 
-/* The sums of the rows that are read side by side, which hides the latency of the additions. */
+/*
+ * Independent sums, which hide the latency of the additions. Several queries read two rows side by side, one per slot. A single query
+ * reads one row at a time, which memory serves fastest, and deals its terms to all slots. With wide vectors of floats, one
+ * sum keeps up with memory, and the more even pace of its loads is faster.
+ */
 typedef struct accumulators {
-    vector sums[ST_FEW_TILE][MOST_ROWS_AT_ONCE], squares[MOST_ROWS_AT_ONCE];
+    vector sums[ST_FEW_TILE][MOST_SLOTS], squares[MOST_SLOTS];
 } accumulators;
 
-INLINE int rows_at_once(const variant v) { return v.queries == 1 ? MOST_ROWS_AT_ONCE : 2; }
+INLINE int rows_at_once(const variant v) { return v.queries == 1 ? 1 : 2; }
+INLINE int steps_at_once(const variant v) { return v.queries > 1 || (v.dtype == ST_F32 && LANES >= 8) ? 1 : MOST_SLOTS; }
 INLINE size_t terms_at_once(const variant v) { return v.is_integer ? 2 * LANES : LANES; }
 INLINE size_t element_size(const variant v) { return v.dtype == ST_F32 ? 4 : v.dtype == ST_F16 || v.dtype == ST_BF16 ? 2 : 1; }
+
+INLINE void prefetch(uintptr_t address) { __builtin_prefetch((const void *)address); } /* NOLINT(performance-no-int-to-ptr) */
 
 INLINE vector load(const void *from) {
     vector loaded;
@@ -90,17 +97,17 @@ INLINE vector add_term(const variant v, vector q, vector x, vector sum) {
  * Adds the terms from `term` on. A partial step takes the last ones: floats with LOAD_FIRST, and narrow elements with a load that ends
  * with the row, in which `mask` clears those that were already added.
  */
-INLINE void add_step(const variant v, const int is_partial, const st_few *few, const void *const *rows, size_t term, words mask,
-                     accumulators *to) {
+INLINE void add_step(const variant v, const int is_partial, const int slot, const st_few *few, const void *const *rows, size_t term,
+                     words mask, accumulators *to) {
     const int loads_first = is_partial && v.dtype == ST_F32, is_masked = is_partial && !loads_first;
     const size_t at = is_masked ? few->depth - terms_at_once(v) : term;
-    vector x[MOST_ROWS_AT_ONCE];
+    vector x[2];
 #pragma GCC unroll 4
     for (int i = 0; i < rows_at_once(v); i++) {
         x[i] = loads_first ? (vector)LOAD_FIRST((const float *)rows[i] + at, few->depth - at) : load_row(v, rows[i], at);
         if (is_masked) x[i] = (vector)((words)x[i] & mask);
         if (!v.is_integer) x[i] *= few->scale;
-        if (!v.is_apart) to->squares[i] = add_product(v, x[i], x[i], to->squares[i]);
+        if (!v.is_apart) to->squares[slot + i] = add_product(v, x[i], x[i], to->squares[slot + i]);
     }
 #pragma GCC unroll 4
     for (int query = 0; query < v.queries; query++) {
@@ -109,7 +116,7 @@ INLINE void add_step(const variant v, const int is_partial, const st_few *few, c
         if (is_masked) q = (vector)((words)q & mask);
         KEEP_IN_REGISTER(q);
 #pragma GCC unroll 4
-        for (int i = 0; i < rows_at_once(v); i++) to->sums[query][i] = add_term(v, q, x[i], to->sums[query][i]);
+        for (int i = 0; i < rows_at_once(v); i++) to->sums[query][slot + i] = add_term(v, q, x[i], to->sums[query][slot + i]);
     }
 }
 
@@ -120,63 +127,74 @@ INLINE words mask_of_last(const variant v, size_t depth) {
     return (words)(lanes < (int16_t)kept);
 }
 
-INLINE vector as_floats(const variant v, vector sum, float factor) {
+INLINE vector add_sums(const variant v, vector a, vector b) { return v.is_integer ? (vector)((signs)a + (signs)b) : a + b; }
+
+/* Returns the partial sums of one of the rows that are read at once, as floats. */
+INLINE vector total_of(const variant v, const vector *slots, int row, float factor) {
+    vector sum = slots[row];
+#pragma GCC unroll 4
+    for (int slot = 1; slot < steps_at_once(v); slot++) sum = add_sums(v, sum, slots[slot]);
     return v.is_integer ? __builtin_convertvector((signs)sum, vector) * factor : sum;
 }
 
-/* Computes the partial sums of LANES rows, from number `first` on. */
-INLINE void add_rows(const variant v, const st_few *few, const void *const *rows, int first, partial_sums *to) {
-    const size_t step_bytes = (size_t)rows_at_once(v) * terms_at_once(v) * element_size(v), depth = few->depth;
-    const size_t advance = (step_bytes * few->share + ST_FEW_SHARES - 1) / ST_FEW_SHARES;
-    const words mask = mask_of_last(v, depth);
-    for (int row = 0; row < LANES; row += rows_at_once(v)) {
-        const void *const *here = rows + first + row;
-        uintptr_t ahead = (uintptr_t)here[0] + few->distance - (size_t)(first + row) * few->lag;
+/* Adds all terms of the rows that are read at once, and prefetches from the address `ahead` on, which may be outside the rows. */
+INLINE void add_terms(const variant v, const st_few *few, const void *const *rows, uintptr_t ahead, words mask, accumulators *to) {
+    const size_t step = terms_at_once(v), round = step * (size_t)steps_at_once(v), depth = few->depth;
+    const size_t round_bytes = (size_t)rows_at_once(v) * round * element_size(v);
+    const size_t advance = (round_bytes * few->share + ST_FEW_SHARES - 1) / ST_FEW_SHARES;
+    size_t term = 0;
+#pragma GCC unroll 4
+    for (int slot = 0; slot < MOST_SLOTS; slot++) {
+        to->squares[slot] = (vector){0};
+#pragma GCC unroll 4
+        for (int query = 0; query < v.queries; query++) to->sums[query][slot] = (vector){0};
+    }
+    for (; term + round <= depth; term += round, ahead += advance) {
+        for (size_t at = 0; at < round_bytes; at += CACHE_LINE) prefetch(ahead + at);
+#pragma GCC unroll 4
+        for (int slot = 0; slot < steps_at_once(v); slot++) add_step(v, 0, slot, few, rows, term + (size_t)slot * step, mask, to);
+    }
+    for (size_t at = 0; at < (depth - term) * element_size(v); at += CACHE_LINE) prefetch(ahead + at);
+    for (; steps_at_once(v) > 1 && term + step <= depth; term += step) add_step(v, 0, 0, few, rows, term, mask, to);
+    if (term == depth) return;
+    add_step(v, 1, steps_at_once(v) - 1, few, rows, term, mask, to);
+}
+
+INLINE void add_rows(const variant v, const st_few *few, const void *const *rows, partial_sums *restrict to) {
+    const words mask = mask_of_last(v, few->depth);
+    for (int row = 0; row < COLS; row += rows_at_once(v)) {
         accumulators total;
-#pragma GCC unroll 4
+        for (int i = 0; few->ahead != NULL && i < rows_at_once(v); i++)
+            for (size_t at = 0; at < few->depth * element_size(v); at += CACHE_LINE) prefetch((uintptr_t)few->ahead[row + i] + at);
+        add_terms(v, few, rows + row, (uintptr_t)rows[row] + few->distance - (size_t)row * few->lag, mask, &total);
+#pragma GCC unroll 2
         for (int i = 0; i < rows_at_once(v); i++) {
-            for (size_t at = 0; few->ahead != NULL && at < depth * element_size(v); at += CACHE_LINE)
-                __builtin_prefetch((const char *)few->ahead[first + row + i] + at);
-            total.squares[i] = (vector){0};
-#pragma GCC unroll 4
-            for (int query = 0; query < v.queries; query++) total.sums[query][i] = (vector){0};
-        }
-        size_t term = 0;
-        for (; term + terms_at_once(v) <= depth; term += terms_at_once(v), ahead += advance) {
-#pragma GCC unroll 4
-            for (size_t at = 0; at < step_bytes; at += CACHE_LINE)
-                __builtin_prefetch((const void *)(ahead + at)); /* NOLINT(performance-no-int-to-ptr): may be outside the rows */
-            add_step(v, 0, few, here, term, mask, &total);
-        }
-        if (term < depth) add_step(v, 1, few, here, term, mask, &total);
-#pragma GCC unroll 4
-        for (int i = 0; i < rows_at_once(v); i++) {
-            if (!v.is_apart) to->squares[row + i] = as_floats(v, total.squares[i], few->scale * few->scale);
+            if (!v.is_apart) to->squares[row + i] = total_of(v, total.squares, i, few->scale * few->scale);
 #pragma GCC unroll 4
             for (int query = 0; query < v.queries; query++)
-                to->sums[query][row + i] = as_floats(v, total.sums[query][i], few->factors[query]);
+                to->sums[query][row + i] = total_of(v, total.sums[query], i, few->factors[query]);
         }
     }
 }
 
 INLINE void add_for_metric(const st_dtype dtype, const int is_integer, const int queries, const st_few *few, const void *const *rows,
-                           int first, partial_sums *to) {
+                           partial_sums *restrict to) {
     if (few->is_apart)
-        add_rows((variant){dtype, is_integer, 1, queries}, few, rows, first, to);
+        add_rows((variant){dtype, is_integer, 1, queries}, few, rows, to);
     else
-        add_rows((variant){dtype, is_integer, 0, queries}, few, rows, first, to);
+        add_rows((variant){dtype, is_integer, 0, queries}, few, rows, to);
 }
 
-typedef void row_adder(const st_few *few, const void *const *rows, int first, partial_sums *to);
+typedef void row_adder(const st_few *few, const void *const *rows, partial_sums *restrict to);
 
 #define ROW_ADDER(name, dtype, is_integer)                                                                                                 \
-    static void name(const st_few *few, const void *const *rows, int first, partial_sums *to) {                                            \
+    static void name(const st_few *few, const void *const *rows, partial_sums *restrict to) {                                              \
         if (few->count == 1)                                                                                                               \
-            add_for_metric(dtype, is_integer, 1, few, rows, first, to);                                                                    \
+            add_for_metric(dtype, is_integer, 1, few, rows, to);                                                                           \
         else if (few->count == 2)                                                                                                          \
-            add_for_metric(dtype, is_integer, 2, few, rows, first, to);                                                                    \
+            add_for_metric(dtype, is_integer, 2, few, rows, to);                                                                           \
         else                                                                                                                               \
-            add_for_metric(dtype, is_integer, ST_FEW_TILE, few, rows, first, to);                                                          \
+            add_for_metric(dtype, is_integer, ST_FEW_TILE, few, rows, to);                                                                 \
     }
 
 ROW_ADDER(add_f32, ST_F32, 0)
@@ -207,7 +225,8 @@ static row_adder *adder_for(const st_few *few) {
 /* Returns a vector whose lane i is the sum of all lanes of parts[i]. Each round halves the number of vectors. */
 INLINE vector fold(const vector *parts) {
     vector halves[LANES];
-    memcpy(halves, parts, sizeof halves);
+#pragma GCC unroll 16
+    for (int i = 0; i < LANES; i++) halves[i] = parts[i];
 #pragma GCC unroll 4
     for (int half = LANES / 2; half > 0; half /= 2)
 #pragma GCC unroll 8
@@ -216,16 +235,15 @@ INLINE vector fold(const vector *parts) {
 }
 
 static void compare(const st_few *few, const void *const *rows, st_few_found *found) {
-    row_adder *const add = adder_for(few);
+    partial_sums partial;
+    adder_for(few)(few, rows, &partial);
     memset(found->rows, 0, sizeof found->rows);
     for (int first = 0; first < COLS; first += LANES) {
-        partial_sums partial;
-        add(few, rows, first, &partial);
-        vector square = few->is_apart ? (vector){0} : fold(partial.squares), norm = square;
+        vector square = few->is_apart ? (vector){0} : fold(partial.squares + first), norm = square;
         if (few->is_cosine)
             for (int i = 0; i < LANES; i++) norm[i] = __builtin_sqrtf(square[i]);
         for (size_t query = 0; query < few->count; query++) {
-            vector value = fold(partial.sums[query]) * (few->is_apart ? 0.5F : -1.0F);
+            vector value = fold(partial.sums[query] + first) * (few->is_apart ? 0.5F : -1.0F);
             if (few->is_apart) square = value;
             if (few->is_cosine) value /= norm;
             const vector tested = few->is_apart ? value : value - few->slack * (square + few->squares[query]);

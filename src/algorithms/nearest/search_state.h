@@ -136,7 +136,7 @@ typedef struct st_searcher {
     st_found_list found;
     st_query_form forms[ST_FEW_QUERIES];
     float factors[ST_FEW_QUERIES]; /* q' = factor * q */
-    int has_ties;                  /* a shortlist has overflowed, so it is worth looking for duplicate rows */
+    int has_ties;                  /* it has met duplicate rows, or a shortlist has overflowed */
 } st_searcher;
 
 /* Reserves `count` elements of `size` bytes at offset *used of a workspace, up to a whole cache line. memory may be NULL to measure it. */
