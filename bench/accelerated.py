@@ -4,7 +4,7 @@
 
 Times are the least CPU time of interleaved runs.
 
-usage: PYTHONPATH=build/release/python python3 bench/accelerate.py
+usage: PYTHONPATH=build/release/python python3 bench/accelerated.py
 """
 from __future__ import annotations
 
