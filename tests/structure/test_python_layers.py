@@ -23,8 +23,8 @@ LAYERS = """
     _accelerate dask numpy planning
     _gpu _tensor xarray
     distributed
-    _hyperbolic _io accelerator autograd backends fft linalg mesh on_cuda return_types sparse special testing utils
-    cuda distributions lorentz poincare zspace
+    _hyperbolic _io accelerator autograd backends fft linalg mesh on_cuda random return_types sparse special testing utils
+    cuda distributions lorentz poincare serialization zspace
     mps nn
     optim
     bilevel func models

@@ -63,8 +63,9 @@ if TYPE_CHECKING:
     from . import (
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
         distributions as distributions, fft as fft, func as func, linalg as linalg, lorentz as lorentz, models as models, mps as mps,
-        nn as nn, optim as optim, poincare as poincare, sparse as sparse, special as special, testing as testing, torch as torch,
-        transformers as transformers, utils as utils, xarray as xarray, zspace as zspace,
+        nn as nn, optim as optim, poincare as poincare, random as random, serialization as serialization, sparse as sparse,
+        special as special, testing as testing, torch as torch, transformers as transformers, utils as utils, xarray as xarray,
+        zspace as zspace,
     )
     from ._accelerate.switch import Acceleration, accelerate
     from ._core.devices import (
@@ -184,7 +185,7 @@ _ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", "on_cuda": "math",
             "capi": "ctypes", "numpy": "numpy",
             **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft func linalg lorentz mesh models "
-                            "mps nn optim poincare return_types sparse special testing utils zspace".split(), "numpy")}
+                            "mps nn optim poincare random return_types serialization sparse special testing utils zspace".split(), "numpy")}
 
 
 def __getattr__(name: str) -> object:

@@ -72,29 +72,39 @@ def _check(condition: typing.Any, message: typing.Any = None) -> None:
     _check_with(RuntimeError, condition, message)
 
 
+# Descriptions of how a DTensor is sharded. Libraries create them at import, and nothing can use them.
+_PLACEMENTS = {name: type(name, (), {"__init__": _no_op}) for name in ("Partial", "Replicate", "Shard", "_StridedShard")}
 _SDPBackend = enum.Enum("SDPBackend", "MATH FLASH_ATTENTION EFFICIENT_ATTENTION CUDNN_ATTENTION", start=0)  # type: ignore[misc]
 
 # For each module, relative to torch: the names that raise.
 UNSUPPORTED = {
-    "": "vmap",
+    "": "svd_lowrank vmap",
     "_C": "Graph Value",
     "_dynamo._trace_wrapped_higher_order_op": "TransformGetItemToIndex",
+    "_dynamo.eval_frame": "OptimizedModule",
+    "_higher_order_ops.associative_scan": "associative_scan",
     "_subclasses": "FakeTensor",
+    "cuda": "CUDAGraph StreamContext graph",
     "distributed": "DeviceMesh ProcessGroup all_gather_into_tensor all_to_all_single get_process_group_ranks init_device_mesh new_group",
     "distributed._composable.fsdp": "fully_shard",
     "distributed._functional_collectives": "all_to_all_single_autograd wait_tensor",
+    "distributed.algorithms.join": "Join",
     "distributed.device_mesh": "DeviceMesh init_device_mesh",
     "distributed.fsdp": "CPUOffloadPolicy FSDPModule FullyShardedDataParallel MixedPrecisionPolicy fully_shard",
-    "distributed.tensor": "DTensor Partial Replicate Shard distribute_tensor",
+    "distributed.fsdp.fully_sharded_data_parallel": "FullyShardedDataParallel",
+    "distributed.tensor": "DTensor distribute_tensor",
     "distributed.tensor._utils": "compute_local_shape_and_global_offset",
-    "distributed.tensor.placement_types": "Partial Placement Replicate Shard _StridedShard",
+    "distributions.wishart": "Wishart",
     "export": "Dim ExportedProgram export",
     "fx": "Graph GraphModule Node Proxy symbolic_trace",
     "jit": "ScriptFunction ScriptModule load save trace",
     "library": "Library",
+    "multiprocessing": "Pool Process Queue get_context spawn",
     "nn.attention.flex_attention": "AuxRequest BlockMask create_block_mask flex_attention",
     "onnx": "export",
-    "utils._pytree": "TreeSpec tree_flatten tree_map tree_unflatten",
+    "profiler": "ProfilerActivity profile",
+    "utils._pytree": "TreeSpec _dict_flatten _dict_flatten_with_keys _dict_unflatten tree_flatten tree_map tree_unflatten",
+    "utils.checkpoint": "get_device_states set_device_states",
 }
 
 # For each module: the names that have a value. A key may list several names.
@@ -109,6 +119,8 @@ INERT: typing.Dict[str, typing.Dict[str, typing.Any]] = {
     "compiler": {"allow_in_graph assume_constant_result disable": _identity, "cudagraph_mark_step_begin reset": _no_op,
                  "is_compiling is_dynamo_compiling is_exporting": _false},
     "cuda": {"is_current_stream_capturing": _false},
+    "distributed.tensor": _PLACEMENTS,
+    "distributed.tensor.placement_types": _PLACEMENTS,
     "fx": {"wrap": _identity},
     "jit": {"export ignore script script_if_tracing unused": _identity, "is_scripting is_tracing": _false, "Final": typing.Final,
             "annotate": lambda annotation, value: value},
@@ -119,6 +131,7 @@ INERT: typing.Dict[str, typing.Dict[str, typing.Any]] = {
     "types": {"Number": typing.Union[int, float, bool], "Device": typing.Union[str, int, None]},
     "utils._pytree": {"register_pytree_node": _no_op, "Context": typing.Any},
     "version": {"cuda hip xpu": None},
+    "xpu": {"is_available is_current_stream_capturing": _false, "device_count": lambda: 0},
 }
 
 

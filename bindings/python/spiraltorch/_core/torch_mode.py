@@ -34,8 +34,8 @@ class _TorchAliasFinder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
 
     def find_spec(self, fullname: str, path: typing.Any = None,
                   target: typing.Any = None) -> typing.Optional[importlib.machinery.ModuleSpec]:
-        if not fullname.startswith("torch.") or importlib.util.find_spec(_own_name(fullname)) is None:
-            return None
+        if not fullname.startswith("torch.") or not path or importlib.util.find_spec(_own_name(fullname)) is None:
+            return None  # the path is empty below a placeholder
         return importlib.machinery.ModuleSpec(fullname, self)
 
     def find_distributions(self, context: typing.Any = None) -> typing.Iterable[typing.Any]:
@@ -84,6 +84,9 @@ def as_torch(cuda: typing.Any = None) -> None:
     vars(package)["__version__"] = torch_version.VERSION
     torch_version.hide_compiled_packages()
     placeholders.install()
+    # As after PyTorch's own import. transformers patches torch.nn.init, to protect loaded weights, only if it finds that module here.
+    sys.modules.update({name.removeprefix("spiral"): module for name, module in list(sys.modules.items())
+                        if name.startswith("spiraltorch.nn.") and "._" not in name})
 
 
 set_module("spiraltorch", as_torch)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""A restricted unpickler for numbers, strings and containers. It never imports or calls anything that a file names.
+"""A restricted unpickler for numbers, strings and containers. It never imports anything that a file names.
 
 A pickle is a program for a stack machine (see the pickletools module). This interpreter omits the opcodes that construct arbitrary objects.
-It looks up global names in the caller's table, and rejects all others. Python's Unpickler can be restricted too, but it still sets
-attributes on the allowed objects, and allocates as much memory as a length field in the file requests.
+It looks up global names in the caller's table and among those that the program has declared safe, and rejects all others. Python's
+Unpickler can be restricted too, but it still sets attributes on the allowed objects, and allocates as much memory as a length field in the
+file requests.
 """
 from __future__ import annotations
 
@@ -21,6 +22,7 @@ _NEW: typing.Dict[str, typing.Callable[[], typing.Any]] = {
 _SIZED = (str, bytes, bytearray, list, tuple, dict, set, frozenset)
 _MAX_OF_A_KEY = 64  # parts per key: hashing shared nested tuples takes exponential time, and deep ones overflow the stack
 _MAX_GIVEN_A_BYTE = 16  # items passed to makers per input byte: two bytes suffice to pass a whole list again
+SAFE_GLOBALS: typing.Dict[str, typing.Any] = {}  # by name; see spiraltorch.serialization
 _HINT = ". If you trust the file, weights_only=False loads it, and runs its code"
 
 
@@ -91,7 +93,8 @@ class _Bounded:
 
 class _Machine:
     def __init__(self, names: typing.Mapping[str, typing.Any], outside: typing.Callable[[typing.Any], typing.Any]) -> None:
-        self.names = {**{name: Maker(name, make) for name, make in _STANDARD.items()}, **names}
+        self.names = {**{name: Maker(name, make) for name, make in _STANDARD.items()}, **names, **SAFE_GLOBALS}
+        self.safe = {id(value) for value in SAFE_GLOBALS.values()}
         self.outside = outside
         self.stack: typing.List[typing.Any] = []
         self.below: typing.List[typing.List[typing.Any]] = []  # the stacks that marks have covered
@@ -113,7 +116,10 @@ class _Machine:
                              _HINT * torch_mode.torch_meaning)
         return self.names[whole]
 
-    def call(self, maker: typing.Any, arguments: typing.Any) -> typing.Any:
+    def call(self, maker: typing.Any, arguments: typing.Any, only_allocates: bool) -> typing.Any:
+        if id(maker) in self.safe and type(arguments) is tuple:
+            _refuse_parts(arguments)
+            return maker.__new__(maker, *arguments) if only_allocates else maker(*arguments)
         if not isinstance(maker, Maker) or type(arguments) is not tuple:
             raise ValueError("calls an object that is not an allowed constructor")
         self.given += len(arguments) + sum(len(each) for each in arguments if isinstance(each, _SIZED))
@@ -137,6 +143,9 @@ class _Machine:
         to = self.stack[-1]
         if isinstance(to, Part):
             to.set_state(state)
+        elif id(type(to)) in self.safe:
+            _refuse_parts(state)
+            (to.__setstate__ if hasattr(to, "__setstate__") else vars(to).update)(state)
         elif not isinstance(to, dict):
             raise ValueError(f"changes a {type(to).__name__}")
         elif isinstance(to, collections.OrderedDict) and isinstance(state, dict) and isinstance(state.get("_metadata"), dict):
@@ -179,7 +188,8 @@ class _Machine:
             case "GLOBAL" | "STACK_GLOBAL":
                 return self.find(*(argument.split(" ", 1) if step == "GLOBAL" else self.last(2)))
             case "REDUCE" | "NEWOBJ":
-                return self.call(*self.last(2))
+                maker, arguments = self.last(2)
+                return self.call(maker, arguments, step == "NEWOBJ")
             case "BINPERSID":
                 return self.outside(self.stack.pop())
         raise ValueError(f"has the opcode {step}" + (f" {argument!r:.100}" if step == "INST" else "") + ", which plain data does not need")

@@ -170,8 +170,9 @@ def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, *, f: t
     `path` can also be an open binary file, or the index of a sharded checkpoint, such as model.safetensors.index.json. `f` is PyTorch's
     name for it. float8 becomes float32. Without ``as_torch()``, so do float16 and bfloat16, and all integer types become int64.
 
-    Only tensors, numbers, strings and plain containers are loaded from PyTorch's format, and no code in the file is run. The one exception
-    is ``weights_only=False`` after ``as_torch()``: it loads any object, and runs whatever code the file names. `mmap` is ignored.
+    Only tensors, numbers, strings and plain containers are loaded from PyTorch's format, and no code in the file is run. There are two
+    exceptions. ``serialization.add_safe_globals`` allows single classes. ``weights_only=False`` after ``as_torch()`` loads any object, and
+    runs whatever code the file names. `mmap` is ignored.
 
     With `return_metadata`, the result is a pair. Its second item is the metadata of a safetensors file or an index, or else an empty dict.
 

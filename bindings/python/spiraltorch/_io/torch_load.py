@@ -107,9 +107,9 @@ class _NumPyType(Part):
         self.order = ">" if type(state) is tuple and state[1] == ">" else "<"
 
     def number(self, content: typing.Any) -> typing.Any:
-        if type(self) is not _NumPyType or type(content) is not bytes:
+        if not isinstance(self, (_NumPyType, numpy.dtype)) or type(content) is not bytes:  # the latter if it was declared safe
             raise ValueError("has a NumPy scalar that is damaged")
-        return numpy.frombuffer(content, self.order + self.code).item()
+        return numpy.frombuffer(content, self.order + self.code if isinstance(self, _NumPyType) else self).item()
 
 
 def _parameter(tensor: typing.Any, requires_grad: typing.Any, *hooks_and_attributes: typing.Any) -> Tensor:
@@ -252,7 +252,7 @@ def _member(archive: zipfile.ZipFile, name: str, checkpoint: _Checkpoint) -> typ
 def read_archive(archive: zipfile.ZipFile, size: int, is_trusted: bool = False) -> typing.Any:
     """Load a zip archive of `size` bytes. Raises ValueError or BadZipFile if it is invalid."""
     checkpoint, name = _Checkpoint(size, is_trusted), typing.cast(str, pickle_of(archive))
-    folder, order = name.removesuffix("data.pkl"), "<"
+    folder, order, runs_code = name.removesuffix("data.pkl"), "<", is_trusted or bool(restricted_pickle.SAFE_GLOBALS)
     if folder + "byteorder" in archive.namelist():
         with _member(archive, folder + "byteorder", checkpoint) as (file, _):
             order = ">" if file.read() == b"big" else "<"
@@ -261,14 +261,14 @@ def read_archive(archive: zipfile.ZipFile, size: int, is_trusted: bool = False) 
         with _member(archive, f"{folder}data/{storage.key}", checkpoint) as (file, length):
             if length != storage.size:
                 raise ValueError(f"storage {storage.key!r:.40} has {length} bytes, but the pickle says {storage.size}")
-            storage.read(file, order, is_trusted)
+            storage.read(file, order, runs_code)
 
-    if is_trusted:
+    if runs_code:
         checkpoint.on_tensor = lambda storage, view: read_storage(storage) if storage.content is None else storage.fill(view, order)
     with _member(archive, name, checkpoint) as (file, length):
         result = checkpoint.read_pickle(io.BytesIO(file.read()), length)
     for storage in checkpoint.storages.values():
-        if is_trusted:
+        if runs_code:
             storage.content = None
         else:
             read_storage(storage)

@@ -29,6 +29,7 @@ class GradMethods(TensorMethods):
     """The direct base class of Tensor, with its autograd methods. At run time, self is always a Tensor."""
 
     _has_grad_graphs = False  # whether backward(create_graph=True) has ever run
+    _rebindings = 0  # how often ``x.data = y`` has changed any tensor's shape or dtype; optimizers then reopen their kernels
     _retaining: typing.Optional[hooks.Hooks] = None  # after retain_grad(): the hooks that store the gradient in _retained
     _retained: typing.Optional["Tensor"] = None
 
@@ -121,7 +122,8 @@ class GradMethods(TensorMethods):
 
     def requires_grad_(self: "Tensor", requires_grad: bool = True) -> "Tensor":
         """Set ``requires_grad`` in place, and return this tensor."""
-        self.requires_grad = requires_grad
+        if self.is_leaf or not requires_grad:  # any other tensor already requires a gradient
+            self.requires_grad = requires_grad
         return self
 
     @property
@@ -142,6 +144,7 @@ class GradMethods(TensorMethods):
                 raise ValueError(f"data: is {source.dtype} of shape {source.shape}; expected {self.dtype} of shape {self.shape}")
             self._become(source.data.requires_grad_(self.requires_grad))
             self.requires_grad = self.requires_grad  # makes this object the variable's owner
+            GradMethods._rebindings += 1
             return
         gradient: typing.Any = self._gradient() if source._device != self._device else None
         if not self._set_elements(source):  # the elements of a gradient stay where its parameter has them

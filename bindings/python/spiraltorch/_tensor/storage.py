@@ -99,6 +99,10 @@ class UntypedStorage:
 
     size = __len__ = nbytes
 
+    def untyped(self) -> UntypedStorage:
+        """Return this storage."""
+        return self
+
     def element_size(self) -> int:
         """Return 1."""
         return 1

@@ -5,12 +5,11 @@ from __future__ import annotations
 import typing
 
 from .._tensor.tensor import Tensor
-from . import functional as F
+from . import functional as F, init as _init
 from ._operators.activations import elu, gelu, leaky_relu, log_softmax, relu, silu, softplus
 from ._operators.arguments import check_axes
 from ._operators.dropout import dropout, dropout2d
 from ._options import WithOptions
-from .init import constant_
 from .linear import Identity
 from .module import Module
 from .multihead import MultiheadAttention
@@ -259,7 +258,7 @@ class PReLU(Module):
 
     def reset_parameters(self) -> None:
         """Set the slopes to `init`."""
-        constant_(self.weight, self.init)
+        _init.constant_(self.weight, self.init)
 
     def forward(self, x: Tensor) -> Tensor:
         return F.prelu(x, self.weight)

@@ -37,6 +37,7 @@ class FusedOptimizer(ComposedOptimizer):
     _kernel_buffers: typing.Tuple[str, ...] = ()  # PyTorch's names of the kernel's state tensors
     _kernels: typing.Optional[typing.List[typing.Optional[_engine.Optimiser]]] = None  # one for each group; None: it has no parameters
     _opened: typing.Sequence[typing.Tuple[Tensor, ...]] = ()  # the parameters that each of these has
+    _rebindings = 0  # Tensor._rebindings when they were opened
     _entries: typing.Optional[State] = None
     _is_exposed = False  # whether the program may have a reference to _entries
 
@@ -105,7 +106,7 @@ class FusedOptimizer(ComposedOptimizer):
 
     def _follow(self) -> None:
         if self._kernels is not None:
-            if len(self._opened) == len(self.param_groups):
+            if len(self._opened) == len(self.param_groups) and self._rebindings == Tensor._rebindings:
                 for group, opened in zip(self.param_groups, self._opened, strict=True):
                     params = group["params"]
                     if len(params) != len(opened) or not all(now is then and now._successor is None
@@ -125,7 +126,7 @@ class FusedOptimizer(ComposedOptimizer):
         if self._kernels is None:
             opened = [tuple(group["params"]) for group in self.param_groups]
             self._kernels = [open_optimizer(params, chosen) if params else None for params, chosen in zip(opened, options, strict=True)]
-            self._opened = opened
+            self._opened, self._rebindings = opened, Tensor._rebindings
         state = self._entries
         stays = state is not None and ((self._is_exposed and torch_mode.torch_meaning) or self._has_other_items(state))
         if state is not None:

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """What libraries such as transformers need from ``torch``. tests/python/tensor/test_as_torch.py runs this after as_torch()."""
+import sys
+
 import numpy
 import pytest
 import torch
@@ -28,6 +30,57 @@ def test_placeholders_that_would_change_a_result_raise():
             function(abs)
 
 
+def test_layers_use_patched_initializers(monkeypatch):
+    """transformers replaces them, so that it can initialize a layer without overwriting the weights that it has loaded."""
+    layers = [nn.Linear(2, 2), nn.Conv1d(1, 1, 1), nn.LayerNorm(2), nn.PReLU(), nn.LSTM(1, 1), nn.Embedding(2, 2),
+              nn.MultiheadAttention(2, 1)]
+    for name in ("uniform_", "normal_", "constant_", "ones_", "zeros_", "xavier_uniform_"):
+        monkeypatch.setattr(sys.modules["torch.nn.init"], name, lambda *args, **keywords: None)
+    for layer in layers:
+        nn.utils.vector_to_parameters(torch.full((sum(x.numel() for x in layer.parameters()),), 7.0), layer.parameters())
+        (getattr(layer, "reset_parameters", None) or layer._reset_parameters)()
+        assert all((x == 7).all() for x in layer.parameters()), layer
+
+
+def test_grouped_mm():
+    def waves(*shape):
+        return torch.arange(numpy.prod(shape)).sin().reshape(shape).requires_grad_()
+
+    grouped_mm, offs = nn.functional.grouped_mm, torch.tensor([2, 2, 5], dtype=torch.int32)
+    rows, matrices, columns = waves(6, 4), waves(3, 4, 4), waves(4, 6)
+    found = grouped_mm(rows, matrices, offs=offs)
+    assert torch.allclose(found, torch.cat([rows[:2] @ matrices[0], rows[2:5] @ matrices[2], torch.zeros(1, 4)]))
+    found.sum().backward()
+    assert not matrices.grad[1].any() and torch.allclose(matrices.grad[0, :, 0], rows[:2].sum(0))
+    assert torch.allclose(grouped_mm(matrices, columns, offs=offs)[:, 2:5], matrices[2] @ columns[:, 2:5], atol=1e-6)
+    assert torch.allclose(grouped_mm(columns, rows, offs=offs)[2], columns[:, 2:5] @ rows[2:5])
+    assert torch.equal(grouped_mm(matrices, matrices), matrices @ matrices)
+    for wrong in (None, offs[:2], offs.flip(0), offs + 2):
+        with pytest.raises(ValueError, match="offs: "):
+            grouped_mm(rows, matrices, offs=wrong)
+
+
+def test_requires_grad_of_a_result_can_be_confirmed():
+    assert not (torch.ones(1, requires_grad=True) * 2).requires_grad_().is_leaf
+
+
+def test_fork_rng():
+    with torch.random.fork_rng():
+        first = torch.rand(2)
+    assert torch.equal(first, torch.rand(2))
+
+
+def test_classes_that_are_declared_safe(tmp_path):
+    torch.save([Summed([torch.arange(4)]), numpy.arange(2, dtype="u4"), numpy.uint32(5)], tmp_path / "x.pt")
+    of_arrays = [numpy.empty(0).__reduce__()[0], numpy.ndarray, numpy.dtype, type(numpy.dtype("u4"))]
+    with torch.serialization.safe_globals([Summed, *of_arrays]):
+        summed, array, number = torch.load(tmp_path / "x.pt")
+    assert (summed.total, array.tolist(), number) == (6, [0, 1], 5) and torch.serialization.get_safe_globals() == []
+    for allowed in ([Summed], of_arrays, [Summed, *of_arrays[:3]]):
+        with torch.serialization.safe_globals(allowed), pytest.raises(ValueError, match="nothing in a file is run|changes a"):
+            torch.load(tmp_path / "x.pt")
+
+
 def test_data_takes_another_shape_and_dtype():
     weight = nn.Parameter(torch.ones(2))
     weight.sum().backward()
@@ -35,6 +88,17 @@ def test_data_takes_another_shape_and_dtype():
     assert isinstance(weight, nn.Parameter) and weight.is_leaf and weight.grad is None
     (weight * 2).sum().backward()
     assert weight.grad.tolist() == [2, 2, 2] and weight.grad.dtype is torch.float64
+
+
+def test_an_optimizer_follows_new_data():
+    weight = nn.Parameter(torch.ones(2))
+    optimizer = torch.optim.SGD([weight], lr=0.25, momentum=0.5)
+    for _ in range(2):
+        optimizer.zero_grad()
+        weight.sum().backward()
+        optimizer.step()
+        weight.data = weight.data.double()
+    assert weight.tolist() == [0.375, 0.375]
 
 
 class Summed:

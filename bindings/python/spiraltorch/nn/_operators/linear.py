@@ -2,6 +2,7 @@
 """Linear maps and embedding lookups."""
 from __future__ import annotations
 
+import itertools
 import math
 import typing
 
@@ -36,6 +37,35 @@ def bilinear(input1: Tensor, input2: Tensor, weight: Tensor, bias: OptionalTenso
     maps = linear(input2, weight.flatten(0, 1)).unflatten(-1, weight._shape[:2])
     result = (maps * input1.unsqueeze(-2)).sum(-1, dtype=maps.dtype)
     return result if bias is None else result + bias
+
+
+@op(module="nn.functional")
+def grouped_mm(mat_a: Tensor, mat_b: Tensor, *, offs: OptionalTensor = None, bias: None = None, out_dtype: typing.Any = None) -> Tensor:
+    """Multiply groups of different sizes, each by its own matrix, as a mixture of experts does.
+
+    An operand with 3 axes has a matrix for each group. One with 2 axes is split at `offs`, the ends of the groups: `mat_a` into rows and
+    `mat_b` into columns, or, if both have 2 axes, along the axis that is summed over. Results beyond the last end are 0.
+    """
+    check_axes("mat_a", mat_a, 2, 3)
+    check_axes("mat_b", mat_b, 2, 3)
+    if bias is not None or out_dtype not in (None, mat_a.dtype):
+        raise ValueError("bias and out_dtype: are not supported, as in PyTorch; add the bias to the result, or convert it")
+    if (offs is None) != (mat_a.ndim == mat_b.ndim == 3):
+        raise ValueError("offs: is needed if an operand has 2 axes, and only then")
+    if offs is None:
+        return mat_a @ mat_b
+    length, groups = (mat_a._shape[0], len(mat_b)) if mat_b.ndim == 3 else (mat_b._shape[1], len(mat_a)) if mat_a.ndim == 3 else \
+        (mat_a._shape[1], len(offs))
+    sizes = [end - start for start, end in itertools.pairwise([0, *offs.tolist(), length])]
+    if len(sizes) != groups + 1 or min(sizes) < 0:
+        raise ValueError(f"offs: must be {groups} ascending ends from 0 to {length}")
+    if mat_a.ndim == mat_b.ndim:
+        return T.stack([a @ b for a, b in zip(mat_a.split(sizes, 1)[:-1], mat_b.split(sizes)[:-1], strict=True)])
+    if mat_a.ndim == 3:
+        return grouped_mm(mat_b.T, mat_a.mT, offs=offs).T
+    *parts, rest = mat_a.split(sizes)
+    products = [rows @ matrix for rows, matrix in zip(parts, mat_b.unbind(), strict=True) if len(rows)]
+    return T.cat([*products, rest.new_zeros(len(rest), mat_b._shape[2])])
 
 
 @functional

@@ -1,0 +1,22 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The state of the default random number generator, compatible with ``torch.random``."""
+from __future__ import annotations
+
+import contextlib
+import typing
+
+from ._tensor import tensor as _tensor  # noqa: F401  (it registers the class that the functions return)
+from ._tensor.random import get_rng_state, initial_seed, manual_seed, seed, set_rng_state
+
+__all__ = ["fork_rng", "get_rng_state", "initial_seed", "manual_seed", "seed", "set_rng_state"]
+
+
+@contextlib.contextmanager
+def fork_rng(devices: typing.Any = None, enabled: bool = True, *, device_type: typing.Optional[str] = None) -> typing.Iterator[None]:
+    """Restore the default generator's state when the block ends. That generator serves all devices, so none needs to be named."""
+    state = get_rng_state()
+    try:
+        yield
+    finally:
+        if enabled:
+            set_rng_state(state)
