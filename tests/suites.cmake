@@ -119,6 +119,8 @@ if(TARGET spiraltorch_python)
         st_add_pytest(wgpu/opinfo ARGS tests/opinfo/test_on_gpus.py -k every COST 600 ${tensors_on_wgpu})
         st_add_pytest(wgpu/pretrained ARGS tests/python/pretrained/test_pretrained_on_gpus.py COST 90 ${tensors_on_wgpu}
             "HF_HOME=${test_cache}/huggingface")
+        st_add_pytest(wgpu/transformers ARGS tests/huggingface/test_against_pytorch.py -k gpu COST 200 ${tensors_on_wgpu}
+            "HF_HOME=${test_cache}/huggingface")
     endif()
     if(swiftshader)
         st_add_pytest(swiftshader/python ARGS tests/python/gpu COST 120 ENV ${swiftshader} ST_TEST_DEVICE=wgpu:0)
@@ -132,6 +134,10 @@ if(TARGET spiraltorch_python)
     st_add_pytest(models/pretrained ARGS tests/python/pretrained SIZE ci COST 30 ENV "HF_HOME=${test_cache}/huggingface")
     st_add_pytest(models/served ARGS tests/python/pretrained/test_served_models.py COST 90
         ENV "HF_HOME=${test_cache}/huggingface" ST_TEST_LARGE_MODELS=1)
+    set(hub "HF_HOME=${test_cache}/huggingface")
+    st_add_pytest(models/transformers ARGS tests/huggingface/test_without_pytorch.py SIZE ci COST 15 ENV ${hub})
+    st_add_pytest(models/transformers_against_pytorch ARGS tests/huggingface/test_against_pytorch.py -k cpu COST 600 ENV ${hub})
+    st_add_pytest(models/transformers_architectures ARGS tests/huggingface/test_architectures.py COST 900)
     st_add_pytest(docs/site ARGS tests/docs SIZE ci COST 20)
     # The wheel is compiled with the flags of this build, so ccache has its objects.
     st_add_pytest(package/wheel ARGS tests/package/test_wheel.py PYTHON system SIZE ci COST 40
