@@ -48,8 +48,23 @@ static int add_batch(text_run *run, const st_input_block *block, int64_t first) 
     if (status != ST_CLI_OK) return status;
     if (st_groups_reserve_keepers(&run->groups) != 0) return no_memory(run);
     st_running_topk *keepers = run->groups.keepers;
-    for (int i = 0; i < count; i++) __builtin_prefetch(&keepers[groups[i]].limit);
-    for (int i = 0; i < count && status == ST_CLI_OK; i++) status = add_to_group(run, &keepers[groups[i]], block, first + i);
+    const double *values = (const double *)block->elements + first, sign = run->rules.descending ? 1 : -1;
+    int candidates[ST_GROUP_BATCH] = {0}, found = 0;
+    /* Each loop has independent cache misses, which overlap. The first drops the numbers that are clearly behind their group's limit. */
+    for (int i = 0; i < count; i++) {
+        const st_running_topk *keeper = &keepers[groups[i]];
+        candidates[found] = i;
+        found += !keeper->has_limit | !(sign * values[i] < sign * keeper->limit);
+    }
+    for (int j = 0; j < found; j++) {
+        const st_entries *list = &keepers[groups[candidates[j]]].entries;
+        if (list->count == 0) continue;
+        __builtin_prefetch(list->values, 1);
+        __builtin_prefetch(list->values + list->count, 1);
+        __builtin_prefetch(list->records + list->count, 1);
+    }
+    for (int j = 0; j < found && status == ST_CLI_OK; j++)
+        status = add_to_group(run, &keepers[groups[candidates[j]]], block, first + candidates[j]);
     return status;
 }
 

@@ -16,6 +16,9 @@
 /* Up to so many are put in order by insertion, which is sooner done than a call of the library. */
 enum { FEW = 48 };
 
+/* A keeper grows to this capacity at its second entry. With many groups, smaller steps spend much of the time in realloc. */
+enum { INITIAL_CAPACITY = 8 };
+
 void st_running_topk_rules_start(st_running_topk_rules *rules, st_rank_job *job, int64_t hi, int32_t descending) {
     memset(rules, 0, sizeof *rules);
     rules->job = job;
@@ -127,8 +130,9 @@ int st_running_topk_add(const st_running_topk_rules *rules, st_running_topk *kee
         if (2 * keeper->entries.count > keeper->full) keeper->full = 2 * keeper->entries.count;
         if (!st_running_topk_wants(rules, keeper, value, rest)) return ST_CLI_OK;
     }
-    const int failed =
-        st_entries_reserve(&keeper->entries, keeper->entries.count + 1) != 0 || st_entries_add(&keeper->entries, value, rest, record) != 0;
+    const int64_t needed = keeper->entries.count + 1, initial = keeper->full < INITIAL_CAPACITY ? keeper->full : INITIAL_CAPACITY;
+    const int failed = st_entries_reserve(&keeper->entries, needed == 2 && initial > needed ? initial : needed) != 0 ||
+                       st_entries_add(&keeper->entries, value, rest, record) != 0;
     return failed ? no_memory(rules, keeper) : ST_CLI_OK;
 }
 
