@@ -28,6 +28,8 @@ enum { BATCH = 128, MAX_SHORT = 15, TAG_LONG = 16, TAG_NULL = 17, TAG_UNUSED = 1
 /* A table of up to SPARSE_SLOTS is kept at most 1/8 full, which makes collisions rare. Larger ones are at most half full. */
 enum { FIRST_SLOTS = 256, SPARSE_SLOTS = 1 << 15 };
 
+static const uint64_t GOLDEN_RATIO = UINT64_C(0x9e3779b97f4a7c15); /* its fractional part, times 2^64 */
+
 /* In a key that is being looked up, `low` of a long key is its address. */
 typedef struct entry {
     uint64_t low, high;
@@ -101,7 +103,7 @@ INLINE uint32_t hash_of(const st_key_encoder *encoder, entry key) {
         for (size_t at = 0; at < last; at += sizeof key) state = mix(encoder, load_16(long_bytes(key) + at), state);
         key = load_16(long_bytes(key) + last);
     }
-    return (uint32_t)(mix(encoder, key, state) * UINT64_C(0x9e3779b97f4a7c15) >> 32);
+    return (uint32_t)(mix(encoder, key, state) * GOLDEN_RATIO >> 32);
 }
 
 INLINE uint64_t difference(entry a, entry b) { return (a.low ^ b.low) | (a.high ^ b.high); }
@@ -267,10 +269,49 @@ INLINE size_t encode_known(int32_t layout, size_t size, st_key_encoder encoder, 
     return row;
 }
 
+/* An entry of a direct-mapped cache of integer keys. */
+typedef struct cached_code {
+    uint64_t word;
+    int32_t code;
+} cached_code;
+
+enum { CACHE_BITS = 14, MIN_CACHED_ROWS = 1 << 16 };
+
+/*
+ * Encodes a long column of integers without nulls for as long as it has few distinct keys, and sets *done to the number of rows. A hit in
+ * the cache takes one multiplication and one load. Keys that collide there fall back on the seeded table.
+ */
+INLINE st_status encode_cached(size_t size, st_key_encoder *encoder, const st_key_column *column, int32_t *codes, size_t *done) {
+    const char *const items = column->items;
+    const size_t length = (size_t)column->length;
+    cached_code *cache = st_allocate_zeroed(&encoder->host, sizeof *cache << CACHE_BITS);
+    if (cache == NULL) return fail_memory(encoder);
+    cache[0].word = 1; /* now every vacant entry holds a word that belongs in another one */
+    st_status status = ST_OK;
+    size_t row = 0;
+    for (; row < length; row++) {
+        uint64_t word = 0;
+        memcpy(&word, items + row * size, size);
+        cached_code *cached = &cache[word * GOLDEN_RATIO >> (64 - CACHE_BITS)];
+        if (__builtin_expect(cached->word != word, 0)) {
+            const entry key = {word, (uint64_t)size << TAG_SHIFT};
+            if (encoder->mask >= SPARSE_SLOTS) break;
+            if ((status = find_or_add(encoder, key, hash_of(encoder, key), &cached->code)) != ST_OK) break;
+            cached->word = word;
+        }
+        codes[row] = cached->code;
+    }
+    st_release(&encoder->host, cache, sizeof *cache << CACHE_BITS);
+    *done = row;
+    return status;
+}
+
 INLINE st_status add_rows(int32_t layout, size_t size, st_key_encoder *encoder, st_key_column column, int32_t *codes) {
     entry keys[BATCH];
-    st_status status = ST_OK;
-    for (size_t row = 0, count; row < (size_t)column.length && status == ST_OK; row += count) {
+    size_t row = 0;
+    const int is_cached = layout == ST_KEYS_FIXED && size != 0 && column.validity == NULL && column.length >= MIN_CACHED_ROWS;
+    st_status status = is_cached ? encode_cached(size, encoder, &column, codes, &row) : ST_OK;
+    for (size_t count; row < (size_t)column.length && status == ST_OK; row += count) {
         const int fits_cache = encoder->mask < SPARSE_SLOTS;
         if (fits_cache) row = encode_known(layout, size, *encoder, &column, row, codes);
         const size_t left = (size_t)column.length - row, wanted = fits_cache ? 1 : BATCH;
@@ -289,6 +330,8 @@ static st_status add_column(st_key_encoder *encoder, const st_key_column *column
         return column->item_size == 4 ? add_rows(ST_KEYS_OFFSETS, 4, encoder, *column, codes)
                                       : add_rows(ST_KEYS_OFFSETS, 8, encoder, *column, codes);
     switch (column->item_size) {
+        case 1: return add_rows(ST_KEYS_FIXED, 1, encoder, *column, codes);
+        case 2: return add_rows(ST_KEYS_FIXED, 2, encoder, *column, codes);
         case 4: return add_rows(ST_KEYS_FIXED, 4, encoder, *column, codes);
         case 8: return add_rows(ST_KEYS_FIXED, 8, encoder, *column, codes);
         default: return add_rows(ST_KEYS_FIXED, 0, encoder, *column, codes);

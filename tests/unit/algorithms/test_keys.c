@@ -135,7 +135,7 @@ static void test_corrupt_offsets_and_views_stay_inside_the_buffers(void **state)
 /* Enough keys for batched lookups, as integers and as keys of 24 bytes. Each allocation fails once. */
 static void test_many_keys_with_failing_memory(void **state) {
     (void)state;
-    enum { DISTINCT = 18000, LENGTH = 2 * DISTINCT };
+    enum { DISTINCT = 18000, LENGTH = 4 * DISTINCT };
     static int64_t keys[LENGTH];
     static int32_t codes[LENGTH];
     for (int64_t i = 0; i < LENGTH; i++) keys[i] = i % DISTINCT << 32;
@@ -153,6 +153,33 @@ static void test_many_keys_with_failing_memory(void **state) {
             st_key_encoder_close(encoder);
             assert_true(st_failing_host_close(&failing));
         }
+    }
+}
+
+/* Long columns with few keys go through a cache, in which some of these collide. 0 and 1 are the words of its vacant entries. */
+static void test_long_columns_match_their_short_pieces(void **state) {
+    (void)state;
+    enum { DISTINCT = 2000, LENGTH = 70000, PIECE = 1000 };
+    static uint64_t distinct[DISTINCT];
+    static char items[LENGTH * 8];
+    static int32_t codes[LENGTH], expected[LENGTH];
+    st_random_seed(&generator, 4);
+    for (int i = 0; i < DISTINCT; i++) distinct[i] = (uint64_t)(i < 2 ? i : below(INT64_MAX));
+    for (int64_t size = 1; size <= 8; size *= 2) {
+        st_key_encoder *at_once, *by_pieces;
+        st_key_column column = {sizeof column, ST_KEYS_FIXED, LENGTH, items, .item_size = size};
+        for (int64_t i = 0; i < LENGTH; i++) memcpy(items + i * size, &distinct[below(DISTINCT)], (size_t)size);
+        assert_int_equal(st_key_encoder_open(NULL, &at_once), ST_OK);
+        assert_int_equal(st_key_encoder_open(NULL, &by_pieces), ST_OK);
+        assert_int_equal(st_key_encoder_add(at_once, &column, codes), ST_OK);
+        column.length = PIECE;
+        for (int64_t first = 0; first < LENGTH; first += PIECE) {
+            column.items = items + first * size;
+            assert_int_equal(st_key_encoder_add(by_pieces, &column, expected + first), ST_OK);
+        }
+        assert_memory_equal(codes, expected, sizeof codes);
+        st_key_encoder_close(at_once);
+        st_key_encoder_close(by_pieces);
     }
 }
 
@@ -359,9 +386,12 @@ static void test_keyed_calls_with_failing_memory(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_layouts_give_the_same_codes),   cmocka_unit_test(test_corrupt_offsets_and_views_stay_inside_the_buffers),
-        cmocka_unit_test(test_many_keys_with_failing_memory),     cmocka_unit_test(test_keyed_calls_match_grouped_calls),
-        cmocka_unit_test(test_the_example_and_invalid_arguments), cmocka_unit_test(test_keyed_calls_with_failing_memory)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_all_layouts_give_the_same_codes),
+                                       cmocka_unit_test(test_corrupt_offsets_and_views_stay_inside_the_buffers),
+                                       cmocka_unit_test(test_many_keys_with_failing_memory),
+                                       cmocka_unit_test(test_keyed_calls_match_grouped_calls),
+                                       cmocka_unit_test(test_the_example_and_invalid_arguments),
+                                       cmocka_unit_test(test_keyed_calls_with_failing_memory),
+                                       cmocka_unit_test(test_long_columns_match_their_short_pieces)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
