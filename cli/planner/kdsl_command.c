@@ -274,8 +274,9 @@ int st_cli_kdsl(int argc, char **argv) {
     }
     if (part[0] == '-') {
         /* Nothing but --help can stand here: everything else belongs to a part. */
-        char *arguments[] = {argv[0], argv[1], NULL};
-        int status = st_options_read(&command, 2, arguments, NULL);
+        const int count = argc > 2 && strcmp(argv[2], "--help") == 0 ? 3 : 2;
+        char *arguments[] = {argv[0], argv[1], count == 3 ? argv[2] : NULL, NULL};
+        int status = st_options_read(&command, count, arguments, NULL);
         if (status != ST_CLI_OK) {
             return status;
         }

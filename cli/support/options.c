@@ -284,6 +284,14 @@ static int read_long(const st_command *command, int argc, char **argv, int *posi
                         command->name);
 }
 
+/* --help wins over an earlier -h. */
+static int has_long_help(int argc, char **argv, int position) {
+    while (position < argc && strcmp(argv[position], "--help") != 0) {
+        position++;
+    }
+    return position < argc;
+}
+
 static int read_short(const st_command *command, int argc, char **argv, int *position) {
     const char *text = argv[*position] + 1;
     while (*text) {
@@ -294,7 +302,7 @@ static int read_short(const st_command *command, int argc, char **argv, int *pos
             }
         }
         if (!option && *text == 'h') {
-            st_short_help(command);
+            (has_long_help(argc, argv, *position) ? st_options_help : st_short_help)(command);
             return ST_CLI_DONE;
         }
         if (!option) {
