@@ -122,7 +122,14 @@ del TYPE_CHECKING
 
 
 def get_include() -> str:
-    """Return the folder of the C headers, for compiling an extension that calls the engine. See `spiraltorch.capi`."""
+    """The folder of the C headers, for compiling an extension that calls the engine. See `spiraltorch.capi`.
+
+    Returns its path, and raises no errors.
+
+    >>> import os, spiraltorch
+    >>> "spiraltorch_python.h" in os.listdir(spiraltorch.get_include())
+    True
+    """
     return _os.path.join(_os.path.dirname(_engine.__file__), "include")
 
 

@@ -93,6 +93,8 @@ def accelerate(*, report: bool = False) -> Acceleration:
 
     report: print the numbers of calls to standard error when the handle stops or the program exits.
 
+    Returns an Acceleration, which is also a context manager. The patched functions raise the errors of the originals.
+
     >>> import numpy, spiraltorch
     >>> with spiraltorch.accelerate() as handle:
     ...     float(numpy.median([1, 2, 3, 4]))
