@@ -48,7 +48,7 @@ static int has_floats(const double *query, size_t cols) {
 
 static int has_small_integers(const double *query, size_t cols) {
     size_t col = 0;
-    while (col < cols && fabs(query[col]) <= MOST_INTEGER && (double)(int)query[col] == query[col]) col++;
+    while (col < cols && fabs(query[col]) <= (double)MOST_INTEGER && (double)(int)query[col] == query[col]) col++;
     return col == cols;
 }
 
