@@ -82,7 +82,7 @@ def _flatten(rows: Any, name: str, typecode: str) -> array.array[Any]:
 def _narrow(doubles: array.array[float], name: str, cols: int) -> array.array[float]:
     floats = array.array("f", doubles)
     if not math.isfinite(sum(floats)):
-        for at, (narrow, wide) in enumerate(zip(floats, doubles)):
+        for at, (narrow, wide) in enumerate(zip(floats, doubles, strict=True)):
             if math.isinf(narrow) and not math.isinf(wide):
                 raise ValueError(f"{name}: {wide!r} in vector {at // cols} is too large for float32; give a float64 array")
     return floats
