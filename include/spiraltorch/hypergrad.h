@@ -122,8 +122,11 @@ ST_API st_status st_hypergrad_reset(st_hypergrad *tape);
 /* Copies the gathered gradients into `out` (rows x cols), as they were added: partial derivatives, not Riemannian gradients. */
 ST_API st_status st_hypergrad_gradient(const st_hypergrad *tape, st_tensor *out);
 
+/* The parts of the optimizer state. */
+enum { ST_HYPERGRAD_RESIDUAL = 0, ST_HYPERGRAD_MOMENTUM = 1, ST_HYPERGRAD_ADAM = 2 };
+
 /*
- * The optimizer state for a checkpoint, as float32 arrays. `part` selects one of them:
+ * Reads or writes the optimizer state for a checkpoint, as float32 arrays. `part` selects one of them:
  *
  *     ST_HYPERGRAD_RESIDUAL  rows x cols  what rounding to float has cut off the weights
  *     ST_HYPERGRAD_MOMENTUM  rows x cols  the first moments; not with ST_OPTIMISER_PLAIN
@@ -132,7 +135,6 @@ ST_API st_status st_hypergrad_gradient(const st_hypergrad *tape, st_tensor *out)
  * `count` is the number of elements of `values`. Errors: ST_E_ARGUMENT if the optimizer lacks the part, if `count` is not its size, or if
  * a new value is not finite; nothing changes then.
  */
-enum { ST_HYPERGRAD_RESIDUAL = 0, ST_HYPERGRAD_MOMENTUM = 1, ST_HYPERGRAD_ADAM = 2 };
 ST_API st_status st_hypergrad_get_state(const st_hypergrad *tape, int32_t part, int64_t count, float *values);
 ST_API st_status st_hypergrad_set_state(st_hypergrad *tape, int32_t part, int64_t count, const float *values);
 

@@ -2,7 +2,7 @@
 """The type aliases with which custom layers annotate their sizes, compatible with ``torch.nn.common_types``."""
 import typing
 
-__all__: typing.List[str] = []  # as in PyTorch, the aliases are imported by name
+__all__ = []  # as in PyTorch, the aliases are imported by name
 
 _size_1_t = _size_2_t = _size_3_t = _size_4_t = _size_5_t = _size_6_t = _size_any_t = typing.Union[int, typing.Tuple[int, ...]]
 _size_2_opt_t = _size_3_opt_t = _size_any_opt_t = typing.Union[int, None, typing.Tuple[typing.Optional[int], ...]]
