@@ -7,8 +7,9 @@ import typing
 
 from .. import nn
 from .._tensor.functions import zeros
-from .._tensor.ops import _wrap
+from .._tensor.ops import _MATMUL, _SLICE, _run, _wrap
 from .._tensor.tensor import Tensor
+from .._tensor.views import view
 from ..nn._registry import member
 from ..nn.linear import linear
 from ..nn.parameter import uniform
@@ -30,7 +31,7 @@ class _Projection(nn.Module):
         self.weight, self.bias = uniform((inputs, outputs), 1 / math.sqrt(inputs)), nn.Parameter(zeros(outputs))
 
     def forward(self, x: Tensor) -> Tensor:
-        return typing.cast(Tensor, x @ self.weight + self.bias)
+        return typing.cast(Tensor, _run(_MATMUL, x, self.weight, integers=(0, 0)) + self.bias)
 
     def extra_repr(self) -> str:
         return f"{self.weight.shape[0]}, {self.weight.shape[1]}"
@@ -51,7 +52,8 @@ class _Block(nn.Module):
         self.dropout = nn.Dropout(config.share("resid_pdrop", 0.1))
 
     def forward(self, x: Tensor, attention: Attention) -> Tensor:
-        query, key, value = self.attn["c_attn"](self.ln_1(x)).chunk(3, 2)
+        fused, width = self.attn["c_attn"](self.ln_1(x)), x._shape[2]
+        query, key, value = [view(_SLICE, fused, (2, first, first + width)) for first in (0, width, 2 * width)]
         found = attention.attend(self.number, query, key, value, self.heads, self.attention_dropout * self.training)
         x = x + self.dropout(self.attn["c_proj"](found))
         wide = self.mlp["act"](self.mlp["c_fc"](self.ln_2(x)))
