@@ -85,16 +85,22 @@ INLINE float tanh_f32(float x) {
 INLINE float sigmoid_f32(float x) { return 1 / (1 + exp_f32(-x)); }
 
 /*
- * The standard normal CDF, accurate to 2e-7; *density receives its derivative. Uses formula 7.1.26 of Abramowitz and Stegun, Handbook of
- * Mathematical Functions, for erfc(|x| / sqrt(2)), and the series up to x^11 near 0 to avoid cancellation.
+ * The standard normal CDF, accurate to 2e-7; *density receives its derivative. The tail beyond a = |x| is 2^p(a), where p is a weighted
+ * minimax fit on [0, 13]. Its relative error is 2e-5 up to a = 3, and 6% where it underflows. 2^p = 2^n 2^r, with another fit for
+ * |r| <= 1/2. The polynomials are evaluated in independent parts, which shortens the chain of dependent instructions.
  */
 INLINE float normal_f32(float x, float *density) {
-    const float away = fabsf(x) * 0x1.6a09e6p-1f, t = 1 / (1 + 0.3275911f * away), bell = exp_f32(-away * away), square = x * x;
-    const float rest = t * (0.254829592f + t * (-0.284496736f + t * (1.421413741f + t * (-1.453152027f + t * 1.061405429f)))) * bell / 2;
-    const float tail = -1.0f / 336 + square * (1.0f / 3456 + square * (-1.0f / 42240));
-    const float near = 0.5f + 0.39894228f * x * (1 + square * (-1.0f / 6 + square * (1.0f / 40 + square * tail)));
-    *density = bell * 0.39894228f; /* 1 / sqrt(2 pi) */
-    return square < 0.6f ? near : x < 0 ? rest : 1 - rest;
+    const float last = 12.9f, whole = 0x1.8p23f; /* adding and subtracting `whole` rounds to an integer */
+    const float a = fabsf(x) > last ? last : fabsf(x), cube = a * a * a;
+    const float low = -1.15111089f + a * (-0.45914498f + a * -0.0527223051f);
+    const float middle = 0.00742578926f + a * (-0.000430342625f + a * -6.32461233e-5f);
+    const float high = 1.45520544e-5f + a * (-1.06580194e-6f + a * 2.75159682e-8f);
+    const float p = a * (low + cube * (middle + cube * high)); /* without its constant term, -1 */
+    const float shifted = p + whole, r = p - (shifted - whole), square = r * r;
+    const float power = 1 + r * (0.693147004f + r * 0.240222424f + square * (0.0555073358f + r * 0.00967151765f + square * 0.00132647424f));
+    const float tail = fabsf(x) > last ? 0 : power * of_bits((bits_of(shifted) + 126) << 23);
+    *density = exp_f32(-0.5f * x * x) * 0.39894228f; /* 1 / sqrt(2 pi) */
+    return x < 0 ? tail : 1 - tail;
 }
 
 /* Accurate to 4 ulp. Uses the series up to x^8 near 0 to avoid cancellation. */
@@ -110,7 +116,7 @@ INLINE float log1p_f32(float x) {
     return log_f32(sum) + (correction == correction ? correction : 0);
 }
 
-/* Accurate to 7 ulp. Uses the same formula as normal_f32, and the series up to x^13 near 0. */
+/* Accurate to 7 ulp. Uses formula 7.1.26 of Abramowitz and Stegun (1964), and the series up to x^13 near 0. */
 INLINE float erf_f32(float x) {
     const float t = 1 / (1 + 0.3275911f * fabsf(x)), q = x * x;
     const float rest = t * (0.254829592f + t * (-0.284496736f + t * (1.421413741f + t * (-1.453152027f + t * 1.061405429f))));
