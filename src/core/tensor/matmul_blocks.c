@@ -38,11 +38,11 @@ static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / 
 static void multiply_tile(const product *p, size_t rows, size_t cols, size_t depth, const float *left, const float *right, float *out,
                           int add) {
     if (cols >= p->kernel->cols) {
-        p->kernel->tile(rows, depth, left, right, out, p->out_stride, add);
+        p->kernel->tile(rows, depth, left, right, NULL, out, p->out_stride, add);
         return;
     }
     float whole[ST_MATMUL_TILE];
-    p->kernel->tile(rows, depth, left, right, whole, p->kernel->cols, 0);
+    p->kernel->tile(rows, depth, left, right, NULL, whole, p->kernel->cols, 0);
     for (size_t row = 0; row < rows; row++)
         for (size_t col = 0; col < cols; col++) {
             const float sum = whole[row * p->kernel->cols + col];

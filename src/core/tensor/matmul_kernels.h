@@ -25,9 +25,10 @@ typedef struct st_matmul_kernel {
     void (*pack)(size_t depth, size_t cols, const float *from, size_t stride, float *right);
     /*
      * The product of left (rows x depth, ST_MATMUL_PITCH apart; rows from 1 to the tile's) and right (depth x the tile's columns, from
-     * a cache line on) is written to out, or added to what is there.
+     * a cache line on) is written to out, or added to what is there. A bias that is not NULL replaces each old row of out.
      */
-    void (*tile)(size_t rows, size_t depth, const float *left, const float *right, float *out, size_t out_stride, int add);
+    void (*tile)(size_t rows, size_t depth, const float *left, const float *right, const float *bias, float *out, size_t out_stride,
+                 int add);
 } st_matmul_kernel;
 
 const st_matmul_kernel *st_matmul_kernel_for(st_isa isa);

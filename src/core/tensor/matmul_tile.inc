@@ -31,7 +31,8 @@ static void pack(size_t depth, size_t cols, const float *from, size_t stride, fl
 }
 
 /* rows is a constant wherever this is used, so that the sums are registers. */
-INLINE void tile_of(const int rows, size_t depth, const float *left, const float *right, float *out, size_t out_stride, int add) {
+INLINE void tile_of(const int rows, size_t depth, const float *left, const float *right, const float *bias, float *out, size_t out_stride,
+                    int add) {
     vector sums[ROWS][VECTORS];
 #pragma GCC unroll 16
     for (int row = 0; row < rows; row++) {
@@ -59,15 +60,16 @@ INLINE void tile_of(const int rows, size_t depth, const float *left, const float
 #pragma GCC unroll 4
         for (int i = 0; i < VECTORS; i++) {
             loose_vector *const to = (loose_vector *)(out + i * LANES);
-            *to = add ? *to + sums[row][i] : sums[row][i];
+            *to = add ? (bias != NULL ? *(const loose_vector *)(bias + i * LANES) : *to) + sums[row][i] : sums[row][i];
         }
     }
 }
 
-static void tile(size_t rows, size_t depth, const float *left, const float *right, float *out, size_t out_stride, int add) {
+static void tile(size_t rows, size_t depth, const float *left, const float *right, const float *bias, float *out, size_t out_stride,
+                 int add) {
     switch (rows) {
 #define CASE(count) \
-    case count: tile_of(count, depth, left, right, out, out_stride, add); break;
+    case count: tile_of(count, depth, left, right, bias, out, out_stride, add); break;
         EACH_ROWS(CASE)
     }
 }

@@ -90,7 +90,7 @@ static void pack_left(const work *w, size_t rows, size_t depth, const char *from
 
 static void tile(const work *w, size_t rows, size_t depth, const char *left, const char *right, char *out, size_t stride, int add) {
     if (w->size == sizeof(float))
-        w->floats->tile(rows, depth, (const void *)left, (const void *)right, (void *)out, stride, add);
+        w->floats->tile(rows, depth, (const void *)left, (const void *)right, NULL, (void *)out, stride, add);
     else
         w->kernels->tile_f64(rows, depth, (const void *)left, (const void *)right, (void *)out, stride, add);
 }
@@ -125,6 +125,19 @@ static void multiply_tile(const work *w, size_t rows, size_t cols, size_t depth,
         place_f64(w, rows, least(cols, w->tile_cols), sums.f64, (void *)out, add);
 }
 
+/* Copies a part of the bias to rows of the result. */
+static void fill_with_bias(const st_product *p, size_t batch, size_t first_row, size_t rows, size_t first_col, size_t cols) {
+    const size_t size = p->dtype == ST_F32 ? sizeof(float) : sizeof(double);
+    for (size_t row = first_row; row < first_row + rows; row++)
+        memcpy((char *)p->out + (batch * p->out_batch + row * p->out_row + first_col) * size, (const char *)p->bias + first_col * size,
+               cols * size);
+}
+
+/* For the methods that do not add the bias as they go. */
+static void fill_all_with_bias(const st_product *p) {
+    for (size_t batch = 0; p->bias != NULL && batch < p->batches; batch++) fill_with_bias(p, batch, 0, p->rows, 0, p->cols);
+}
+
 static void multiply_block(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_product *p = &w->p;
@@ -132,6 +145,8 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
     const size_t first_row = block % w->row_blocks * w->block_rows, rows = least(p->rows - first_row, w->block_rows);
     const size_t first_col = block / w->row_blocks * w->block_cols, cols = least(p->cols - first_col, w->block_cols);
     const size_t depths = parts_of(p->terms, ST_MATMUL_DEPTH), tiles = parts_of(rows, w->tile_rows);
+    /* The columns of whole tiles of floats, whose kernel adds the bias. */
+    const size_t fused = p->bias != NULL && p->dtype == ST_F32 && !w->turned ? cols - cols % w->tile_cols : 0;
     const size_t ahead = parts_of(w->tile_rows, parts_of(cols, w->tile_cols)); /* rows of a that are fetched with each tile */
     const char *a = (const char *)p->a.numbers + batch * p->a.batch * w->size;
     const char *b = (const char *)p->b.numbers + (batch * p->b.batch + first_col * p->b.col) * w->b_size;
@@ -143,11 +158,17 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
         for (size_t i = 0; i < tiles; i++) {
             const size_t top = first_row + st_part_begin(i, tiles, rows), height = first_row + st_part_begin(i + 1, tiles, rows) - top;
             pack_left(w, height, depth, a + (top * p->a.row + first * p->a.col) * w->size, left);
+            if (part == 0 && p->bias != NULL && !w->turned) fill_with_bias(p, batch, top, height, first_col + fused, cols - fused);
             const size_t next_end = p->a.col == 1 ? least(top + 2 * height, first_row + rows) : 0;
             for (size_t col = 0, next = top + height; col < cols; col += w->tile_cols, next += ahead) {
                 fetch_left(w, next, least(next + ahead, next_end), depth, a + first * w->size);
                 const size_t at = w->turned ? (first_col + col) * p->out_row + top : top * p->out_row + first_col + col;
-                multiply_tile(w, height, cols - col, depth, left, right + col * depth * w->size, out + at * w->size, p->add || part > 0);
+                const char *panel = right + col * depth * w->size;
+                if (part == 0 && col < fused)
+                    w->floats->tile(height, depth, (const void *)left, (const void *)panel, (const float *)p->bias + first_col + col,
+                                    (float *)(void *)out + at, p->out_row, 1);
+                else
+                    multiply_tile(w, height, cols - col, depth, left, panel, out + at * w->size, p->add || part > 0);
             }
         }
     }
@@ -255,6 +276,7 @@ size_t st_product_workspace_up_to(const st_resources *resources, st_dtype dtype,
 
 void st_product_run(const st_resources *resources, int32_t threads, const st_product *product, void *workspace) {
     if (product->rows == 0 || product->cols == 0 || product->batches == 0) return;
+    if (product->terms == 0 || is_by_vector(product)) fill_all_with_bias(product);
     if (product->terms == 0) {
         const size_t size = product->dtype == ST_F32 ? sizeof(float) : sizeof(double);
         for (size_t i = 0; i < product->batches * product->rows && !product->add; i++)
@@ -273,6 +295,7 @@ void st_product_run(const st_resources *resources, int32_t threads, const st_pro
     }
     work w = plan(resources, threads, product);
     w.workspaces = aligned;
+    if (w.turned) fill_all_with_bias(product);
     const int64_t items = (int64_t)(w.p.batches * w.row_blocks * w.col_blocks);
     const double terms = (double)w.p.rows * (double)w.p.cols * (double)w.p.terms * (double)w.p.batches;
     if (threads > 1 && terms >= ALONE)

@@ -23,6 +23,7 @@ typedef struct st_product {
     st_strided a, b;
     void *out; /* must not overlap a or b */
     size_t out_row, out_batch;
+    const void *bias; /* NULL, or a row that takes the place of each row of out: out = bias + a b. Then add must be set */
 } st_product;
 
 /*

@@ -19,6 +19,10 @@
 
 typedef float vector_f32 __attribute__((vector_size(BYTES)));
 typedef double vector_f64 __attribute__((vector_size(BYTES)));
+/* GCC turns a loop of memcpy into halves that go through the stack, where loading them whole stalls. */
+typedef float unaligned_f32 __attribute__((vector_size(BYTES), aligned(1), may_alias));
+typedef double unaligned_f64 __attribute__((vector_size(BYTES), aligned(1), may_alias));
+#define UNROLLED _Pragma("GCC unroll 16")
 
 #if BYTES == 16
 #define LOW_f32 LOW_4
@@ -46,15 +50,15 @@ typedef double vector_f64 __attribute__((vector_size(BYTES)));
             size_t col = 0;                                                                                                                \
             for (; col + SQUARE <= cols; col += SQUARE) {                                                                                  \
                 vector_##NAME lines[SQUARE], next[SQUARE];                                                                                 \
-                for (int i = 0; i < SQUARE; i++) memcpy(&lines[i], from + (row + (size_t)i) * stride + col, BYTES);                        \
-                for (int half = SQUARE / 2; half > 0; half /= 2) {                                                                         \
-                    for (int i = 0; i < SQUARE / 2; i++) {                                                                                 \
+                UNROLLED for (size_t i = 0; i < SQUARE; i++) lines[i] = *(const unaligned_##NAME *)(from + (row + i) * stride + col);      \
+                UNROLLED for (int half = SQUARE / 2; half > 0; half /= 2) {                                                                \
+                    UNROLLED for (int i = 0; i < SQUARE / 2; i++) {                                                                        \
                         next[2 * i] = LOW_##NAME(lines[i], lines[i + SQUARE / 2]);                                                         \
                         next[2 * i + 1] = HIGH_##NAME(lines[i], lines[i + SQUARE / 2]);                                                    \
                     }                                                                                                                      \
-                    for (int i = 0; i < SQUARE; i++) lines[i] = next[i];                                                                   \
+                    UNROLLED for (int i = 0; i < SQUARE; i++) lines[i] = next[i];                                                          \
                 }                                                                                                                          \
-                for (int i = 0; i < SQUARE; i++) memcpy(to + (col + (size_t)i) * to_stride + row, &lines[i], BYTES);                       \
+                UNROLLED for (size_t i = 0; i < SQUARE; i++) * (unaligned_##NAME *)(to + (col + i) * to_stride + row) = lines[i];          \
             }                                                                                                                              \
             for (; col < cols; col++)                                                                                                      \
                 for (size_t i = row; i < row + SQUARE; i++) to[col * to_stride + i] = from[i * stride + col];                              \

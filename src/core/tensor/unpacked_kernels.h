@@ -40,8 +40,8 @@ typedef struct st_unpacked_kernels {
      * st_matmul_kernel's tile. Advances the prefetcher meanwhile.
      */
     void (*strip)(size_t vectors, size_t depth, const float *w, size_t stride, const float *panel, float *sums, st_prefetcher *prefetcher);
-    /* out (+)= the transpose of the sums of `strip`, limited to rows x cols. */
-    void (*store)(size_t vectors, size_t rows, size_t cols, const float *sums, float *out, size_t out_stride, int add);
+    /* out (+)= the transpose of the sums of `strip`, limited to rows x cols. A bias that is not NULL replaces each old row of out. */
+    void (*store)(size_t vectors, size_t rows, size_t cols, const float *sums, const float *bias, float *out, size_t out_stride, int add);
     /* Converts rows x cols weights to f32. */
     void (*widen)(size_t rows, size_t cols, st_weights w, float *to, size_t to_stride);
 } st_unpacked_kernels;

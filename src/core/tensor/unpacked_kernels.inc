@@ -239,8 +239,9 @@ static void strip(size_t vectors, size_t depth, const float *w, size_t stride, c
 }
 
 /* Transposes blocks of 4 x 4. The sums have whole blocks, even where the output does not. */
-static void store(size_t vectors, size_t rows, size_t cols, const float *sums, float *out, size_t out_stride, int add) {
-    const size_t stride = vectors * LANES;
+static void store(size_t vectors, size_t rows, size_t cols, const float *sums, const float *bias, float *out, size_t out_stride, int add) {
+    const size_t stride = vectors * LANES, old_stride = bias != NULL ? 0 : out_stride;
+    const float *old = bias != NULL ? bias : out;
     for (size_t row = 0; row < rows; row += 4) {
         size_t col = 0;
         for (; col + 4 <= cols; col += 4) {
@@ -251,13 +252,13 @@ static void store(size_t vectors, size_t rows, size_t cols, const float *sums, f
             UNROLLED for (size_t i = 0; i < 4; i++) {
                 if (row + i >= rows) break;
                 quad *to = (quad *)(out + (row + i) * out_stride + col);
-                *to = add ? *to + lines[i] : lines[i];
+                *to = add ? *(const quad *)(old + (row + i) * old_stride + col) + lines[i] : lines[i];
             }
         }
         for (; col < cols; col++)
             for (size_t i = row; i < row + 4 && i < rows; i++) {
                 float *to = out + i * out_stride + col;
-                *to = add ? *to + sums[col * stride + i] : sums[col * stride + i];
+                *to = add ? old[i * old_stride + col] + sums[col * stride + i] : sums[col * stride + i];
             }
     }
 }

@@ -45,7 +45,7 @@ typedef struct job {
 /* One thread's part of a product. */
 typedef struct block {
     size_t rows, cols;
-    const float *x;
+    const float *x, *bias;
     st_weights w;
     float *out, *workspace;
 } block;
@@ -117,13 +117,15 @@ static st_prefetcher prefetcher_for(const job *j, const block *b, size_t depth) 
 }
 
 /* Multiplies up to ST_STRIP rows of weights by all panels. They are copied only if they are narrow, or fewer than ST_STRIP. */
-static void run_strip(const job *j, const block *b, st_weights w, size_t cols, size_t depth, const float *panels, float *out, int add,
+static void run_strip(const job *j, const block *b, st_weights w, size_t cols, size_t depth, const float *panels, size_t col, int is_first,
                       st_prefetcher *next) {
     const size_t lanes = j->kernels->lanes, out_row = j->p->out_row;
+    const float *bias = is_first && b->bias != NULL ? b->bias + col : NULL;
+    float *out = b->out + col;
     _Alignas(64) float sums[ST_STRIP * WIDEST_PANEL];
     if (w.dtype != ST_F32 || cols < ST_STRIP) {
         j->kernels->widen(cols, depth, w, b->workspace, ST_MATMUL_PITCH);
-        for (size_t col = cols; col < ST_STRIP; col++) memset(b->workspace + col * ST_MATMUL_PITCH, 0, depth * sizeof(float));
+        for (size_t i = cols; i < ST_STRIP; i++) memset(b->workspace + i * ST_MATMUL_PITCH, 0, depth * sizeof(float));
         w = (st_weights){b->workspace, ST_MATMUL_PITCH, ST_F32};
     }
     for (size_t row = 0; row < b->rows; row += 2 * lanes) {
@@ -133,7 +135,7 @@ static void run_strip(const job *j, const block *b, st_weights w, size_t cols, s
             __builtin_prefetch(out + i * out_row + cols - 1, 1);
         }
         j->kernels->strip(vectors, depth, w.elements, w.stride, panels + row * depth, sums, next);
-        j->kernels->store(vectors, rows, cols, sums, out + row * out_row, out_row, add);
+        j->kernels->store(vectors, rows, cols, sums, bias, out + row * out_row, out_row, j->p->add || !is_first);
     }
 }
 
@@ -157,7 +159,7 @@ static void run_strips(const job *j, const block *b) {
             next.row = (uintptr_t)advance(w, starts[0]).elements + ST_STRIP * pace.pitch;
             for (size_t i = 0; i < end - first; i++)
                 run_strip(j, b, advance(w, starts[i]), min_size(b->cols - col, ST_STRIP), starts[i + 1] - starts[i],
-                          panels + (starts[i] - starts[0]) * height, b->out + col, j->p->add || first + i > 0, &next);
+                          panels + (starts[i] - starts[0]) * height, col, first + i == 0, &next);
         }
     }
 }
@@ -171,9 +173,12 @@ static void run_block(void *argument, int64_t item, int32_t worker) {
     const block b = {.rows = min_size(p->rows - row, j->block_rows),
                      .cols = min_size(p->cols - col, j->block_cols),
                      .x = (const float *)p->a.numbers + batch * p->a.batch + row * p->a.row,
+                     .bias = p->bias != NULL ? (const float *)p->bias + col : NULL,
                      .w = advance(w, batch * p->b.batch + col * p->b.col),
                      .out = (float *)p->out + batch * p->out_batch + row * p->out_row + col,
                      .workspace = (void *)(j->workspaces + (size_t)worker * j->workspace)};
+    for (size_t i = 0; b.bias != NULL && j->method != STRIPS && i < b.rows; i++)
+        memcpy(b.out + i * p->out_row, b.bias, b.cols * sizeof(float));
     if (j->method == DOTS)
         j->kernels->dots(b.rows, b.cols, p->terms, b.x, p->a.row, b.w, b.out, p->out_row, p->add);
     else if (j->method == AXPYS)

@@ -213,14 +213,12 @@ st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias) {
     result->reads = ST_READS_FACTORS;
     if (st_is_error_value(result)) return result;
     if (result->device != NULL && st_run_on_device(&st_device_linear, result, 3, inputs)) return st_result_or_error(result);
-    const size_t rows = result->tensor.rows, row_bytes = outputs * tape->size;
-    for (size_t row = 0; bias != NULL && row < rows; row++)
-        memcpy((char *)result->tensor.elements + row * row_bytes, bias->tensor.elements, row_bytes);
     const st_product product = {.dtype = result->tensor.dtype,
                                 .b_dtype = narrow,
                                 .add = bias != NULL,
+                                .bias = bias != NULL ? bias->tensor.elements : NULL,
                                 .batches = 1,
-                                .rows = rows,
+                                .rows = result->tensor.rows,
                                 .cols = outputs,
                                 .terms = x->tensor.cols,
                                 .a = {x->tensor.elements, x->tensor.cols, 1, 0},

@@ -306,15 +306,24 @@ static void F(norm_back)(size_t rows, size_t cols, int centred, const void *of_x
 
 static void F(attend)(size_t rows, size_t cols, size_t stride, int64_t seen, double scale, void *of_scores, void *to_largest,
                       void *to_sums) {
-    REAL *scores = of_scores, *largest = to_largest, *sums = to_sums;
-    for (size_t row = 0; row < rows; row++, scores += stride) {
+    REAL *const all = of_scores, *largest = to_largest, *sums = to_sums;
+    /* If every key is visible, the exponentials are one long loop, which is faster than many short ones. */
+    const int is_flat = stride == cols && seen + 1 >= (int64_t)cols;
+    for (size_t row = 0; row < rows; row++) {
+        REAL *scores = all + row * stride;
         const int64_t there = seen + (int64_t)row + 1;
         const size_t count = there < 0 ? 0 : (uint64_t)there < cols ? (size_t)there : cols;
         for (size_t i = 0; i < count; i++) scores[i] *= (REAL)scale;
-        largest[row] = F(largest_of)(count, scores);
-        sums[row] = F(powers)(count, scores, largest[row], scores);
+        const REAL most = largest[row] = F(largest_of)(count, scores);
+        if (is_flat)
+            for (size_t i = 0; i < count; i++) scores[i] -= most;
+        else
+            sums[row] = F(powers)(count, scores, most, scores);
         for (size_t i = count; i < cols; i++) scores[i] = 0;
     }
+    if (!is_flat) return;
+    for (size_t i = 0; i < rows * cols; i++) all[i] = F(exp)(all[i]);
+    for (size_t row = 0; row < rows; row++) sums[row] = F(total_of)(cols, all + row * cols);
 }
 
 static void F(attend_back)(size_t rows, size_t cols, size_t stride, double given_scale, void *of_shares, const void *of_sums,

@@ -63,7 +63,7 @@ static void check_against_doubles(const st_product *p, const float *out) {
     for (size_t row = 0; row < p->rows; row += 1 + row / 8) {
         assert_true(out[row * p->out_row + p->cols] == 1);
         for (size_t col = 0; col < p->cols; col++) {
-            double sum = p->add, magnitudes = 1;
+            double sum = p->bias != NULL ? (double)((const float *)p->bias)[col] : p->add, magnitudes = 1;
             for (size_t term = 0; term < p->terms; term++) {
                 const double product = (double)x[row * p->a.row + term] * (double)w[term * p->b.row + col * p->b.col];
                 sum += product;
@@ -90,6 +90,7 @@ static void check_random_product(st_random *random, const st_context *context, i
                           .a = {x, terms, 1, 0},
                           .b = {w, is_transposed ? 1 : cols, is_transposed ? terms : 1, 0},
                           .out_row = cols + 1};
+    if (product.add && st_random_chance(random, 1, 2)) product.bias = w; /* any row of floats */
     const size_t bytes = rows * product.out_row * sizeof(float);
     const int is_unpacked = st_unpacked_suits(&product);
     float *serial = multiply(context, 1, product), *parallel = multiply(context, 3, product);

@@ -41,10 +41,10 @@ def _attend_by_runs(lengths: Sequence[int], query: Tensor, key: Tensor, value: T
     """Compute attention on concatenated sequences, (1, tokens, hidden). Adjacent ones of equal length form a batch, without padding."""
     if len(lengths) == 1:
         return attend_by_heads(query, key, value, heads, **options)
-    results, first = [], 0
+    results, first, width, inputs = [], 0, query.shape[2], [x.contiguous() for x in (query, key, value)]
     for length, run in itertools.groupby(lengths):
         count = len(list(run))
-        q, k, v = (x.narrow(1, first, count * length).reshape(count, length, -1) for x in (query, key, value))
+        q, k, v = (x._as_strided((count, length, width), (length * width, width, 1), x._storage_offset + first * width) for x in inputs)
         results.append(attend_by_heads(q, k, v, heads, **options).reshape(1, count * length, -1))
         first += count * length
     return cat(results, 1)
