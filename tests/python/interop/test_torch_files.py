@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Files go both ways between save and load and PyTorch's; and layers that pretrained models need have its values and gradients."""
 import argparse
+import subprocess
+import sys
 import zipfile
 
 import numpy
@@ -106,6 +108,19 @@ def test_versions_and_tensors_with_attributes(tmp_path):
     torch.save([torch.__version__, marked], tmp_path / "x.pt")
     version, found = st.load(tmp_path / "x.pt")
     assert version == str(torch.__version__) and found.tolist() == [1, 1]
+
+
+def test_whole_modules_load_on_request(tmp_path):
+    model, base = torch.nn.Sequential(torch.nn.Linear(2, 3), torch.nn.BatchNorm1d(3)).eval(), torch.arange(4.0)
+    for name, is_zip in (("new.pt", True), ("old.pt", False)):
+        torch.save([model, [base, base[1:], base[::2]], model(torch.ones(1, 2)).detach().numpy()], tmp_path / name,
+                   _use_new_zipfile_serialization=is_zip)
+    (tmp_path / "main.py").write_text("import numpy, torch\n"
+                                      "for name in 'new.pt', 'old.pt':\n"
+                                      f"    model, views, expected = torch.load({str(tmp_path)!r} + '/' + name, weights_only=False)\n"
+                                      "    assert numpy.allclose(model(torch.ones(1, 2)).numpy(), expected, atol=1e-6)\n"
+                                      "    assert [x.tolist() for x in views] == [[0, 1, 2, 3], [1, 2, 3], [0, 2]]\n")
+    subprocess.run([sys.executable, "-m", "spiraltorch", tmp_path / "main.py"], check=True, timeout=100)
 
 
 def test_other_classes_are_refused_by_name(tmp_path):

@@ -9,6 +9,7 @@ tensor([2., 4., 6.])
 """
 from __future__ import annotations
 
+import functools
 import typing
 
 from .. import _engine
@@ -139,11 +140,7 @@ class MetaTensor(MetaMethods, Tensor):  # type: ignore[misc] # the first base ov
     """A tensor on the meta device."""
 
     def __reduce__(self) -> typing.Tuple[typing.Any, ...]:
-        return _rebuild_meta, (self._shape, self._kind), vars(self)
-
-
-def _rebuild_meta(shape: typing.Tuple[int, ...], kind: str) -> Tensor:
-    return zeros(shape, dtype=kind, device="meta")
+        return functools.partial(zeros, dtype=self.dtype, device="meta"), (self._shape,), vars(self)
 
 
 _engine.set_tensor_type(Tensor)

@@ -64,6 +64,18 @@ def test_requires_grad_of_a_result_can_be_confirmed():
     assert not (torch.ones(1, requires_grad=True) * 2).requires_grad_().is_leaf
 
 
+def test_the_safetensors_package(tmp_path):
+    safetensors = pytest.importorskip("safetensors.torch")
+    saved = {"odd": torch.arange(3, dtype=torch.uint8), "half": torch.arange(3).bfloat16(), "empty": torch.zeros(0), "w": torch.eye(2)}
+    torch.save(saved, tmp_path / "own.safetensors")  # in this order, so all but the first are unaligned
+    safetensors.save_file(saved, tmp_path / "x.safetensors")
+    for found in (safetensors.load_file(tmp_path / "own.safetensors"), safetensors.load(safetensors.save(saved)),
+                  torch.load(tmp_path / "x.safetensors")):
+        assert {name: (x.dtype, x.tolist()) for name, x in found.items()} == {name: (x.dtype, x.tolist()) for name, x in saved.items()}
+    with pytest.raises(RuntimeError, match="share memory"):
+        safetensors.save({"w": saved["w"], "row": saved["w"][1]})
+
+
 def test_fork_rng():
     with torch.random.fork_rng():
         first = torch.rand(2)
