@@ -7,13 +7,17 @@
        python -m spiraltorch COMMAND ARGUMENTS    run the spiraltorch CLI; --help lists its commands"""
 from __future__ import annotations
 
+import builtins
 import importlib.metadata
+import io
 import os
 import pathlib
 import runpy
 import signal
 import subprocess
 import sys
+import types
+from importlib.machinery import SourceFileLoader
 
 from . import wgpu_native
 from ._accelerate.switch import accelerate
@@ -31,13 +35,26 @@ def _enter_script(options: int) -> None:
     sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[0]))
 
 
+def _run_script() -> None:
+    """Run sys.argv[0] as `python FILE` does. runpy would leave __file__ relative, and remove the module before threads and atexit end."""
+    path = os.path.abspath(sys.argv[0])
+    if not path.endswith(".py") or os.path.isdir(path):
+        runpy.run_path(path, run_name="__main__")
+        return
+    with io.open_code(path) as file:
+        code = compile(file.read(), path, "exec", dont_inherit=True)
+    module = sys.modules["__main__"] = types.ModuleType("__main__")
+    vars(module).update(__file__=path, __cached__=None, __builtins__=builtins, __loader__=SourceFileLoader("__main__", path))
+    exec(code, vars(module))
+
+
 def _run_accelerated() -> None:
     reports = sys.argv[2:3] == ["--report"]
     if len(sys.argv) < 3 + reports or sys.argv[2 + reports].startswith("-"):
         sys.exit("spiraltorch: --accelerate needs a script, as in --accelerate main.py, or --accelerate --report main.py")
     _enter_script(1 + reports)
     accelerate(report=reports)
-    runpy.run_path(sys.argv[0], run_name="__main__")
+    _run_script()
 
 
 def _run_file(options: int = 0, cuda: str | None = None) -> None:
@@ -47,7 +64,7 @@ def _run_file(options: int = 0, cuda: str | None = None) -> None:
             as_torch(cuda)
         except ValueError as error:
             sys.exit(f"spiraltorch: --{error}")
-        runpy.run_path(sys.argv[0], run_name="__main__")
+        _run_script()
 
 
 def _program() -> pathlib.Path | None:

@@ -53,6 +53,24 @@ def test_opinfo_samples(name, monkeypatch):
     assert handle.calls[f"torch.{name}"].accelerated > len(samples) // 4
 
 
+def test_results_can_be_resized():
+    x = matrix()
+    with st.accelerate() as handle:
+        results = [*x.topk(1), *x.kthvalue(2), *x.median(0), x.median(), x.quantile(0.3, 1)]
+        assert all(calls.passed_on == 0 for calls in handle.calls.values())
+    assert all(result.resize_(1000).shape == (1000,) for result in results)
+
+
+@pytest.mark.slow
+def test_numpy_calls_compile_after_an_earlier_compilation():
+    np = pytest.importorskip("numpy")
+    x = matrix()
+    torch.compile(lambda x: torch.from_numpy(np.abs(x.numpy())), backend="eager", fullgraph=True)(x)  # caches NumPy's functions
+    with st.accelerate():
+        found = torch.compile(lambda x: torch.from_numpy(np.median(x.numpy(), 0)), backend="eager", fullgraph=True)(x)
+    torch.testing.assert_close(found, x.quantile(0.5, 0))
+
+
 @pytest.mark.parametrize("name", CALLS)
 def test_transforms_and_modes_give_the_same_results(name):
     from torch.fx.experimental.proxy_tensor import make_fx

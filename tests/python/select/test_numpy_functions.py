@@ -4,6 +4,7 @@ import pickle
 import subprocess
 import sys
 import warnings
+import weakref
 
 import numpy as np
 import pytest
@@ -98,6 +99,27 @@ def test_array_function_tables_and_pickles_work():
         assert np.median(Custom()) == "handled" and np.median.__name__ == "median"
         pickled = pickle.dumps(np.median)
     assert np.median(Custom()) == "handled" and pickle.loads(pickled) is np.median
+
+
+def test_replacements_match_weak_keys_of_the_originals():
+    """Numba looks up a function by a weak reference if it has one, and may fill its table before or after the switch."""
+    def key(function):
+        try:
+            return weakref.ref(function)
+        except TypeError:
+            return function
+
+    original = np.median
+    with st.accelerate():
+        assert np.median is not original and key(np.median) in {key(original)} and key(original) in {key(np.median)}
+
+
+def test_the_script_is_the_main_module_until_exit(tmp_path):
+    (tmp_path / "main.py").write_text("import atexit, pickle, sys\nclass Result: pass\nprint(sys.argv, __file__, __spec__)\n"
+                                      "atexit.register(lambda: print(len(pickle.dumps(Result()))))\n")
+    plain, *others = (subprocess.run([sys.executable, *options, "main.py", "-x"], cwd=tmp_path, capture_output=True, text=True)
+                      for options in ([], ["-m", "spiraltorch"], ["-m", "spiraltorch", "--accelerate"]))
+    assert [(done.stdout, done.stderr) for done in others] == [(plain.stdout, "")] * 2
 
 
 def test_the_command_patches_numpy_when_the_script_imports_it(tmp_path):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import pkgutil
+import sys
 from collections.abc import Callable
 from typing import Any
 
@@ -13,12 +14,20 @@ from .._select.numpy_functions import ORIGINALS, try_engine
 from . import counts
 
 
+def _is_being_compiled() -> bool:
+    """Return whether torch.compile is tracing this call. It can translate NumPy's functions, but not the engine's."""
+    compiler = sys.modules.get("torch.compiler")
+    return compiler is not None and hasattr(compiler, "is_dynamo_compiling") and compiler.is_dynamo_compiling()
+
+
 class _Replacement:
     """Stands in for a function of NumPy.
 
     It equals the original and has its hash, because libraries that implement ``__array_function__`` keep tables of NumPy's functions. They
     may fill them with replacements, while NumPy passes the originals. Once removed, it only calls the original.
     """
+
+    __slots__ = ("__dict__",)  # no weak references, like NumPy's functions from version 1.25 on
 
     def __init__(self, name: str) -> None:
         self._name, self._original, self._counter = name, ORIGINALS[name], counts.counter(f"numpy.{name}")
@@ -29,7 +38,7 @@ class _Replacement:
         return self._original(*args, **kwargs) if result is None else result
 
     def _try_engine(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        if not _is_installed:
+        if not _is_installed or _is_being_compiled():
             return None
         result = try_engine(self._name, args, kwargs)
         self._counter[result is None] += 1
@@ -51,7 +60,12 @@ class _Replacement:
         return f"<numpy.{self._name}, accelerated by SpiralTorch>"
 
 
-_replacements = {name: _Replacement(name) for name in ORIGINALS}
+class _WeakReplacement(_Replacement):
+    """For an original that supports weak references. Numba keys its table by them if it can, so the two must agree on that."""
+
+
+_replacements = {name: (_WeakReplacement if type(original).__weakrefoffset__ else _Replacement)(name)
+                 for name, original in ORIGINALS.items()}
 _is_installed = False
 
 

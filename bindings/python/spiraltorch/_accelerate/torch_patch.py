@@ -70,7 +70,8 @@ def _kernel(name: str) -> Callable[..., Any]:
                 result = None
             if result is not None:
                 counter[0] += 1
-                return result
+                # PyTorch cannot resize memory that it did not allocate, as resize_ and out= need.
+                return (result[0].clone(), result[1].clone()) if isinstance(result, tuple) else result.clone()
         counter[1] += 1
         return original(x, *args, **kwargs)
 
