@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Columns that come through the Arrow PyCapsule interface: chunks, slices, nulls, strings, dictionaries and lists."""
 import datetime
+import decimal
 import gc
 import tracemalloc
 
@@ -87,7 +88,8 @@ WORDS = ["", "a", "é", "twelve bytes", "thirteen byte", "sixteen bytes ..", "si
     *((kind, WORDS) for kind in (pa.string(), pa.large_string(), pa.string_view(), pa.dictionary(pa.int8(), pa.string()))),
     *((kind, [word.encode() for word in WORDS]) for kind in (pa.binary(), pa.binary_view())),
     (pa.int64(), [LARGE, LARGE + 1, 0]), (pa.uint8(), [0, 255]), (pa.bool_(), [True, False]),
-    (pa.dictionary(pa.int32(), pa.int64()), [7, 0]),
+    (pa.dictionary(pa.int32(), pa.int64()), [7, 0]), (pa.binary(3), [b"a\0\0", b"\0\0\0", b"abc"]),
+    *((kind, [decimal.Decimal(text) for text in ("-1.25", "0", "9" * 35)]) for kind in (pa.decimal128(38, 2), pa.decimal256(50, 2))),
     (pa.date32(), [datetime.date(2020, 1, 1), datetime.date(1970, 1, 1)]), (pa.timestamp("us"), [datetime.datetime(2020, 1, 1)]),
 ], ids=lambda value: "" if isinstance(value, list) else str(value))
 def test_kinds_of_keys(kind, distinct):
@@ -97,6 +99,27 @@ def test_kinds_of_keys(kind, distinct):
         found, expected = st.topk(x, 4, by=keys), st.topk(x, 4, by=items)
         assert found.keys.tolist() == list(dict.fromkeys(items)) and found.indices.tolist() == expected.indices.tolist()
     assert st.topk(x[:0], 1, by=pa.chunked_array([], kind)).values.shape == (0, 1)
+
+
+@pytest.mark.parametrize("kind", [pa.time32("s"), pa.time32("ms"), pa.time64("us"), pa.time64("ns")], ids=str)
+def test_times_of_day_as_keys(kind):
+    noon = datetime.time(12)
+    found = st.topk(np.arange(4), 1, by=pa.array([noon, noon, None, datetime.time(0), noon], kind)[1:])
+    assert found.keys.astype("m8[h]").astype("i8").tolist()[::2] == [12, 0] and np.isnat(found.keys[1])
+    assert found.indices.tolist() == [[3], [1], [2]]
+
+
+def test_a_table_is_a_compound_key():
+    random = np.random.default_rng(2)
+    names, numbers = with_nulls(random.choice(WORDS, 200).tolist(), random), with_nulls(random.integers(0, 3, 200).tolist(), random)
+    table = pa.table({"name": chunked(names, pa.string(), random), "number": chunked(numbers, pa.int64(), random)})
+    x, rows = random.random(200), list(zip(names, numbers, strict=True))
+    for by in (table, Stream(table), table.to_struct_array()):
+        found = st.topk(x, 2, by=by)
+        assert found.keys.tolist() == list(dict.fromkeys(rows)) and found.indices.tolist() == st.topk(x, 2, by=rows).indices.tolist()
+    assert st.median(x[:0], by=table[:0]).keys.shape == (0,)
+    with pytest.raises(ValueError, match="by: has no columns"):
+        st.median(x, by=table.select([]))
 
 
 def test_dictionaries_with_duplicates_nulls_and_unused_entries():

@@ -80,6 +80,7 @@ def test_results_do_not_depend_on_the_thread_count():
     (np.array(["b", None, "b", 1, np.nan], object), ["b", None, 1]),
     (np.ma.array([2**60 + 1, 3, 2**60 + 1, 3, 9], mask=[0, 1, 0, 0, 1]), [2**60 + 1, None, 3]),
     ([1, "1", 1, None, "1"], [1, "1", None]),
+    ([(1, 2), (1, float("nan")), (1, 2), (None, 2), (1, float("nan"))], [(1, 2), (1, None), (None, 2)]),
     ((4, 2, 4, 0, 2), [4, 2, 0]),
     (array.array("b", [4, 2, 4, 0, 2]), [4, 2, 0]),
     (np.array([4, 0, 2, 0, 4, 0, 0, 0, 2])[::2], [4, 2, 0]),
@@ -88,6 +89,16 @@ def test_kinds_of_keys(keys, distinct):
     found = st.topk(X, 1, by=keys)
     np.testing.assert_equal(list(found.keys), list(distinct))
     assert found.indices.tolist() == [[2], [4], [3]]
+
+
+def test_a_data_frame_is_a_compound_key():
+    pd = pytest.importorskip("pandas")
+    day = np.datetime64("2020-01-01", "ns")
+    frame = pd.DataFrame({"day": np.full(5, day), "shop": pd.Categorical(list("ababa")), "size": [1, np.nan, 1, np.nan, 2]})
+    found = st.topk(X, 1, by=frame)
+    assert found.keys.tolist() == [(day, "a", 1), (day, "b", None), (day, "a", 2)] and found.indices.tolist() == [[2], [3], [4]]
+    assert st.topk(X, 1, by=pd.MultiIndex.from_frame(frame)).indices.tolist() == [[2], [3], [4]]
+    assert st.topk(X, 1, by=frame[["shop"]]).keys.tolist() == ["a", "b"]
 
 
 def test_empty_input():

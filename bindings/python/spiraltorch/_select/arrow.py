@@ -12,7 +12,7 @@ import numpy as np
 from .. import _engine
 
 _NUMBERS = {"c": "i1", "C": "u1", "s": "i2", "S": "u2", "i": "i4", "I": "u4", "l": "i8", "L": "u8", "e": "f2", "f": "f4", "g": "f8"}
-_TIME_UNITS = {"s": "s", "m": "ms", "u": "us", "n": "ns"}
+TIME_UNITS = {"s": "s", "m": "ms", "u": "us", "n": "ns"}
 _OFFSET_TYPES = {"u": "i4", "z": "i4", "+l": "i4", "U": "i8", "Z": "i8", "+L": "i8"}
 _DESCRIPTIONS = {"b": "booleans", "u": "strings", "U": "strings", "vu": "strings", "d:": "decimals", "+l": "lists", "+L": "lists",
                  "+w": "lists", "+s": "structs", "tt": "times of day"}
@@ -104,7 +104,7 @@ class Array(NamedTuple):
 
     def fixed_dtype(self) -> Any:
         """Return the NumPy dtype of numbers, booleans, dates, timestamps or durations, and None for other types."""
-        kind, unit = self.format[:2], _TIME_UNITS.get(self.format[2:3])
+        kind, unit = self.format[:2], TIME_UNITS.get(self.format[2:3])
         if kind in ("ts", "tD") and unit:
             return np.dtype(f"{'M' if kind == 'ts' else 'm'}8[{unit}]")
         name = {**_NUMBERS, "b": "?", "n": "f8", "tdD": "M8[D]", "tdm": "M8[ms]"}.get(self.format)
@@ -116,8 +116,12 @@ class Array(NamedTuple):
             return with_nulls(np.zeros(self.length), np.ones(self.length, bool))
         if self.format == "b":
             return self.with_validity(_bits(self._bitmap(1), self.offset % 8, self.length) if self.length else np.empty(0, bool))
-        data = self.buffer(1, "i4" if self.format == "tdD" else self.fixed_dtype(), self.offset, self.length)
-        return self.with_validity(data.astype("M8[D]") if self.format == "tdD" else data)
+        chunk = self.items("i4" if self.format == "tdD" else self.fixed_dtype())
+        return chunk._replace(data=chunk.data.astype("M8[D]")) if self.format == "tdD" else chunk
+
+    def items(self, dtype: Any) -> Chunk:
+        """Return the rows of an array of any fixed-width type, viewed as dtype."""
+        return self.with_validity(self.buffer(1, dtype, self.offset, self.length))
 
     def unsupported(self, expected: str) -> TypeError:
         found = "categories" if self.dictionary else _DESCRIPTIONS.get(self.format[:2], "elements")
@@ -134,16 +138,22 @@ def _array(name: str, owner: object, fields: tuple[Any, ...]) -> Array:
                  None if dictionary is None else _array(name, owner, dictionary))
 
 
-def _only_column(table: Array) -> Array:
-    if len(table.children) != 1:
-        raise TypeError(f"{table.name}: has {len(table.children)} columns; select one")
+def _columns(table: Array) -> list[Array]:
     if table.with_validity(range(table.length)).validity is not None:
         raise TypeError(f"{table.name}: has null structs; select their field")
-    return table.children[0].slice(table.offset, table.offset + table.length)
+    return [child.slice(table.offset, table.offset + table.length) for child in table.children]
+
+
+def import_columns(x: Any, name: str) -> list[list[Array]]:
+    """Return the chunks, at least one, of each column of an Arrow table or struct array. Any other array or stream is one column."""
+    owner, chunks = _engine.arrow_import(x, name)
+    arrays = [_array(name, owner, fields) for fields in chunks]
+    return [list(column) for column in zip(*map(_columns, arrays), strict=True)] if arrays[0].format == "+s" else [arrays]
 
 
 def import_column(x: Any, name: str) -> list[Array]:
     """Return the chunks, at least one, of an Arrow array or stream. A table with one column counts as that column."""
-    owner, chunks = _engine.arrow_import(x, name)
-    arrays = [_array(name, owner, fields) for fields in chunks]
-    return [_only_column(array) if array.format == "+s" else array for array in arrays]
+    columns = import_columns(x, name)
+    if len(columns) != 1:
+        raise TypeError(f"{name}: has {len(columns)} columns; select one")
+    return columns[0]

@@ -2,6 +2,8 @@
 """Factorization of group keys: the distinct keys in order of first appearance, and each row's position among them as an int32 code."""
 from __future__ import annotations
 
+import decimal
+import sys
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -75,12 +77,37 @@ def _of_categories(chunks: list[Chunk], categories: Any) -> Factors:
     return found._replace(keys=categories[found.keys] if len(categories) else np.zeros(len(found.keys), categories.dtype))
 
 
+def _of_times_of_day(arrays: list[arrow.Array]) -> Factors:
+    """The keys are durations since midnight, because datetime.time has no nanoseconds."""
+    unit = arrow.TIME_UNITS[arrays[0].format[2]]
+    found = _of_fixed([array.items("i4" if unit in ("s", "ms") else "i8") for array in arrays])
+    return found._replace(keys=found.keys.astype(f"m8[{unit}]"))
+
+
+def _of_fixed_size_binary(arrays: list[arrow.Array], size: int) -> Factors:
+    found = _of_fixed([array.items(f"V{size}") for array in arrays])
+    return found._replace(keys=_objects(found.keys.tolist()))
+
+
+def _of_decimals(arrays: list[arrow.Array]) -> Factors:
+    _precision, scale, *bits = map(int, arrays[0].format[2:].split(","))
+    found = _of_fixed_size_binary(arrays, bits[0] // 8 if bits else 16)
+    numbers = [decimal.Decimal(f"{int.from_bytes(key, sys.byteorder, signed=True)}e{-scale}") for key in found.keys]
+    return found._replace(keys=_objects(numbers))
+
+
 def _of_arrow(arrays: list[arrow.Array]) -> Factors:
     first = arrays[0]
     if first.dictionary is not None:
         return _of_dictionaries(arrays)
     if first.fixed_dtype() is not None:
         return _of_fixed([array.chunk() for array in arrays])
+    if first.format in ("tts", "ttm", "ttu", "ttn"):
+        return _of_times_of_day(arrays)
+    if first.format.startswith("d:"):
+        return _of_decimals(arrays)
+    if first.format.startswith("w:") and int(first.format[2:]) > 0:
+        return _of_fixed_size_binary(arrays, int(first.format[2:]))
     if first.format not in ("u", "U", "vu", "z", "Z", "vz"):
         raise first.unsupported("an integer or string type")
     codes = np.empty(sum(array.length for array in arrays), "i4")
@@ -88,8 +115,12 @@ def _of_arrow(arrays: list[arrow.Array]) -> Factors:
     return Factors(_objects(keys), null_code, codes)
 
 
-def _is_null(key: Any) -> bool:
-    return key is None or type(key).__name__ == "NAType" or bool(key != key)
+def _with_none(key: Any) -> Any:
+    """Replace every kind of null by None, in tuples too. NaN does not equal itself, so each one would be a group."""
+    if isinstance(key, tuple):
+        parts = tuple(map(_with_none, key))
+        return parts if any(part is not old for part, old in zip(parts, key, strict=True)) else key
+    return None if type(key).__name__ == "NAType" or key != key else key
 
 
 def _of_objects(items: list[Any]) -> Factors:
@@ -97,10 +128,10 @@ def _of_objects(items: list[Any]) -> Factors:
     try:
         code_of: dict[Any, Any] = dict.fromkeys(items)
     except TypeError as error:
-        raise TypeError(f"by: expected one hashable key per row ({error}); combine several columns into one key") from None
+        raise TypeError(f"by: expected one hashable key per row ({error}); pass several columns as one table") from None
     distinct: dict[Any, int] = {}
     for key in code_of:
-        code_of[key] = distinct.setdefault(None if _is_null(key) else key, len(distinct))
+        code_of[key] = distinct.setdefault(_with_none(key), len(distinct))
     return Factors(_objects(distinct), distinct.get(None, -1), np.fromiter(map(code_of.__getitem__, items), "i4", len(items)))
 
 
@@ -121,9 +152,26 @@ def _of_array(by: Any) -> Factors:
     return _of_objects(np.ma.array(data, mask=mask).tolist() if mask is not None else data.tolist())
 
 
+def _combine(parts: list[Factors]) -> Factors:
+    """Factorize the rows of a table from its columns. With several columns, the keys are tuples, with None for nulls."""
+    if not parts:
+        raise ValueError("by: has no columns")
+    if len(parts) == 1:
+        return parts[0]
+    rows = np.stack([part.codes for part in parts], 1)
+    found = _of_fixed([Chunk(rows.view(f"V{rows.itemsize * len(parts)}")[:, 0])])
+    fields = []
+    for part, codes in zip(parts, found.keys.view(rows.dtype).reshape(-1, len(parts)).T, strict=True):
+        keys = _objects(list(part.keys) if part.keys.dtype.kind in "Mm" else part.keys.tolist())  # tolist turns some times into integers
+        fields.append(np.where(codes == part.null_code, np.array(None), keys[codes]))
+    return found._replace(keys=_objects(list(zip(*fields, strict=True))))
+
+
 def _factors(by: Any) -> Factors:
     if (source := columns.arrow_source(by)) is not None:
-        return _of_arrow(arrow.import_column(source, "by"))
+        return _combine([_of_arrow(column) for column in arrow.import_columns(source, "by")])
+    if columns.is_pandas(by) and by.ndim == 2:
+        return _combine([_factors(column) for _, column in by.items()])
     if columns.is_pandas(by) and str(getattr(by, "dtype", "")) == "category":
         categorical = getattr(by, "array", by)
         categories = categorical.categories
