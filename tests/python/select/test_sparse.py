@@ -91,6 +91,13 @@ def test_errors(call, error, message):
         call()
 
 
+@pytest.mark.parametrize("call", [st.median, lambda x: st.quantile(x, 0.5, 1), lambda x: st.rank_window(x, 0, 1),
+                                  lambda x: st.topk(x, 1, by=[0, 1]), lambda x: st.median(x, offsets=[0, 2])])
+def test_other_selections_name_the_alternatives(call):
+    with pytest.raises(TypeError, match=r"x: is a sparse matrix.*toarray.*offsets=indptr"):
+        call(random_matrix(2, 3, 1))
+
+
 def test_documentation():
     assert run_docstring(st.sparse_topk).failed == 0
     assert run_examples(page_examples("sparse")).failed == 0

@@ -10,6 +10,7 @@ import numpy as np
 from .._core.masks import has_mask, split_mask, unmasked_array
 from . import arrow, datetimes
 from .arrow import Chunk
+from .sparse import is_sparse
 
 _BLOCK = 1 << 16  # rows that are converted at a time
 _MIN_CHUNK = 1 << 13
@@ -124,6 +125,9 @@ def of_array(x: Any) -> Column:
         axes = len(x.shape) if hasattr(x, "shape") else memoryview(x).ndim
     except TypeError:
         raise TypeError(f"x: expected an array or a column, got {type(x).__name__}; pass numpy.array(x)") from None
+    if is_sparse(x):
+        raise TypeError("x: is a sparse matrix, which cannot be combined with by or offsets; pass the dense column x.toarray().ravel(), or "
+                        "the data and offsets=indptr of its CSR form to select from the stored entries of each row")
     if axes != 1:
         raise ValueError(f"x: has {axes} axes; groups require 1-D values")
     return Column([arrow.with_nulls(x, np.isnat(x)) if datetimes.is_time(x) else Chunk(x)], mask)

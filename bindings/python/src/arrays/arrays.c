@@ -140,6 +140,11 @@ static int has_masked_item(PyObject *items) {
 }
 
 static void refuse_object(const char *name, PyObject *object, int writable) {
+    if (!writable && PyObject_HasAttrString((PyObject *)Py_TYPE(object), "tocsr")) {
+        PyErr_Format(PyExc_TypeError, "%s: is a sparse matrix, which this call does not support; pass %s.toarray() to include its zeros. "
+                     "For its stored entries only, use topk, or pass the data and offsets=indptr of its CSR form", name, name);
+        return;
+    }
     const int is_list = !writable && (PyList_Check(object) || PyTuple_Check(object));
     const char *advice = is_list && has_masked_item(object) ? "; give numpy.ma.stack(%s) to keep the masks" : "; give numpy.array(%s)";
     PyObject *fix = is_list ? PyUnicode_FromFormat(advice, name) : PyUnicode_FromString("");

@@ -105,8 +105,10 @@ static int take(streaming *made, PyObject *object) {
     if (is_first) made->first_object = Py_NewRef(object);
     int failed = chunk->dtype != made->first.dtype;
     if (failed) {
-        PyErr_Format(PyExc_TypeError, "chunks: one has dtype %s, and the first has %s", st_py_dtype_name(chunk->dtype),
-                     st_py_dtype_name(made->first.dtype));
+        PyErr_Format(PyExc_TypeError,
+                     "chunks: one has dtype %s, and the first has %s; cast all to one dtype (integer columns become "
+                     "float64 in batches that have nulls)",
+                     st_py_dtype_name(chunk->dtype), st_py_dtype_name(made->first.dtype));
     } else {
         Py_BEGIN_ALLOW_THREADS status = visit(made, chunk);
         Py_END_ALLOW_THREADS failed = status != ST_OK;
