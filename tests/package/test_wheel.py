@@ -132,14 +132,15 @@ def test_what_is_in_the_wheel(wheel, committed):
     info = f"{DISTRIBUTION}.dist-info"
     folder = "bindings/python/"
     python_files = {name[len(folder):] for name in committed if name.startswith(folder + "spiraltorch/")}
-    assert {Path(name).suffix for name in python_files} <= {".py", ".pyi", ".typed"}
+    assert {Path(name).suffix for name in python_files} <= {".py", ".pyi", ".pxd", ".typed"}
+    headers = {f"spiraltorch/{name.removeprefix(folder)}" for name in committed if name.startswith(("include/", folder + "include/"))}
     with zipfile.ZipFile(wheel) as archive:
         names = set(archive.namelist())
-        assert names == python_files | {"spiraltorch/_engine.abi3.so", f"{info}/METADATA", f"{info}/WHEEL", f"{info}/RECORD",
-                                        f"{info}/licenses/LICENSE", f"{DISTRIBUTION}.data/scripts/spiraltorch"}
+        assert names == python_files | headers | {"spiraltorch/_engine.abi3.so", f"{info}/METADATA", f"{info}/WHEEL", f"{info}/RECORD",
+                                                  f"{info}/licenses/LICENSE", f"{DISTRIBUTION}.data/scripts/spiraltorch"}
         assert archive.read(f"{info}/licenses/LICENSE") == (ROOT / "LICENSE").read_bytes()
         metadata = email.message_from_bytes(archive.read(f"{info}/METADATA"))
-    assert {"spiraltorch/py.typed", "spiraltorch/__init__.py"} <= names
+    assert {"spiraltorch/py.typed", "spiraltorch/__init__.py", "spiraltorch/capi.pxd", "spiraltorch/include/spiraltorch_python.h"} <= names
     assert metadata["License-Expression"] == "AGPL-3.0-or-later" and metadata["Requires-Python"] == ">=3.11"
     pinned = re.search(r"^version=(\d+\.\d+)\.", (ROOT / "tools/get_wgpu.sh").read_text(encoding="utf-8"), re.M).group(1)
     for_models = [f'{each}; extra == "models"' for each in ("numpy", "huggingface_hub>=0.23", "tokenizers>=0.15", "pillow>=9.1")]

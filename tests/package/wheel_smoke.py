@@ -8,6 +8,7 @@ Prints one line about what ran; any difference is an AssertionError.
 """
 import array
 import math
+import os
 import platform
 import random
 import struct
@@ -61,6 +62,8 @@ def main():
                     for largest in (True, False):
                         check(chance, code, cols, k, largest)
                         cases += 1
+    for header in ("spiraltorch_python.h", "spiraltorch/rank.h"):
+        assert os.path.isfile(os.path.join(st.get_include(), header)), header
     features = st._engine.features()
     for feature in sys.argv[1:]:
         assert feature in features.splitlines(), f"{feature!r} is not among:\n{features}"
