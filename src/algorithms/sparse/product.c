@@ -38,7 +38,7 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
 static int32_t count_workers(const st_resources *resources, const st_product *product) {
     const st_csr *a = &product->a, *b = &product->b;
     const double terms = (double)a->stored * (1 + (double)b->stored / (double)(b->rows + 1)) + (double)a->rows * (double)product->k;
-    return terms < MIN_SHARED + (double)b->cols / 4 ? 1 : a->rows < resources->threads ? (int32_t)a->rows : resources->threads;
+    return terms < (double)MIN_SHARED + (double)b->cols / 4 ? 1 : a->rows < resources->threads ? (int32_t)a->rows : resources->threads;
 }
 
 static uint64_t in_cache_lines(uint64_t bytes) { return (bytes + 63) / 64 * 64; }
