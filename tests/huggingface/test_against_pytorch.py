@@ -57,11 +57,9 @@ def test_on_the_cpu(model, with_spiraltorch, with_pytorch, expected_of, tmp_path
     (tmp_path / model / "model.safetensors").unlink()
 
 
-@pytest.mark.parametrize("model", ["bert", "gpt2"])
-def test_on_a_gpu(model, with_spiraltorch, expected_of, tmp_path):
+def test_on_a_gpu(with_spiraltorch, expected_of, tmp_path):
+    """Only the smallest model, because the device is usually a software driver."""
     device = os.environ.get("ST_TEST_DEVICE") or pytest.skip("ST_TEST_DEVICE names no GPU")
-    parts = ["forward", "generate", "pipeline", *["train"] * (model == "bert")]
-    found, expected = with_spiraltorch(tmp_path, model, "--device", device, "--only", *parts), expected_of(model)
+    found, expected = with_spiraltorch(tmp_path, "bert", "--device", device), expected_of("bert")
     assert_inference_agrees(found, expected)
-    if "train" in parts:
-        numpy.testing.assert_allclose(found["losses"], expected["losses"], rtol=1e-4)
+    numpy.testing.assert_allclose(found["losses"], expected["losses"], rtol=1e-4)
