@@ -172,7 +172,7 @@ static void draw_nodes(strokes *on, const picture *of) {
     }
 }
 
-/* Names stand beside their nodes, where they cover the fewest other names and named nodes. */
+/* Names stand beside their nodes and inside the image, where they cover the fewest other names and named nodes. */
 static void draw_names(strokes *on, const picture *of) {
     double taken[2 * MAX_NAMES][4]; /* left, top, right, bottom */
     for (int i = 0; i < of->name_count; i++) {
@@ -190,7 +190,8 @@ static void draw_names(strokes *on, const picture *of) {
         for (int way = 0; way < 64; way++) {
             const int ring = 1 + way / 16;
             const double away = height * ring, turn = way % 16 * 0.3927;
-            const double at[2] = {node[0] + (away + half) * cos(turn), node[1] + away * sin(turn)};
+            const double at[2] = {fmax(half, fmin(SIDE - half, node[0] + (away + half) * cos(turn))),
+                                  fmax(height, fmin(SIDE - height, node[1] + away * sin(turn)))};
             double cost = away / height + (hypot(at[0] - SIDE / 2.0, at[1] - SIDE / 2.0) + half > 0.5 * SIDE ? 50 : 0);
             for (int other = 0; other < of->name_count + i; other++) {
                 const double wide = fmin(at[0] + half, taken[other][2]) - fmax(at[0] - half, taken[other][0]);

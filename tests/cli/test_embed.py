@@ -141,6 +141,16 @@ def test_pictures(tmp_path):
     assert "is a folder" in error("embed", "--picture", tmp_path, input=text, status=1)
 
 
+def test_long_names_stay_inside_the_picture(tmp_path):
+    image = pytest.importorskip("matplotlib.image")
+    text = table([(f"src/algorithms/a_long_folder_name_{i}", "src") for i in range(12)])
+    done = run("embed", "-q", "--picture", tmp_path / "map.png", "-o", tmp_path / "places.tsv", input=text)
+    if "cannot draw plots" in done.err:
+        pytest.skip("built without pictures")
+    pixels = image.imread(tmp_path / "map.png")
+    assert pixels[:, [0, -1]].min() > 0.9 and pixels[[0, -1]].min() > 0.9
+
+
 def test_refusals(tmp_path):
     out = tmp_path / "places.tsv"
     out.write_text("as it was\n")
