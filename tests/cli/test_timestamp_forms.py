@@ -24,7 +24,7 @@ FORMS = [
     ("%a, %d %b %Y %H:%M:%S +0200", 2), ("%a, %d %b %Y %H:%M:%S GMT", 0), ("%A, %d-%b-%y %H:%M:%S GMT", 0),
     ("%a %b %d %Y %H:%M:%S GMT+0100 (Central European Standard Time)", 1), ("%Y-%m-%d %H:%M:%S CET", 1), ("%Y-%m-%d %H:%M:%S PDT", -7),
     ("%Y-%m-%d %H:%M:%S ACST", 9.5), ("%Y-%m-%d %H:%M:%S UTC+2", 2), ("%Y-%m-%d %H:%M:%S +0000 UTC", 0),
-    ("%Y-%m-%d %H:%M:%S +0800 CST", 8), ("%Y-%m-%dT%H:%M:%S+01:00[Europe/Paris]", 1),
+    ("%Y-%m-%dT%H:%M:%S[UTC]", 0), ("%Y-%m-%d %H:%M:%S +0800 CST", 8), ("%Y-%m-%dT%H:%M:%S+01:00[Europe/Paris]", 1),
 ]
 START, STEP, ROWS = datetime(2024, 3, 14, 22, 58), 420, 160  # passes midnight and noon
 

@@ -64,6 +64,8 @@ static uint64_t read_all(const char *path, const st_delimited_options *options, 
     return sum;
 }
 
+static int32_t is_cut(void) { return 1; }
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes) {
     static const char delimiters[] = {0, 0, 0, 0, ',', ';', '\t', ' '};
     static const char *const columns[] = {NULL, "1", "2", "a", "b", "3", "x y", "a\"b"};
@@ -95,6 +97,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes) {
     require(sum ==
             read_all(sources.file_path, &options, &(st_delimited_tuning){.isa = best, .threads = 3, .piece_bytes = 1 + data[2] / 16}));
     require(sum == read_all(sources.pipe_path, &options, &(st_delimited_tuning){.isa = best, .threads = 3, .piece_bytes = 1 << 16}));
+    st_delimited_options interrupted = options; /* drops an incomplete last line */
+    interrupted.is_cut = is_cut;
+    read_all(sources.file_path, &interrupted, &(st_delimited_tuning){.isa = best, .threads = 1, .piece_bytes = 1 + data[2] / 16});
     two_sources_close(&sources);
     return 0;
 }

@@ -100,7 +100,8 @@ static const char *list_line_1(const table *in, char *list, size_t size) {
         char shown[48];
         st_trim_blanks(&field.text, &field.length);
         st_show_name(shown, sizeof shown, field.text, field.length);
-        used += (size_t)snprintf(list + used, size - used, "%s%s", fields.count > 1 ? ", " : "", shown);
+        const char *const quote = field.is_quoted && strchr(shown, ',') != NULL ? "\"" : "";
+        used += (size_t)snprintf(list + used, size - used, "%s%s%s%s", fields.count > 1 ? ", " : "", quote, shown, quote);
         if (used < size) continue;
         memcpy(list + size - 4, "...", 4);
         break;

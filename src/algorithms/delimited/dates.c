@@ -207,10 +207,13 @@ static void take_optional_zone(parser *state) {
     st_date_cursor after = state->in;
     int offset;
     st_take_spaces(&after);
+    const int is_bracketed_utc = after.end - after.at >= 5 && memcmp(after.at, "[UTC]", 5) == 0;
+    if (is_bracketed_utc) after.at++;
     st_date_cursor name = after;
     const int is_word = st_peek(&after, 0) >= 'A' && st_peek(&after, 1) >= 'A';
     if (state->is_in_line && is_word && st_take_zone_name(&name, &offset) != ST_ZONE_KNOWN) return;
     if ((state->fields.parts & ST_TIME_HAS_ZONE) != 0 || !st_take_zone(&after, &state->fields)) return;
+    if (is_bracketed_utc) st_take(&after, ']');
     state->in = after;
     skip_zone_comment(state);
 }

@@ -181,7 +181,56 @@ int st_first_line_has_names(const st_dialect *dialect, const st_first_lines *lin
     return columns > 1;
 }
 
-int st_preamble_skip(const st_delimited_options *options, const st_dialect *from, st_plain_text *text) {
+/* Whether the first column rises as the times of samples do. *is_whole: it has only integers, which may also be years, ages or ids. */
+static int has_rising_times(const st_dialect *dialect, const st_first_lines *body, int *is_whole) {
+    enum { ENOUGH = 16 };
+    double before = -INFINITY, value;
+    uint32_t rest;
+    int dates = 0;
+    *is_whole = 1;
+    for (int at = 0; at < ENOUGH; at++) {
+        if (at == body->count) return 0;
+        const st_plain_field cell = field_at(dialect, body->text, &body->records[at], 0);
+        const st_cell_rules rules = {.cells = ST_CELLS_NUMBERS, .decimal = memchr(cell.text, ',', cell.length) != NULL ? ',' : '.'};
+        if (memchr(cell.text, ':', cell.length) != NULL && st_cell_classify(&dialect->cells, &cell) == ST_LOOKS_DATE) {
+            dates++;
+            continue;
+        }
+        if (st_cell_read(&rules, cell.text, cell.length, &value, &rest) != ST_CELL_NUMBER || !(value > before)) return 0;
+        *is_whole &= value == floor(value);
+        before = value;
+    }
+    *is_whole &= dates == 0;
+    return dates == 0 || dates == ENOUGH;
+}
+
+enum { NO_SETTINGS, SETTINGS, DOUBTFUL_SETTINGS };
+
+/*
+ * Whether the lines of `text` above `body` are settings, and the data have no header. Either all are narrower than the data, or they are
+ * key,value pairs, some with a number, above times and samples.
+ */
+static int find_settings(const st_dialect *dialect, st_plain_text text, const st_first_lines *body, int64_t columns) {
+    st_plain_record record;
+    int has_value = 0, is_whole;
+    text.length = body->records[0].start;
+    text.is_whole = 1;
+    for (int found; (found = st_plain_next(dialect, &text, &record)) != ST_PLAIN_END;) {
+        if (found != ST_PLAIN_RECORD) return NO_SETTINGS;
+        st_plain_fields fields = st_plain_fields_of(dialect, text.text + record.start, record.length);
+        st_plain_field field;
+        while (st_plain_fields_next(&fields, &field)) {
+            const int looks = st_cell_classify(&dialect->cells, &field);
+            if (fields.count == 1 ? looks == ST_LOOKS_MISSING : fields.count > 2 && fields.count >= columns) return NO_SETTINGS;
+            has_value |= fields.count == 2 && is_value(looks);
+        }
+    }
+    if (columns > 2) return SETTINGS;
+    if (!has_value || !has_rising_times(dialect, body, &is_whole)) return NO_SETTINGS;
+    return is_whole ? DOUBTFUL_SETTINGS : SETTINGS;
+}
+
+int st_preamble_skip(const st_delimited_options *options, st_dialect *from, st_plain_text *text) {
     st_plain_text data = *text, last = *text, before_last = *text;
     st_dialect dialect = *from;
     st_first_lines lines;
@@ -199,11 +248,23 @@ int st_preamble_skip(const st_delimited_options *options, const st_dialect *from
     st_first_lines_read(&dialect, &data, &lines);
     const int64_t columns = count_data_columns(&dialect, &lines);
     if (columns == 0) return 0;
+    const long long data_line = lines.records[0].line;
+    const int settings = options->header == ST_HEADER_AUTO ? find_settings(&dialect, *text, &lines, columns) : NO_SETTINGS;
     st_first_lines_read(&dialect, &before_last, &lines);
     const int has_units = has_units_row(&dialect, &lines);
     if (has_units && above == 2) return 0;
     st_first_lines_read(&dialect, &last, &lines);
-    if (!has_units && !st_first_line_has_names(&dialect, &lines, columns)) return 0;
-    *text = has_units ? before_last : last;
-    return 1;
+    if (has_units || st_first_line_has_names(&dialect, &lines, columns)) {
+        *text = has_units ? before_last : last;
+        return 1;
+    }
+    st_first_lines_read(&dialect, text, &lines);
+    if (settings == NO_SETTINGS || st_columns_stand_in(options, &lines, &dialect)) return 0;
+    if (settings == SETTINGS) {
+        *text = data;
+        return 1;
+    }
+    st_dialect_note(from, "the lines above line %lld were taken as part of the table; if they are settings, add options.skip_lines %lld",
+                    data_line, data_line - 1);
+    return 0;
 }

@@ -199,9 +199,9 @@ static int find_table(const st_delimited_options *options, const char *file, con
     other.note[0] = '\0';
     const int are_there = st_columns_are_there(options, lines, dialect);
     if (are_there && skips_any_text(options)) return is_total(dialect, lines) && skip_title(options, file, from, lines, dialect);
-    const int has_preamble = options->header != ST_HEADER_NO && (options->column != NULL || options->by != NULL) &&
-                             st_preamble_skip(options, dialect, &text) && read_first(options, file, &text, &later, &other) == ST_OK &&
-                             later.count > 0;
+    const int is_table = options->column != NULL || options->by != NULL || dialect->fields > 1;
+    const int has_preamble = options->header != ST_HEADER_NO && is_table && st_preamble_skip(options, dialect, &text) &&
+                             read_first(options, file, &text, &later, &other) == ST_OK && later.count > 0;
     if (!has_preamble || !st_columns_are_there(options, &later, &other)) {
         const int may_be_title = options->header == ST_HEADER_AUTO && st_cells_are_numbers(options->cells) &&
                                  is_padded_title(dialect, lines) && !st_columns_stand_in(options, lines, dialect);

@@ -87,8 +87,8 @@ void st_blanks_try(const st_delimited_options *options, const st_plain_text *tex
  */
 void st_header_find(const st_delimited_options *options, const st_first_lines *lines, int is_named, st_dialect *dialect);
 
-/* Advances `text` to the header, if a preamble precedes it. Otherwise returns 0. */
-int st_preamble_skip(const st_delimited_options *options, const st_dialect *dialect, st_plain_text *text);
+/* Advances `text` past a preamble, to the header or to data without one. Otherwise returns 0, and adds a note if there may be one. */
+int st_preamble_skip(const st_delimited_options *options, st_dialect *dialect, st_plain_text *text);
 
 /* Whether line 1 has a name for each of several columns. The first may be empty. */
 int st_first_line_has_names(const st_dialect *dialect, const st_first_lines *lines, int64_t columns);

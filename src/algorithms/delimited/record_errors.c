@@ -32,9 +32,12 @@ static st_status fail_fields(const st_text_chunk *piece, const st_record_rules *
             ST_E_FORMAT,
             "%s, line %lld: has %zu fields, and %s has 1; if the comma is part of a number, --decimal , or --thousands , reads it", file,
             line, piece->trouble_length, what);
+    char skip[96] = "";
+    if (line == dialect->table_line + 1) /* a serial capture often begins in the middle of a line */
+        snprintf(skip, sizeof skip, "; if the table begins at this line, add options.skip_lines %lld", line - 1);
     return st_fail(ST_E_FORMAT,
-                   "%s, line %lld: has %zu fields, and %s has %lld; quote a field that contains the delimiter, or specify the delimiter",
-                   file, line, piece->trouble_length, what, (long long)dialect->fields - dialect->has_row_names);
+                   "%s, line %lld: has %zu fields, and %s has %lld; quote a field that contains the delimiter, or specify the delimiter%s",
+                   file, line, piece->trouble_length, what, (long long)dialect->fields - dialect->has_row_names, skip);
 }
 
 static int is_one_of(char c, const char *set) { return c != '\0' && strchr(set, c) != NULL; }

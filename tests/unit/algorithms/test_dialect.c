@@ -246,7 +246,7 @@ static void test_lists_of_columns(void **state) {
     }
     options.show = "name,weight";
     assert_int_equal(find(&options, text, strlen(text), 1, &dialect), ST_E_ARGUMENT);
-    assert_non_null(strstr(st_last_message(), "options.show: list has no column \"weight\"; it has: city, state, city, state, name"));
+    assert_non_null(strstr(st_last_message(), "options.show: list has no column \"weight\"; it has: city, state, \"city, state\", name"));
 }
 
 static void test_decimal_commas(void **state) {
