@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "commands.h"
@@ -121,6 +120,7 @@ static int embed(const wish *want) {
     st_embedding_quality quality = {.struct_size = sizeof quality};
     int status = want->output != NULL ? st_cli_check_writable(name, want->output) : ST_CLI_OK;
     if (status == ST_CLI_OK && want->picture != NULL) status = st_embedding_plot_check(name, want->picture);
+    if (status == ST_CLI_OK && !want->input.quiet) st_cli_note_picture(name, want->picture);
     if (status == ST_CLI_OK) status = st_edge_list_read(&table, &want->input, want->child, want->parent);
     if (status == ST_CLI_OK) status = create_context(want, &context);
     const int64_t start = (int64_t)st_cli_now();
@@ -191,13 +191,7 @@ static int show_near(const wish *want) {
 /* ---- the command ---- */
 
 static int check(wish *want) {
-    if (want->input.path == NULL) {
-        struct stat about;
-        const int has_input =
-            fstat(STDIN_FILENO, &about) == 0 && (S_ISFIFO(about.st_mode) || S_ISREG(about.st_mode) || S_ISSOCK(about.st_mode));
-        if (!has_input) return st_cli_usage(name, "INPUT: missing; name a file, or pipe something in; see usage: spiraltorch embed --help");
-        want->input.path = "-";
-    }
+    if (st_cli_default_input(name, &want->input.path) != ST_CLI_OK) return ST_CLI_USAGE;
     if (want->near == NULL && want->has_k) return st_cli_usage(name, "-k: sets the number of neighbors for --near; add --near NAME");
     if (want->near != NULL &&
         (want->output != NULL || want->picture != NULL || want->test != NULL || want->child != NULL || want->parent != NULL))

@@ -10,7 +10,7 @@
 
 #include "picture/poincare_plot.h"
 
-int st_embedding_plot_check(const char *command, const char *path) { return st_cli_check_picture(command, path); }
+int st_embedding_plot_check(const char *command, const char *path) { return st_cli_check_writable(command, path); }
 
 /* The highest node above one, by way of `above`, which gets shorter on the way. */
 static int64_t find_top(int64_t *above, int64_t node) {

@@ -70,17 +70,19 @@ static int has_plain_peaks(const wish *want, const st_signal *signal) { return w
 static void tell_of_times(const wish *want, const st_signal *signal) {
     const char *const column = signal->time.name, *const unit = signal->time.is_in_seconds ? " s" : "";
     const double step = signal->time.step;
-    char hint[2 * ST_SIGNAL_NAME] = "";
+    char hint[ST_TIME_ARGUMENT + 2 * ST_SIGNAL_NAME] = "", argument[ST_TIME_ARGUMENT], spacing[64] = "irregular steps of about";
     if (step == 0) return;
     if (signal->rate == 0)
-        snprintf(hint, sizeof hint, "; frequencies are cycles per step, and with --time %s %s", column, *unit ? "Hz" : "in its unit");
+        snprintf(hint, sizeof hint, "; frequencies are cycles per step, and with --time %s %s", st_time_argument(column, argument),
+                 *unit ? "Hz" : "in its unit");
     if (signal->places == NULL) {
         if (*hint && first_analysis(want) != NULL) st_signal_note(signal, "column %s has steps of %.7g%s%s", column, step, unit, hint);
         return;
     }
     const int are_used = !wants_transform(want) && !want->density && !has_plain_peaks(want, signal);
-    st_signal_note(signal, "rows are uneven: column %s has %lld times over %.0f steps of %.7g%s; %s%s", column, (long long)signal->cols,
-                   signal->places[signal->cols - 1] + 1, step, unit,
+    const double span = round(signal->places[signal->cols - 1] + 1);
+    if (span != (double)signal->cols) snprintf(spacing, sizeof spacing, "%lld times over %.0f steps of", (long long)signal->cols, span);
+    st_signal_note(signal, "rows are uneven: column %s has %s %.7g%s; %s%s", column, spacing, step, unit,
                    are_used ? "these times are used (--time none assumes even spacing)"
                             : "even spacing is assumed, which shifts frequencies (fitted --peaks use the times)",
                    are_used ? hint : "");
@@ -98,6 +100,7 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
                                       .again = is_table,
                                       .defers_text = is_table,
                                       .time_column = wants_times(want) ? want->time : NULL,
+                                      .allows_partial = want->output == NULL,
                                       .takes_complex = 1,
                                       .takes_wav = 1,
                                       .quiet = want->quiet};
@@ -119,6 +122,7 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
     if (want->rate_text) {
         signal->rate = want->rate;
         signal->is_in_seconds = input->is_wav;
+        signal->time.unit[0] = '\0';
     }
     warn_of_channels(signal);
     tell_of_times(want, signal);
@@ -246,6 +250,12 @@ static int check_picture(const char *option, const char *path) {
     return st_signal_picture_check(name, path);
 }
 
+static void note_extensions(const wish *want) {
+    if (want->output) st_cli_note_extension(name, want->output, ".npy", "a NumPy array");
+    st_cli_note_picture(name, want->picture);
+    st_cli_note_picture(name, want->spectrogram);
+}
+
 static int check(wish *want) {
     want->rate = 1;
     int status = read_number("--order", want->order_text, &want->order);
@@ -262,7 +272,7 @@ static int check(wish *want) {
         return st_cli_usage(name, "--json: prints the result, but -o writes it to a file; leave one of them out");
     if (want->output && (!*want->output || strcmp(want->output, "-") == 0))
         return st_cli_usage(name, "-o: '%s' names no file; give one, as in -o spectrum.npy, or leave it out to print", want->output);
-    if (want->output) st_cli_note_extension(name, want->output, ".npy", "a NumPy array");
+    if (!want->quiet) note_extensions(want);
     status = st_text_setup_check(&want->text, name);
     want->text.options.day = want->has_day ? ST_DAY_FIRST + want->day : ST_DAY_AUTO;
     want->text.options.is_series = 1;
@@ -341,17 +351,17 @@ int st_cli_fft(int argc, char **argv) {
          0, NULL, NULL},
         {"threads", 0, ST_OPTION_NUMBER, "N", "maximum number of threads; default: ST_NUM_THREADS, or all CPUs", &want.threads, 1, 4096,
          NULL, NULL},
-        {"quiet", 'q', ST_OPTION_FLAG, NULL, "no progress on standard error", &want.quiet, 0, 0, NULL, NULL},
+        {"quiet", 'q', ST_OPTION_FLAG, NULL, "no progress and no notes on standard error", &want.quiet, 0, 0, NULL, NULL},
     };
     st_option options[ST_TEXT_SETUP_OPTIONS + sizeof own / sizeof own[0]];
     memcpy(options, own, sizeof own);
     const int32_t count = (int32_t)(sizeof own / sizeof own[0]);
     const st_command command = {
         .name = name,
-        .usage = "[options] INPUT",
+        .usage = "[options] [INPUT]",
         .about = "Computes the discrete Fourier transform of signals of any length. Prints position, real part and imaginary part.\n"
                  "With --peaks K, prints the frequency, period and amplitude of the strongest oscillations.\n",
-        .notes = "INPUT is a file, or - for standard input: a real or complex .npy array; a .wav file, with one row per channel\n"
+        .notes = "INPUT is a file, or a pipe (also named -): a real or complex .npy array; a .wav file, with one row per channel\n"
                  "and its own sample rate; or text, with one number per line or a table with --column. Rows of units and preambles\n"
                  "are detected. The whole input is held in memory. float32 and complex64 are transformed in single precision.\n"
                  "Peaks are fitted together with the mean and a linear trend. A table with a time column may have lost rows.\n"
@@ -366,10 +376,10 @@ int st_cli_fft(int argc, char **argv) {
         .options = options,
         .option_count = count + add_text_options(&want.text, options + count),
         .operand = "INPUT",
-        .operands_low = 1,
         .operands_high = 1,
     };
     int status = st_options_read(&command, argc, argv, &want.path);
+    if (status == ST_CLI_OK) status = st_cli_default_input(name, &want.path);
     if (status == ST_CLI_OK) status = check(&want);
     if (status != ST_CLI_OK) return status;
     st_interrupt_watch();

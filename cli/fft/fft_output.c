@@ -80,6 +80,26 @@ static void write_peak(const void *of, int64_t line, int32_t column, char text[3
         snprintf(text, 32, "%.7g", column == 1 ? frequency : column == 2 ? 1 / frequency : peak->amplitude);
 }
 
+static void label_line(const void *of, int64_t line, char text[ST_HEADING_BYTES]) {
+    const results *all = of;
+    const st_signal *signal = all->signal;
+    const int64_t row = all->found != NULL ? all->printed[line] / all->found->k : line / signal->cols;
+    st_terminal_heading(text, signal->names[row], all->found != NULL && shared_unit(signal) == NULL ? signal->units[row] : NULL);
+}
+
+/* On a terminal, signals from the columns of a table have their names instead of row numbers. */
+static void use_names(const results *all, st_columns *columns) {
+    if (!all->is_numbered || all->signal->names[0][0] == '\0') return;
+    columns->names[0] = "column";
+    columns->label = label_line;
+}
+
+static const char *frequency_unit(const st_signal *signal, char unit[ST_HEADING_BYTES]) {
+    if (signal->time.unit[0] == '\0') return signal->is_in_seconds ? "Hz" : NULL;
+    snprintf(unit, ST_HEADING_BYTES, "1/%s", signal->time.unit);
+    return unit;
+}
+
 /* ---- the ways out ---------------------------------------------------------------------------------------------------------- */
 
 static int finish_json(const results *all, st_json_writer *json) {
@@ -170,7 +190,9 @@ int st_results_put_signal(const st_results *how, const st_signal *signal) {
     st_columns columns = {
         .count = 2 + signal->is_complex + all.is_numbered, .lines = all.rows * signal->cols, .write = write_result, .of = &all};
     memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
-    columns.units[all.is_numbered] = how->has_frequencies && signal->is_in_seconds ? "Hz" : NULL;
+    char unit[ST_HEADING_BYTES];
+    columns.units[all.is_numbered] = how->has_frequencies ? frequency_unit(signal, unit) : NULL;
+    use_names(&all, &columns);
     return st_columns_print(&columns);
 }
 
@@ -182,7 +204,9 @@ int st_results_put_peaks(const st_results *how, const st_signal *signal, const s
     if (how->json) return print_peaks_json(&all);
     st_columns columns = {.count = 3 + all.is_numbered, .write = write_peak, .of = &all};
     memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
-    const char *const units[] = {signal->is_in_seconds ? "Hz" : NULL, signal->is_in_seconds ? "s" : NULL, shared_unit(signal)};
+    char unit[ST_HEADING_BYTES];
+    const char *const units[] = {frequency_unit(signal, unit), signal->is_in_seconds ? "s" : signal->time.unit, shared_unit(signal)};
+    use_names(&all, &columns);
     memcpy(columns.units + all.is_numbered, units, sizeof units);
     all.printed = calloc((size_t)(all.rows * peaks->k) + 1, sizeof *all.printed);
     if (all.printed == NULL) return st_signal_no_memory(signal);

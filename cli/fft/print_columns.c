@@ -9,12 +9,15 @@
 #include "io/sink_forms.h"
 #include "support/interrupt.h"
 #include "support/options.h"
-#include "support/terminal.h"
 #include "text/escape_text.h"
 
 /* Returns a cell's text. Line -1 is the header. */
 static const char *cell_of(const st_columns *columns, int64_t line, int32_t column, int is_table, char text[ST_HEADING_BYTES]) {
     if (line < 0) return st_terminal_heading(text, columns->names[column], columns->units[column]);
+    if (is_table && column == 0 && columns->label != NULL) {
+        columns->label(columns->of, line, text);
+        return text;
+    }
     columns->write(columns->of, line, column, text);
     if (is_table) st_terminal_round(text);
     return text;

@@ -5,6 +5,8 @@
 
 #include <stdint.h>
 
+#include "support/terminal.h"
+
 enum { ST_MOST_COLUMNS = 4 };
 
 typedef struct st_columns {
@@ -13,6 +15,7 @@ typedef struct st_columns {
     const char *units[ST_MOST_COLUMNS]; /* NULL or "": none */
     int64_t lines;
     void (*write)(const void *of, int64_t line, int32_t column, char text[32]); /* a C string; called twice for a table */
+    void (*label)(const void *of, int64_t line, char text[ST_HEADING_BYTES]);   /* replaces column 0 of a table; may be NULL */
     const void *of;
 } st_columns;
 

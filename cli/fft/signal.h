@@ -27,7 +27,8 @@ typedef struct st_signal {
     double interval; /* seconds per step of a table's first column, if its header says so; otherwise 0 */
     struct {
         char name[ST_SIGNAL_NAME];
-        double step; /* in the time column's unit; 0 without a time column */
+        char unit[ST_SIGNAL_NAME]; /* the rate is per this unit, if the file gives one other than seconds; otherwise empty */
+        double step;               /* in the time column's unit; 0 without a time column */
         int32_t is_in_seconds;
     } time;
     char names[ST_SIGNAL_COLUMNS][ST_SIGNAL_NAME]; /* column names if the rows come from a table; otherwise empty */

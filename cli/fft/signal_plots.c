@@ -20,15 +20,15 @@ enum { MOST_CURVES = 8, MOST_SPECTROGRAMS = 4, MOST_NAMED = 12, MIN_BINS = 32, T
 /* Decibels from the top of a chart to its bottom, at most. */
 static const double curves_range = 140, spectrogram_range = 90;
 
-int st_signal_picture_check(const char *command, const char *path) { return st_cli_check_picture(command, path); }
+int st_signal_picture_check(const char *command, const char *path) { return st_cli_check_writable(command, path); }
 
 /* What time is counted in. */
 static void name_unit(const st_signal *signal, char unit[TEXT]) {
     const int is_the_columns = signal->time.step > 0 && signal->rate == 1 / signal->time.step;
-    snprintf(unit, TEXT, "%s%s", signal->rate == 0 ? "sample" : "unit of ",
-             signal->rate == 0 ? ""
-             : is_the_columns  ? signal->time.name
-                               : "time");
+    if (signal->rate == 0 || signal->time.unit[0] != '\0')
+        snprintf(unit, TEXT, "%s", signal->rate == 0 ? "sample" : signal->time.unit);
+    else
+        snprintf(unit, TEXT, "unit of %s", is_the_columns ? signal->time.name : "time");
 }
 
 static void name_frequencies(const st_signal *signal, char title[2 * TEXT]) {

@@ -13,6 +13,7 @@
 #include "fft/time_reader.h"
 #include "support/interrupt.h"
 #include "support/options.h"
+#include "support/shell_quote.h"
 
 /* Pauses may make the times span so many steps for each row, or LEAST_SPAN: transforms take memory by the span. */
 enum { SPAN_A_ROW = 16, LEAST_SPAN = 1 << 20 };
@@ -35,6 +36,11 @@ typedef struct timeline {
     char *is_doubled; /* for each row; NULL if none is */
     double mean_rate; /* if timestamps repeat; otherwise 0 */
 } timeline;
+
+const char *st_time_argument(const char *name, char argument[ST_TIME_ARGUMENT]) {
+    st_shell_quote(argument, ST_TIME_ARGUMENT, name, strlen(name));
+    return argument;
+}
 
 /* Whether a row of units or the name says that the numbers are seconds. */
 static int is_labeled_seconds(const st_time_cells *column) {
@@ -122,27 +128,28 @@ static void note_repairs(const st_signal *signal, const timeline *line) {
 }
 
 static void note_assumptions(const st_signal *signal, const timeline *line, double step) {
-    char day[32];
+    char day[32], argument[ST_TIME_ARGUMENT];
+    st_time_argument(line->column.name, argument);
     note_repairs(signal, line);
     if (line->is_sequence) st_signal_note(signal, "the header's Increment gives a sample rate of %.7g Hz", 1 / signal->interval);
     if (line->column.unit[0] != '\0' && !line->is_in_seconds && !is_labeled_seconds(&line->column))
-        st_signal_note(signal, "column %s is in %s; with --time %s, frequencies are per %s", line->column.name, line->column.unit,
-                       line->column.name, line->column.unit);
+        st_signal_note(signal, "column %s is in %s; with --time %s, frequencies are per %s", line->column.name, line->column.unit, argument,
+                       line->column.unit);
     if (may_be_excel_dates(line, step))
         st_signal_note(signal, "column %s may have Excel's serial dates, whose unit is a day; with --time %s, frequencies are per day",
-                       line->column.name, line->column.name);
+                       line->column.name, argument);
     if (line->layout != NULL && !line->layout->is_certain)
         st_signal_note(signal, "column %s was read as %s; --time %s --time-as number reads plain numbers%s", line->column.name,
-                       line->layout->name, line->column.name,
+                       line->layout->name, argument,
                        strchr("DM", line->layout->name[0]) != NULL ? ", and --type dmy or mdy sets the order" : "");
     if (line->may_be_hours)
         st_signal_note(signal, "column %s was read as minutes and seconds; --time %s --time-as hh:mm reads hours and minutes",
-                       line->column.name, line->column.name);
+                       line->column.name, argument);
     if (line->dst_jumps == 0) return;
     st_format_date(line->first_dst_jump, 0, day);
     st_signal_note(signal,
                    "column %s jumps by an hour on %.10s%s, which was taken as daylight saving time; --time %s --time-as utc keeps it",
-                   line->column.name, day, line->dst_jumps > 1 ? " and later" : "", line->column.name);
+                   line->column.name, day, line->dst_jumps > 1 ? " and later" : "", argument);
 }
 
 static int compare(const void *a, const void *b) {
@@ -225,7 +232,7 @@ static int use_times(st_signal *signal, const st_input *table, timeline *line, i
     if (!is_named && !line->is_dates && !usual.is_regular) {
         if (usual.is_grid && !usual.is_rounded && span > (double)times->count)
             st_signal_note(signal, "even spacing is assumed; if column %s has their times, some are lost: add --time %s", line->column.name,
-                           line->column.name);
+                           st_time_argument(line->column.name, (char[ST_TIME_ARGUMENT]){0}));
         return ST_CLI_OK;
     }
     if (isfinite(1 / step) && span <= fmax(LEAST_SPAN, SPAN_A_ROW * (double)times->count)) {
@@ -340,6 +347,7 @@ static int read_and_settle(st_signal *signal, const st_input *table, timeline *l
     if ((column != NULL || line->is_sequence) && signal->time.step > 0) {
         signal->rate = 1 / signal->time.step;
         signal->is_in_seconds = signal->time.is_in_seconds;
+        if (!signal->is_in_seconds) snprintf(signal->time.unit, sizeof signal->time.unit, "%s", line->column.unit);
     }
     return status;
 }

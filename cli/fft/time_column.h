@@ -16,4 +16,8 @@ extern const char *const st_time_readings[];
  */
 int st_time_column_read(st_signal *signal, const st_input *table, const char *column, int32_t reading, const char *format);
 
+/* Writes a column's name as a shell word, for a note that suggests --time. Returns argument. */
+enum { ST_TIME_ARGUMENT = 4 * ST_SIGNAL_NAME + 3 };
+const char *st_time_argument(const char *name, char argument[ST_TIME_ARGUMENT]);
+
 #endif

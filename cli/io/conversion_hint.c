@@ -8,6 +8,7 @@
 
 #include "io/input_files.h"
 #include "support/options.h"
+#include "support/shell_quote.h"
 
 enum { MAX_ARGUMENTS = 64, LINE_BYTES = 1500 };
 
@@ -15,9 +16,9 @@ static const char *arguments[MAX_ARGUMENTS];
 static int argument_count;
 
 #define PANDAS(read) "python3 -c 'import pandas,sys;pandas." read "(sys.argv[1]).to_csv(sys.stdout,index=False)'"
-#define RECORDS(modules, record)                                                                                                           \
+#define RECORDS(modules, getter)                                                                                                           \
     "python3 -c 'import csv," modules ",sys;k=sys.argv[1:];w=csv.writer(sys.stdout);w.writerow(k);"                                        \
-    "w.writerows(map(" record ".get,k) for s in sys.stdin if s.strip())'"
+    "w.writerows(map(" getter ",k) for s in sys.stdin if s.strip())'"
 
 typedef struct converter {
     const char *format; /* as the library's message names it */
@@ -26,8 +27,9 @@ typedef struct converter {
 } converter;
 
 static const converter converters[] = {
-    {"a file of JSON lines", RECORDS("json", "json.loads(s)"), 1},
-    {"a logfmt file", RECORDS("re", "{n:q or v for n,q,v in re.findall(r\"([^\\s=]+)=(?:\\\"((?:\\\\.|[^\\\"])*)\\\"|(\\S*))\",s)}"), 1},
+    {"a file of JSON lines", RECORDS("json", "json.loads(s).get"), 1},
+    {"a logfmt file", RECORDS("re", "{n:q or v for n,q,v in re.findall(r\"([^\\s=]+)=(?:\\\"((?:\\\\.|[^\\\"])*)\\\"|(\\S*))\",s)}.get"),
+     1},
     {"a JSON file", PANDAS("read_json"), 0},
     {"a Parquet file", PANDAS("read_parquet"), 0},
     {"an Arrow file", PANDAS("read_feather"), 0},
@@ -40,6 +42,11 @@ static const converter converters[] = {
     {"compressed by xz", "xz -dc", 0},
     {"compressed by lz4", "lz4 -dc", 0},
 };
+
+/* For JSON lines if a name has a dot: a.b is the key "a.b", or else b in the object a. */
+static const char nested_json[] =
+    RECORDS("functools,json",
+            "lambda n,r=json.loads(s):r.get(n,functools.reduce(lambda v,p:v.get(p) if type(v)==dict else None,n.split(\".\"),r))");
 
 typedef struct line {
     char text[LINE_BYTES];
@@ -59,11 +66,9 @@ static void add_text(line *to, const char *text) { add(to, text, strlen(text)); 
 
 /* Appends one word, quoted for a POSIX shell if necessary. */
 static void add_quoted(line *to, const char *word, size_t length) {
-    static const char safe[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+.,/:@";
-    const char *quote = length > 0 && strspn(word, safe) >= length ? "" : "'";
-    add_text(to, quote);
-    for (size_t i = 0; i < length; i++) add(to, word[i] == '\'' ? "'\\''" : word + i, word[i] == '\'' ? 4 : 1);
-    add_text(to, quote);
+    char quoted[LINE_BYTES];
+    to->is_unusable |= !st_shell_quote(quoted, sizeof quoted, word, length);
+    add_text(to, quoted);
 }
 
 /* "./" keeps a name from being taken for an option, a URL or a remote host. */
@@ -110,13 +115,16 @@ static const char *decompressor_of(const char *path) {
 /* Returns 0 if the converter needs the names of columns, and the user gave none. */
 static int add_converter(line *to, const converter *found, const st_input_options *options) {
     const char *decompressor = found->takes_columns ? decompressor_of(options->path) : NULL;
+    line columns = {.length = 0};
+    if (found->takes_columns && !add_columns(&columns, options)) return 0;
     if (decompressor != NULL) {
         add_path(to, decompressor, options->path);
         add_text(to, " | ");
     }
-    add_text(to, found->command);
-    if (found->takes_columns && !add_columns(to, options)) return 0;
-    if (decompressor == NULL) add_path(to, found->takes_columns ? " <" : " ", options->path);
+    add_text(to, found == &converters[0] && strchr(columns.text, '.') != NULL ? nested_json : found->command);
+    add_text(to, columns.text);
+    to->is_unusable |= columns.is_unusable;
+    if (decompressor == NULL && strcmp(options->path, "-") != 0) add_path(to, found->takes_columns ? " <" : " ", options->path);
     return 1;
 }
 
@@ -138,14 +146,18 @@ static const converter *find_converter(const char *message) {
     return NULL;
 }
 
-int st_conversion_hint_print(const st_input_options *options, const char *message) {
+int st_conversion_hint_print(const st_input *input, const char *message) {
+    const st_input_options *options = &input->options;
     const converter *found = find_converter(message);
     line pipeline = {.length = 0};
     int is_replaced = 0;
-    if (found == NULL || options->path == NULL || strcmp(options->path, "-") == 0 || st_input_has_files(options)) return 0;
+    if (found == NULL || input->name == NULL || st_input_has_files(options)) return 0;
+    const int is_piped = strcmp(options->path, "-") == 0; /* a named pipe too, but that cannot be read again */
+    if (is_piped && (!found->takes_columns || strcmp(input->name, "standard input") != 0)) return 0;
     if (!add_converter(&pipeline, found, options)) {
+        if (is_piped) return 0;
         st_cli_fail(options->command,
-                    "%s: is %s, which is not supported; name the field, as in %s NAME, to get a pipeline that converts it", options->path,
+                    "%s: is %s, which is not supported; name the field, as in %s NAME, to get a pipeline that converts it", input->name,
                     found->format, "--column");
         return 1;
     }
@@ -156,7 +168,8 @@ int st_conversion_hint_print(const st_input_options *options, const char *messag
         add_text(&pipeline, " ");
         add_quoted(&pipeline, word, strlen(word));
     }
-    if (pipeline.is_unusable || !is_replaced) return 0;
-    st_cli_fail(options->command, "%s: is %s, which is not supported; convert it with: %s", options->path, found->format, pipeline.text);
+    if (pipeline.is_unusable || !(is_piped ? argument_count > 0 : is_replaced)) return 0;
+    st_cli_fail(options->command, "%s: is %s, which is not supported; %s: %s", input->name, found->format,
+                is_piped ? "pipe it into" : "convert it with", pipeline.text);
     return 1;
 }

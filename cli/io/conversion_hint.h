@@ -10,8 +10,8 @@ void st_conversion_hint_start(int argc, char **argv);
 
 /*
  * If the library's `message` says that the input has an unsupported format, prints an error with the pipeline and returns 1. Returns 0,
- * and prints nothing, for other messages and where no pipeline can be given, as for standard input or several files.
+ * and prints nothing, for other messages and where no pipeline can be given, as for several files or Parquet from a pipe.
  */
-int st_conversion_hint_print(const st_input_options *options, const char *message);
+int st_conversion_hint_print(const st_input *input, const char *message);
 
 #endif

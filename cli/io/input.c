@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* input.c - opens INPUT as what it is, and reads it. */
-#define _GNU_SOURCE /* tee, which looks into a pipe without taking from it */
 #include "io/input.h"
 
 #include <errno.h>
@@ -9,15 +8,14 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "io/conversion_hint.h"
+#include "io/first_bytes.h"
 #include "io/input_files.h"
 #include "io/spill.h"
 #include "io/total_row.h"
-#include "io/wav_format.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 
@@ -54,12 +52,12 @@ static void spell_options(const st_input_options *options, const char *message, 
     text[used] = 0;
 }
 
-static int fail_with(const char *command, const st_input_options *options, st_status status) {
+static int fail_with(const char *command, const st_input *input, st_status status) {
     char text[2048];
-    if (options != NULL && st_conversion_hint_print(options, st_last_message())) {
+    if (input != NULL && st_conversion_hint_print(input, st_last_message())) {
         return ST_CLI_FAILED;
     }
-    spell_options(options, st_last_message(), text, sizeof text);
+    spell_options(input != NULL ? &input->options : NULL, st_last_message(), text, sizeof text);
     int code = st_cli_fail(command, "%s", text);
     return status == ST_E_ARGUMENT ? ST_CLI_USAGE : code;
 }
@@ -67,7 +65,7 @@ static int fail_with(const char *command, const st_input_options *options, st_st
 int st_input_fail(const char *command, st_status status) { return fail_with(command, NULL, status); }
 
 int st_input_fail_text(const st_input *input, st_status status) {
-    return fail_with(input->options.command, &input->options, status);
+    return fail_with(input->options.command, input, status);
 }
 
 void st_input_note(const st_input *input, const char *file, const char *note) {
@@ -84,72 +82,6 @@ void st_input_note_header(st_input *input, const char *file, int64_t line) {
     snprintf(note, sizeof note, "line %lld was taken as the header; --header no takes it as a record", (long long)line);
     st_progress_hide(&input->progress);
     st_input_note(input, file, note);
-}
-
-/* ---- what the first bytes say ---------------------------------------------------------------------------------------
- */
-
-/* The magic of .npy; and what shows it within a compressed file, of which zstd needs the first 128 KiB. */
-enum { MAGIC = 6, LOOK = 160 << 10, WAV = -1 };
-
-/* Copies the first bytes of a pipe, and leaves them in it. Returns how many; -1 where they are not to be had. */
-static ssize_t peek_pipe(int descriptor, char bytes[LOOK]) {
-#ifdef __linux__
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        return -1;
-    }
-    st_interrupt_wait_begin();
-    ssize_t count = tee(descriptor, ends[1], LOOK, 0);
-    st_interrupt_wait_end();
-    if (count > 0) {
-        count = read(ends[0], bytes, (size_t)count);
-    }
-    close(ends[0]);
-    close(ends[1]);
-    return count;
-#elif defined(_WIN32)
-    st_interrupt_wait_begin();
-    const ssize_t count = st_windows_peek(descriptor, bytes, LOOK);
-    st_interrupt_wait_end();
-    return count;
-#else
-    (void)descriptor;
-    (void)bytes;
-    return -1;
-#endif
-}
-
-/* How many of the bytes of .npy's magic the input begins with, as far as it can be seen; 0 where it begins otherwise, or WAV. */
-static int peek(int descriptor) {
-    struct stat about;
-    char bytes[LOOK];
-    ssize_t count = -1;
-    if (fstat(descriptor, &about) != 0) {
-        return 0;
-    }
-    if (S_ISREG(about.st_mode) || S_ISBLK(about.st_mode)) {
-        off_t at = lseek(descriptor, 0, SEEK_CUR);
-        count = at < 0 ? -1 : pread(descriptor, bytes, LOOK, at);
-    } else if (S_ISFIFO(about.st_mode)) {
-        count = peek_pipe(descriptor, bytes);
-    } else if (S_ISSOCK(about.st_mode)) {
-        st_interrupt_wait_begin();
-        count = recv(descriptor, bytes, LOOK, MSG_PEEK);
-        st_interrupt_wait_end();
-    }
-    if (count >= MAGIC) {
-        return st_npy_begins(bytes, count) ? MAGIC : st_wav_begins(bytes, (size_t)count) ? WAV : 0;
-    }
-    return count > 0 && memcmp(bytes, "\x93NUMPY", (size_t)count) == 0 ? (int)count : 0;
-}
-
-/* Whether a path names a file within an archive, as "archive.npz:name", and it is .npy: what peek says of others. */
-static int is_member(const char *path, int *seen) {
-    size_t length = strlen(path);
-    int is_npz = strstr(path, ".npz:") != NULL;
-    *seen = is_npz || (length > 4 && strcmp(path + length - 4, ".npy") == 0) ? MAGIC : 0;
-    return is_npz || strstr(path, ".zip:") != NULL;
 }
 
 /* ---- opening --------------------------------------------------------------------------------------------------------
@@ -292,7 +224,7 @@ static void end_cutting(void) {
 static int open_found(st_input *input, int seen) {
     const st_input_options *options = &input->options;
     int format = options->format;
-    if (seen == WAV && options->takes_wav) {
+    if (seen == ST_SEEN_WAV && options->takes_wav) {
         input->is_wav = 1;
         return options->text_given ? st_cli_usage(options->command, "--%s: speaks of text, but %s is a .wav file; leave it out",
                                                   options->text_given, input->name)
@@ -300,7 +232,7 @@ static int open_found(st_input *input, int seen) {
     }
     if (format == ST_INPUT_FORMAT_AUTO) {
         /* A pipe may show its first byte alone. No text begins with it; but raw data may. */
-        int is_npy = seen == MAGIC || (seen > 0 && !options->cols);
+        int is_npy = seen == ST_SEEN_NPY || (seen > 0 && !options->cols);
         int is_raw = options->dtype != 0 || options->cols != 0;
         format = is_npy ? ST_INPUT_FORMAT_NPY : is_raw ? ST_INPUT_FORMAT_RAW : ST_INPUT_FORMAT_TEXT;
     }
@@ -324,7 +256,7 @@ static int open_found(st_input *input, int seen) {
     }
     int status = check_array(input, is_raw);
     if (status == ST_CLI_OK) {
-        status = open_array(input, is_raw, seen == MAGIC);
+        status = open_array(input, is_raw, seen == ST_SEEN_NPY);
     }
     if (status == ST_CLI_OK && options->dtype && options->dtype != input->dtype) {
         return st_cli_usage(options->command, "--dtype: %s holds %s, not %s; leave --dtype out", input->name,
@@ -368,7 +300,7 @@ int st_input_open(st_input *input, const st_input_options *options) {
         descriptor = open(options->path, O_RDONLY | O_CLOEXEC);
         st_interrupt_wait_end();
         int seen = 0;
-        if (descriptor < 0 && errno == ENOENT && is_member(options->path, &seen)) {
+        if (descriptor < 0 && errno == ENOENT && st_is_archive_member(options->path, &seen)) {
             int status = open_found(input, seen);
             start_progress(input, status);
             return status;
@@ -399,7 +331,7 @@ int st_input_open(st_input *input, const st_input_options *options) {
         }
         input->options.path = "-";
     }
-    int status = open_found(input, peek(descriptor));
+    int status = open_found(input, st_first_bytes_peek(descriptor));
     if (!is_standard) {
         close(descriptor);
     }

@@ -339,7 +339,7 @@ int st_cli_nearest(int argc, char **argv) {
         {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON object", &want.json, 0, 0, NULL, NULL},
         {"threads", 0, ST_OPTION_NUMBER, "N", "maximum number of threads; default: ST_NUM_THREADS, or all CPUs", &want.threads, 1, 4096,
          NULL, NULL},
-        {"quiet", 'q', ST_OPTION_FLAG, NULL, "no progress on standard error", &want.quiet, 0, 0, NULL, NULL},
+        {"quiet", 'q', ST_OPTION_FLAG, NULL, "no progress and no notes on standard error", &want.quiet, 0, 0, NULL, NULL},
     };
     const st_command command = {
         .name = name,
@@ -365,7 +365,7 @@ int st_cli_nearest(int argc, char **argv) {
     want.database = operands[1];
     status = check(&want);
     if (status != ST_CLI_OK) return status;
-    st_cli_note_prefix(name, want.prefix);
+    if (!want.quiet) st_cli_note_prefix(name, want.prefix);
     st_interrupt_watch();
     return execute(&want);
 }

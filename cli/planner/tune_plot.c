@@ -77,7 +77,8 @@ int st_tune_gains_check_plot(const char *path) {
     if (*path == '\0' || strcmp(path, "-") == 0)
         return st_cli_usage("tune", "--picture: '%s' names no file; give one, as in --picture out.png", path);
 #ifdef ST_PICTURE
-    return st_cli_check_picture("tune", path);
+    st_cli_note_picture("tune", path);
+    return st_cli_check_writable("tune", path);
 #else
     return st_cli_fail("tune", "%s: this build cannot draw plots, which need the headers of libpng and FreeType", path);
 #endif

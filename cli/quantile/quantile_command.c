@@ -44,14 +44,19 @@ static int by_number(const void *left, const void *right) {
     return (a > b) - (a < b);
 }
 
-static int read_method(const char *name, int32_t *method) {
-    *method = name ? st_quantile_method_from_name(name) : ST_QUANTILE_LINEAR;
-    if (*method >= 0) return ST_CLI_OK;
-    const char *names[32], *nearest; /* a NULL ends them */
+/* Ends with NULL. */
+static const char *const *method_names(void) {
+    static const char *names[32];
     int32_t count = 0;
     do names[count] = st_quantile_method_name(count);
     while (names[count++] != NULL);
-    nearest = st_options_nearest(name, names);
+    return names;
+}
+
+static int read_method(const char *name, int32_t *method) {
+    *method = name ? st_quantile_method_from_name(name) : ST_QUANTILE_LINEAR;
+    if (*method >= 0) return ST_CLI_OK;
+    const char *const nearest = st_options_nearest(name, method_names());
     return st_cli_usage("quantile", "--method: '%s' is not a method%s%s%s; spiraltorch quantile --help lists them", name,
                         nearest ? "; did you mean '" : "", nearest ? nearest : "", nearest ? "'?" : "");
 }
@@ -141,8 +146,8 @@ int st_cli_quantile(int argc, char **argv) {
         {"percentiles", 'p', ST_OPTION_TEXT, "LIST",
          "percentages from 0 to 100, separated by commas; also median, min, max;\ndefault: " DEFAULT_PERCENTILES, &percents, 0, 0, NULL,
          NULL},
-        {"method", 0, ST_OPTION_TEXT, "METHOD", "interpolation method; default: linear; the others are listed below", &method, 0, 0, NULL,
-         NULL},
+        {"method", 0, ST_OPTION_TEXT, "METHOD", "interpolation method; default: linear; the others are listed below", &method, 0, 0,
+         method_names(), NULL},
         {"nan", 0, ST_OPTION_WORD, "RULE", "NaN handling: propagate (default) gives nan for the row, omit skips\nNaNs, error fails",
          &job.nan, 0, 0, nan_words, NULL},
         {"by", 0, ST_OPTION_TEXT, "COLUMN[,...]", "text: percentiles of each group, in order of first appearance", &setup.text.options.by,

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "support/paths.h"
@@ -75,18 +74,10 @@ int st_setup_read(st_setup *setup, const st_command *command, int argc, char **a
 }
 
 int st_setup_check(st_setup *setup) {
-    if (!setup->input.path) {
-        struct stat about;
-        int has_input = fstat(STDIN_FILENO, &about) == 0 &&
-                        (S_ISFIFO(about.st_mode) || S_ISREG(about.st_mode) || S_ISSOCK(about.st_mode));
-        if (!has_input) {
-            return st_cli_usage(setup->command,
-                                "INPUT: missing; name a file, or pipe something in; see usage: spiraltorch %s --help",
-                                setup->command);
-        }
-        setup->input.path = "-";
+    int status = st_cli_default_input(setup->command, &setup->input.path);
+    if (status == ST_CLI_OK) {
+        status = st_text_setup_check(&setup->text, setup->command);
     }
-    int status = st_text_setup_check(&setup->text, setup->command);
     if (status != ST_CLI_OK) {
         return status;
     }
@@ -132,7 +123,9 @@ int st_setup_check(st_setup *setup) {
         return st_cli_usage(setup->command,
                             "--lines: prints whole records, and --show some of their fields; leave one of them out");
     }
-    st_cli_note_prefix(setup->command, setup->prefix);
+    if (!setup->input.quiet) {
+        st_cli_note_prefix(setup->command, setup->prefix);
+    }
     setup->input.allows_partial = setup->prefix == NULL;
     return ST_CLI_OK;
 }

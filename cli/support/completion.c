@@ -22,11 +22,16 @@ static void print_words(const char *const *words) {
     for (int i = 0; words != NULL && words[i] != NULL; i++) printf("%s%s", i > 0 ? " " : "", words[i]);
 }
 
-/* Prints the first clause of a description, without the characters that any of the shells would interpret. */
+/* Prints the first clause of a description, for use between single quotes in any of the shells. */
 static void print_description(const char *text) {
     if (strncmp(text, "text: ", 6) == 0) text += 6;
-    for (; *text && !(strchr(";:.", *text) != NULL && strchr(" \n", text[1]) != NULL); text++)
-        if (strchr("'\\[]:`$", *text) == NULL) putchar(*text == '\n' ? ' ' : *text);
+    /* An example of a time format would be wrong without its colons. */
+    const char *const end = text + (strstr(text, "'%") != NULL ? strcspn(text, ",") : strlen(text));
+    for (; text < end && !(strchr(";:.", *text) != NULL && strchr(" \n", text[1]) != NULL); text++)
+        if (*text == '\'')
+            fputs("'\\''", stdout);
+        else if (strchr("\\[]:`$", *text) == NULL)
+            putchar(*text == '\n' ? ' ' : *text);
 }
 
 static int takes_file(const st_option *option) {
@@ -69,7 +74,7 @@ static void print_bash_options(const st_command *command, void *at) {
         printf("        --%s", option->name);
         if (option->letter) printf(" | -%c", option->letter);
         fputs(") words='", stdout);
-        print_words(option->kind == ST_OPTION_WORD ? option->words : NULL);
+        print_words(option->words);
         puts("' takes_files= ;;");
     }
     puts("        esac ;;");
@@ -102,9 +107,9 @@ static void print_zsh_option(const st_option *option, int is_short) {
     else
         printf("            '--%s%s[", option->name, has_value ? "=" : "");
     print_description(option->about);
-    fputs(option->kind == ST_OPTION_WORD ? "]:value:(" : takes_file(option) ? "]:file:_files" : has_value ? "]:value: " : "]", stdout);
-    if (option->kind == ST_OPTION_WORD) print_words(option->words);
-    puts(option->kind == ST_OPTION_WORD ? ")' \\" : "' \\");
+    fputs(option->words != NULL ? "]:value:(" : takes_file(option) ? "]:file:_files" : has_value ? "]:value: " : "]", stdout);
+    print_words(option->words);
+    puts(option->words != NULL ? ")' \\" : "' \\");
 }
 
 static void print_zsh_options(const st_command *command, void *argument) {
@@ -144,7 +149,7 @@ static void print_fish_options(const st_command *command, void *at) {
         begin_fish_line(at);
         printf("' -l %s%s", option->name, option->kind == ST_OPTION_FLAG ? "" : takes_file(option) ? " -r" : " -x");
         if (option->letter) printf(" -s %c", option->letter);
-        if (option->kind == ST_OPTION_WORD) {
+        if (option->words != NULL) {
             fputs(" -a '", stdout);
             print_words(option->words);
             putchar('\'');

@@ -22,7 +22,7 @@ typedef struct st_option {
     const char *about; /* one sentence for --help; lines may be broken with \n */
     void *target;
     int64_t low, high;        /* ST_OPTION_NUMBER */
-    const char *const *words; /* ST_OPTION_WORD: ends with NULL */
+    const char *const *words; /* ST_OPTION_WORD: ends with NULL. Other kinds: values for completion, or NULL */
     int32_t *given;           /* set to 1 where the option is present; may be NULL */
 } st_option;
 

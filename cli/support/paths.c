@@ -73,8 +73,15 @@ void st_cli_note_prefix(const char *command, const char *prefix) {
                         prefix);
 }
 
-int st_cli_check_picture(const char *command, const char *path) {
-    const int status = st_cli_check_writable(command, path);
-    if (status == ST_CLI_OK) st_cli_note_extension(command, path, ".png", "a PNG image");
-    return status;
+void st_cli_note_picture(const char *command, const char *path) {
+    if (path != NULL) st_cli_note_extension(command, path, ".png", "a PNG image");
+}
+
+int st_cli_default_input(const char *command, const char **path) {
+    struct stat about;
+    if (*path != NULL) return ST_CLI_OK;
+    if (fstat(STDIN_FILENO, &about) != 0 || !(S_ISFIFO(about.st_mode) || S_ISREG(about.st_mode) || S_ISSOCK(about.st_mode)))
+        return st_cli_usage(command, "INPUT: missing; name a file, or pipe something in; see usage: spiraltorch %s --help", command);
+    *path = "-";
+    return ST_CLI_OK;
 }

@@ -14,14 +14,17 @@ char *st_cli_folder_of(const char *path);
 /* Checks before long work that `path` can be written. Returns ST_CLI_OK, or prints an error and returns an exit status. */
 int st_cli_check_writable(const char *command, const char *path);
 
-/* The same for a plot, with a note if the name does not end in .png. */
-int st_cli_check_picture(const char *command, const char *path);
+/* Replaces a NULL *path by "-" if standard input is a pipe or a file. Otherwise prints an error. Returns an exit status or ST_CLI_OK. */
+int st_cli_default_input(const char *command, const char **path);
 
 /* Returns the extension of the file name with its dot, or "". */
 const char *st_cli_extension(const char *path);
 
 /* Prints a note if the path has an extension other than that of the file's real `format`, such as "a PNG image". */
 void st_cli_note_extension(const char *command, const char *path, const char *extension, const char *format);
+
+/* The same for a plot, which is a PNG image. path may be NULL. */
+void st_cli_note_picture(const char *command, const char *path);
 
 /* The same for the prefix of -o, if it looks like the name of a whole file. */
 void st_cli_note_prefix(const char *command, const char *prefix);

@@ -26,6 +26,11 @@ def archive():
     return content.getvalue()
 
 
+def paste(pipeline, **options):
+    return subprocess.run(["sh", "-c", pipeline], capture_output=True, text=True, **options,
+                          env={**os.environ, "PATH": os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"]})
+
+
 def from_pandas(writer, module):
     def write():
         pytest.importorskip(module)
@@ -42,10 +47,15 @@ def test_the_pipeline_can_be_pasted(tmp_path, extension, content):
     name, column = f"host:a 'b' $(touch x).{extension}", "it's" if extension == "log" else "it's $x"
     (tmp_path / name).write_bytes(content())
     pipeline = error("topk", name, "-k", 1, "--column", column, "--show=who", status=1, cwd=tmp_path).partition("convert it with: ")[2]
-    done = subprocess.run(["sh", "-c", pipeline], cwd=tmp_path, capture_output=True, text=True,
-                          env={**os.environ, "PATH": os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"]})
+    done = paste(pipeline, cwd=tmp_path)
     assert done.stdout == "0\t0\tb, b\t9\n", (pipeline, done.stderr)
     assert os.listdir(tmp_path) == [name]
+
+
+def test_nested_fields_from_a_pipe():
+    text = '{"a": {"ms": 7}, "b.c": "x"}\n{"a": 3, "b.c": "y"}\n{"a": {"ms": 9}, "b.c": "z"}\n'
+    pipeline = error("topk", "-c", "a.ms", "--show", "b.c", input=text, status=1).partition("pipe it into: ")[2]
+    assert paste(pipeline, input=text).stdout == "0\t0\tz\t9\n0\t1\tx\t7\n"
 
 
 def test_records_need_the_name_of_a_field(tmp_path):

@@ -79,7 +79,7 @@ def test_the_strongest_frequencies(tmp_path):
     (["-o", "", "-"], "1\n", 2, ["-o: '' names no file"]),
     (["-o", "-", "-"], "1\n", 2, ["-o: '-' names no file"]),
     (["-o", "no/such/folder.npy", "-"], "1\n", 1, ["no/such"]),
-    ([], "", 2, ["INPUT"]),
+    ([], None, 2, ["INPUT"]),
 ])
 def test_refusals(arguments, text, status, words, tmp_path):
     message = error("fft", *arguments, input=text, status=status, cwd=tmp_path)

@@ -4,7 +4,7 @@ import json
 import math
 
 import pytest
-from cli_program import error, run
+from cli_program import error, on_a_terminal, run
 
 VALUES = [round(math.sin(math.pi * i / 10), 6) for i in range(200)]  # 50 Hz at 1000 samples per second
 
@@ -67,6 +67,50 @@ def test_times_in_another_unit():
     assert frequency == 0.05 and "frequencies are per ms" in said
 
 
+def test_a_terminal_shows_the_names_and_units(tmp_path):
+    (tmp_path / "a.csv").write_text("Time,A,B\n(ms),(V),(mV)\n" + rows("{i},{v},{v}"))
+    arguments = ["fft", "-q", "-c", "A,B", "--time", "Time", "--peaks", 1, tmp_path / "a.csv"]
+    header, first, second = (line.split() for line in on_a_terminal(*arguments).splitlines())
+    assert header == ["column", "frequency", "(1/ms)", "period", "(ms)", "amplitude"]
+    assert first[:4] == ["A", "(V)", "0.05", "20"] and second[:2] == ["B", "(mV)"]
+    assert "ms" not in on_a_terminal(*arguments, "--rate", 1000)
+    assert run(*arguments, check=0).out.startswith("0\t0.05\t")
+
+
+def test_suggested_options_can_be_pasted():
+    assert "with --time 'Time (s)' Hz" in peak(FILES["comments"][0], "-c", "CH1")[1]
+
+
+def test_jitter_is_not_reported_as_lost_rows():
+    text = "t,v\n" + "".join(f"{i + i * i % 7 / 50},{value}\n" for i, value in enumerate(VALUES))
+    assert "column t has irregular steps of about 1" in peak(text, "-c", "v", "--time", "t")[1]
+
+
+@pytest.mark.parametrize("text", [rows("{t},{v}"), rows("{i},{v},0"), rows("2024-03-01 10:00:00.{i:03},{v}"), rows("{t}\t{v}")],
+                         ids=["fractions", "wider", "dates", "tabs"])
+def test_settings_above_samples_without_a_header(text):
+    text = "Device,Logger7\nRate,1000\nGain,2\n".replace(",", "\t" if "\t" in text else ",") + text
+    done = run("topk", "-k", 1, "-c", 2, input=text, check=0)
+    assert done.out == "0\t0\t5\t1\n" and "begin at line 4" in done.err
+    assert peak(text, "-c", 2, "--time", 1, "--rate", 1000)[0] == 50
+
+
+def test_messages_above_a_serial_log():
+    text = "Initializing MPU...\nready\n" + rows("10:00:00.{i:03} -> {v}")
+    assert run("quantile", "-p", "max", "-c", -1, input=text, check=0).out == "1\n"
+    assert "add --skip-lines 1" in error("topk", "-c", 2, input="23,512\n" + rows("{i},{v},0"), status=1)
+
+
+def test_labeled_records_above_numbered_ones_are_kept():
+    text = "age,count\nunknown,1000\n" + rows("{i},{v}")
+    done = run("quantile", "-p", "max", "-c", 2, input=text, check=0)
+    assert done.out == "1000\n" and "if they are settings, add --skip-lines 2" in done.err
+    for arguments in (["-c", "count"], ["-c", 2, "--header", "yes"]):
+        for samples in (text, "t,count\nbaseline,1000\n" + rows("{t},{v}")):
+            done = run("quantile", "-p", "max", *arguments, input=samples, check=0)
+            assert (done.out, done.err) == ("1000\n", "")
+
+
 def test_settings_beside_the_samples():
     lines = rows(",,,{t},{v},").splitlines(keepends=True)
     lines[:2] = ["Record Length,2.0e+02" + lines[0][1:], "Source,CH1" + lines[1][1:]]
@@ -80,6 +124,8 @@ def test_a_title_that_a_spreadsheet_padded():
 
 def test_an_unknown_column_lists_the_real_names():
     assert "it has: TIME, CH1" in error("topk", "-k", 1, "-c", "CH9", "-", input=FILES["Tektronix"][0], status=2)
+    assert "per line: TIME, CH1;" in error("topk", input=FILES["Tektronix"][0], status=2)
+    assert 'it has: #, "Temp, F", RH' in error("topk", "-c", "Temp", input='"#","Temp, F","RH"\n1,70,50\n', status=2)
 
 
 @pytest.mark.parametrize("text", ["t,v\n1,absent\n2,5\n3,6\n", "name,v\nann,m\nbob,5\ncid,6\n", "t,v\nfirst,other\n2,5\n3,6\n"])

@@ -222,7 +222,8 @@ def test_other_kinds_are_named(tmp_path):
 def test_json_that_cannot_be_read_gets_a_hint(text, command):
     for options in (["--column", "score"], ["--column", 1], []):
         said = error("topk", "-k", 1, *options, "-", input=text, status=1)
-        assert "JSON" in said and command in said
+        is_filtered = "lines" in command and "score" in options
+        assert "JSON" in said and ("' score | " if is_filtered else command) in said
 
 
 def test_what_begins_like_json_may_be_a_table():

@@ -87,6 +87,16 @@ def test_misleading_output_names_get_a_note(tmp_path):
     assert "out.csv.values.npy" in run("topk", "-o", tmp_path / "out.csv", input="1\n", check=0).err
     assert "will be a NumPy array" in run("fft", "-o", tmp_path / "out.csv", "-", input="1\n2\n", check=0).err
     assert run("topk", "-o", tmp_path / "run.1", input="1\n", check=0).err == ""
+    for command in ("topk", "fft"):
+        assert run(command, "-q", "-o", tmp_path / "out.csv", input="1\n2\n", check=0).err == ""
+
+
+def test_a_misleading_picture_name_gets_a_note_unless_quiet(tmp_path):
+    arguments, samples = ["fft", "--picture", tmp_path / "a.svg"], "1\n0\n-1\n0\n" * 8
+    done = run(*arguments, input=samples)
+    if "cannot draw plots" in done.err or "not installed" in done.err:
+        pytest.skip("this build draws no plots")
+    assert "will be a PNG image" in done.err and "PNG" not in run(*arguments, "-q", input=samples, check=0).err
 
 
 @pytest.mark.parametrize(("arguments", "expected"), [(["topk", "-k", 1], "0\t0\t1\t30\n"), (["midk", "-k", 1], "0\t0\t2\t20\n"),
@@ -100,6 +110,17 @@ def test_ctrl_c_prints_the_result_of_the_complete_lines(arguments, expected, wri
         done.stdin.close()
     assert done.wait(timeout=20) == 130
     assert done.stdout.read().decode() == expected and b"partial result" in done.stderr.read()
+    done.stdin.close()
+
+
+@pytest.mark.parametrize(("arguments", "line"), [([], "{v}\n"), (["-c", 2, "--time", 1], "{i},{v}\n")], ids=["list", "table"])
+def test_ctrl_c_prints_the_spectrum_so_far(arguments, line):
+    text = "".join(line.format(i=i, v=(0, 1, 0, -1)[i % 4]) for i in range(64))
+    done = start("fft", "--peaks", 1, *arguments)
+    hold_back(done, (text + line.format(i=64, v=999).rstrip()).encode())
+    done.send_signal(signal.SIGINT)
+    assert done.wait(timeout=20) == 130
+    assert done.stdout.read() == b"0.25\t4\t1\n" and b"partial result" in done.stderr.read()
     done.stdin.close()
 
 
@@ -128,6 +149,7 @@ def complete(shell, line):
 def test_completion(shell):
     assert complete(shell, "") == set(COMMANDS)
     assert complete(shell, "topk x.csv --nan l") == {"last", "least"}
+    assert complete(shell, "quantile --method n") == {"nearest", "normal_unbiased"}
     assert complete(shell, "kdsl f") == {"fit", "fmt"} and "--rows" in complete(shell, "kdsl eval --r")
     assert complete(shell, "fft --") == options_of("fft")[1]
 
