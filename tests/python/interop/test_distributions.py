@@ -40,6 +40,8 @@ CASES = {
     "Independent": lambda d, a, b: d.Independent(d.Normal(a, b), 1),
     "mixture": lambda d, a, b: d.MixtureSameFamily(d.Categorical(a), d.Normal(a, b)),
     "mixture of vectors": lambda d, a, b: d.MixtureSameFamily(d.Categorical(b[:2]), d.Independent(d.Laplace(a, b), 1)),
+    "stick breaking": lambda d, a, b: d.TransformedDistribution(d.Normal(a, b), d.biject_to(d.constraints.simplex)),
+    "bounded": lambda d, a, b: d.TransformedDistribution(d.Normal(a, b), d.biject_to(d.constraints.interval(-1.0, 3.0))),
     "squashed": lambda d, a, b: d.TransformedDistribution(d.Normal(a, b), [d.TanhTransform(), d.AffineTransform(1, -2)]),
     "broadcast": lambda d, a, b: d.TransformedDistribution(d.Normal(b, 1), [d.AffineTransform(a, b, event_dim=1), d.SigmoidTransform()]),
     "composed": lambda d, a, b: d.TransformedDistribution(d.Gumbel(a, b), d.ComposeTransform(
@@ -180,3 +182,32 @@ def test_subclasses_registration_and_pickling():
     assert D.kl_divergence(cubed, cubed.base_dist).tolist() == [7, 7]
     copy = pickle.loads(pickle.dumps(D.Independent(D.Normal(ours.zeros(2), 2), 1)))
     assert copy.stddev.tolist() == [2, 2] and importlib.import_module("spiraltorch.distributions.normal").Normal is D.Normal
+
+
+@pytest.mark.parametrize("registry", ["biject_to", "transform_to"])
+def test_transforms_to_constraints(registry):
+    sets = [lambda c: c.real, lambda c: c.positive, lambda c: c.greater_than_eq(2.0), lambda c: c.less_than(-1.0), lambda c: c.simplex,
+            lambda c: c.unit_interval, lambda c: c.half_open_interval(1.0, 4.0), lambda c: c.independent(c.positive, 1),
+            *[lambda c: c.lower_cholesky] * (registry == "transform_to")]
+    for constraint in sets:
+        def there_and_back(torch, d, constraint=constraint):
+            transform = getattr(torch.distributions, registry)(constraint(torch.distributions.constraints))
+            y = transform(d.loc.T @ d.scale - 1)
+            return torch.cat([y, transform.inv(y * 1)], -1)
+
+        check(there_and_back, "Normal")
+    with pytest.raises(NotImplementedError, match="no transform to boolean"):
+        getattr(D, registry)(D.constraints.boolean)
+
+
+def test_von_mises():
+    concentration = ours.tensor([1e-3, 0.5, 4, 19, 21, 300, 1e6], dtype=ours.float64, requires_grad=True)
+    i0, i1 = (bessel(theirs.tensor(concentration.tolist(), dtype=theirs.float64)) for bessel in (theirs.special.i0e, theirs.special.i1e))
+    mine = D.VonMises(1.0, concentration)
+    peak = mine.log_prob(ours.tensor(1.0))
+    peak.sum().backward()
+    numpy.testing.assert_allclose(peak.tolist(), -(2 * numpy.pi * i0).log(), rtol=1e-12)
+    for found in (mine.variance, concentration.grad):
+        numpy.testing.assert_allclose(found.tolist(), 1 - i1 / i0, rtol=1e-8)
+    ours.manual_seed(0)
+    numpy.testing.assert_allclose((mine.sample((4000,)) - 1).cos().mean(0).tolist(), i1 / i0, atol=0.04)

@@ -6,14 +6,15 @@ import math
 import typing
 
 from .._core.dtypes import finfo
-from .._tensor.functions import broadcast_shapes
+from .._tensor.functions import broadcast_shapes, cat
 from .._tensor.tensor import Tensor
 from . import constraints
 from .parameters import Operand, Shape, _sum_rightmost, broadcast_all, softplus
 
 __all__ = [
-    "AbsTransform", "AffineTransform", "ComposeTransform", "ExpTransform", "IndependentTransform", "PowerTransform", "SigmoidTransform",
-    "SoftmaxTransform", "SoftplusTransform", "TanhTransform", "Transform", "identity_transform",
+    "AbsTransform", "AffineTransform", "ComposeTransform", "ExpTransform", "IndependentTransform", "LowerCholeskyTransform",
+    "PowerTransform", "SigmoidTransform", "SoftmaxTransform", "SoftplusTransform", "StickBreakingTransform", "TanhTransform", "Transform",
+    "identity_transform",
 ]
 
 
@@ -323,3 +324,42 @@ class SoftmaxTransform(Transform):
 
     def _inverse(self, y: Tensor) -> Tensor:
         return y.log()
+
+
+class StickBreakingTransform(Transform):
+    """A bijection from n numbers to n + 1 probabilities. Each number decides its share of what is left, and zeros give equal shares."""
+
+    bijective, domain, codomain = True, constraints.real_vector, constraints.simplex
+
+    @staticmethod
+    def _offsets(x: Tensor) -> Tensor:
+        return x.new_ones(x.shape[-1]).cumsum(0).flip(0).log()
+
+    def _call(self, x: Tensor) -> Tensor:
+        shares, one = _inside_unit_interval((x - self._offsets(x)).sigmoid()), x.new_ones((*x.shape[:-1], 1))
+        return cat([shares, one], -1) * cat([one, (1 - shares).cumprod(-1)], -1)
+
+    def _inverse(self, y: Tensor) -> Tensor:
+        taken = y[..., :-1]
+        return taken.log() - (1 - taken.cumsum(-1)).clamp(min=finfo(y.dtype).tiny).log() + self._offsets(taken)
+
+    def log_abs_det_jacobian(self, x: Tensor, y: Tensor) -> Tensor:
+        return (y[..., :-1].log() - softplus(x - self._offsets(x))).sum(-1)
+
+    def forward_shape(self, shape: Shape) -> Shape:
+        return (*shape[:-1], shape[-1] + 1)
+
+    def inverse_shape(self, shape: Shape) -> Shape:
+        return (*shape[:-1], shape[-1] - 1)
+
+
+class LowerCholeskyTransform(Transform):
+    """The lower triangle of a matrix, with the exponential of its diagonal."""
+
+    domain, codomain = constraints.independent(constraints.real, 2), constraints.lower_cholesky
+
+    def _call(self, x: Tensor) -> Tensor:
+        return x.tril(-1) + x.diagonal(0, -2, -1).exp().diag_embed()
+
+    def _inverse(self, y: Tensor) -> Tensor:
+        return y.tril(-1) + y.diagonal(0, -2, -1).log().diag_embed()
