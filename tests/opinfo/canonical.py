@@ -22,7 +22,7 @@ def svd_with_v(results):
     return svd([u, s, v.transpose(-1, -2)])
 
 
-FORMS = {"linalg.eigh": eigh, "linalg.qr": magnitudes, "linalg.svd": svd, "qr": magnitudes, "svd": svd_with_v}
+FORMS = {"linalg.eig": eigh, "linalg.eigh": eigh, "linalg.qr": magnitudes, "linalg.svd": svd, "qr": magnitudes, "svd": svd_with_v}
 
 
 def canonical_form(name):

@@ -15,7 +15,7 @@ ROOT = "spiraltorch"
 
 # Top-level modules and subpackages, lowest first. Each may import only from the lines above its own.
 LAYERS = """
-    _engine _moved amp wgpu_native
+    _engine _moved amp multiprocessing wgpu_native
     capi causal kdsl torch transformers tuning
     _core
     _search statistics

@@ -63,9 +63,9 @@ if TYPE_CHECKING:
     from . import (
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
         distributions as distributions, fft as fft, func as func, linalg as linalg, lorentz as lorentz, models as models, mps as mps,
-        nn as nn, optim as optim, poincare as poincare, random as random, serialization as serialization, sparse as sparse,
-        special as special, testing as testing, torch as torch, transformers as transformers, utils as utils, xarray as xarray,
-        zspace as zspace,
+        multiprocessing as multiprocessing, nn as nn, optim as optim, poincare as poincare, random as random,
+        serialization as serialization, sparse as sparse, special as special, testing as testing, torch as torch,
+        transformers as transformers, utils as utils, xarray as xarray, zspace as zspace,
     )
     from ._accelerate.switch import Acceleration, accelerate
     from ._core.devices import (
@@ -99,7 +99,7 @@ if TYPE_CHECKING:
         FloatTensor as FloatTensor, HalfTensor as HalfTensor, IntTensor as IntTensor, LongTensor as LongTensor, ShortTensor as ShortTensor,
     )
     from ._tensor.random import Generator as Generator
-    from ._tensor.storage import UntypedStorage as UntypedStorage
+    from ._tensor.storage import TypedStorage as TypedStorage, UntypedStorage as UntypedStorage
     from ._tensor.tensor import Tensor as Tensor
     from .accelerator import synchronize as synchronize
     from .amp import autocast as autocast
@@ -176,7 +176,7 @@ _LEARNING = {name: module for module, names in {
     "_tensor.creation": "e inf nan newaxis pi",
     "_tensor.legacy_types": "BoolTensor ByteTensor CharTensor DoubleTensor FloatTensor HalfTensor IntTensor LongTensor ShortTensor",
     "_tensor.random": "Generator",
-    "_tensor.storage": "UntypedStorage",
+    "_tensor.storage": "TypedStorage UntypedStorage",
     "_tensor.tensor": "Tensor",
     "amp": "autocast",
     "accelerator": "synchronize",
@@ -190,7 +190,7 @@ _ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "
               "int": "int32", "long": "int64", "short": "int16"}  # under names that Python's own do not have
 # Modules, each with a package that it needs.
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", "on_cuda": "math",
-            "capi": "ctypes", "numpy": "numpy",
+            "capi": "ctypes", "multiprocessing": "threading", "numpy": "numpy",
             **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft func linalg lorentz mesh models "
                             "mps nn optim poincare random return_types serialization sparse special testing utils zspace".split(), "numpy")}
 

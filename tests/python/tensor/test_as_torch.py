@@ -76,7 +76,7 @@ def test_a_program_runs_as_it_is(tmp_path):
 
 
 def test_tensors_are_pytorchs():
-    names = ("views.py", "calls.py", "library_calls.py")
+    names = ("views.py", "calls.py", "library_calls.py", "script_calls.py")
     ran = run("-m", "spiraltorch", *(str(pathlib.Path(__file__).parent / "as_torch" / name) for name in names))
     assert ran.returncode == 0, ran.stdout + ran.stderr
 
@@ -88,3 +88,9 @@ def test_training_is_the_same():
               "no:cacheprovider", "-k", "not test_in_place",
               *(str(here / f"test_{name}.py") for name in ("learning", "tensor_numbers", "optimisers")))
     assert ran.returncode == 0, ran.stdout + ran.stderr
+
+
+@pytest.mark.parametrize("method", ["spawn", *["fork"] * (sys.platform == "linux")])
+def test_processes_train_a_shared_model(method):
+    ran = run("-m", "spiraltorch", str(pathlib.Path(__file__).parent / "as_torch" / "shared_training.py"), method)
+    assert ran.returncode == 0, ran.stderr

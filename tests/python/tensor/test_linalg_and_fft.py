@@ -103,3 +103,24 @@ def test_special_functions_in_the_tails():
 
 def test_polygamma_of_integers():
     assert st.polygamma(1, st.tensor([1, 0, -3])).tolist() == [pytest.approx(math.pi**2 / 6), math.inf, math.inf]
+
+
+def test_eigenvalues_of_general_matrices():
+    rotation = st.tensor([[0.0, -2.0], [2.0, 0.0]])
+    values, vectors = linalg.eig(rotation)
+    assert values.dtype is st.complex64 and sorted(values.imag.tolist()) == pytest.approx([-2, 2])
+    assert (rotation.to(values.dtype) @ vectors - vectors * values).abs().max() < 1e-6
+    assert linalg.eigvals(st.eye(2).double()).tolist() == [1 + 0j, 1 + 0j]
+    a = st.arange(32).double().square().sin().reshape(2, 4, 4).requires_grad_()
+    assert st.autograd.gradcheck(lambda x: linalg.eigvals(x).abs().amax(-1), (a,))
+    assert st.autograd.gradcheck(lambda x: linalg.eig(x).eigenvectors.abs().sum(-1), (a,))
+
+
+def test_lu_of_singular_matrices():
+    singular = st.tensor([[1.0, 2.0], [2.0, 4.0]])
+    p, lower, upper = linalg.lu(singular)
+    assert st.equal(p @ lower @ upper, singular) and linalg.lu_factor_ex(singular).info.item() == 2
+    with pytest.raises(linalg.LinAlgError, match="singular"):
+        linalg.lu_factor(singular)
+    with pytest.raises(ValueError, match="pivots: expected 2 row numbers from 1 to 2"):
+        st.lu_unpack(singular, st.tensor([0, 1]))

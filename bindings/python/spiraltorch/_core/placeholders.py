@@ -16,6 +16,7 @@ import importlib.util
 import sys
 import types
 import typing
+import warnings
 
 from .._engine import Value
 
@@ -51,6 +52,13 @@ def _identity(function: typing.Any = None, *args: typing.Any, **options: typing.
 def _no_op_context(*args: typing.Any, **keywords: typing.Any) -> typing.Iterator[None]:
     """A context manager that does nothing."""
     yield
+
+
+def _detect_anomaly(mode: bool = True, check_nan: bool = True) -> typing.ContextManager[None]:
+    """Warn that the backward pass is not checked for NaN. The result is a context manager that does nothing."""
+    if mode:
+        warnings.warn("SpiralTorch has no anomaly detection; check the gradients with isfinite()", stacklevel=2)
+    return _no_op_context()
 
 
 def _custom_op(name: str, function: typing.Any = None, /, **options: typing.Any) -> typing.Any:
@@ -96,10 +104,10 @@ UNSUPPORTED = {
     "distributed.tensor._utils": "compute_local_shape_and_global_offset",
     "distributions.wishart": "Wishart",
     "export": "Dim ExportedProgram export",
+    "func": "grad grad_and_value hessian jacfwd jacrev jvp stack_module_state vjp vmap",
     "fx": "Graph GraphModule Node Proxy symbolic_trace",
     "jit": "ScriptFunction ScriptModule load save trace",
     "library": "Library",
-    "multiprocessing": "Pool Process Queue get_context spawn",
     "nn.attention.flex_attention": "AuxRequest BlockMask create_block_mask flex_attention",
     "onnx": "export",
     "profiler": "ProfilerActivity profile",
@@ -111,14 +119,21 @@ UNSUPPORTED = {
 INERT: typing.Dict[str, typing.Dict[str, typing.Any]] = {
     "": {"is_autocast_enabled is_autocast_cpu_enabled is_inference_mode_enabled": _false,
          "use_deterministic_algorithms": _no_op, "are_deterministic_algorithms_enabled": _true,
+         "set_float32_matmul_precision set_num_interop_threads": _no_op, "get_float32_matmul_precision": lambda: "highest",
+         "get_num_interop_threads": lambda: 1, "set_flush_denormal": _false,
          "_assert _check _check_tensor_all": _check, "_check_with _check_tensor_all_with": _check_with},
     "_dynamo": {"allow_in_graph assume_constant_result disable": _identity, "is_compiling": _false,
                 "graph_break mark_dynamic mark_static_address reset": _no_op, "config": types.SimpleNamespace()},
+    "amp": {"custom_bwd custom_fwd": _identity},
+    "autograd": {"detect_anomaly set_detect_anomaly": _detect_anomaly},
     "autograd.graph": {"save_on_cpu": _no_op_context},
+    "autograd.profiler": {"record_function": _no_op_context},
+    "backends.cuda": {"enable_cudnn_sdp enable_flash_sdp enable_math_sdp enable_mem_efficient_sdp": _no_op, "sdp_kernel": _no_op_context},
     "backends.cudnn": {"flags": _no_op_context},
     "compiler": {"allow_in_graph assume_constant_result disable": _identity, "cudagraph_mark_step_begin reset": _no_op,
                  "is_compiling is_dynamo_compiling is_exporting": _false},
     "cuda": {"is_current_stream_capturing": _false},
+    "cuda.amp": {"custom_bwd custom_fwd": _identity},
     "distributed.tensor": _PLACEMENTS,
     "distributed.tensor.placement_types": _PLACEMENTS,
     "fx": {"wrap": _identity},
@@ -128,10 +143,23 @@ INERT: typing.Dict[str, typing.Dict[str, typing.Any]] = {
     "nn.attention": {"SDPBackend": _SDPBackend, "sdpa_kernel": _no_op_context},
     "nn.attention.flex_attention": {"_DEFAULT_SPARSE_BLOCK_SIZE": 128},
     "onnx": {"is_in_onnx_export": _false},
+    "profiler": {"record_function": _no_op_context},
     "types": {"Number": typing.Union[int, float, bool], "Device": typing.Union[str, int, None]},
     "utils._pytree": {"register_pytree_node": _no_op, "Context": typing.Any},
     "version": {"cuda hip xpu": None},
     "xpu": {"is_available is_current_stream_capturing": _false, "device_count": lambda: 0},
+}
+
+
+# PyTorch's other import paths for names that SpiralTorch has: for each, the modules and names that it takes. "a:b" renames a to b.
+REEXPORTED = {
+    "autograd.grad_mode": {"": "enable_grad inference_mode no_grad set_grad_enabled"},
+    "autograd.variable": {"autograd": "Variable"},
+    "functional": {"": "atleast_1d atleast_2d atleast_3d block_diag broadcast_shapes broadcast_tensors cartesian_prod cdist einsum istft "
+                       "lu meshgrid norm split stft tensordot unique unique_consecutive Tensor",
+                   "nn": "functional:F"},
+    "nn.utils.clip_grad": {"nn.utils": "clip_grad_norm clip_grad_norm_ clip_grad_value_"},
+    "nn.utils.stateless": {"func": "functional_call"},
 }
 
 
@@ -158,3 +186,7 @@ def install() -> None:
         vars(module).update({name: _unsupported(f"torch.{path}".rstrip(".") + f".{name}") for name in names.split()})
     for path, values in INERT.items():
         vars(_module(path)).update({name: value for names, value in values.items() for name in names.split()})
+    for path, sources in REEXPORTED.items():
+        for source, names in sources.items():
+            for name in names.split():
+                setattr(_module(path), name.rpartition(":")[2], getattr(_module(source), name.partition(":")[0]))

@@ -20,10 +20,12 @@ import typing
 from .. import _engine
 from . import placement
 from .exports import set_module
+from .import_hooks import AfterImport
 
 # Read as torch_mode.torch_meaning at each use: a copy that another module made by `from` would not follow the switch.
 torch_meaning: bool = False
 has_cuda_alias: bool = False
+_cuda_alias: typing.Any = None
 
 
 class _TorchAliasFinder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
@@ -53,11 +55,29 @@ def _own_name(name: str) -> str:
     return "spiral" + name
 
 
+class _SwitchInChild:
+    """Calls ``as_torch`` in the process that unpickles it. That process has not yet taken over its parent's ``sys.path``."""
+
+    def __init__(self, cuda: typing.Any) -> None:
+        self._cuda = None if cuda is None else str(cuda)
+
+    def __reduce__(self) -> typing.Tuple[typing.Any, ...]:
+        return exec, (f"import sys; sys.path[:] = {[str(path) for path in sys.path]!r}\n"
+                      f"import spiraltorch; spiraltorch.as_torch({self._cuda!r})", {})
+
+
+def _switch_spawned_children() -> None:
+    """Make a child of ``multiprocessing`` that is not forked call ``as_torch`` before it imports the main module."""
+    spawn: typing.Any = sys.modules["multiprocessing.spawn"]
+    prepare = spawn.get_preparation_data
+    spawn.get_preparation_data = lambda name: {**prepare(name), "as_torch": _SwitchInChild(_cuda_alias)}
+
+
 def as_torch(cuda: typing.Any = None) -> None:
     """Make ``import torch`` import this package, and enable PyTorch semantics where the two libraries differ.
 
     For example, slices, ``transpose`` and ``detach`` then share memory with their source, and autograd tracks in-place writes. The switch
-    applies to the whole process and cannot be undone.
+    applies to the whole process and to those that it starts with ``multiprocessing``. It cannot be undone.
 
     Libraries such as transformers then find PyTorch 2.16: ``__version__`` and the metadata of "torch" become "2.16.0+spiraltorch.X".
     Installed packages that link against the real PyTorch, such as torchvision, can no longer be imported.
@@ -66,13 +86,13 @@ def as_torch(cuda: typing.Any = None) -> None:
 
     Call it before any import of ``torch``. Raises RuntimeError if PyTorch has already been imported, and ValueError for an unknown GPU.
     """
-    global has_cuda_alias, torch_meaning
+    global _cuda_alias, has_cuda_alias, torch_meaning
     package = sys.modules["spiraltorch"]
     if sys.modules.get("torch", package) is not package:
         raise RuntimeError("PyTorch is imported already; call spiraltorch.as_torch() before anything imports it")
     if cuda is not None:
         placement.call_it_cuda(cuda)
-        has_cuda_alias = True
+        has_cuda_alias, _cuda_alias = True, cuda
     sys.modules["torch"] = package
     if torch_meaning:
         return
@@ -84,6 +104,7 @@ def as_torch(cuda: typing.Any = None) -> None:
     vars(package)["__version__"] = torch_version.VERSION
     torch_version.hide_compiled_packages()
     placeholders.install()
+    AfterImport("multiprocessing.spawn", _switch_spawned_children)
     # As after PyTorch's own import. transformers patches torch.nn.init, to protect loaded weights, only if it finds that module here.
     sys.modules.update({name.removeprefix("spiral"): module for name, module in list(sys.modules.items())
                         if name.startswith("spiraltorch.nn.") and "._" not in name})

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import typing
+import warnings
 
 from .. import _engine
 from .._core.exports import set_module
@@ -125,9 +126,18 @@ def _accumulate(leaves: typing.Sequence[Tensor], gradients: typing.Sequence[typi
             leaf._accumulate(found)
 
 
-def Variable(data: Tensor, requires_grad: bool = False) -> Tensor:
-    """Return a leaf tensor that shares the memory of `data`. For scripts that use PyTorch's deprecated ``Variable``."""
-    return data.data.requires_grad_(requires_grad)
+class _AnyTensor(type):
+    def __instancecheck__(cls, instance: object) -> bool:
+        return isinstance(instance, Tensor)
+
+
+class Variable(metaclass=_AnyTensor):
+    """PyTorch's deprecated wrapper. Calling it returns a leaf tensor that shares the memory of `data`, and every tensor is an instance."""
+
+    def __new__(cls, data: Tensor, requires_grad: bool = False, volatile: bool = False) -> typing.Any:
+        if volatile:
+            warnings.warn("volatile: has no effect, as in PyTorch; use `with no_grad():`", stacklevel=2)
+        return data.data.requires_grad_(requires_grad)
 
 
 set_module("spiraltorch.autograd", grad, backward, Variable)

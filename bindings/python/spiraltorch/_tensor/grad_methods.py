@@ -57,6 +57,8 @@ class GradMethods(TensorMethods):
         else:
             raise RuntimeError(f"grad: is on {gradient.device}, but the tensor is on {self.device}")
 
+    _grad = grad  # PyTorch's private name, which asynchronous training code assigns to
+
     def backward(self: "Tensor", gradient: typing.Optional["Tensor"] = None, retain_graph: typing.Optional[bool] = None,
                  create_graph: bool = False, inputs: typing.Any = None) -> None:
         """Run the backward pass, and accumulate gradients in ``grad`` of every leaf that this tensor depends on.

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from .._core import placement
-from . import creation, random, sparse, storage  # noqa: F401
+from . import creation, random, shared_memory, sparse, storage  # noqa: F401
 from .base import TensorBase
 from .fallback import with_retry
 from .operators import (  # noqa: F401
-    absent, activations, binary, comparisons, complex_numbers, conversions, copies, deviations, factorizations, joining, linear_systems,
+    absent, activations, binary, comparisons, complex_numbers, conversions, copies, deviations, factorizations, joining, linear_systems, lu,
     matrix_functions, products, reductions, scans, scatter, shapes, sorting, special, spectrograms, syntax, table, unary,
 )
 

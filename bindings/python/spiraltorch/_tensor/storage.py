@@ -139,6 +139,43 @@ def untyped_storage(x: Tensor) -> UntypedStorage:
     return UntypedStorage._of(first._as_strided((count,), (1,), 0))
 
 
+class TypedStorage:
+    """The elements that a tensor and its views share, as a sequence of numbers. PyTorch has deprecated it for ``UntypedStorage``."""
+
+    def __init__(self, untyped: UntypedStorage, kind: dtype) -> None:
+        self._untyped, self._elements, self.dtype, self.device = untyped, untyped._as_tensor(kind), kind, untyped.device
+
+    def untyped(self) -> UntypedStorage:
+        """Return the same memory as bytes."""
+        return self._untyped
+
+    def size(self) -> int:
+        """Return the number of elements."""
+        return len(self._elements)
+
+    __len__ = size
+
+    def data_ptr(self) -> int:
+        """Return the address of the first element. See ``Tensor.data_ptr``."""
+        return self._elements.data_ptr()
+
+    def tolist(self) -> typing.Any:
+        """Return the elements as a list of numbers."""
+        return self._elements.tolist()
+
+    def __getitem__(self, index: int) -> typing.Any:
+        return self._elements[operator.index(index)].item()
+
+    def __setitem__(self, index: typing.Union[int, slice], value: typing.Any) -> None:
+        self._elements[index] = value
+
+
+@op(function=False)
+def storage(x: Tensor) -> TypedStorage:
+    """Return the elements of the memory that this tensor shares with its views."""
+    return TypedStorage(untyped_storage(x), x.dtype)
+
+
 @op(function=False)
 def set_(x: Tensor, source: typing.Any = None, storage_offset: int = 0, size: typing.Optional[typing.Sequence[int]] = None,
          stride: typing.Optional[typing.Sequence[int]] = None) -> Tensor:
@@ -146,6 +183,7 @@ def set_(x: Tensor, source: typing.Any = None, storage_offset: int = 0, size: ty
 
     `size` and `stride` default to those of a tensor, and to one axis for a storage. `storage_offset` counts elements.
     """
+    source = source.untyped() if isinstance(source, TypedStorage) else source
     view = x.new_empty(0) if source is None else source._as_tensor(x.dtype) if isinstance(source, UntypedStorage) else source.data
     if view.dtype is not x.dtype or view._device != x._device:
         raise TypeError(f"source: is {view.dtype} on {view.device}, but the tensor is {x.dtype} on {x.device}")
@@ -178,4 +216,4 @@ def frombuffer(buffer: typing.Any, *, dtype: typing.Any, count: int = -1, offset
     return finish((typing.cast(Tensor, _engine.borrow(content)) if is_shared else _wrap(content, uint8)).view(kind).data, requires_grad)
 
 
-set_module("spiraltorch", UntypedStorage)
+set_module("spiraltorch", TypedStorage, UntypedStorage)

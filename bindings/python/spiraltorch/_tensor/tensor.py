@@ -13,14 +13,13 @@ import functools
 import typing
 
 from .. import _engine
-from .._core import placement, torch_mode
+from .._core import dtypes, placement, torch_mode
 from .._core.dtypes import DTYPES, bool_ as bool_, dtype as dtype, numpy, widened_dtype
 from .._core.exports import keep_old_module, set_module
 from . import indexing, numpy_protocol, views
-from .creation import zeros
+from .creation import of_sizes_or_data, zeros
 from .fallback import to_device
 from .grad_methods import GradMethods
-from .legacy_types import FloatTensor
 from .meta import MetaMethods
 from .operators.complex_numbers import imag, real, view_as_real
 from .operators.comparisons import where as where
@@ -40,18 +39,29 @@ class Tensor(GradMethods):
     """A multidimensional array on the CPU or a GPU, with automatic differentiation and a PyTorch-compatible API.
 
     A tensor has up to 8 axes. Create one with ``tensor``, ``zeros``, ``randn`` or a similar function. ``Tensor(...)`` itself works like
-    ``FloatTensor(...)``.
+    ``FloatTensor(...)``, but follows ``set_default_dtype``.
 
     By default, indexing, ``transpose`` and ``detach`` return copies. After ``as_torch()``, they share memory as in PyTorch. Reductions
     accept NumPy's ``axis`` and ``keepdims`` for `dim` and `keepdim`.
     """
 
-    _is_parameter = False
+    _parameter_types: typing.Dict[type, type] = {}  # nn.parameter enters the class that a tensor takes on as a parameter
     _successor: typing.Optional["Tensor"] = None  # the tensor that replaced this one when its module changed dtype
 
     def __new__(cls, *data: typing.Any) -> typing.Any:
-        """Create a float32 tensor, as ``FloatTensor`` does. Prefer ``tensor`` or ``zeros``, whose arguments are unambiguous."""
-        return FloatTensor(*data)
+        """Create a tensor of the default dtype. Prefer ``tensor`` or ``zeros``, whose arguments are unambiguous."""
+        return of_sizes_or_data(dtypes.default_float, data)
+
+    @property
+    def _is_parameter(self) -> bool:
+        """Whether a module registers this tensor as a parameter. After ``as_torch()``, setting it also makes the type ``nn.Parameter``."""
+        return bool(vars(self).get("_is_parameter"))
+
+    @_is_parameter.setter
+    def _is_parameter(self, flag: bool) -> None:
+        vars(self)["_is_parameter"] = flag
+        if flag and torch_mode.torch_meaning:
+            self.__class__ = self._parameter_types.get(type(self), type(self))
 
     def __len__(self) -> int:
         if not self._shape:

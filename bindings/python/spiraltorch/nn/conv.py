@@ -111,8 +111,8 @@ class _Convolution(_ConvNd):
         if self.padding_mode != "zeros":
             one_of("padding_mode", self.padding_mode, *_PADDING_MODES)
             x, padding = pad(x, self._reversed_padding_repeated_twice, self.padding_mode), 0
-        return (conv1d, conv2d, conv3d)[self._dims - 1](x, weight, bias, _collapsed(self.stride), padding, _collapsed(self.dilation),
-                                                        self.groups)
+        convolve = (conv1d, conv2d, conv3d)[len(self.kernel_size) - 1]
+        return convolve(x, weight, bias, _collapsed(self.stride), padding, _collapsed(self.dilation), self.groups)
 
     def forward(self, x: Tensor) -> Tensor:
         return self._conv_forward(x, self.weight, self.bias)

@@ -280,6 +280,12 @@ class Module(Serializable):
         """Convert the floating-point parameters and buffers to bfloat16, and return this module."""
         return self.to(dtype="bfloat16")
 
+    def share_memory(self: _Own) -> _Own:
+        """Move the parameters and buffers to shared memory, and return this module. See ``Tensor.share_memory_``."""
+        for tensor in (*self.parameters(), *self.buffers()):
+            tensor.share_memory_()
+        return self
+
     def compile(self, *args: typing.Any, **kwargs: typing.Any) -> None:
         """Do nothing, like ``spiraltorch.compile``: modules always run eagerly."""
 

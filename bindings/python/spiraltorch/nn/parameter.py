@@ -20,7 +20,7 @@ _are_unset = contextvars.ContextVar("parameters are not drawn", default=False)
 
 
 class _Marked(type):
-    """The metaclass of Parameter and Buffer, whose instances are plain tensors with a flag. Subclasses have instances of their own."""
+    """The metaclass of Parameter and Buffer, whose instances are any tensors with a flag. Subclasses have instances of their own."""
 
     def __instancecheck__(cls, instance: object) -> bool:
         flag = vars(cls).get("_flag")
@@ -30,12 +30,13 @@ class _Marked(type):
 @functools.lru_cache(maxsize=None)
 def _on_meta(cls: type) -> type:
     """Return the class of those instances of a subclass that are on the meta device."""
-    return type(cls.__name__, (cls, MetaTensor), {"__module__": cls.__module__})
+    return type(cls.__name__, (cls, MetaTensor), {"__module__": cls.__module__, "_off_meta": cls})
 
 
 def _marked_copy(cls: type, flag: str, data: typing.Optional[Tensor], requires_grad: bool) -> typing.Any:
     if data is not None and not isinstance(data, Tensor):
         raise TypeError(f"data: expected a tensor, but got {type(data).__name__}; convert it with tensor(...)")
+    cls = vars(cls).get("_off_meta", cls)  # libraries replace a meta parameter with type(old)(new)
     tensor = zeros(0) if data is None else data.detach()
     if "_flag" not in vars(cls):
         tensor.__class__ = _on_meta(cls) if tensor.is_meta else cls
@@ -46,14 +47,17 @@ def _marked_copy(cls: type, flag: str, data: typing.Optional[Tensor], requires_g
 class Parameter(Tensor, metaclass=_Marked):
     """Mark a tensor as trainable, so that a module registers it when it is assigned to an attribute.
 
-    The result is a copy of `data`, or shares its memory after ``as_torch()``. Unlike in PyTorch, its type is ``Tensor``, although
-    ``isinstance(x, Parameter)`` is True.
+    The result is a copy of `data`, or shares its memory after ``as_torch()``. Without that switch, its type is
+    ``Tensor``, although ``isinstance(x, Parameter)`` is True.
     """
 
     _flag = "_is_parameter"
 
     def __new__(cls, data: typing.Optional[Tensor] = None, requires_grad: bool = True) -> typing.Any:
         return _marked_copy(cls, "_is_parameter", data, requires_grad)
+
+
+Tensor._parameter_types.update({Tensor: Parameter, MetaTensor: _on_meta(Parameter)})
 
 
 class Buffer(Tensor, metaclass=_Marked):
@@ -74,6 +78,7 @@ class _Uninitialized(Tensor):
         """Turn this object into an ordinary parameter or buffer of zeros."""
         self._take(zeros(shape, dtype=dtype or self.dtype, device=device or self.device))
         self.__class__ = MetaTensor if self.is_meta else Tensor  # type: ignore[assignment] # the classes have the same layout
+        self._is_parameter = self._is_parameter  # updates the type
 
     def _take(self, elements: Tensor) -> None:
         if elements.is_meta != self.is_meta:

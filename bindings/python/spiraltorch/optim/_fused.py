@@ -14,6 +14,7 @@ import typing
 from .. import _engine
 from .._core import torch_mode
 from .._tensor.creation import as_tensor_
+from .._tensor.shared_memory import has_segments
 from .._tensor.tensor import Tensor
 from ._composed import ComposedOptimizer, scalar
 from ._halves import open_optimizer
@@ -82,7 +83,7 @@ class FusedOptimizer(ComposedOptimizer):
 
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
         kept = {name: value for name, value in super().__getstate__().items() if name not in ("_kernels", "_opened", "_is_exposed")}
-        return {**kept, "_entries": collections.defaultdict(dict, self._copy_state())}
+        return {**kept, "_entries": self._entries if self._has_shared_state() else collections.defaultdict(dict, self._copy_state())}
 
     def __setstate__(self, state: typing.Dict[str, typing.Any]) -> None:
         """Restore a pickle, or the result of ``load_state_dict``. Older pickles have a state dict under "_moving"."""
@@ -119,7 +120,8 @@ class FusedOptimizer(ComposedOptimizer):
 
     def _step_groups(self) -> None:
         options: typing.List[typing.Any] = [self._options(group) for group in self.param_groups]
-        if None in options or (self._kernels is None and any(x.is_complex() for group in self.param_groups for x in group["params"])):
+        if None in options or (self._kernels is None and any(x.is_complex() for group in self.param_groups for x in group["params"])) \
+                or (self._entries is not None and self._has_shared_state()):
             self._close_kernels()
             super()._step_groups()
             return
@@ -138,6 +140,11 @@ class FusedOptimizer(ComposedOptimizer):
             self._update_entries(state)
         else:
             self._entries, self._is_exposed = None, False
+
+    def _has_shared_state(self) -> bool:
+        """Return whether the state has a tensor in shared memory. Other processes may change it at any time, so no kernel can keep it."""
+        return has_segments() and any(isinstance(item, Tensor) and item.is_shared() for entry in (self._entries or {}).values()
+                                      if isinstance(entry, dict) for item in entry.values())
 
     def _has_other_items(self, state: State) -> bool:
         """Return whether the state has something that the kernels do not keep."""

@@ -8,9 +8,9 @@ from __future__ import annotations
 import typing
 
 NAMES = """
-    apply_ as_subclass ccol_indices chalf coalesce col_indices crow_indices dense_dim dequantize dim_order hash_tensor indices
-    int_repr is_coalesced is_set_to map_ qscheme row_indices share_memory_ smm sparse_dim sparse_mask sspaddmm
-    storage to_mkldnn to_padded_tensor to_sparse_bsc to_sparse_bsr to_sparse_csc to_sparse_csr
+    as_subclass ccol_indices chalf coalesce col_indices crow_indices dense_dim dequantize dim_order hash_tensor indices int_repr
+    is_coalesced is_set_to qscheme row_indices smm sparse_dim sparse_mask sspaddmm to_mkldnn to_padded_tensor to_sparse_bsc
+    to_sparse_bsr to_sparse_csc to_sparse_csr
 """.split()
 
 

@@ -91,6 +91,8 @@ def type_(x: Tensor, dtype: typing.Any = None) -> typing.Any:
     if isinstance(dtype, str) and dtype.startswith("torch.") and dtype.rpartition(".")[2] in kinds:
         place, _, name = dtype.partition(".")[2].rpartition(".")
         dtype = kinds[name]
+    elif isinstance(dtype, type) and issubclass(dtype, Tensor):  # Tensor itself stands for the default type
+        place, dtype = None, dtypes.default_float
     elif hasattr(dtype, "of"):
         place, dtype = dtype.device, dtype.of
     else:
@@ -263,6 +265,14 @@ def set_default_dtype(d: dtype) -> None:
         raise TypeError(f"d: {d}; the default dtype must be a floating-point type")
     _engine.set_default_float(kind._code)
     dtypes.default_float = kind
+
+
+@op(method=False)
+def set_default_tensor_type(t: typing.Any) -> None:
+    """Set the default dtype and device to those of a type such as ``DoubleTensor``, or of its name. Prefer ``set_default_dtype``."""
+    example = _engine.full((), dtypes.float32._code, 0).type(t)
+    set_default_dtype(example.dtype)
+    set_default_device(None if example.is_cpu else example.device)
 
 
 @op(method=False)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The ``*_copy`` functions: each view operator, followed by a copy."""
+"""The ``*_copy`` functions, which are view operators followed by a copy, and the methods that copy in a Python function's results."""
 from __future__ import annotations
 
 import typing
@@ -29,3 +29,18 @@ for _name in ("as_strided diagonal expand narrow permute select split split_with
 def alias_copy(x: Tensor) -> Tensor:
     """Return a copy, like ``clone``."""
     return x.clone()
+
+
+@op(function=False)
+def apply_(x: Tensor, callable: typing.Callable[[typing.Any], typing.Any]) -> Tensor:
+    """Replace each element with the result of a Python function for it, and return this tensor. This is slow, and not differentiable."""
+    return map_(x, x, lambda value, _: callable(value))
+
+
+@op(function=False)
+def map_(x: Tensor, tensor: Tensor, callable: typing.Callable[[typing.Any, typing.Any], typing.Any]) -> Tensor:
+    """Like ``apply_``, for a function that also receives the corresponding element of `tensor`, which is broadcast."""
+    if x.requires_grad or tensor.requires_grad:
+        raise RuntimeError("a Python function of the elements is not differentiable, but the tensor requires a gradient; use x.detach()")
+    results = list(map(callable, x.flatten().tolist(), tensor.expand_as(x).flatten().tolist()))
+    return x.copy_(x.new_tensor(results).reshape(x._shape))

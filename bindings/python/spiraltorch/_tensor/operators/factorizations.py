@@ -7,6 +7,7 @@ import typing
 
 from ..._core.dtypes import int32, numpy
 from . import lapack
+from .complex_numbers import complex_
 from .lapack import LinAlgError, check_matrices
 from .table import op, result_type
 
@@ -15,6 +16,7 @@ if typing.TYPE_CHECKING:
 
 _CholeskyEx = result_type("linalg_cholesky_ex", "L info")
 _Qr = result_type("linalg_qr", "Q R")
+_Eig = result_type("linalg_eig", "eigenvalues eigenvectors")
 _Eigh = result_type("linalg_eigh", "eigenvalues eigenvectors")
 _Svd = result_type("linalg_svd", "U S Vh")
 _SvdWithV = result_type("svd", "U S V")
@@ -91,6 +93,22 @@ def _triangle(name: str) -> str:
     if name not in ("L", "U", "l", "u"):
         raise ValueError(f'UPLO: {name!r}; expected "L" or "U"')
     return name.upper()
+
+
+@linalg_op
+def eig(x: Tensor) -> typing.Any:
+    """Return the complex ``eigenvalues`` of each real matrix, in no particular order, and the ``eigenvectors`` as columns of norm 1.
+
+    There are only first-order gradients. They assume that the loss does not depend on the phase of an eigenvector, which is arbitrary.
+    """
+    values_real, values_imag, vectors_real, vectors_imag = lapack.Eig.apply(check_matrices("eig", x, square=True))
+    return _Eig(complex_(values_real, values_imag), complex_(vectors_real, vectors_imag))
+
+
+@linalg_op
+def eigvals(x: Tensor) -> Tensor:
+    """Return the complex eigenvalues of each real matrix. See ``eig``."""
+    return typing.cast("Tensor", eig(x).eigenvalues)
 
 
 @linalg_op

@@ -12,7 +12,7 @@ from ..._core.exports import set_module
 from ..._engine import Value
 from .. import ops
 from ..fallback import on_host
-from ..function import Function
+from ..function import Function, once_differentiable
 from .joining import cat
 
 if typing.TYPE_CHECKING:
@@ -196,6 +196,38 @@ class Qr(Function):
         of_q = of_q + q @ (rest @ of_rest.mT)
         inner = (square @ of_square.mT - of_q.mT @ q).tril()
         return cat([solve_triangle(square, (of_q + q @ (inner + inner.tril(-1).mT)).mT, upper=True).mT, q @ of_rest], -1), None
+
+
+def _eig(a: typing.Any) -> typing.Tuple[typing.Any, ...]:
+    values, vectors = numpy.linalg.eig(a)
+    return values.real, values.imag, vectors.real, vectors.imag
+
+
+def _eig_gradient(*parts: typing.Any) -> typing.Any:
+    """Take the real and imaginary parts of the eigenvalues, of the eigenvectors, and of their gradients."""
+    values, vectors, of_values, of_vectors = (real + 1j * imag for real, imag in zip(parts[::2], parts[1::2], strict=True))
+    adjoint, identity = vectors.conj().swapaxes(-2, -1), numpy.eye(values.shape[-1])
+    inner = identity * of_values[..., None]
+    if of_vectors.any():  # eigenvalues have a gradient even where they are repeated
+        turn = adjoint @ of_vectors
+        turn = turn - adjoint @ (vectors * turn.diagonal(0, -2, -1).real[..., None, :])  # the vectors keep their norms
+        inner = inner + (1 - identity) * turn / ((values[..., None, :] - values[..., None]).conj() + identity)
+    return numpy.linalg.solve(adjoint, inner @ adjoint).real
+
+
+class Eig(Function):
+    """The real and imaginary parts of the eigenvalues of general matrices, followed by those of the eigenvectors."""
+
+    @staticmethod
+    def forward(ctx: typing.Any, a: Tensor) -> typing.Tuple[Tensor, ...]:
+        parts: typing.Tuple[Tensor, ...] = call(_eig, "eig: no convergence; is the matrix finite?", a)
+        ctx.save_for_backward(*parts)
+        return parts
+
+    @staticmethod
+    @once_differentiable
+    def backward(ctx: typing.Any, *gradients: Tensor) -> Tensor:
+        return typing.cast("Tensor", call(_eig_gradient, "eig: a defective matrix has no gradient", *ctx.saved_tensors, *gradients))
 
 
 class Eigh(Function):

@@ -6,6 +6,7 @@ indices of each window in a row. A window that is cut short repeats one of its i
 """
 from __future__ import annotations
 
+import inspect
 import functools
 import math
 import typing
@@ -377,3 +378,23 @@ def lp_pool2d(x: Tensor, norm_type: float, kernel_size: Sizes, stride: _Stride =
 def lp_pool3d(x: Tensor, norm_type: float, kernel_size: Sizes, stride: _Stride = None, ceil_mode: bool = False) -> Tensor:
     """Return ``sum(x**norm_type)**(1 / norm_type)`` of each window over the last three axes."""
     return _power_average(x, 3, norm_type, kernel_size, stride, ceil_mode)
+
+
+def _with_indices(pool: typing.Any) -> typing.Any:
+    """Return the variant of a pooling function that ignores `return_indices`, as PyTorch's does."""
+    position = list(inspect.signature(pool).parameters).index("return_indices")
+
+    def variant(*args: typing.Any, **keywords: typing.Any) -> typing.Any:
+        return pool(*args[:position], **{**keywords, "return_indices": True})
+
+    variant.__name__ = variant.__qualname__ = f"{pool.__name__}_with_indices"
+    variant.__module__, variant.__doc__ = pool.__module__, f"Return the maxima and the indices of ``{pool.__name__}``."
+    return variant
+
+
+max_pool1d_with_indices = _with_indices(max_pool1d)
+max_pool2d_with_indices = _with_indices(max_pool2d)
+max_pool3d_with_indices = _with_indices(max_pool3d)
+adaptive_max_pool1d_with_indices = _with_indices(adaptive_max_pool1d)
+adaptive_max_pool2d_with_indices = _with_indices(adaptive_max_pool2d)
+adaptive_max_pool3d_with_indices = _with_indices(adaptive_max_pool3d)
