@@ -29,6 +29,9 @@ class ConstraintRegistry:
         self._factories[_key(constraint)] = factory
         return factory
 
+    def __reduce_ex__(self, protocol: typing.SupportsIndex) -> typing.Any:
+        return "biject_to" if self is biject_to else "transform_to" if self is transform_to else super().__reduce_ex__(protocol)
+
     def __call__(self, constraint: constraints.Constraint) -> Transform:
         if _key(constraint) not in self._factories:
             raise NotImplementedError(f"constraint: there is no transform to {constraint!r}; add one with register")
