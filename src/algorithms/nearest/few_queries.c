@@ -19,6 +19,7 @@ typedef struct tile {
     st_few few;
     st_query_form form;
     size_t queries[ST_FEW_TILE];
+    double least_errors[ST_FEW_TILE]; /* the part of a query's error bound that does not depend on the row */
 } tile;
 
 /* ---- planning ---- */
@@ -62,7 +63,7 @@ st_query_form st_form_of_query(const st_searcher *searcher) {
 
 /*
  * A sum has at least one chain per lane. Its terms are rounded up to five times, and joining the chains adds six more. For l2 the error
- * is relative to s. For dot it is relative to |q'| |x'|, at most half the sum of the squares, which the kernel subtracts with `slack`.
+ * is relative to s. For dot it is relative to |q'| |x'|, and for cosine to 1; both double it, to cover the error of the row's norm.
  * Integer sums are exact until they are converted to floats, so the same bound holds for them.
  */
 static double relative_error(const st_nearest_search *search) {
@@ -80,20 +81,25 @@ static void begin_tile(const st_searcher *searcher, st_query_form form, tile *to
                          .dtype = dtype != 0 ? dtype : ST_F32,
                          .depth = search->cols,
                          .scale = form == ST_QUERY_ORIGIN ? 1 : searcher->part->kernel_scale,
-                         .slack = metric == ST_NEAREST_DOT ? (float)relative_error(search) : 0,
                          .least = 1e-25F,
                          .most = 1e25F}};
 }
 
+/*
+ * Underflow adds absolute errors. A product or an element of x' changes by up to 2^-150. So does an element of q', which 2^-120 |x'|
+ * covers. The squares in a row's norm do too, which can shrink that norm by up to sqrt(cols) 2^-75.
+ */
 static void add_to_tile(st_searcher *searcher, size_t query, tile *to) {
     const st_nearest_search *search = searcher->part->search;
     const double error = relative_error(search), length = searcher->lengths[query];
-    const double smallest = (double)search->cols * 0x1p-148 * (1 + length) + (to->few.is_cosine ? 2 * error : 0);
+    const double cols = (double)search->cols, slack = search->request.metric == ST_NEAREST_DOT ? 2 * error * length + 0x1p-120 : 0;
+    const double smallest = cols * 0x1p-148 * (1 + length) + slack * sqrt(cols) * 0x1p-74 + (to->few.is_cosine ? 2 * error : 0);
     const size_t slot = to->few.count++;
     to->queries[slot] = query;
     for (size_t i = slot; i < ST_FEW_TILE; i++) to->few.queries[i] = searcher->queries + query * search->cols;
     to->few.factors[slot] = searcher->factors[query] * to->few.scale;
-    to->few.squares[slot] = (float)(length * length);
+    to->few.slacks[slot] = (float)slack;
+    to->least_errors[slot] = smallest;
     if (to->few.is_apart) searcher->relative = error;
     if (searcher->errors[query] < smallest) searcher->errors[query] = smallest;
     st_settle_limit(searcher, query);
@@ -113,37 +119,56 @@ static size_t make_tiles(st_searcher *searcher, st_query_form form, tile *tiles)
 
 /* ---- rows ---- */
 
-static void update_limits(const st_searcher *searcher, tile *of) {
-    const int is_dot = searcher->part->search->request.metric == ST_NEAREST_DOT;
-    for (size_t slot = 0; slot < of->few.count; slot++) {
-        const size_t query = of->queries[slot];
-        of->few.limits[slot] = is_dot ? st_limit_above(searcher->bounds[query]) : searcher->lists[query].limit;
-    }
+/* For dot, the kernel subtracts each row's own error, so the limit needs only the part that all rows share. */
+static void update_limit(const st_searcher *searcher, tile *of, size_t slot) {
+    const size_t query = of->queries[slot];
+    of->few.limits[slot] = searcher->part->search->request.metric == ST_NEAREST_DOT
+                               ? st_limit_above(searcher->bounds[query] + of->least_errors[slot])
+                               : searcher->lists[query].limit;
 }
 
-/* Adds the candidates of a tile's query to its shortlist. Those whose value is out of range are compared exactly. */
-static void take_found(st_searcher *searcher, const tile *of, size_t slot, const st_few_found *found, const uint32_t *numbers) {
+/* A query's masks of outliers, one for each block of the chunk. */
+static uint32_t *outlier_masks_of(const st_searcher *searcher, size_t query) {
+    return searcher->outlier_masks + query * searcher->part->chunk / searcher->part->search->filter->cols;
+}
+
+/*
+ * Adds the candidates of a tile's query, from the block at position `first` of the chunk, to its shortlist. Those whose value is out of
+ * range are marked as outliers.
+ */
+static void take_found(st_searcher *searcher, tile *of, size_t slot, const st_few_found *found, size_t first) {
     const st_few *few = &of->few;
     const size_t query = of->queries[slot];
     st_shortlist *list = &searcher->lists[query];
-    searcher->outlier_count = 0;
+    uint32_t outliers = 0;
     for (uint32_t rows = found->rows[slot]; rows != 0; rows &= rows - 1) {
         const int i = __builtin_ctz(rows);
         const float square = found->squares[slot][i];
         uint32_t bits;
         if (!(square < few->most) || (few->is_cosine && !(square > few->least))) {
-            searcher->outliers[searcher->outlier_count++] = numbers[i];
+            outliers |= UINT32_C(1) << i;
             continue;
         }
-        const double error = (double)few->slack * 1.01 * ((double)square + (double)few->squares[slot]);
+        const double error = of->least_errors[slot] + (few->slacks[slot] == 0 ? 0 : 1.01 * (double)(few->slacks[slot] * sqrtf(square)));
         if (error > searcher->errors[query]) searcher->errors[query] = error;
         memcpy(&bits, &found->values[slot][i], sizeof bits);
-        list->entries[list->count++] = (st_narrow)st_filter_key(bits) << 32 | numbers[i];
+        list->entries[list->count++] = (st_narrow)st_filter_key(bits) << 32 | searcher->numbers[first + (size_t)i];
     }
-    if (list->count > list->room) st_tighten(searcher, list);
-    if (searcher->outlier_count == 0) return;
-    st_search_exactly(searcher, query, 0);
-    st_settle_limit(searcher, query);
+    if (outliers != 0) outlier_masks_of(searcher, query)[first / searcher->part->search->filter->cols] = outliers;
+    if (list->count <= list->room) return;
+    st_tighten(searcher, list);
+    update_limit(searcher, of, slot);
+}
+
+/* Compares a query's outliers exactly. Doing so once per chunk saves loading the query for each of them. */
+static void search_outliers(st_searcher *searcher, size_t query, size_t rows) {
+    const size_t block = searcher->part->search->filter->cols;
+    const uint32_t *masks = outlier_masks_of(searcher, query);
+    searcher->outlier_count = 0;
+    for (size_t first = 0; first < rows; first += block)
+        for (uint32_t mask = *masks++; mask != 0; mask &= mask - 1)
+            searcher->outliers[searcher->outlier_count++] = searcher->numbers[first + (size_t)__builtin_ctz(mask)];
+    st_search_exactly(searcher, query, rows);
 }
 
 /*
@@ -191,7 +216,8 @@ static void search_tiles(st_searcher *searcher, tile *tiles, size_t count, size_
     st_few_found found[ST_FEW_QUERIES / ST_FEW_TILE];
     if (is_in_place && !has_gaps) plan_prefetch(row_bytes, kernel->cols, tiles, count);
     if (is_in_place && has_gaps) tiles[0].few.ahead = ahead;
-    for (size_t i = 0; i < count; i++) update_limits(searcher, &tiles[i]);
+    for (size_t i = 0; i < count; i++)
+        for (size_t slot = 0; slot < tiles[i].few.count; slot++) update_limit(searcher, &tiles[i], slot);
     for (size_t first = 0; first < rows; first += kernel->cols) {
         const size_t here = rows - first < kernel->cols ? rows - first : kernel->cols;
         if (is_in_place)
@@ -204,9 +230,7 @@ static void search_tiles(st_searcher *searcher, tile *tiles, size_t count, size_
         for (size_t i = 0; i < count; i++)
             for (size_t slot = 0; slot < tiles[i].few.count; slot++) {
                 found[i].rows[slot] &= (uint32_t)((UINT64_C(1) << here) - 1);
-                if (found[i].rows[slot] == 0) continue;
-                take_found(searcher, &tiles[i], slot, &found[i], searcher->numbers + first);
-                update_limits(searcher, &tiles[i]);
+                if (found[i].rows[slot] != 0) take_found(searcher, &tiles[i], slot, &found[i], first);
             }
     }
     tiles[0].few.ahead = NULL;
@@ -214,12 +238,12 @@ static void search_tiles(st_searcher *searcher, tile *tiles, size_t count, size_
 
 void st_search_few(st_searcher *searcher, size_t rows) {
     tile tiles[ST_FEW_QUERIES];
-    for (size_t query = 0; query < searcher->count; query++)
-        if (!searcher->lists[query].is_open) st_search_exactly(searcher, query, rows);
+    memset(searcher->outlier_masks, 0, searcher->count * searcher->part->chunk / searcher->part->search->filter->cols * sizeof(uint32_t));
     size_t count = make_tiles(searcher, ST_QUERY_FLOATS, tiles);
     if (count > 0) search_tiles(searcher, tiles, count, rows);
     count = make_tiles(searcher, ST_QUERY_INTEGERS, tiles);
     if (count > 0) search_tiles(searcher, tiles, count, rows);
     count = make_tiles(searcher, ST_QUERY_ORIGIN, tiles);
     for (size_t i = 0; i < count; i++) search_tiles(searcher, &tiles[i], 1, rows);
+    for (size_t query = 0; query < searcher->count; query++) search_outliers(searcher, query, rows);
 }

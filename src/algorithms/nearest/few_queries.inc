@@ -43,15 +43,17 @@ typedef struct partial_sums {
 
 /*
  * Independent sums, which hide the latency of the additions. Several queries read two rows side by side, one per slot. A single query
- * reads one row at a time, which memory serves fastest, and deals its terms to all slots. With wide vectors of floats, one
- * sum keeps up with memory, and the more even pace of its loads is faster.
+ * reads one row at a time, which memory serves fastest, and deals its terms to all slots. With wide vectors of floats, two sums keep up
+ * with the caches, and memory is fastest with one prefetch per load.
  */
 typedef struct accumulators {
     vector sums[ST_FEW_TILE][MOST_SLOTS], squares[MOST_SLOTS];
 } accumulators;
 
 INLINE int rows_at_once(const variant v) { return v.queries == 1 ? 1 : 2; }
-INLINE int steps_at_once(const variant v) { return v.queries > 1 || (v.dtype == ST_F32 && LANES >= 8) ? 1 : MOST_SLOTS; }
+INLINE int has_wide_floats(const variant v) { return v.dtype == ST_F32 && LANES >= 8; }
+INLINE int steps_at_once(const variant v) { return v.queries > 1 ? 1 : has_wide_floats(v) ? 2 : MOST_SLOTS; }
+INLINE size_t prefetch_step(const variant v) { return v.queries == 1 && has_wide_floats(v) ? sizeof(vector) : CACHE_LINE; }
 INLINE size_t terms_at_once(const variant v) { return v.is_integer ? 2 * LANES : LANES; }
 INLINE size_t element_size(const variant v) { return v.dtype == ST_F32 ? 4 : v.dtype == ST_F16 || v.dtype == ST_BF16 ? 2 : 1; }
 
@@ -150,7 +152,7 @@ INLINE void add_terms(const variant v, const st_few *few, const void *const *row
         for (int query = 0; query < v.queries; query++) to->sums[query][slot] = (vector){0};
     }
     for (; term + round <= depth; term += round, ahead += advance) {
-        for (size_t at = 0; at < round_bytes; at += CACHE_LINE) prefetch(ahead + at);
+        for (size_t at = 0; at < round_bytes; at += prefetch_step(v)) prefetch(ahead + at);
 #pragma GCC unroll 4
         for (int slot = 0; slot < steps_at_once(v); slot++) add_step(v, 0, slot, few, rows, term + (size_t)slot * step, mask, to);
     }
@@ -240,13 +242,13 @@ static void compare(const st_few *few, const void *const *rows, st_few_found *fo
     memset(found->rows, 0, sizeof found->rows);
     for (int first = 0; first < COLS; first += LANES) {
         vector square = few->is_apart ? (vector){0} : fold(partial.squares + first), norm = square;
-        if (few->is_cosine)
+        if (!few->is_apart)
             for (int i = 0; i < LANES; i++) norm[i] = __builtin_sqrtf(square[i]);
         for (size_t query = 0; query < few->count; query++) {
             vector value = fold(partial.sums[query] + first) * (few->is_apart ? 0.5F : -1.0F);
             if (few->is_apart) square = value;
             if (few->is_cosine) value /= norm;
-            const vector tested = few->is_apart ? value : value - few->slack * (square + few->squares[query]);
+            const vector tested = few->is_apart ? value : value - few->slacks[query] * norm;
             /* Comparisons with NaN are false, so a row is kept unless it is known to be far. */
             signs far = (signs)(tested >= few->limits[query]) & (signs)(square < few->most);
             if (few->is_cosine) far &= (signs)(square > few->least);

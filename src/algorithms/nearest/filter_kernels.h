@@ -57,9 +57,9 @@ typedef struct st_few {
     size_t depth, count;
     const void *queries[ST_FEW_TILE]; /* all are valid, also beyond count */
     float scale, factors[ST_FEW_TILE];
-    float limits[ST_FEW_TILE];         /* a row is a candidate if its value is below this, */
-    float slack, squares[ST_FEW_TILE]; /* or is after subtracting slack * (the row's squared norm + the query's), */
-    float least, most;                 /* or if its squared norm (its value for is_apart) is outside this range */
+    float limits[ST_FEW_TILE]; /* a row is a candidate if its value is below this, */
+    float slacks[ST_FEW_TILE]; /* or is after subtracting this times the row's norm, */
+    float least, most;         /* or if its squared norm (its value for is_apart) is outside this range */
     /* While it reads row i, the kernel prefetches share / ST_FEW_SHARES of a row, from distance - i * lag bytes after that row's start. */
     size_t share, distance, lag;
     const void *const *ahead; /* NULL, or another row to prefetch for each row */

@@ -195,10 +195,13 @@ static int is_superfluous(st_searcher *searcher, uint32_t number) {
 
 size_t st_take_chunk(st_searcher *searcher, int64_t *at, int64_t end) {
     const st_part *part = searcher->part;
-    /* With few queries, looking for duplicates costs too much, unless there is a sign of them. The first chunk is a sample. */
-    const int is_sample = *at == part->first && searcher->count >= ST_FEW_TILE && part->search->request.metric != ST_NEAREST_HAMMING;
+    /*
+     * Looking for duplicates costs as much as comparing a few queries. So they look only if they fill a tile, and there is a sign of
+     * duplicates. The first chunk is a sample.
+     */
+    const int is_sample = *at == part->first && part->search->request.metric != ST_NEAREST_HAMMING;
     const size_t all = st_searched_rows(&part->search->searched, at, end, part->chunk, searcher->rows);
-    const int may_drop = part->is_for_few ? searcher->has_ties || is_sample : part->bias == NULL;
+    const int may_drop = part->is_for_few ? searcher->count >= ST_FEW_TILE && (searcher->has_ties || is_sample) : part->bias == NULL;
     size_t count = 0;
     for (size_t row = 0; row < all; row++) {
         searcher->numbers[count] = (uint32_t)(searcher->rows[row] - part->first);

@@ -56,6 +56,7 @@ static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) 
     searcher->numbers = st_take_space(memory, &used, part->chunk, sizeof(uint32_t));
     searcher->rows = st_take_space(memory, &used, part->chunk, sizeof(int64_t));
     searcher->outliers = st_take_space(memory, &used, part->chunk, sizeof(uint32_t));
+    searcher->outlier_masks = st_take_space(memory, &used, ST_FEW_QUERIES * part->chunk / search->filter->cols, sizeof(uint32_t));
     searcher->gathered = st_take_space(memory, &used, ST_FILTER_COLS * search->cols, sizeof(float));
     searcher->wide = st_take_space(memory, &used, (search->is_wide ? ST_FILTER_COLS : 1) * search->cols, sizeof(double));
     searcher->packed = st_take_space(memory, &used, search->cols, sizeof(double));

@@ -126,6 +126,7 @@ typedef struct st_searcher {
     double longest, highest;           /* the greatest |x'| and |b'| of the chunk */
     uint32_t *outliers;                /* rows that tiles cannot compare: huge, infinite or NaN */
     size_t outlier_count;
+    uint32_t *outlier_masks;   /* for few queries: a bit per query and row of the chunk, in one word per block of filter->cols rows */
     float *gathered;           /* buffer for ST_FILTER_COLS rows that are not stored as floats */
     double *wide;              /* as many rows of doubles if rows are wide; otherwise one */
     void *packed;              /* a contiguous copy of one vector */

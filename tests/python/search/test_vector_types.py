@@ -42,6 +42,28 @@ def test_few_queries_among_many_copies():
     assert found.indices.tolist() == [[3, 6, 9], [1, 4, 7], [11, 14, 17], [0, 3, 6], [1, 4, 7], [2, 5, 8]]
 
 
+@pytest.mark.parametrize(("row_scale", "query_scale"), [(1e-22, 3e-23), (1e-30, 1e-16), (1e-3, 1e-44), (1e-44, 1e-3)])
+def test_dot_products_that_underflow_in_float32(row_scale, query_scale):
+    random = np.random.default_rng(5)
+    database = (random.random((6400, 128)) * row_scale).astype("float32")
+    database[::100] = -0.9  # these rows and the first query keep the others from being scaled up
+    queries = np.array([np.full(128, 0.9), random.random(128) * query_scale], "float32")
+    wanted = np.argsort(-database.astype("float64") @ queries[1].astype("float64"))[:10]
+    assert st.nearest(queries, database, 10, "dot").indices[1].tolist() == wanted.tolist()
+
+
+@pytest.mark.parametrize("metric", ["l2", "dot", "cosine"])
+def test_few_queries_with_outliers_in_some_rows_and_queries(metric):
+    random = np.random.default_rng(6)
+    database = (random.normal(size=(5003, 130)) * 10.0 ** random.choice([0, -20, 14, 30], (5003, 1), p=[0.97, 0.01, 0.01, 0.01]))
+    database[random.integers(5003, size=100), 3] = np.nan
+    database = database.astype("float32")
+    queries = database[np.argsort(np.abs(database[:, 0]))[np.r_[0:5003:250, -1, -70, 5]]]
+    wanted = st.nearest(np.tile(queries, (2, 1)), database, 70, metric)  # enough queries for panels
+    for count in (1, 5, 24):
+        assert_same(st.nearest(queries[-count:], database, 70, metric), [part[-count:] for part in wanted])
+
+
 def distances_of(queries, database):
     return np.unpackbits(queries[:, None] ^ database, axis=-1).sum(-1).astype("float64")
 
