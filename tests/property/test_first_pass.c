@@ -117,13 +117,14 @@ static void *random_vectors(st_random *random, data_kind kind, st_dtype dtype, i
 /* ---- the bound ------------------------------------------------------------------------------------------------------------------------
  */
 
-enum { PAIRS = 37, PADDED = 48, MOST_COLS = 1100 };
+enum { PAIRS = 37, PADDED = 48, MOST_COLS = 1 << 15 };
 
 /* Query i and row i form a pair, whose exact value gives the query its limit. */
 typedef struct pair_set {
     int32_t metric;
     size_t cols;
     data_kind kind;
+    int row_exponent, query_exponent; /* the data is multiplied by these powers of two */
     double rows[PAIRS * MOST_COLS], queries[PAIRS * MOST_COLS], query_squares[PAIRS], values[PAIRS];
     float center[MOST_COLS];
     uint8_t codes[PAIRS * (MOST_COLS + 32)];
@@ -149,6 +150,10 @@ static void make_pairs(st_random *random, pair_set *set) {
     st_nearest_request request;
     fill(random, set->kind, ST_F64, PAIRS, cols, set->rows);
     fill(random, set->kind, ST_F64, PAIRS, cols, set->queries);
+    for (size_t i = 0; i < PAIRS * cols; i++) {
+        set->rows[i] = ldexp(set->rows[i], set->row_exponent);
+        set->queries[i] = ldexp(set->queries[i], set->query_exponent);
+    }
     assert_int_equal(st_nearest_measure(st_resources_of(NULL), ST_F64, PAIRS, (int64_t)cols, set->rows, squares), ST_OK);
     assert_true(st_code_center(&source, 0, PAIRS, NULL, set->center));
     if (set->kind == EXTREME) memset(set->center, 0, sizeof set->center);
@@ -197,8 +202,17 @@ static void check_pairs(const pair_set *set, const st_code_kernel *kernel, int u
     assert_int_equal(added, 0);
 }
 
+static void check_random_pairs(st_random *random, pair_set *set) {
+    make_pairs(random, set);
+    for (size_t i = 0; i < (size_t)2 * KERNELS; i++) {
+        const st_code_kernel *kernel = st_code_kernel_for(st_resources_of(contexts[i / 2]));
+        if (contexts[i / 2] == NULL || (i % 2 == 1 && kernel->scan_panels == NULL)) continue;
+        check_pairs(set, kernel, (int)(i % 2));
+    }
+}
+
 static void test_a_row_passes_the_limit_of_its_own_value(void **state) {
-    static const size_t widths[] = {32, 33, 79, 96, 112, 384, MOST_COLS};
+    static const size_t widths[] = {32, 33, 79, 96, 112, 384, 1100};
     static pair_set set;
     st_random random;
     (void)state;
@@ -207,12 +221,31 @@ static void test_a_row_passes_the_limit_of_its_own_value(void **state) {
         set.metric = (int32_t)(turn % 3);
         set.kind = (data_kind)(turn % KINDS);
         set.cols = widths[turn % 7];
-        make_pairs(&random, &set);
-        for (size_t i = 0; i < (size_t)2 * KERNELS; i++) {
-            const st_code_kernel *kernel = st_code_kernel_for(st_resources_of(contexts[i / 2]));
-            if (contexts[i / 2] == NULL || (i % 2 == 1 && kernel->scan_panels == NULL)) continue;
-            check_pairs(&set, kernel, (int)(i % 2));
-        }
+        check_random_pairs(&random, &set);
+    }
+}
+
+/* An exponent near a threshold of steps 5 and 6, or near that of subnormal floats or doubles. */
+static int critical_exponent(st_random *random) {
+    static const int exponents[] = {-1065, -535, -145, -105, -75, -60, -30, 0, 27, 37, 95, 505};
+    const int exponent = exponents[st_random_below(random, sizeof exponents / sizeof exponents[0])];
+    return exponent + (int)st_random_between(random, -8, 8);
+}
+
+static void test_the_bound_holds_at_the_limits_of_its_proof(void **state) {
+    enum { TURNS = 3000, WIDEST_TURNS = 3 };
+    static const data_kind kinds[] = {EXTREME, OFFSET, CLUMPS, DUPLICATES};
+    static pair_set set;
+    st_random random;
+    (void)state;
+    st_random_seed(&random, 3);
+    for (size_t turn = 0; turn < TURNS; turn++) {
+        set.metric = (int32_t)(turn % 3);
+        set.kind = kinds[turn / 3 % 4];
+        set.cols = turn < WIDEST_TURNS ? MOST_COLS : 32;
+        set.row_exponent = turn < WIDEST_TURNS ? 0 : critical_exponent(&random);
+        set.query_exponent = turn < WIDEST_TURNS ? 0 : critical_exponent(&random);
+        check_random_pairs(&random, &set);
     }
 }
 
@@ -389,9 +422,9 @@ static void test_loading_uses_stored_codes_and_computes_none(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_row_passes_the_limit_of_its_own_value),
-                                       cmocka_unit_test(test_results_are_unchanged_through_adds_removals_and_saves),
-                                       cmocka_unit_test(test_the_pass_runs_only_where_it_prunes),
-                                       cmocka_unit_test(test_loading_uses_stored_codes_and_computes_none)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_row_passes_the_limit_of_its_own_value), cmocka_unit_test(test_the_bound_holds_at_the_limits_of_its_proof),
+        cmocka_unit_test(test_results_are_unchanged_through_adds_removals_and_saves),
+        cmocka_unit_test(test_the_pass_runs_only_where_it_prunes), cmocka_unit_test(test_loading_uses_stored_codes_and_computes_none)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }
