@@ -38,6 +38,24 @@ test('the bits of the definition, with one thread and with two', async () => {
     }
 });
 
+test('Hamming distances of packed bits, with one thread and with two', async () => {
+    let seed = 2;
+    const draw = () => (seed = (seed * 48271) % 2147483647) % 256;
+    const differing = (a, b) => a.reduce((sum, byte, col) => sum + ((byte ^ b[col]) & 255).toString(2).replaceAll('0', '').length, 0);
+    for (const st of [await load(), await load({ threads: 2 })]) {
+        for (const [Type, cols, keep] of [[Uint8Array, 1], [Int8Array, 13], [Uint8Array, 48, (row) => row % 3 === 1], [Uint8Array, 131]]) {
+            const [data, queries] = [400, 5].map((rows) => Type.from({ length: rows * cols }, draw));
+            const rowOf = (all, row) => all.subarray(row * cols, (row + 1) * cols), index = await st.index({ data, shape: [400, cols] }, { metric: 'hamming' });
+            const wanted = Array.from({ length: 5 }, (_, query) => Array.from({ length: 400 }, (__, row) => [differing(rowOf(queries, query), rowOf(data, row)), row])
+                .filter(([, row]) => keep?.(row) ?? true).sort(([a], [b]) => a - b).slice(0, 7)).flat();
+            assert.deepEqual(index.search({ data: queries, shape: [5, cols] }, 7, { keep }),
+                { values: Float64Array.from(wanted, ([value]) => value), indices: Int32Array.from(wanted, ([, row]) => row) }, `${cols} columns`);
+            assert.throws(() => index.search(new Float32Array(cols), 1), /metric is hamming, and the queries have dtype f32/);
+        }
+        st.close();
+    }
+});
+
 test('mistakes are named', async () => {
     const st = await load(), x = { data: new Float32Array(6), shape: [3, 2] }, index = await st.index(x), other = await st.index(x);
     await assert.rejects(st.index(x.data), /^TypeError: x: expected \{ data, shape/);
@@ -81,6 +99,24 @@ print(json.dumps({"values": values.tolist(), "ids": np.asarray(ids).tolist()}))`
             bytes[500] ^= 1;
             await assert.rejects(st.index(bytes), /is truncated or damaged after byte 64/);
         }
+    } finally {
+        rmSync(folder, { recursive: true });
+    }
+});
+
+test('a Hamming index of Python, with negative and 64-bit ids', { skip: !existsSync(`${build}/python`) && 'ST_BUILD has no Python package' }, async () => {
+    const folder = mkdtempSync(path.join(tmpdir(), 'spiraltorch-')), file = path.join(folder, 'bits.index'), st = await load();
+    const program = `import sys, spiraltorch as st
+index = st.Index([[2**bits - 1, 0] for bits in range(6)], [-2, -2**63, -9, 2**63 - 1, 1 - 2**53, -2**53 - 1], "hamming")
+index.save(sys.argv[1])
+index.add([255, 255], -9, replace=True)
+index.save()`;
+    try {
+        execFileSync(python, ['-c', program, file], { env: { ...process.env, PYTHONPATH: `${build}/python` } });
+        const index = await st.index(readFileSync(file)), { values, ids } = index.search(new Uint8Array(2), 10);
+        assert.equal(index.metric, 'hamming');
+        assert.deepEqual(Array.from(values), [0, 1, 3, 4, 5, 16]);
+        assert.deepEqual(ids, [-2, -(2n ** 63n), 2n ** 63n - 1n, 1 - 2 ** 53, -(2n ** 53n) - 1n, -9]);
     } finally {
         rmSync(folder, { recursive: true });
     }
