@@ -184,8 +184,8 @@ static st_status check_request(const st_index_state *state, const st_nearest_req
     if (values != NULL) (void)st_range_of(values, 0, bytes, &pieces[1].range);
     if (state->shape.dtype == 0) return st_check_apart(pieces, 1, 2);
     if (request->cols != state->shape.cols)
-        return st_fail(ST_E_ARGUMENT, "cols is %lld, and the index has vectors of %lld numbers", (long long)request->cols,
-                       (long long)state->shape.cols);
+        return st_fail(ST_E_ARGUMENT, "queries: have %lld numbers each, and the index has vectors of %lld numbers",
+                       (long long)request->cols, (long long)state->shape.cols);
     return st_check_apart(pieces, 1, 2);
 }
 

@@ -214,3 +214,25 @@ def test_malformed_sparse_matrices(matrix, error, words):
 def test_sparse_matrices_need_integer_ids():
     with pytest.raises(TypeError, match="ids of this index are text"):
         st.Index(VECTORS[:2], ["a", "b"]).search(VECTORS[:2], leave_out=csr_of(SEEN))
+
+
+@pytest.mark.parametrize("name", ["search", "leave_out"])
+@pytest.mark.parametrize("id_of", [str, lambda row: -2 - row], ids=["strings", "integers"])
+@pytest.mark.parametrize("rows", [[[0, 7], [], [2, 1, 999]], [[], [], []]], ids=["ragged", "empty"])
+def test_one_list_of_ids_per_query(name, id_of, rows):
+    index = st.Index(VECTORS, [id_of(row) for row in range(300)])
+    wanted = st.nearest(VECTORS[:3], VECTORS, 3, **{name: [[row for row in listed if row < 300] for listed in rows]})
+    for collection in (list, set, np.array):
+        found = index.search(VECTORS[:3], 3, **{name: [collection([id_of(row) for row in listed]) for listed in rows]})
+        np.testing.assert_array_equal(found.values, wanted.values)
+        assert found.ids[wanted.indices >= 0].tolist() == [id_of(row) for row in wanted.indices[wanted.indices >= 0]]
+    with pytest.raises(ValueError, match=f"{name}: 3 lists are not one for each query, of which there are 2"):
+        index.search(VECTORS[:2], **{name: [[id_of(row) for row in listed] for listed in rows]})
+
+
+@pytest.mark.parametrize("ids", [None, list("abcdefg")])
+def test_leaving_out_a_result_gives_the_next_page(ids):
+    index, queries = st.Index(VECTORS[:7], ids), VECTORS[10:13]
+    everything = index.search(queries, 8)
+    assert_same(index.search(queries, 4, leave_out=everything.ids[:, :4]), [part[:, 4:] for part in everything])
+    assert np.isnan(index.search(queries, 1, leave_out=everything.ids).values).all()

@@ -93,7 +93,7 @@ def test_texts_are_found_by_tensors():
     (lambda index: index.add(VECTORS[:2], b"ab"), TypeError, "bytes are not ids"),
     (lambda index: index.remove(bytearray([1, 2])), TypeError, "bytes are not ids"),
     (lambda index: index.remove(np.ma.array([1, 2], mask=[0, 1])), TypeError, "masked array"),
-    (lambda index: index.search(VECTORS[:2], leave_out=[[1], [2]]), TypeError, "one flat list"),
+    (lambda index: index.search(VECTORS[:2], leave_out=[[1], 2]), TypeError, "one flat list"),
     (lambda index: st.Index(VECTORS[:3], ["a", "b", None]), TypeError, "None is not a string, but 'a' is"),
     (lambda index: index.add(VECTORS[0], -1), ValueError, "marks a missing result"),
     (lambda index: index.add(VECTORS[:, :2]), ValueError, "vectors of 3 numbers"),

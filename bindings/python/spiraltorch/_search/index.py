@@ -7,7 +7,7 @@ import operator
 
 from .. import _engine
 from .._core.exports import set_module
-from .inputs import is_sparse, read_ids, read_list
+from .inputs import is_sparse, lists_per_query, read_ids, read_list
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
@@ -149,7 +149,8 @@ class Index:
         queries: shape (n, dim), or (dim,) for one query. Lists are read as float32, or as float64 if the index needs that precision.
         search: the ids to search, or None for all.
         leave_out: the ids to exclude. In both lists, unknown ids and the padding of an earlier result are ignored. Either may be the
-            result of `filter`, or a CSR matrix with one row per query, whose stored entries' columns are that query's integer ids.
+            result of `filter`, or have one list per query: as a list of lists, a 2-D array, or a CSR matrix whose stored entries' columns
+            are integer ids.
 
         Returns Neighbours(values, ids), each of shape (n, k) or (k,), nearest first. Ties go to the vector that was added first. If fewer
         than k vectors match, results are padded with value NaN and id -1 (None for string ids).
@@ -235,12 +236,15 @@ class Index:
         return _engine.index_numbers(index, given) if isinstance(given, list) else given
 
     def _filter(self, index: Any, given: Any, name: str) -> Any:
-        """Convert `search` or `leave_out` to None, a filter's handle, a sparse matrix, or integer ids."""
+        """Convert `search` or `leave_out` to None, a filter's handle, a sparse matrix, integer ids, or a list of those per query."""
         if isinstance(given, IndexFilter):
             return given._handle
         if is_sparse(given) and _engine.index_info(index)[2]:
             raise TypeError(f"{name}: the columns of a sparse matrix are numbers, and the ids of this index are text")
-        return given if given is None or is_sparse(given) else self._numbers(index, given, name)
+        if given is None or is_sparse(given):
+            return given
+        lists = lists_per_query(given)
+        return self._numbers(index, given, name) if lists is None else [self._numbers(index, ids, name) for ids in lists]
 
     def _names(self, index: Any, ids: Any) -> Any:
         names = _engine.index_names(index, ids)

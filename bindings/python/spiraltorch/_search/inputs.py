@@ -18,7 +18,7 @@ def _number_of(given: Any, name: str) -> int:
     if isinstance(given, bool) or type(given).__name__ == "bool_":
         raise TypeError(f"{name}: {given!r} is not an id; give ids, not a boolean mask")
     if isinstance(given, list):
-        raise TypeError(f"{name}: {given!r} is not an id; give one flat list of ids, or for a search a CSR matrix with a row per query")
+        raise TypeError(f"{name}: a list is not an id; give one flat list of ids")
     try:
         return operator.index(given)
     except TypeError:
@@ -58,6 +58,17 @@ def read_ids(given: Any, name: str, skips_none: bool = False) -> Any:
     except OverflowError:
         raise ValueError(f'{name}: {max(numbers, key=abs)} is outside int64; for unsigned 64-bit hashes, give '
                          f'numpy.asarray({name}, "uint64").view("int64")') from None
+
+
+def lists_per_query(given: Any) -> list[Any] | None:
+    """Return the rows of a 2-D array, or the items of a list of collections. Return None for a single list of ids."""
+    if getattr(given, "ndim", None) == 2:
+        return list(given.to_numpy() if hasattr(given, "to_numpy") else given) or None
+    return list(given) if isinstance(given, (list, tuple)) and given and all(map(_is_collection, given)) else None
+
+
+def _is_collection(given: Any) -> bool:
+    return hasattr(given, "__len__") and not isinstance(given, (str, bytes)) and getattr(given, "ndim", 1) > 0
 
 
 def is_sparse(given: Any) -> bool:

@@ -214,7 +214,8 @@ typedef struct index_search {
 static int read_restriction(st_py_state *state, PyObject *given, const char *name, int64_t queries, restriction *read) {
     const st_py_pickable rows = {.name = name, .each = "query", .batch = queries, .length = -1};
     if (PyCapsule_CheckExact(given)) return (read->filter = st_py_handle_object(given, filter_type)) == NULL ? -1 : 0;
-    return given != Py_None && st_py_is_sparse(given) ? st_py_pick(state, given, &rows, &read->per_query) : read_ids(given, &read->list);
+    const int is_per_query = PyList_Check(given) || (given != Py_None && st_py_is_sparse(given));
+    return is_per_query ? st_py_pick(state, given, &rows, &read->per_query) : read_ids(given, &read->list);
 }
 
 static void use_restriction(const restriction *read, const int64_t **ids, int64_t *count, const int64_t **ends, st_index_filter **filter) {
