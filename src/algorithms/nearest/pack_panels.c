@@ -8,8 +8,8 @@
 
 #include "nearest/search_state.h"
 
-/* Rows that are looked at to find a centre and a scale. */
-enum { SAMPLE = 64 };
+/* Rows that are sampled for a center and a scale, at most and per query. A large sample would take much of a single query's time. */
+enum { SAMPLE = 64, SAMPLE_PER_QUERY = 8 };
 
 /* The power of two that brings a number to [0.5, 1). */
 static float scale_for(double greatest) {
@@ -27,7 +27,8 @@ void st_settle_frame(st_part *part, const st_searcher *searcher) {
     const st_nearest_search *search = part->search;
     double *sums = (double *)(void *)searcher->panels; /* which are free as yet, and have room for more than two rows of doubles */
     const size_t cols = search->cols;
-    const int64_t rows = part->end - part->first, count = rows < SAMPLE ? rows : SAMPLE;
+    const int64_t most = search->request.queries < SAMPLE / SAMPLE_PER_QUERY ? search->request.queries * SAMPLE_PER_QUERY : SAMPLE;
+    const int64_t rows = part->end - part->first, count = rows < most ? rows : most;
     double *squares = sums + cols, greatest = 0, offset = 0, spread = 0;
     memset(sums, 0, 2 * cols * sizeof *sums);
     for (int64_t i = 0; i < count; i++) {
