@@ -133,6 +133,14 @@ def test_optimizer_state_is_tensors_on_the_device(device, monkeypatch):
     assert optimizer.state_dict()["state"][0]["exp_avg"].tolist() == [5, 5, 5]
 
 
+def test_tied_weights_load_tied(device, tmp_path):
+    weight = nn.Parameter(st.ones(2))
+    st.save([weight, weight.data], tmp_path / "tied.pt")
+    first, second = st.load(tmp_path / "tied.pt", map_location=device)
+    second.add_(1)
+    assert first.device == second.device == device and first.tolist() == [2, 2] and first.requires_grad and isinstance(first, nn.Parameter)
+
+
 def test_training_continues_after_a_move_and_a_checkpoint(device, tmp_path):
     x, first = st.randn(6, 4), nn.Linear(4, 2)
 

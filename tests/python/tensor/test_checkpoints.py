@@ -2,6 +2,7 @@
 """save and load: which format a call gets, checkpoints in PyTorch's, and files that are damaged or mean harm."""
 import collections
 import copy
+import gzip
 import io
 import os
 import pickle
@@ -91,6 +92,44 @@ def test_programs_for_pytorch_write_its_format(tmp_path):
     for name in ("x.pt", "x.pth", "x.safetensors"):
         assert zipfile.is_zipfile(tmp_path / name) == (name != "x.safetensors")
         assert st.load(tmp_path / name)["turned"].tolist() == [[0, 3], [1, 4], [2, 5]]
+
+
+def test_objects_in_one_file_load_in_order():
+    saved, file = [{"step": 1}, st.arange(3), "last"], io.BytesIO()
+    file.write(b"a header")
+    for item in saved:
+        st.save(item, file, pickle, 2)
+    file.seek(8)
+    assert plain([st.load(file, "cpu", pickle) for _ in saved]) == plain(saved)
+    with pytest.raises(ValueError, match=r"at its end; call seek\(0\)"):
+        st.load(file)
+    second = file.getvalue().index(b"PK\x05\x06") + 22
+    with pytest.raises(ValueError, match="truncated"):  # not the first object again
+        truncated = io.BytesIO(file.getvalue()[:second + 100])
+        truncated.seek(second)
+        st.load(truncated)
+
+
+@pytest.mark.parametrize("content, words", [(b"", "is empty"), (b"\n<!DOCTYPE html><html>", "is a web page"),
+                                            (gzip.compress(b"PK", mtime=0), "is compressed with gzip")], ids=["empty", "html", "gzip"])
+def test_failed_downloads_are_named(content, words, tmp_path):
+    (tmp_path / "x.pt").write_bytes(content)
+    with pytest.raises(ValueError, match=f"x.pt: {words}"):
+        st.load(tmp_path / "x.pt")
+
+
+def test_other_pickle_modules_are_rejected(tmp_path):
+    with pytest.raises(ValueError, match="pickle_module: .*'copy'"):
+        st.save({}, tmp_path / "x.pt", pickle_module=copy)
+    with pytest.raises(ValueError, match="pickle_module: .*'copy'"):
+        st.load(tmp_path / "x.pt", pickle_module=copy)
+
+
+@pytest.mark.parametrize("format", ["pt", "npz", "safetensors"])
+def test_every_format_loads_on_the_meta_device(format, tmp_path):
+    st.save({"w": nn.Parameter(st.ones(2, 3))}, tmp_path / "x", format=format)
+    found = st.load(tmp_path / "x", "meta")["w"]
+    assert found.is_meta and found.shape == (2, 3) and isinstance(found, nn.Parameter) == found.requires_grad == (format == "pt")
 
 
 def test_a_header_whose_length_looks_like_a_pickle(tmp_path):

@@ -9,6 +9,7 @@ file requests.
 from __future__ import annotations
 
 import collections
+import pickle
 import pickletools
 import typing
 
@@ -24,6 +25,10 @@ _MAX_OF_A_KEY = 64  # parts per key: hashing shared nested tuples takes exponent
 _MAX_GIVEN_A_BYTE = 16  # items passed to makers per input byte: two bytes suffice to pass a whole list again
 SAFE_GLOBALS: typing.Dict[str, typing.Any] = {}  # by name; see spiraltorch.serialization
 _HINT = ". If you trust the file, weights_only=False loads it, and runs its code"
+
+
+class NotAllowedError(ValueError, pickle.UnpicklingError):
+    """A pickle names a class or function that is not allowed. Programs for PyTorch catch this as UnpicklingError."""
 
 
 class Part:
@@ -54,6 +59,12 @@ def is_valid_key(given: typing.Any, tuples: typing.Tuple[type, ...] = (tuple, fr
         elif isinstance(part, (tuple, frozenset, Part)) or (isinstance(part, int) and part.bit_length() > 64):
             return False
     return True
+
+
+def reject_other_tensors(name: str) -> None:
+    """Raise ValueError if a name without a substitute is one of those with which PyTorch rebuilds its tensors."""
+    if name.startswith("torch._utils._rebuild"):
+        raise ValueError(f"names {name!r:.100}, but sparse, quantized, nested and meta tensors are not loaded; save dense tensors instead")
 
 
 def _key(given: typing.Any) -> typing.Any:
@@ -111,14 +122,15 @@ class _Machine:
     def find(self, module: str, name: str) -> typing.Any:
         whole = ".".join(["builtins" if module == "__builtin__" else module, name])
         if whole not in self.names:
-            raise ValueError(f"names {whole!r:.100}, but only tensors, numbers, strings and containers of them are loaded: nothing in a "
-                             "file is run. Save only these types, such as model.state_dict() instead of a model" +
-                             _HINT * torch_mode.torch_meaning)
+            reject_other_tensors(whole)
+            raise NotAllowedError(f"names {whole!r:.100}, but only tensors, numbers, strings and containers of them are loaded: nothing in "
+                                  "a file is run. Save only these types, such as model.state_dict() instead of a model" +
+                                  _HINT * torch_mode.torch_meaning)
         return self.names[whole]
 
     def call(self, maker: typing.Any, arguments: typing.Any, only_allocates: bool) -> typing.Any:
         if id(maker) in self.safe and type(arguments) is tuple:
-            _refuse_parts(arguments)
+            reject_parts(arguments)
             return maker.__new__(maker, *arguments) if only_allocates else maker(*arguments)
         if not isinstance(maker, Maker) or type(arguments) is not tuple:
             raise ValueError("calls an object that is not an allowed constructor")
@@ -144,7 +156,7 @@ class _Machine:
         if isinstance(to, Part):
             to.set_state(state)
         elif id(type(to)) in self.safe:
-            _refuse_parts(state)
+            reject_parts(state)
             (to.__setstate__ if hasattr(to, "__setstate__") else vars(to).update)(state)
         elif not isinstance(to, dict):
             raise ValueError(f"changes a {type(to).__name__}")
@@ -195,7 +207,8 @@ class _Machine:
         raise ValueError(f"has the opcode {step}" + (f" {argument!r:.100}" if step == "INST" else "") + ", which plain data does not need")
 
 
-def _refuse_parts(result: typing.Any) -> None:
+def reject_parts(result: typing.Any) -> None:
+    """Raise ValueError if there is a Part in nested lists, tuples and dicts."""
     seen, waiting = set(), [result]
     while waiting:
         each = waiting.pop()
@@ -203,7 +216,9 @@ def _refuse_parts(result: typing.Any) -> None:
             raise ValueError(f"has {each.name} by itself, but only tensors, numbers, strings and containers of them are loaded")
         if isinstance(each, (list, tuple, dict)) and id(each) not in seen:
             seen.add(id(each))
-            waiting.extend([*each.values(), getattr(each, "_metadata", None)] if isinstance(each, dict) else each)
+            waiting.extend(dict.values(each) if isinstance(each, dict) else each)
+            if isinstance(each, collections.OrderedDict):
+                waiting.append(vars(each).get("_metadata"))  # the __getattr__ of a subclass may raise anything
 
 
 def read(file: typing.IO[bytes], end: int, names: typing.Mapping[str, typing.Any],
@@ -222,5 +237,5 @@ def read(file: typing.IO[bytes], end: int, names: typing.Mapping[str, typing.Any
         result = machine.stack.pop()
     except (LookupError, TypeError, OverflowError, DeprecationWarning):  # the last: an invalid string escape under -W error
         raise ValueError(f"its pickle is damaged, before byte {file.tell() - first}") from None
-    _refuse_parts(result)
+    reject_parts(result)
     return result

@@ -8,6 +8,7 @@ import errno
 import functools
 import io
 import os
+import pickle
 import typing
 import zipfile
 import zlib
@@ -15,9 +16,11 @@ import zlib
 from .. import _engine
 from .._core import placement, torch_mode
 from .._core.exports import set_module
-from .._tensor.fallback import map_tensors, to_device
+from .._tensor.fallback import to_device
 from .._tensor.tensor import Tensor
 from . import npz, safetensors, shards, torch_load, torch_save
+from .restricted_pickle import NotAllowedError
+from .torch_load import Options
 
 _FORMATS = ("safetensors", "pt", "npz")
 _NOT_GIVEN: typing.Any = object()
@@ -27,6 +30,11 @@ def _either(name: str, given: typing.Any, torch_name: str, torch_given: typing.A
     if (given is _NOT_GIVEN) == (torch_given is _NOT_GIVEN):
         raise TypeError(f"{name}: give it once; PyTorch calls it {torch_name}")
     return torch_given if given is _NOT_GIVEN else given
+
+
+def _check_pickle_module(module: typing.Any) -> None:
+    if module is not None and module is not pickle:
+        raise ValueError(f"pickle_module: only the standard pickle module is supported, but got {getattr(module, '__name__', module)!r}")
 
 
 def _misfit(saved: typing.Any, format: str) -> typing.Optional[Exception]:
@@ -54,8 +62,8 @@ def _format_for(saved: typing.Any, path: typing.Any) -> str:
     return "pt" if _misfit(saved, "safetensors") or (torch_mode.torch_meaning and ending in (".pt", ".pth")) else "safetensors"
 
 
-def save(tensors: typing.Any = _NOT_GIVEN, path: typing.Any = _NOT_GIVEN, *, format: typing.Optional[str] = None,
-         obj: typing.Any = _NOT_GIVEN, f: typing.Any = _NOT_GIVEN, pickle_protocol: int = 2,
+def save(tensors: typing.Any = _NOT_GIVEN, path: typing.Any = _NOT_GIVEN, pickle_module: typing.Any = None, pickle_protocol: int = 2, *,
+         format: typing.Optional[str] = None, obj: typing.Any = _NOT_GIVEN, f: typing.Any = _NOT_GIVEN,
          _use_new_zipfile_serialization: bool = True, metadata: typing.Optional[typing.Mapping[str, str]] = None) -> None:
     """Save a ``state_dict`` or a whole checkpoint to a path, atomically, or to an open binary file.
 
@@ -72,8 +80,9 @@ def save(tensors: typing.Any = _NOT_GIVEN, path: typing.Any = _NOT_GIVEN, *, for
     Python numbers, and a frozenset as a set. Subclasses of containers, strings and numbers load as their base types.
 
     `obj` and `f` are PyTorch's names for `tensors` and `path`. `pickle_protocol` applies only to the objects that need Python's
-    pickler. The format is always PyTorch's current one.
+    pickler, and `pickle_module` can only be ``pickle``. The format is always PyTorch's current one.
     """
+    _check_pickle_module(pickle_module)
     tensors, path = _either("tensors", tensors, "obj", obj), _either("path", path, "f", f)
     if isinstance(tensors, typing.Mapping) and not isinstance(tensors, dict):
         tensors = dict(tensors)
@@ -98,13 +107,53 @@ def save(tensors: typing.Any = _NOT_GIVEN, path: typing.Any = _NOT_GIVEN, *, for
             left = left[len(left) if written is None else written:]
 
 
-def _read_zip(file: typing.BinaryIO, size: int, is_trusted: bool) -> typing.Any:
+class _Prefix:
+    """The first `end` bytes of a file, for zipfile, which reads an archive from the end."""
+
+    def __init__(self, file: typing.BinaryIO, end: int) -> None:
+        self.file, self.end, self.tell, self.seekable = file, end, file.tell, file.seekable
+
+    def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
+        if whence != os.SEEK_END:
+            return self.file.seek(offset, whence)
+        if self.end + offset < 0:
+            raise OSError(errno.EINVAL, "the offset is negative")
+        return self.file.seek(self.end + offset)
+
+    def read(self, count: int = -1) -> bytes:
+        left = max(self.end - self.tell(), 0)
+        return self.file.read(left if count < 0 else min(count, left))
+
+
+def _first_archive(file: typing.BinaryIO, size: int) -> typing.Tuple[zipfile.ZipFile, int]:
+    """Return the archive at the current position, and the offset of its end. Later calls of ``save`` may have appended others."""
+    first = file.tell()
+    archive, end = zipfile.ZipFile(file), first + size
+    while True:
+        start = min((entry.header_offset for entry in archive.infolist()), default=archive.start_dir)
+        if start < first:
+            raise zipfile.BadZipFile("an entry starts before the archive")
+        before = typing.cast(typing.BinaryIO, _Prefix(file, start))
+        if not first < start < end or not zipfile.is_zipfile(before):
+            return archive, end
+        archive, end = zipfile.ZipFile(before), start
+
+
+def _moved(tensors: typing.Dict[str, Tensor], device: typing.Optional[str]) -> typing.Dict[str, Tensor]:
+    return {name: to_device(tensor, device) for name, tensor in tensors.items()}
+
+
+def _read_zip(file: typing.BinaryIO, size: int, options: Options) -> typing.Any:
     try:
-        with zipfile.ZipFile(file) as archive:
+        archive, end = _first_archive(file, size)
+        with archive:
             for name, count in collections.Counter(archive.namelist()).items():
                 if count > 1:
                     raise ValueError(f"it has the name {name!r:.100} twice")
-            return npz.read(archive) if torch_load.pickle_of(archive) is None else torch_load.read_archive(archive, size, is_trusted)
+            is_npz = torch_load.pickle_of(archive) is None
+            result = _moved(npz.read(archive), options.device) if is_npz else torch_load.read_archive(archive, size, options)
+        file.seek(end)
+        return result
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, OverflowError) as mistake:
         raise ValueError(f"it is truncated or damaged: {mistake}") from None
     except OSError as mistake:
@@ -113,58 +162,60 @@ def _read_zip(file: typing.BinaryIO, size: int, is_trusted: bool) -> typing.Any:
         raise ValueError("it is truncated or damaged") from None
 
 
-def _read_shards(file: typing.BinaryIO, size: int, name: str, is_trusted: bool, metadata: typing.Dict[str, typing.Any]) -> typing.Any:
+def _read_shards(file: typing.BinaryIO, size: int, name: str, options: Options, metadata: typing.Dict[str, typing.Any]) -> typing.Any:
     def load_shard(shard: str) -> typing.Any:
         if not os.path.isfile(name):
             raise ValueError("its shards cannot be found from an open file; give its path")
         with open(os.path.join(os.path.dirname(name), shard), "rb") as opened:
-            return _read(opened, shard, is_trusted, {}, is_shard=True)
+            return _read(opened, shard, options, {}, is_shard=True)
 
     tensors, stored = shards.read(file.read(size), load_shard)
     metadata.update(stored)
     return tensors
 
 
-def _read(file: typing.BinaryIO, name: str, is_trusted: bool, metadata: typing.Dict[str, typing.Any], is_shard: bool = False) -> typing.Any:
+def _read(file: typing.BinaryIO, name: str, options: Options, metadata: typing.Dict[str, typing.Any], is_shard: bool = False) -> typing.Any:
     if not file.seekable():
         file = io.BytesIO(file.read())
     first = file.tell()
     head = file.read(262)  # which reaches the mark of a tar archive
     size = file.seek(0, os.SEEK_END) - first
     file.seek(first)
-    read_safetensors = functools.partial(safetensors.read, metadata=metadata)
+    if size <= 0:
+        raise ValueError(f"{name}: " + ("is at its end; call seek(0) before loading it" if first else "is empty"))
+
+    def read_safetensors(file: typing.BinaryIO, size: int) -> typing.Any:
+        return _moved(safetensors.read(file, size, metadata), options.device)
+
     read: typing.Callable[[typing.BinaryIO, int], typing.Any]
     if head.lstrip().startswith(b"{") and b"\0" not in head[:8] and not is_shard:
-        what, read = "index of shards", functools.partial(_read_shards, name=name, is_trusted=is_trusted, metadata=metadata)
+        what, read = "index of shards", functools.partial(_read_shards, name=name, options=options, metadata=metadata)
     elif head[8:9] == b"{":  # the header of a .safetensors file, whose length may look like anything
         what, read = ".safetensors file", read_safetensors
     elif head.startswith(b"version https://git-lfs"):
         raise ValueError(f"{name}: is a Git LFS pointer, not the file itself; run git lfs pull")
+    elif head.lstrip().lower().startswith((b"<!doctype", b"<html", b"<?xml")):
+        raise ValueError(f"{name}: is a web page, not a checkpoint; download the file itself")
+    elif head.startswith(b"\x1f\x8b\x08"):
+        raise ValueError(f"{name}: is compressed with gzip; unpack it, or pass gzip.open(path)")
     elif head[257:] == b"ustar" and not head.startswith(b"PK\x03\x04"):
         raise ValueError(f"{name}: is a tar archive; unpack it, or if an early PyTorch wrote it, save it again with a later version")
     elif head.startswith(b"\x80"):
-        what, read = "PyTorch file", functools.partial(torch_load.read_pickles, is_trusted=is_trusted)
+        what, read = "PyTorch file", functools.partial(torch_load.read_pickles, options=options)
     elif head.startswith(b"PK") or name.endswith(".npz"):
-        what, read = ".npz archive" if name.endswith(".npz") else "PyTorch file", functools.partial(_read_zip, is_trusted=is_trusted)
+        what, read = ".npz archive" if name.endswith(".npz") else "PyTorch file", functools.partial(_read_zip, options=options)
     else:
         what, read = ".safetensors file", read_safetensors
     try:
         return read(file, size)
     except ValueError as mistake:
-        raise ValueError(f"{name}: is not a readable {what}: {mistake}") from None
+        kind = NotAllowedError if isinstance(mistake, NotAllowedError) else ValueError
+        raise kind(f"{name}: is not a readable {what}: {mistake}") from None
 
 
-def _move(gpu: str, x: Tensor) -> Tensor:
-    if gpu == "meta":
-        result = x._to_meta().requires_grad_(x.requires_grad)
-        result._is_parameter = x._is_parameter
-        return result
-    x.data = to_device(x.data, gpu)
-    return x
-
-
-def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, *, f: typing.Any = _NOT_GIVEN,
-         weights_only: typing.Optional[bool] = None, mmap: typing.Optional[bool] = None, return_metadata: bool = False) -> typing.Any:
+def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, pickle_module: typing.Any = None, *, f: typing.Any = _NOT_GIVEN,
+         weights_only: typing.Optional[bool] = None, mmap: typing.Optional[bool] = None, encoding: str = "utf-8",
+         return_metadata: bool = False) -> typing.Any:
     """Load a file from ``save`` or ``torch.save``, or any .safetensors or .npz file. The format is detected from the content.
 
     `path` can also be an open binary file, or the index of a sharded checkpoint, such as model.safetensors.index.json. `f` is PyTorch's
@@ -172,15 +223,20 @@ def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, *, f: t
 
     Only tensors, numbers, strings and plain containers are loaded from PyTorch's format, and no code in the file is run. There are two
     exceptions. ``serialization.add_safe_globals`` allows single classes. ``weights_only=False`` after ``as_torch()`` loads any object, and
-    runs whatever code the file names. `mmap` is ignored.
+    runs whatever code the file names. `encoding` then applies to the strings of Python 2. `pickle_module` can only be ``pickle``, and
+    does not imply ``weights_only=False``. `mmap` is ignored.
+
+    An open file is read from its position. If ``save`` wrote to it several times in PyTorch's format, each call loads the next object.
 
     With `return_metadata`, the result is a pair. Its second item is the metadata of a safetensors file or an index, or else an empty dict.
 
     Files do not record devices, so tensors are loaded on the CPU. `map_location` moves them: it is a device, or a dict whose entry for
     "cpu" is one. A function in its place is not called.
 
-    Raises ValueError if the file is invalid, or if `map_location` names an unknown device.
+    Raises ValueError if the file is invalid, or if `map_location` names an unknown device. The error for a class that is not allowed is
+    also a ``pickle.UnpicklingError``.
     """
+    _check_pickle_module(pickle_module)
     path = _either("path", path, "f", f)
     places = map_location if isinstance(map_location, dict) else {"cpu": None if callable(map_location) else map_location}
     gpu = {name: placement.resolve(each, "map_location") for name, each in places.items()}.get("cpu")
@@ -190,9 +246,7 @@ def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, *, f: t
     metadata: typing.Dict[str, typing.Any] = {}
     with contextlib.nullcontext(path) if is_open else open(os.fspath(path), "rb") as file:
         name = str(getattr(path, "name", "the open file")) if is_open else os.fsdecode(path)
-        loaded = _read(file, name, weights_only is False and torch_mode.torch_meaning, metadata)
-    if gpu is not None:
-        loaded = loaded.to(placement.name_of(gpu)) if hasattr(loaded, "state_dict") else map_tensors(functools.partial(_move, gpu), loaded)
+        loaded = _read(file, name, Options(weights_only is False and torch_mode.torch_meaning, encoding, gpu), metadata)
     return (loaded, metadata) if return_metadata else loaded
 
 

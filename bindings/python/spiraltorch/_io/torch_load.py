@@ -19,8 +19,10 @@ import typing
 import zipfile
 import zlib
 
-from .._core import devices
+from .._core import devices, torch_mode
 from .._core.dtypes import DTYPES, NAME_ONLY, bfloat16, dtype, numpy
+from .._tensor.base import Size
+from .._tensor.fallback import to_device
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes
 from .restricted_pickle import Maker, Part
@@ -34,6 +36,17 @@ _LATER_DTYPES = {  # in storages of bytes
 _MAGIC = 0x1950A86A20F9469CFC6C
 # Broadcast strides and compression let a small file expand. It may yield this many elements per byte, plus a fixed allowance.
 _MAX_A_BYTE, _MAX_BESIDES = 64, 1 << 24
+
+
+class Options(typing.NamedTuple):
+    """How to load a file."""
+
+    is_trusted: bool = False  # whether its code may run
+    encoding: str = "utf-8"  # of the strings that Python 2 wrote into a trusted file
+    device: typing.Optional[str] = None  # the id of the device for all tensors, or None for the CPU
+
+
+_DEFAULTS = Options()
 
 
 class _Kind(Part):
@@ -125,6 +138,10 @@ def _text(version: typing.Any) -> str:
     return version
 
 
+def _size(sizes: typing.Any) -> typing.Tuple[int, ...]:
+    return (Size if torch_mode.torch_meaning else tuple)(stored_dtypes.counts("size", sizes))
+
+
 def _device(name: typing.Any, index: typing.Any = None) -> devices.device:
     if type(name) is not str or not (index is None or type(index) is int):
         raise ValueError("has a device without a name")
@@ -138,13 +155,16 @@ class _TrustedUnpickler(pickle.Unpickler):
     """Python's unpickler, with the checkpoint's substitutes for the names that rebuild PyTorch's tensors."""
 
     def __init__(self, file: typing.IO[bytes], names: typing.Mapping[str, typing.Any], checkpoint: _Checkpoint) -> None:
-        super().__init__(file, encoding="utf-8")
+        super().__init__(file, encoding=checkpoint.options.encoding)
         self.names, self.checkpoint = names, checkpoint
 
     def find_class(self, module: str, name: str) -> typing.Any:
         path = f"{module}.{name}"
         is_substituted = path in self.names and path.startswith("torch.") and path != "torch.Tensor"
-        return self.names[path] if is_substituted else super().find_class(module, name)
+        if is_substituted:
+            return self.names[path]
+        restricted_pickle.reject_other_tensors(path)
+        return super().find_class(module, name)
 
     def persistent_load(self, given: typing.Any) -> typing.Any:
         is_class = type(given) is tuple and given[0] == "module"  # the legacy format stores the source of a module's class with it
@@ -152,8 +172,9 @@ class _TrustedUnpickler(pickle.Unpickler):
 
 
 class _Checkpoint:
-    def __init__(self, size: int, is_trusted: bool) -> None:
-        self.is_trusted = is_trusted
+    def __init__(self, size: int, options: Options) -> None:
+        self.options = options
+        self.tied: typing.List[typing.Tuple[Tensor, Tensor]] = []  # a tensor, and the earlier one whose memory it shares
         self.on_tensor: typing.Callable[[_Storage, _View], None] = lambda storage, view: None
         self.storages: typing.Dict[str, _Storage] = {}
         self.most = self.left = _MAX_A_BYTE * size + _MAX_BESIDES
@@ -183,11 +204,24 @@ class _Checkpoint:
             raise ValueError(f"has a tensor of shape {view.shape} that reaches beyond its storage")
         if view in storage.tensors:  # as weights that are tied
             made = storage.tensors[view].data
+            self.tied.append((made, storage.tensors[view]))
         else:
             self.take(math.prod(view.shape))
             made = storage.tensors[view] = stored_dtypes.allocate(view.kind, view.shape)
             self.on_tensor(storage, view)
+        if self.options.device == "meta":  # a tensor cannot move there in place
+            made = made._to_meta()
         return made.requires_grad_(requires_grad is True and made.dtype._category > 1)
+
+    def move_tensors(self) -> None:
+        """Move the filled tensors to the GPU, if one was requested. This is done in place, as any object may hold them by now."""
+        if self.options.device in (None, "meta"):
+            return
+        for storage in self.storages.values():
+            for tensor in storage.tensors.values():
+                tensor.data = to_device(tensor.data, self.options.device)
+        for tensor, earlier in self.tied:
+            tensor.data = earlier.data
 
     def tensor_of_bytes(self, *given: typing.Any) -> Tensor:
         """Implement _rebuild_tensor_v3, whose seventh argument is the dtype."""
@@ -210,19 +244,21 @@ class _Checkpoint:
             "torch._utils._rebuild_tensor_v3": self.tensor_of_bytes,
             "torch._utils._rebuild_parameter": _parameter, "torch._utils._rebuild_parameter_with_state": _parameter,
             "torch._tensor._rebuild_from_type_v2": self.tensor_with_attributes, "torch.torch_version.TorchVersion": _text,
-            "torch.Size": lambda sizes: stored_dtypes.counts("size", sizes), "torch.device": _device, "numpy.dtype": _NumPyType,
+            "torch.Size": _size, "torch.device": _device, "numpy.dtype": _NumPyType,
             "numpy.core.multiarray.scalar": _NumPyType.number, "numpy._core.multiarray.scalar": _NumPyType.number}
         kinds = {**{name: kind for kind, name in STORAGES.items()}, "complex32": "C32", "storage.UntypedStorage": "U8"}
         names = {**{name: Maker(name, make) for name, make in makers.items()},
                  **{f"torch.{name}": _Kind(f"torch.{name}", kind) for name, kind in kinds.items()},
                  "torch.Tensor": _Kind("torch.Tensor", ""),
                  **{f"torch.{each.name}": each for each in (*DTYPES.values(), *NAME_ONLY.values())}}
-        if self.is_trusted:
-            try:
-                return _TrustedUnpickler(file, names, self).load()
-            except (pickle.UnpicklingError, EOFError) as error:
-                raise ValueError(f"its pickle is damaged: {error}") from None
-        return restricted_pickle.read(file, end, names, self.storage)
+        if not self.options.is_trusted:
+            return restricted_pickle.read(file, end, names, self.storage)
+        try:
+            result = _TrustedUnpickler(file, names, self).load()
+        except (pickle.UnpicklingError, EOFError) as error:
+            raise ValueError(f"its pickle is damaged: {error}") from None
+        restricted_pickle.reject_parts(result)
+        return result
 
 
 def pickle_of(archive: zipfile.ZipFile) -> typing.Optional[str]:
@@ -249,10 +285,10 @@ def _member(archive: zipfile.ZipFile, name: str, checkpoint: _Checkpoint) -> typ
         raise ValueError(f"{name!r:.100} is damaged: {mistake}") from None
 
 
-def read_archive(archive: zipfile.ZipFile, size: int, is_trusted: bool = False) -> typing.Any:
+def read_archive(archive: zipfile.ZipFile, size: int, options: Options = _DEFAULTS) -> typing.Any:
     """Load a zip archive of `size` bytes. Raises ValueError or BadZipFile if it is invalid."""
-    checkpoint, name = _Checkpoint(size, is_trusted), typing.cast(str, pickle_of(archive))
-    folder, order, runs_code = name.removesuffix("data.pkl"), "<", is_trusted or bool(restricted_pickle.SAFE_GLOBALS)
+    checkpoint, name = _Checkpoint(size, options), typing.cast(str, pickle_of(archive))
+    folder, order, runs_code = name.removesuffix("data.pkl"), "<", options.is_trusted or bool(restricted_pickle.SAFE_GLOBALS)
     if folder + "byteorder" in archive.namelist():
         with _member(archive, folder + "byteorder", checkpoint) as (file, _):
             order = ">" if file.read() == b"big" else "<"
@@ -272,12 +308,13 @@ def read_archive(archive: zipfile.ZipFile, size: int, is_trusted: bool = False) 
             storage.content = None
         else:
             read_storage(storage)
+    checkpoint.move_tensors()
     return result
 
 
-def read_pickles(file: typing.BinaryIO, size: int, is_trusted: bool = False) -> typing.Any:
+def read_pickles(file: typing.BinaryIO, size: int, options: Options = _DEFAULTS) -> typing.Any:
     """Load the next `size` bytes of a file in the legacy format (before PyTorch 1.6). Raises ValueError if they are invalid."""
-    checkpoint, end = _Checkpoint(size, is_trusted), file.tell() + size
+    checkpoint, end = _Checkpoint(size, options), file.tell() + size
     magic = checkpoint.read_pickle(file, end)
     if type(magic) is not int or magic != _MAGIC:
         raise ValueError("it is a pickle, but it was not written by torch.save")
@@ -289,4 +326,5 @@ def read_pickles(file: typing.BinaryIO, size: int, is_trusted: bool = False) -> 
         if count * stored_dtypes.size_of(storage.kind) != storage.size or storage.size > end - file.tell():
             raise ValueError(f"storage {key!r:.40} is truncated, or its length differs from the one in the pickle")
         storage.read(file, "<")
+    checkpoint.move_tensors()
     return result

@@ -16,6 +16,7 @@ import typing
 
 from .._core import devices, torch_mode
 from .._core.dtypes import dtype, numpy
+from .._tensor.base import Size
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes, zip_writer
 from .torch_load import STORAGES
@@ -55,7 +56,7 @@ def _truth(truth: bool) -> bytes:
 
 
 def _single(each: typing.Any) -> typing.Optional[bytes]:
-    """Return the pickle opcodes for a scalar, string, dtype or device, or None for any other object."""
+    """Return the pickle opcodes for a scalar, string, Size, dtype or device, or None for any other object."""
     if isinstance(each, numpy.timedelta64):  # NumPy counts it among the integers, but its unit would be lost
         return None
     each = each.item() if isinstance(each, (numpy.bool_, numpy.integer, numpy.floating)) else each
@@ -67,6 +68,8 @@ def _single(each: typing.Any) -> typing.Optional[bytes]:
         return pickle.BINFLOAT + struct.pack(">d", each)
     if isinstance(each, complex):
         return _call("builtins", "complex", *(pickle.BINFLOAT + struct.pack(">d", part) for part in (each.real, each.imag)))
+    if isinstance(each, Size):
+        return _call("torch", "Size", _tuple(map(_whole, each)))
     if isinstance(each, devices.device):
         return _call("torch", "device", _text(each))
     if isinstance(each, str):
@@ -122,7 +125,7 @@ class _Pickler:
             return self.tensor(each) + self.remembered(each)
         if isinstance(each, list):
             return b"".join([pickle.EMPTY_LIST, self.remembered(each), pickle.MARK, *self.items(each, place), pickle.APPENDS])
-        if isinstance(each, tuple):
+        if isinstance(each, tuple) and not isinstance(each, Size):
             return _tuple(self.items(each, place))
         if isinstance(each, (set, frozenset)):
             elements = [self.key(item, f"an element of {place}") for item in each]
@@ -151,7 +154,7 @@ class _ObjectPickler(pickle._Pickler):  # the one in Python, which can write opc
         self.plain = plain
 
     def save(self: typing.Any, obj: typing.Any, save_persistent_id: bool = True) -> None:
-        if id(obj) not in self.memo and isinstance(obj, (Tensor, dtype, devices.device)):
+        if id(obj) not in self.memo and isinstance(obj, (Tensor, Size, dtype, devices.device)):
             self.write(self.plain.tensor(obj) if isinstance(obj, Tensor) else _single(obj))
             self.memoize(obj)
         else:

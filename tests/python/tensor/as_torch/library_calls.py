@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """What libraries such as transformers need from ``torch``. tests/python/tensor/test_as_torch.py runs this after as_torch()."""
+import argparse
+import io
+import pickle
 import sys
+import zipfile
 
 import numpy
 import pytest
@@ -91,6 +95,65 @@ def test_classes_that_are_declared_safe(tmp_path):
     for allowed in ([Summed], of_arrays, [Summed, *of_arrays[:3]]):
         with torch.serialization.safe_globals(allowed), pytest.raises(ValueError, match="nothing in a file is run|changes a"):
             torch.load(tmp_path / "x.pt")
+
+
+def reloaded(saved, **options):
+    file = io.BytesIO()
+    torch.save(saved, file)
+    file.seek(0)
+    return torch.load(file, **options)
+
+
+def load_pickle(program, **options):
+    file = io.BytesIO()
+    with zipfile.ZipFile(file, "w") as archive:
+        archive.writestr("a/data.pkl", program)
+    file.seek(0)
+    return torch.load(file, **options)
+
+
+class Settings(dict):
+    """Like many such classes, it raises KeyError for a missing attribute."""
+
+    def __getattr__(self, name):
+        return object.__getattribute__(self, name) if name.startswith("__") else self[name]
+
+
+def test_map_location_reaches_every_tensor():
+    model = nn.BatchNorm1d(2)
+    optimizer = torch.optim.SGD(model.parameters(), lr=0.1)
+    found = reloaded([model, argparse.Namespace(x=torch.ones(1)), model.state_dict()], weights_only=False, map_location="meta")
+    assert isinstance(found[0].weight, nn.Parameter) and found[0].weight.is_meta and found[0].running_mean.is_meta and found[1].x.is_meta
+    assert found[2]["bias"].is_meta and found[2]._metadata == {"": {"version": 2}}
+    assert reloaded(optimizer, weights_only=False, map_location="meta").param_groups[0]["params"][0].is_meta
+
+
+def test_a_class_that_is_not_allowed_raises_pytorchs_error():
+    for options in ({}, {"pickle_module": pickle}):
+        with pytest.raises(pickle.UnpicklingError, match="argparse.Namespace"):
+            reloaded(argparse.Namespace(), **options)
+
+
+def test_a_dict_with_attribute_access_loads():
+    assert reloaded([Settings(rate=2), argparse.Namespace()], weights_only=False)[0].rate == 2
+
+
+def test_a_size_stays_a_size():
+    shape = torch.ones(2, 3).shape
+    assert reloaded([shape])[0].numel() == reloaded(argparse.Namespace(shape=shape), weights_only=False).shape.numel() == 6
+
+
+def test_strings_of_python_2():
+    assert load_pickle(b"\x80\x02U\x01\xe9.", weights_only=False, encoding="latin1") == "é"
+    assert load_pickle(b"\x80\x02U\x01\xe9.", weights_only=False, encoding="bytes") == b"\xe9"
+
+
+@pytest.mark.parametrize("weights_only", [True, False])
+def test_what_no_option_loads(weights_only):
+    with pytest.raises(ValueError, match="save dense tensors instead$"):
+        load_pickle(b"ctorch._utils\n_rebuild_sparse_tensor\n.", weights_only=weights_only)
+    with pytest.raises(ValueError, match="FloatStorage by itself"):
+        load_pickle(b"ctorch\nFloatStorage\n.", weights_only=weights_only)
 
 
 def test_data_takes_another_shape_and_dtype():
