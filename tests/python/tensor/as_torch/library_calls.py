@@ -2,6 +2,7 @@
 """What libraries such as transformers need from ``torch``. tests/python/tensor/test_as_torch.py runs this after as_torch()."""
 import argparse
 import io
+import itertools
 import pickle
 import sys
 import zipfile
@@ -154,6 +155,37 @@ def test_what_no_option_loads(weights_only):
         load_pickle(b"ctorch._utils\n_rebuild_sparse_tensor\n.", weights_only=weights_only)
     with pytest.raises(ValueError, match="FloatStorage by itself"):
         load_pickle(b"ctorch\nFloatStorage\n.", weights_only=weights_only)
+
+
+def test_squeeze_takes_separate_axes():
+    """Sampling with an assistant model in transformers does this."""
+    x = torch.ones(1, 1, 2, 1)
+    assert x.squeeze(0, 1).shape == (2, 1) and x.squeeze_(0, 2, -1).shape == (1, 2)
+
+
+@pytest.mark.parametrize("dtype", [torch.int32, torch.int64, torch.bool, torch.complex64])
+def test_embedding_of_any_table(dtype):
+    """The stop strings of transformers are matched with a table of integers."""
+    table, indices = torch.arange(6).view(3, 2).to(dtype), torch.tensor([[2, 0], [1, 2]])
+    found = nn.functional.embedding(indices, table)
+    assert found.dtype is dtype and torch.equal(found, table[indices])
+    for wrong in (3, -2):
+        with pytest.raises(ValueError, match="the table has 3 rows"):
+            nn.functional.embedding(torch.tensor([wrong]), table)
+
+
+def test_a_loader_starts_a_stream_once():
+    """Like the chunked pipelines of transformers, this dataset is its own iterator, and ``__iter__`` rewinds it."""
+    class Stream(torch.utils.data.IterableDataset):
+        def __iter__(self):
+            self.numbers = iter(range(5))
+            return self
+
+        def __next__(self):
+            return next(self.numbers)
+
+    batches = itertools.islice(torch.utils.data.DataLoader(Stream(), 2), 4)
+    assert [batch.tolist() for batch in batches] == [[0, 1], [2, 3], [4]]
 
 
 def test_data_takes_another_shape_and_dtype():

@@ -110,9 +110,9 @@ def _unsqueeze(x: Tensor, dim: int) -> Tensor:
     return views.view(_RESHAPE, x, (*shape[:axis], 1, *shape[axis:]))
 
 
-def _squeeze(x: Tensor, dim: Dims = None) -> Tensor:
-    """Remove all axes of size 1, or only those in `dim`."""
-    dropped = range(len(x._shape)) if dim is None else [x._axis(each) for each in _sizes((dim,))]
+def _squeeze(x: Tensor, dim: Dims = None, *more: int) -> Tensor:
+    """Remove all axes of size 1, or only those in `dim`. Several axes may also be separate arguments."""
+    dropped = range(len(x._shape)) if dim is None and not more else [x._axis(axis) for axis in _sizes((dim, *more))]
     return views.view(_RESHAPE, x, tuple([size for axis, size in enumerate(x._shape) if size != 1 or axis not in dropped]))
 
 

@@ -80,6 +80,10 @@ def expert_linear(x: Tensor, weight: Tensor, bias: OptionalTensor, experts: Tens
 
 def _rows(weight: Tensor, indices: Tensor) -> Tensor:
     """Look up rows. Where no gradient must be summed in float32, a table of halves is not widened."""
+    if isinstance(weight, Tensor) and weight.ndim == 2 and not weight.dtype.is_floating_point:  # the fused operation takes only floats
+        if not bool(((indices >= 0) & (indices < len(weight))).all()):
+            raise ValueError(f"indices: range from {indices.min().item()} to {indices.max().item()}; the table has {len(weight)} rows")
+        return T.index_select(weight, 0, indices.flatten()).reshape(*indices._shape, weight._shape[1])
     if getattr(weight, "_kind", "") in ops._HALVES and weight.ndim == 2 and weight._device is None and not tracks_grad(weight) and \
             getattr(indices, "_kind", "") in ("int64", "int32") and bool(((indices >= 0) & (indices < len(weight))).all()):
         return _engine.take(weight, 0, (indices.long(),))

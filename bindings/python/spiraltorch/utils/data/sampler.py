@@ -16,7 +16,7 @@ _AT_ONCE = 1 << 10  # draws with replacement
 
 
 def _batched(items: typing.Iterable[_Sample], size: int, drop_last: bool) -> typing.Iterator[typing.List[_Sample]]:
-    iterator = iter(items)
+    iterator = (item for item in items)  # islice calls __iter__ for each batch, which rewinds some iterators
     while len(batch := list(itertools.islice(iterator, size))) == size:
         yield batch
     if batch and not drop_last:
