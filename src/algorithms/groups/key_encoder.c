@@ -46,7 +46,7 @@ struct st_key_encoder {
     slot *slots;
     size_t mask;    /* the number of slots minus 1 */
     entry *entries; /* by number; entry 0 equals no key */
-    size_t count, entry_bytes;
+    size_t count, long_count, entry_bytes;
     char *arena;
     size_t arena_used, arena_bytes;
 };
@@ -99,8 +99,9 @@ INLINE uint32_t hash_of(const st_key_encoder *encoder, entry key) {
     uint64_t state = encoder->seeds[0];
     if (tag_of(key) == TAG_LONG) {
         const size_t last = long_size(key) - sizeof key;
-        state += last;
-        for (size_t at = 0; at < last; at += sizeof key) state = mix(encoder, load_16(long_bytes(key) + at), state);
+        state = mix(encoder, load_16(long_bytes(key)), state + last);
+        for (size_t at = sizeof key; __builtin_expect(at < last, 0); at += sizeof key)
+            state = mix(encoder, load_16(long_bytes(key) + at), state);
         key = load_16(long_bytes(key) + last);
     }
     return (uint32_t)(mix(encoder, key, state) * GOLDEN_RATIO >> 32);
@@ -108,15 +109,24 @@ INLINE uint32_t hash_of(const st_key_encoder *encoder, entry key) {
 
 INLINE uint64_t difference(entry a, entry b) { return (a.low ^ b.low) | (a.high ^ b.high); }
 
+typedef uint64_t two_words __attribute__((vector_size(16)));
+
+INLINE two_words difference_at(const char *a, const char *b, size_t offset) {
+    two_words of_a, of_b;
+    memcpy(&of_a, a + offset, sizeof of_a);
+    memcpy(&of_b, b + offset, sizeof of_b);
+    return of_a ^ of_b;
+}
+
 INLINE int is_entry_of(const st_key_encoder *encoder, uint32_t number, entry key) {
     const entry stored = encoder->entries[number];
     if (tag_of(key) != TAG_LONG) return difference(stored, key) == 0;
     if (stored.high != key.high) return 0;
     const char *const bytes = encoder->arena + stored.low;
     const size_t last = long_size(key) - sizeof key;
-    uint64_t differences = difference(load_16(bytes + last), load_16(long_bytes(key) + last));
-    for (size_t at = 0; at < last; at += sizeof key) differences |= difference(load_16(bytes + at), load_16(long_bytes(key) + at));
-    return differences == 0;
+    two_words differences = difference_at(bytes, long_bytes(key), 0) | difference_at(bytes, long_bytes(key), last);
+    for (size_t at = sizeof key; __builtin_expect(at < last, 0); at += sizeof key) differences |= difference_at(bytes, long_bytes(key), at);
+    return (differences[0] | differences[1]) == 0;
 }
 
 /* ---- Slots ---- */
@@ -163,6 +173,7 @@ static st_status append_entry(st_key_encoder *encoder, entry key) {
         memcpy(encoder->arena + encoder->arena_used, long_bytes(key), size);
         key.low = encoder->arena_used;
         encoder->arena_used += size;
+        encoder->long_count++;
     }
     encoder->entries[++encoder->count] = key;
     return ST_OK;
@@ -269,6 +280,41 @@ INLINE size_t encode_known(int32_t layout, size_t size, st_key_encoder encoder, 
     return row;
 }
 
+/* With keys of both kinds, each loop of encode_long would mispredict the kind. */
+INLINE int suits_long_runs(const st_key_encoder *encoder) {
+    return encoder->mask < SPARSE_SLOTS && encoder->long_count > 0 && encoder->count - encoder->long_count <= 1 + encoder->count / 32;
+}
+
+/*
+ * Encodes rows from *row on while the keys are few and long, and advances *row. Looking up a long key is such a long chain of dependent
+ * instructions that few rows would overlap, so a run of keys is hashed before any is compared.
+ */
+INLINE st_status encode_long(int32_t layout, size_t size, st_key_encoder *encoder, const st_key_column *column, size_t *row,
+                             int32_t *codes) {
+    enum { RUN = 32, PREFETCH_BYTES = 2048 };
+    entry keys[RUN];
+    uint32_t hashes[RUN];
+    for (size_t first = *row; first + RUN <= (size_t)column->length && suits_long_runs(encoder); *row = first += RUN) {
+        st_key_encoder copy = *encoder;
+        for (size_t i = 0; i < RUN; i++) {
+            entry key;
+            if (!read_key(layout, size, column, first + i, &key)) return ST_OK; /* the caller finds the row again */
+            if (tag_of(key) == TAG_LONG) __builtin_prefetch((const void *)(uintptr_t)(key.low + PREFETCH_BYTES));
+            hashes[i] = hash_of(&copy, key);
+            keys[i] = key;
+        }
+        for (size_t i = 0; i < RUN; i++) {
+            const uint32_t number = guess_number(&copy, hashes[i]);
+            codes[first + i] = (int32_t)number - 1;
+            if (__builtin_expect(is_entry_of(&copy, number, keys[i]), 1)) continue;
+            const st_status status = find_or_add(encoder, keys[i], hashes[i], &codes[first + i]);
+            if (status != ST_OK) return status;
+            copy = *encoder;
+        }
+    }
+    return ST_OK;
+}
+
 /* An entry of a direct-mapped cache of integer keys. */
 typedef struct cached_code {
     uint64_t word;
@@ -312,6 +358,7 @@ INLINE st_status add_rows(int32_t layout, size_t size, st_key_encoder *encoder, 
     const int is_cached = layout == ST_KEYS_FIXED && size != 0 && column.validity == NULL && column.length >= MIN_CACHED_ROWS;
     st_status status = is_cached ? encode_cached(size, encoder, &column, codes, &row) : ST_OK;
     for (size_t count; row < (size_t)column.length && status == ST_OK; row += count) {
+        if (layout != ST_KEYS_FIXED && (status = encode_long(layout, size, encoder, &column, &row, codes)) != ST_OK) break;
         const int fits_cache = encoder->mask < SPARSE_SLOTS;
         if (fits_cache) row = encode_known(layout, size, *encoder, &column, row, codes);
         const size_t left = (size_t)column.length - row, wanted = fits_cache ? 1 : BATCH;
