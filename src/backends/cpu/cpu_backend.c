@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "cpu/cpu_fft_model.h"
 #include "cpu/kernels.h"
+#include "cpu/entry_sort.h"
 #include "cpu/model.h"
 #include "cpu/run.h"
 #include "cpu/run_argmax.h"
@@ -134,6 +135,16 @@ st_scanner st_cpu_scanner(const st_backend *backend, st_dtype dtype) {
     const struct cpu *cpu = backend->self;
     const st_cpu_kernels *kernels = &cpu->table.of_class[st_cpu_class((uint32_t)st_dtype_size(dtype) * 8)];
     return (st_scanner){kernels->collect_carried, kernels->find_nan, kernels->histogram};
+}
+
+int64_t st_cpu_max_batched(const st_backend *backend, const st_rank_request *request) {
+    const struct cpu *cpu = backend->self;
+    const st_cpu_row row = {.kernels = &cpu->table.of_class[st_cpu_class(64)]};
+    const int64_t hi = request->kind == ST_WINDOW ? request->hi : request->k;
+    if (st_dtype_size(request->dtype) != 8 || request->col_stride != 1 || request->kind == ST_MIDK || request->order == ST_UNSORTED ||
+        hi > ST_SHORT_WIDE_RANKS || st_entry_sorter_of(&row)->sort_short_wide == NULL)
+        return INT64_MAX;
+    return hi <= ST_SHORT_WIDE_RANKS / 2 ? 192 : 288;
 }
 
 st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, const void *input,

@@ -35,7 +35,10 @@ st_status st_cpu_quantiles(const st_backend *backend, const st_quantile_request 
 st_status st_cpu_group_rank(const st_backend *backend, const st_rank_request *request, const st_choice *choice, const st_group_rows *groups,
                             const st_rank_buffers *buffers, const st_backend_services *services);
 
-/* The same for quantiles. `points` has them sorted, without room for the points. ST_E_MEMORY. */
+/* The length above which a resolved request's groups are ranked faster in place than as the rows of a matrix; INT64_MAX if not known. */
+int64_t st_cpu_max_batched(const st_backend *backend, const st_rank_request *request);
+
+/* st_cpu_group_rank for quantiles. `points` has them sorted, without room for the points. ST_E_MEMORY. */
 st_status st_cpu_group_quantiles(const st_backend *backend, const st_quantile_request *request, const st_group_rows *groups,
                                  const st_quantile_points *points, const void *input, const double *q, void *values,
                                  const st_backend_services *services);

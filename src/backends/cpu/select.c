@@ -313,12 +313,22 @@ size_t st_cpu_select_bytes(const st_cpu_shape *shape, int wide, size_t length, s
     return layout_of(shape, wide, length, hi).bytes;
 }
 
+static int suits_short_wide(const st_cpu_row *row, size_t hi) {
+    if (row->order.bits != 64 || row->stride != 1 || row->mask != 0 || !row->ascending) return 0;
+    if (st_entry_sorter_of(row)->sort_short_wide == NULL) return 0;
+    if (hi == 0 || row->length < 64 || row->length > ST_SHORT_WIDE_COLUMNS) return 0;
+    /* Longer rows have enough blocks for a bound, which is faster for the fewest ranks, and for the most where many elements tie. */
+    return row->length < 512 ? hi <= ST_SHORT_WIDE_RANKS : hi > 4 && hi <= ST_SHORT_WIDE_RANKS / 2;
+}
+
 st_cpu_selection st_cpu_prepare(const st_cpu_row *row, const st_cpu_shape *shape, size_t lo, size_t hi) {
     st_cpu_selection selection = {
         .shape = *shape, .lo = lo, .hi = hi, .layout = layout_of(shape, row->wide, row->length, hi)};
     if (shape->family != ST_CPU_LANES) return selection;
     selection.by_argmax = hi == 1 && row->mask == 0;
     if (selection.by_argmax) return selection;
+    selection.is_short = suits_short_wide(row, hi) && selection.layout.entries >= row->length;
+    if (selection.is_short) return selection;
     if (st_cpu_suits_sampler(row->order.bits / 8, row->length, lo, hi)) {
         const st_sampler_spec spec = sampler_spec_of(row);
         selection.by_sampler = st_sampler_bytes(&spec) < selection.layout.bytes - 64; /* it borrows the entries' memory */
@@ -330,6 +340,11 @@ st_cpu_selection st_cpu_prepare(const st_cpu_row *row, const st_cpu_shape *shape
 }
 
 size_t st_cpu_select(const st_cpu_row *row, const st_cpu_selection *selection, void *scratch, void **window) {
+    if (selection->is_short) {
+        st_entry_sorter_of(row)->sort_short_wide(row, selection->hi, scratch);
+        *window = (st_wide *)scratch + selection->lo;
+        return selection->hi - selection->lo;
+    }
     return row->wide ? wide_window(row, selection, scratch, window) : narrow_window(row, selection, scratch, window);
 }
 

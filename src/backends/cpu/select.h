@@ -67,6 +67,7 @@ typedef struct st_cpu_selection {
     st_cpu_layout layout;
     int by_argmax;  /* whether argmax.h's kernel finds the one element */
     int by_sampler; /* whether sample_select.h finds its value */
+    int is_short;   /* whether entry_sort.h's sort_short_wide finds the ranks */
     size_t columns; /* of the blocks that give the first bound; 0: the sample gives it */
     st_cpu_sample sample;
     size_t picks; /* st_cpu_picks */

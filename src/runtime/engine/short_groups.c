@@ -226,9 +226,8 @@ static int is_worth_batching(const batch_job *job, int64_t max_length) {
     return count > 0 && count / st_group_items(job->groups) >= MIN_BATCH * buckets;
 }
 
-static st_status run_job(batch_job *job, st_group_rows *groups, int32_t threads) {
+static st_status run_job(batch_job *job, st_group_rows *groups, int64_t max_length, int32_t threads) {
     const st_resources *resources = &job->context->resources;
-    const int64_t max_length = job->pads ? MAX_PADDED : MAX_EXACT;
     job->groups = groups;
     if (!is_worth_batching(job, max_length)) return ST_OK;
     groups->batched = max_length;
@@ -262,7 +261,8 @@ st_status st_rank_short_groups(st_context *context, const st_rank_request *reque
                      .width = (size_t)st_request_width(request),
                      .pads = request->kind != ST_MIDK,
                      .padding = last_element(request)};
-    return run_job(&job, groups, request->threads);
+    const int64_t max_batched = st_cpu_max_batched(&context->registry.items[ST_BACKEND_CPU - 1].backend, request);
+    return run_job(&job, groups, min_i64(max_batched, job.pads ? MAX_PADDED : MAX_EXACT), request->threads);
 }
 
 st_status st_short_group_quantiles(st_context *context, const st_quantile_request *request, st_group_rows *groups, const void *input,
@@ -276,5 +276,5 @@ st_status st_short_group_quantiles(st_context *context, const st_quantile_reques
                      .q = q,
                      .values = {values, result_size, request->value_row_stride, request->value_stride, 0},
                      .width = (size_t)request->count};
-    return request->count > MAX_EXACT ? ST_OK : run_job(&job, groups, request->threads);
+    return request->count > MAX_EXACT ? ST_OK : run_job(&job, groups, MAX_EXACT, request->threads);
 }

@@ -348,4 +348,9 @@ static void select_wide(const st_cpu_row *given, st_wide *entries, size_t count,
     }
 }
 
-const st_entry_sorter SORTER = {sort_narrow, sort_wide, select_wide};
+#if VECTOR_BYTES >= 32
+#include "cpu/kernels/short_wide_rows.inc"
+const st_entry_sorter SORTER = {sort_narrow, sort_wide, select_wide, sort_short_wide};
+#else
+const st_entry_sorter SORTER = {sort_narrow, sort_wide, select_wide, NULL};
+#endif
