@@ -42,6 +42,9 @@ struct st_sampler {
     int attempt;    /* later attempts use wider margins */
     size_t numbers; /* in the current row; 0 if its quantiles are NaN */
     int has_nan, lacks_negative_zero;
+    int interpolation_debt, reuse_debt; /* for sample_shortcuts.h */
+    st_key_range last_range;            /* the first range of the previous row */
+    int has_last_range;                 /* whether it is worth trying on the next row */
     struct {
         double q, weight;
         size_t numbers;
@@ -53,6 +56,15 @@ struct st_sampler {
         int nan_is_least;
     } by_rank; /* the arguments of st_sampler_find_rank */
 };
+
+/* Takes room for `count` elements from the arena, or all that it has. */
+static inline char *st_sampler_take(const st_sampler *sampler, st_sampler_arena *memory, size_t count) {
+    char *taken = memory->next;
+    const size_t rounded = (count + 15) / 16 * 16, size = rounded < memory->capacity ? rounded : memory->capacity;
+    memory->next += size * sampler->lane_size;
+    memory->capacity -= size;
+    return taken;
+}
 
 /* The counts of one range in a long row, which threads add to. */
 typedef struct st_range_tally {

@@ -13,7 +13,8 @@
  *
  * If the counts show that the rank is outside the range, the side that has it is copied instead. If the sample has many copies of a bound,
  * that value is only counted: it is either the answer or excluded from the range, so ties never have to be copied. The sample is spread
- * evenly over the row, so trends in the data do no harm. It affects only the running time.
+ * evenly over the row, so trends in the data do no harm. It affects only the running time. On short rows, sample_shortcuts.h replaces most
+ * samples with cheaper guesses.
  *
  * The columns of a tall table share their cache lines. Such a band of rows therefore shares its first pass, which transposes one chunk at a
  * time.
@@ -23,8 +24,10 @@
 #include <math.h>
 
 #include "cpu/sample_passes.h"
+#include "cpu/sample_shortcuts.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_number.h"
+#include "rank/quantile_math.h"
 #include "spiraltorch/quantile.h"
 
 /* Up to FEW elements are compared with each other. */
@@ -61,14 +64,6 @@ static span whole_row(const st_sampler *sampler) { return (span){NULL, sampler->
 /* Keys wrap around, which only a row that changes during the call can cause. */
 static int64_t step_key(int64_t key, int step) { return (int64_t)((uint64_t)key + (uint64_t)step); }
 
-static char *take(const st_sampler *sampler, st_sampler_arena *memory, size_t count) {
-    char *taken = memory->next;
-    count = min_size((count + 15) / 16 * 16, memory->capacity);
-    memory->next += count * sampler->lane_size;
-    memory->capacity -= count;
-    return taken;
-}
-
 /* ---- Passes ---- */
 
 static st_range_counts counts_of(const st_range_tally *of) { return (st_range_counts){of->below, of->inside, of->nans}; }
@@ -99,8 +94,8 @@ static void locate(st_sampler *sampler, double q) {
     if (sampler->point.q == q && sampler->point.numbers == sampler->numbers) return;
     sampler->point.q = q;
     sampler->point.numbers = sampler->numbers;
-    st_quantile_place(sampler->spec.method, q, (int64_t)sampler->numbers, &sampler->point.below, &sampler->point.above,
-                      &sampler->point.weight);
+    st_quantile_place_unchecked(sampler->spec.method, q, (int64_t)sampler->numbers, &sampler->point.below, &sampler->point.above,
+                                &sampler->point.weight);
 }
 
 /* Sets the target's rank from the current row's NaN count. Returns 0 if the row's quantiles are NaN. */
@@ -151,7 +146,7 @@ INLINE void gather_sample(size_t size, st_sampler *sampler, span from, size_t co
 
 /* Takes a sample without NaN from the arena, which has room for twice `count` elements. */
 static span take_sample(st_sampler *sampler, span from, size_t count, st_sampler_arena *memory) {
-    char *sample = take(sampler, memory, count);
+    char *sample = st_sampler_take(sampler, memory, count);
     if (from.elements == NULL && sampler->row.is_narrow) {
         if (sampler->size == 1)
             gather_sample(1, sampler, from, count, memory->next);
@@ -167,7 +162,7 @@ static span take_sample(st_sampler *sampler, span from, size_t count, st_sampler
     if (from.elements != NULL || !st_is_float(sampler->spec.dtype) || (!sampler->spec.omits_nan && count <= ST_MAX_PICKED))
         return (span){sample, count};
     count = sampler->kernels->filter(sample, count, sampler->all_keys, memory->next).inside;
-    return (span){take(sampler, memory, count), count};
+    return (span){st_sampler_take(sampler, memory, count), count};
 }
 
 static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t high_rank, st_sampler_arena memory, st_picked *picked) {
@@ -253,6 +248,7 @@ static progress exclude_ends(st_sampler *sampler, span from, target *wanted, st_
 
 /* Returns 0 if it has no answer. */
 static int search(st_sampler *sampler, span from, target wanted, st_sampler_arena memory, found_keys *found) {
+    st_key_range bounds = sampler->all_keys; /* of the elements that remain */
     for (int round = 0; round < MAX_ROUNDS; round++) {
         if (from.elements != NULL && from.count <= FEW) {
             const int has_next = wanted.rank + 1 < from.count;
@@ -264,17 +260,25 @@ static int search(st_sampler *sampler, span from, target wanted, st_sampler_aren
         }
         st_key_range range;
         st_range_counts counts;
-        int has_ties;
-        if (!guess_range(sampler, from, &wanted, memory, &range, &has_ties)) return 0;
+        int has_ties = 0;
+        const int may_reuse = wanted.rank == UNKNOWN_RANK && st_may_reuse_range(sampler);
+        const int reuses = may_reuse && st_take_last_range(sampler, &range);
+        if (!reuses && !guess_range(sampler, from, &wanted, memory, &range, &has_ties)) return 0;
         const progress state = has_ties ? exclude_ends(sampler, from, &wanted, &range, found) : CONTINUES;
         if (state != CONTINUES) return state == FOUND;
         if (!search_pass(sampler, from, range, memory, &wanted, &counts)) return 0;
-        if (!contains(&counts, wanted.rank) &&
-            !search_pass(sampler, from, side_of(sampler, range, &counts, wanted.rank), memory, &wanted, &counts))
-            return 0;
+        if (may_reuse && !has_ties) st_keep_range(sampler, range, reuses, contains(&counts, wanted.rank), counts.inside);
+        if (!contains(&counts, wanted.rank)) {
+            range = side_of(sampler, range, &counts, wanted.rank);
+            if (!search_pass(sampler, from, range, memory, &wanted, &counts)) return 0;
+        }
         if (!contains(&counts, wanted.rank) || counts.inside > memory.capacity) return 0;
-        wanted.rank -= counts.below;
-        from = (span){take(sampler, &memory, counts.inside), counts.inside};
+        bounds = (st_key_range){range.low > bounds.low ? range.low : bounds.low, range.high < bounds.high ? range.high : bounds.high};
+        st_survivors kept = {st_sampler_take(sampler, &memory, counts.inside), counts.inside, wanted.rank - counts.below, bounds};
+        if (!has_ties) st_narrow_by_interpolation(sampler, FEW, &kept, &memory);
+        from = (span){kept.elements, kept.count};
+        wanted.rank = kept.rank;
+        bounds = kept.bounds;
     }
     return 0;
 }
@@ -352,7 +356,7 @@ static int store_quantile(st_sampler *sampler, const found_keys *found, st_sampl
         if (!found->has_next && !search_row(sampler, (target){.rank = rank + 1}, memory, &next)) return 0;
         if (!store_element(sampler, next.key, rank + 1, &above)) return 0;
     }
-    st_quantile_between(sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
+    st_quantile_between_unchecked(sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
     return 1;
 }
 
@@ -374,7 +378,7 @@ INLINE st_sampler_arena load_row(st_sampler *sampler, const char *elements, ptrd
     begin_row(sampler, elements, stride, cols);
     st_sampler_arena memory = sampler->memory;
     if (cols <= ST_SAMPLER_SHORT_ROW && (sampler->row.is_narrow || stride != 1)) {
-        char *copy = take(sampler, &memory, cols);
+        char *copy = st_sampler_take(sampler, &memory, cols);
         for (size_t first = 0; first < cols; first += ST_SAMPLER_CHUNK)
             st_sampler_read_chunk(sampler, &sampler->row, first, min_size(ST_SAMPLER_CHUNK, cols - first),
                                   copy + first * sampler->lane_size);

@@ -14,6 +14,7 @@
 #include "base/fp_env.h"
 #include "rank/element_number.h"
 #include "rank/integer_interpolation.h"
+#include "rank/quantile_math.h"
 
 static const char *const names[] = {"linear",
                                     "lower",
@@ -78,25 +79,29 @@ static double place_of(int32_t method, double q, double n) {
     }
 }
 
+void st_quantile_place_unchecked(int32_t method, double q, int64_t n, int64_t *below, int64_t *above, double *way) {
+    const double at = place_of(method, q, (double)n), rest = at - floor(at);
+    *way = 0;
+    if (at >= (double)(n - 1)) {
+        *below = *above = n - 1;
+        return;
+    }
+    *below = *above = at < 0 ? 0 : (int64_t)floor(at);
+    if (at < 0) return;
+    if (method == ST_QUANTILE_AVERAGED_INVERTED_CDF)
+        *way = rest == 0 ? 0.5 : 1;
+    else
+        *way = rest;
+    *above += *way > 0;
+}
+
 st_status st_quantile_place(int32_t method, double q, int64_t n, int64_t *below, int64_t *above, double *way) {
     ST_PLAIN_FLOATS;
     if (below == NULL || above == NULL || way == NULL) return st_fail(ST_E_ARGUMENT, "below, above or way is NULL");
     if (method < 0 || method >= METHODS) return st_fail(ST_E_ARGUMENT, "method is %d; use one of ST_QUANTILE_*", method);
     if (!(q >= 0 && q <= 1)) return st_fail(ST_E_ARGUMENT, "q is %g; it must be in 0 to 1", q);
     if (n < 1) return st_fail(ST_E_ARGUMENT, "n is %lld; there must be at least one element", (long long)n);
-    const double at = place_of(method, q, (double)n), rest = at - floor(at);
-    *way = 0;
-    if (at >= (double)(n - 1)) {
-        *below = *above = n - 1;
-        return ST_OK;
-    }
-    *below = *above = at < 0 ? 0 : (int64_t)floor(at);
-    if (at < 0) return ST_OK;
-    if (method == ST_QUANTILE_AVERAGED_INVERTED_CDF)
-        *way = rest == 0 ? 0.5 : 1;
-    else
-        *way = rest;
-    *above += *way > 0;
+    st_quantile_place_unchecked(method, q, n, below, above, way);
     return ST_OK;
 }
 
@@ -130,12 +135,16 @@ static double between(st_dtype dtype, const void *below, const void *above, doub
     return a == b ? a : between_numbers(a, b, way);
 }
 
+void st_quantile_between_unchecked(st_dtype dtype, const void *below, const void *above, double way, st_dtype result, void *value) {
+    st_element_store(result, value, between(dtype, below, above, way));
+}
+
 st_status st_quantile_between(st_dtype dtype, const void *below, const void *above, double way, st_dtype result, void *value) {
     ST_PLAIN_FLOATS;
     if (below == NULL || above == NULL || value == NULL) return st_fail(ST_E_ARGUMENT, "below, above or value is NULL");
     if (st_dtype_size(dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is no dtype", dtype);
     if (!st_is_float(result)) return st_fail(ST_E_ARGUMENT, "result is %d; use a float type, ST_F32 (1) to ST_BF16 (4)", result);
     if (!(way >= 0 && way <= 1)) return st_fail(ST_E_ARGUMENT, "way is %g; it must be in 0 to 1", way);
-    st_element_store(result, value, between(dtype, below, above, way));
+    st_quantile_between_unchecked(dtype, below, above, way, result, value);
     return ST_OK;
 }

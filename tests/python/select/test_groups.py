@@ -180,3 +180,31 @@ def test_invalid_values():
         st.median(X.astype("i4"), offsets=OFFSETS)
     with pytest.raises(st.Error, match="row 2 is NaN"):
         st.topk(np.where(X == 9, np.nan, X), 1, by=KEYS, nan="error")
+
+
+def group_values(random, kind, lengths):
+    count = lengths.sum()
+    x = random.standard_normal(count)
+    return {"normal": x, "float32": x.astype("f4"), "float16": x.astype("f2"), "skewed": np.exp(9 * x), "huge": np.tanh(x) * 1.7e308,
+            "subnormal": x * 1e-322, "drifting": x + np.repeat(random.integers(0, 30, len(lengths)) // 27, lengths),
+            "ties": np.round(x), "sparse": np.where(x > 2.5, x, 0), "nan": np.where(x > 0.5, np.nan, np.where(x < -2, -np.inf, x)),
+            "periodic": np.where(np.arange(count) % 16 < 2, x + 9, x), "uint64": random.integers(0, 2**64, count, "u8"),
+            "extremes": np.where(x > 2.5, 2**63 - 1, -2**63), "small integers": random.integers(-40, 40, count, "i4")}[kind]
+
+
+@pytest.mark.parametrize("kind", ["normal", "float32", "float16", "skewed", "huge", "subnormal", "drifting", "ties", "sparse", "nan",
+                                  "periodic", "uint64", "extremes", "small integers"])
+def test_groups_of_hundreds_match_sorting(kind):
+    random = np.random.default_rng(0)
+    lengths = random.integers(129, 800, 40)
+    x, offsets = group_values(random, kind, lengths), np.cumsum([0, *lengths])
+    rows = np.split(x, offsets[1:-1])
+    for descending, nan in [(True, "greatest"), (False, "greatest"), (True, "last")]:
+        ranked = np.array([reference.ranked(row, descending, nan)[:32] for row in rows])
+        for lo, hi in [(0, 2), (0, 8), (3, 16), (0, 32)]:
+            found = st.rank_window(x, lo, hi, descending=descending, nan=nan, offsets=offsets)
+            np.testing.assert_array_equal(found.indices, ranked[:, lo:hi])
+    numbers = [np.sort(row[row == row], kind="stable") for row in rows]
+    for q in (0.25, 0.5, 0.875):
+        expected = np.array([row[int(q * (len(row) - 1))] for row in numbers])
+        assert reference.same_bits(st.quantile(x, q, method="lower", nan="omit", offsets=offsets), expected)

@@ -66,51 +66,57 @@ INLINE st_range_counts filter(st_dtype type, int copies, const char *elements, s
 
 /* ---- A few elements ---- */
 
-INLINE int64_t largest_lane(size_t size, vec v) {
+/* Returns the key of the largest lane. Lanes are signed integers or doubles. */
+INLINE int64_t largest_key_of(st_dtype type, vec v) {
     int32_t narrow = INT32_MIN;
     int64_t wide = INT64_MIN;
+    v = keys_of_elements(type, v);
     for (size_t i = 0; i < VECTOR_BYTES / 4; i++) narrow = ((vec_i32)v)[i] > narrow ? ((vec_i32)v)[i] : narrow;
     for (size_t i = 0; i < VECTOR_BYTES / 8; i++) wide = v[i] > wide ? v[i] : wide;
-    return size == 4 ? narrow : wide;
+    return type == ST_I32 ? narrow : wide;
 }
 
-/* Counts the smaller keys for each key, without a branch on the data. The key of rank r is the largest that has at most r. */
+/*
+ * Counts the smaller keys for each key, without a branch on the data. The key of rank r is the largest that has at most r. Padding has the
+ * largest key, so it changes no rank. Float64 is compared as it is, because its maximum takes one instruction everywhere.
+ */
 INLINE st_picked pick(st_dtype type, const char *elements, size_t count, size_t low_rank, size_t high_rank) {
-    enum { GROUP = 128 / VECTOR_BYTES < 4 ? 128 / VECTOR_BYTES : 4, GROUP_BYTES = GROUP * VECTOR_BYTES };
-    const size_t size = lane_size(type), bytes = count * size;
-    const st_dtype key_type = signed_lane(size);
-    const vec smallest = v_splat(size, sign_bit(size));
-    char keys[ST_MAX_PICKED * 8];
-    for (size_t at = 0; at < (bytes + GROUP_BYTES - 1) / GROUP_BYTES * GROUP_BYTES; at += VECTOR_BYTES) {
-        const vec valid = v_less(key_type, v_lane_numbers(size), v_splat(size, count - at / size));
-        v_store(keys + at, v_select(valid, keys_of_elements(type, v_load(elements + (at < bytes ? at : 0))), smallest));
+    enum { GROUP = 128 / VECTOR_BYTES < 4 ? 128 / VECTOR_BYTES : 4, GROUP_BYTES = GROUP * VECTOR_BYTES, UNROLLED = 4 };
+    const size_t size = lane_size(type), bytes = count * size, padded = (bytes + GROUP_BYTES - 1) / GROUP_BYTES * GROUP_BYTES;
+    const st_dtype count_type = signed_lane(size), key_type = type == ST_F64 ? ST_F64 : count_type;
+    const vec largest = v_splat(size, type == ST_F64 ? 0x7ff0000000000000U : sign_bit(size) - 1);
+    const vec smallest = type == ST_F64 ? largest | v_splat(size, sign_bit(size)) : ~largest;
+    vec keys[ST_MAX_PICKED * 8 / VECTOR_BYTES], left = v_splat(size, count);
+    for (size_t at = 0; at < padded; at += VECTOR_BYTES) {
+        const vec v = v_load(elements + (at < bytes ? at : 0)), valid = v_less(count_type, v_lane_numbers(size), left);
+        keys[at / VECTOR_BYTES] = v_select(valid, type == ST_F64 ? v : keys_of_elements(type, v), largest);
+        left = v_sub(size, left, v_splat(size, VECTOR_BYTES / size));
     }
     vec low = smallest, high = smallest;
-    for (size_t at = 0; at < bytes; at += GROUP_BYTES) {
-        vec v[GROUP], smaller[GROUP];
+    for (const vec *v = keys; v < keys + padded / VECTOR_BYTES; v += GROUP) {
+        vec smaller[GROUP] = {0};
+        for (size_t other = 0; other < bytes; other += UNROLLED * size) {
 #pragma GCC unroll 4
-        for (int i = 0; i < GROUP; i++) {
-            v[i] = v_load(keys + at + i * VECTOR_BYTES);
-            smaller[i] = v_zero();
-        }
-        for (size_t other = 0; other < bytes; other += size) {
-            const vec key = v_splat(size, load_lane(size, keys + other));
+            for (size_t j = 0; j < UNROLLED; j++) {
+                const vec key = v_splat(size, load_lane(size, (const char *)keys + other + j * size));
 #pragma GCC unroll 4
-            for (int i = 0; i < GROUP; i++) smaller[i] = v_sub(size, smaller[i], v_less(key_type, key, v[i]));
+                for (int i = 0; i < GROUP; i++) smaller[i] = v_sub(size, smaller[i], v_less(key_type, key, v[i]));
+            }
         }
 #pragma GCC unroll 4
         for (int i = 0; i < GROUP; i++) {
-            low = v_max(key_type, low, v_select(v_less(key_type, v_splat(size, low_rank), smaller[i]), smallest, v[i]));
-            high = v_max(key_type, high, v_select(v_less(key_type, v_splat(size, high_rank), smaller[i]), smallest, v[i]));
+            low = v_max(key_type, low, v_select(v_less(count_type, v_splat(size, low_rank), smaller[i]), smallest, v[i]));
+            high = v_max(key_type, high, v_select(v_less(count_type, v_splat(size, high_rank), smaller[i]), smallest, v[i]));
         }
     }
-    const st_key_range range = {largest_lane(size, low), largest_lane(size, high)};
-    vec outside = v_zero();
-    low = v_splat(size, (uint64_t)range.low);
-    high = v_splat(size, (uint64_t)range.high);
-    for (size_t at = 0; at < bytes; at += VECTOR_BYTES) {
-        const vec v = v_load(keys + at), valid = v_less(key_type, v_lane_numbers(size), v_splat(size, count - at / size));
-        outside = v_sub(size, outside, (v_less(key_type, v, low) | v_less(key_type, high, v)) & valid);
+    const st_key_range range = {largest_key_of(key_type, low), largest_key_of(key_type, high)};
+    vec below = v_zero(), above = v_zero();
+    low = element_of_key(key_type, range.low);
+    high = element_of_key(key_type, range.high);
+    for (const vec *v = keys; v < keys + padded / VECTOR_BYTES; v++) {
+        below = v_sub(size, below, v_less(key_type, *v, low));
+        above = v_sub(size, above, v_less(key_type, high, *v));
     }
-    return (st_picked){range, count - v_sum(size, outside)};
+    const size_t up_to_high = padded / size - v_sum(size, above);
+    return (st_picked){range, (up_to_high < count ? up_to_high : count) - v_sum(size, below)};
 }
