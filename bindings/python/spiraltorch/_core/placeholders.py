@@ -19,6 +19,7 @@ import typing
 import warnings
 
 from .._engine import Value
+from . import foreach
 
 
 def _unsupported(name: str) -> type:
@@ -106,6 +107,7 @@ UNSUPPORTED = {
     "export": "Dim ExportedProgram export",
     "func": "grad grad_and_value hessian jacfwd jacrev jvp stack_module_state vjp vmap",
     "fx": "Graph GraphModule Node Proxy symbolic_trace",
+    "hub": "download_url_to_file load load_state_dict_from_url",
     "jit": "ScriptFunction ScriptModule load save trace",
     "library": "Library",
     "nn.attention.flex_attention": "AuxRequest BlockMask create_block_mask flex_attention",
@@ -113,6 +115,7 @@ UNSUPPORTED = {
     "profiler": "ProfilerActivity profile",
     "utils._pytree": "TreeSpec _dict_flatten _dict_flatten_with_keys _dict_unflatten tree_flatten tree_map tree_unflatten",
     "utils.checkpoint": "get_device_states set_device_states",
+    "utils.model_zoo": "load_url",
 }
 
 # For each module: the names that have a value. A key may list several names.
@@ -153,8 +156,13 @@ INERT: typing.Dict[str, typing.Dict[str, typing.Any]] = {
 
 # PyTorch's other import paths for names that SpiralTorch has: for each, the modules and names that it takes. "a:b" renames a to b.
 REEXPORTED = {
+    "": {"amp": "GradScaler"},
+    "amp.autocast_mode": {"amp": "autocast"},
+    "amp.grad_scaler": {"amp": "GradScaler"},
     "autograd.grad_mode": {"": "enable_grad inference_mode no_grad set_grad_enabled"},
     "autograd.variable": {"autograd": "Variable"},
+    "cuda.amp.autocast_mode": {"amp": "autocast"},
+    "cuda.amp.grad_scaler": {"amp": "GradScaler"},
     "functional": {"": "atleast_1d atleast_2d atleast_3d block_diag broadcast_shapes broadcast_tensors cartesian_prod cdist einsum istft "
                        "lu meshgrid norm split stft tensordot unique unique_consecutive Tensor",
                    "nn": "functional:F"},
@@ -181,6 +189,7 @@ def _module(path: str) -> types.ModuleType:
 
 def install() -> None:
     """Add the names to their modules. ``torch`` must already stand for this package."""
+    vars(_module("")).update(foreach.FUNCTIONS)
     for path, names in UNSUPPORTED.items():
         module = _module(path)
         vars(module).update({name: _unsupported(f"torch.{path}".rstrip(".") + f".{name}") for name in names.split()})

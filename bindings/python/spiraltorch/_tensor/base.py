@@ -13,6 +13,7 @@ from .._core.printing import format_elements
 
 # DLPack's type codes of the dtypes that NumPy cannot exchange (bool before NumPy 1.25). They pass through it as unsigned integers.
 DLPACK_UNSIGNED, DLPACK_CODES = 1, {"bfloat16": 4, "bool": 6}
+_item = tuple.__getitem__
 
 
 class Size(typing.Tuple[int, ...]):
@@ -26,6 +27,15 @@ class Size(typing.Tuple[int, ...]):
     def numel(self) -> int:
         """Return the number of elements of a tensor with this shape."""
         return math.prod(self)
+
+    def __getitem__(self, index: typing.Any) -> typing.Any:
+        return Size(_item(self, index)) if type(index) is slice else _item(self, index)
+
+    def __add__(self, other: typing.Any) -> typing.Any:
+        return Size((*self, *other)) if isinstance(other, tuple) else NotImplemented
+
+    def __repr__(self) -> str:
+        return f"torch.Size({list(self)})" if torch_mode.torch_meaning else repr(tuple(self))
 
 
 class TensorBase(_engine.Value):

@@ -259,17 +259,21 @@ def new_tensor(x: Tensor, data: typing.Any, *, dtype: typing.Any = None, device:
     return tensor(data, dtype=dtype or x.dtype, device=device_like(x, device), requires_grad=requires_grad, **placement)
 
 
-def of_sizes_or_data(kind: dtype, given: typing.Tuple[typing.Any, ...], device: typing.Any = None) -> Tensor:
+def of_sizes_or_data(kind: dtype, given: typing.Tuple[typing.Any, ...], device: typing.Any = None, size: typing.Any = None) -> Tensor:
     """Implement PyTorch's legacy constructors, for which integers or a ``Size`` are a shape, and anything else is data."""
-    if not given or isinstance(given[0], (int, numpy.integer, Size)):
+    if size is not None:
+        if given:
+            raise TypeError("size: cannot be combined with positional sizes or data")
+        return zeros(size, dtype=kind, device=device)
+    if len(given) != 1 or isinstance(given[0], (int, numpy.integer, Size)):
         return zeros(*given or (0,), dtype=kind, device=device)
     return tensor(given[0], dtype=kind, device=device)
 
 
 @op(function=False)
-def new(x: Tensor, *data: typing.Any) -> Tensor:
+def new(x: Tensor, *data: typing.Any, size: typing.Any = None, device: typing.Any = None) -> Tensor:
     """Return a tensor with this tensor's dtype and device, from arguments like those of ``FloatTensor``."""
-    return of_sizes_or_data(x.dtype, data, x.device)
+    return of_sizes_or_data(x.dtype, data, device_like(x, device), size)
 
 
 @op(function=False)

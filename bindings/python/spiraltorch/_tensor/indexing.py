@@ -23,6 +23,7 @@ _Index = typing.Tuple[typing.Any, ...]
 _Advanced = typing.Dict[int, Tensor]  # integer tensors, by the axis of the region that they index
 _ALL = slice(None)
 _BASIC = {int, slice, types.NoneType, types.EllipsisType}
+_NESTED = (list, tuple, range, numpy.ndarray, Tensor)
 _MASKS = ("bool", "uint8")
 _COPY, _WHERE, _SET = _engine.ELEMENTWISE["copy"], _engine.ELEMENTWISE["where"], _engine.REDUCTIONS["set"]
 
@@ -52,6 +53,8 @@ def _parse(x: Tensor, index: typing.Any) -> typing.Tuple[_Index, _Advanced]:
     """Split an index into the integers, slices and None that select a region, and the advanced indices into that region."""
     if type(index) is list and any(each is None or each is Ellipsis or type(each) is slice for each in index):
         index = tuple(index)
+    elif type(index) is list and torch_mode.torch_meaning and len(index) < 32 and any(isinstance(item, _NESTED) for item in index):
+        index = tuple(index)  # PyTorch's deprecated rule, which NumPy has dropped
     parts = index if isinstance(index, tuple) else (index,)
     kinds = list(map(type, parts))
     is_basic = _BASIC.issuperset(kinds)

@@ -29,8 +29,8 @@ class FloatTensor(metaclass=_OfDtype):
     of: dtype = float32
     device: typing.Optional[str] = None
 
-    def __new__(cls, *data: typing.Any) -> typing.Any:
-        return of_sizes_or_data(cls.of, data, cls.device)
+    def __new__(cls, *data: typing.Any, size: typing.Any = None, device: typing.Any = None) -> typing.Any:
+        return of_sizes_or_data(cls.of, data, cls.device if device is None else device, size)
 
 
 class DoubleTensor(FloatTensor):

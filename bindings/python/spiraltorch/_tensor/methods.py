@@ -7,8 +7,9 @@ from . import creation, random, shared_memory, sparse, storage  # noqa: F401
 from .base import TensorBase
 from .fallback import with_retry
 from .operators import (  # noqa: F401
-    absent, activations, binary, comparisons, complex_numbers, conversions, copies, deviations, factorizations, joining, linear_systems, lu,
-    matrix_functions, products, reductions, scans, scatter, shapes, sorting, special, spectrograms, syntax, table, unary,
+    absent, activations, binary, comparisons, complex_numbers, conversions, copies, deprecated, deviations, factorizations, joining,
+    linear_systems, lu, matrix_functions, products, reductions, scans, scatter, shapes, sorting, special, spectrograms, syntax, table,
+    unary,
 )
 
 

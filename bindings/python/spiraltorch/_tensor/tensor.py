@@ -48,9 +48,9 @@ class Tensor(GradMethods):
     _parameter_types: typing.Dict[type, type] = {}  # nn.parameter enters the class that a tensor takes on as a parameter
     _successor: typing.Optional["Tensor"] = None  # the tensor that replaced this one when its module changed dtype
 
-    def __new__(cls, *data: typing.Any) -> typing.Any:
+    def __new__(cls, *data: typing.Any, size: typing.Any = None, device: typing.Any = None) -> typing.Any:
         """Create a tensor of the default dtype. Prefer ``tensor`` or ``zeros``, whose arguments are unambiguous."""
-        return of_sizes_or_data(dtypes.default_float, data)
+        return of_sizes_or_data(dtypes.default_float, data, device, size)
 
     @property
     def _is_parameter(self) -> bool:
@@ -70,6 +70,11 @@ class Tensor(GradMethods):
 
     def __iter__(self) -> typing.Iterator["Tensor"]:
         return (self[i] for i in range(len(self)))
+
+    def __reversed__(self) -> typing.Any:
+        if torch_mode.torch_meaning:
+            return self.flip(0)
+        return (self[i] for i in reversed(range(len(self))))
 
     def __reduce__(self) -> typing.Tuple[typing.Any, ...]:
         """Support pickle and copy. A non-leaf tensor raises TypeError, because it would lose its computation graph."""

@@ -46,25 +46,40 @@ def _scaled(x: Tensor, other: Operand, alpha: Number) -> Tensor:
     return elementwise("add_scaled", x, other, alpha)
 
 
-def _add_in_place(x: Tensor, other: Operand, *, alpha: Number = 1) -> Tensor:
+def _leading_factor(factor: typing.Any, keyword: Number) -> typing.Any:
+    """Return the factor of PyTorch's deprecated calls ``x.add_(alpha, other)`` and ``x.addcmul_(value, tensor1, tensor2)``."""
+    if keyword != 1 or getattr(factor, "shape", ()) != ():
+        raise TypeError("too many positional arguments; pass the factor once, by keyword, as in x.add(other, alpha=2)")
+    return factor.item() if hasattr(factor, "item") else factor
+
+
+def _add_in_place(x: Tensor, other: Operand, _last: typing.Any = None, *, alpha: Number = 1) -> Tensor:
+    if _last is not None:
+        alpha, other = _leading_factor(other, alpha), _last
     is_done = in_place("add", x, other) if alpha == 1 else in_place("add_scaled", x, other, alpha)
     return x if is_done else x._assign(add(x, other, alpha=alpha))
 
 
-def _sub_in_place(x: Tensor, other: Operand, *, alpha: Number = 1) -> Tensor:
+def _sub_in_place(x: Tensor, other: Operand, _last: typing.Any = None, *, alpha: Number = 1) -> Tensor:
+    if _last is not None:
+        alpha, other = _leading_factor(other, alpha), _last
     is_done = in_place("sub", x, other) if alpha == 1 else in_place("add_scaled", x, other, -alpha)
     return x if is_done else x._assign(sub(x, other, alpha=alpha))
 
 
 @op(inplace=_add_in_place)
-def add(x: Tensor, other: Operand, *, alpha: Number = 1) -> Tensor:
+def add(x: Tensor, other: Operand, _last: typing.Any = None, *, alpha: Number = 1) -> Tensor:
     """Return ``x + alpha * other``, with broadcasting."""
+    if _last is not None:
+        alpha, other = _leading_factor(other, alpha), _last
     return elementwise("add", x, other) if alpha == 1 else _scaled(x, other, alpha)
 
 
 @op("sub subtract", inplace=_sub_in_place)
-def sub(x: Tensor, other: Operand, *, alpha: Number = 1) -> Tensor:
+def sub(x: Tensor, other: Operand, _last: typing.Any = None, *, alpha: Number = 1) -> Tensor:
     """Return ``x - alpha * other``, with broadcasting."""
+    if _last is not None:
+        alpha, other = _leading_factor(other, alpha), _last
     return elementwise("sub", x, other) if alpha == 1 else elementwise("add_scaled", x, other, -alpha)
 
 
@@ -147,24 +162,32 @@ def lerp(x: Tensor, end: Tensor, weight: Operand) -> Tensor:
     return x + weight * (end - x) if x.is_complex() else elementwise("lerp", x, end, weight)
 
 
-def _addcmul_in_place(x: Tensor, tensor1: Tensor, tensor2: Tensor, *, value: Number = 1) -> Tensor:
+def _addcmul_in_place(x: Tensor, tensor1: Tensor, tensor2: Tensor, _last: typing.Any = None, *, value: Number = 1) -> Tensor:
+    if _last is not None:
+        value, tensor1, tensor2 = _leading_factor(tensor1, value), tensor2, _last
     return x if in_place("addcmul", x, tensor1, tensor2, value) else x._assign(addcmul(x, tensor1, tensor2, value=value))
 
 
-def _addcdiv_in_place(x: Tensor, tensor1: Tensor, tensor2: Tensor, *, value: Number = 1) -> Tensor:
+def _addcdiv_in_place(x: Tensor, tensor1: Tensor, tensor2: Tensor, _last: typing.Any = None, *, value: Number = 1) -> Tensor:
+    if _last is not None:
+        value, tensor1, tensor2 = _leading_factor(tensor1, value), tensor2, _last
     return x if in_place("addcdiv", x, tensor1, tensor2, value) else x._assign(addcdiv(x, tensor1, tensor2, value=value))
 
 
 @op(inplace=_addcmul_in_place)
-def addcmul(x: Tensor, tensor1: Tensor, tensor2: Tensor, *, value: Number = 1) -> Tensor:
+def addcmul(x: Tensor, tensor1: Tensor, tensor2: Tensor, _last: typing.Any = None, *, value: Number = 1) -> Tensor:
     """Return ``x + value * tensor1 * tensor2``. For integer tensors, `value` is truncated."""
+    if _last is not None:
+        value, tensor1, tensor2 = _leading_factor(tensor1, value), tensor2, _last
     is_truncated = isinstance(value, float) and x.dtype._category < 2 and promoted(x, tensor1, tensor2)._category < 2
     return elementwise("addcmul", x, tensor1, tensor2, int(value) if is_truncated else value)
 
 
 @op(inplace=_addcdiv_in_place)
-def addcdiv(x: Tensor, tensor1: Tensor, tensor2: Tensor, *, value: Number = 1) -> Tensor:
+def addcdiv(x: Tensor, tensor1: Tensor, tensor2: Tensor, _last: typing.Any = None, *, value: Number = 1) -> Tensor:
     """Return ``x + value * tensor1 / tensor2``."""
+    if _last is not None:
+        value, tensor1, tensor2 = _leading_factor(tensor1, value), tensor2, _last
     return elementwise("addcdiv", x, tensor1, tensor2, value)
 
 

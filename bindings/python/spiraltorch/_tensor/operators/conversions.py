@@ -80,7 +80,7 @@ for _kind, (_name, _) in LEGACY_NAMES.items():
 
 
 @op("type", function=False)
-def type_(x: Tensor, dtype: typing.Any = None) -> typing.Any:
+def type_(x: Tensor, dtype: typing.Any = None, non_blocking: bool = False) -> typing.Any:
     """Convert to a dtype or a legacy type. Without an argument, return PyTorch's type name, such as "torch.FloatTensor".
 
     A legacy type also names a device: "torch.FloatTensor" is on the CPU, and "torch.cuda.FloatTensor" on "cuda".
@@ -229,8 +229,8 @@ def is_same_size(x: Tensor, other: Tensor) -> bool:
 
 @op(method=False, keywords={"obj": "x"})
 def is_tensor(x: object) -> bool:
-    """Return whether `x` is a SpiralTorch tensor."""
-    return isinstance(x, Tensor)
+    """Return whether `x` is a SpiralTorch tensor, dense or sparse."""
+    return isinstance(x, Tensor) or (type(x).__module__.startswith("spiraltorch") and getattr(x, "is_sparse", False) is True)
 
 
 @op(method=False)

@@ -2,6 +2,7 @@
 """Products of matrices and vectors."""
 from __future__ import annotations
 
+import functools
 import typing
 
 from ... import _engine
@@ -18,6 +19,8 @@ from .table import op
 _FUSED = ("float32", "float64")
 _FLOATS = (*_FUSED, "float16", "bfloat16")
 _MOST_PRODUCTS = 1 << 20  # that an integer matrix product holds in memory at a time
+
+_Function = typing.TypeVar("_Function", bound=typing.Callable[..., typing.Any])
 
 
 def _is_transposed(x: Tensor) -> bool:
@@ -124,7 +127,19 @@ def _accumulated(x: Tensor, product: Tensor, beta: Number, alpha: Number) -> Ten
     return elementwise("add_scaled", x if beta == 1 else x * beta, product, alpha)
 
 
+def _with_leading_factors(function: _Function) -> _Function:
+    """Also accept PyTorch's deprecated ``x.addmm(beta, mat1, mat2)`` and ``x.addmm(beta, alpha, mat1, mat2)``."""
+    @functools.wraps(function)
+    def call(*args: typing.Any, **keywords: typing.Any) -> typing.Any:
+        if len(args) in (4, 5):
+            return function(args[0], *args[-2:], **dict(zip(("beta", "alpha"), args[1:-2], strict=False)), **keywords)
+        return function(*args, **keywords)
+
+    return typing.cast(_Function, call)
+
+
 @op(inplace=True)
+@_with_leading_factors
 def addmm(x: Tensor, mat1: Tensor, mat2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
     """Return ``beta * x + alpha * (mat1 @ mat2)``."""
     _check_axes("addmm", (mat1, 2), (mat2, 2))

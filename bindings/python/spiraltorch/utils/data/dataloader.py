@@ -16,6 +16,22 @@ def get_worker_info() -> None:
     """Return None, as PyTorch does in the main process: there are no worker processes."""
 
 
+class _Batches:
+    """One pass over a loader. Unlike a generator, it has a length."""
+
+    def __init__(self, loader: DataLoader[typing.Any]) -> None:
+        self._loader, self._batches = loader, loader._batches()
+
+    def __iter__(self) -> _Batches:
+        return self
+
+    def __next__(self) -> typing.Any:
+        return next(self._batches)
+
+    def __len__(self) -> int:
+        return len(self._loader)
+
+
 class DataLoader(typing.Generic[_Sample]):
     """An iterable over a dataset in batches. With `shuffle`, each pass uses a new random order.
 
@@ -103,6 +119,9 @@ class DataLoader(typing.Generic[_Sample]):
         return (self.collate_fn or default_collate)(samples)
 
     def __iter__(self) -> typing.Iterator[typing.Any]:
+        return _Batches(self)
+
+    def _batches(self) -> typing.Iterator[typing.Any]:
         is_stream = isinstance(self.dataset, IterableDataset)
         if self.batch_sampler is not None:
             yield from map(self._load, self.batch_sampler)
