@@ -104,7 +104,8 @@ def test_pieces_have_complete_characters_and_no_part_of_a_stop_string():
     ((HELLO,), {}, TypeError, "use chat"), (("",), {}, ValueError, "no bos_token_id"), (("a", 2.0), {}, TypeError, "tokens: is 2.0"),
     (("a" * 10**6,), {}, ValueError, "has at least"), (([256],), {}, ValueError, "the token 256"),
     (("a",), {"stop": ""}, TypeError, "stop: is ''"), (("a",), {"top_q": 1}, TypeError, "top_q"),
-    (("a",), {"max_tokens": 1}, TypeError, "use tokens=")])
+    (("a",), {"max_tokens": 1}, TypeError, "use tokens="), (("a",), {"enable_thinking": False}, TypeError, "variables="),
+    (("a", -1), {}, ValueError, "at least 0")])
 def test_a_stream_rejects_arguments_before_its_first_piece(arguments, options, error, words):
     with pytest.raises(error, match=words):
         small(Llama).stream(*arguments, **options)
@@ -175,3 +176,76 @@ def test_threads_share_a_model():
 
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         assert list(pool.map(work, texts)) == list(map(work, texts))
+
+
+def test_an_embedding_has_the_same_bits_in_any_batch():
+    st.manual_seed(3)
+    model = Bert({**CONFIGS[Bert], "hidden_size": 64, "intermediate_size": 96}).eval()
+    sentences = [list(range(1, length + 1)) for length in (1, 1, 2, 3, 4, 5, 17, 19)]
+    together = model.embed(sentences)
+    numpy.testing.assert_array_equal([model.embed([sentence])[0] for sentence in sentences], together)
+    numpy.testing.assert_array_equal(model.embed(sentences[:3]), together[:3])
+
+
+def test_dropout_in_an_embedding_warns():
+    with pytest.warns(UserWarning, match=r"call model.eval\(\)"):
+        small(Bert).train().embed("cat")
+
+
+RERANKER = {**CONFIGS[Bert], "architectures": ["BertForSequenceClassification"]}
+
+
+@pytest.fixture(name="reranker")
+def load_reranker(tmp_path):
+    head = {"pooler.dense.weight": st.randn(32, 32), "pooler.dense.bias": st.randn(32), "classifier.weight": st.randn(1, 32),
+            "classifier.bias": st.randn(1)}
+    (tmp_path / "config.json").write_text(json.dumps(RERANKER))
+    st.save({**small(Bert).state_dict(), **head}, tmp_path / "model.safetensors")
+    return st.models.load(tmp_path)
+
+
+@pytest.mark.parametrize("wrap", [lambda model: model, lambda model: st.nn.Sequential(model, st.nn.Linear(32, 2))], ids=["alone", "nested"])
+def test_a_checkpoint_without_the_head_resumes(reranker, wrap):
+    """Earlier releases loaded a classifier without its head, so their checkpoints lack it."""
+    def step(model, optimizer):
+        optimizer.zero_grad()
+        model([[3, 2, 4]])[..., 0].sum().backward()
+        optimizer.step()
+
+    old, new, head = wrap(Bert(RERANKER).eval()), wrap(reranker), reranker.classifier.weight.tolist()
+    optimizers = [st.optim.Adam(model.parameters()) for model in (old, new)]
+    step(old, optimizers[0])
+    assert new.load_state_dict(old.state_dict()) == ([], [])
+    optimizers[1].load_state_dict(optimizers[0].state_dict())
+    for model, optimizer in zip((old, new), optimizers, strict=True):
+        step(model, optimizer)
+    assert all(new.state_dict()[name].tolist() == weight.tolist() for name, weight in old.state_dict().items())
+    assert reranker.classifier.weight.tolist() == head
+
+
+def test_a_part_of_a_head_is_an_error_and_changes_nothing(reranker):
+    state, before = {name: weight * 2 for name, weight in reranker.state_dict().items()}, reranker.classify([[3, 2]])
+    del state["pooler.dense.weight"], state["pooler.dense.bias"]
+    headless = Bert(RERANKER)
+    for model in (reranker, headless):
+        with pytest.raises(ValueError, match="pooler.dense.weight: is not in the state"):
+            model.load_state_dict(state)
+    assert reranker.classify([[3, 2]]) == before and not headless.labels and not hasattr(headless, "pooler")
+
+
+def test_a_model_from_a_config_gets_the_head_of_a_state(reranker):
+    model = Bert(reranker.config).eval()
+    model.load_state_dict(reranker.state_dict())
+    assert model.classify([[3, 2]]) == reranker.classify([[3, 2]])
+
+
+def test_containers_whose_items_are_not_the_texts(reranker):
+    class Table(list):
+        columns = ["text"]
+
+    for call, words in [(lambda: reranker.embed(Table(["text"])), "sentences: is a table"),
+                        (lambda: reranker.rerank("cat", {"id": "text"}), "documents: is a dict"),
+                        (lambda: small(Llama).generate(Table(["text"])), "expected a string"),
+                        (lambda: small(Llama).generate(b"text"), "expected a string")]:
+        with pytest.raises(TypeError, match=words):
+            call()

@@ -38,7 +38,12 @@ def _check_options(options: Mapping[str, Any], rows: int, vocabulary: int) -> No
             raise TypeError(f"{name}: is a transformers option; use tokens= for the length, and temperature=0 for greedy decoding")
     if rows:
         none = numpy.full((rows, 1), -1)
-        sample(numpy.zeros((rows, vocabulary), "float32"), prompt=none, generated=none, **options)
+        try:
+            sample(numpy.zeros((rows, vocabulary), "float32"), prompt=none, generated=none, **options)
+        except TypeError as error:
+            if "keyword" not in str(error):
+                raise
+            raise TypeError(f"{error}; the options are those of spiraltorch.sample, and a chat template's go in variables=") from None
 
 
 class Decoder(TextModel):
@@ -88,7 +93,7 @@ class Decoder(TextModel):
         """Return the text followed by up to `tokens` generated tokens. Generation stops early at an end-of-text token.
 
         text: a string or a list of token ids, or a list of such prompts. The result has the same form. Prompts in a list may differ in
-            length, and share each pass over the weights.
+            length, and share each pass over the weights. An empty list is one prompt without tokens.
         use_cache: use a KV cache. False recomputes the whole sequence for each token, with the same result up to rounding.
         stop: a string or a list of strings. The result ends before the first one that is generated. The prompts must be strings.
         options: the options of spiraltorch.sample, such as temperature, top_p, repetition_penalty and seed. temperature=0 is greedy
@@ -115,7 +120,7 @@ class Decoder(TextModel):
         """Return an iterator over the text that `generate` would append to one prompt, in nonempty pieces of complete characters.
 
         Tokens are computed only while the caller iterates, and closing or dropping the iterator frees its KV cache. Invalid arguments raise
-        here, before the first piece.
+        here, before the first piece. If the token limit falls inside a character, the text ends with U+FFFD.
         """
         return self._stream(self._prompt(text if isinstance(text, str) else _token_ids(text)), tokens, stop, options)
 
@@ -154,8 +159,10 @@ class Decoder(TextModel):
     def _check(self, prompts: Sequence[list[int]], count: int, options: Mapping[str, Any]) -> None:
         if not hasattr(count, "__index__"):
             raise TypeError(f"tokens: is {count!r:.40}; expected an integer")
+        if count < 0:
+            raise ValueError(f"tokens: {count}; expected at least 0")
         for number, prompt in enumerate(prompts):
-            if count < 0 or len(prompt) + count > self.context_length:
+            if len(prompt) + count > self.context_length:
                 raise ValueError(f"tokens: {count}; {f'text number {number}' if len(prompts) > 1 else 'the text'} has "
                                  f"{'at least ' * (len(prompt) > self.context_length)}{len(prompt)}, and the model's context length is "
                                  f"{self.context_length}")
@@ -221,7 +228,7 @@ class Decoder(TextModel):
 
 
 def _listed(text: Any) -> list[Any]:
-    if isinstance(text, Mapping) or not hasattr(text, "__iter__"):
+    if isinstance(text, (Mapping, bytes, bytearray)) or hasattr(text, "columns") or not hasattr(text, "__iter__"):
         raise TypeError(f"text: is {text!r:.40}; expected a string or a list of token ids")
     items = list(text)
     if any(isinstance(item, Mapping) for item in items):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import itertools
 import sys
+import warnings
 from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Sequence
 
 from .._core.dtypes import numpy
@@ -12,6 +13,8 @@ from .._core.grad_mode import no_grad
 from .._tensor.functions import cat
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
+from ..nn._state_dict import MissingAndUnexpected
+from ..nn.activations import Dropout
 from ._sentence_settings import SentenceSettings
 from ._source import Source
 from ._text_models import TextModel, attend_by_heads, tokens_of
@@ -21,6 +24,7 @@ __all__ = ["Encoder"]
 
 Attend = Callable[..., Tensor]  # like attend_by_heads
 _BATCH_TOKENS = 1024  # enough for efficient matrix products, while the activations stay in cache
+_MIN_TOKENS = 5  # products of fewer rows round differently, so that an embedding would depend on the size of its batch
 # The pooling modes of sentence-transformers. Each gets the hidden states of a sentence (tokens x width) and their positions, from 1.
 _POOLINGS: dict[str, Callable[[Any, Any], Any]] = {
     "mean": lambda states, _: states.mean(0, dtype="float64"),
@@ -61,7 +65,11 @@ def _show_progress(done: int, total: int) -> None:
     print(f"\r[{'#' * (30 * done // total):30}] {done}/{total}", end="\n" * (done == total), file=sys.stderr, flush=True)
 
 
-def _listed(name: str, items: Any) -> list[Any]:
+def _listed(name: str, items: Any, allows_mapping: bool = False) -> list[Any]:
+    if hasattr(items, "columns"):
+        raise TypeError(f"{name}: is a table; pass its column of texts")
+    if isinstance(items, Mapping) and not allows_mapping:
+        raise TypeError(f"{name}: is a dict; pass its values() or keys()")
     if isinstance(items, (str, bytes)) or not hasattr(items, "__iter__"):
         raise TypeError(f"{name}: is {items!r:.40}; expected a list of strings")
     return list(items)
@@ -128,12 +136,37 @@ class Encoder(TextModel):
     def _adapt_to(self, weights: Mapping[str, Tensor]) -> None:
         """Add the head of a checkpoint for sequence classification."""
         head = weights.get(self._head_weight)
-        if head is None or head.ndim != 2 or "ForSequenceClassification" not in str(self.config.get("architectures")):
+        if head is None or getattr(head, "ndim", 0) != 2 or "ForSequenceClassification" not in str(self.config.get("architectures")):
             return
         names = self.config.get("id2label")
         names = names if isinstance(names, dict) else {}
         self.labels = [str(names.get(str(number), f"LABEL_{number}")) for number in range(len(head))]
+        body = set(self._modules)
         self._add_head(self.embeddings.word_embeddings.embedding_dim, len(head))
+        self._optional_children = [name for name in self._modules if name not in body]
+
+    def load_state_dict(self, state: Mapping[str, Any] | None = None, strict: bool = True, assign: bool = False, *,
+                        state_dict: Mapping[str, Any] | None = None) -> MissingAndUnexpected:
+        """Copy the parameters from `state`, as ``nn.Module.load_state_dict`` does. The classification head is optional.
+
+        A state without a head leaves the model's head unchanged. A model that was built from a classifier's config gets the state's head.
+        """
+        state = state_dict if state is None else state
+        gets_head = not self.labels and isinstance(state, Mapping) and self._head_weight.partition(".")[0] not in self._modules
+        if gets_head:
+            self._adapt_to(state or {})
+            for name in self._optional_children:
+                getattr(self, name).to(self.embeddings.LayerNorm.weight.device, self.embeddings.LayerNorm.weight.dtype).train(self.training)
+        try:
+            keys = super().load_state_dict(state, strict, assign)
+        except BaseException:
+            for name in (*self._optional_children, "_optional_children", "labels") if gets_head and self.labels else ():
+                delattr(self, name)
+            raise
+        for name, parameter in self.named_parameters():
+            if name.partition(".")[0] in self._optional_children:
+                parameter._is_optional = True  # type: ignore[attr-defined] # Optimizer.load_state_dict reads it
+        return keys
 
     def take_companions(self, source: Source) -> None:
         """Locate the tokenizer, and read the model's sentence-transformers settings."""
@@ -193,8 +226,8 @@ class Encoder(TextModel):
     def embed(self, sentences: str | Iterable[Any], *, normalize: bool = True, prompt: str | None = None, progress: bool = False) -> Any:
         """Return sentence embeddings: a NumPy array of shape (sentences, dim), or (dim,) for a single string.
 
-        A sentence is a string or a list of token ids. Sentences are truncated to max_tokens, and each embedding is independent of the other
-        sentences, up to rounding. Lone surrogates count as U+FFFD. Search the embeddings with spiraltorch.nearest.
+        A sentence is a string or a list of token ids. Sentences are truncated to max_tokens, and on the CPU each embedding has the same
+        bits in any batch. Lone surrogates count as U+FFFD. Search the embeddings with spiraltorch.nearest.
 
         normalize: scale each embedding to unit norm. False returns the pooled vector, even if the model has a Normalize module.
         prompt: a prefix for each string, such as "query: ". The default is the attribute `prompt`.
@@ -208,7 +241,7 @@ class Encoder(TextModel):
         prompt = self.prompt if prompt is None else prompt
         if not isinstance(prompt, str):
             raise TypeError(f"prompt: is {prompt!r:.40}; expected a string")
-        sentences = _listed("sentences", sentences)
+        sentences = _listed("sentences", sentences, allows_mapping=True)
         inputs = [self._single("sentences", number, sentence, prompt) for number, sentence in enumerate(sentences)]
         is_text = [isinstance(sentence, str) for sentence in sentences]
         excluded = self._prompt_length(prompt) if prompt and not self.include_prompt and any(is_text) else 0
@@ -327,11 +360,15 @@ class Encoder(TextModel):
 
     def _batches(self, name: str, inputs: Sequence[_Input], progress: bool) -> Iterator[tuple[list[int], Tensor, list[int]]]:
         """Yield the numbers of some inputs, their concatenated hidden states, and the row at which each starts and the last one ends."""
+        if self.training and any(isinstance(module, Dropout) and module.training and module.p for module in self.modules()):
+            warnings.warn("the model is in training mode, so dropout makes its results random; call model.eval()", stacklevel=3)
         order = sorted(range(len(inputs)), key=lambda number: len(inputs[number].tokens))
         ends, done = itertools.accumulate(len(inputs[number].tokens) for number in order), 0
         for _, part in itertools.groupby(zip(order, ends, strict=True), lambda pair: (pair[1] - 1) // _BATCH_TOKENS):
             numbers = [number for number, _ in part]
             batch = [inputs[number] for number in numbers]
+            starts = [0, *itertools.accumulate(len(tokens) for tokens, _ in batch)]
+            batch *= -(-_MIN_TOKENS // starts[-1])
             lengths = [len(tokens) for tokens, _ in batch]
             joined = self._tokens(name, numpy.concatenate([tokens for tokens, _ in batch])[None], sum(lengths))
             positions = _wrap(numpy.concatenate([self._positions(tokens) for tokens, _ in batch]))
@@ -339,7 +376,7 @@ class Encoder(TextModel):
             types = numpy.concatenate([0 * tokens if own is None else own for tokens, own in batch]) if has_pairs else 0
             with no_grad():
                 hidden = self._encode(joined, positions, types, functools.partial(_attend_by_runs, lengths)).reshape(sum(lengths), -1)
-            yield numbers, hidden, [0, *itertools.accumulate(lengths)]
+            yield numbers, hidden, starts
             done += len(numbers)
             if progress:
                 _show_progress(done, len(inputs))

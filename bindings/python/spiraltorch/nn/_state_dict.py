@@ -55,6 +55,7 @@ class Serializable(Callable):
     """The base class of Module with ``state_dict`` and ``load_state_dict``."""
 
     _version = 1  # a subclass that changes its entries counts this up, and finds the saved one in `local_metadata`
+    _optional_children: typing.Sequence[str] = ()  # a state may lack all of these together, because earlier releases did not have them
     _state_dict_pre_hooks: HookTable
     _state_dict_hooks: HookTable
     _load_state_dict_pre_hooks: HookTable
@@ -209,8 +210,9 @@ class _Loader:
         by_child: typing.Dict[typing.Optional[str], _Entries] = collections.defaultdict(dict)
         for key, value in entries.items():
             by_child[_child_of(module, key[len(prefix):]) if key.startswith(prefix) else None][key] = value
+        skipped = () if any(name in by_child for name in module._optional_children) else module._optional_children
         for name, child in module._submodules():
-            if f"{prefix}{name}." not in self.delegated:
+            if f"{prefix}{name}." not in self.delegated and name not in skipped:
                 self._visit(child, by_child[name], f"{prefix}{name}.", keys, errors, writes)
         for hook in list(module._load_state_dict_post_hooks.values()):
             hook(module, keys)

@@ -232,11 +232,15 @@ class Optimizer:
         except (KeyError, TypeError, ValueError):
             raise ValueError("state_dict: is not an optimizer's state_dict, which has the keys state and param_groups") from None
         self._follow()
-        if counts != (own := [len(group["params"]) for group in self.param_groups]):
+        covered = [group["params"] for group in self.param_groups]
+        own = list(map(len, covered))
+        if counts != own:  # earlier releases loaded pretrained models without their heads
+            covered = [[param for param in params if not getattr(param, "_is_optional", False)] for params in covered]
+        if counts != list(map(len, covered)):
             raise ValueError(f"state_dict: has groups with {counts} parameters, but this optimizer's groups have {own}")
         groups = list(map(self._loaded_group, self.param_groups, saved))
-        owners = {str(number): (param, group) for loaded, group in zip(saved, groups, strict=True)  # some formats store keys as strings
-                  for number, param in zip(loaded["params"], group["params"], strict=True)}
+        owners = {str(number): (param, group) for loaded, group, params in zip(saved, groups, covered, strict=True)
+                  for number, param in zip(loaded["params"], params, strict=True)}  # some formats store keys as strings
         state: State = collections.defaultdict(dict)
         for key, entry in entries.items():
             if str(key) in owners:
