@@ -20,7 +20,7 @@ import threading
 from contextlib import closing, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, Iterator, NamedTuple
-from urllib.parse import parse_qs, unquote, urlsplit
+from urllib.parse import SplitResult, parse_qs, unquote, urlsplit
 
 import spiraltorch as st
 
@@ -132,13 +132,17 @@ class Handler(BaseHTTPRequestHandler):
                 self.event("text", piece)
             self.event("done", None)
 
+    def url(self) -> SplitResult:
+        """http.server decodes the request as Latin-1, but clients such as curl send unescaped UTF-8."""
+        return urlsplit(self.path.encode("latin-1").decode(errors="replace"))
+
     def name(self) -> str:
         """The note that a path such as /notes/cats is about."""
-        folder, _, name = unquote(urlsplit(self.path).path).lstrip("/").partition("/")
+        folder, _, name = unquote(self.url().path).lstrip("/").partition("/")
         return name if folder == "notes" and "\0" not in name else ""
 
     def do_GET(self) -> None:
-        url = urlsplit(self.path)
+        url = self.url()
         words = parse_qs(url.query)
         k = words.get("k", ["10"])[0]
         if url.path not in ("/search", "/answer") or "q" not in words or not (k.isascii() and k.isdigit() and len(k) < 4):
@@ -154,7 +158,7 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_PUT(self) -> None:
         length = self.headers.get("Content-Length", "")
-        if not self.name() or not length.isdigit() or int(length) > MOST_BYTES:
+        if not self.name() or not length.isdecimal() or int(length) > MOST_BYTES:
             return self.reply(400, {"error": f"put up to {MOST_BYTES} bytes of text to /notes/NAME"})
         self.notes.put(self.name(), self.rfile.read(int(length)).decode(errors="replace"))
         return self.reply(200, {"notes": len(self.notes.index)})

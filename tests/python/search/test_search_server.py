@@ -6,6 +6,7 @@ The models are mocks. tests/python/pretrained/test_served_models.py runs the ser
 import contextlib
 import importlib.util
 import json
+import socket
 import threading
 import types
 import zlib
@@ -139,3 +140,11 @@ def test_notes_outlast_a_restart_and_a_change_of_model(example, tmp_path):
     for width in (512, 300):
         with serving(example, tmp_path / "notes", width=width) as server:
             assert find(server.server_port, STAYING["stays 4"], 1) == ["stays 4"]
+
+
+def test_a_query_may_be_unescaped_utf8(example, tmp_path):
+    with serving(example, tmp_path / "notes") as server:
+        ask(server.server_port, "PUT", "/notes/cat", "猫".encode())
+        with socket.create_connection(("127.0.0.1", server.server_port), 60) as client, client.makefile("rb") as response:
+            client.sendall("GET /search?q=猫 HTTP/1.0\r\n\r\n".encode())
+            assert json.loads(response.readlines()[-1])[0]["similarity"] == 1
