@@ -10,6 +10,7 @@
 #include "spiraltorch/dtype.h"
 
 enum { ST_FEW_ROWS = 4 }; /* most rows of x for `dots` and `axpys` */
+enum { ST_TAIL = 3 };     /* most rows of x for `tail` */
 enum { ST_STRIP = 24 };   /* rows of weights for `strip` */
 
 /* A row-major matrix of f32, bf16 or f16. */
@@ -40,6 +41,8 @@ typedef struct st_unpacked_kernels {
      * st_matmul_kernel's tile. Advances the prefetcher meanwhile.
      */
     void (*strip)(size_t vectors, size_t depth, const float *w, size_t stride, const float *panel, float *sums, st_prefetcher *prefetcher);
+    /* NULL, or sums = x w^T, where x is rows x depth, w is ST_STRIP x depth, and sums is rows x ST_STRIP. Rounds as `strip`. */
+    void (*tail)(size_t rows, size_t depth, const float *x, size_t x_stride, const float *w, size_t stride, float *sums);
     /* out (+)= the transpose of the sums of `strip`, limited to rows x cols. A bias that is not NULL replaces each old row of out. */
     void (*store)(size_t vectors, size_t rows, size_t cols, const float *sums, const float *bias, float *out, size_t out_stride, int add);
     /* Converts rows x cols weights to f32. */

@@ -5,6 +5,7 @@
  *   LANES          floats in a register
  *   WIDE_ROWS      rows of weights whose sums, of two registers each, fit the register file; a divisor of ST_STRIP
  *   MULTIPLY_ADD   (a, b, c): a * b + c, as in matmul_tile.inc
+ *   LOAD_COLUMNS   optional, (address, stride, columns): 4 columns of LANES rows; LANES must divide ST_STRIP
  *   LOAD_F16       optional, (address): LANES halves as floats
  *   LOAD_U16       optional, (address): LANES 16-bit integers, zero-extended
  *
@@ -238,6 +239,38 @@ static void strip(size_t vectors, size_t depth, const float *w, size_t stride, c
             strip_tile(WIDE_ROWS, 2, depth, w + row * stride, stride, factors, out + 2 * row, prefetcher);
 }
 
+#ifdef LOAD_COLUMNS
+/* Transposes the weights in registers, so that the lanes run along the outputs and none is wasted on padding. */
+INLINE void tail_of(const size_t rows, size_t depth, const float *x, size_t x_stride, const float *w, size_t stride, float *out) {
+    enum { GROUPS = ST_STRIP / LANES };
+    vector sums[ST_TAIL * GROUPS];
+    size_t term = 0;
+    UNROLLED for (size_t i = 0; i < rows * GROUPS; i++) sums[i] = (vector){0};
+    for (; term + 4 <= depth; term += 4) {
+        UNROLLED for (size_t group = 0; group < GROUPS; group++) {
+            const float *from = w + group * LANES * stride + term;
+            vector columns[4];
+            __asm__("" : "+r"(from)); /* or else GCC keeps a pointer for each row, on the stack */
+            LOAD_COLUMNS(from, stride, columns);
+            UNROLLED for (size_t i = 0; i < 4 * rows; i++) {
+                vector *sum = &sums[i % rows * GROUPS + group];
+                *sum = MULTIPLY_ADD(columns[i / rows], broadcast(x[i % rows * x_stride + term + i / rows]), *sum);
+            }
+        }
+    }
+    unaligned_vector *to = (unaligned_vector *)out;
+    UNROLLED for (size_t i = 0; i < rows * GROUPS; i++) to[i] = sums[i];
+    for (; term < depth; term++)
+        for (size_t i = 0; i < rows * ST_STRIP; i++)
+            out[i] = __builtin_fmaf(w[i % ST_STRIP * stride + term], x[i / ST_STRIP * x_stride + term], out[i]);
+}
+
+static void tail(size_t rows, size_t depth, const float *x, size_t x_stride, const float *w, size_t stride, float *sums) {
+#define TAIL(rows) tail_of(rows, depth, x, x_stride, w, stride, sums)
+    rows == 1 ? TAIL(1) : rows == 2 ? TAIL(2) : TAIL(3);
+}
+#endif
+
 /* Transposes blocks of 4 x 4. The sums have whole blocks, even where the output does not. */
 static void store(size_t vectors, size_t rows, size_t cols, const float *sums, const float *bias, float *out, size_t out_stride, int add) {
     const size_t stride = vectors * LANES, old_stride = bias != NULL ? 0 : out_stride;
@@ -284,5 +317,8 @@ const st_unpacked_kernels KERNELS = {.lanes = LANES,
                                      .dots = dots,
                                      .axpys = axpys,
                                      .strip = strip,
+#ifdef LOAD_COLUMNS
+                                     .tail = tail,
+#endif
                                      .store = store,
                                      .widen = widen};

@@ -45,6 +45,7 @@ typedef struct job {
 /* One thread's part of a product. */
 typedef struct block {
     size_t rows, cols;
+    size_t tail; /* further rows, which STRIPS does not pack because they would fill little of a register */
     const float *x, *bias;
     st_weights w;
     float *out, *workspace;
@@ -117,10 +118,11 @@ static st_prefetcher prefetcher_for(const job *j, const block *b, size_t depth) 
 }
 
 /* Multiplies up to ST_STRIP rows of weights by all panels. They are copied only if they are narrow, or fewer than ST_STRIP. */
-static void run_strip(const job *j, const block *b, st_weights w, size_t cols, size_t depth, const float *panels, size_t col, int is_first,
+static void run_strip(const job *j, const block *b, st_weights w, size_t cols, size_t first, size_t depth, const float *panels, size_t col,
                       st_prefetcher *next) {
+    const int add = j->p->add || first > 0;
     const size_t lanes = j->kernels->lanes, out_row = j->p->out_row;
-    const float *bias = is_first && b->bias != NULL ? b->bias + col : NULL;
+    const float *bias = first == 0 && b->bias != NULL ? b->bias + col : NULL;
     float *out = b->out + col;
     _Alignas(64) float sums[ST_STRIP * WIDEST_PANEL];
     if (w.dtype != ST_F32 || cols < ST_STRIP) {
@@ -135,7 +137,14 @@ static void run_strip(const job *j, const block *b, st_weights w, size_t cols, s
             __builtin_prefetch(out + i * out_row + cols - 1, 1);
         }
         j->kernels->strip(vectors, depth, w.elements, w.stride, panels + row * depth, sums, next);
-        j->kernels->store(vectors, rows, cols, sums, bias, out + row * out_row, out_row, j->p->add || !is_first);
+        j->kernels->store(vectors, rows, cols, sums, bias, out + row * out_row, out_row, add);
+    }
+    if (b->tail == 0) return;
+    j->kernels->tail(b->tail, depth, b->x + b->rows * j->p->a.row + first, j->p->a.row, w.elements, w.stride, sums);
+    for (size_t row = 0; row < b->tail; row++) {
+        float *to = out + (b->rows + row) * out_row;
+        const float *old = bias != NULL ? bias : to, *sum = sums + row * ST_STRIP;
+        for (size_t i = 0; i < cols; i++) to[i] = add ? old[i] + sum[i] : sum[i];
     }
 }
 
@@ -158,8 +167,8 @@ static void run_strips(const job *j, const block *b) {
             st_prefetcher next = pace;
             next.row = (uintptr_t)advance(w, starts[0]).elements + ST_STRIP * pace.pitch;
             for (size_t i = 0; i < end - first; i++)
-                run_strip(j, b, advance(w, starts[i]), min_size(b->cols - col, ST_STRIP), starts[i + 1] - starts[i],
-                          panels + (starts[i] - starts[0]) * height, col, first + i == 0, &next);
+                run_strip(j, b, advance(w, starts[i]), min_size(b->cols - col, ST_STRIP), starts[i], starts[i + 1] - starts[i],
+                          panels + (starts[i] - starts[0]) * height, col, &next);
         }
     }
 }
@@ -170,7 +179,10 @@ static void run_block(void *argument, int64_t item, int32_t worker) {
     const size_t blocks = j->row_blocks * j->col_blocks, batch = (size_t)item / blocks, number = (size_t)item % blocks;
     const size_t row = number % j->row_blocks * j->block_rows, col = number / j->row_blocks * j->block_cols;
     const st_weights w = {p->b.numbers, j->method == AXPYS ? p->b.row : p->b.col, p->b_dtype != 0 ? p->b_dtype : ST_F32};
-    const block b = {.rows = min_size(p->rows - row, j->block_rows),
+    const size_t rows = min_size(p->rows - row, j->block_rows), excess = rows % j->kernels->lanes;
+    const size_t tail = j->method == STRIPS && j->kernels->tail != NULL && rows > 2 * j->kernels->lanes && excess <= ST_TAIL ? excess : 0;
+    const block b = {.rows = rows - tail,
+                     .tail = tail,
                      .cols = min_size(p->cols - col, j->block_cols),
                      .x = (const float *)p->a.numbers + batch * p->a.batch + row * p->a.row,
                      .bias = p->bias != NULL ? (const float *)p->bias + col : NULL,

@@ -123,6 +123,35 @@ static void test_random_products(void **state) {
     }
 }
 
+/* However the rows are divided into blocks, panels and a tail, each has the same bits. */
+static void test_more_than_four_rows_round_alike(void **state) {
+    (void)state;
+    enum { ROWS = 36, COLS = 50, TERMS = 403 };
+    st_random random;
+    st_random_seed(&random, 6);
+    float *x = random_floats(&random, (size_t)ROWS * TERMS), *w = random_floats(&random, (size_t)COLS * TERMS);
+    for (size_t i = 0; i < (size_t)ROWS * TERMS; i++) x[i] /= 3;
+    for (size_t i = 0; i < 2 * sizeof disabled / sizeof *disabled; i++) {
+        st_context *context = context_without(disabled[i / 2], 1);
+        st_product product = {.dtype = ST_F32, .batches = 1, .rows = ROWS, .cols = COLS, .terms = TERMS, .out_row = COLS + 1};
+        product.a = (st_strided){x, TERMS, 1, 0};
+        product.b = (st_strided){w, 1, TERMS, 0};
+        product.add = i % 2 == 1;
+        product.bias = product.add ? w : NULL;
+        float *all = multiply(context, 1, product);
+        check_against_doubles(&product, all);
+        for (product.rows = ST_FEW_ROWS + 1; product.rows < ROWS; product.rows++) {
+            float *some = multiply(context, 1, product);
+            assert_memory_equal(some, all, product.rows * product.out_row * sizeof *all);
+            free(some);
+        }
+        free(all);
+        st_context_destroy(context);
+    }
+    free(x);
+    free(w);
+}
+
 static void test_every_half_widens_exactly(void **state) {
     (void)state;
     enum { COUNT = 1 << 16 };
@@ -142,6 +171,7 @@ static void test_every_half_widens_exactly(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_products), cmocka_unit_test(test_every_half_widens_exactly)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_products), cmocka_unit_test(test_more_than_four_rows_round_alike),
+                                       cmocka_unit_test(test_every_half_widens_exactly)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
