@@ -224,10 +224,17 @@ ST_API st_value *st_value_argmax(st_value *x, int32_t axis);
 
 /* ---- products --------------------------------------------------------------------------------------------------------- */
 
+/*
+ * The last bits of a product depend on the instruction set and on the shapes, so a row's result may differ between batch sizes.
+ *
+ * For inference on the CPU with an f32 tape, `weight` may be f16 or bf16, and so may b unless turn_a is set. It is converted as it is read,
+ * without an f32 copy. The other inputs, the sums and the result are f32. Such an input is an error if the operation records a gradient.
+ */
+
 /* Matrix product, as in st_tensor_products. The _turned form can transpose the last two axes of a or b without a copy. */
 ST_API st_value *st_value_matmul(st_value *a, st_value *b);
 ST_API st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32_t turn_b);
-/* x W^T + b over the last axis. weight is outputs x inputs; for f32 inference on the CPU it may be f16 or bf16. bias may be NULL. */
+/* Computes x W^T + b over the last axis of x. weight is outputs x inputs. bias has one element per output, or is NULL. */
 ST_API st_value *st_value_linear(st_value *x, st_value *weight, st_value *bias);
 /*
  * 2-D convolution (cross-correlation, as in PyTorch). x is batch x channels x height x width. weight is outputs x channels x rows x
