@@ -97,7 +97,7 @@ def accelerate(*, report: bool = False) -> Acceleration:
 
     >>> import numpy, spiraltorch
     >>> with spiraltorch.accelerate() as handle:
-    ...     float(numpy.median([1, 2, 3, 4]))
+    ...     numpy.median([1, 2, 3, 4]).item()
     2.5
     >>> print(handle.report())
     numpy.median: 1 of 1 calls accelerated
