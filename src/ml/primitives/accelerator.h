@@ -29,6 +29,12 @@ typedef struct st_accelerator st_accelerator;
  */
 st_status st_accel_open(st_context *context, const char *id, st_accelerator **device);
 
+/*
+ * The same, for a caller that only copies and multiplies float32 arrays. It does not refer to the CPU's conversion kernels, so a linker can
+ * drop all CPU primitives, a megabyte, from a program that tunes matrix products.
+ */
+st_status st_accel_open_unconverted(st_context *context, const char *id, st_accelerator **device);
+
 const st_device_info *st_accel_info(const st_accelerator *device);
 
 /*

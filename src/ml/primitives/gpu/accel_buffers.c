@@ -5,6 +5,8 @@
  * There are four size classes per power of two, each with a free list. The limit on idle memory follows the peak of used memory, so that
  * a training loop allocates nothing after its first steps. The backends' own pool has a fixed limit, and every free on CUDA waits.
  */
+#include <string.h>
+
 #include "base/fork_detection.h"
 #include "base/memory.h"
 #include "primitives/cursor.h"
@@ -135,7 +137,7 @@ static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtyp
     for (int64_t done = 0, some; done < count && status == ST_OK; done += some) {
         const void *from = host + done * st_tensor_dtype_size(dtype);
         some = staging != NULL ? st_least(count - done, PIECE) : count;
-        if (staging != NULL) st_convert(device->isa, some, dtype, from, st_accel_stored_as(dtype), staging);
+        if (staging != NULL) device->convert(device->isa, some, dtype, from, st_accel_stored_as(dtype), staging);
         status = device->calls->upload(device->driver, buffer->handle, (uint64_t)((offset + done) * size), staging != NULL ? staging : from,
                                        (uint64_t)(some * size));
         device->counts.uploaded += (uint64_t)(some * size);
@@ -152,7 +154,7 @@ st_status st_accel_upload(st_accelerator *device, st_accel_buffer *buffer, st_dt
 }
 
 typedef struct download_piece {
-    st_isa isa;
+    st_accelerator *device;
     st_dtype dtype;
     int64_t count;
     char *to;
@@ -160,7 +162,10 @@ typedef struct download_piece {
 
 static void store_piece(void *argument, const void *memory) {
     const download_piece *piece = argument;
-    st_convert(piece->isa, piece->count, st_accel_stored_as(piece->dtype), memory, piece->dtype, piece->to);
+    if (piece->dtype == ST_F32)
+        memcpy(piece->to, memory, (size_t)piece->count * sizeof(float));
+    else
+        piece->device->convert(piece->device->isa, piece->count, st_accel_stored_as(piece->dtype), memory, piece->dtype, piece->to);
 }
 
 st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, void *host) {
@@ -169,7 +174,7 @@ st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_
     st_status status = st_accel_lock(device);
     if (status != ST_OK) return status;
     for (int64_t done = 0; done < count && status == ST_OK; done += PIECE) {
-        download_piece piece = {device->isa, dtype, st_least(count - done, PIECE), (char *)host + done * st_tensor_dtype_size(dtype)};
+        download_piece piece = {device, dtype, st_least(count - done, PIECE), (char *)host + done * st_tensor_dtype_size(dtype)};
         const st_gpu_span span = {buffer->handle, (uint64_t)((offset + done) * size), (uint64_t)(piece.count * size)};
         status = st_accel_wait(device, &span, store_piece, &piece);
         device->counts.downloaded += span.bytes;

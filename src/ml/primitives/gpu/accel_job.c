@@ -25,18 +25,26 @@ st_accel_array st_accel_contiguous(st_accel_buffer *buffer, st_dtype dtype, int3
 static uint64_t bits_of_number(const st_accel_job *job, st_dtype dtype, const void *number, st_dtype through) {
     const st_dtype type = job->variant.type;
     const st_isa isa = job->device->isa;
+    st_accel_converter *convert = job->device->convert;
     union {
         uint64_t wide;
         uint32_t real;
         uint8_t byte;
         double complex_parts[2];
     } rounded, result;
-    if (through != 0) st_convert(isa, 1, dtype, number, through, &rounded);
-    st_convert(isa, 1, through != 0 ? through : dtype, through != 0 ? &rounded : number, type, &result);
+    if (through != 0) convert(isa, 1, dtype, number, through, &rounded);
+    convert(isa, 1, through != 0 ? through : dtype, through != 0 ? &rounded : number, type, &result);
     return type == ST_F32 ? result.real : type == ST_U8 ? result.byte : result.wide;
 }
 
-void st_job_set_scale(st_accel_job *job, double scale) { job->scale = bits_of_number(job, ST_F64, &scale, 0); }
+/* A float32 product must not need the converter: see st_accel_open_unconverted. */
+void st_job_set_scale(st_accel_job *job, double scale) {
+    const union {
+        float value;
+        uint32_t bits;
+    } narrow = {(float)scale};
+    job->scale = job->variant.type == ST_F32 ? narrow.bits : bits_of_number(job, ST_F64, &scale, 0);
+}
 
 static void refuse_dtype(st_accel_job *job, st_dtype dtype) {
     job->status = st_fail(ST_E_UNSUPPORTED, "GPUs do not compute in %s", st_tensor_dtype_name(dtype));

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "engine/context_state.h"
 #include "gpu/device_memory.h"
+#include "primitives/cursor.h"
 #include "primitives/gpu/accel_queue.h"
 #include "spiraltorch/plan.h"
 
@@ -70,7 +71,7 @@ static int is_gpu(const st_registered *registered) {
     return registered->backend.memory != NULL && registered->backend.memory->create == st_gpu_memory_create;
 }
 
-st_status st_accel_open(st_context *context, const char *id, st_accelerator **device) {
+st_status st_accel_open_unconverted(st_context *context, const char *id, st_accelerator **device) {
     int32_t position;
     *device = NULL;
     if (context == NULL) return st_fail(ST_E_DEVICE, "device %s needs a context", id);
@@ -88,6 +89,12 @@ st_status st_accel_open(st_context *context, const char *id, st_accelerator **de
     }
     *device = (st_accelerator *)existing;
     return ST_OK;
+}
+
+st_status st_accel_open(st_context *context, const char *id, st_accelerator **device) {
+    const st_status status = st_accel_open_unconverted(context, id, device);
+    if (*device != NULL) (*device)->convert = st_convert;
+    return status;
 }
 
 void st_context_plan_matmul_with(st_context *context, st_context *planner) {

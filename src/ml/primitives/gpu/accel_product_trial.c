@@ -65,7 +65,7 @@ static st_status create_matrix(product_trial *trial, int matrix, int64_t rows, i
 
 static st_status open_trial(st_context *context, const char *id, const st_survey_cell *cell, void **state) {
     st_accelerator *device;
-    st_status status = st_accel_open(context, id, &device);
+    st_status status = st_accel_open_unconverted(context, id, &device);
     if (status != ST_OK) return status;
     product_trial *trial = st_allocate_zeroed(&context->resources.host, sizeof *trial);
     if (trial == NULL) return st_fail(ST_E_MEMORY, "no memory for a cell");

@@ -45,11 +45,14 @@ typedef struct st_accel_kernel {
     struct st_accel_kernel *next;
 } st_accel_kernel;
 
+typedef void st_accel_converter(st_isa isa, int64_t count, st_dtype from_dtype, const void *from, st_dtype to_dtype, void *to);
+
 struct st_accelerator {
     st_gpu_client client; /* must be the first member */
     st_context *context;  /* owns the device */
     st_host host;
     st_isa isa;
+    _Atomic(st_accel_converter *) convert; /* st_convert; NULL while the device was opened only by st_accel_open_unconverted */
     uint32_t forks;
     const st_gpu_calls *calls;
     const st_launcher *launcher;
