@@ -15,7 +15,7 @@ FOLDER = os.environ.get("ST_TEST_PYTHON_PEERS", "")
 # PyTorch's own types take most of a minute, and are not what is tested.
 CONFIG = ("[mypy]\nstrict = True\n[mypy-torch.*]\nfollow_imports = skip\nignore_missing_imports = True\n"
           "[mypy-dask.*]\nfollow_imports = skip\nignore_missing_imports = True\n"
-          "[mypy-matplotlib.*]\nignore_missing_imports = True\n")
+          "[mypy-matplotlib.*,tensorboardX.*]\nignore_missing_imports = True\n")
 
 
 @pytest.fixture

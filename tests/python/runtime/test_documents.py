@@ -43,7 +43,7 @@ def test_the_examples_of_the_readme_hold():
 
 
 def test_the_modules_own_example_holds():
-    assert doctest.testmod(st).failed == 0
+    assert doctest.testmod(st, globs={"__name__": st.__name__}).failed == 0  # in the package's own namespace, range is an operator
 
 
 @pytest.mark.parametrize("name", FUNCTIONS)
