@@ -124,7 +124,8 @@ def test_a_terminal_gets_an_aligned_table():
     leader, follower = pty.openpty()
     try:
         done = subprocess.run([PROGRAM, "bench", "--shapes", "2x100", "-k", "4", "--threads", "1", "--reps", "1",
-                               "--against", "qsort"], stdout=follower, stderr=subprocess.PIPE, timeout=60)
+                               "--against", "qsort"], stdout=follower, stderr=subprocess.PIPE, timeout=60,
+                              env={**os.environ, "NO_COLOR": "1"})
         assert done.returncode == 0, done.stderr  # else there may be nothing to read, and no end of it
         text = os.read(leader, 65536).decode()
     finally:

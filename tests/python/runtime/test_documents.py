@@ -31,6 +31,8 @@ def test_examples_hold(name):
     text = FUNCTIONS[name].__doc__
     assert ">>> " in text, "no example"
     assert not any(ord(letter) > 126 for letter in text)
+    if "import scipy" in text:
+        pytest.importorskip("scipy")
     threads = st.get_num_threads()
     found = run_docstring(FUNCTIONS[name], doctest.NORMALIZE_WHITESPACE)
     st.set_num_threads(threads)
@@ -43,7 +45,11 @@ def test_the_examples_of_the_readme_hold():
 
 
 def test_the_modules_own_example_holds():
-    assert doctest.testmod(st, globs={"__name__": st.__name__}).failed == 0  # in the package's own namespace, range is an operator
+    runner = doctest.DocTestRunner()
+    for test in doctest.DocTestFinder().find(st, globs={}):  # in the package's own namespace, range is an operator
+        if test.name.removeprefix("spiraltorch.") not in FUNCTIONS:  # which have their own cases
+            runner.run(test)
+    assert runner.tries > 0 and runner.failures == 0
 
 
 @pytest.mark.parametrize("name", FUNCTIONS)
