@@ -160,8 +160,9 @@ static int draw_neighbours(const char *path, const idx_set *train, const idx_set
 #endif
 
 int main(int argc, char **argv) {
-    const char *distances = argc > 2 && strcmp(argv[1], "--distances") == 0 ? argv[2] : NULL;
-    if (distances != NULL) argc -= 2, argv += 2;
+    const int has_distances = argc > 2 && strcmp(argv[1], "--distances") == 0;
+    const char *distances = has_distances ? argv[2] : NULL;
+    if (has_distances) argc -= 2, argv += 2;
     const char *folder = argc > 1 ? argv[1] : "/usr/share/datasets/fashion-mnist";
     const long tests = argc > 2 ? strtol(argv[2], NULL, 10) : 1000;
     idx_set train = {0}, test = {0};
@@ -175,7 +176,7 @@ int main(int argc, char **argv) {
         neighbours = malloc(test.count * NEIGHBOURS * sizeof *neighbours);
         is_done = neighbours != NULL && name_all(&train, &test, neighbours) == ST_OK;
         if (!is_done) fprintf(stderr, "knn_fashion: %s\n", neighbours == NULL ? "no memory" : st_last_message());
-        if (is_done && distances != NULL) is_done = save_distances(distances, &train, &test);
+        if (is_done && has_distances) is_done = save_distances(distances, &train, &test);
         if (is_done && argc > 3) is_done = draw_neighbours(argv[3], &train, &test, neighbours);
     }
     free(neighbours);

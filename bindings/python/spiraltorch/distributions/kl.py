@@ -142,7 +142,7 @@ def _gaussian(p: _Gaussian, q: _Gaussian) -> Tensor:
     if p.event_shape != q.event_shape:
         raise ValueError(f"q: has the event shape {q.event_shape}, but p has {p.event_shape}")
     trace = solve_triangular(q._factor, p._factor, upper=False).square().sum((-2, -1))
-    return (trace + q._squared_distance(p.loc - q.loc) - p.event_shape[0]) / 2 + q._log_volume() - p._log_volume()
+    return (trace + q._squared_distance(p.loc - q.loc) - int(p.event_shape[0])) / 2 + q._log_volume() - p._log_volume()
 
 
 @register_kl(Independent, Independent)

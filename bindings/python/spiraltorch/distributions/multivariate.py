@@ -120,10 +120,10 @@ class _Gaussian(Distribution):
 
     def log_prob(self, value: Tensor) -> Tensor:
         distance = self._squared_distance(self._checked(value) - self.loc)
-        return -(distance + self.event_shape[0] * math.log(math.tau)) / 2 - self._log_volume()
+        return -(distance + int(self.event_shape[0]) * math.log(math.tau)) / 2 - self._log_volume()
 
     def entropy(self) -> Tensor:
-        return (self._log_volume() + self.event_shape[0] * (1 + math.log(math.tau)) / 2).expand(self.batch_shape)
+        return (self._log_volume() + int(self.event_shape[0]) * (1 + math.log(math.tau)) / 2).expand(self.batch_shape)
 
 
 class MultivariateNormal(_Gaussian):
