@@ -59,6 +59,15 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
               *(f"spiraltorch._tensor.methods.TensorMethods.{name}" for name in st._moved.load("_tensor.operators.absent").NAMES))
     # mypy does not follow functools.cache, and its marker for disjoint bases needs typing_extensions at run time.
     names += ("spiraltorch._tensor.self_check.passes", "spiraltorch._select.weighted._jitter", "spiraltorch.tuning.Tuning")
+    # Private constants, cached functions and the members of a ctypes structure, which no caller sees.
+    names += (r"spiraltorch\.capi\._.*", r"spiraltorch\.[\w.]+\._(float8_values|result_dtype|layers|compile|on_meta|class_with|NESTED)")
+    # Made at run time: the methods of meta tensors and of SummaryWriter, the aliases in nn.modules, and the descriptors of layers' tensors.
+    names += (r"spiraltorch\._tensor\.meta\.MetaMethods\..*", r"spiraltorch\.utils\.tensorboard\.(SummaryWriter\..*|error)",
+              r"spiraltorch\.nn\.modules\.([A-Z]\w*|__all__)", "spiraltorch.nn.utils.rnn.PackedSequence@base1",
+              r"spiraltorch\.nn\.(linear|losses|normalization)\.\w+\.(weight|bias|pos_weight|running_mean|running_var|num_batches_tracked)")
+    # More operators without `out`, and members that are defined by calling property or staticmethod.
+    names += (r"spiraltorch\._tensor\.(sparse\.(sparse_coo_tensor|spmm|SparseTensor\.T)|storage\.frombuffer|base\.TensorBase\.is_mps)",
+              "spiraltorch._tensor.operators.lapack.Eig.backward")
     known.write_text("\n".join(names), encoding="utf-8")
     status, said = mypy("mypy.stubtest", "spiraltorch", "--mypy-config-file", mypy.config, "--concise", "--allowlist", known,
                         "--ignore-unused-allowlist")
