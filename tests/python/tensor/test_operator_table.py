@@ -71,7 +71,8 @@ def test_other_devices_are_rejected(call):
 
 
 @pytest.mark.parametrize("call", [lambda: st.ones(1).to(0), lambda: st.ones(1).to(device=0), lambda: st.ones(1, device=0),
-                                  lambda: st.tensor([1.0], device=0), lambda: st.ones_like(st.ones(1), device=0)])
+                                  lambda: st.tensor([1.0], device=0), lambda: st.ones_like(st.ones(1), device=0),
+                                  lambda: st.rand(1, generator=st.Generator(0)).ceil()])
 def test_a_device_number_without_a_gpu_means_the_cpu_as_in_release_3(call):
     with pytest.warns(RuntimeWarning, match="cuda:0, which is not available"):
         assert call().numpy().tolist() == [1]

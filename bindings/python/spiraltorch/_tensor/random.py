@@ -11,7 +11,7 @@ from .._core import dtypes
 from .._core.dtypes import dtype, dtype_of, finfo, int64, numpy
 from .._core.exports import set_module
 from .._core.grad_mode import tracks_grad
-from .._core.placement import resolve
+from .._core.placement import resolve_for_tensor
 from .creation import check_placement, device_like, filled, finish
 from .fallback import on_host
 from .operators.primitives import Number, Operand, check_range, float_dtype
@@ -31,7 +31,7 @@ class Generator:
     """
 
     def __init__(self, device: typing.Any = "cpu") -> None:
-        resolve(device)
+        resolve_for_tensor(device)
         self.manual_seed(67280421310721)
 
     def manual_seed(self, seed: int) -> "Generator":
