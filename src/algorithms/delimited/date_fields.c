@@ -12,7 +12,7 @@
 enum { MINUTE = 60, HOUR = 3600, DAY = 86400, BILLION = 1000000000 };
 
 /*
- * Days since 1970-01-01 in the Gregorian calendar, whose rules begin anew every 400 years of 146,097 days. A year that starts in March has
+ * Days since 1970-01-01 in the Gregorian calendar, whose rules repeat every 400 years of 146,097 days. A year that starts in March has
  * its odd day at the end, so that the days before a month are a line through five months of 153 (Hinnant, "chrono-compatible low-level
  * date algorithms").
  */

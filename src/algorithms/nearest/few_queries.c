@@ -184,7 +184,7 @@ static void plan_prefetch(size_t row_bytes, size_t block_rows, tile *tiles, size
     }
 }
 
-/* Writes the addresses of a block of rows from position `first` of the chunk on. Its last row stands in for those beyond it. */
+/* Writes the addresses of a block of rows from position `first` of the chunk on. Positions past the end repeat its last row. */
 static void point_at_rows(const st_searcher *searcher, size_t first, size_t rows, int64_t stride_bytes, const void **to) {
     const char *all = searcher->part->rows;
     const size_t block = searcher->part->search->filter->cols;

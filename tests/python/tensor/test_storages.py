@@ -19,7 +19,7 @@ def test_views_have_one_storage():
     st.asarray(storage[2:4], dtype=st.int16).fill_(9)
     assert x.tolist() == [0, 9, 2, 3, 4, 5] and x.clone().untyped_storage().data_ptr() != storage.data_ptr()
     assert st.zeros(0).untyped_storage().nbytes() == 0 and st.UntypedStorage([1, 2]).tolist() == [1, 2] and x.set_().shape == (0,)
-    with pytest.raises(ValueError, match="3 bytes are not a whole number"):
+    with pytest.raises(ValueError, match="3 bytes are not a multiple"):
         st.asarray(storage[:3], dtype=st.int16)
 
 

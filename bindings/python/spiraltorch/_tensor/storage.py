@@ -85,7 +85,7 @@ class UntypedStorage:
             self._tensor, self._file = self._file.read(self._part), None
         content = self._tensor.data
         if len(content) % kind.itemsize:
-            raise ValueError(f"dtype: the storage's {len(content)} bytes are not a whole number of {kind} elements")
+            raise ValueError(f"dtype: the storage's {len(content)} bytes are not a multiple of the size of {kind}")
         return content.view(kind)
 
     @property
@@ -208,7 +208,7 @@ def frombuffer(buffer: typing.Any, *, dtype: typing.Any, count: int = -1, offset
     if offset < 0 or left < 0:
         raise ValueError(f"offset: {offset} is outside the buffer's {len(content)} bytes")
     if count < 0 and left % kind.itemsize:
-        raise ValueError(f"buffer: its {left} bytes after the offset are not a whole number of {kind} elements")
+        raise ValueError(f"buffer: its {left} bytes after the offset are not a multiple of the size of {kind}")
     if count * kind.itemsize > left:
         raise ValueError(f"count: {count} elements of {kind} do not fit in the {left} bytes after the offset")
     content = content[offset:] if count < 0 else content[offset:offset + count * kind.itemsize]

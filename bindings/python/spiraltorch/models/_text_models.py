@@ -27,7 +27,7 @@ class TextModel(Family):
     _tokenizer: typing.Any = None
     _tokenizer_file: typing.Optional[pathlib.Path] = None
     _tokenizer_options: typing.Mapping[str, typing.Any] = {}
-    _reads_wordpieces = False  # whether a vocab.txt can stand in for tokenizer.json
+    _reads_wordpieces = False  # whether a vocab.txt can replace tokenizer.json
 
     def take_companions(self, source: Source) -> None:
         """Locate the model's tokenizer.json or vocab.txt, if it has one."""
