@@ -6,15 +6,14 @@ set -u
 started=$(pwd)
 cd "$(dirname "$0")/.." || exit 1
 here=$(pwd)
-. tools/packages.sh
-. tools/cache.sh
+. bench/setup.sh
 
 usage() {
     cat <<'TEXT'
 usage: bench/compare.sh [--quick | --overview] [--out FOLDER]
 
   --quick          few shapes and repetitions, a minute or two instead of most of an hour
-  --overview       only the named workloads of the README's chart, in under two minutes
+  --overview       only the named workloads of the README's chart, in about three minutes
   --out FOLDER     where JSON, table and pictures go (build/bench/results); files of an earlier run are replaced
   --newest-torch   accepted for compatibility: a current PyTorch is now the default
 
@@ -23,7 +22,6 @@ micromamba is on the PATH, otherwise from apt. Ctrl-C ends the measuring, and wh
 TEXT
 }
 
-highway_version=1.4.0
 quick=
 overview=
 results=$here/build/bench/results
@@ -59,56 +57,18 @@ if [ -n "$quick" ] && [ -n "$overview" ]; then
 fi
 
 # ---- what is needed -------------------------------------------------------------------------------------------------
-need_packages cmake ninja-build gcc g++ libc6-dev pkgconf python3 python3-pip python3-venv || exit 1
-mkdir -p "$results" build/bench || {
+mkdir -p "$results" || {
     echo "bench/compare.sh: --out: $results cannot be made; name a folder that can" >&2
     exit 1
 }
-# Debian 12's Highway cannot sort partially, which flatters us. bench/table.py says so above the table.
-highway=$ST_CACHE/libhwy-$highway_version
-if [ -f "$highway/lib/pkgconfig/libhwy-contrib.pc" ] ||
-    { command -v micromamba >/dev/null && micromamba create -q -y -p "$highway" -c conda-forge "libhwy=$highway_version"; }; then
-    export PKG_CONFIG_PATH="$highway/lib/pkgconfig${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH}"
-else
-    need_packages libhwy-dev || echo "Without Highway: vqsort will be missing."
+if [ -n "$overview" ]; then
+    set_up_benchmarks '^(bottleneck|duckdb|faiss-cpu|jax|polars|simsimd|usearch)=' \
+        spiraltorch spiraltorch_bench_peers spiraltorch_python || exit 1
+    exec python3 bench/overview.py --cli "$ST_BUILD/spiraltorch" --out "$results"
 fi
-# Faiss and JAX go into an environment on top of the tests' one, so that what the tests find installed does not change.
-reference=$(sh tools/get_python_peers.sh) || exit 1
-venv=build/bench/venv
-if ! [ -x $venv/bin/python ]; then
-    "$reference/bin/python" -m venv $venv || exit 1
-fi
-echo "$reference"/lib/python3.*/site-packages >"$(echo $venv/lib/python3.*/site-packages)/reference.pth"
-requirements=bench/peers/requirements.txt
-wanted=$(cat $requirements tests/requirements.txt | cksum)
-if [ "$(cat $venv/installed 2>/dev/null)" != "$wanted" ]; then
-    echo "Installing the peers from PyPI into $venv"
-    # One at a time: one that cannot be had must not keep the others away.
-    missing=
-    # shellcheck disable=SC2086 # words on purpose
-    for package in $(sed 's/#.*//' $requirements); do
-        $venv/bin/python -m pip install -q --disable-pip-version-check "$package" || missing="$missing $package"
-    done
-    if [ -z "$missing" ]; then
-        echo "$wanted" >$venv/installed
-    else
-        echo "These could not be installed, and will be missing:$missing"
-    fi
-fi
-build=build/bench/release
-if ! { cmake -S . -B $build -G Ninja -DCMAKE_BUILD_TYPE=RelWithDebInfo -DST_BUILD_TESTS=OFF -DST_BUILD_SHARED=OFF \
-    -DST_BUILD_BENCH_PEERS=ON -U '*HIGHWAY*' && cmake --build $build; } >build/bench/build.log 2>&1; then
-    tail -n 30 build/bench/build.log
-    echo "The build failed; build/bench/build.log has it all."
-    exit 1
-fi
-# The shell that starts the worker reads this as words: quotes keep a path with blanks one word.
-ST_BENCH_WORKER="'$here/$venv/bin/python' '$here/bench/peers/worker.py' --native '$here/$build/libspiraltorch_bench_peers.so'"
-export ST_BENCH_WORKER
+set_up_benchmarks '^(faiss-cpu|jax)=' spiraltorch spiraltorch_bench_peers || exit 1
 
 # ---- measuring ------------------------------------------------------------------------------------------------------
-[ -z "$overview" ] || exec $venv/bin/python bench/overview.py --cli $build/spiraltorch --out "$results"
-
 # What an earlier run left, by the names that this script gives, and nobody else's files.
 rm -f "$results"/one-[0-9]*x[0-9]*.json "$results"/two-[0-9]*x[0-9]*.json "$results"/data-[0-9]*x[0-9]*.json \
     "$results"/dtypes-[0-9]*x[0-9]*.json "$results"/sweep-[0-9]*.json
@@ -123,7 +83,7 @@ measure() {
     shift
     [ -z "$stopped" ] || return
     echo "== $name: $*" >&2
-    $build/spiraltorch bench --json "$@" >"$results/$name.json" || status=1
+    spiraltorch bench --json "$@" >"$results/$name.json" || status=1
     if [ -s "$results/$name.json" ]; then
         measured="$measured $name.json"
     else
@@ -182,8 +142,8 @@ if [ -z "$measured" ]; then
 fi
 cd "$results" || exit 1
 # shellcheck disable=SC2086 # words on purpose: the names have no blanks
-"$here/$venv/bin/python" "$here/bench/table.py" $measured | tee table.txt
+python3 "$here/bench/table.py" $measured | tee table.txt
 # shellcheck disable=SC2086
-"$here/$venv/bin/python" "$here/bench/plot.py" --out . $measured || status=1
+python3 "$here/bench/plot.py" --out . $measured || status=1
 echo "All of it is in $results"
 exit $status

@@ -1,0 +1,25 @@
+#!/bin/sh
+# SPDX-License-Identifier: AGPL-3.0-or-later
+# update_pages.sh [PAGE...] - installs the peers, builds, measures, and rewrites the tables and charts of docs/benchmarks and the README's
+# summary. All pages take about 40 minutes, and need an otherwise idle machine. --help lists the options.
+set -u
+cd "$(dirname "$0")/.." || exit 1
+. bench/setup.sh
+
+# Report a bad argument before the long installation.
+need_packages python3 || exit 1
+for argument in "$@"; do
+    case $argument in -h | --help | --list) exec python3 bench/update_pages.py "$@" ;; esac
+done
+python3 bench/update_pages.py --list "$@" >/dev/null || exit
+
+libraries="libjansson-dev libfftw3-dev libopenblas0 libpng-dev libfreetype-dev zlib1g-dev libvulkan1 mesa-vulkan-drivers"
+data="dataset-fashion-mnist wordnet-base shared-mime-info tzdata fonts-dejavu-core"
+programs="datamash miller"
+command -v npm >/dev/null || programs="$programs nodejs npm"
+# shellcheck disable=SC2086 # lists of words
+need_packages $libraries $data $programs || echo "The blocks that need these packages will fail."
+set_up_benchmarks . || exit 1
+
+export ST_WGPU_LIBRARY=none ST_CUDA_LIBRARY=none ST_HIP_LIBRARY=none # a block that measures a GPU backend names its library
+exec python3 bench/update_pages.py "$@"
