@@ -99,5 +99,5 @@ def test_refusals_of_arrays(tmp_path):
 
 def test_broken_rules_are_told():
     rules = {"SPIRAL_HEUR_K": "fft: 3"}
-    assert "rules not heard: SPIRAL_HEUR_K:1:1" in run("fft", "-", input="1\n2\n", check=0, env=rules).err
+    assert "rules ignored: SPIRAL_HEUR_K:1:1" in run("fft", "-", input="1\n2\n", check=0, env=rules).err
     assert run("fft", "--quiet", "-", input="1\n2\n", check=0, env=rules).err == ""

@@ -113,13 +113,13 @@ def test_a_wrong_program_is_said_and_passed_over():
     environment = {"SPIRAL_HEUR_K": "mk: 1\nmid: 2", "SPIRAL_HEUR_K_LAB": "kl: 3", "SPIRAL_HEUR_MIDK": "mk = 1"}
     found = plan(**environment)
     assert found["choice"]["kl"] == 3 and len(found["notes"]) == 2
-    assert found["notes"][0].startswith("rules not heard: SPIRAL_HEUR_K:2:1: ") and "did you mean" in found["notes"][0]
-    assert found["notes"][1].startswith("rules not heard: SPIRAL_HEUR_MIDK:1:4: ")
+    assert found["notes"][0].startswith("rules ignored: SPIRAL_HEUR_K:2:1: ") and "did you mean" in found["notes"][0]
+    assert found["notes"][1].startswith("rules ignored: SPIRAL_HEUR_MIDK:1:4: ")
     lines = screen(**environment)
     assert sum(line.startswith("  note ") for line in lines) == 2
     # The line has no room for it: standard error, once each.
     done = run("plan", *SHAPE, check=0, env=environment)
-    assert done.out.count("\n") == 1 and [line.split(": ")[1] for line in done.err.splitlines()] == ["rules not heard"] * 2
+    assert done.out.count("\n") == 1 and [line.split(": ")[1] for line in done.err.splitlines()] == ["rules ignored"] * 2
 
 
 def test_a_pipe_in_the_state_folder_is_not_waited_for(state):

@@ -131,7 +131,7 @@ def test_a_log_comes_by_a_pipe_and_broken_rules_are_told(tmp_path, home):
     os.close(reader)
     assert trials["pairs"] == 1
     (tmp_path / "heur.kdsl").write_text("mk: (\n")
-    assert "rules not heard" in run("rewrite", env=home, check=0).err
+    assert "rules ignored" in run("rewrite", env=home, check=0).err
 
 
 # ---- what machines tell each other ---------------------------------------------------------------------------------------

@@ -73,7 +73,7 @@ static int32_t power_of_two_at_most(int64_t value) {
 static void fit_family(const st_rank_request *request, const st_device_caps *caps, st_choice *choice, st_changes *changes) {
     const int64_t kept = st_gpu_kept(request);
     if (choice->mk == ST_MK_WARP && !(FROM_RANK_0 >> request->kind & 1)) {
-        st_change_field(choice, ST_FIELD_MK, ST_MK_RADIX, changes, "lane queues serve topk and bottomk alone");
+        st_change_field(choice, ST_FIELD_MK, ST_MK_RADIX, changes, "lane queues support only topk and bottomk");
         st_change_field(choice, ST_FIELD_MKD, ST_MKD_AUTO, changes, "the merge kind changed");
     }
     if (choice->mk == ST_MK_WARP && (!caps->subgroup || kept > (int64_t)caps->lanes * ST_MOST_KL)) {
@@ -104,12 +104,12 @@ static void fit_memory(const st_rank_request *request, const st_device_caps *cap
     const int64_t budget = st_caps_shared_budget(caps), need = st_gpu_shared_need(request, choice);
     if (need <= budget) return;
     if (choice->mk != ST_MK_BITONIC) {
-        st_change_field(choice, ST_FIELD_MK, ST_MK_BITONIC, changes, "%lld bytes of shared memory are needed, %lld are there",
+        st_change_field(choice, ST_FIELD_MK, ST_MK_BITONIC, changes, "needs %lld bytes of shared memory; the device has %lld",
                         (long long)need, (long long)budget);
         st_change_field(choice, ST_FIELD_MKD, ST_MKD_AUTO, changes, "the merge kind changed");
     }
     if (st_gpu_shared_need(request, choice) <= budget) return;
-    static const char why[] = "two passes need more shared memory than is there";
+    static const char why[] = "two passes need more shared memory than the device has";
     st_change_field(choice, ST_FIELD_USE_2CE, 0, changes, why);
     if ((request->kind == ST_MIDK || request->kind == ST_WINDOW) && choice->midk == 2)
         st_change_field(choice, ST_FIELD_MIDK, 1, changes, why);

@@ -50,7 +50,7 @@ int32_t st_two_passes(const st_rank_request *request, const st_choice *choice) {
 static void settle_passes(const st_rank_request *request, st_choice *choice, st_changes *changes) {
     const char *field;
     const int32_t passes = passes_of_kind(request, choice, &field);
-    st_change_field(choice, ST_FIELD_USE_2CE, st_two_passes(request, choice), changes, "%s is %d, which beats use_2ce for this kind",
+    st_change_field(choice, ST_FIELD_USE_2CE, st_two_passes(request, choice), changes, "%s is %d, which overrides use_2ce",
                     field, passes);
 }
 
@@ -80,7 +80,7 @@ static void settle_transform(st_choice *choice, st_changes *changes) {
                                      ST_FIELD_TILE, ST_FIELD_CTILE,   ST_FIELD_MIDK, ST_FIELD_BOTTOMK};
     if (choice->mk != ST_MK_WARP) st_change_field(choice, ST_FIELD_MK, ST_MK_SHARED, changes, "a transform has mk 1 and 2");
     for (size_t i = 0; i < sizeof unread / sizeof unread[0]; i++)
-        st_change_field(choice, unread[i], 0, changes, "selections alone read it");
+        st_change_field(choice, unread[i], 0, changes, "FFTs do not use it");
 }
 
 void st_choice_normalise(const st_backend *backend, const st_rank_request *request, const st_device_caps *caps,

@@ -36,7 +36,7 @@ static void tell(const st_host *host, st_rules *rules, const char *format, ...) 
 static st_status go_on_without(const st_host *host, st_status status, st_rules *rules) {
     if (status == ST_OK || status == ST_E_MEMORY) return status;
     rules->refused++;
-    tell(host, rules, "rules not heard: %.490s", st_last_message());
+    tell(host, rules, "rules ignored: %.490s", st_last_message());
     return ST_OK;
 }
 

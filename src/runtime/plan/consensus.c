@@ -198,7 +198,7 @@ static st_status open_court(struct scene *scene, struct court *court, st_decisio
     const st_status status = st_soft_solve(&court->problem, scene->rest, scene->rest_bytes, &court->answer);
     if (status != ST_OK) return status;
     const st_soft_answer *answer = &court->answer;
-    if (answer->left_out > 0) st_note(decision, "rules not heard: %d beyond the first %d", answer->left_out, ST_SOFT_RULES);
+    if (answer->left_out > 0) st_note(decision, "rules ignored: %d beyond the first %d", answer->left_out, ST_SOFT_RULES);
     if (!answer->gave_up && !answer->exact)
         st_note(decision, "the rules allow more Choices than a plan may look at; a better one may be among the others");
     court->is_open = !answer->gave_up;
@@ -405,7 +405,7 @@ static st_status hear_rules(struct scene *scene, struct voice *fallback, struct 
     }
     if (!court.is_open) {
         if (court.answer.gave_up || court.answer.count > 0)
-            st_note(decision, "soft rules not heard: all together, they take too long for a plan");
+            st_note(decision, "soft rules ignored: together they exceed the evaluation budget");
         table->proposal.rules = 0;
         ask_others(scene, &court, fallback, rules);
         return ST_OK;
@@ -504,7 +504,7 @@ st_status st_consensus(const st_registered *device, const st_device_caps *caps, 
         char why[192];
         st_standing_text(found.hint_standing, found.hint, &sources->table->identity, why);
         st_note(decision, "entry %d of the table is %s: %s", found.hint->number,
-                sources->rules->soft ? "a hint alone" : "not heard, as soft rules are off", why);
+                sources->rules->soft ? "a hint alone" : "ignored, because soft rules are off", why);
     }
     status = st_scene_prepare(scene, decision);
     if (status == ST_OK) status = agree(scene, choice, source, decision);

@@ -20,7 +20,7 @@ st_status st_scene_prepare(struct scene *scene, st_decision *decision) {
         if (st_prepare(text->program, &facts, scene->rest, scene->rest_bytes, &scene->work, &scene->prepared[first - 1]) == ST_OK)
             scene->texts[--first] = text;
         else
-            st_note(decision, "rules not heard: %s: %s", text->name, st_last_message());
+            st_note(decision, "rules ignored: %s: %s", text->name, st_last_message());
         scene->rest += bytes;
         scene->rest_bytes -= bytes;
     }

@@ -22,25 +22,25 @@ static void say(char line[96], const char *format, ...) {
 
 static const char *cpu_family(const st_choice *choice) {
     switch (choice->mk) {
-        case ST_MK_BITONIC: return "sorting networks: short rows one in each lane, chunks of longer ones merged";
-        case ST_MK_WARP: return "a first bound from the best of blocks or of a sample, then as the filter";
-        case ST_MK_RADIX: return "a histogram of leading digits finds the digits that hold the window";
+        case ST_MK_BITONIC: return "sorting networks: one short row per SIMD lane; long rows in merged chunks";
+        case ST_MK_WARP: return "threshold filter, with a first threshold from block extrema or a sample";
+        case ST_MK_RADIX: return "radix select: a histogram of leading digits locates the wanted ranks";
         default: break;
     }
-    if (choice->mkd == ST_MKD_HEAP) return "a heap of the best, whose root is the bound to beat";
-    return "what beats a bound goes to a buffer; a full buffer is cut back and lowers the bound";
+    if (choice->mkd == ST_MKD_HEAP) return "a heap of the best elements, whose root is the threshold";
+    return "threshold filter: pruning a full candidate buffer tightens the threshold";
 }
 
 static const char *gpu_family(const st_choice *choice) {
     switch (choice->mk) {
         case ST_MK_BITONIC: return "tiles sorted by bitonic networks and merged";
         case ST_MK_WARP: return "a sorted queue in the registers of a subgroup";
-        case ST_MK_RADIX: return "digit by digit, a histogram narrows down the last rank";
+        case ST_MK_RADIX: return "radix select: one histogram per digit narrows down the last rank";
         default: break;
     }
     if (choice->mkd == ST_MKD_HEAP) return "a heap for each subgroup in shared memory";
-    if (choice->mkd == ST_MKD_KWAY) return "sorted runs in shared memory, merged k ways";
-    return "what beats a bound goes to a buffer in shared memory";
+    if (choice->mkd == ST_MKD_KWAY) return "k-way merge of sorted runs in shared memory";
+    return "threshold filter with a candidate buffer in shared memory";
 }
 
 static int is_filter(const st_choice *choice) {
@@ -57,19 +57,19 @@ static int shared_effect(const st_plan *plan, int32_t field, char line[96], int3
         case ST_FIELD_BOTTOMK:
             *active = field == ST_FIELD_MIDK ? middle : bottom;
             if (!*active)
-                say(line, "no effect: read for %s alone", field == ST_FIELD_MIDK ? "midk and windows" : "bottomk");
+                say(line, "no effect: only for %s", field == ST_FIELD_MIDK ? "midk and windows" : "bottomk");
             else if (value == 0)
-                say(line, "not decided: use_2ce holds");
+                say(line, "unset: use_2ce applies");
             else
-                say(line, "%s for this kind, whatever use_2ce says", value == 2 ? "two passes" : "one pass");
+                say(line, "%s, overriding use_2ce", value == 2 ? "two passes" : "one pass");
             return 1;
         case ST_FIELD_USE_2CE:
             if ((middle ? plan->choice.midk : bottom ? plan->choice.bottomk : 0) == 0) return 0;
-            say(line, "no effect: %s decides", middle ? "midk" : "bottomk");
+            say(line, "no effect: %s overrides it", middle ? "midk" : "bottomk");
             return 1;
         case ST_FIELD_TILE_COLS:
         case ST_FIELD_RADIX:
-        case ST_FIELD_SEGMENTS: say(line, "no effect: transforms alone read it"); return 1;
+        case ST_FIELD_SEGMENTS: say(line, "no effect: only for FFTs"); return 1;
         default: return 0;
     }
 }
@@ -81,24 +81,24 @@ static void cpu_effect(const st_plan *plan, int32_t field, char line[96], int32_
     *active = 1;
     switch (field) {
         case ST_FIELD_MK: say(line, "%s", cpu_family(choice)); return;
-        case ST_FIELD_MKD: say(line, "%s within %s", st_mkd_name(choice->mkd), st_mk_name(choice->mk)); return;
+        case ST_FIELD_MKD: say(line, "strategy %s of the family %s", st_mkd_name(choice->mkd), st_mk_name(choice->mk)); return;
         case ST_FIELD_USE_2CE:
             if (strstr(plan->kernel, "-split") != NULL)
-                say(line, "rows one by one, each split over %d", choice->wg);
+                say(line, "one row at a time, split into %d chunks", choice->wg);
             else
-                say(line, "one worker on a row, rows shared out");
+                say(line, "one pass: each row is processed by one thread");
             return;
         case ST_FIELD_WG:
             *active = choice->use_2ce;
-            say(line, *active ? "pieces that workers take from one row" : "no effect: rows are not split");
+            say(line, *active ? "chunks per row" : "no effect: rows are not split");
             return;
         case ST_FIELD_KL:
             *active = collects;
-            say(line, *active ? "candidate buffer of %d windows" : "no effect in this family", choice->kl);
+            say(line, *active ? "candidate buffer size: %d times the ranks kept" : "no effect in this family", choice->kl);
             return;
         case ST_FIELD_CTILE:
             *active = blocks;
-            say(line, *active ? "columns scanned between looks at the bound" : "no effect in this family");
+            say(line, *active ? "columns between threshold checks" : "no effect in this family");
             return;
         default:
             *active = 0;
@@ -112,16 +112,16 @@ static void gpu_effect(const st_plan *plan, int32_t field, char line[96], int32_
     *active = 1;
     switch (field) {
         case ST_FIELD_MK: say(line, "%s", gpu_family(choice)); return;
-        case ST_FIELD_MKD: say(line, "%s within %s", st_mkd_name(choice->mkd), st_mk_name(choice->mk)); return;
+        case ST_FIELD_MKD: say(line, "strategy %s of the family %s", st_mkd_name(choice->mkd), st_mk_name(choice->mk)); return;
         case ST_FIELD_USE_2CE:
-            say(line, !choice->use_2ce            ? "one dispatch, a workgroup a row"
-                      : choice->mk == ST_MK_RADIX ? "pieces of a row: selected and merged, or counting each digit together"
-                                                  : "two dispatches: pieces of a row, then their merge");
+            say(line, !choice->use_2ce            ? "one dispatch, with one workgroup per row"
+                      : choice->mk == ST_MK_RADIX ? "chunks of a row are selected and merged, or share one histogram per digit"
+                                                  : "two dispatches: select from chunks of a row, then merge");
             return;
         case ST_FIELD_WG: say(line, "threads per workgroup, %d subgroups of %d lanes", choice->wg / plan->caps.lanes, plan->caps.lanes); return;
         case ST_FIELD_KL:
             *active = choice->mk == ST_MK_WARP;
-            say(line, *active ? "elements in each lane's queue" : "no effect: lanes keep no queue in this family");
+            say(line, *active ? "elements in each lane's queue" : "no effect: this family has no lane queues");
             return;
         case ST_FIELD_CH:
             *active = choice->mk != ST_MK_RADIX || choice->use_2ce;
@@ -130,13 +130,13 @@ static void gpu_effect(const st_plan *plan, int32_t field, char line[96], int32_
             else
                 say(line, choice->ch == 0 ? "the whole row in one chunk" : "columns that a workgroup takes at a time");
             return;
-        case ST_FIELD_TILE: say(line, "columns per sweep step"); return;
+        case ST_FIELD_TILE: say(line, "columns per scan step"); return;
         default:
             *active = choice->mk == ST_MK_RADIX || (choice->mk == ST_MK_SHARED && choice->mkd != ST_MKD_HEAP);
             if (!*active)
                 say(line, "no effect: nothing is compacted");
             else if (choice->mk == ST_MK_RADIX)
-                say(line, "columns per step of collecting the window");
+                say(line, "columns per compaction step");
             else
                 say(line, is_filter(choice) ? "candidates between compactions" : "elements of a sorted run");
             return;
@@ -151,17 +151,19 @@ static void transform_effect(const st_plan *plan, int32_t field, char line[96], 
     *active = 1;
     switch (field) {
         case ST_FIELD_MK:
-            say(line, choice->mk == ST_MK_WARP ? "several lines at once, one in each vector lane" : "a line alone, vectors along it");
+            say(line, choice->mk == ST_MK_WARP ? "several transforms at a time, one per SIMD lane"
+                                               : "one transform at a time, vectorized along its length");
             return;
-        case ST_FIELD_WG: say(line, choice->wg > 1 ? "threads that share each line" : "a thread to a line, lines shared out"); return;
+        case ST_FIELD_WG: say(line, choice->wg > 1 ? "threads per transform" : "each transform is computed by one thread"); return;
         case ST_FIELD_TILE_COLS:
-            say(line, goes_by(plan, "halves") ? "numbers held on chip: the line goes in two passes" : "numbers held on chip, of one line or several");
+            say(line, goes_by(plan, "halves") ? "elements kept on chip; this length takes two passes"
+                                              : "elements kept on chip, of one or more transforms");
             return;
-        case ST_FIELD_RADIX: say(line, "butterflies of %d for the powers of two in a length", choice->radix); return;
-        case ST_FIELD_SEGMENTS: say(line, "shares of the lines for each thread"); return;
+        case ST_FIELD_RADIX: say(line, "radix-%d butterflies for the power-of-two factor of the length", choice->radix); return;
+        case ST_FIELD_SEGMENTS: say(line, "batch segments per thread"); return;
         default:
             *active = 0;
-            say(line, "no effect: selections alone read it");
+            say(line, "no effect on FFTs");
             return;
     }
 }
@@ -171,13 +173,14 @@ static void gpu_transform_effect(const st_plan *plan, int32_t field, char line[9
     *active = 1;
     switch (field) {
         case ST_FIELD_MK:
-            say(line, "threads exchange numbers through %s", choice->mk == ST_MK_WARP ? "a subgroup's registers" : "workgroup memory");
+            say(line, "threads exchange data through %s", choice->mk == ST_MK_WARP ? "a subgroup's registers" : "shared memory");
             return;
         case ST_FIELD_WG: say(line, "threads per workgroup"); return;
         case ST_FIELD_TILE_COLS:
-            say(line, goes_by(plan, "pass") ? "numbers held on chip: a line takes several dispatches" : "numbers held on chip, of one line or several");
+            say(line, goes_by(plan, "pass") ? "elements kept on chip; this length takes several dispatches"
+                                            : "elements kept on chip, of one or more transforms");
             return;
-        case ST_FIELD_SEGMENTS: say(line, "shares of the lines, each with dispatches of its own"); return;
+        case ST_FIELD_SEGMENTS: say(line, "batch segments, dispatched separately"); return;
         default: transform_effect(plan, field, line, active); return;
     }
 }

@@ -140,9 +140,9 @@ static void put_changes(st_text_page *page, const st_changes *changes) {
     for (int32_t i = 0; i < changes->count && i < MOST_CHANGES; i++) {
         const st_change *change = &changes->items[i];
         snprintf(text, sizeof text, "%s %d -> %d: %s", st_choice_field_at(change->field)->name, change->from, change->to, change->why);
-        put_text(page, i == 0 ? "  normalised" : "", text, 1);
+        put_text(page, i == 0 ? "  normalized" : "", text, 1);
     }
-    if (changes->count == 0) put_text(page, "  normalised", "nothing", 1);
+    if (changes->count == 0) put_text(page, "  normalized", "nothing", 1);
     if (changes->count > MOST_CHANGES) {
         snprintf(text, sizeof text, "and %d changes more", changes->count - MOST_CHANGES);
         put_text(page, "", text, 1);

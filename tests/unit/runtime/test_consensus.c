@@ -154,10 +154,10 @@ static void test_state_file_that_is_wrong(void **state) {
         for (int turn = 0; turn < 3; turn++) assert_int_equal(st_plan_request(context, &request, NULL, NULL, &plan), ST_OK);
         assert_int_equal(plan.source, ST_SOURCE_FALLBACK);
         assert_int_equal(warnings.count, 1);
-        assert_non_null(strstr(warnings.text, "rules not heard: "));
+        assert_non_null(strstr(warnings.text, "rules ignored: "));
         assert_non_null(strstr(warnings.text, "heur.kdsl"));
         if (strstr(warnings.text, said[i]) == NULL) fail_msg("\"%s\" is not in: %s", said[i], warnings.text);
-        assert_non_null(strstr(st_explanation(context, &request, NULL), "rules not heard: "));
+        assert_non_null(strstr(st_explanation(context, &request, NULL), "rules ignored: "));
         st_context_destroy(context);
     }
     assert_int_equal(rmdir(st_state_file("heur.kdsl")), 0);
@@ -386,7 +386,7 @@ static void test_reload(void **state) {
     assert_int_equal(st_context_reload(context), ST_OK);
     assert_int_equal(st_plan_request(context, &request, NULL, NULL, &plan), ST_OK);
     assert_int_equal(plan.choice.kl, 8);
-    assert_null(strstr(st_explanation(context, &request, NULL), "not heard"));
+    assert_null(strstr(st_explanation(context, &request, NULL), "ignored"));
     assert_int_equal(st_context_reload(NULL), ST_E_ARGUMENT);
     st_context_destroy(context);
 }
@@ -494,7 +494,7 @@ static void test_work_is_shared(void **state) {
         const char *explanation = st_explanation(context, &request, NULL);
         for (int i = 0; i < 3; i++) {
             char note[80], mark[80];
-            snprintf(note, sizeof note, "rules not heard: %s: the program takes too long for a plan", names[i]);
+            snprintf(note, sizeof note, "rules ignored: %s: the program takes too long for a plan", names[i]);
             snprintf(mark, sizeof mark, "by %s:1, %s:2", names[i], names[i]);
             assert_int_equal(strstr(explanation, note) != NULL, i >= alone && i < 2);
             assert_int_equal(strstr(explanation, mark) != NULL, i == 2);
@@ -508,8 +508,8 @@ static void test_work_is_shared(void **state) {
     for (int i = 0; i < 3; i++) st_set_variable(names[i], i == 1 ? text : NULL);
     st_context *without = st_context_with_warnings(&warnings);
     assert_int_equal(warnings.count, 1);
-    assert_non_null(strstr(warnings.text, "rules not heard: SPIRAL_HEUR_K_LAB:1:1: with this statement the program has more"));
-    assert_non_null(strstr(st_explanation(without, &request, NULL), "rules not heard: SPIRAL_HEUR_K_LAB:1:1: with this statement"));
+    assert_non_null(strstr(warnings.text, "rules ignored: SPIRAL_HEUR_K_LAB:1:1: with this statement the program has more"));
+    assert_non_null(strstr(st_explanation(without, &request, NULL), "rules ignored: SPIRAL_HEUR_K_LAB:1:1: with this statement"));
     st_context_destroy(without);
     free(text);
     /* Rules that can all hold, and are more than can be scored. */
@@ -522,7 +522,7 @@ static void test_work_is_shared(void **state) {
     st_set_variable(names[2], text);
     st_context *context = st_context_with_warnings(&warnings);
     const char *explanation = st_explanation(context, &request, NULL);
-    assert_non_null(strstr(explanation, "soft rules not heard: all together, they take too long for a plan"));
+    assert_non_null(strstr(explanation, "soft rules ignored: together they exceed the evaluation budget"));
     assert_null(strstr(explanation, "softlogic"));
     st_context_destroy(context);
     free(text);

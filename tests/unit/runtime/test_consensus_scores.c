@@ -357,7 +357,7 @@ static void test_a_stale_table_is_a_hint(void **state) {
                 assert_null(st_proposal_of(&decision, ST_SOURCE_TABLE));
                 assert_int_equal(decision.note_count, 1);
                 if (strstr(decision.notes[0], cases[i].said) == NULL) fail_msg("\"%s\" is not in: %s", cases[i].said, decision.notes[0]);
-                assert_non_null(strstr(text, turn == 2 ? "not heard" : "a hint alone"));
+                assert_non_null(strstr(text, turn == 2 ? "ignored, because soft rules are off" : "a hint alone"));
             }
             if (turn == 2) {
                 assert_int_equal(plan.source, ST_SOURCE_FALLBACK);
