@@ -20,6 +20,7 @@ TOPICS = {
     "embedding": ["docs/ml/hierarchy-embeddings.md"],
     "fft": ["docs/guide/fft.md"],
     "groups": ["docs/guide/groups.md"],
+    "names": ["docs/reference/names.md"],
     "nearest": ["docs/guide/knn.md", "docs/guide/vector-index.md"],
     "sparse": ["docs/guide/sparse.md"],
     "planning": ["docs/tuning/planner.md"],

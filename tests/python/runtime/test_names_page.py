@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Every C and Python name in docs/reference/names.md exists."""
+"""Every C and Python name in docs/reference/names.md exists, and its Python examples run. test_readme.py runs its other examples."""
 import functools
 import re
 import runpy
 
 import pytest
+from doc_examples import page_examples, run_examples
 from project_paths import ROOT
 
 import spiraltorch
@@ -44,6 +45,12 @@ def test_python_names_exist():
     assert len(listed) > 35
     assert [name for name in sorted(listed) if not python_name_exists(name)] == []
     assert not python_name_exists("st.zspace.Topos.missing")
+
+
+def test_the_python_examples_print_what_the_page_says():
+    pytest.importorskip("numpy")
+    failed, attempted = run_examples(page_examples("names"))
+    assert failed == 0 and attempted > 25
 
 
 def test_the_dask_name_exists():
