@@ -20,11 +20,8 @@ def reads_tables():
 
 @pytest.mark.skipif(not reads_tables(), reason="this build has no jansson, and cannot read a table")
 def test_the_examples_print_what_the_page_says(tmp_path):
-    text = re.sub(r"^```\n(?=#)", "```text\n", PAGE, flags=re.M)
-    blocks = re.findall(r"^```text\n# (\S+)\n(.*?)^```$", text, re.M | re.S)
-    assert [name for name, _ in blocks] == ["tuner.json"]
-    for name, content in blocks:
-        (tmp_path / name).write_text(content, encoding="utf-8")
+    (table,) = re.findall(r"^```json\n(.*?)^```$", PAGE, re.M | re.S)
+    (tmp_path / "tuner.json").write_text(table, encoding="utf-8")
     examples = "\n".join(re.findall(r"^```console\n.*?^```$", PAGE, re.M | re.S))
     assert examples.count("$ spiraltorch table") >= 5
     environment = {**os.environ, "PATH": f"{Path(PROGRAM).parent}:{os.environ['PATH']}", "SPIRALTORCH_HOME": str(tmp_path / "state")}
