@@ -59,7 +59,7 @@ def _format_for(saved: typing.Any, path: typing.Any) -> str:
     ending = os.path.splitext(os.fsdecode(path))[1]
     if ending in (".npz", ".safetensors"):
         return ending[1:]
-    return "pt" if _misfit(saved, "safetensors") or (torch_mode.torch_meaning and ending in (".pt", ".pth")) else "safetensors"
+    return "pt" if torch_mode.torch_meaning or _misfit(saved, "safetensors") else "safetensors"
 
 
 def save(tensors: typing.Any = _NOT_GIVEN, path: typing.Any = _NOT_GIVEN, pickle_module: typing.Any = None, pickle_protocol: int = 2, *,
@@ -72,9 +72,9 @@ def save(tensors: typing.Any = _NOT_GIVEN, path: typing.Any = _NOT_GIVEN, pickle
 
     The file is written piece by piece, so saving takes little memory. `metadata` is a dict of strings for the header of a safetensors file.
 
-    `format` is "safetensors", "pt" or "npz". By default, the extensions .safetensors and .npz select their format. With any other
-    extension, a dict of tensors is saved as safetensors if its keys are valid there. Other objects, and anything written to an open file,
-    use PyTorch's format. After ``as_torch()``, the extensions .pt and .pth always select PyTorch's format.
+    `format` is "safetensors", "pt" or "npz". By default, the extensions .safetensors and .npz select their format. After ``as_torch()``,
+    any other path gets PyTorch's format. Without it, a dict of tensors is saved as safetensors if its keys are valid there, even as .pt:
+    pass ``format="pt"`` if PyTorch must read it. Other objects, and anything written to an open file, use PyTorch's format.
 
     If ``load`` could not return equal keys and values, TypeError or ValueError is raised before anything is written. NumPy scalars load as
     Python numbers, and a frozenset as a set. Subclasses of containers, strings and numbers load as their base types.
