@@ -15,10 +15,10 @@ ROOT = "spiraltorch"
 
 # Top-level modules and subpackages, lowest first. Each may import only from the lines above its own.
 LAYERS = """
-    _engine _moved amp multiprocessing wgpu_native
+    _engine _moved multiprocessing wgpu_native
     capi causal kdsl torch transformers tuning
     _core
-    _search statistics
+    _search amp statistics
     _select
     _accelerate dask numpy planning
     _gpu _tensor xarray

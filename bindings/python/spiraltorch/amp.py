@@ -4,16 +4,28 @@ from __future__ import annotations
 
 import contextlib
 import typing
+import warnings
+
+from ._core.dtypes import float32
 
 __all__ = ["GradScaler", "autocast"]
 
 
 class autocast(contextlib.ContextDecorator):
-    """A context manager and decorator that does nothing. Unlike in PyTorch, operations inside it keep their dtypes."""
+    """A context manager and decorator that does nothing. Unlike in PyTorch, operations inside it keep their dtypes.
+
+    The first one in a process that requests a lower precision issues a UserWarning.
+    """
+
+    _has_warned = False
 
     def __init__(self, device_type: typing.Any = "cpu", dtype: typing.Any = None, enabled: bool = True,
                  cache_enabled: typing.Any = None) -> None:
-        pass
+        # The first argument of cuda.amp.autocast is `enabled`.
+        if device_type and enabled and dtype is not float32 and not autocast._has_warned:
+            autocast._has_warned = True
+            warnings.warn("autocast has no effect in SpiralTorch: operations keep their dtypes. Pass enabled=False to silence this "
+                          "warning, and use model.to(dtype) to save memory", stacklevel=2)
 
     def __enter__(self) -> "autocast":
         return self

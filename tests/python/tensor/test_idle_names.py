@@ -3,6 +3,7 @@
 import copy
 import pickle
 import sys
+import warnings
 
 import pytest
 
@@ -61,6 +62,17 @@ def step(mixed):
     return model.weight.tolist()
 
 
+def test_autocast_warns_once_if_it_is_enabled(monkeypatch):
+    monkeypatch.setattr(torch.autocast, "_has_warned", False)
+    with warnings.catch_warnings():
+        warnings.simplefilter("error")
+        torch.autocast("cpu", enabled=False), torch.autocast("cpu", torch.float32), torch.cuda.amp.autocast(False)
+        with pytest.warns(UserWarning, match="autocast has no effect") as caught:
+            torch.autocast("cpu", torch.bfloat16), torch.cuda.amp.autocast()
+    assert [warning.filename for warning in caught] == [__file__]
+
+
+@pytest.mark.filterwarnings("ignore:autocast has no effect")
 def test_mixed_precision_and_compiling_change_nothing():
     assert step(True) == step(False)
 
