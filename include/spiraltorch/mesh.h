@@ -54,7 +54,7 @@ typedef struct st_agent_options {
     double damping;
     double part;           /* 1; if less, send only this fraction of the elements, by top-k (Koloskova, Stich, Jaggi 2019) */
     int32_t joins;         /* 0; 1: start from the value of the first neighbor that has one */
-    const st_topos *topos; /* NULL, or a guard that bounds each update before it is added; must outlive the agent */
+    const st_topos *topos; /* NULL, or a guard whose saturation bounds each element of an update; must outlive the agent */
 } st_agent_options;
 
 /* Sets the default options. Thread-safe. */
@@ -202,7 +202,7 @@ typedef struct st_sharing_options {
 
 /*
  * Creates an agent for 1 to 65,536 contiguous arrays, whose initial values are at data[i]. It keeps none of these pointers. `sharing` may
- * be NULL. Free *agent with st_agent_destroy. Errors: those of st_agent_create.
+ * be NULL. Free *agent with st_agent_destroy. Errors: those of st_agent_create; ST_E_RANGE if an array exceeds topos's max_volume.
  */
 ST_API st_status st_agent_create_shared(st_context *context, int32_t count, const st_shared_array *arrays, void *const *data,
                                         const st_agent_options *options, const st_sharing_options *sharing, st_agent **agent);

@@ -203,6 +203,8 @@ static st_status open_arrays(st_agent *agent, size_t count, const st_shared_arra
     agent->kernels = st_fixed_kernels_for(agent->resources->isa);
     agent->revision = 1;
     st_status status = describe_arrays(agent, count, arrays);
+    for (size_t i = 0; i < count && status == ST_OK && agent->options.topos != NULL; i++)
+        status = st_topos_guard_volume(agent->options.topos, arrays[i].name, arrays[i].count);
     for (size_t i = 0; i < agent->array_count && status == ST_OK; i++) {
         if (agent->arrays[i].is_frozen) continue;
         status = check_array(agent, i, data[i]);

@@ -162,6 +162,19 @@ def test_a_topos_absorbs_nan_and_bounds_changes(make):
     assert values.tolist() == [1, 11, 1.5]
 
 
+def test_a_topos_limits_the_size_of_each_tensor(make):
+    model = {"bias": numpy.ones(2), "weight": numpy.ones((2, 3))}
+    make(model, 0, topos=st.zspace.Topos(max_volume=6)).step()
+    with pytest.raises(ValueError, match="weight: .*6.* 5"):
+        make(model, 1, topos=st.zspace.Topos(max_volume=5))
+
+
+@pytest.mark.parametrize("option", ["joins", "take_back"])
+def test_a_string_as_a_flag_warns(make, option):
+    with pytest.warns(RuntimeWarning, match=f"{option}: the string 'no' counts as True"):
+        make([numpy.ones(2)], 0, **{option: "no"})
+
+
 def test_a_topos_does_not_clip_running_statistics(make):
     model = st.nn.BatchNorm1d(3)
     agent = make(model, 0, topos=st.zspace.Topos(saturation=10.0))

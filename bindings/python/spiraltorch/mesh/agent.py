@@ -80,7 +80,7 @@ class Agent:
     share: this agent's weight in the joint objective, such as its number of examples. Give it to all agents. Local changes are then scaled
         down so that a fast agent does not outweigh a slow one, and learning follows the slowest.
     topos: a zspace.Topos that bounds each local change, except to running statistics. A change that is not finite is then discarded
-        instead of raising.
+        instead of raising. No tensor may have more than its `max_volume` elements.
     origins: the websites whose pages may connect over WebSockets, such as ["http://127.0.0.1:8400"]. Required with such an address.
     tokens: the file of `make_token`. WebSocket callers must present one of its tokens. Required outside this machine, and with `key`.
     certificate: for "wss://", a PEM file with the certificate chain and its private key, a pair of such files, or an ssl.SSLContext.
@@ -104,6 +104,9 @@ class Agent:
             raise ValueError(f"part: {part}; browser tabs exchange all values, so leave it out with a WebSocket address")
         if topos is not None and not hasattr(topos, "_held"):
             raise TypeError(f"topos: expected a spiraltorch.zspace.Topos, but got {type(topos).__name__}")
+        for name, flag in (("joins", joins), ("take_back", take_back)):
+            if isinstance(flag, (str, bytes)):  # only a warning, because earlier releases accepted any object
+                warnings.warn(f"{name}: the string {flag!r} counts as {bool(flag)}; pass True or False", RuntimeWarning, stacklevel=2)
         self.id, self._weights, self._has_share = _number(id, "id"), Weights(model), share is not None
         self._warned: typing.Set[str] = set()
         rejoins = joins is None or joins is _Joins.IF_RESTARTED
