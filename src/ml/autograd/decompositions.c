@@ -17,10 +17,36 @@ static st_value *weighed(st_value *x, st_value *weight, st_value *bias) {
 
 static st_value *row_means(st_value *x) { return st_value_divide(st_sum_keeping(x, -1), st_number_like(x, (double)x->tensor.cols)); }
 
-/* sizes[0]: the mean is taken away; numbers[0]: epsilon. */
+/*
+ * Returns a power of two for each row that keeps its squares from overflowing, or NULL if no row needs one. On the CPU, `kept` has the
+ * means of the rows, then the reciprocals of their deviations.
+ */
+static st_value *row_factors(const st_value *y) {
+    if (y->device != NULL || y->kept == NULL) return NULL;
+    const size_t rows = y->tensor.rows;
+    const double smallest = y->tensor.dtype == ST_F32 ? 0x1p-40 : 0x1p-400;
+    size_t first = 0;
+    while (first < rows && !(st_number_at(y->tape, y->kept, rows + first) < smallest)) first++;
+    if (first == rows) return NULL;
+    int64_t shape[ST_TENSOR_AXES];
+    for (int32_t axis = 0; axis < y->tensor.axes; axis++) shape[axis] = axis + 1 < y->tensor.axes ? y->tensor.shape[axis] : 1;
+    st_value *factors = st_zeros(y->tape, 0, y->tensor.axes, shape);
+    for (size_t row = 0; row < rows; row++) {
+        const double scale = st_number_at(y->tape, y->kept, rows + row);
+        st_set_number(factors, row, scale > 0 && scale < smallest ? ldexp(1, ilogb(scale)) : 1);
+    }
+    return factors;
+}
+
+/* sizes[0] says whether the mean is subtracted, and numbers[0] is epsilon. */
 st_value *st_norm_formula(const st_value *y, st_value *const *x) {
-    st_value *apart = y->sizes[0] ? st_value_subtract(x[0], row_means(x[0])) : x[0];
-    return weighed(st_value_divide(apart, st_value_sqrt(st_plus(row_means(st_squared(apart)), y->numbers[0]))), x[1], x[2]);
+    st_value *rows = x[0], *epsilon = st_number_like(rows, y->numbers[0]), *factors = row_factors(y);
+    if (factors != NULL) {
+        rows = st_value_multiply(rows, factors);
+        epsilon = st_value_multiply(epsilon, st_squared(factors));
+    }
+    st_value *apart = y->sizes[0] ? st_value_subtract(rows, row_means(rows)) : rows;
+    return weighed(st_value_divide(apart, st_value_sqrt(st_value_add(row_means(st_squared(apart)), epsilon))), x[1], x[2]);
 }
 
 static st_value *channel_means(st_value *x) { return st_value_mean(row_means(x), 0); }

@@ -13,13 +13,21 @@ IMAGES = st.arange(96.0).reshape(2, 4, 3, 4).sin()
 
 @pytest.mark.parametrize("norm", [F.layer_norm, F.rms_norm, lambda x, _, eps: F.group_norm(x, 1, eps=eps)])
 @pytest.mark.parametrize("dtype, scale", [(st.float32, 1e20), (st.float32, 1e30), (st.float32, 1e36), (st.float64, 1e300)])
-def test_norms_do_not_overflow(norm, dtype, scale):
+@pytest.mark.parametrize("create_graph", [False, True])
+def test_norms_do_not_overflow(norm, dtype, scale, create_graph):
     small = IMAGES.reshape(4, 24).to(dtype, copy=True).requires_grad_()
     large = (small.detach() * scale).requires_grad_()
     results = [norm(small, 24, eps=0.0), norm(large, 24, eps=1e-5)]
     for each in results:
-        each.backward(small.detach().cos())
+        each.backward(small.detach().cos(), create_graph=create_graph)
     assert st.allclose(*results, atol=1e-5) and st.allclose(small.grad, large.grad * scale, atol=1e-5)
+
+
+def test_a_huge_row_does_not_change_the_recorded_gradients_of_others():
+    x = (IMAGES.reshape(2, 2, 24) * st.tensor([[1e-3], [1e30]])).detach().requires_grad_()
+    fused, recorded = (st.autograd.grad(F.layer_norm(x, 24), x, IMAGES.reshape(x.shape).cos(), create_graph=records)[0]
+                       for records in (False, True))
+    assert ((fused - recorded).abs() <= 1e-4 * fused.abs().amax(-1, True)).all()
 
 
 def test_layer_norm_of_a_huge_constant_is_zero():
