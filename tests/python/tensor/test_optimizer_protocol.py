@@ -198,6 +198,17 @@ def test_the_state_of_another_algorithm_is_rejected(saver, loader):
         getattr(optim, loader)([weight()]).load_state_dict(optimizer.state_dict())
 
 
+def test_hypergrad_follows_a_converted_module():
+    converted, kept = (nn.ParameterList([nn.Parameter(weight().detach())]) for _ in range(2))
+    following, reference = (optim.Hypergrad(model.parameters(), optimiser="adam") for model in (converted, kept))
+    train(following, 2)
+    converted.to(st.float64)
+    following.zero_grad()
+    train(following, 2)
+    assert converted[0].dtype is st.float64
+    assert converted[0].flatten().tolist() == pytest.approx(sum(train(reference, 4), []), abs=1e-6)
+
+
 def test_hypergrad_rejects_a_damaged_state():
     optimizer = optim.Hypergrad([weight()], optimiser="adam")
     for value, message in [(st.zeros(2, 2), "shapes"), (st.full((2, 3), float("nan")), "not finite")]:
