@@ -414,10 +414,10 @@ def _turned(what: int, x: _Array, order: float, step: float, axis: int, workers:
     return from_numpy(made)
 
 
-def _check_count(n: int, name: str = "n") -> int:
+def _check_count(n: int) -> int:
     count = operator.index(n)
     if count < 1:
-        raise ValueError(f"{name}: {n}; give the length of a transform, at least 1")
+        raise ValueError(f"n: {n}; give the length of a transform, at least 1")
     return count
 
 

@@ -94,9 +94,9 @@ def in_place(name: str, x: Tensor, *others: typing.Any) -> bool:
     return True
 
 
-def unary(names: str, doc: str, primitive: str = "", inplace: bool = True) -> typing.Callable[..., Tensor]:
-    """Declare an operator of one tensor that is an entry of the elementwise list, by default the one with its first name."""
-    primitive = primitive or names.split()[0]
+def unary(names: str, doc: str, inplace: bool = True) -> typing.Callable[..., Tensor]:
+    """Declare an operator of one tensor. Its first name is an entry of the elementwise list."""
+    primitive = names.split()[0]
     code = ELEMENTWISE[primitive]
 
     def function(x: Tensor) -> Tensor:

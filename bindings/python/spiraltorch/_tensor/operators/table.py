@@ -135,23 +135,6 @@ def _copy(function: typing.Any) -> _Function:
     return copy
 
 
-def _wrapper(form: Form, checks_input: bool = False) -> _Function:
-    implementation, is_plain = form.__wrapped__, form.special.isdisjoint
-
-    def call(*args: typing.Any, **keywords: typing.Any) -> typing.Any:
-        if checks_input and args and not isinstance(args[0], Value):
-            return form.call_with_other_input(*args, **keywords)
-        try:
-            if not keywords:
-                return implementation(*args)
-            return implementation(*args, **keywords) if is_plain(keywords) else form(*args, **keywords)
-        except Error as error:
-            return fallback.retry(error, form.name, form, args, keywords)
-
-    call.__wrapped__ = form  # type: ignore[attr-defined]
-    return call
-
-
 def _add_default_device(form: Form, count: int, keywords: typing.Dict[str, typing.Any]) -> None:
     """Complete a call with `count` positional arguments, unless it comes from this package: operators follow their operands."""
     code, caller = inspect.unwrap(form).__code__, sys._getframe(2).f_globals.get("__name__", "")
@@ -159,12 +142,13 @@ def _add_default_device(form: Form, count: int, keywords: typing.Dict[str, typin
         keywords["device"] = devices.or_default(keywords.get("device"))
 
 
-def _factory_wrapper(form: Form) -> _Function:
-    """Like `_wrapper`, but pass the default device. It repeats that code, so that no operator pays for a further call or test."""
+def _wrapper(form: Form, checks_input: bool = False, is_factory: bool = False) -> _Function:
     implementation, is_plain = form.__wrapped__, form.special.isdisjoint
 
     def call(*args: typing.Any, **keywords: typing.Any) -> typing.Any:
-        if devices.may_have_default and devices.or_default(None):
+        if checks_input and args and not isinstance(args[0], Value):
+            return form.call_with_other_input(*args, **keywords)
+        if is_factory and devices.may_have_default and devices.or_default(None):
             _add_default_device(form, len(args), keywords)
         try:
             if not keywords:
@@ -195,7 +179,7 @@ def _function(implementation: _Function, name: str, module: str, aliases: typing
     leading = () if module else _RELEASED_PARAMETERS.get(name, ())
     own = {**dict(zip(leading, parameters, strict=False)), **({"input": "x"} if "x" in parameters else {}), **aliases}
     form = Form(implementation, name, {alias: to for alias, to in own.items() if alias not in parameters}, leading, "out" not in parameters)
-    wrapper = _factory_wrapper(form) if name in FACTORIES and not module else _wrapper(form, checks_input)
+    wrapper = _wrapper(form, checks_input, is_factory=name in FACTORIES and not module)
     return _named(wrapper, f"spiraltorch.{module}".rstrip("."), name, implementation.__doc__)
 
 
