@@ -43,7 +43,7 @@ def main() -> None:
     ceiling, seconds = (float(sys.argv[1]) if len(sys.argv) > 1 else 30) / 1000, float(sys.argv[2]) if len(sys.argv) > 2 else 3
     whole, queries = (read_set(name)[0].numpy().reshape(-1, 784) for name in ("train", "t10k"))
     thumbnails, truth = small(whole), numpy.asarray(st.nearest(queries[:QUERIES], whole, K).indices)
-    st.set_num_threads(1)  # the callers are the threads, and a call that is left behind would keep the pool
+    st.set_num_threads(1)  # the callers provide the parallelism, and an abandoned call would occupy the pool
     graph = causal.Graph("query", threads=2, parallel=True)
 
     @graph.stage(must=True)

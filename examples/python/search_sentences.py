@@ -16,18 +16,18 @@ SOME_LINES = ["The kitten sleeps in the sun.", "Interest rates rose again in Mar
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("questions", nargs="*", default=["How do I cook pasta?", "Will it rain?"])
-    parser.add_argument("--file", type=pathlib.Path, help="text in UTF-8, a sentence a line; without it, six of this program's")
+    parser.add_argument("--file", type=pathlib.Path, help="UTF-8 text with one sentence per line (default: six built-in sentences)")
     parser.add_argument("--model", default="sentence-transformers/all-MiniLM-L6-v2", help="a name on huggingface.co, or a folder")
-    parser.add_argument("-k", type=int, default=3, help="lines for each question")
+    parser.add_argument("-k", type=int, default=3, help="the number of lines to print for each question")
     given = parser.parse_args()
     lines = SOME_LINES if given.file is None else given.file.read_text(encoding="utf-8-sig", errors="replace").splitlines()
     lines = [line for line in lines if line.strip()]
     model = st.models.load(given.model)
-    likeness, rows = st.nearest(model.embed(given.questions), model.embed(lines), min(given.k, len(lines)), metric="dot")
-    for question, its_likeness, its_rows in zip(given.questions, likeness, rows, strict=True):
+    scores, rows = st.nearest(model.embed(given.questions), model.embed(lines), min(given.k, len(lines)), metric="dot")
+    for question, best_scores, best_rows in zip(given.questions, scores, rows, strict=True):
         print(question)
-        for each, row in zip(its_likeness, its_rows, strict=True):
-            print(f"  {each:5.2f}  {lines[row]}")
+        for score, row in zip(best_scores, best_rows, strict=True):
+            print(f"  {score:5.2f}  {lines[row]}")
 
 
 if __name__ == "__main__":

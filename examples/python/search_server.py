@@ -25,7 +25,7 @@ from urllib.parse import SplitResult, parse_qs, unquote, urlsplit
 import spiraltorch as st
 
 MOST_BYTES = 1 << 20
-CANDIDATES = 20  # that are reranked, at least
+CANDIDATES = 20  # the minimum number of notes to rerank
 SOURCES, SOURCE_CHARACTERS, ANSWER_TOKENS = 3, 1000, 200
 CONCURRENT_ANSWERS = 4
 
@@ -43,7 +43,7 @@ class Notes:
 
     def __init__(self, path: str, models: Models) -> None:
         self.table, self.path, self.models = path + ".db", path + ".index", models
-        self.changing = threading.Lock()  # over both at once; searches need none
+        self.changing = threading.Lock()  # guards the table and the index together; searches do not take it
         with closing(self.connect()) as table, table:
             table.execute("CREATE TABLE IF NOT EXISTS notes (name TEXT PRIMARY KEY, text TEXT)")
             self.index = self.open_index(table.execute("SELECT name, text FROM notes").fetchall())
@@ -168,7 +168,7 @@ class Handler(BaseHTTPRequestHandler):
         return self.reply(200 if is_there else 404, {"notes": len(self.notes.index)})
 
     def log_message(self, format: str, *arguments: object) -> None:
-        """Says nothing of each request."""
+        """Disable the access log."""
 
 
 def make_server(path: str, port: int, models: Models) -> ThreadingHTTPServer:

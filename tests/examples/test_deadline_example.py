@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""search_by_deadline.py and search_service.py. ST_BUILD names the build."""
+"""search_by_deadline.py and deadline_service.py. ST_BUILD names the build."""
 import json
 import os
 import subprocess
@@ -22,7 +22,7 @@ def test_with_time_enough_a_single_caller_gets_the_reranked_answer():
 @pytest.mark.skipif(not PACKAGE.is_dir(), reason="it needs the Python package")
 def test_the_search_service_answers_its_load_generator(tmp_path):
     def summary(*options):
-        command = [sys.executable, ROOT / "examples/python/search_service.py", "--requests", "20", "--rate", "100", *options]
+        command = [sys.executable, ROOT / "examples/python/deadline_service.py", "--requests", "20", "--rate", "100", *options]
         said = subprocess.run(command, capture_output=True, text=True, timeout=120, check=True,
                               env=dict(os.environ, PYTHONPATH=str(PACKAGE)))
         assert not said.stderr

@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 from project_paths import ROOT
 
-PAGES = sorted(str(path.relative_to(ROOT)) for pattern in ("*.md", "docs/**/*.md", "bench/**/*.md") for path in ROOT.glob(pattern))
+PAGES = sorted(str(path.relative_to(ROOT)) for pattern in ("*.md", "docs/**/*.md", "bench/**/*.md", "examples/*.md")
+               for path in ROOT.glob(pattern))
 FENCED = re.compile(r"^```.*?^```$", re.M | re.S)
 
 

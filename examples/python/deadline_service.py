@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """A search service with a deadline, on the loopback interface, and a load generator for it.
 
-    search_service.py --rate 40 --trace slowest.json    send requests to it, and print a summary
-    search_service.py --serve 8000                      then: curl 'http://127.0.0.1:8000/search?q=retrun+the+median'
+    deadline_service.py --rate 40 --trace slowest.json    send requests to it, and print a summary
+    deadline_service.py --serve 8000                      then: curl 'http://127.0.0.1:8000/search?q=retrun+the+median'
 
 It searches docstrings of Python's standard library. Two sources are queried in parallel: one for exact words, which is required, and one
 that tolerates typos. An optional reranker orders the merged hits. Sleeps stand in for the network, and every 50th fuzzy search hangs.
