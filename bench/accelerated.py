@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Times unchanged NumPy, scikit-learn and PyTorch code with and without accelerate(), on one thread, and prints a Markdown table.
 
-Times are the least CPU time of interleaved runs.
+Times are the least CPU time of interleaved runs. Every result is checked.
 
 usage: PYTHONPATH=build/release/python python3 bench/accelerated.py
 """
@@ -11,10 +11,12 @@ from __future__ import annotations
 import argparse
 import functools
 import importlib
+import sys
 from collections.abc import Callable
 from typing import Any
 
 import numpy as np
+from report import print_slower, print_table, print_versions
 from selection import sample
 
 st = importlib.import_module("spiraltorch")
@@ -31,9 +33,10 @@ def workloads() -> dict[str, Callable[[], Any]]:
         "`np.median`, 2,000,000": lambda: np.median(table),
         "`np.median`, 11": lambda: np.median(table[0, :11]),
         "`np.nanpercentile`, 10,000 rows of 20": lambda: np.nanpercentile(table[:10_000], 90, axis=1),
-        "`QuantileTransformer(subsample=None).fit`, 100,000 x 20": lambda: preprocessing.QuantileTransformer(subsample=None).fit(table),
-        "`QuantileTransformer().fit`, 100,000 x 20": lambda: preprocessing.QuantileTransformer().fit(table),
-        "`RobustScaler().fit`, 100,000 x 20": lambda: preprocessing.RobustScaler().fit(table),
+        "`QuantileTransformer(subsample=None).fit`, 100,000 x 20":
+            lambda: preprocessing.QuantileTransformer(subsample=None).fit(table).quantiles_,
+        "`QuantileTransformer().fit`, 100,000 x 20": lambda: preprocessing.QuantileTransformer(random_state=0).fit(table).quantiles_,
+        "`RobustScaler().fit`, 100,000 x 20": lambda: preprocessing.RobustScaler().fit(table).scale_,
         "`torch.quantile`, 1,000,000": lambda: torch.quantile(vector, 0.99),
         "`torch.median`, 1,000,000": lambda: torch.median(vector),
         "`torch.kthvalue`, 1,000,000": lambda: torch.kthvalue(vector, 300_000),
@@ -43,21 +46,32 @@ def workloads() -> dict[str, Callable[[], Any]]:
     }
 
 
+def values_of(result: Any) -> np.ndarray:
+    """Return the values of a result, without PyTorch's indices."""
+    return np.asarray(result[0] if isinstance(result, tuple) else result)
+
+
 def main() -> None:
     """Print the table."""
     parser = argparse.ArgumentParser(allow_abbrev=False, description=(__doc__ or "").rpartition("usage:")[0])
     parser.add_argument("--repeats", type=int, default=3)
     repeats = max(parser.parse_args().repeats, 1)
+    print_versions("numpy", "scikit-learn", "torch")
     st.set_num_threads(1)
-    print("| Call | Original (µs) | Accelerated (µs) | Speedup |\n|---|---|---|---|")
+    table = []
     for name, call in workloads().items():
+        expected = values_of(call())
+        with st.accelerate():
+            if not np.allclose(values_of(call()), expected):
+                sys.exit(f"{name}: accelerate() changes the result")
         original = accelerated = np.inf
         for _ in range(repeats):
             original = min(original, sample(call))
             with st.accelerate():
                 accelerated = min(accelerated, sample(call))
-        times = " | ".join(f"{time * 1e6:,.{int(time < 1e-4)}f}" for time in (original, accelerated))
-        print(f"| {name} | {times} | {original / accelerated:.1f} |", flush=True)
+        table.append((name, original * 1e6, accelerated * 1e6, original / accelerated))
+    print_table(["Call", "Original (µs)", "Accelerated (µs)", "Speedup"], table)
+    print_slower((row[0], row[-1]) for row in table)
 
 
 if __name__ == "__main__":

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * beside_fftw.c - transforms from C beside FFTW's estimated plans, one thread each, in turns: the cells of transforms.py, many short
- * rows, and single short transforms. Prints the least time of each, since a shared machine only adds to it. Results are compared.
+ * beside_fftw.c - compares transforms from C with FFTW, interleaved on one thread: the cases of transforms.py, many short rows, and
+ * single short transforms. FFTW estimates its plans for the large cases, and measures the others. Prints the best times, and checks
+ * the results. `transforms.py --from-c` builds this program and summarizes the short cases.
  *
  *   cc -O2 bench/beside_fftw.c -Iinclude build/release/libspiraltorch.so -Wl,-rpath,build/release -lfftw3 -lfftw3f -lm -o build/beside_fftw
  *   ST_CPU_DISABLE=avx512 build/beside_fftw [WORD]    # Debian's libfftw3-dev has no AVX-512. WORD: the cells whose line has it
@@ -55,14 +56,15 @@ static void plan_fftw(contest *both, const cell *shape) {
         else
             lines[others++] = side;
     }
+    const unsigned flags = strcmp(shape->group, "large") == 0 ? FFTW_ESTIMATE : FFTW_MEASURE;
     const int is_real = both->request.form == ST_FFT_REAL;
     void *const in = both->input, *out = both->outputs[1];
     if (both->request.dtype == ST_F64)
-        both->of_doubles = is_real ? fftw_plan_guru_dft_r2c(rank, along, others, lines, in, out, FFTW_ESTIMATE)
-                                   : fftw_plan_guru_dft(rank, along, others, lines, in, out, FFTW_FORWARD, FFTW_ESTIMATE);
+        both->of_doubles = is_real ? fftw_plan_guru_dft_r2c(rank, along, others, lines, in, out, flags)
+                                   : fftw_plan_guru_dft(rank, along, others, lines, in, out, FFTW_FORWARD, flags);
     else
-        both->of_floats = is_real ? fftwf_plan_guru_dft_r2c(rank, along, others, lines, in, out, FFTW_ESTIMATE)
-                                  : fftwf_plan_guru_dft(rank, along, others, lines, in, out, FFTW_FORWARD, FFTW_ESTIMATE);
+        both->of_floats = is_real ? fftwf_plan_guru_dft_r2c(rank, along, others, lines, in, out, flags)
+                                  : fftwf_plan_guru_dft(rank, along, others, lines, in, out, FFTW_FORWARD, flags);
 }
 
 static void prepare(contest *both, st_context *context, const cell *shape, int32_t form, int32_t dtype) {
@@ -129,7 +131,7 @@ static double measure(st_context *context, const cell *shape, int32_t form, int3
         fprintf(stderr, "beside_fftw: %s: results differ by more than rounding\n", name);
         exit(1);
     }
-    printf("%-44s %12.3f %12.3f %8.2f\n", name, least[0] * 1e6, least[1] * 1e6, least[0] / least[1]);
+    printf("%-44s %12.4f %12.4f %8.2f\n", name, least[0] * 1e6, least[1] * 1e6, least[0] / least[1]);
     st_fft_destroy(both.ours);
     fftw_destroy_plan(both.of_doubles);
     fftwf_destroy_plan(both.of_floats);

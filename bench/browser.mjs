@@ -1,13 +1,14 @@
 #!/usr/bin/env node
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// browser.mjs - topk, and then search, in Node beside ONNX Runtime Web, TensorFlow.js (WebAssembly), quickselect and a heap in JavaScript, on one thread, the
-// copies into and out of each module included. Answers are compared first. Medians over 5 turns, in milliseconds of processor time.
+// browser.mjs - times top-k and vector search in Node on one thread, compared with ONNX Runtime Web, TensorFlow.js (WebAssembly) and plain
+// JavaScript. Times include copying into and out of the modules. Checks the results, and prints the median CPU time of 5 rounds as Markdown.
 //     node bench/browser.mjs [FOLDER [MODULE]]     FOLDER/node_modules has onnxruntime-web, @tensorflow/tfjs and @tensorflow/tfjs-backend-wasm
 import { createRequire } from 'node:module';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { load } from '../build/web/package/spiraltorch.js';
+import { printSummary, printTable } from './report.mjs';
 
 const shapes = [[1, 131072, 100], [1, 1048576, 64], [8, 65536, 1024], [1024, 4096, 64], [10000, 128, 32], [1, 32000, 50]];
 const WARM_MS = 100, LEAST_MS = 4, TURNS = 5;
@@ -169,6 +170,12 @@ function versionOf(folder, name) {
     return `${name} ${version}`;
 }
 
+/** Prints rows of a name, our time, the peers' times and the speedup. */
+function report(peers, rows) {
+    printTable(['Case', ...['spiraltorch', ...peers].map((name) => `${name} (ms)`), 'Speedup'], rows);
+    printSummary(rows.map((row) => [row[0], row.at(-1)]));
+}
+
 if (process.argv[2]?.startsWith('-')) {
     console.log('usage: node bench/browser.mjs [FOLDER [MODULE]]\nFOLDER/node_modules has the packages to compare with; MODULE is another spiraltorch.wasm');
     process.exit(process.argv[2] === '--help' ? 0 : 2);
@@ -184,9 +191,8 @@ for (const [name, packageName, make] of [['onnxruntime', 'onnxruntime-web', onnx
         console.error(`${name} is left out: ${error.message}`);
     }
 }
-console.log(`${versions.join(', ')}; f32, one thread, milliseconds`);
-console.log(['shape', 'k', 'spiraltorch', ...Object.keys(rivals), 'fastest other / spiraltorch'].join('\t'));
-let product = 1;
+console.log(`Peers: ${versions.join(', ')}.\n\n## Top-k\n`);
+const selections = [];
 for (const [rows, cols, k] of shapes) {
     const x = Float32Array.from({ length: rows * cols }, () => Math.sqrt(-2 * Math.log(1 - Math.random())) * Math.cos(2 * Math.PI * Math.random()));
     const topk = () => st.topk({ data: x, shape: [rows, cols] }, k), own = topk();
@@ -195,18 +201,18 @@ for (const [rows, cols, k] of shapes) {
         if (values.some((value, i) => value !== own.values[i])) throw new Error(`${name} has another answer for ${rows} x ${cols}, k ${k}`);
     }
     const times = await timeAll([topk, ...Object.values(rivals).map((run) => () => run(x, rows, cols, k))]);
-    const ratio = Math.min(...times.slice(1)) / times[0];
-    product *= ratio;
-    console.log([`${rows}x${cols}`, k, ...times.map((value) => value.toPrecision(3)), ratio.toFixed(2)].join('\t'));
+    selections.push([`top ${k} of ${rows}x${cols}`, ...times, Math.min(...times.slice(1)) / times[0]]);
 }
-console.log(`geometric mean\t${(product ** (1 / shapes.length)).toFixed(2)}`);
+report(Object.keys(rivals), selections);
 
 const ROWS = 100000, COLS = 64, K = 10, vectors = Float32Array.from({ length: ROWS * COLS }, Math.random);
 const index = await st.index({ data: vectors, shape: [ROWS, COLS] }), others = Object.values(searchers).map((make) => make(vectors, ROWS, COLS));
-console.log([`queries among ${ROWS}x${COLS}`, 'spiraltorch', ...Object.keys(searchers).map((name) => `${name} / spiraltorch`)].join('\t'));
+console.log('## Vector search\n');
+const searches = [];
 for (const count of [1, 100]) {
     const queries = Float32Array.from({ length: count * COLS }, Math.random), search = () => index.search({ data: queries, shape: [count, COLS] }, K);
     if (others.some((other) => other(queries, K).indices[0] !== search().indices[0])) throw new Error('the nearest rows differ');
     const [own, ...times] = await timeAll([search, ...others.map((other) => () => other(queries, K))]);
-    console.log([count, own.toPrecision(3), ...times.map((time) => (time / own).toFixed(2))].join('\t'));
+    searches.push([`batch of ${count}`, own, ...times, Math.min(...times) / own]);
 }
+report(Object.keys(searchers), searches);

@@ -1,9 +1,10 @@
 #!/usr/bin/env node
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// browser_threads.mjs - topk of the browser package on one thread and on several, in Node: of arrays that lie in the engine's memory, and of
-// others, which are copied into it. Milliseconds, lower quartiles over runs that take turns.
-//     node bench/browser_threads.mjs [THREADS]     2 where nothing is said
+// browser_threads.mjs - times top-k in Node on one thread and on several: zero-copy for an st.array, and for a typed array that is copied.
+// Prints the lower quartile of the wall times of interleaved runs as Markdown.
+//     node bench/browser_threads.mjs [THREADS]     the default is 2
 import { load } from '../build/web/package/spiraltorch.js';
+import { printTable } from './report.mjs';
 
 const shapes = [[1024, 4096, 64], [10000, 128, 32], [8, 65536, 1024], [1, 1048576, 64], [1, 131072, 100]];
 const RUNS = 21, LEAST_MS = 3, WARM_MS = 400;
@@ -17,7 +18,7 @@ function time(call, calls) {
 
 const threads = Number(process.argv[2] ?? 2), engines = [await load(), await load({ threads })];
 if (!engines[1].features.threads.on) throw new Error(`there is one thread: ${engines[1].features.threads.reason}`);
-console.log(['shape', 'k', 'in place: 1', threads, 'ratio', 'copied: 1', threads, 'ratio'].join('\t'));
+const table = [];
 for (const [rows, cols, k] of shapes) {
     const data = Float32Array.from({ length: rows * cols }, () => Math.sqrt(-2 * Math.log(1 - Math.random())) * Math.cos(2 * Math.PI * Math.random()));
     const calls = engines.map((st) => {
@@ -29,6 +30,6 @@ for (const [rows, cols, k] of shapes) {
     while (performance.now() < end) calls.forEach((call) => time(call, repeats));
     for (let run = 0; run < RUNS; run++) calls.forEach((call, at) => times[at].push(time(call, repeats)));
     const [one, several, copied, severalCopied] = times.map((all) => all.sort((a, b) => a - b)[RUNS >> 2]);
-    console.log([`${rows}x${cols}`, k, one.toPrecision(3), several.toPrecision(3), (one / several).toFixed(2), copied.toPrecision(3),
-        severalCopied.toPrecision(3), (copied / severalCopied).toFixed(2)].join('\t'));
+    table.push([`top ${k} of ${rows}x${cols}`, one, several, one / several, copied, severalCopied, copied / severalCopied]);
 }
+printTable(['Case', ...['`st.array`', 'Copied'].flatMap((input) => [`${input}, 1 thread (ms)`, `${threads} threads (ms)`, 'Speedup'])], table);

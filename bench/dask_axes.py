@@ -14,6 +14,7 @@ import time
 import typing
 
 import numpy as np
+from report import print_slower, print_table, print_versions
 
 import spiraltorch as st
 
@@ -21,22 +22,20 @@ dask, da, dd, pandas = (importlib.import_module(name) for name in ("dask", "dask
 SHAPE, CHUNK = (3650, 120, 120), (365, 120, 120)
 
 
-def compare(calls: dict[str, typing.Callable[[], typing.Any]]) -> None:
-    seconds: dict[str, list[float]] = {name: [] for name in calls}
-    answers = {}
+def compare(ours: typing.Callable[[], typing.Any], theirs: typing.Callable[[], typing.Any]) -> tuple[float, float, float]:
+    """Return our seconds, the peer's seconds, and the speedup."""
+    seconds, answers = [np.inf, np.inf], {}
     for _ in range(3):
-        for name, call in calls.items():
+        for side, call in enumerate((ours, theirs)):
             start = time.process_time()
-            answers[name] = np.asarray(call())
-            seconds[name].append(time.process_time() - start)
-    ours, theirs = answers.values()
-    np.testing.assert_allclose(ours, theirs, rtol=1e-6)
-    for name, times in seconds.items():
-        print(f"{name:44} {min(times):6.2f} s")
+            answers[side] = np.asarray(call())
+            seconds[side] = min(seconds[side], time.process_time() - start)
+    np.testing.assert_allclose(answers[0], answers[1], rtol=1e-6)
+    return seconds[0], seconds[1], seconds[1] / seconds[0]
 
 
 def main() -> None:
-    print(f"dask {dask.__version__}, pandas {pandas.__version__}, NumPy {np.__version__}")
+    print_versions("dask", "pandas", "numpy")
     x = da.random.default_rng(0).standard_normal(SHAPE, chunks=CHUNK, dtype="float32")
     if "--workers" in sys.argv:
         distributed = importlib.import_module("distributed")
@@ -46,13 +45,16 @@ def main() -> None:
     st.set_num_threads(1)
     dask.config.set(scheduler="sync")
     x = x.persist()
-    compare({"3650 x 120 x 120, spiraltorch.dask.quantile": lambda: st.dask.quantile(x, 0.9, 0).compute(),
-             "a rechunk and dask.array.quantile": lambda: da.quantile(x.rechunk({0: -1, 1: "auto", 2: "auto"}), 0.9, 0).compute()})
+    axis = compare(lambda: st.dask.quantile(x, 0.9, 0).compute(),
+                   lambda: da.quantile(x.rechunk({0: -1, 1: "auto", 2: "auto"}), 0.9, 0).compute())
     random = np.random.default_rng(0)
     table = pandas.DataFrame({"host": random.integers(0, 50, 10**7), "ms": random.gamma(2, 5, 10**7)})
     frame = dd.from_pandas(table, npartitions=10)
-    compare({"10^7 rows in 50 groups, spiraltorch.dask": lambda: st.dask.quantile(frame.ms, 0.99, by=frame.host).compute(),
-             "pandas, with all rows in memory": lambda: table.groupby("host").ms.quantile(0.99)})
+    groups = compare(lambda: st.dask.quantile(frame.ms, 0.99, by=frame.host).compute(), lambda: table.groupby("host").ms.quantile(0.99))
+    rows = [("first axis of 3650 x 120 x 120 float32", "rechunk and `dask.array.quantile`", *axis),
+            ("10 million rows in 50 groups", "pandas, with all rows in memory", *groups)]
+    print_table(["Workload", "Peer", "SpiralTorch (s)", "Peer (s)", "Speedup"], rows)
+    print_slower((row[0], row[-1]) for row in rows)
 
 
 if __name__ == "__main__":

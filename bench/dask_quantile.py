@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import contextlib
-import importlib.metadata
 import os
 import statistics
 import time
@@ -17,6 +16,7 @@ from collections.abc import Iterator
 
 import dask.array
 import numpy as np
+from report import print_slower, print_table, print_versions
 
 import spiraltorch as st
 
@@ -24,7 +24,7 @@ da: typing.Any = dask.array  # its types do not have all that it has
 
 
 def options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description="spiraltorch.dask.quantile beside dask.array.percentile.")
+    parser = argparse.ArgumentParser(description="spiraltorch.dask.quantile compared with dask.array.percentile.")
     parser.add_argument("--elements", type=int, default=10_000_000)
     parser.add_argument("--chunks", type=int, default=10)
     parser.add_argument("--points", type=float, nargs="+", default=[0.5])
@@ -68,11 +68,12 @@ def measure(given: argparse.Namespace) -> None:
             seconds[name].append(time.perf_counter() - start)
     if not np.array_equal(answers["spiraltorch.dask.quantile"], st.quantile(data, given.points)):
         raise SystemExit("spiraltorch.dask.quantile: another answer than that of one machine")
-    version = importlib.metadata.version("dask")
-    print(f"dask {version}; {given.elements} float64 in {given.chunks} chunks; {given.workers or 'no'} workers; exact: "
-          f"{' '.join(f'{one:.6g}' for one in np.quantile(data, given.points))}")
-    for name, times in seconds.items():
-        print(f"{name:26} {statistics.median(times):6.2f} s   {' '.join(f'{one:.6g}' for one in answers[name])}")
+    ours, theirs = (statistics.median(seconds[name]) for name in ("spiraltorch.dask.quantile", "dask.array.percentile"))
+    print_versions("dask")
+    print_table(["Function", "Wall time (s)", "Result"],
+                ([f"`{name}`", statistics.median(times), " ".join(f"{value:.4g}" for value in answers[name])]
+                 for name, times in seconds.items()))
+    print_slower({f"{given.workers} worker processes" if given.workers else "threads": theirs / ours})
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ import json
 import os
 import pathlib
 import resource
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -26,6 +27,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 import numpy as np
+from report import print_summary, print_table, print_versions
 from selection import HOPELESS, OURS
 
 os.environ["POLARS_MAX_THREADS"] = "1"
@@ -134,7 +136,7 @@ def cli(options: argparse.Namespace) -> Iterator[Case]:
                    "select key, quantile_cont(x, 0.99) as x from {} group by key")
         yield case("top 10 by count", "topk -k 10 --each count", grouped.len("x").top_k(10, by="x"),
                    "select key, count(*) as x from {} group by key order by x desc limit 10")
-        yield case("top 3 of each", "topk -k 3 -c x", grouped.agg(x.top_k(3)).explode("x"),
+        yield case("top 3 per key", "topk -k 3 -c x", grouped.agg(x.top_k(3)).explode("x"),
                    "select key, unnest(max(x, 3)) as x from {} group by key")
 
 
@@ -169,14 +171,16 @@ def measure(case: Case, repeats: int) -> dict[str, float]:
     return best
 
 
-def report(part: str, cases: Iterator[Case], options: argparse.Namespace) -> Iterator[dict[str, Any]]:
-    names = [OURS, "polars"] if part == "segments" else [OURS, "polars", "duckdb"]
-    print(f"\n| {part} | {' | '.join(f'{name}, ms' for name in names)} | speedup |\n|{'---|' * (len(names) + 2)}")
-    for case in (case for case in cases if options.match in case.name):
-        seconds = measure(case, options.repeats)
-        speedup = min(seconds[name] for name in names[1:]) / seconds[OURS]
-        print(f"| {case.name} | {' | '.join(f'{seconds[name] * 1e3:.1f}' for name in names)} | {speedup:.1f} |", flush=True)
-        yield {"part": part, "case": case.name, "seconds": seconds, "speedup": speedup}
+def report(part: str, cases: Iterator[Case], options: argparse.Namespace) -> list[dict[str, Any]]:
+    peers = ["polars"] if part == "segments" else ["polars", "duckdb"]
+    times = {case.name: measure(case, options.repeats) for case in cases if options.match in case.name}
+    speedups = {name: min(seconds[peer] for peer in peers) / seconds[OURS] for name, seconds in times.items()}
+    if times:
+        print_versions(*peers)
+        print_table(["Case", "SpiralTorch (ms)", *(f"{peer} (ms)" for peer in peers), "Speedup"],
+                    ([name, *(seconds[who] * 1e3 for who in (OURS, *peers)), speedups[name]] for name, seconds in times.items()))
+        print_summary(speedups)
+    return [{"part": part, "case": name, "seconds": seconds, "speedup": speedups[name]} for name, seconds in times.items()]
 
 
 def main() -> None:
@@ -185,16 +189,17 @@ def main() -> None:
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"any of {', '.join(parts)}; the default is all")
     parser.add_argument("--match", default="", help="run only the cases whose name contains this text")
     parser.add_argument("--repeats", type=int, default=4)
-    parser.add_argument("--program", default="build/release/spiraltorch")
+    parser.add_argument("--program", default=shutil.which("spiraltorch") or "build/release/spiraltorch")
     parser.add_argument("--cli-rows", type=int, default=4_000_000)
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="also write the versions, times and speedups to this file")
     options = parser.parse_args()
     if not set(options.parts) <= set(parts) or options.repeats < 1:
         parser.error(f"the parts are {', '.join(parts)}, and --repeats must be at least 1")
     versions = {OURS: st.__version__, **{name: importlib.metadata.version(name) for name in PEERS}}
-    print(", ".join(f"{name} {version}" for name, version in versions.items()))
     st.set_num_threads(1)
     results = [result for name in options.parts or parts for result in report(name, parts[name](options), options)]
+    if not results:
+        parser.error(f"--match: no case has {options.match!r} in its name")
     if options.json:
         options.json.write_text(json.dumps({"versions": versions, "results": results}, indent=1) + "\n", encoding="utf-8")
 

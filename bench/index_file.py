@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+from report import print_table
 
 import spiraltorch as st
 
@@ -37,9 +38,9 @@ def open_and_search(path: Path) -> list[float]:
     return list(np.diff(times) * 1e3)
 
 
-def report(name: str, path: Path, rounds: int) -> None:
-    opening, first, second = map(statistics.median, zip(*(open_and_search(path) for _ in range(rounds)), strict=True))
-    print(f"{name:24}{path.stat().st_size / 1e9:6.2f}{opening:8.2f}{first:8.0f}{second:8.0f}{first / second:8.2f}", flush=True)
+def measure(path: Path, rounds: int) -> list[float]:
+    """Return the file's gigabytes, and the milliseconds to load it and to search it twice."""
+    return [path.stat().st_size / 1e9, *map(statistics.median, zip(*(open_and_search(path) for _ in range(rounds)), strict=True))]
 
 
 def main() -> None:
@@ -49,15 +50,15 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=7)
     options = parser.parse_args()
     st.set_num_threads(1)
-    print(f"{'file':24}{'GB':>6}{'open':>8}{'first':>8}{'second':>8}{'ratio':>8}")
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder) / "vectors.index"
         write(path, options.blocks, options.metric)
-        report("saved once", path, options.rounds)
+        saved_once = measure(path, options.rounds)
         index = st.Index.load(path)
         index.remove(np.arange(0, len(index), 100))
         index.save()
-        report("a hundredth removed", path, options.rounds)
+        print_table(["File", "Size (GB)", "`load` (ms)", "First search (ms)", "Second search (ms)"],
+                    [("saved once", *saved_once), ("1% removed", *measure(path, options.rounds))])
 
 
 if __name__ == "__main__":

@@ -2,25 +2,27 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Compares exact search in st.Index with approximate search in an HNSW graph: time per query against recall, and build time.
 
-FOLDER holds the vectors from minilm_vectors.py. The graphs are built once and cached there, with their build times. The queries are tokens,
-like the rows, which is the easier case for a graph. Times are CPU time on one thread, and k is 10.
+The vectors come from minilm_vectors.py. The queries are tokens, like the rows, which is the easier case for a graph. One graph grows
+through all sizes. Times are CPU time on one thread, and k is 10.
 
 Requires hnswlib, and matplotlib for --plot.
 """
 import argparse
-import json
 import time
 from pathlib import Path
 from typing import Any, Callable
 
 import hnswlib
+import minilm_vectors
 import numpy as np
+from report import Cell, print_slower, print_table, print_versions, progress
 
 import spiraltorch as st
 
 K, LINKS, BUILD_EFFORT = 10, 16, 64  # k, and HNSW's M and ef_construction
 EFFORTS = (10, 20, 40, 80, 160, 320, 640)
 SINGLE_QUERIES = 30
+RECALLS = (0.97, 0.99)
 
 
 def timed(function: Callable[..., Any], *arguments: Any) -> tuple[Any, float]:
@@ -30,24 +32,7 @@ def timed(function: Callable[..., Any], *arguments: Any) -> tuple[Any, float]:
     return result, time.process_time() - start
 
 
-def open_graph(folder: Path, rows: Any) -> tuple[Any, float]:
-    """Return the HNSW index of the rows, and the seconds that it took to build."""
-    path = folder / f"hnsw_{len(rows)}_{LINKS}_{BUILD_EFFORT}.bin"
-    record = path.with_suffix(".json")
-    graph = hnswlib.Index("ip", rows.shape[1])
-    if record.exists():
-        graph.load_index(str(path))
-    else:
-        graph.init_index(len(rows), LINKS, BUILD_EFFORT, random_seed=0)
-        _, seconds = timed(lambda: graph.add_items(rows, num_threads=1))
-        graph.save_index(str(path))
-        record.write_text(json.dumps(seconds), encoding="utf-8")
-    graph.set_num_threads(1)
-    return graph, json.loads(record.read_text(encoding="utf-8"))
-
-
-def measure(folder: Path, rows: Any, queries: Any) -> dict[str, Any]:
-    graph, graph_seconds = open_graph(folder, rows)
+def measure(graph: Any, graph_seconds: float, rows: Any, queries: Any) -> dict[str, Any]:
     index, seconds = timed(lambda: st.Index(rows, metric="dot"))
     exact, batch_seconds = timed(index.search, queries, K)
     single_seconds = np.median([timed(index.search, query, K)[1] for query in queries[:SINGLE_QUERIES]])
@@ -61,6 +46,38 @@ def measure(folder: Path, rows: Any, queries: Any) -> dict[str, Any]:
         curve.append({"ef": effort, "recall": float(recall), "ms": 1e3 * taken / len(queries)})
     return {"rows": len(rows), "build_s": seconds, "single_ms": 1e3 * single_seconds, "batch_ms": 1e3 * batch_seconds / len(queries),
             "hnsw_build_s": graph_seconds, "hnsw": curve}
+
+
+def ms_at_recall(curve: list[dict[str, Any]], recall: float) -> float | None:
+    """Interpolate the graph's time per query. Return None if no setting reaches the recall."""
+    recalls = np.maximum.accumulate([point["recall"] for point in curve])
+    return float(np.exp(np.interp(recall, recalls, np.log([point["ms"] for point in curve])))) if recalls[-1] >= recall else None
+
+
+def break_even(extra_build_s: float, exact_ms: float, graph_ms: float | None) -> Cell:
+    """Return the number of queries after which the graph has repaid its longer build, to two digits."""
+    if graph_ms is None or graph_ms >= exact_ms:
+        return "never"
+    return int(float(f"{max(extra_build_s, 0) * 1e3 / (exact_ms - graph_ms):.2g}"))
+
+
+def report(results: list[dict[str, Any]]) -> None:
+    times, repaid = [], []
+    speedups: dict[str, float] = {}
+    for result in results:
+        graph = {recall: ms_at_recall(result["hnsw"], recall) for recall in RECALLS}
+        exact = {"one query": result["single_ms"], "in a batch": result["batch_ms"]}
+        times.append((result["rows"], result["build_s"], *exact.values(), result["hnsw_build_s"], *graph.values()))
+        extra_build_s = result["hnsw_build_s"] - result["build_s"]
+        repaid.append((result["rows"], *(break_even(extra_build_s, ours, theirs) for ours in exact.values() for theirs in graph.values())))
+        speedups |= {f"{result['rows']:,} rows, {mode}, {recall:.0%} recall": theirs / ours
+                     for mode, ours in exact.items() for recall, theirs in graph.items() if theirs is not None}
+    print_versions("hnswlib")
+    print_table(["Rows", "Exact build (s)", "One query (ms)", "Per query in a batch (ms)", "HNSW build (s)",
+                 *(f"At {recall:.0%} recall (ms)" for recall in RECALLS)], times)
+    print_slower(speedups, limit=len(speedups))
+    print("HNSW repays its longer build after this many queries:\n")
+    print_table(["Rows", *(f"{mode}, {recall:.0%} recall" for mode in ("Single queries", "Batches") for recall in RECALLS)], repaid)
 
 
 def plot(results: list[dict[str, Any]], path: Path) -> None:
@@ -82,29 +99,21 @@ def plot(results: list[dict[str, Any]], path: Path) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("folder", type=Path, metavar="FOLDER")
-    parser.add_argument("--rows", type=int, nargs="+", default=[10**4, 10**5, 10**6])
-    parser.add_argument("--build-only", action="store_true", help="only build and cache the graphs")
-    parser.add_argument("--json", type=Path, help="also write the results to this file")
+    parser.add_argument("--rows", type=int, nargs="+", default=[10_000, 100_000, 500_000])
     parser.add_argument("--plot", type=Path, help="write a PNG file")
     options = parser.parse_args()
     st.set_num_threads(1)
-    vectors, queries = np.load(options.folder / "rows.npy", mmap_mode="r"), np.load(options.folder / "token_queries.npy")
-    if max(options.rows) > len(vectors):
-        parser.error(f"--rows: the folder has only {len(vectors)} rows")
+    vectors, queries = minilm_vectors.load("rows", max(options.rows)), minilm_vectors.load("token_queries", 1000)
+    graph, graph_seconds = hnswlib.Index("ip", vectors.shape[1]), 0.0
+    graph.init_index(len(vectors), LINKS, BUILD_EFFORT, random_seed=0)
+    graph.set_num_threads(1)
     results = []
-    for count in options.rows:
-        if options.build_only:
-            open_graph(options.folder, vectors[:count])
-            continue
-        results.append(result := measure(options.folder, np.array(vectors[:count]), queries))
-        print(f"{count} rows. Exact: build {result['build_s']:.2f} s, {result['single_ms']:.2f} ms for one query, "
-              f"{result['batch_ms']:.3f} ms in a batch. HNSW: build {result['hnsw_build_s']:.1f} s")
-        for point in result["hnsw"]:
-            print(f"    ef {point['ef']:3}: recall {point['recall']:.4f}, {point['ms']:.3f} ms", flush=True)
-    if options.json:
-        options.json.write_text(json.dumps(results, indent=1), encoding="utf-8")
-    if options.plot and results:
+    for count in sorted(set(options.rows)):
+        progress(f"growing the graph to {count:,} rows")
+        graph_seconds += timed(graph.add_items, vectors[graph.get_current_count():count])[1]
+        results.append(measure(graph, graph_seconds, vectors[:count], queries))
+    report(results)
+    if options.plot:
         plot(results, options.plot)
 
 

@@ -1,36 +1,40 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Benchmarks exact search in st.Index against other exact searches, on the real embeddings that minilm_vectors.py writes to FOLDER.
+"""Benchmarks exact search in st.Index against other exact searches, on the real embeddings of minilm_vectors.py.
 
 The metric is the dot product, and k is 10. Prints medians of interleaved runs, in milliseconds of CPU time on one thread. Each peer's
-neighbors are checked against ours. The speedup is over the fastest full scan, which excludes Panorama.
+neighbors are checked against ours. The speedup is over the fastest peer.
 
 Peers that are not installed are skipped: pip install faiss-cpu usearch simsimd threadpoolctl.
 
 Faiss's OpenBLAS can misjudge the processor and run several times slower. Its kernel is printed; set OPENBLAS_CORETYPE if that is wrong.
 
-With --worst-cases, compares the int8 first pass with a full scan on synthetic data that defeats its bound. FOLDER is not needed then.
+With --worst-cases, compares the int8 first pass with a full scan on synthetic data that defeats its bound.
 """
 import argparse
-import importlib.metadata
 import importlib.util
 import json
 import os
 import statistics
 import sys
 import time
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Callable
 
 os.environ["OPENBLAS_NUM_THREADS"] = os.environ["OMP_NUM_THREADS"] = "1"  # before the libraries load
 
+import minilm_vectors
 import numpy as np
+from nearest import blas_kernels, with_faiss_blas
+from report import number, print_summary, print_table, print_versions
 
 import spiraltorch as st
 
 K = 10
 OURS, FULL_SCAN, PANORAMA = "index", "no first pass", "panorama"
+TITLES = {OURS: "`Index`", FULL_SCAN: "`first_pass=False`", "blas": "NumPy", "faiss": "Faiss", PANORAMA: "Panorama", "simsimd": "SimSIMD",
+          "usearch": "USearch"}
+DISTRIBUTIONS = {"blas": "numpy", "faiss": "faiss-cpu", "simsimd": "simsimd", "usearch": "usearch"}
 Search = Callable[[Any], Any]
 
 
@@ -49,13 +53,8 @@ def faiss_searches(rows: Any, levels: list[int]) -> dict[str, Search]:
     cols = rows.shape[1]
     flat = faiss.IndexFlatIP(cols)
     flat.add(rows)
-
-    def search_flat(queries: Any, blas_threshold: int) -> Any:
-        faiss.cvar.distance_compute_blas_threshold = blas_threshold
-        return flat.search(queries, K)[1]
-
-    searches: dict[str, Search] = {"faiss/loop": lambda queries: search_flat(queries, 2**30),
-                                   "faiss/blas": lambda queries: search_flat(queries, 0)}
+    searches: dict[str, Search] = {f"faiss/{setting}": with_faiss_blas(lambda queries: flat.search(queries, K)[1], setting == "blas")
+                                   for setting in ("loop", "blas")}
     # Panorama needs the energy in the first columns. The rotation is not centered, which would change dot products.
     sample = rows[::10].astype(np.float64)
     rotation = np.ascontiguousarray(np.linalg.eigh(sample.T @ sample)[1][:, ::-1], np.float32)
@@ -82,15 +81,6 @@ def peer_searches(rows: Any, levels: list[int]) -> dict[str, Search]:
     return searches
 
 
-def describe_setup() -> dict[str, str]:
-    packages = {"numpy": "numpy", "faiss": "faiss-cpu", "usearch": "usearch", "simsimd": "simsimd"}
-    setup = {name: importlib.metadata.version(package) for name, package in packages.items() if importlib.util.find_spec(name)}
-    if importlib.util.find_spec("threadpoolctl"):
-        import threadpoolctl
-        setup |= {pool["prefix"]: pool["architecture"] for pool in threadpoolctl.threadpool_info() if "architecture" in pool}
-    return setup | {"ST_CPU_DISABLE": os.environ.get("ST_CPU_DISABLE", "")}
-
-
 def measure(searches: dict[str, Search], queries: Any, count: int, rounds: int, seconds: float) -> dict[str, float]:
     """Return each search's milliseconds for `count` queries. Rounds use different queries, and a search stops after `seconds`."""
     times: dict[str, list[float]] = {name: [] for name in searches}
@@ -109,9 +99,9 @@ def measure(searches: dict[str, Search], queries: Any, count: int, rounds: int, 
     return {name: 1e3 * statistics.median(taken) for name, taken in times.items()}
 
 
-def compare_with_peers(options: argparse.Namespace) -> Iterator[dict[str, Any]]:
-    rows = np.array(np.load(options.folder / "rows.npy", mmap_mode="r")[:options.rows])
-    queries = np.load(options.folder / "paragraph_queries.npy")
+def compare_with_peers(options: argparse.Namespace) -> list[dict[str, Any]]:
+    rows, queries = minilm_vectors.load("rows", options.rows), minilm_vectors.load("paragraph_queries", 1000)
+    results, table = [], []
     searches = our_searches(rows) | peer_searches(rows, options.levels)
     for count in options.queries:
         # The others scan the rows once per query, so a large batch takes them as long as its parts.
@@ -122,8 +112,14 @@ def compare_with_peers(options: argparse.Namespace) -> Iterator[dict[str, Any]]:
         for name, taken in (times | {name: taken * count / 16 for name, taken in scaled.items()}).items():
             peer = name.partition("/")[0]
             best[peer] = min(taken, best.get(peer, taken))
-        full_scan = min(taken for name, taken in best.items() if name not in (OURS, FULL_SCAN, PANORAMA))
-        yield {"rows": len(rows), "queries": count, "ms": best, "speedup": full_scan / best[OURS], "scaled from 16 queries": sorted(scaled)}
+        speedup = min(taken for name, taken in best.items() if name not in (OURS, FULL_SCAN)) / best[OURS]
+        results.append({"rows": len(rows), "queries": count, "ms": best, "speedup": speedup, "scaled from 16 queries": sorted(scaled)})
+        names, timed = [name for name in TITLES if name in best], {name.partition("/")[0] for name in times}
+        table.append((count, *(best[name] if name in timed else f"{number(best[name])}\\*" for name in names), speedup))
+    print_versions(*(DISTRIBUTIONS[name] for name in names if name in DISTRIBUTIONS), others=blas_kernels())
+    print_table(["Queries", *(f"{TITLES[name]} (ms)" for name in names), "Speedup"], table)
+    print_summary((f"batch of {result['queries']:,}", result["speedup"]) for result in results)
+    return results
 
 
 def hard_vectors(kind: str, count: int, random: Any) -> Any:
@@ -139,19 +135,26 @@ def hard_vectors(kind: str, count: int, random: Any) -> Any:
     return clumps[random.integers(len(clumps), size=count)] + np.float32(0.05) * noise
 
 
-def compare_worst_cases(options: argparse.Namespace) -> Iterator[dict[str, Any]]:
+def compare_worst_cases(options: argparse.Namespace) -> list[dict[str, Any]]:
     random = np.random.default_rng(1)
+    results: list[dict[str, Any]] = []
+    table = []
     for kind in ("2 clumps", "10 clumps", "50 clumps", "one wide column", "sorted", "tiny"):
         searches = our_searches(hard_vectors(kind, options.rows, random), "l2")
         queries = hard_vectors(kind, 2000, random) if kind != "sorted" else random.standard_normal((2000, 384), dtype=np.float32)
         for count in options.queries:
             times = measure(searches, queries, count, options.rounds, options.seconds)
-            yield {"data": kind, "rows": options.rows, "queries": count, "ms": times, "speedup": times[FULL_SCAN] / times[OURS]}
+            results.append({"data": kind, "rows": options.rows, "queries": count, "ms": times, "speedup": times[FULL_SCAN] / times[OURS]})
+        table.append((kind, *(result["speedup"] for result in results if result["data"] == kind)))
+    print_table(["Data", *(f"Batch of {count:,}" for count in options.queries)], table)
+    worst = min(results, key=lambda result: result["speedup"])
+    print(f"In the worst case ({worst['data']}, batch of {worst['queries']:,}), the search takes {number(1 / worst['speedup'])} times",
+          "as long as a full scan.\n")
+    return results
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("folder", type=Path, nargs="?", metavar="FOLDER")
     parser.add_argument("--worst-cases", action="store_true")
     parser.add_argument("--rows", type=int, default=200_000)
     parser.add_argument("--queries", type=int, nargs="+", default=[1, 4, 16, 1000], help="batch sizes, up to 1000")
@@ -160,20 +163,12 @@ def main() -> None:
     parser.add_argument("--seconds", type=float, default=0.5, help="CPU time after which a search gets no further round")
     parser.add_argument("--json", type=Path, help="also write the results to this file")
     options = parser.parse_args()
-    if (options.folder is None) != options.worst_cases:
-        parser.error("give either FOLDER or --worst-cases")
     if not all(1 <= count <= 1000 for count in options.queries):
-        parser.error("--queries: each must be between 1 and 1000")
+        parser.error("--queries: must be between 1 and 1000")
     st.set_num_threads(1)
-    results = []
-    for result in compare_worst_cases(options) if options.worst_cases else compare_with_peers(options):
-        results.append(result)
-        times = ", ".join(f"{name} {taken:.2f}" for name, taken in result["ms"].items())
-        print(f"{result.get('data', 'MiniLM')}, {result['queries']} queries: {times}; speedup {result['speedup']:.2f}", flush=True)
-    setup = describe_setup()
-    print(setup)
+    results = compare_worst_cases(options) if options.worst_cases else compare_with_peers(options)
     if options.json:
-        options.json.write_text(json.dumps({"setup": setup, "results": results}, indent=1), encoding="utf-8")
+        options.json.write_text(json.dumps({"results": results}, indent=1), encoding="utf-8")
 
 
 if __name__ == "__main__":

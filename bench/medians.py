@@ -1,32 +1,33 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Times rolling medians, weighted medians, medians of image stacks and sigma clipping on one thread, and prints Markdown tables.
+"""Times small, rolling and weighted medians, medians of image stacks and sigma clipping on one thread, and prints Markdown tables.
 
 A speedup is the best peer's time divided by SpiralTorch's. Times are the least CPU time of interleaved runs. Every result is checked.
 The peers are NumPy, Bottleneck, SciPy, polars, scikit-learn and astropy.
 
-usage: PYTHONPATH=build/release/python python3 bench/medians.py [rolling] [weighted] [stacks] [clipping]
+usage: PYTHONPATH=build/release/python python3 bench/medians.py [small] [rolling] [weighted] [stacks] [clipping]
 """
 from __future__ import annotations
 
 import argparse
+import collections
 import importlib
-import importlib.metadata
 import os
 import pathlib
 import runpy
-import statistics
 import sys
 import warnings
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 import numpy as np
+from report import number, print_summary, print_table, print_versions
 from selection import HOPELESS, OURS, sample
 
 st = importlib.import_module("spiraltorch")
 
-PEERS = ["numpy", "bottleneck", "scipy", "polars", "scikit-learn", "astropy"]
+PEERS = {"small": ["numpy", "bottleneck"], "rolling": ["bottleneck", "scipy", "polars"], "weighted": ["numpy", "scikit-learn"],
+         "stacks": ["numpy", "bottleneck"], "clipping": ["astropy", "bottleneck"]}  # astropy uses Bottleneck if it is installed
 EXAMPLE = pathlib.Path(__file__).parent.parent / "examples" / "python" / "sigma_clip.py"
 
 
@@ -35,6 +36,18 @@ class Case(NamedTuple):
     column: str
     calls: dict[str, Callable[[], Any]]
     mismatches: float = 0  # the fraction of results that may differ
+
+
+def small_case(x: np.ndarray) -> Case:
+    bottleneck = importlib.import_module("bottleneck")
+    calls = {OURS: lambda: st.median(x), "numpy": lambda: np.median(x), "bottleneck": lambda: bottleneck.median(x)}
+    return Case(x.dtype.name, f"{len(x):,} elements", calls)
+
+
+def small() -> Iterator[Case]:
+    random = np.random.default_rng(0)
+    for size in (5, 101, 1001, 10001):
+        yield small_case(random.standard_normal(size))
 
 
 def rolling_case(name: str, x: np.ndarray, window: int) -> Case:
@@ -127,40 +140,43 @@ def measure(case: Case, repeats: int) -> dict[str, float]:
     return times
 
 
-def report(title: str, cases: Iterator[Case], repeats: int) -> None:
+def duration(seconds: float) -> str:
+    return f"{number(seconds * 1e6)} µs" if seconds < 1e-4 else f"{number(seconds * 1e3)} ms"
+
+
+def report(cases: Iterator[Case], options: argparse.Namespace) -> None:
     cells: dict[str, dict[str, str]] = {}
-    speedups, winners = [], []
+    speedups, winners = {}, collections.Counter[str]()
     for case in cases:
-        times = measure(case, repeats)
+        times = measure(case, options.repeats)
         ours = times.pop(OURS)
-        winners.append(min(times, key=times.__getitem__))
-        speedups.append(times[winners[-1]] / ours)
-        cells.setdefault(case.row, {})[case.column] = f"{speedups[-1]:.1f} ({ours * 1e3:.2g} ms)"
-    columns = list(next(iter(cells.values())))
-    print(f"\n| {title} | {' | '.join(columns)} |\n|{'---|' * (len(columns) + 1)}")
-    for row, values in cells.items():
-        print(f"| {row} | {' | '.join(values.values())} |")
-    print(f"\ngeometric mean {statistics.geometric_mean(speedups):.1f}, minimum {min(speedups):.1f}; best peer:",
-          ", ".join(f"{name} {winners.count(name)} times" for name in sorted(set(winners))), flush=True)
+        best = min(times, key=times.__getitem__)
+        winners[best] += 1
+        speedups[f"{case.row}, {case.column}"] = speedup = times[best] / ours
+        cells.setdefault(case.row, {})[case.column] = f"{number(speedup)}x ({duration(ours)})"
+    if not options.summary:
+        print_table(["Input", *next(iter(cells.values()))], ([row, *values.values()] for row, values in cells.items()))
+    print(f"Best peer: {', '.join(f'{name} in {count} of {len(speedups)} cases' for name, count in winners.most_common())}.")
+    print_summary(speedups)
 
 
 def main() -> None:
-    parts = {part.__name__: part for part in (rolling, weighted, stacks, clipping)}
+    parts = {part.__name__: part for part in (small, rolling, weighted, stacks, clipping)}
     parser = argparse.ArgumentParser(allow_abbrev=False, description=(__doc__ or "").rpartition("usage:")[0])
     parser.add_argument("parts", nargs="*", metavar="PART", help=f"any of {', '.join(parts)}; the default is all")
     parser.add_argument("--repeats", type=int, default=4)
-    given = parser.parse_args()
-    if not set(given.parts) <= set(parts) or given.repeats < 1:
+    parser.add_argument("--summary", action="store_true", help="omit the tables")
+    options = parser.parse_args()
+    if not set(options.parts) <= set(parts) or options.repeats < 1:
         parser.error(f"the parts are {', '.join(parts)}, and --repeats must be at least 1")
-    try:
-        print(", ".join([f"{OURS} {st.__version__}", *(f"{name} {importlib.metadata.version(name)}" for name in PEERS)]))
-    except importlib.metadata.PackageNotFoundError:
-        sys.exit(f"a peer is missing: pip install {' '.join(PEERS)}")
     os.environ["POLARS_MAX_THREADS"] = "1"
     warnings.simplefilter("ignore")  # the peers warn about NaN
     st.set_num_threads(1)
-    for name in given.parts or parts:
-        report(name, parts[name](), given.repeats)
+    for name in options.parts or parts:
+        if len(options.parts) != 1:
+            print(f"## {name.capitalize()}\n")
+        print_versions(*PEERS[name])
+        report(parts[name](), options)
 
 
 if __name__ == "__main__":

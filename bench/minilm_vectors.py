@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Writes real embeddings for the vector search benchmarks to a folder.
+"""Generates real embeddings for the vector search benchmarks, which call `load`.
 
 The text is prose from the docstrings of the installed Python packages, and the model is all-MiniLM-L6-v2. All vectors have 384 float32
-elements and norm 1. The queries come from paragraphs that are not in the database.
+elements and norm 1. The queries come from paragraphs that are not in the database. The files are cached in $ST_BENCH_DATA/minilm,
+by default in build/bench/data/minilm:
 
     rows.npy               one vector per token, which gives many real vectors for little computation
     paragraph_queries.npy  1,000 mean-pooled paragraphs
@@ -12,8 +13,11 @@ elements and norm 1. The queries come from paragraphs that are not in the databa
 100,000 rows take about 30 s of CPU time. Requires numpy, torch and transformers.
 """
 import argparse
+import os
 import random
 import re
+import subprocess
+import sys
 import sysconfig
 from collections.abc import Iterator
 from pathlib import Path
@@ -23,12 +27,14 @@ import numpy as np
 
 MODEL = "sentence-transformers/all-MiniLM-L6-v2"
 COLS, QUERIES, BATCH, LONGEST = 384, 1000, 16, 96
+ROWS = 500_000  # enough for every benchmark at its default size
+FOLDER = Path(os.environ.get("ST_BENCH_DATA") or Path(__file__).resolve().parents[1] / "build/bench/data") / "minilm"
 
 
 def find_paragraphs() -> list[str]:
     """Return distinct paragraphs of prose, in a seeded random order."""
     found: dict[str, str] = {}
-    for folder in (sysconfig.get_path("stdlib"), sysconfig.get_path("purelib")):
+    for folder in (sysconfig.get_path("stdlib"), *(entry for entry in sys.path if entry.endswith("-packages"))):
         for path in sorted(Path(folder).rglob("*.py")):
             for docstring in path.read_text(encoding="utf-8", errors="replace").split('"""')[1::2]:
                 for paragraph in re.split(r"\n\s*\n", docstring):
@@ -59,25 +65,44 @@ def normalize(vectors: Any) -> Any:
     return vectors / np.linalg.norm(vectors, axis=-1, keepdims=True)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("folder", type=Path)
-    parser.add_argument("--rows", type=int, default=200_000)
-    options = parser.parse_args()
-    options.folder.mkdir(parents=True, exist_ok=True)
+def generate(count: int) -> None:
+    """Write the three files. rows.npy appears last, and only when it is complete."""
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    (FOLDER / "rows.npy").unlink(missing_ok=True)
     embedded = embed(find_paragraphs())
     held_out = [next(embedded) for _ in range(QUERIES)]
-    np.save(options.folder / "paragraph_queries.npy", normalize(np.stack([tokens.mean(axis=0) for tokens in held_out])))
-    np.save(options.folder / "token_queries.npy", normalize(np.stack([tokens[len(tokens) // 2] for tokens in held_out])))
-    rows = np.lib.format.open_memmap(options.folder / "rows.npy", "w+", np.float32, (options.rows, COLS))
+    np.save(FOLDER / "paragraph_queries.npy", normalize(np.stack([tokens.mean(axis=0) for tokens in held_out])))
+    np.save(FOLDER / "token_queries.npy", normalize(np.stack([tokens[len(tokens) // 2] for tokens in held_out])))
+    partial = FOLDER / "rows.partial"
+    rows = np.lib.format.open_memmap(partial, "w+", np.float32, (count, COLS))
     done = 0
     for tokens in embedded:
-        count = min(len(tokens), options.rows - done)
-        rows[done:done + count] = normalize(tokens[:count])
-        done += count
-        if done == options.rows:
+        taken = min(len(tokens), count - done)
+        rows[done:done + taken] = normalize(tokens[:taken])
+        done += taken
+        if done == count:
+            rows.flush()
+            partial.replace(FOLDER / "rows.npy")
             return
-    raise SystemExit(f"the installed packages have text for only {done} rows; install more, or lower --rows")
+    partial.unlink()
+    sys.exit(f"the installed packages have text for only {done} rows; install more, or lower --rows")
+
+
+def load(name: str, count: int) -> Any:
+    """Return the first `count` vectors of "rows", "paragraph_queries" or "token_queries". Generate the files if they are missing."""
+    rows = FOLDER / "rows.npy"
+    needed = count if name == "rows" else 0
+    if not rows.exists() or len(np.load(rows, mmap_mode="r")) < needed:
+        print(f"generating embeddings in {FOLDER}", file=sys.stderr, flush=True)
+        # A separate process keeps PyTorch and its threads out of the benchmark.
+        subprocess.run([sys.executable, __file__, "--rows", str(max(needed, ROWS))], stdout=sys.stderr, check=True)
+    return np.array(np.load(FOLDER / f"{name}.npy", mmap_mode="r")[:count])
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--rows", type=int, default=ROWS)
+    generate(parser.parse_args().rows)
 
 
 if __name__ == "__main__":

@@ -4,13 +4,13 @@
 
 Prints the median time of each in milliseconds, and the speedup over the fastest alternative. Single-threaded runs use CPU time, which other
 processes affect least. As a baseline, it also times the matrix product in NumPy's BLAS or, for a single query, one read of the database.
-Results are first checked against Faiss.
+Results are first checked against Faiss. For few queries, Faiss runs both with and without BLAS, and the faster counts.
 
 Libraries that are not installed are skipped: pip install numpy faiss-cpu scikit-learn torch.
 """
 import argparse
 import ctypes
-import math
+import importlib.util
 import os
 import statistics
 import sys
@@ -18,9 +18,13 @@ import time
 from pathlib import Path
 from typing import Any, Callable
 
+from report import print_summary, print_table, print_versions
+
 ROOT = Path(__file__).resolve().parents[1]
 Search = Callable[..., Any]
 BLOCK = 1000  # queries whose distances PyTorch and the product alone hold at a time
+FEW_QUERIES = 20  # from here on, Faiss is always faster with BLAS
+DISTRIBUTIONS = {"faiss": "faiss-cpu", "scikit-learn": "scikit-learn", "torch": "torch"}
 
 
 class Request(ctypes.Structure):
@@ -72,7 +76,6 @@ class Library:
                                                                                 (queries, database, indices, values))))
         return indices
 
-
     def make_index(self, database: Any, metric: int) -> ctypes.c_void_p:
         index = ctypes.c_void_p()
         self.check(self.calls.st_index_open(self.context, ctypes.byref(Options(ctypes.sizeof(Options), metric)), ctypes.byref(index)))
@@ -90,6 +93,26 @@ class Library:
         return ids
 
 
+def with_faiss_blas(search: Search, enabled: bool) -> Search:
+    """Return a Faiss search that always or never uses BLAS. By default, Faiss uses its much slower loops even for many queries."""
+    import faiss
+
+    def run(*arguments: Any) -> Any:
+        faiss.cvar.distance_compute_blas_threshold = 0 if enabled else 2**30
+        return search(*arguments)
+
+    return run
+
+
+def blas_kernels() -> list[str]:
+    """Name the kernels of the loaded OpenBLAS libraries, which run several times slower if they misjudge the processor."""
+    if not importlib.util.find_spec("threadpoolctl"):
+        return []
+    import threadpoolctl
+    kernels = {pool["architecture"] for pool in threadpoolctl.threadpool_info() if pool["internal_api"] == "openblas"}
+    return [f"OpenBLAS kernels for {' and '.join(sorted(kernels))}"] if kernels else []
+
+
 def peers(np: Any, threads: int, only: list[str] | None) -> dict[str, Search]:
     """A search by each peer that is wanted and installed, held to as many threads."""
     found: dict[str, Search] = {}
@@ -102,7 +125,6 @@ def peers(np: Any, threads: int, only: list[str] | None) -> dict[str, Search]:
         want("faiss")
         import faiss
         faiss.omp_set_num_threads(threads)
-        faiss.cvar.distance_compute_blas_threshold = 20  # as it was long; 1.15 and 1.16 come without products, up to 8 times as slow
         found["faiss"] = lambda queries, database, k: faiss.knn(queries, database, k)[1]
     except ImportError:
         pass
@@ -162,35 +184,49 @@ def measure(searches: dict[str, Search], arguments: tuple[Any, ...], rounds: int
     return {name: statistics.median(taken) for name, taken in times.items()}
 
 
+def measure_with_faiss(searches: dict[str, Search], arguments: tuple[Any, ...], rounds: int, seconds: float,
+                       clock: Callable[[], float]) -> dict[str, float]:
+    """Like `measure`, with the search "faiss" at its best setting. The first argument holds the queries."""
+    if "faiss" not in searches:
+        return measure(searches, arguments, rounds, seconds, clock)
+    settings = {"faiss": with_faiss_blas(searches["faiss"], True)}
+    if len(arguments[0]) < FEW_QUERIES:
+        settings["faiss loop"] = with_faiss_blas(searches["faiss"], False)
+    times = measure(searches | settings, arguments, rounds, seconds, clock)
+    times["faiss"] = min(times["faiss"], times.pop("faiss loop", times["faiss"]))
+    return times
+
+
 def compare_indexes(np: Any, library: Library, rows: int, cols: int, rounds: int, seconds: float) -> None:
-    """An index beside Faiss's, for all ids and for half of them. Faiss has no cosine: it gets vectors of length 1."""
+    """Compare an index with Faiss's, for all ids and for half of them. Faiss has no cosine metric, so it gets normalized vectors."""
     import faiss
     faiss.omp_set_num_threads(1)
-    faiss.cvar.distance_compute_blas_threshold = 20
     random = np.random.default_rng(1)
     database = random.standard_normal((rows, cols), dtype=np.float32)
     half = np.sort(random.permutation(rows)[:rows // 2])
-    chosen = faiss.SearchParameters(sel=faiss.IDSelectorBatch(half))
-    print(f"{rows} x {cols}, k 10, one thread, times in ms\nmetric queries  ids     index     Faiss   times as fast")
+    bitmap = np.packbits(np.isin(np.arange(rows), half), bitorder="little")
+    chosen = faiss.SearchParameters(sel=faiss.IDSelectorBitmap(bitmap))
+    table, speedups = [], {}
     for number, metric in enumerate(METRICS):
         scale = np.linalg.norm(database, axis=1, keepdims=True) if metric == "cosine" else 1
-        theirs = faiss.IndexIDMap(faiss.IndexFlatL2(cols) if metric == "l2" else faiss.IndexFlatIP(cols))
-        theirs.add_with_ids(database / np.float32(scale), np.arange(rows))
-        ours, ratios = library.make_index(database, number), []
+        theirs = faiss.IndexFlatL2(cols) if metric == "l2" else faiss.IndexFlatIP(cols)
+        theirs.add(database / np.float32(scale))
+        ours = library.make_index(database, number)
         for count in (1, 100):
             queries = random.standard_normal((count, cols), dtype=np.float32)
-            for only in (None, half):
+            for ids, only in (("all", None), ("half", half)):
                 searches: dict[str, Search] = {
                     "ours": lambda queries, only, k, ours=ours: library.search_index(ours, queries, k, only),
-                    "theirs": lambda queries, only, k, theirs=theirs: theirs.search(queries, k, params=None if only is None else chosen)[1]}
-                same = np.mean(searches["ours"](queries, only, 10) == searches["theirs"](queries, only, 10))
+                    "faiss": lambda queries, only, k, theirs=theirs: theirs.search(queries, k, params=None if only is None else chosen)[1]}
+                same = np.mean(searches["ours"](queries, only, 10) == with_faiss_blas(searches["faiss"], True)(queries, only, 10))
                 if same < 0.99:
-                    sys.exit(f"{metric}: only {same:.1%} of the neighbours are Faiss's")
-                times = measure(searches, (queries, only, 10), rounds, seconds, time.process_time)
-                ratios.append(times["theirs"] / times["ours"])
-                print(f"{metric:6} {count:7} {'all' if only is None else 'half':>4} {times['ours'] * 1e3:9.1f} {times['theirs'] * 1e3:9.1f}"
-                      f"   {ratios[-1]:.2f}", flush=True)
-        print(f"{metric}: geometric mean {math.exp(statistics.fmean(map(math.log, ratios))):.2f}, least {min(ratios):.2f}")
+                    sys.exit(f"{metric}: only {same:.1%} of the neighbors are Faiss's")
+                times = measure_with_faiss(searches, (queries, only, 10), rounds, seconds, time.process_time)
+                speedups[f"{metric}, batch of {count}, {ids} ids"] = speedup = times["faiss"] / times["ours"]
+                table.append((f"`{metric}`", count, ids, times["ours"] * 1e3, times["faiss"] * 1e3, speedup))
+    print_versions("faiss-cpu", others=blas_kernels())
+    print_table(["Metric", "Queries", "Ids searched", "SpiralTorch (ms)", "Faiss (ms)", "Speedup"], table)
+    print_summary(speedups)
 
 
 def numbers(text: str) -> list[int]:
@@ -206,7 +242,7 @@ def main() -> None:
     parser.add_argument("--threads", type=int, default=1)
     parser.add_argument("--rounds", type=int, default=99)
     parser.add_argument("--seconds", type=float, default=2, help="after which no other round of a case begins")
-    parser.add_argument("--index", action="store_true", help="st_index beside Faiss's IndexIDMap instead, with 384 columns and one thread")
+    parser.add_argument("--index", action="store_true", help="time st_index and Faiss's flat index instead: 384 columns, one thread")
     parser.add_argument("--only", type=lambda text: text.split(","), help="peers to compare with; default: all that are installed")
     options = parser.parse_args()
     options.threads = 1 if options.index else options.threads
@@ -219,11 +255,9 @@ def main() -> None:
     searches = {"spiraltorch": lambda queries, database, k: library.search(queries, database, k, options.threads)}
     others = peers(np, options.threads, options.only)
     searches |= others
-    alone = {"alone": product_alone(np)}
-    print(f"{options.rows} rows, threads: {options.threads}, times in ms")
-    print("cols queries   k " + "".join(f"{name:>13}" for name in (*searches, *alone)) + "   times as fast")
+    searches["baseline"] = product_alone(np)
     clock = time.process_time if options.threads == 1 else time.perf_counter
-    ratios = []
+    table, speedups = [], {}
     random = np.random.default_rng(1)
     for cols in options.cols:
         database = random.standard_normal((options.rows, cols), dtype=np.float32)
@@ -232,15 +266,19 @@ def main() -> None:
             for k in options.k:
                 few = queries[:100]
                 if "faiss" in others:
-                    same = np.mean(library.search(few, database, k, options.threads) == others["faiss"](few, database, k))
+                    expected = with_faiss_blas(others["faiss"], True)(few, database, k)
+                    same = np.mean(library.search(few, database, k, options.threads) == expected)
                     if same < 0.99:
-                        sys.exit(f"cols {cols}, k {k}: only {same:.1%} of the neighbours are Faiss's")
-                times = measure(searches | alone, (queries, database, k), options.rounds, options.seconds, clock)
-                best = min((times[name] for name in searches if name != "spiraltorch"), default=math.nan)
-                ratios.append(best / times["spiraltorch"])
-                print(f"{cols:4} {count:7} {k:3} " + "".join(f"{taken * 1e3:13.2f}" for taken in times.values()) + f"   {ratios[-1]:.2f}",
-                      flush=True)
-    print(f"geometric mean {math.exp(statistics.fmean(map(math.log, ratios))):.2f}, least {min(ratios):.2f}")
+                        sys.exit(f"cols {cols}, k {k}: only {same:.1%} of the neighbors are Faiss's")
+                times = measure_with_faiss(searches, (queries, database, k), options.rounds, options.seconds, clock)
+                speedup = min(times[name] for name in others) / times["spiraltorch"] if others else None
+                table.append((cols, count, k, *(times[name] * 1e3 for name in searches), speedup))
+                if speedup is not None:
+                    speedups[f"{cols} dimensions, batch of {count:,}, k = {k}"] = speedup
+    print_versions(*(DISTRIBUTIONS[name] for name in others), "numpy", others=blas_kernels())
+    print_table(["Dimensions", "Queries", "k", *(f"{name} (ms)" for name in searches), "Speedup"], table)
+    if speedups:
+        print_summary(speedups)
 
 
 if __name__ == "__main__":

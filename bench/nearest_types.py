@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Benchmarks st.nearest for few queries on float32, float16, int8 and packed bits, beside the full scans of Faiss, USearch and SimSIMD.
+"""Benchmarks st.nearest for few queries on float32, float16, int8 and packed bits, against the full scans of Faiss, USearch and SimSIMD.
 
 Prints the median CPU time of each in milliseconds on one thread, from interleaved runs, and the speedup over the fastest peer. The k-th
 distance of every peer is first checked against ours. SimSIMD only computes distances, so st.topk selects for it.
@@ -11,7 +11,6 @@ import argparse
 import os
 import sys
 import time
-from importlib import metadata
 from typing import Any
 
 for variable in ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "ST_NUM_THREADS"):
@@ -20,9 +19,9 @@ for variable in ("OPENBLAS_NUM_THREADS", "OMP_NUM_THREADS", "ST_NUM_THREADS"):
 import faiss  # noqa: E402
 import numpy as np  # noqa: E402
 import simsimd  # noqa: E402
-import threadpoolctl  # noqa: E402
 import usearch.index  # noqa: E402
-from nearest import Search, measure, numbers  # noqa: E402
+from nearest import Search, blas_kernels, measure_with_faiss, numbers  # noqa: E402
+from report import print_summary, print_table, print_versions  # noqa: E402
 
 import spiraltorch as st  # noqa: E402
 
@@ -36,23 +35,19 @@ def make_vectors(random: Any, kind: str, rows: int, cols: int) -> Any:
     return (vectors * 30).clip(-127, 127).astype(kind) if kind == "int8" else vectors.astype(kind, copy=False)
 
 
-def faiss_searches(kind: str, metric: str, database: Any) -> dict[str, Search]:
-    """Faiss's flat index for this kind of vector. For float32, both with and without BLAS."""
+def faiss_search(kind: str, metric: str, database: Any) -> Search:
+    """Return a search of Faiss's flat index for this kind of vector."""
     if kind == "bits":
         binary = faiss.IndexBinaryFlat(8 * database.shape[1])
         binary.add(database)
-        return {"Faiss": lambda queries: binary.search(queries, K)[0]}
+        return lambda queries: binary.search(queries, K)[0]
     number = faiss.METRIC_L2 if metric == "l2" else faiss.METRIC_INNER_PRODUCT
     if kind == "float32":
-        def flat(queries: Any, threshold: int) -> Any:
-            faiss.cvar.distance_compute_blas_threshold = threshold
-            return faiss.knn(queries, database, K, number)[0]
-
-        return {"Faiss": lambda queries: flat(queries, 2**30), "Faiss BLAS": lambda queries: flat(queries, 0)}
+        return lambda queries: faiss.knn(queries, database, K, number)[0]
     quantizer = faiss.ScalarQuantizer.QT_fp16 if kind == "float16" else faiss.ScalarQuantizer.QT_8bit_direct_signed
     index = faiss.IndexScalarQuantizer(database.shape[1], quantizer, number)
     index.add(database.astype("float32"))
-    return {"Faiss": lambda queries: index.search(queries.astype("float32"), K)[0]}
+    return lambda queries: index.search(queries.astype("float32"), K)[0]
 
 
 def make_searches(kind: str, metric: Any, database: Any) -> dict[str, Search]:
@@ -69,8 +64,8 @@ def make_searches(kind: str, metric: Any, database: Any) -> dict[str, Search]:
         distances = usearch.index.search(database, queries, K, their_metric, exact=True, threads=1).distances.reshape(-1, K)
         return 1 - distances if metric == "dot" else distances
 
-    return {"SpiralTorch": lambda queries: st.nearest(queries, database, K, metric).values, **faiss_searches(kind, metric, database),
-            "USearch": by_usearch, "SimSIMD": by_simsimd}
+    return {"SpiralTorch": lambda queries: st.nearest(queries, database, K, metric).values, "faiss": faiss_search(kind, metric, database),
+            "SimSIMD": by_simsimd, "USearch": by_usearch}
 
 
 def main() -> None:
@@ -82,8 +77,8 @@ def main() -> None:
     parser.add_argument("--metric", choices=["l2", "dot"], default="dot", help="bits always use hamming")
     parser.add_argument("--seconds", type=float, default=1, help="after which no other round of a case begins")
     options = parser.parse_args()
-    kernels = {pool["architecture"] for pool in threadpoolctl.threadpool_info() if pool["internal_api"] == "openblas"}
-    print(*(f"{name} {metadata.version(name)}," for name in ("faiss-cpu", "usearch", "simsimd")), "OpenBLAS kernels:", *sorted(kernels))
+    print_versions("faiss-cpu", "simsimd", "usearch", others=blas_kernels())
+    table, speedups = [], {}
     random = np.random.default_rng(1)
     for kind in options.types:
         metric = "hamming" if kind == "bits" else options.metric
@@ -94,10 +89,11 @@ def main() -> None:
             for name, search in searches.items():
                 if not np.allclose(search(queries[:2]), expected, rtol=1e-2):
                     sys.exit(f"{kind}: {name} finds other distances")
-            times = measure(searches, (queries,), 99, options.seconds, time.process_time)
-            best = min(taken for name, taken in times.items() if name != "SpiralTorch")
-            print(f"{kind:8}{count:5} queries:", *(f"{name} {taken * 1e3:.2f}," for name, taken in times.items()),
-                  f"speedup {best / times['SpiralTorch']:.2f}", flush=True)
+            ours, *theirs = measure_with_faiss(searches, (queries,), 99, options.seconds, time.process_time).values()
+            speedups[f"{kind}, batch of {count}"] = speedup = min(theirs) / ours
+            table.append((kind, count, *(taken * 1e3 for taken in (ours, *theirs)), speedup))
+    print_table(["Type", "Queries", "SpiralTorch (ms)", "Faiss (ms)", "SimSIMD (ms)", "USearch (ms)", "Speedup"], table)
+    print_summary(speedups)
 
 
 if __name__ == "__main__":

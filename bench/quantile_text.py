@@ -4,12 +4,14 @@
 
 usage: python3 bench/quantile_text.py [--lines N] [--groups N] [--repeats N] [--against NAME...] [--program PATH] [--table PATH]
 
-Each tool reads the file in its own process, and the results are compared. DuckDB and NumPy are imported by the interpreter that
-runs this.
+Each tool reads the file in its own process, and the results are compared. DuckDB, polars and NumPy are imported by the interpreter
+that runs this. Prints the median wall times as Markdown.
 """
 from __future__ import annotations
 
 import argparse
+import importlib.util
+import os
 import pathlib
 import random
 import shutil
@@ -20,8 +22,10 @@ import tempfile
 import time
 
 import numpy
+from report import print_summary, print_table, print_versions
 
 PERCENTS = (50, 95, 99)
+PROGRAMS = {"datamash": "datamash", "miller": "mlr"}  # the other peers are Python packages
 
 DUCKDB = """
 import duckdb, sys
@@ -30,6 +34,16 @@ duckdb.sql("set enable_progress_bar = false")
 columns = "host, " if by else ""
 rows = duckdb.sql(f"select {columns} unnest(quantile_cont(ms, [0.5, 0.95, 0.99])) from read_csv('{path}') {'group by host' if by else ''}")
 print("\\n".join(" ".join(map(str, row)) for row in rows.fetchall()))
+"""
+POLARS = """
+import polars, sys
+by, path = sys.argv[1:]
+ms, points, table = polars.col("ms"), [0.5, 0.95, 0.99], polars.scan_csv(path)
+if by:  # group_by does not accept a list of quantiles
+    query = table.group_by("host").agg(ms.quantile(q, "linear").alias(str(q)) for q in points)
+else:
+    query = table.select(ms.quantile(points, "linear")).explode("ms")
+print(query.collect().write_csv(include_header=False))
 """
 NUMPY = """
 import numpy, sys
@@ -47,7 +61,7 @@ else:
 
 
 def commands(program: str, path: str, by: bool) -> dict[str, list[str]]:
-    """What each contender is run as. The first is the one that the others are compared with."""
+    """Return the command line of every installed tool."""
     found = {"spiraltorch": [program, "quantile", "-p", ",".join(map(str, PERCENTS)), "--column", "ms", path]}
     if by:
         found["spiraltorch"] += ["--by", "host"]
@@ -57,8 +71,8 @@ def commands(program: str, path: str, by: bool) -> dict[str, list[str]]:
     if shutil.which("mlr"):
         found["miller"] = ["mlr", "--icsv", "--onidx", "stats1", "-i", "-a", ",".join(f"p{percent}" for percent in PERCENTS), "-f", "ms",
                            *(["-g", "host"] if by else []), path]
-    for name, text in (("duckdb", DUCKDB), ("numpy", NUMPY)):
-        if subprocess.run([sys.executable, "-c", f"import {name}"], capture_output=True, check=False).returncode == 0:
+    for name, text in (("duckdb", DUCKDB), ("polars", POLARS), ("numpy", NUMPY)):
+        if importlib.util.find_spec(name):
             found[name] = [sys.executable, "-c", text, "by" if by else "", path]
     return found
 
@@ -69,7 +83,7 @@ def run(name: str, command: list[str], path: str) -> tuple[float, list[float]]:
     with open(path, "rb") as file:  # datamash reads standard input alone
         arguments = command[:-1] if name == "datamash" else command
         given = file if name == "datamash" else subprocess.DEVNULL
-        done = subprocess.run(arguments, stdin=given, capture_output=True, text=True, check=True)
+        done = subprocess.run(arguments, stdin=given, capture_output=True, text=True, check=True, env={**os.environ, "LC_ALL": "C"})
     seconds = time.perf_counter() - start
     words = done.stdout.replace(",", " ").split()
     return seconds, sorted(float(word) for word in words if word[0].isdigit())
@@ -85,8 +99,27 @@ def write_table(path: pathlib.Path, lines: int, groups: int) -> None:
             file.write("".join(f"h{host},{value:.3f}\n" for host, value in zip(hosts.tolist(), ms.tolist(), strict=True)))
 
 
+def measure(contenders: dict[str, list[str]], path: str, repeats: int) -> dict[str, float]:
+    """Return the median seconds of every tool, and exit if their results differ."""
+    seconds: dict[str, list[float]] = {name: [] for name in contenders}
+    answers: dict[str, list[float]] = {}
+    for _ in range(repeats):
+        for name in random.sample(list(contenders), len(contenders)):
+            taken, answers[name] = run(name, contenders[name], path)
+            seconds[name].append(taken)
+    for name, answer in answers.items():
+        if len(answer) != len(answers["spiraltorch"]) or not numpy.allclose(answer, answers["spiraltorch"], rtol=1e-3):
+            sys.exit(f"{name} has another result")
+    return {name: statistics.median(times) for name, times in seconds.items()}
+
+
+def program_version(name: str) -> str:
+    output = subprocess.run([PROGRAMS[name], "--version"], capture_output=True, text=True, check=True).stdout
+    return f"{name} {output.splitlines()[0].split()[-1]}"
+
+
 def main() -> None:
-    parser = argparse.ArgumentParser(description="Percentiles of a column of text, beside other programs.")
+    parser = argparse.ArgumentParser(description="Percentiles of a column of text, compared with other programs.")
     parser.add_argument("--lines", type=int, default=10_000_000)
     parser.add_argument("--groups", type=int, default=1000)
     parser.add_argument("--repeats", type=int, default=3)
@@ -98,22 +131,23 @@ def main() -> None:
         path = given.table or pathlib.Path(folder) / "table.csv"
         if not path.exists():
             write_table(path, given.lines, given.groups)
-        print(f"{given.lines} lines, {path.stat().st_size / 1e6:.0f} MB; medians of {given.repeats} in seconds")
-        for by in (False, True):
+        cases = {}
+        for case, by in (("ungrouped", False), (f"{given.groups:,} groups", True)):
             contenders = commands(given.program, str(path), by)
             if given.against is not None:
+                if missing := set(given.against) - set(contenders):
+                    parser.error(f"--against: not installed: {', '.join(sorted(missing))}")
                 contenders = {name: command for name, command in contenders.items() if name in ("spiraltorch", *given.against)}
-            seconds: dict[str, list[float]] = {name: [] for name in contenders}
-            answers: dict[str, list[float]] = {}
-            for _ in range(given.repeats):
-                for name in random.sample(list(contenders), len(contenders)):
-                    taken, answers[name] = run(name, contenders[name], str(path))
-                    seconds[name].append(taken)
-            for name, times in seconds.items():
-                ours = answers["spiraltorch"]
-                same = len(answers[name]) == len(ours) and numpy.allclose(answers[name], ours, rtol=1e-3)
-                note = "" if same else "  other answers"
-                print(f"{'--by host' if by else 'all lines':10} {name:12} {statistics.median(times):7.2f}{note}", flush=True)
+            cases[case] = measure(contenders, str(path), given.repeats)
+        megabytes = path.stat().st_size / 1e6
+    peers = list(contenders)[1:]
+    if peers:
+        print_versions(*(name for name in peers if name not in PROGRAMS),
+                       others=[program_version(name) for name in peers if name in PROGRAMS])
+    print_table([f"File of {megabytes:.0f} MB", *(f"{case.capitalize()} (s)" for case in cases)],
+                ([name, *(times[name] for times in cases.values())] for name in contenders))
+    if peers:
+        print_summary({case: min(times[name] for name in peers) / times["spiraltorch"] for case, times in cases.items()})
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Benchmarks st.quantile against numpy.quantile and numpy.sort on one row. Prints the median times of interleaved runs, and their ratios.
+"""Benchmarks st.quantile against numpy.quantile and numpy.sort on one row. Prints the median times of interleaved runs as Markdown.
 
 usage: PYTHONPATH=build/release/python python3 bench/quantiles.py [options]
 """
@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import argparse
 import importlib
-import platform
 import random
 import statistics
 import time
 from collections.abc import Callable
 
 import numpy
+from report import print_summary, print_table, print_versions
 
 spiraltorch = importlib.import_module("spiraltorch")  # of whichever build PYTHONPATH names
 
@@ -28,7 +28,7 @@ DATA: dict[str, Callable[[numpy.random.Generator, int], numpy.ndarray]] = {
 
 
 def options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(description="st.quantile beside numpy.quantile and numpy.sort, on one row.")
+    parser = argparse.ArgumentParser(description="st.quantile compared with numpy.quantile and numpy.sort, on one row.")
     parser.add_argument("--elements", type=int, default=1_000_000)
     parser.add_argument("--points", type=int, nargs="+", default=[1, 9, 99, 999], help="how many quantiles, evenly spread")
     parser.add_argument("--dtypes", nargs="+", default=["float64", "float32"])
@@ -61,16 +61,17 @@ def measure(x: numpy.ndarray, points: int, repeats: int) -> dict[str, float]:
 def main() -> None:
     given = options()
     spiraltorch.set_num_threads(given.threads)
-    print(f"spiraltorch {spiraltorch.__version__}, threads {given.threads}; NumPy {numpy.__version__}, Python {platform.python_version()}; "
-          f"{given.elements} elements, medians of {given.repeats}")
-    print(f"{'data':8} {'dtype':8} {'points':>6} {'ours, ms':>9} {'/ numpy.quantile':>17} {'/ numpy.sort':>13}")
+    print_versions("numpy")
+    table, speedups = [], {}
     for data in given.data:
         for dtype in given.dtypes:
             x = DATA[data](numpy.random.default_rng(0), given.elements).astype(dtype)
             for points in given.points:
                 times = measure(x, points, given.repeats)
-                print(f"{data:8} {dtype:8} {points:6} {times['ours']:9.2f} {times['ours'] / times['quantile']:17.2f} "
-                      f"{times['ours'] / times['sort']:13.2f}", flush=True)
+                speedups[f"{data} {dtype}, {points} quantiles"] = speedup = min(times["quantile"], times["sort"]) / times["ours"]
+                table.append((data, dtype, points, times["ours"], times["quantile"], times["sort"], speedup))
+    print_table(["Data", "dtype", "Quantiles", "SpiralTorch (ms)", "`numpy.quantile` (ms)", "`numpy.sort` (ms)", "Speedup"], table)
+    print_summary(speedups)
 
 
 if __name__ == "__main__":

@@ -2,14 +2,17 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Benchmarks st.sample with top-p against one read of the logits and the usual sort-based method, on one thread.
 
-Prints the best CPU time in milliseconds, for 16 rows of 128,000 logits from several distributions. "kept" is the number of tokens per row
-that pass top-p. The sort is PyTorch's, or NumPy's if PyTorch is not installed. Requires spiraltorch on PYTHONPATH.
+Prints the best CPU time in milliseconds, for 16 rows of 128,000 logits from several distributions. Only the sort of the usual method
+is timed: PyTorch's and NumPy's, of which the faster counts. PyTorch is optional. Requires spiraltorch on PYTHONPATH.
 """
 import argparse
+import importlib.util
 import os
 import time
 from functools import partial
 from typing import Any, Callable
+
+from report import print_summary, print_table, print_versions
 
 ROWS, TOKENS = 16, 128_000
 
@@ -31,19 +34,20 @@ def shapes(np: Any) -> dict[str, Any]:
     def by_rank(exponent: float) -> Any:
         return np.stack([random.permutation(-exponent * np.log(np.arange(1, TOKENS + 1))) for _ in range(ROWS)])
 
-    found = {"normal, spread 4": random.normal(0, 4, (ROWS, TOKENS)), "rank^-1.5": by_rank(1.5), "rank^-1.1": by_rank(1.1),
-             "normal, spread 1": random.normal(0, 1, (ROWS, TOKENS)), "uniform in 0 to 0.1": random.random((ROWS, TOKENS)) * 0.1}
+    found = {"normal, std 4": random.normal(0, 4, (ROWS, TOKENS)), "Zipf, exponent 1.5": by_rank(1.5),
+             "Zipf, exponent 1.1": by_rank(1.1), "normal, std 1": random.normal(0, 1, (ROWS, TOKENS)),
+             "uniform in 0 to 0.1": random.random((ROWS, TOKENS)) * 0.1}
     return {name: logits.astype(np.float32) for name, logits in found.items()}
 
 
-def sorting(np: Any) -> Callable[[Any], Any]:
-    """The sort that top-p is usually done by."""
-    try:
+def sorts(np: Any) -> dict[str, Callable[[Any], Any]]:
+    """Return the sort of every installed peer, by the name of its distribution."""
+    found = {"numpy": np.argsort}
+    if importlib.util.find_spec("torch"):
         import torch
-    except ImportError:
-        return lambda logits: np.argsort(logits)
-    torch.set_num_threads(1)
-    return lambda logits: torch.sort(torch.from_numpy(logits), descending=True)
+        torch.set_num_threads(1)
+        found["torch"] = lambda logits: torch.sort(torch.from_numpy(logits), descending=True)
+    return found
 
 
 def main() -> None:
@@ -56,14 +60,18 @@ def main() -> None:
     import numpy as np
 
     import spiraltorch as st
-    sort = sorting(np)
-    print(f"{'logits':20}{'kept':>9}{'read':>9}{'sample':>9}{'sort':>9}   reads  times the sort's speed")
+    peers, table, speedups = sorts(np), [], {}
+    print_versions(*peers)
     for name, logits in shapes(np).items():
         kept = st.candidates(logits, top_p=options.top_p).counts.mean()
         read = least(logits.view(np.uint32).max, options.rounds)
         sample = least(partial(st.sample, logits, top_p=options.top_p, seed=1), options.rounds)
-        by_sort = least(partial(sort, logits), 2)
-        print(f"{name:20}{kept:9.0f}{read:9.2f}{sample:9.2f}{by_sort:9.0f}{sample / read:8.1f}{by_sort / sample:9.0f}", flush=True)
+        by_sort = [least(partial(sort, logits), 2) for sort in peers.values()]
+        speedups[name] = min(by_sort) / sample
+        table.append((name, round(kept), read, sample, *by_sort, speedups[name]))
+    print_table(["Logits", "Tokens kept per row", "One read (ms)", "`st.sample` (ms)", *(f"{name} sort (ms)" for name in peers), "Speedup"],
+                table)
+    print_summary(speedups)
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 import numpy as np
+from report import print_slower, print_table, print_versions
 from sampling import least
 
 import spiraltorch as st
@@ -30,12 +31,15 @@ def main() -> None:
     times = random.lognormal(3, 1, count)
     data = {"lognormal, float64": times, "lognormal, float32": times.astype("f4"), "lognormal, float16": times.astype("f2"),
             "lognormal, int32": times.astype("i4"), "normal, float64": random.normal(size=count)}
-    print(f"{'elements':20}{'add':>7}{'NumPy':>7}{'bytes':>8}{'error':>9}")
+    print_versions("numpy")
+    table = []
     for name, x in data.items():
         sketch, exact = sketch_of(x), np.quantile(x.astype("f8"), Q)
         error = np.max(np.abs(sketch.quantile(Q) - exact) / np.maximum(np.abs(exact), 1e-300))
         ours, theirs = least(partial(sketch_of, x), 7), least(partial(np.quantile, x, Q), 2)
-        print(f"{name:20}{ours * 1e6 / count:7.1f}{theirs * 1e6 / count:7.1f}{len(sketch.bytes()):8}{error:9.5f}", flush=True)
+        table.append((name, ours * 1e6 / count, theirs * 1e6 / count, len(sketch.bytes()), error))
+    print_table(["Data", "`add` (ns)", "`numpy.quantile` (ns)", "Serialized bytes", "Relative error"], table)
+    print_slower((name, theirs / ours) for name, ours, theirs, *_ in table)
 
 
 if __name__ == "__main__":

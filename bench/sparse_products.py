@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Times the top 10 of each row of a sparse product on one thread, beside sparse_dot_topn, and prints a Markdown table.
+"""Times the top 10 of each row of a sparse product on one thread, compared with sparse_dot_topn, and prints a Markdown table.
 
 A speedup is the peer's time divided by SpiralTorch's. Times are the least CPU time of interleaved runs. Every result is checked.
 
@@ -10,12 +10,11 @@ from __future__ import annotations
 
 import argparse
 import importlib
-import importlib.metadata
-import statistics
 import sys
 from typing import Any
 
 import numpy as np
+from report import print_summary, print_table, print_versions
 from selection import sample
 
 st = importlib.import_module("spiraltorch")
@@ -48,21 +47,18 @@ def main() -> None:
     parser = argparse.ArgumentParser(allow_abbrev=False, description=(__doc__ or "").rpartition("usage:")[0])
     parser.add_argument("--repeats", type=int, default=4)
     repeats = max(parser.parse_args().repeats, 1)
-    try:
-        print(f"SpiralTorch {st.__version__}, sparse_dot_topn {importlib.metadata.version('sparse_dot_topn')}\n")
-    except importlib.metadata.PackageNotFoundError:
-        sys.exit("the peer is missing: pip install sparse_dot_topn")
+    print_versions("sparse_dot_topn")
     st.set_num_threads(1)
-    print("| Nonzero | Rows | dtype | SpiralTorch (ms) | sparse_dot_topn (ms) | Speedup |\n|---|---|---|---|---|---|")
-    speedups = []
+    table, speedups = [], {}
     for dtype in ("float32", "float64"):
         for density, rows, per_row in CASES:
             a = random_matrix(rows, TERMS, per_row, dtype, 0)
             b = random_matrix(TERMS, COLUMNS, -np.log1p(-density) * COLUMNS / per_row, dtype, 1)
             ours, theirs = measure(a, b, repeats)
-            speedups.append(theirs / ours)
-            print(f"| {100 * density:g}% | {rows:,} | {dtype} | {ours * 1e3:.1f} | {theirs * 1e3:.1f} | {speedups[-1]:.1f} |", flush=True)
-    print(f"\ngeometric mean {statistics.geometric_mean(speedups):.1f}")
+            speedups[f"{100 * density:g}% nonzero, {dtype}"] = theirs / ours
+            table.append((f"{100 * density:g}%", rows, dtype, ours * 1e3, theirs * 1e3, theirs / ours))
+    print_table(["Nonzero", "Rows", "dtype", "SpiralTorch (ms)", "sparse_dot_topn (ms)", "Speedup"], table)
+    print_summary(speedups)
 
 
 if __name__ == "__main__":

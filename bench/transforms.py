@@ -6,22 +6,30 @@ Prints the median time for 28 transforms: large batches, long signals, a prime l
 SciPy are called from Python and allocate each result; FFTW writes to preallocated arrays. Every result is checked against SciPy's.
 
 FFTW is skipped if it is not installed (Debian: libfftw3-3). Its planning takes a minute or two; --wisdom caches the plans for later runs.
+
+With --from-c, compiles beside_fftw.c and prints its times for short transforms instead. This needs libfftw3-dev and the shared library.
 """
 import argparse
 import ctypes
 import ctypes.util
 import math
+import os
 import statistics
+import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any
 
 import numpy
 import scipy.fft
+from report import geometric_mean, number, print_summary, print_table, print_versions
 
 import spiraltorch.fft
 
+ROOT = Path(__file__).resolve().parents[1]
 CELLS = [((64, 512), (1,)), ((4, 16384), (1,)), ((1 << 20,), (0,)), ((100003,), (0,)), ((512, 512), (0, 1)),
          ((128, 128, 128), (0, 1, 2)), ((4096, 256), (0,))]
 
@@ -40,6 +48,12 @@ class FFTW:
         self.library = ctypes.CDLL(name) if name else None
         if self.library and self.wisdom:
             self.call("import_wisdom_from_filename")(self.wisdom)
+
+    def version(self) -> list[str]:
+        """Return the version with its SIMD extensions, or nothing if FFTW is not installed."""
+        if not self.library:
+            return []
+        return [ctypes.string_at(ctypes.addressof(ctypes.c_char.in_dll(self.library, f"{self.prefix}_version"))).decode()]
 
     def call(self, name: str, result: Any = ctypes.c_int) -> Any:
         function = getattr(self.library, f"{self.prefix}_{name}")
@@ -93,15 +107,38 @@ def measure(name: str, numbers: Any, axes: Sequence[int], fftw: FFTW, seconds: f
     return time_in_turns(calls, seconds) + [math.nan] * (not fftw.library)
 
 
+def report_from_c() -> None:
+    """Print the times of beside_fftw.c for short rows and single short transforms."""
+    build = Path(os.environ.get("ST_BUILD", ROOT / "build/release")).resolve()
+    with tempfile.TemporaryDirectory() as folder:
+        program = Path(folder, "beside_fftw")
+        subprocess.run(["cc", "-O2", ROOT / "bench/beside_fftw.c", f"-I{ROOT}/include", build / "libspiraltorch.so", f"-Wl,-rpath,{build}",
+                        "-lfftw3", "-lfftw3f", "-lm", "-o", program], check=True)
+        output = "".join(subprocess.check_output([program, group], text=True) for group in ("rows", "single"))
+    cells: dict[str, dict[str, str]] = {}
+    speedups = {}
+    for line in output.splitlines():
+        if line.startswith(("rows", "single")):
+            _, dtype, form, shape, *_, ours, theirs, _ = line.replace(",", "").split()
+            speedups[f"{dtype} {form} of shape {shape}"] = speedup = float(theirs) / float(ours)
+            cells.setdefault(shape, {})[f"{dtype} {form}"] = f"{number(speedup)}x ({number(float(ours))} µs)"
+    print_versions(others=FFTW(True, None).version())
+    print_table(["Shape", *next(iter(cells.values()))], ([shape, *values.values()] for shape, values in cells.items()))
+    print_summary(speedups)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seconds", type=float, default=1, help="for each transform")
     parser.add_argument("--only", default="", help="those whose line has these letters, such as 'float64' or '512x512'")
     parser.add_argument("--wisdom", help="where FFTW's plans are kept between runs, in two files that begin so")
+    parser.add_argument("--from-c", action="store_true", help="time short transforms from C instead")
     arguments = parser.parse_args()
+    if arguments.from_c:
+        report_from_c()
+        return
     random = numpy.random.default_rng(1)
-    ratios = []
-    print(f"{'':36} {'ours us':>10} {'SciPy us':>10} {'FFTW us':>10} {'of SciPy':>9} {'of FFTW':>8}")
+    table = []
     peers = {False: FFTW(False, arguments.wisdom), True: FFTW(True, arguments.wisdom)}
     for dtype in ("f4", "c8", "f8", "c16"):
         peer = peers[dtype in ("f8", "c16")]
@@ -111,13 +148,14 @@ def main() -> None:
                 continue
             numbers = (random.standard_normal(shape) + 1j * random.standard_normal(shape)).astype("c16")
             numbers = (numbers if dtype[0] == "c" else numbers.real).astype(dtype)
-            times = measure(name, numbers, axes, peer, arguments.seconds)
-            ratios.append((times[0] / times[1], times[0] / times[2]))
-            print(f"{name:36} {times[0] * 1e6:10.1f} {times[1] * 1e6:10.1f} {times[2] * 1e6:10.1f} "
-                  f"{ratios[-1][0]:9.2f} {ratios[-1][1]:8.2f}", flush=True)
-    if ratios:
-        means = [math.exp(statistics.fmean(math.log(pair[i]) for pair in ratios)) for i in range(2)]
-        print(f"{'geometric mean':36} {'':32} {means[0]:9.2f} {means[1]:8.2f}")
+            ours, by_scipy, by_fftw = measure(name, numbers, axes, peer, arguments.seconds)
+            table.append((name, ours * 1e6, by_scipy * 1e6, by_fftw * 1e6, float(numpy.nanmin([by_scipy, by_fftw])) / ours))
+    if not table:
+        parser.error(f"--only: no transform has {arguments.only!r} in its name")
+    print_versions("scipy", others=peers[True].version())
+    print_table(["Transform", "SpiralTorch (µs)", "SciPy (µs)", "FFTW (µs)", "Speedup"], table)
+    print(f"Speedup over SciPy: geometric mean {number(geometric_mean(row[2] / row[1] for row in table))}x.")
+    print_summary((row[0], row[-1]) for row in table)
 
 
 if __name__ == "__main__":

@@ -1,0 +1,16 @@
+#!/bin/sh
+# SPDX-License-Identifier: AGPL-3.0-or-later
+# javascript.sh - builds the npm package, installs its peers, and prints the results of browser.mjs and browser_threads.mjs as Markdown.
+# The first build takes several minutes. The peers are installed in $ST_BENCH_DATA/javascript, by default under build/bench/data.
+set -eu
+cd "$(dirname "$0")/.."
+peers=${ST_BENCH_DATA:-$PWD/build/bench/data}/javascript
+mkdir -p "$peers"
+
+tools/build_web.sh >&2
+npm install --prefix "$peers" --save-exact --ignore-scripts --no-audit --no-fund \
+    onnxruntime-web@1.31.1 @tensorflow/tfjs@4.22.0 @tensorflow/tfjs-backend-wasm@4.22.0 >&2
+
+node bench/browser.mjs "$peers"
+printf '## Threads\n\n'
+node bench/browser_threads.mjs
