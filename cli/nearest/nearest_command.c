@@ -126,6 +126,7 @@ static st_status search_block(st_nearest_search *search, const st_input_block *b
 }
 
 static int check_rows(const wish *want, const st_input *database, int64_t rows) {
+    if (rows == 0) return st_cli_fail(name, "%s has no vectors to search", database->name);
     if (with_rows(want, rows).k <= rows) return ST_CLI_OK;
     return st_cli_usage(name, "-k: %lld, but %s has %lld rows", (long long)want->k, database->name, (long long)rows);
 }
@@ -227,6 +228,7 @@ static int is_index(const char *path) {
 static int check_index(const wish *want, const st_input *queries, const st_index_info *info) {
     if (want->has_metric && want->metric != info->metric)
         return st_cli_usage(name, "--metric: %s is an index for %s; leave it out", want->database, metrics[info->metric]);
+    if (info->count == 0) return st_cli_fail(name, "%s has no vectors to search", want->database);
     if (want->k > info->count)
         return st_cli_usage(name, "-k: %lld, but %s has %lld vectors", (long long)want->k, want->database, (long long)info->count);
     if (cols_of(queries) != info->cols)

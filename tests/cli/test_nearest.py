@@ -101,3 +101,11 @@ def test_hamming(tmp_path):
     np.save(tmp_path / "bits.npy", np.array([[0, 0], [255, 1], [3, 0]], "u1"))
     found = answer("nearest", "-k", 2, "--metric", "hamming", tmp_path / "bits.npy", tmp_path / "bits.npy")
     assert found["indices"] == [[0, 2], [1, 2], [2, 0]] and found["values"] == [[0, 2], [0, 7], [0, 2]]
+
+
+@pytest.mark.parametrize("k", [[], ["-k", 1]], ids=["default", "given"])
+def test_an_empty_database_is_named(tmp_path, k):
+    np.save(tmp_path / "queries.npy", np.ones((1, 3), "f4"))
+    np.save(tmp_path / "empty.npy", np.ones((0, 3), "f4"))
+    for database in (tmp_path / "empty.npy", ROOT / "tests/cli/empty.index"):
+        assert f"{database.name} has no vectors" in error("nearest", *k, tmp_path / "queries.npy", database, status=1)
