@@ -260,11 +260,11 @@ def trimmed_mean(
     nan: _NanUse = "propagate", device: str | None = "auto", axis: int | None = ..., keepdims: bool = ...,
 ) -> Any: ...
 def nearest(
-    queries: _Exporter | _Buffer | _Viewed, database: _Exporter | _Buffer | _Viewed, k: int,
+    queries: _Exporter | _Buffer | _Viewed | Sequence[Any], database: _Exporter | _Buffer | _Viewed | Sequence[Any], k: int,
     metric: Literal["l2", "dot", "cosine", "hamming"] = "l2", *, search: Any = None, leave_out: Any = None, device: str | None = None,
 ) -> TopK[Any]: ...
 def within(
-    queries: _Exporter | _Buffer | _Viewed, database: _Exporter | _Buffer | _Viewed, radius: float,
+    queries: _Exporter | _Buffer | _Viewed | Sequence[Any], database: _Exporter | _Buffer | _Viewed | Sequence[Any], radius: float,
     metric: Literal["l2", "dot", "cosine", "hamming"] = "l2", *, search: Any = None, leave_out: Any = None,
 ) -> Band[Any]: ...
 def product_topk(

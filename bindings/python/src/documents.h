@@ -188,20 +188,19 @@
 #define ST_PY_DOC_NEAREST                                                                                                        \
     "nearest(queries, database, k, metric='l2', *, search=None, leave_out=None, device=None)\n"                                  \
     "--\n\n"                                                                                                                     \
-    "The k nearest rows of a database for each query, exactly.\n\n"                                                              \
-    "queries, database: floats, or integers of up to 32 bits, with a row for each vector; arrays as in topk. One query may\n"    \
-    "    have one axis.\n"                                                                                                       \
-    "metric: 'l2' (squared distance, least first), 'dot' or 'cosine' (similarity, greatest first; 0 for a row of zeros), or\n"   \
-    "    'hamming' (differing bits, least first) for bits that are packed into uint8 or int8, as by numpy.packbits.\n"           \
-    "search: the rows to look at, None for all. leave_out: those not to look at. Both as numbers, as a mask of booleans, as a\n" \
-    "    list of either for each query, or as a CSR matrix of shape (queries, rows), whose stored entries name the rows.\n"      \
-    "    leave_out=numpy.arange(n)[:, None] leaves out each row of a database itself.\n"                                         \
+    "Find the exact k nearest rows of a database for each query.\n\n"                                                            \
+    "queries, database: floats, or integers of up to 32 bits, with one row per vector; arrays as in topk, or lists of numbers,\n"\
+    "    which are read as float64 (as bytes for 'hamming'). A single query may have one axis.\n"                                \
+    "metric: 'l2' (squared distance, smallest first), 'dot' or 'cosine' (similarity, largest first; 0 for a zero vector), or\n"  \
+    "    'hamming' (differing bits, smallest first) for bits that are packed into uint8 or int8, as by numpy.packbits.\n"        \
+    "search: the rows to search, or None for all. leave_out: the rows to exclude. Both take indices, a boolean mask, a list\n"   \
+    "    with one of these per query, or a CSR matrix of shape (queries, rows), whose stored entries name the rows.\n"           \
+    "    leave_out=numpy.arange(n)[:, None] excludes each query itself when a database is searched for its own rows.\n"          \
     "device: a GPU, such as 'cuda' or 'wgpu:0', that filters the rows; the results do not change. Each call uploads the\n"       \
     "    database; an Index keeps it on the device. None, 'cpu' and 'auto' use only the CPU.\n\n"                                \
-    "Returns TopK(values, indices), float64 and int64, k for each query, nearest first. Values are sums in double precision,\n"  \
-    "and by these they are ranked: equal ones lowest index first, NaN last, the same on every machine and for every number of\n" \
-    "threads. Where there are fewer than k rows, the others are index -1 and value nan.\n"                                       \
-    "The distances of all pairs are never held. Raises what topk raises.\n\n"                                                    \
+    "Returns TopK(values, indices), float64 and int64, k per query, nearest first. Rows are ranked by sums in double\n"          \
+    "precision. Ties go to the lowest index, and NaN ranks last, on every machine and for any number of threads. If fewer than\n"\
+    "k rows match, results are padded with index -1 and value NaN. The distance matrix is never stored. Errors are as in topk.\n\n"\
     ">>> import numpy, spiraltorch\n"                                                                                            \
     ">>> database = numpy.array([[0, 0], [3, 4], [1, 1], [3, 4]], dtype='float32')\n"                                            \
     ">>> values, indices = spiraltorch.nearest(database[1], database, 3)\n"                                                      \

@@ -236,3 +236,39 @@ def test_leaving_out_a_result_gives_the_next_page(ids):
     everything = index.search(queries, 8)
     assert_same(index.search(queries, 4, leave_out=everything.ids[:, :4]), [part[:, 4:] for part in everything])
     assert np.isnan(index.search(queries, 1, leave_out=everything.ids).values).all()
+
+
+def test_nearest_and_within_take_lists():
+    queries = VECTORS[:3].astype("float64") / 3
+    wanted = st.nearest(queries, VECTORS, 4)
+    for found in (st.nearest(queries.tolist(), VECTORS, 4), st.nearest(list(queries), tuple(VECTORS.tolist()), 4)):
+        assert isinstance(found.indices, np.ndarray)
+        assert_same(found, wanted)
+    assert_same(st.nearest(queries[1].tolist(), VECTORS, 4), (wanted.values[1], wanted.indices[1]))
+    assert st.nearest(queries.tolist(), st.tensor(VECTORS), 4).indices.tolist() == wanted.indices.tolist()
+    assert st.within([0, 0], [[3, 4], [1, 1]], 2).indices.tolist() == [1]
+    assert st.nearest([255], [[0], [127]], 2, "hamming").values.tolist() == [1, 8]
+    assert st.nearest([-1], np.array([[0], [127]], "int8"), 2, "hamming").values.tolist() == [1, 8]
+    with pytest.raises(ValueError, match="database: vector 1 has 1 numbers"):
+        st.nearest([0, 0], [[1, 2], [3]], 1)
+
+
+MASK = np.array([[0, 0, 1, 0], [0, 0, 0, 1]])
+POINTS = np.eye(4, dtype="float32")
+FILTERED = {
+    "nearest": lambda rows: st.nearest(POINTS[:2], POINTS, 4, leave_out=rows).indices,
+    "within": lambda rows: st.within(POINTS[:2], POINTS, 9, search=rows).indices,
+    "index": lambda rows: st.Index(POINTS).search(POINTS[:2], 4, leave_out=rows).ids,
+    "candidates": lambda rows: st.candidates(POINTS[:2], leave_out=rows).tokens,
+}
+
+
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("name", FILTERED)
+def test_a_mask_of_integers_warns(name):
+    wanted = FILTERED[name]([0, 1])
+    FILTERED[name]([[0, 1, 1, 2], [0, 1, 1, 0]])
+    for mask in (MASK, MASK.astype("uint8"), MASK.tolist(), MASK[0]):
+        with pytest.warns(UserWarning, match="looks like a mask.*for a mask, pass") as caught:
+            np.testing.assert_array_equal(FILTERED[name](mask), wanted)
+        assert caught[0].filename == __file__

@@ -7,7 +7,7 @@ import operator
 
 from .. import _engine
 from .._core.exports import set_module
-from .inputs import is_sparse, lists_per_query, read_ids, read_list
+from .inputs import as_array, is_sparse, lists_per_query, read_ids, read_list, warn_of_integer_mask
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
@@ -24,15 +24,6 @@ else:
     Neighbours = namedtuple("Neighbours", "values ids")
     Neighbours.__doc__ = "The result of Index.search: the distances or similarities (values) and the ids of each query's neighbors."
     Neighbours.__module__ = "spiraltorch"
-
-
-def _as_array(found: Any) -> Any:
-    """Convert to a NumPy array if NumPy is installed."""
-    try:
-        import numpy
-    except ImportError:
-        return found
-    return numpy.asarray(found)
 
 
 def _plain(vectors: Any) -> Any:
@@ -125,9 +116,9 @@ class Index:
             raise TypeError("ids: a set has no order; give a list, in the order of the vectors")
         given = None if ids is None else read_ids(ids, "ids")
         if _is_list(vectors) and not vectors and (given is None or len(given) == 0):
-            return [] if _engine.index_info(self._index)[2] else _as_array(array.array("q"))
+            return [] if _engine.index_info(self._index)[2] else as_array(array.array("q"))
         added = _engine.index_add(self._index, self._vectors(vectors, "vectors"), given, replace)
-        return given if isinstance(given, list) else _as_array(added) if _is_list(vectors) else added
+        return given if isinstance(given, list) else as_array(added) if _is_list(vectors) else added
 
     def remove(self, ids: Any) -> int:
         """Remove the vectors with the given id or ids, and return how many were removed. Unknown ids are ignored."""
@@ -164,7 +155,7 @@ class Index:
         filters = self._filter(index, search, "search"), self._filter(index, leave_out, "leave_out")
         values, ids = _engine.index_search(index, self._vectors(queries, "queries"), k, *filters, self._gpu)
         if _is_list(queries):
-            values, ids = _as_array(values), _as_array(ids)
+            values, ids = as_array(values), as_array(ids)
         return Neighbours(values, self._names(index, ids) if has_names else ids)
 
     def device_stats(self) -> dict[str, int]:
@@ -185,7 +176,7 @@ class Index:
         found = self._find(id)
         if found is None:
             raise KeyError(id)
-        return _as_array(found)
+        return as_array(found)
 
     def __iter__(self) -> NoReturn:  # else Python would ask for index[0], index[1] and so on
         raise TypeError("an Index has no list of its ids; iterate over your own table of them")
@@ -239,12 +230,18 @@ class Index:
         """Convert `search` or `leave_out` to None, a filter's handle, a sparse matrix, integer ids, or a list of those per query."""
         if isinstance(given, IndexFilter):
             return given._handle
-        if is_sparse(given) and _engine.index_info(index)[2]:
+        if given is None:
+            return None
+        _, _, has_names, count, _ = _engine.index_info(index)
+        if is_sparse(given) and has_names:
             raise TypeError(f"{name}: the columns of a sparse matrix are numbers, and the ids of this index are text")
-        if given is None or is_sparse(given):
+        if is_sparse(given):
             return given
         lists = lists_per_query(given)
-        return self._numbers(index, given, name) if lists is None else [self._numbers(index, ids, name) for ids in lists]
+        numbers = [self._numbers(index, ids, name) for ids in lists or [given]]
+        if not has_names:
+            warn_of_integer_mask(numbers, name, count)
+        return numbers if lists else numbers[0]
 
     def _names(self, index: Any, ids: Any) -> Any:
         names = _engine.index_names(index, ids)

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Converts the ids and vectors that an Index is given, without importing NumPy."""
+"""Converts the ids and vectors that a search is given. NumPy is not required."""
 from __future__ import annotations
 
 import array
 import math
 import operator
 import sys
+import warnings
 
 TYPE_CHECKING = False  # avoids importing typing
 if TYPE_CHECKING:
@@ -60,6 +61,13 @@ def read_ids(given: Any, name: str, skips_none: bool = False) -> Any:
                          f'numpy.asarray({name}, "uint64").view("int64")') from None
 
 
+def warn_of_integer_mask(lists: list[Any], name: str, count: int) -> None:
+    """Warn if lists of integer ids look like masks: each has an entry for all `count` vectors, and only zeros and ones."""
+    if all(len(ids) >= max(count, 3) and all(0 <= number <= 1 for number in ids) for ids in lists):
+        fix = f"scipy.sparse.csr_array({name})" if len(lists) > 1 else f"numpy.flatnonzero({name})"
+        warnings.warn(f"{name}: looks like a mask, but integers are read as ids, here only 0 and 1; for a mask, pass {fix}", stacklevel=4)
+
+
 def lists_per_query(given: Any) -> list[Any] | None:
     """Return the rows of a 2-D array, or the items of a list of collections. Return None for a single list of ids."""
     if getattr(given, "ndim", None) == 2:
@@ -111,3 +119,18 @@ def read_list(given: Any, name: str, dtype: str) -> memoryview:
     view: Any = memoryview(flat).cast("B")
     result: memoryview = view.cast(flat.typecode, (len(rows), len(rows[0])) if is_matrix else (len(flat),))
     return result
+
+
+def as_array(found: Any) -> Any:
+    """Convert to a NumPy array if NumPy is installed."""
+    try:
+        import numpy
+    except ImportError:
+        return found
+    return numpy.asarray(found)
+
+
+def list_as_array(given: Any, name: str, metric: str, other: Any) -> Any:
+    """Convert a list argument of nearest or within: to float64, or for Hamming distances to bytes with the signedness of `other`."""
+    is_signed = str(getattr(other, "dtype", "")).rpartition(".")[2] == "int8"
+    return as_array(read_list(given, name, "float64" if metric != "hamming" else "int8" if is_signed else "uint8"))

@@ -6,7 +6,8 @@ import array
 
 from .. import _engine
 from .._core.exports import set_module
-from .._search.index import _as_array, _plain
+from .._search.index import _plain
+from .._search.inputs import as_array
 
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
@@ -73,7 +74,7 @@ class QuantileSketch:
         Returns a float for a scalar q, or a float64 array (NumPy's, if installed) for a sequence. Raises ValueError if the sketch is empty.
         """
         found = _engine.sketch_quantiles(self._sketch, q, method, nan)
-        return found if isinstance(found, float) else _as_array(found)
+        return found if isinstance(found, float) else as_array(found)
 
     def bytes(self) -> builtins.bytes:
         """Serialize the sketch, in 2 to 4 bytes per nonempty bin. The format is portable, and later releases can read it."""

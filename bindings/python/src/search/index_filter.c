@@ -320,6 +320,18 @@ int st_py_pick(st_py_state *state, PyObject *given, const st_py_pickable *from, 
     return is_collection(given) ? add_one(state, given, from, picked) : read_array(state, given, from, picked);
 }
 
+int st_py_warn_of_integer_mask(const st_py_pickable *from, const st_py_picked *picked) {
+    const int64_t lists = picked->is_for_each ? from->batch : 1;
+    /* With up to two candidates, such a list is also an ordinary list of indices. */
+    if (from->length <= 2 || picked->count == 0 || picked->count / lists != from->length) return 0;
+    for (int64_t i = 0; i < picked->count; i++)
+        if (picked->numbers[i] != 0 && picked->numbers[i] != 1) return 0;
+    return PyErr_WarnFormat(PyExc_UserWarning, 1,
+                            "%s: looks like a mask, but integers are read as indices, here only 0 and 1; for a mask, pass booleans, "
+                            "such as numpy.asarray(%s, bool)",
+                            from->name, from->name);
+}
+
 /* The shape of a list of numbers, or of lists that were read one after the other. */
 static int shape_list(const char *name, const st_py_picked *picked, int64_t length, int32_t *dims, int64_t *shape) {
     int64_t before = 0;

@@ -32,6 +32,12 @@ typedef struct st_py_picked {
 int st_py_pick(st_py_state *state, PyObject *given, const st_py_pickable *from, st_py_picked *picked);
 void st_py_picked_free(st_py_picked *picked);
 
+/*
+ * Warns if the indices look like a mask of integers: every list has `length` entries, all of them 0 or 1. They remain indices. Returns 0,
+ * or -1 if the warning was raised as an exception.
+ */
+int st_py_warn_of_integer_mask(const st_py_pickable *from, const st_py_picked *picked);
+
 /* Whether an object is one of SciPy's sparse matrices or arrays, in any format. */
 int st_py_is_sparse(PyObject *given);
 

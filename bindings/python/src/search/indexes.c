@@ -82,6 +82,15 @@ static int read_ids(PyObject *given, id_list *list) {
     return 0;
 }
 
+/* Parses the arguments (handle, ids). Returns NULL with an exception on failure. Call drop_ids in either case. */
+static st_index *read_index_and_ids(PyObject *arguments, PyObject **handle, id_list *list) {
+    PyObject *ids;
+    *list = (id_list){.ids = NULL};
+    if (!PyArg_ParseTuple(arguments, "OO", handle, &ids)) return NULL;
+    st_index *index = st_py_handle_object(*handle, type);
+    return index != NULL && read_ids(ids, list) == 0 ? index : NULL;
+}
+
 /* ---- changes ---------------------------------------------------------------------------------------------------------------------- */
 
 static PyObject *open_index(PyObject *module, PyObject *arguments) {
@@ -179,12 +188,10 @@ static PyObject *add(PyObject *module, PyObject *arguments) {
 }
 
 static PyObject *remove_ids(PyObject *module, PyObject *arguments) {
-    PyObject *handle, *ids, *result = NULL;
+    PyObject *handle, *result = NULL;
     id_list list;
-    if (!PyArg_ParseTuple(arguments, "OO", &handle, &ids)) return NULL;
-    st_index *index = st_py_handle_object(handle, type);
-    if (index == NULL) return NULL;
-    if (read_ids(ids, &list) == 0) {
+    st_index *index = read_index_and_ids(arguments, &handle, &list);
+    if (index != NULL) {
         int64_t removed = 0;
         st_status status;
         Py_BEGIN_ALLOW_THREADS status = st_index_remove(index, list.ids, list.count, &removed);
@@ -303,12 +310,10 @@ static PyObject *search(PyObject *module, PyObject *arguments) {
 }
 
 static PyObject *make_filter(PyObject *module, PyObject *arguments) {
-    PyObject *handle, *ids, *result = NULL;
+    PyObject *handle, *result = NULL;
     id_list list;
-    if (!PyArg_ParseTuple(arguments, "OO", &handle, &ids)) return NULL;
-    st_index *index = st_py_handle_object(handle, type);
-    if (index == NULL) return NULL;
-    if (read_ids(ids, &list) == 0) {
+    st_index *index = read_index_and_ids(arguments, &handle, &list);
+    if (index != NULL) {
         st_index_filter *filter;
         const st_status status = st_index_filter_open(index, list.ids, list.names, list.count, &filter);
         result =

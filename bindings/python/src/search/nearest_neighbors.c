@@ -135,21 +135,20 @@ typedef struct given {
 static int pick_rows(st_py_state *state, search *made, const given *from) {
     st_nearest_request *request = &made->request;
     st_py_pickable rows = {.name = "search", .each = "query", .batch = request->queries, .length = request->rows};
-    if (st_py_pick(state, from->search, &rows, &made->search) < 0) return -1;
+    if (st_py_pick(state, from->search, &rows, &made->search) < 0 || st_py_warn_of_integer_mask(&rows, &made->search) < 0) return -1;
     rows.name = "leave_out";
-    if (st_py_pick(state, from->leave_out, &rows, &made->leave_out) < 0) return -1;
+    if (st_py_pick(state, from->leave_out, &rows, &made->leave_out) < 0 || st_py_warn_of_integer_mask(&rows, &made->leave_out) < 0)
+        return -1;
     describe_list(made, &made->search, &request->search, &request->search_count, &made->options.search_ends);
     describe_list(made, &made->leave_out, &request->leave_out, &request->leave_out_count, &made->options.leave_out_ends);
     return 0;
 }
 
-/* Reads all that nearest and within share, and has `make` answer the call. */
-static PyObject *search_for(st_py_state *state, const given *from, int64_t k, search *made,
-                            PyObject *(*make)(st_py_state *state, const search *made)) {
+typedef PyObject *answer_function(st_py_state *state, const search *made);
+
+static PyObject *search_arrays(st_py_state *state, const given *from, int32_t metric, int64_t k, search *made, answer_function *make) {
     PyObject *result = NULL;
-    int32_t metric;
-    if (st_py_read_metric(from->metric, &metric) < 0 || st_py_array_import(state, from->queries, "queries", 0, &made->queries) < 0)
-        return NULL;
+    if (st_py_array_import(state, from->queries, "queries", 0, &made->queries) < 0) return NULL;
     if (st_py_array_import(state, from->database, "database", 0, &made->database) == 0) {
         if (check_matrices(made) == 0) {
             describe(made, k);
@@ -161,6 +160,28 @@ static PyObject *search_for(st_py_state *state, const given *from, int64_t k, se
     st_py_array_release(&made->queries);
     st_py_picked_free(&made->search);
     st_py_picked_free(&made->leave_out);
+    return result;
+}
+
+/* Returns a new reference to the vectors, as an array if they are a list. Packed bits get the dtype of `other`. */
+static PyObject *convert_list(PyObject *vectors, const char *name, int32_t metric, PyObject *other) {
+    if (!PyList_Check(vectors) && !PyTuple_Check(vectors)) return Py_NewRef(vectors);
+    PyObject *arguments = Py_BuildValue("(OssO)", vectors, name, st_nearest_metric_name(metric), other);
+    PyObject *array = arguments == NULL ? NULL : st_py_call_in("spiraltorch._search.inputs", "list_as_array", arguments, NULL);
+    Py_XDECREF(arguments);
+    return array;
+}
+
+/* Reads the arguments that nearest and within share, and calls `make` for the result. */
+static PyObject *search_for(st_py_state *state, const given *from, int64_t k, search *made, answer_function *make) {
+    given arrays = *from;
+    int32_t metric;
+    if (st_py_read_metric(from->metric, &metric) < 0) return NULL;
+    arrays.queries = convert_list(from->queries, "queries", metric, from->database);
+    arrays.database = arrays.queries == NULL ? NULL : convert_list(from->database, "database", metric, from->queries);
+    PyObject *result = arrays.database == NULL ? NULL : search_arrays(state, &arrays, metric, k, made, make);
+    Py_XDECREF(arrays.database);
+    Py_XDECREF(arrays.queries);
     return result;
 }
 
