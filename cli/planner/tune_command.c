@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* tune_command.c - the command `spiraltorch tune`: its options, its budget, what is kept on the way, and what it says at the end. */
+/* tune_command.c - the tune command: its options, time budget, checkpoints and final report. */
 #include <errno.h>
 #include <math.h>
 #include <stdio.h>
@@ -16,26 +16,27 @@
 #include "support/paths.h"
 
 static const char about[] =
-    "Measures which plans are fastest on this machine, and writes a table that says so: for every kind,\n"
-    "dtype and number of threads, bands of rows, columns and k. The grid begins coarse, so that a short\n"
-    "budget covers everything as well, and grows finer where neighbours chose differently.\n"
-    "With a .npy FILE and -k, it measures that array instead, which takes a few seconds. Every run ends\n"
-    "with a table of the time per call before (with today's rules and table) and after tuning.\n";
+    "Measures which plans are fastest on this machine, and writes a tuning table. For each kind, dtype and\n"
+    "thread count, it measures a grid of rows, columns and k. The grid starts coarse, and is refined where\n"
+    "neighboring points have different winners. With a .npy FILE and -k, it measures that array instead,\n"
+    "which takes a few seconds. Every run ends with the time per call before tuning (with the current rules\n"
+    "and table) and after.\n";
 
 static const char notes[] =
-    "Each cell of the grid is a race. First every candidate's answer is compared with that of the fallback,\n"
-    "the plan that the engine picks without rules and without a table, bit for bit; one that is wrong is\n"
-    "reported, takes no part, and makes the exit status 1. Then rounds in random order halve the field, and\n"
-    "the two best run against the fallback in pairs, with the fallback against itself beside them: a gain\n"
-    "that this noise could explain is none, and the fallback stays. docs/tuning/autotuner.md in the\n"
-    "source tree has the method.\n\n"
-    "Measure on a quiet machine. What was measured is kept every 20 seconds, and on Ctrl-C, in a file\n"
-    "beside the table, its name with .state; --resume goes on from there, also after a whole run, to spend\n"
-    "another budget on a finer grid, or says that nothing is left. A run on a FILE keeps no such file.\n"
-    "With --install all findings are kept beside the installed table, which is rebuilt from them: what\n"
-    "one run measures adds to what others did. Each file is written whole or not at all. A table is only\n"
-    "believed where device, instruction set and kernels are those it was measured with; spiraltorch table\n"
-    "looks at tables, merges, installs and removes them.\n";
+    "At each grid point, the result of every candidate is first checked against that of the default plan,\n"
+    "which uses neither rules nor a table. A wrong candidate is reported and excluded, and the exit status\n"
+    "is 1. Rounds in random order then eliminate the slower half, and the two fastest are timed in pairs\n"
+    "with the default plan. A winner is recorded only if its gain exceeds the noise. See\n"
+    "docs/tuning/autotuner.md in the source tree.\n\n"
+    "Measure on an idle machine. A run exceeds its budget only to finish its first grid point, to measure\n"
+    "every k of a FILE, and to time the closing comparison. On a GPU, the first point includes compiling the\n"
+    "kernels.\n\n"
+    "Measurements are saved to the table's name plus .state every 20 seconds, on Ctrl-C, and at the end.\n"
+    "--resume continues from there, with a finer grid if the coarse one is complete. A run on a FILE cannot\n"
+    "be resumed. With --install, the measurements are added to those of earlier runs, and the installed\n"
+    "table is rebuilt from all of them. Files are written atomically. An entry applies in full only to the\n"
+    "device, instruction set and kernels that it was measured with. Use spiraltorch table to inspect, merge,\n"
+    "install and remove tables.\n";
 
 static const char examples[] =
     "  spiraltorch tune data.npy -k 8 --install\n"
@@ -62,30 +63,31 @@ static const char finished_mark[] = "finished ";
 static int read_settings(int argc, char **argv, settings *chosen) {
     const st_option options[] = {
         {.name = "budget", .kind = ST_OPTION_NUMBER, .value = "SECONDS", .target = &chosen->budget, .low = 1, .high = 604800,
-         .about = "how long to measure (600; 4 with a FILE)"},
+         .about = "how long to measure; default: 600, or 4 with a FILE"},
         {.name = "shapes", .kind = ST_OPTION_TEXT, .value = "RxC,...", .target = &chosen->shapes,
-         .about = "these rows x columns alone, such as 8x65536,1x1048576 (a grid)"},
+         .about = "measure only these shapes, such as 8x65536,1x1048576; default: a grid"},
         {.name = "k", .letter = 'k', .kind = ST_OPTION_TEXT, .value = "K,...", .target = &chosen->k,
-         .about = "these numbers of elements kept of each row alone (a grid)"},
+         .about = "measure only these values of k; default: a grid"},
         st_array_file_axis_option(&chosen->file),
         {.name = "kinds", .kind = ST_OPTION_TEXT, .value = "KIND,...", .target = &chosen->kinds,
-         .about = "topk, midk, bottomk (these three; topk with a FILE), and fft, whose\nshapes are lines x numbers, of f32 and f64; and on a GPU matmul,\n"
-                  "the product of R x K and K x C, of f32"},
+         .about = "what to measure: topk, midk, bottomk, fft (R transforms of length C, in f32 and f64), or matmul (R x K times K x C "
+                  "in f32, on a GPU); default: the first three, or topk with a FILE"},
         {.name = "dtypes", .kind = ST_OPTION_TEXT, .value = "DTYPE,...", .target = &chosen->dtypes,
-         .about = "f32, f64, f16, bf16, i8, u8, ... u64 (f32,f64,f16,u8: one of each width,\nwhich stands for the others)"},
+         .about = "f32, f64, f16, bf16, or i8 to u64; default: f32,f64,f16,u8, each of which stands for all dtypes of its width"},
         {.name = "threads", .kind = ST_OPTION_TEXT, .value = "N,...", .target = &chosen->threads,
-         .about = "threads of one call (1 and all this process may use; all with a\nFILE); they do not matter on a GPU"},
+         .about = "threads per call, on the CPU only; default: 1 and all, or all with a FILE"},
         {.name = "device", .kind = ST_OPTION_TEXT, .value = "ID", .target = &chosen->device,
-         .about = "where plans run, such as cpu (auto)"},
-        {.name = "out", .kind = ST_OPTION_TEXT, .value = "FILE", .target = &chosen->out, .about = "the table (tuner.json)"},
+         .about = "where plans run: auto (default), or an id from spiraltorch devices"},
+        {.name = "out", .kind = ST_OPTION_TEXT, .value = "FILE", .target = &chosen->out, .about = "the output table; default: "
+                                                                                                  "tuner.json"},
         {.name = "install", .kind = ST_OPTION_FLAG, .target = &chosen->install,
-         .about = "and have every program that uses the library here choose by what was\nfound, now and in earlier runs"},
+         .about = "install the results of this and earlier runs, for all programs that use the library"},
         {.name = "replace", .kind = ST_OPTION_FLAG, .target = &chosen->replace,
-         .about = "with --install: what was installed before is gone, and what was found for it"},
+         .about = "with --install: discard the installed table and its measurements"},
         {.name = "resume", .kind = ST_OPTION_FLAG, .target = &chosen->resume,
-         .about = "go on from the table's .state file, with the same lists, device and kernels"},
+         .about = "resume from the .state file; the lists, device and kernels must be the same"},
         {.name = "seed", .kind = ST_OPTION_NUMBER, .value = "N", .target = &chosen->seed, .low = 0, .high = INT64_MAX,
-         .about = "of the order in which candidates take turns (1)"},
+         .about = "random seed for the order in which candidates run; default: 1"},
         {.name = "picture", .kind = ST_OPTION_TEXT, .value = "FILE", .target = &chosen->picture,
          .about = "plot the times before and after, as PNG"},
         {.name = "json", .kind = ST_OPTION_FLAG, .target = &chosen->json, .about = "print one JSON object at the end"},
@@ -109,6 +111,7 @@ typedef struct survey_run {
     char signature[2048], *state; /* the file beside the table */
     double start, kept;
     int finished; /* nothing is left to measure */
+    int may_abandon; /* the end of the budget stops the cell that is being measured */
     int64_t resumed; /* cells from the checkpoint */
     st_tune_gains gains;
     int is_installed;
@@ -164,14 +167,14 @@ static int fail_cell(const survey_run *run, const char *message) {
 
 static void tell_wrong(void *user, const char *message) { (void)fail_cell(user, message); }
 
-static int32_t is_interrupted(void *user) {
-    (void)user;
-    return st_cli_interrupted() != 0;
+static int32_t must_stop(void *user) {
+    const survey_run *run = user;
+    return st_cli_interrupted() || (run->may_abandon && seconds(run) >= (double)run->chosen->budget);
 }
 
 static int open_tuner(survey_run *run, double limit_ns) {
     const st_tuner_options options = {sizeof options, !run->chosen->shapes, run->chosen->device, (uint64_t)run->chosen->seed, limit_ns, run,
-                                      is_interrupted, tell_wrong};
+                                      must_stop, tell_wrong};
     const st_array_file *file = &run->chosen->file;
     st_status status = st_tuner_create(run->context, &options, &run->tuner);
     if (status == ST_OK && file->path) {
@@ -180,19 +183,24 @@ static int open_tuner(survey_run *run, double limit_ns) {
     return status == ST_OK ? 0 : st_cli_fail("tune", "%s", st_last_message());
 }
 
-static int measure_cell(survey_run *run, st_survey_finding *finding) {
+/* Measures and records the current cell. No cell is abandoned until one has been timed, so that every run makes progress. */
+static int measure_cell(survey_run *run) {
+    st_survey_finding finding;
     int32_t stopped = 0;
-    if (st_tuner_measure(run->tuner, &run->cell, finding, &stopped) != ST_OK) {
+    if (st_tuner_measure(run->tuner, &run->cell, &finding, &stopped) != ST_OK) {
         return fail_cell(run, st_last_message());
     }
-    return stopped ? ST_CLI_INTERRUPTED : 0;
+    if (stopped) {
+        return st_cli_interrupted() ? ST_CLI_INTERRUPTED : 0;
+    }
+    run->may_abandon |= finding.n > 0 && !run->chosen->file.path;
+    return st_survey_record(run->survey, &finding) == ST_OK ? 0 : st_cli_fail("tune", "%s", st_last_message());
 }
 
 static int measure_all(survey_run *run) {
     int status = 0;
     st_progress_restart(run->progress, 0, "tuning", NULL, 1000 * run->chosen->budget);
     while (status == 0 && (run->chosen->file.path || seconds(run) < (double)run->chosen->budget)) { /* a FILE gets every k */
-        st_survey_finding finding;
         int32_t more = 0;
         if (st_survey_next(run->survey, &run->cell, &more) != ST_OK) {
             status = st_cli_fail("tune", "%s", st_last_message());
@@ -201,15 +209,11 @@ static int measure_all(survey_run *run) {
             run->finished = 1;
             break;
         }
-        status = status == 0 ? measure_cell(run, &finding) : status;
-        if (status == 0 && st_survey_record(run->survey, &finding) != ST_OK) {
-            status = st_cli_fail("tune", "%s", st_last_message());
-        }
-        if (status == 0 && seconds(run) - run->kept > KEEP_SECONDS) {
-            status = keep(run);
-        }
+        status = status == 0 ? measure_cell(run) : status;
+        status = status == 0 && seconds(run) - run->kept > KEEP_SECONDS ? keep(run) : status;
         show_progress(run);
     }
+    run->may_abandon = 0;
     st_progress_hide(run->progress);
     return status;
 }

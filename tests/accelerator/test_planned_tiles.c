@@ -96,8 +96,23 @@ static void test_the_tuner_needs_matmul_enabled(void **state) {
     st_tuner_destroy(tuner);
 }
 
+static void test_the_tuner_skips_oversized_tiles(void **state) {
+    (void)state;
+    const st_tuner_options options = {.struct_size = sizeof options, .device = st_accel_info(gpu)->id, .limit_ns = 1e6};
+    const st_survey_cell small = {ST_MATMUL, ST_F32, 0, 5, 6, 2};
+    st_survey_finding finding;
+    st_tuner *tuner;
+    int32_t stopped;
+    OK(st_tuner_create(context, &options, &tuner));
+    OK(st_tuner_enable_matmul(tuner));
+    OK(st_tuner_measure(tuner, &small, &finding, &stopped));
+    assert_int_equal(finding.rival_count, 1); /* only the two tiles of 32 x 32 ran */
+    st_tuner_destroy(tuner);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {DEVICE_TEST(test_a_rule_selects_each_candidate_and_changes_no_bit),
-                                       DEVICE_TEST(test_another_context_can_plan), DEVICE_TEST(test_the_tuner_needs_matmul_enabled)};
+                                       DEVICE_TEST(test_another_context_can_plan), DEVICE_TEST(test_the_tuner_needs_matmul_enabled),
+                                       DEVICE_TEST(test_the_tuner_skips_oversized_tiles)};
     return run_on_device(tests, sizeof tests / sizeof tests[0]);
 }

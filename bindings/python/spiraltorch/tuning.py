@@ -104,6 +104,10 @@ class Bar:
             print("\r\033[K", end="", file=sys.stderr, flush=True)
 
 
+class _BudgetSpent(Exception):
+    """Abandons the cell that is being measured."""
+
+
 def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None = None, *,
          kinds: Sequence[Literal["topk", "midk", "bottomk", "fft", "matmul"]] = _KINDS,
          dtypes: Sequence[str] = _DTYPES, threads: Sequence[int] | None = None,
@@ -172,18 +176,27 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
         if matrix is None:
             survey.save(state, _FINISHED * finished + signature)
 
+    def check_budget() -> None:
+        if time.monotonic() - start >= budget:
+            raise _BudgetSpent
+
     bar = Bar(progress)
     finished = False
+    check = None  # no cell is abandoned until one has been timed, so that every call makes progress
     try:
         while not finished and (matrix is not None or time.monotonic() - start < budget):  # data gets every k
-            cell = survey.step()
+            cell = survey.step(check)
             finished = cell is None
             if cell is not None:
+                if matrix is None and cell["n"] > 0:
+                    check = check_budget
                 name = "{kind} {dtype} {rows}x{cols}" + " k {k}" * (cell["k"] > 0)  # a transform has no k
                 bar.draw(_part(survey, start, budget, shapes, k), name.format(**cell))
             if time.monotonic() - kept > KEEP_SECONDS:
                 kept = time.monotonic()
                 keep()
+    except _BudgetSpent:
+        pass
     except KeyboardInterrupt:
         if survey.counts()["cells"] > 0 or not os.path.exists(state):
             keep()

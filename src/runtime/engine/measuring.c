@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "base/struct_compat.h"
 #include "device/choice_fields.h"
+#include "device/gpu_matmul_model.h"
 #include "engine/context_state.h"
 #include "engine/planning.h"
 #include "plan/fallback.h"
@@ -152,6 +153,13 @@ st_status st_tuner_plan_fallback(const st_tuner *tuner, const st_rank_request *r
     return st_plan_with_choice(tuner->context, request, tuner->device, &choice, plan);
 }
 
+/* Each tile costs a kernel compilation, which can take seconds. One that is four times the result along both sides cannot win. */
+static int is_oversized_tile(const st_survey_cell *cell, const st_choice *choice) {
+    enum { SMALLEST_SIDE = 32 };
+    const int32_t side = cell->kind == ST_MATMUL ? st_matmul_side(choice->wg, choice->kl) : 0;
+    return side > SMALLEST_SIDE && side / 4 >= cell->rows && side / 4 >= cell->cols;
+}
+
 static st_status gather(struct contest *contest) {
     st_tuner *tuner = contest->tuner;
     st_rank_request request;
@@ -172,6 +180,7 @@ static st_status gather(struct contest *contest) {
         status = ST_OK;
     }
     for (int32_t i = 0; i < count && status == ST_OK; i++) {
+        if (is_oversized_tile(contest->cell, &choices[i])) continue;
         status = st_plan_with_choice(tuner->context, &request, tuner->device, &choices[i], &plan);
         if (status == ST_OK) add_plan(contest, &plan);
     }

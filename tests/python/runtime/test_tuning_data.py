@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """st.tune on the caller's array, and st.kdsl.fit on what st.tune measured."""
+import itertools
 import pickle
+import types
 
 import numpy as np
 import pytest
@@ -62,3 +64,10 @@ def test_fit_lowers_a_harmful_weight():
     with pytest.raises(st.Error) as caught:
         st.kdsl.fit("\nsoft(mj, 1, 1, 1)", "tuner.json.state")
     assert (caught.value.line, caught.value.column) == (2, 6)
+
+
+def test_the_budget_abandons_every_cell_but_the_first(monkeypatch):
+    monkeypatch.setattr("spiraltorch.tuning.time", types.SimpleNamespace(monotonic=itertools.count().__next__))  # a second per reading
+    lists = {"shapes": [(1, 300)], "k": [1, 2, 3, 4], "kinds": ["topk"], "dtypes": ["float32"], "threads": [1], "budget": 10}
+    assert st.tune(**lists).cells == 1
+    assert st.tune(**lists, resume=True).cells == 2

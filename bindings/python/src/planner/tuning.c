@@ -19,7 +19,8 @@ typedef struct survey {
     st_tuner *tuner;
     Py_buffer data;  /* what the tuner measures on; obj is NULL if it generates its own */
     int is_busy;     /* one thread measures */
-    int interrupted; /* by a signal whose handler raised an exception in that thread */
+    int interrupted; /* a signal handler or `check` raised an exception in that thread */
+    PyObject *check; /* borrowed during a step, and called between its runs; may be NULL */
 } survey;
 
 static void survey_dealloc(PyObject *self) {
@@ -107,6 +108,11 @@ static int32_t is_interrupted(void *user) {
     survey *made = user;
     const PyGILState_STATE gil = PyGILState_Ensure();
     if (PyErr_CheckSignals() < 0) made->interrupted = 1;
+    if (!made->interrupted && made->check != NULL) {
+        PyObject *result = PyObject_CallNoArgs(made->check);
+        made->interrupted = result == NULL;
+        Py_XDECREF(result);
+    }
     PyGILState_Release(gil);
     return made->interrupted;
 }
@@ -191,21 +197,23 @@ static int begin(survey *made, st_py_state *state) {
     return -1;
 }
 
-static PyObject *survey_step(PyObject *self, PyObject *unused) {
+static PyObject *survey_step(PyObject *self, PyObject *arguments) {
     survey *made = (survey *)self;
     st_py_state *state = st_py_state_of_type(Py_TYPE(self));
     st_survey_cell cell;
     st_survey_finding finding;
     int32_t more = 0, stopped = 0;
     st_status status;
-    (void)unused;
-    if (begin(made, state) < 0) return NULL;
+    PyObject *check = Py_None;
+    if (!PyArg_ParseTuple(arguments, "|O:step", &check) || begin(made, state) < 0) return NULL;
+    made->check = check == Py_None ? NULL : check;
     made->is_busy = 1;
     Py_BEGIN_ALLOW_THREADS
     status = st_survey_next(made->survey, &cell, &more);
     if (status == ST_OK && more) status = st_tuner_measure(made->tuner, &cell, &finding, &stopped);
     if (status == ST_OK && more && !stopped) status = st_survey_record(made->survey, &finding);
     Py_END_ALLOW_THREADS
+    made->check = NULL;
     made->is_busy = 0;
     if (made->interrupted) {
         made->interrupted = 0;
@@ -361,7 +369,8 @@ static PyObject *survey_device(PyObject *self, void *unused) {
 
 PyTypeObject *st_py_survey_type(PyObject *module) {
     static PyMethodDef methods[] = {
-        {"step", survey_step, METH_NOARGS, "Measures the next cell; a dict of what was found, or None where none is left."},
+        {"step", survey_step, METH_VARARGS, "Measure the next cell, and return its result, or None if none is left. An exception from "
+                                            "check() abandons the cell."},
         {"set_data", survey_set_data, METH_VARARGS, "Measure on a contiguous buffer of this dtype and shape instead of generated data."},
         {"gains", survey_gains, METH_VARARGS, "Time the most promising cells before and after tuning. Returns a list and a table."},
         {"counts", survey_counts, METH_NOARGS, "What was measured so far, a dict."},
