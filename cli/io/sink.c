@@ -16,8 +16,8 @@
 /* ---- opening --------------------------------------------------------------------------------------------------------
  */
 
-int st_sink_create(st_sink *sink, const char *what, st_dtype dtype, int32_t dims, const int64_t *shape,
-                   st_npy_writer **writer) {
+static int create_writer(st_sink *sink, const char *what, st_dtype dtype, int32_t dims, const int64_t *shape,
+                         st_npy_writer **writer) {
     size_t length = strlen(sink->options.prefix) + strlen(what) + sizeof "..npy";
     char *path = malloc(length);
     if (!path) {
@@ -70,9 +70,9 @@ int st_sink_open(st_sink *sink, const st_sink_options *options) {
     st_interrupt_clean(discard, sink);
     if (sink->form == ST_SINK_FILES && !sink->deferred) {
         int status =
-            st_sink_create(sink, "values", options->dtype, options->dims, options->shape, &sink->values_writer);
+            create_writer(sink, "values", options->dtype, options->dims, options->shape, &sink->values_writer);
         return status == ST_CLI_OK
-                   ? st_sink_create(sink, "indices", ST_I64, options->dims, options->shape, &sink->indices_writer)
+                   ? create_writer(sink, "indices", ST_I64, options->dims, options->shape, &sink->indices_writer)
                    : status;
     }
     return ST_CLI_OK;
@@ -212,7 +212,7 @@ static int commit(st_sink *sink, st_npy_writer **writer) {
     return status == ST_OK ? ST_CLI_OK : st_input_fail(sink->options.command, status);
 }
 
-int st_sink_copy(st_sink *sink, st_spill *spill, st_dtype dtype, st_npy_writer *writer) {
+static int copy_spill(st_sink *sink, st_spill *spill, st_dtype dtype, st_npy_writer *writer) {
     char block[4096];
     int64_t size = st_dtype_size(dtype);
     for (int64_t left = spill->bytes / size; left > 0;) {
@@ -236,9 +236,9 @@ int st_sink_copy(st_sink *sink, st_spill *spill, st_dtype dtype, st_npy_writer *
 static int write_late(st_sink *sink, const char *what, st_spill *spill, st_dtype dtype, int32_t dims,
                       const int64_t *shape) {
     st_npy_writer **writer = &sink->values_writer; /* one at a time */
-    int status = st_sink_create(sink, what, dtype, dims, shape, writer);
+    int status = create_writer(sink, what, dtype, dims, shape, writer);
     if (status == ST_CLI_OK) {
-        status = st_sink_copy(sink, spill, dtype, *writer);
+        status = copy_spill(sink, spill, dtype, *writer);
     }
     return status == ST_CLI_OK ? commit(sink, writer) : status;
 }

@@ -111,11 +111,6 @@ int st_texts_add(st_texts *piece, st_input *input, int64_t at, const st_texts_wa
     return ST_CLI_OK;
 }
 
-int st_texts_read(st_texts *piece, st_input *input, int64_t at, const st_texts_wanted *wanted) {
-    piece->used = 0;
-    return st_texts_add(piece, input, at, wanted);
-}
-
 char *st_texts_copy(st_input *input, int64_t at, const st_texts_wanted *wanted, int *status) {
     st_texts piece = {0};
     *status = st_texts_add(&piece, input, at, wanted);

@@ -56,9 +56,6 @@ int st_texts_append(st_texts *piece, const char *text, int64_t length);
 /* Appends the fields of number `at` of the current block. Prints errors, and returns an exit status or ST_CLI_OK. */
 int st_texts_add(st_texts *piece, st_input *input, int64_t at, const st_texts_wanted *wanted);
 
-/* The same, but replaces the buffer's contents. */
-int st_texts_read(st_texts *piece, st_input *input, int64_t at, const st_texts_wanted *wanted);
-
 /* The same in a new buffer, which the caller frees. On failure, prints the error, sets *status, and returns NULL. */
 char *st_texts_copy(st_input *input, int64_t at, const st_texts_wanted *wanted, int *status);
 

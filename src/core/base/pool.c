@@ -44,7 +44,6 @@ enum { INSIDE = 0, ENTERED = 13, PLACES = 26, NUMBER = 41 };
 #define ONE_PLACE ((uint64_t)1 << PLACES)    /* workers that may */
 #define OPEN ((uint64_t)1 << 39)             /* more may enter */
 #define STOPPING ((uint64_t)1 << 40)
-#define ONE_NUMBER ((uint64_t)1 << NUMBER)
 enum { MOST_THREADS = 4096 }; /* what the fields hold */
 
 #define RENEWING UINT32_MAX /* a thread is making the pool anew */

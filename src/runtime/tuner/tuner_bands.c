@@ -463,10 +463,6 @@ static st_status build(struct builder *builder, const st_survey *const *surveys,
     return status;
 }
 
-st_status st_survey_bands(const st_survey *survey, const st_survey_model *model, st_survey_band **bands, int64_t *count, size_t *bytes) {
-    return st_survey_bands_of(&survey, 1, model, bands, count, bytes);
-}
-
 st_status st_survey_bands_of(const st_survey *const *surveys, int32_t survey_count, const st_survey_model *model, st_survey_band **bands,
                              int64_t *count, size_t *bytes) {
     struct builder builder = {.survey = surveys[0], .model = model, .tolerance = 0.01};

@@ -86,11 +86,10 @@ typedef struct st_survey_band {
     double mean_log_ns, var_log_ns, gain, gain_error;
 } st_survey_band;
 
-/* The bands of a survey, model as st_survey_table has it; *bands is the caller's, of *count places and *bytes bytes. ST_E_MEMORY,
- * ST_E_CAPACITY. */
-st_status st_survey_bands(const st_survey *survey, const st_survey_model *model, st_survey_band **bands, int64_t *count, size_t *bytes);
-
-/* The same for several surveys (at least one), as one table. */
+/*
+ * Builds the bands of one or more surveys, as one table. `model` is as for st_survey_table. The caller releases *bands, which has *count
+ * entries and *bytes bytes. Errors: ST_E_MEMORY, ST_E_CAPACITY.
+ */
 st_status st_survey_bands_of(const st_survey *const *surveys, int32_t survey_count, const st_survey_model *model, st_survey_band **bands,
                              int64_t *count, size_t *bytes);
 

@@ -94,7 +94,7 @@ static void check_bands(const st_survey *survey, double most_regret) {
     size_t bytes = 0;
     uint64_t random = 5;
     double worst = 0;
-    assert_int_equal(st_survey_bands(survey, NULL, &bands, &count, &bytes), ST_OK);
+    assert_int_equal(st_survey_bands_of((const st_survey *[]){survey}, 1, NULL, &bands, &count, &bytes), ST_OK);
     for (int point = 0; point < 4000; point++) {
         random = random * 6364136223846793005u + 1442695040888963407u;
         const int32_t series = (int32_t)(random >> 60) % survey->series_count;
@@ -211,7 +211,7 @@ static void steps_of_the_model_are_kept(void **state) {
     size_t bytes = 0;
     const st_survey_model model = {sizeof model, &asked, predict_steps};
     st_survey_band *bands = NULL;
-    assert_int_equal(st_survey_bands(survey, &model, &bands, &count, &bytes), ST_OK);
+    assert_int_equal(st_survey_bands_of((const st_survey *[]){survey}, 1, &model, &bands, &count, &bytes), ST_OK);
     assert_true(asked > 0 && asked < 10000);
     for (int64_t cols = 300; cols <= 4000; cols += cols < 690 || cols > 710 ? 25 : 1)
         for (int64_t at = 2; at <= 200 && at <= cols; at += 3) {
@@ -239,7 +239,7 @@ static void lists_are_measured_and_nothing_else(void **state) {
     const st_survey_band *found;
     int64_t count = 0;
     size_t bytes = 0;
-    assert_int_equal(st_survey_bands(survey, NULL, &bands, &count, &bytes), ST_OK);
+    assert_int_equal(st_survey_bands_of((const st_survey *[]){survey}, 1, NULL, &bands, &count, &bytes), ST_OK);
     assert_int_equal(bands_for(bands, count, 0, 8, 1000, 100, &found), 1);
     assert_int_equal(bands_for(bands, count, 0, 1, 70, 1, &found), 1);
     assert_int_equal(bands_for(bands, count, 0, 1, 71, 71, &found), 1);
