@@ -58,24 +58,24 @@ int st_cli_embed(int argc, char **argv) {
 static int run_completion(int argc, char **argv);
 
 static const st_command_entry entries[] = {
-    {"topk", st_cli_rank, "the k largest of every row, with their positions", NULL, 0},
-    {"bottomk", st_cli_rank, "the k smallest", NULL, 0},
-    {"midk", st_cli_rank, "the k in the middle of the order; -k 1 is the lower median", NULL, 0},
+    {"topk", st_cli_rank, "the k largest elements of each row, with their indices", NULL, 0},
+    {"bottomk", st_cli_rank, "the k smallest elements", NULL, 0},
+    {"midk", st_cli_rank, "the k middle elements; -k 1 is the lower median", NULL, 0},
     {"window", st_cli_rank, "any range of ranks, ascending or descending", NULL, 0},
-    {"quantile", st_cli_quantile, "percentiles, also of each group: the median, p95, p99", NULL, 0},
-    {"nearest", st_cli_nearest, "the nearest vectors in a database, which may be larger than memory", NULL, 0},
-    {"compact", st_cli_compact, "the elements between two bounds, in their own order", NULL, 0},
+    {"quantile", st_cli_quantile, "percentiles such as the median, optionally per group", NULL, 0},
+    {"nearest", st_cli_nearest, "exact k-nearest-neighbor search", NULL, 0},
+    {"compact", st_cli_compact, "the elements between two bounds, in their original order", NULL, 0},
     {"fft", st_cli_fft, "spectra, and the strongest frequencies of a signal", NULL, 0},
-    {"embed", st_cli_embed, "a map of a hierarchy in hyperbolic space, and its neighbors", NULL, 0},
-    {"devices", st_cli_devices, "the CPU and GPUs of this machine", NULL, 0},
-    {"plan", st_cli_plan, "how a request would be run, and why", NULL, 0},
+    {"embed", st_cli_embed, "hyperbolic embeddings of a hierarchy", NULL, 0},
+    {"devices", st_cli_devices, "list the CPU and GPUs of this machine", NULL, 0},
+    {"plan", st_cli_plan, "show which kernel a request gets, and why", NULL, 0},
     {"kdsl", st_cli_kdsl, "check, evaluate, fit and format SpiralK rules", st_cli_kdsl_parts, 1},
-    {"bench", st_cli_bench, "time selections on this machine, beside other implementations", NULL, 0},
+    {"bench", st_cli_bench, "benchmark this machine against baseline implementations", NULL, 0},
     {"tune", st_cli_tune, "measure which plans are fastest on this machine", NULL, 0},
     {"table", st_cli_table, "inspect, merge and install tuning tables", NULL, 0},
     {"rewrite", st_cli_rewrite, "inspect and undo what online autotuning learned", NULL, 0},
-    {"completion", run_completion, "a Tab completion script for bash, zsh or fish", st_completion_shells, 0},
-    {"version", st_cli_version, "the version, and the features built in", NULL, 0},
+    {"completion", run_completion, "print a Tab completion script for bash, zsh or fish", st_completion_shells, 0},
+    {"version", st_cli_version, "print the version and the optional features of this build", NULL, 0},
     {NULL, NULL, NULL, NULL, 0},
 };
 
@@ -105,16 +105,16 @@ static void print_overview(FILE *to) {
 
 static void print_help(void) {
     printf("%s\n"
-           "SpiralTorch finds the largest, smallest or middle elements of rows of numbers:\n"
-           "exactly, with ties by lowest position, and the same bits on every run. It reads\n"
-           ".npy files, raw binary and text, from files or pipes, in little memory.\n\n"
+           "SpiralTorch selects the largest, smallest or middle elements of rows of numbers.\n"
+           "Results are exact and deterministic, and ties go to the lowest index. It reads\n"
+           "text, .npy and raw binary from files or pipes, which may be larger than memory.\n\n"
            "commands:\n",
            usage);
     for (int i = 0; i < ENTRIES; i++) {
-        printf("  %-9s %s\n", entries[i].name, entries[i].about);
+        printf("  %-11s %s\n", entries[i].name, entries[i].about);
     }
-    printf("\nEach command explains itself: spiraltorch topk -h, or --help for all options.\n\n%s\n"
-           "exit status: 0 done, 1 failed, 2 wrong usage, 130 interrupted\n",
+    printf("\nFor one command: spiraltorch topk -h, or --help for all its options.\n\n%s\n"
+           "exit status: 0 success, 1 failure, 2 usage error, 130 interrupted\n",
            examples);
 }
 

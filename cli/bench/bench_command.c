@@ -12,47 +12,43 @@
 #include "support/program_text.h"
 
 static const char about[] =
-    "Times the library's own plan on made-up data, beside forced plans and other ways to do the same:\n"
-    "every shape, k, kind, dtype, data shape and number of threads of the lists. All contenders of a\n"
-    "case take turns, in a fresh random order in each repetition; each number is a median over the\n"
-    "repetitions. Before the first sample the library's own output is checked against the data, and\n"
-    "every other one against the library's: a wrong one is an error. A worker's peer that is wrong is\n"
-    "left out, the others are measured, and the exit status is 1. With a .npy FILE, it times that array\n"
-    "instead of generated data.\n";
+    "Benchmarks the library's plan against other plans and baseline implementations. It times every\n"
+    "combination of the listed shapes, k, kinds, dtypes, distributions and thread counts, on generated data\n"
+    "or on the array in a .npy FILE. Implementations are interleaved in random order, and each time is the\n"
+    "median of the repetitions.\n\n"
+    "Before timing, the library's result is checked against the data, and every other result against the\n"
+    "library's. A wrong result is an error. If a worker's baseline is wrong, the others are still measured,\n"
+    "and the exit status is 1.\n";
 
 static const char notes[] =
-    "read_ns is the read limit: one pass that only reads the same bytes with as many threads (fewer where\n"
-    "one would have less than 64 KiB), timed just before each sample. ratio is the median of ns / read_ns;\n"
-    "1 is as fast as a plain loop reads. noise tells what a difference is worth: the plan timed twice under\n"
-    "two names, the larger median over the smaller, of ns or of ratios. Outputs are set up outside of the\n"
-    "timing, unless a worker's peer makes its own; the plan of \"spiraltorch\" is looked up inside of it.\n"
-    "A case that is over in less than 20 microseconds (2 ms with threads, which may have to be woken) is\n"
-    "repeated until a sample lasts that long, with its data in the cache and its branches known to the\n"
-    "processor. On a terminal the output is a table; elsewhere its columns are tab-separated and have no\n"
-    "header:\n"
-    "  impl device kind dtype rows cols k threads data ns read_ns ratio noise version choice\n"
-    "Below a table, or on standard error, it says how the worker's peers were called, and who was left\n"
-    "out and why: instead of times there is then a dash. --json has that beside each result. Cases whose\n"
-    "read limits differ by more than 1.5 times, or that were faster than reading, are listed as well.\n\n"
-    "--worker: peers that are no C run in a process that is started once. Input and outputs lie in memory\n"
-    "that both map. It times its own samples and the read limit before each; its answers are checked\n"
-    "here, with equal elements in any order. A peer that is not installed is left out, unless --against\n"
-    "names it. The worker is one of bench/ in the source tree; bench/README.md has the protocol.\n\n"
-    "--regret: the time of the plan the engine picks over that of the best candidate, which is picked on\n"
-    "one half of the repetitions and timed on the other half. bound is what that is at least, at 95 %\n"
-    "confidence; noise is the plan over itself, timed under a second name in the same way. The engine\n"
-    "picks as it always does, with the installed table and the rules that plans hear, as far as they are\n"
-    "there; --with leaves it the table alone, or neither. --points draws shapes and k at random, each size as likely as any other; else lists that\n"
-    "are not given are a grid from 1x4096 to 1024x512 and k from 1 to 512. The columns, and last the\n"
-    "geometric mean, 95th percentile and worst of both (and the largest bound):\n"
+    "The output is a table on a terminal. In a pipe it is tab-separated, without a header:\n"
+    "  impl device kind dtype rows cols k threads data ns read_ns ratio noise version choice\n\n"
+    "read_ns is the memory-bandwidth baseline (the read limit): a loop that only reads the same bytes, timed\n"
+    "just before each sample. It uses as many threads, but gives each at least 64 KiB. ratio is the median\n"
+    "of ns / read_ns, so 1 is as fast as reading. noise is the quotient of two separate timings of the same\n"
+    "plan; smaller differences mean nothing.\n\n"
+    "Times include the plan lookup of \"spiraltorch\". They exclude allocating outputs, unless a worker's\n"
+    "baseline allocates its own. A case that takes less than 20 microseconds (2 ms with several threads) is\n"
+    "repeated until a sample lasts that long, so its caches and branch predictors are warm.\n\n"
+    "Notes below the table, on standard error, or in the JSON say how baselines were called and why any were\n"
+    "dropped; those show a dash. They also list cases that were faster than reading, or whose read limits\n"
+    "differ by more than a factor of 1.5.\n\n"
+    "--worker starts one process for baselines that are not written in C. It shares the input and outputs\n"
+    "through memory, and times its own samples. Its results are checked with ties in any order. A baseline\n"
+    "that is not installed is skipped, unless --against names it. bench/README.md in the source tree\n"
+    "describes the protocol.\n\n"
+    "--regret divides the time of the engine's plan by that of the best candidate, which is picked on one\n"
+    "half of the repetitions and timed on the other. bound is the lower limit of that ratio at 95%\n"
+    "confidence. Lists that are not given default to a grid from 1x4096 to 1024x512, with k from 1 to 512.\n"
+    "The geometric mean, the 95th percentile and the worst case follow these columns:\n"
     "  kind dtype rows cols k threads data ratio bound noise chosen best\n\n"
-    "Ctrl-C prints what was measured.\n";
+    "Ctrl-C prints the results so far.\n";
 
 static const char examples[] =
     "  spiraltorch bench --shapes 8x65536,1x1048576 -k 8,64\n"
     "  spiraltorch bench data.npy -k 8\n"
-    "  spiraltorch bench --shapes 1x1048576 -k 64 --kinds topk,midk --dtypes f32,bf16 --data normal,few --against qsort --json\n"
-    "  spiraltorch bench --shapes 8x65536 -k 64 --threads 1 --against numpy,torch --worker 'python3 bench/peers/worker.py'\n"
+    "  spiraltorch bench --shapes 1x1048576 -k 64 --kinds topk,midk --data normal,few --json\n"
+    "  spiraltorch bench --shapes 8x65536 -k 64 --against numpy --worker 'python3 bench/peers/worker.py'\n"
     "  spiraltorch bench --shapes 8x65536 -k 64 --rules rules.kdsl\n"
     "  spiraltorch bench --kinds fft --shapes 64x512,1x1048576 --threads 1\n"
     "  spiraltorch bench --regret --with fallback --threads 1\n"
@@ -75,40 +71,43 @@ static int read_settings(int argc, char **argv, settings *chosen) {
         {.name = "shapes", .kind = ST_OPTION_TEXT, .value = "RxC,...", .target = &chosen->lists.shapes,
          .about = "rows x columns of the data, such as 8x65536,1x1048576"},
         {.name = "k", .letter = 'k', .kind = ST_OPTION_TEXT, .value = "K,...", .target = &chosen->lists.k,
-         .about = "elements kept of each row"},
+         .about = "numbers of elements to select per row"},
         st_array_file_axis_option(&chosen->file),
         {.name = "kinds", .kind = ST_OPTION_TEXT, .value = "KIND,...", .target = &chosen->lists.kinds,
-         .about = "topk, midk, bottomk (topk; all with --regret); or fft alone: transforms\nof rows x columns complex numbers, beside FFTW where it is found"},
+         .about = "what to time: topk, midk or bottomk; default: topk, or all three with --regret. fft, given by itself, times R "
+                  "transforms of length C, against FFTW if it is installed"},
         {.name = "dtypes", .kind = ST_OPTION_TEXT, .value = "DTYPE,...", .target = &chosen->lists.dtypes,
-         .about = "f32, f64, f16, bf16, i8, u8, ... u64 (f32)"},
+         .about = "f32, f64, f16, bf16, or i8 to u64; default: f32"},
         {.name = "data", .kind = ST_OPTION_TEXT, .value = "SHAPE,...", .target = &chosen->lists.data,
-         .about = "normal, asc, desc, equal, few (four values), neginf (nine tenths\nof each row masked), narrow (normal)"},
+         .about = "data distributions: normal (default), asc, desc, equal, few (four values), neginf (90% of each row masked), or "
+                  "narrow"},
         {.name = "threads", .kind = ST_OPTION_TEXT, .value = "N,...", .target = &chosen->lists.threads,
-         .about = "threads of one call (all this process may use)"},
+         .about = "threads per call; default: all"},
         {.name = "reps", .kind = ST_OPTION_NUMBER, .value = "N", .target = &chosen->reps, .low = 1, .high = 1000000,
-         .given = &chosen->reps_given, .about = "repetitions of each case (7; 10 with --regret)"},
+         .given = &chosen->reps_given, .about = "repetitions of each case; default: 7, or 10 with --regret"},
         {.name = "against", .kind = ST_OPTION_TEXT, .value = "NAME,...", .target = &chosen->against,
-         .about = "who else is timed: qsort (libc's), heap (a plain binary heap; topk\nand bottomk alone), spiraltorch:FAMILY "
-                  "(a forced plan), spiraltorch:apart\n(independent one-thread contexts on shares of the case), a name of the "
-                  "worker's;\nor all, or none (all)"},
+         .about = "the baselines: qsort (from libc), heap (a binary heap, for topk and bottomk), spiraltorch:FAMILY (a forced plan), "
+                  "spiraltorch:apart (independent single-threaded contexts), one that the worker provides, all (default), or none"},
         {.name = "worker", .kind = ST_OPTION_TEXT, .value = "COMMAND", .target = &chosen->worker,
-         .about = "a process with more peers, such as 'python3 bench/peers/worker.py'\n($ST_BENCH_WORKER; none). '' is none"},
+         .about = "a process that provides more baselines, such as 'python3 bench/peers/worker.py'; default: ST_BENCH_WORKER; '' "
+                  "disables it"},
         {.name = "worker-timeout", .kind = ST_OPTION_NUMBER, .value = "SECONDS", .target = &chosen->patience, .low = 1,
-         .high = 86400, .given = &chosen->patience_given, .about = "how long the worker may take for one answer (300)"},
+         .high = 86400, .given = &chosen->patience_given, .about = "time limit for one response from the worker; default: 300"},
         {.name = "give-up", .kind = ST_OPTION_NUMBER, .value = "SECONDS", .target = &chosen->give_up, .low = 1, .high = 86400,
-         .given = &chosen->give_up_given, .about = "who takes longer for one call is left out of that case (3)"},
+         .given = &chosen->give_up_given, .about = "drop an implementation from a case if one call takes longer; default: 3"},
         {.name = "device", .kind = ST_OPTION_TEXT, .value = "ID", .target = &chosen->device,
-         .about = "where plans run, such as cpu (auto)"},
+         .about = "where plans run: auto (default), or an id from spiraltorch devices"},
         {.name = "rules", .kind = ST_OPTION_TEXT, .value = "FILE", .target = &chosen->rules,
-         .about = "time the plan by the rules of a file too, as spiraltorch:rules; nobody\nelse, unless --against says so"},
+         .about = "also time the plan of this rule file, as spiraltorch:rules; baselines are then timed only if --against names them"},
         {.name = "regret", .kind = ST_OPTION_FLAG, .target = &chosen->regret,
-         .about = "what the engine's choice costs against the best candidate"},
+         .about = "measure how much slower the engine's plan is than the best candidate"},
         {.name = "with", .kind = ST_OPTION_WORD, .value = "SOURCE", .target = &chosen->with, .words = sources,
-         .given = &chosen->with_given, .about = "with --regret, what the engine chooses by: rules (with the table, as\nplans do; the default), table (alone), fallback (neither)"},
+         .given = &chosen->with_given, .about = "with --regret: what the planner may use: rules (rules and the tuning table; default), "
+                                                "table (only the table), or fallback (neither)"},
         {.name = "points", .kind = ST_OPTION_NUMBER, .value = "N", .target = &chosen->lists.points, .low = 1, .high = 1000000,
-         .given = &chosen->points_given, .about = "with --regret, so many random shapes and k instead of lists"},
+         .given = &chosen->points_given, .about = "with --regret: use N random combinations of shape and k instead of the lists"},
         {.name = "seed", .kind = ST_OPTION_NUMBER, .value = "N", .target = &chosen->seed, .low = 0, .high = INT64_MAX,
-         .given = &chosen->seed_given, .about = "which points are drawn (1)"},
+         .given = &chosen->seed_given, .about = "random seed for --points; default: 1"},
         {.name = "json", .kind = ST_OPTION_FLAG, .target = &chosen->json, .about = "print one JSON value"},
     };
     const st_command command = {.name = "bench", .usage = "--shapes RxC,... -k K,... [options] | FILE -k K,... [options] | --regret [options]",

@@ -236,10 +236,10 @@ int st_cli_embed(int argc, char **argv) {
         {"child", 0, ST_OPTION_TEXT, "NAME|N", "the column of nodes, by name or 1-based position; default: the first of two", &want.child,
          0, 0, NULL, NULL},
         {"parent", 0, ST_OPTION_TEXT, "NAME|N", "the column of parents; default: the second", &want.parent, 0, 0, NULL, NULL},
-        {"dim", 0, ST_OPTION_NUMBER, "N", "dimensions (5)", &want.dimension, 1, 1000, NULL, NULL},
-        {"epochs", 0, ST_OPTION_NUMBER, "N", "number of training epochs (300)", &want.epochs, 1, 1000000, NULL, NULL},
-        {"seed", 0, ST_OPTION_NUMBER, "N", "random seed (1); the same seed gives bit-identical results", &want.seed, 0, INT64_MAX, NULL,
-         NULL},
+        {"dim", 0, ST_OPTION_NUMBER, "N", "number of dimensions; default: 5", &want.dimension, 1, 1000, NULL, NULL},
+        {"epochs", 0, ST_OPTION_NUMBER, "N", "number of training epochs; default: 300", &want.epochs, 1, 1000000, NULL, NULL},
+        {"seed", 0, ST_OPTION_NUMBER, "N", "random seed; default: 1. The same seed gives bit-identical results", &want.seed, 0, INT64_MAX,
+         NULL, NULL},
         {"test", 0, ST_OPTION_TEXT, "SHARE", "hold out this fraction of the pairs, such as 0.1, and report their mean rank", &want.test, 0,
          0, NULL, NULL},
         {"format", 0, ST_OPTION_WORD, "FORMAT", "tsv (default), or word2vec: the text format of gensim's KeyedVectors", &want.format, 0, 0,
@@ -249,7 +249,7 @@ int st_cli_embed(int argc, char **argv) {
          &want.picture, 0, 0, NULL, NULL},
         {"near", 0, ST_OPTION_TEXT, "NAME", "read embeddings from INPUT; print the nodes nearest to NAME, with distances", &want.near, 0, 0,
          NULL, NULL},
-        {"k", 'k', ST_OPTION_NUMBER, "K", "with --near: number of neighbors (10)", &want.k, 1, INT64_MAX, NULL, &want.has_k},
+        {"k", 'k', ST_OPTION_NUMBER, "K", "with --near: number of neighbors; default: 10", &want.k, 1, INT64_MAX, NULL, &want.has_k},
         {"threads", 0, ST_OPTION_NUMBER, "N", "maximum number of threads; default: ST_NUM_THREADS, or all CPUs", &want.threads, 1, 4096,
          NULL, NULL},
         {"quiet", 'q', ST_OPTION_FLAG, NULL, "no progress, notes or quality metrics on standard error", &want.input.quiet, 0, 0, NULL,
@@ -266,9 +266,9 @@ int st_cli_embed(int argc, char **argv) {
                  "delimited text, from a file or a pipe.\n",
         .notes = "The output has one tab-separated line per node: its name and its coordinates in the Poincare ball of\n"
                  "curvature -1. Quality metrics go to standard error.\n",
-        .examples = "  spiraltorch embed pairs.tsv -o places.tsv\n"
-                    "  spiraltorch embed --near dog -k 5 places.tsv\n"
-                    "  spiraltorch embed staff.csv --child title --parent reports_to --test 0.1 -o places.tsv\n"
+        .examples = "  spiraltorch embed pairs.tsv -o embeddings.tsv\n"
+                    "  spiraltorch embed --near dog -k 5 embeddings.tsv\n"
+                    "  spiraltorch embed staff.csv --child title --parent reports_to --test 0.1 -o staff.tsv\n"
                     "  find / -xdev -type d -printf '%p\\t%h\\n' | spiraltorch embed -o folders.tsv\n",
         .options = options,
         .option_count = count + add_text_options(&want, options + count),

@@ -293,9 +293,9 @@ static int32_t add_text_options(st_text_setup *text, st_option *options) {
             options[i].about = "text: the columns to transform, by name or 1-based position; each\nis one signal";
         }
         if (strcmp(options[i].name, "missing") == 0)
-            options[i].about = "text: empty cells and NaN are lost samples (default for fitted\n"
-                               "peaks and plots; otherwise interpolated) or errors (default for\n"
-                               "other outputs); any: so is every cell that is not a number";
+            options[i].about = "text: how to treat empty cells and NaN. skip: as lost samples, which fitted peaks and plots leave out "
+                               "(their default) and other outputs interpolate; error: fail (the default for other outputs); any: as "
+                               "skip, for every non-numeric cell";
         if (!is_other) options[count++] = options[i];
     }
     return count;
@@ -361,11 +361,12 @@ int st_cli_fft(int argc, char **argv) {
         .usage = "[options] [INPUT]",
         .about = "Computes the discrete Fourier transform of signals of any length. Prints position, real part and imaginary part.\n"
                  "With --peaks K, prints the frequency, period and amplitude of the strongest oscillations.\n",
-        .notes = "INPUT is a file, or a pipe (also named -): a real or complex .npy array; a .wav file, with one row per channel\n"
-                 "and its own sample rate; or text, with one number per line or a table with --column. Rows of units and preambles\n"
-                 "are detected. The whole input is held in memory. float32 and complex64 are transformed in single precision.\n"
-                 "Peaks are fitted together with the mean and a linear trend. A table with a time column may have lost rows.\n"
-                 "n samples resolve frequencies that differ by at least rate / n.\n",
+        .notes = "INPUT is a file, or - for standard input. It is held in memory. The formats are:\n"
+                 "  text    one number per line, or a table with --column; preambles and rows of units are detected\n"
+                 "  .npy    a real or complex array; float32 and complex64 are transformed in single precision\n"
+                 "  .wav    one signal per channel, with the file's sample rate\n\n"
+                 "Peaks are fitted together with the mean and a linear trend. A table with a time column may have lost\n"
+                 "rows. n samples resolve frequencies that differ by at least rate / n.\n",
         .examples = "  spiraltorch fft --column temperature --rate 24 --peaks 3 log.csv   # hourly: cycles per day\n"
                     "  spiraltorch fft --column x,y,z --time t --peaks 3 --picture spectrum.png vibration.csv\n"
                     "  spiraltorch fft --picture spectrum.png --range 20:5000 sound.wav\n"

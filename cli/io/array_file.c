@@ -13,7 +13,7 @@ st_option st_array_file_axis_option(st_array_file *file) {
     return (st_option){.name = "axis",
                        .kind = ST_OPTION_NUMBER,
                        .value = "N",
-                       .about = "the axis of FILE to select along; -1 (default) is the last",
+                       .about = "the axis of FILE to select along; default: -1, the last",
                        .target = &file->axis,
                        .low = -8,
                        .high = 7,

@@ -15,18 +15,18 @@
 #include "io/sink_forms.h"
 
 const char st_kdsl_notes[] =
-    "A program has a statement a line, or several with ; between them; # begins a comment:\n"
-    "  tile: sel(c > 32768, 2048, 512)            sets a field, whatever else is known\n"
-    "  soft(mk, warp, 0.25, sg && k <= 128)       speaks for mk warp, with weight 0.25, where the condition holds\n"
-    "  penalty_if(mk == warp && tile > 99, 0.1)   speaks against what fulfils the condition\n"
-    "fields:    mk mkd use_2ce (u2) wg kl ch tile ctile midk bottomk tile_cols radix segments, and algo\n"
-    "mk is:     bitonic 0, shared 1, warp 2, radix 3; keep leaves a field undecided\n"
-    "mkd is:    auto 0, heap 1, kway 2, bitonic 3, warp_heap 4, warp_bitonic 5, filter 6\n"
-    "request:   r c k (rows, columns, k), kc, eb, threads, float, int, topk, midk_kind, bottomk_kind, fft,\n"
-    "           matmul (only statements that mention it apply to matrix products)\n"
-    "device:    sg sgc lanes wgmax smem cu, cpu, wgpu, cuda, hip, mps, device(\"key\")\n"
-    "functions: sel(condition, a, b) log2 min max clamp(x, lo, hi) floor ceil band(x, lo, hi)\n"
-    "operators: || && == != < <= > >= + - * / % !, loosest first, and parentheses\n";
+    "Statements are separated by line breaks or semicolons, and # starts a comment:\n"
+    "  tile: sel(c > 32768, 2048, 512)            a hard statement, which sets a field\n"
+    "  soft(mk, warp, 0.25, sg && k <= 128)       favors mk = warp by 0.25 if the condition holds\n"
+    "  penalty_if(mk == warp && tile > 99, 0.1)   penalizes candidates that meet the condition\n\n"
+    "  fields:    mk mkd use_2ce (u2) wg kl ch tile ctile midk bottomk tile_cols radix segments algo\n"
+    "  mk:        bitonic 0, shared 1, warp 2, radix 3; keep leaves any field undecided\n"
+    "  mkd:       auto 0, heap 1, kway 2, bitonic 3, warp_heap 4, warp_bitonic 5, filter 6\n"
+    "  request:   r c k (rows, columns, k), kc, eb, threads, float, int, topk, midk_kind, bottomk_kind,\n"
+    "             fft, matmul (only statements that mention it apply to matrix products)\n"
+    "  device:    sg sgc lanes wgmax smem cu, cpu, wgpu, cuda, hip, mps, device(\"key\")\n"
+    "  functions: sel(condition, a, b) log2 min max clamp(x, lo, hi) floor ceil band(x, lo, hi)\n"
+    "  operators: || && == != < <= > >= + - * / % ! (lowest precedence first), and parentheses\n";
 
 /* ---- what all share ---------------------------------------------------------------------------------------------- */
 
@@ -115,27 +115,27 @@ static int check(int argc, char **argv) {
     st_cost_wish want = {.kind = 0};
     st_rules_cost cost = {.struct_size = sizeof cost, .factor = 1};
     const st_option options[] = {
-        {"rows", 0, ST_OPTION_NUMBER, "R", "with --cols and -k a request: say whether hard statements make its\nplan slow",
+        {"rows", 0, ST_OPTION_NUMBER, "R", "with --cols and -k: report hard statements that slow down the plan for this request",
          &want.rows, 0, INT64_MAX, NULL, &want.has_rows},
-        {"cols", 0, ST_OPTION_NUMBER, "C", "elements of a row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
-        {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
+        {"cols", 0, ST_OPTION_NUMBER, "C", "number of elements per row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
+        {"k", 'k', ST_OPTION_NUMBER, "K", "number of elements to select per row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
         {"kind", 0, ST_OPTION_WORD, "KIND", "topk (default), midk, bottomk, window, fft or matmul", &want.kind, 0, 0, st_setup_kinds(),
          NULL},
-        {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "the elements: f32 (default) or another", &want.dtype, 0, 0, NULL, NULL},
+        {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "element type; default: f32", &want.dtype, 0, 0, NULL, NULL},
         {"device", 0, ST_OPTION_TEXT, "ID", "the device: auto (default), or an id from spiraltorch devices",
          &want.device, 0, 0, NULL, NULL},
         {"caps", 0, ST_OPTION_TEXT, "CAPS",
-         "hardware that need not be here:\nBACKEND:LANES[,sg],WORKGROUP[,smem=BYTES][,identity=TEXT]", &want.caps, 0, 0, NULL,
+         "describe a device, which need not be present, as BACKEND:LANES[,sg],WORKGROUP[,smem=BYTES][,identity=TEXT]",
+         &want.caps, 0, 0, NULL,
          NULL},
-        {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON object; an error is in it, and the exit status is 1", &json,
+        {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON object, also for an invalid program (exit status 1)", &json,
          0, 0, NULL, NULL},
     };
     const st_command command = {
         .name = name,
         .usage = "[options] FILE",
-        .about = "Says whether a rule program is one, what is in it, and what looks doubtful; else where it goes\n"
-                 "wrong, what was expected, and, where a name looks misspelt, the one that was probably meant. FILE may\n"
-                 "be - for standard input.\n",
+        .about = "Validates a rule program. Counts its statements and warns of suspicious ones, or shows the position and\n"
+                 "cause of an error. FILE may be - for standard input.\n",
         .notes = st_kdsl_notes,
         .examples = "  spiraltorch kdsl check ~/.spiraltorch/heur.kdsl\n"
                     "  spiraltorch kdsl check --rows 8 --cols 65536 -k 64 ~/.spiraltorch/heur.kdsl\n"
@@ -207,14 +207,14 @@ static int lay_out(int argc, char **argv) {
     int32_t in_place = 0;
     const st_option options[] = {
         {"in-place", 'i', ST_OPTION_FLAG, NULL,
-         "replace the file by the result, whole or not at all, in place of\nprinting it", &in_place, 0, 0, NULL, NULL},
+         "replace the file atomically instead of printing the program", &in_place, 0, 0, NULL, NULL},
     };
     const st_command command = {
         .name = name,
         .usage = "[-i] FILE",
-        .about = "Lays out a rule program: a statement a line, even spacing, comments kept, line breaks within\n"
-                 "parentheses kept. It means the same afterwards, and doing it again changes nothing. FILE may be -\n"
-                 "for standard input. A program with an error is left alone.\n",
+        .about = "Formats a rule program with one statement per line and uniform spacing. Comments and line breaks within\n"
+                 "parentheses are kept, and the meaning does not change. An invalid program is left unchanged. FILE may\n"
+                 "be - for standard input.\n",
         .examples = "  spiraltorch kdsl fmt -i ~/.spiraltorch/heur.kdsl\n"
                     "  echo 'u2:(c>32768)||(k>128); ch:sel(c>16384,8192,0)' | spiraltorch kdsl fmt -\n",
         .options = options,
@@ -257,12 +257,12 @@ int st_cli_kdsl(int argc, char **argv) {
     const st_command command = {
         .name = "kdsl",
         .usage = "check|eval|fit|fmt [options] FILE",
-        .about = "Works with programs of SpiralK, the language of rules that say which choice suits which request:\n"
-                 "  check     is it a program; if not, where and why\n"
-                 "  eval      what it says of one request\n"
+        .about = "Works with SpiralK rule programs, which map requests to kernel configurations:\n"
+                 "  check     validates a program\n"
+                 "  eval      evaluates it for one request\n"
                  "  fit       learns the weights of its soft rules from tuning results\n"
-                 "  fmt       lays it out\n"
-                 "FILE may be - for standard input. Each explains itself: spiraltorch kdsl eval --help\n",
+                 "  fmt       formats it\n\n"
+                 "FILE may be - for standard input. For the options of one of them, run spiraltorch kdsl eval --help.\n",
         .notes = st_kdsl_notes,
         .examples = "  spiraltorch kdsl check ~/.spiraltorch/heur.kdsl\n"
                     "  spiraltorch kdsl eval --rows 8 --cols 65536 -k 64 --sg ~/.spiraltorch/heur.kdsl\n"

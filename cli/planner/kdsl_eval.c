@@ -225,29 +225,30 @@ static int learn_facts(const wish *want, char identity[256], st_spiralk_facts *f
 int st_kdsl_eval(int argc, char **argv) {
     wish want = {0};
     const st_option options[] = {
-        {"rows", 0, ST_OPTION_NUMBER, "R", "rows of the input", &want.rows, 0, INT64_MAX, NULL, &want.has_rows},
-        {"cols", 0, ST_OPTION_NUMBER, "C", "elements of a row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
-        {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
+        {"rows", 0, ST_OPTION_NUMBER, "R", "number of rows", &want.rows, 0, INT64_MAX, NULL, &want.has_rows},
+        {"cols", 0, ST_OPTION_NUMBER, "C", "number of elements per row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
+        {"k", 'k', ST_OPTION_NUMBER, "K", "number of elements to select per row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
         {"kind", 0, ST_OPTION_WORD, "KIND", "topk (default), midk, bottomk, window, fft or matmul", &want.kind, 0, 0, st_setup_kinds(),
          NULL},
-        {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "the elements: f32 (default) or another", &want.dtype, 0, 0, NULL, NULL},
-        {"sg", 0, ST_OPTION_FLAG, NULL, "the device has subgroups", &want.sg, 0, 0, NULL, NULL},
-        {"threads", 0, ST_OPTION_NUMBER, "N", "most threads to use; default: ST_NUM_THREADS, or all CPUs",
+        {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "element type; default: f32", &want.dtype, 0, 0, NULL, NULL},
+        {"sg", 0, ST_OPTION_FLAG, NULL, "assume that the device supports subgroups", &want.sg, 0, 0, NULL, NULL},
+        {"threads", 0, ST_OPTION_NUMBER, "N", "maximum number of threads; default: ST_NUM_THREADS, or all CPUs",
          &want.threads, 1, 4096, NULL, NULL},
         {"device", 0, ST_OPTION_TEXT, "ID", "the device: auto (default), or an id from spiraltorch devices",
          &want.device, 0, 0, NULL, NULL},
         {"caps", 0, ST_OPTION_TEXT, "CAPS",
-         "hardware that need not be here:\nBACKEND:LANES[,sg],WORKGROUP[,smem=BYTES][,identity=TEXT]", &want.caps, 0, 0, NULL, NULL},
-        {"identity", 0, ST_OPTION_TEXT, "TEXT", "what device(\"key\") is compared with, in place of the device's own",
+         "describe a device, which need not be present, as BACKEND:LANES[,sg],WORKGROUP[,smem=BYTES][,identity=TEXT]",
+         &want.caps, 0, 0, NULL, NULL},
+        {"identity", 0, ST_OPTION_TEXT, "TEXT", "the string that device(\"key\") matches, instead of the device's own",
          &want.identity, 0, 0, NULL, NULL},
         {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON object", &want.json, 0, 0, NULL, NULL},
     };
     const st_command command = {
         .name = name,
         .usage = "--rows R --cols C -k K [options] FILE",
-        .about = "Prints what a rule program says of a request: the fields it sets, and the soft rules and penalties\n"
-                 "that can hold for it. FILE may be - for standard input. Without --device or --caps the device is the\n"
-                 "one that auto means, with subgroups where --sg says so.\n",
+        .about = "Evaluates a rule program for a request. Prints the fields that it sets, and the soft rules and\n"
+                 "penalties that can apply. FILE may be - for standard input. Without --device or --caps, the device is\n"
+                 "the one that auto selects, and has subgroups only with --sg.\n",
         .notes = st_kdsl_notes,
         .examples = "  spiraltorch kdsl eval --rows 8 --cols 65536 -k 64 --sg rules.kdsl\n"
                     "  spiraltorch kdsl eval --rows 1 --cols 1000000 -k 10 --caps cuda:32,1024 --json rules.kdsl\n"

@@ -133,7 +133,7 @@ static int read_settings(int argc, char **argv, struct settings *chosen) {
         {"findings", 0, ST_OPTION_TEXT, "FILE",
          "the tuning results: a tuner.findings or a tuner.json.state; default:\nthose of the installed table", &chosen->findings, 0, 0,
          NULL, NULL},
-        {"device", 0, ST_OPTION_TEXT, "ID", "the device that they were measured on (auto)", &chosen->device, 0, 0, NULL, NULL},
+        {"device", 0, ST_OPTION_TEXT, "ID", "the device that they were measured on; default: auto", &chosen->device, 0, 0, NULL, NULL},
         {"in-place", 'i', ST_OPTION_FLAG, NULL, "replace the file atomically instead of printing the program", &chosen->in_place, 0, 0,
          NULL, NULL},
         {"json", 0, ST_OPTION_FLAG, NULL, "print the program and the report as one JSON object", &chosen->json, 0, 0, NULL, NULL},

@@ -252,43 +252,46 @@ int st_cli_plan(int argc, char **argv) {
     wish want = {0};
     st_array_file file = {.path = NULL};
     const st_option options[] = {
-        {"kind", 0, ST_OPTION_WORD, "KIND", "topk, midk, bottomk, window; fft: transforms of R lines;\nmatmul: R x K times K x C on a GPU",
+        {"kind", 0, ST_OPTION_WORD, "KIND", "the operation: topk, midk, bottomk, window, fft (R transforms of length C), or matmul (R "
+                                            "x K times K x C, on a GPU)",
          &want.kind, 0, 0, st_setup_kinds(), &want.has_kind},
-        {"rows", 0, ST_OPTION_NUMBER, "R", "rows of the input", &want.rows, 0, INT64_MAX, NULL, &want.has_rows},
-        {"cols", 0, ST_OPTION_NUMBER, "C", "elements of a row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
-        {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
+        {"rows", 0, ST_OPTION_NUMBER, "R", "number of rows", &want.rows, 0, INT64_MAX, NULL, &want.has_rows},
+        {"cols", 0, ST_OPTION_NUMBER, "C", "number of elements per row", &want.cols, 0, INT64_MAX, NULL, &want.has_cols},
+        {"k", 'k', ST_OPTION_NUMBER, "K", "number of elements to select per row", &want.k, 0, INT64_MAX, NULL, &want.has_k},
         st_array_file_axis_option(&file),
         {"lo", 0, ST_OPTION_NUMBER, "LO", "window: first rank", &want.lo, 0, INT64_MAX, NULL, &want.has_lo},
         {"hi", 0, ST_OPTION_NUMBER, "HI", "window: the rank after the last", &want.hi, 0, INT64_MAX, NULL,
          &want.has_hi},
-        {"descending", 0, ST_OPTION_FLAG, NULL, "window: ranks from the largest element down", &want.descending, 0, 0,
+        {"descending", 0, ST_OPTION_FLAG, NULL, "window: count ranks from the largest element", &want.descending, 0, 0,
          NULL, NULL},
-        {"batch", 0, ST_OPTION_NUMBER, "N", "matmul: products in the batch (1)", &want.batch, 1, INT32_MAX, NULL, &want.has_batch},
-        {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "the elements: f32 (default) or another", &want.dtype, 0, 0, NULL, NULL},
+        {"batch", 0, ST_OPTION_NUMBER, "N", "matmul: number of products in the batch; default: 1",
+         &want.batch, 1, INT32_MAX, NULL, &want.has_batch},
+        {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "element type; default: f32", &want.dtype, 0, 0, NULL, NULL},
         {"nan", 0, ST_OPTION_WORD, "RULE", "where NaN ranks: greatest (default), least, last, error", &want.nan_rule, 0,
          0, st_setup_nan_rules, NULL},
-        {"unsorted", 0, ST_OPTION_FLAG, NULL, "the result in index order", &want.unsorted, 0, 0, NULL, NULL},
-        {"threads", 0, ST_OPTION_NUMBER, "N", "most threads to use; default: ST_NUM_THREADS, or all CPUs",
+        {"unsorted", 0, ST_OPTION_FLAG, NULL, "plan for results in index order", &want.unsorted, 0, 0, NULL, NULL},
+        {"threads", 0, ST_OPTION_NUMBER, "N", "maximum number of threads; default: ST_NUM_THREADS, or all CPUs",
          &want.threads, 1, 4096, NULL, NULL},
         {"device", 0, ST_OPTION_TEXT, "ID", "the device: auto (default), or an id from spiraltorch devices",
          &want.device, 0, 0, NULL, NULL},
         {"caps", 0, ST_OPTION_TEXT, "CAPS",
-         "hardware that need not be here:\nBACKEND:LANES[,sg],WORKGROUP[,smem=BYTES][,identity=TEXT]", &want.caps, 0, 0, NULL, NULL},
-        {"explain", 0, ST_OPTION_FLAG, NULL, "say how the choice was made", &want.explain, 0, 0, NULL, NULL},
+         "describe a device, which need not be present, as BACKEND:LANES[,sg],WORKGROUP[,smem=BYTES][,identity=TEXT]",
+         &want.caps, 0, 0, NULL, NULL},
+        {"explain", 0, ST_OPTION_FLAG, NULL, "explain how the plan was chosen", &want.explain, 0, 0, NULL, NULL},
         {"candidates", 0, ST_OPTION_FLAG, NULL,
-         "list the kernels that could run it, with their expected times\nand the Choice for each", &want.candidates, 0, 0, NULL, NULL},
+         "list the kernels that could run the request, with their expected times and configurations", &want.candidates, 0, 0, NULL, NULL},
         {"identity", 0, ST_OPTION_FLAG, NULL,
-         "print what device(\"...\") of rules is compared with; needs no\nrequest, and --caps of another machine takes it",
+         "print the string that device(\"...\") matches in rules, and that --caps takes; needs no request",
          &want.identity, 0, 0, NULL, NULL},
-        {"wgsl", 0, ST_OPTION_FLAG, NULL, "print the shaders that a GPU runs, in WGSL", &want.wgsl, 0, 0, NULL, NULL},
-        {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON value, explanation included", &want.json, 0, 0, NULL, NULL},
+        {"wgsl", 0, ST_OPTION_FLAG, NULL, "print the WGSL shaders of a GPU plan", &want.wgsl, 0, 0, NULL, NULL},
+        {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON value, with the explanation", &want.json, 0, 0, NULL, NULL},
     };
     const st_command command = {
         .name = "plan",
         .usage = "--kind KIND --rows R --cols C -k K [options] | FILE -k K [options]",
-        .about = "Prints the kernel that would run for a request, and the choice behind it; with --explain also each\n"
-                 "source's proposal, what was adjusted to the device, and the time the device model expects.\n"
-                 "With a .npy FILE, the request has that array's shape and dtype, and --kind defaults to topk.\n",
+        .about = "Shows the kernel and the kernel configuration (Choice) for a request. --explain adds what the rules,\n"
+                 "the tuning table and the cost model proposed, the adjustments to the device, and the expected time.\n"
+                 "With a .npy FILE, the request has the shape and dtype of that array, and --kind defaults to topk.\n",
         .examples = "  spiraltorch plan --kind topk --rows 8 --cols 65536 -k 64\n"
                     "  spiraltorch plan data.npy -k 8 --explain\n"
                     "  spiraltorch plan --kind bottomk --rows 1000 --cols 60000 -k 10 --explain\n"

@@ -313,8 +313,8 @@ int st_cli_rewrite(int argc, char **argv) {
         .notes = "The files are in $SPIRALTORCH_HOME, or in ~/.spiraltorch.\n"
                  "docs/tuning/online-autotuning.md lists the environment variables.\n",
         .examples = "  ST_SELF_REWRITE=1 ./my_program\n"
-                    "  spiraltorch rewrite                    show the learned rules\n"
-                    "  spiraltorch rewrite --undo 12          remove the rule on line 12\n"
+                    "  spiraltorch rewrite                    # show the learned rules\n"
+                    "  spiraltorch rewrite --undo 12          # remove the rule on line 12\n"
                     "  spiraltorch rewrite --dry-run other.ndjson\n",
         .options = options,
         .option_count = (int32_t)(sizeof options / sizeof options[0]),

@@ -180,19 +180,19 @@ int st_cli_table(int argc, char **argv) {
     wish want = {0};
     const st_option options[] = {
         {"header", 0, ST_OPTION_TEXT, "OUT",
-         "write the table as a C header: chains of comparisons that need\nno library; - is standard output, without the report",
+         "write the table as a standalone C header; - is standard output, without the report",
          &want.header, 0, 0, NULL, NULL},
-        {"name", 0, ST_OPTION_TEXT, "PREFIX", "what the header's names begin with; st_table where it is not given", &want.name,
+        {"name", 0, ST_OPTION_TEXT, "PREFIX", "the prefix of the header's identifiers; default: st_table", &want.name,
          0, 0, NULL, NULL},
-        {"merge", 0, ST_OPTION_FLAG, NULL, "make one table of several FILEs; where two are for the same, the later\nfile's entries hold",
+        {"merge", 0, ST_OPTION_FLAG, NULL, "merge several FILEs into one table; if entries conflict, the later file wins",
          &want.merges, 0, 0, NULL, NULL},
         {"out", 'o', ST_OPTION_TEXT, "OUT", "write the table to a file; - is standard output, without the report", &want.out, 0, 0, NULL,
          NULL},
-        {"install", 0, ST_OPTION_FLAG, NULL, "use the table from now on, in place of the one that is installed", &want.install,
+        {"install", 0, ST_OPTION_FLAG, NULL, "install the table, replacing the installed one", &want.install,
          0, 0, NULL, NULL},
-        {"trust", 0, ST_OPTION_FLAG, NULL, "with --install: its entries count as measured on this machine,\nwherever they are from",
+        {"trust", 0, ST_OPTION_FLAG, NULL, "with --install: treat the entries for this backend as measured on this machine",
          &want.trust, 0, 0, NULL, NULL},
-        {"installed", 0, ST_OPTION_FLAG, NULL, "look at the installed table in place of a FILE", &want.installed, 0, 0, NULL,
+        {"installed", 0, ST_OPTION_FLAG, NULL, "inspect the installed table instead of a FILE", &want.installed, 0, 0, NULL,
          NULL},
         {"remove", 0, ST_OPTION_FLAG, NULL, "remove the installed table", &want.removes, 0, 0, NULL, NULL},
         {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON object", &want.json, 0, 0, NULL, NULL},
@@ -200,16 +200,17 @@ int st_cli_table(int argc, char **argv) {
     const st_command command = {
         .name = "table",
         .usage = "FILE... [--merge] [-o OUT] [--header OUT [--name PREFIX]] [--install [--trust]] [--json]",
-        .about = "Looks over a table of measured choices, as spiraltorch tune writes it: what it has entries for, on which\n"
-                 "devices they were measured, where entries leave gaps, and where two are for the same. FILE is JSON, an\n"
-                 "array of entries; - is standard input.\n\n"
-                 "An installed table is asked for every plan. Its entries count as measurements where they name this very\n"
-                 "device, its driver and the present kernels; all others are hints of little weight, unless the table was\n"
-                 "installed with --trust. spiraltorch plan --explain says which entry was found, and how it stands.\n",
-        .notes = "The installed table is tuner.json in $SPIRALTORCH_HOME, or in ~/.spiraltorch. spiraltorch tune --install adds to it;\n"
-                 "--install here takes its place, and that of the findings that it was made from.\n",
-        .examples = "  spiraltorch table tuner.json                    what is in it\n"
-                    "  spiraltorch table tuner.json --install          use it from now on\n"
+        .about = "Inspects, merges and installs the tuning tables that spiraltorch tune writes. Reports a table's\n"
+                 "coverage, the devices it was measured on, and its gaps and overlaps. FILE is a JSON array of entries,\n"
+                 "or - for standard input.\n\n"
+                 "Every plan consults the installed table. An entry applies in full if it matches this device, its driver\n"
+                 "and the current kernels, or was installed with --trust. Other entries are hints with little weight.\n"
+                 "spiraltorch plan --explain shows which entry applied.\n",
+        .notes = "The installed table is tuner.json in $SPIRALTORCH_HOME, or in ~/.spiraltorch. spiraltorch tune\n"
+                 "--install adds to it. This command's --install replaces it, and discards the measurements that it was\n"
+                 "built from.\n",
+        .examples = "  spiraltorch table tuner.json                    # inspect it\n"
+                    "  spiraltorch table tuner.json --install          # use it from now on\n"
                     "  spiraltorch table a.json b.json --merge -o c.json\n"
                     "  spiraltorch table --installed\n"
                     "  spiraltorch table tuner.json --header choose.h --name my_gpu\n"

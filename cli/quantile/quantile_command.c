@@ -23,13 +23,14 @@ static const char about[] =
 static const char notes[] =
     "INPUT is a file, or - for standard input:\n"
     "  text       one number per line, or a table with --column; --by prints one line per group\n"
-    "  .npy       1 to 8 axes, C order; -o keeps the axes, with the percentiles along --axis\n"
+    "  .npy       1 to 8 axes; -o keeps the axes, with the percentiles along --axis\n"
     "  raw        binary in this machine's byte order, with --dtype and --cols\n"
+    "\n"
     "Methods are NumPy's: linear (default), lower, higher, midpoint, nearest, inverted_cdf, averaged_inverted_cdf,\n"
     "closest_observation, interpolated_inverted_cdf, hazen, weibull, median_unbiased, normal_unbiased. If a method\n"
-    "returns an element, integers are exact to 64 bits. Sizes (--units) are printed as plain numbers, dates in ISO 8601.\n"
-    "Memory use stays small for inputs of any length: a file is read in several passes if necessary, and piped\n"
-    "input is stored in a temporary file in TMPDIR.\n";
+    "returns an element, integers are exact to 64 bits. Sizes (--units) are printed as plain numbers, dates in ISO 8601.\n\n"
+    "Memory use stays small for inputs of any length: a file is read in several passes if necessary, and piped or\n"
+    "grouped input is stored in a temporary file in TMPDIR.\n";
 
 static const char examples[] = "  spiraltorch quantile -p 50,95,99 --column ms log.csv\n"
                                "  spiraltorch quantile -p 50,95,99 --column ms --by host log.csv\n"

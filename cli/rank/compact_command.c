@@ -293,16 +293,15 @@ int st_cli_compact(int argc, char **argv) {
     int32_t count = BOUNDS + st_setup_options(&setup, options + BOUNDS);
     st_command command = {
         .name = run.job.command,
-        .usage = "--lower X --upper Y [options] [INPUT ...]",
+        .usage = "[--lower X] [--upper Y] [options] [INPUT ...]",
         .about =
-            "Keeps the elements between two bounds, both included, of every row, in their own order. NaN is never "
-            "kept.\n"
-            "With -o it also writes PREFIX.counts.npy, the number kept of each row; values and indices are packed,\n"
-            "row after row. --json gives counts, indices and values.\n",
+            "Keeps the elements between two inclusive bounds, in their original order. NaN is never kept. With -o or\n"
+            "--json, the values and indices of all rows are concatenated, and PREFIX.counts.npy or \"counts\" gives\n"
+            "the number for each row.\n",
         .notes = st_setup_notes,
         .examples =
             "  seq 100 | spiraltorch compact --lower 10 --upper 12 -\n"
-            "  spiraltorch compact --lower 0.5 scores.npy -o good     # good.values.npy, .indices.npy, .counts.npy\n"
+            "  spiraltorch compact --lower 0.5 scores.npy -o good     # good.{values,indices,counts}.npy\n"
             "  spiraltorch compact --lower 2024-05-01 --type date --column day --lines log.csv\n"
             "  spiraltorch compact --upper -1e6 --column balance --show account list.csv\n",
         .options = options,

@@ -20,7 +20,7 @@ typedef struct page {
 
 static const page pages[] = {
     {"topk", ST_TOPK, "[-k K] [options] [INPUT ...]",
-     "Finds the K largest elements of every row, largest first; equal ones come lowest index first.\n",
+     "Finds the K largest elements of every row, largest first. Ties go to the lowest index.\n",
      "  seq 1000 | spiraltorch topk -k 3 -\n"
      "  spiraltorch topk -k 5 --column price --show name,city list.csv\n"
      "  spiraltorch topk -k 3 --column ms --by host --ties all log.csv\n"
@@ -28,25 +28,25 @@ static const page pages[] = {
      "  du -ah /usr/share | spiraltorch topk -k 10 --column 1 --show 2 --units\n"
      "  spiraltorch topk -k 5 --column price --lines list.csv     # whole records, header first\n"
      "  spiraltorch topk -k 10 --column price --by city --each sum sales.csv\n"
-     "  spiraltorch topk -k 1 --column 2 --delimiter ';' --decimal , --header no --missing error list.txt\n"
+     "  spiraltorch topk -k 1 --column 2 --delimiter ';' --decimal , --header no list.txt\n"
      "  spiraltorch topk -k 5 --column total --thousands , --skip-lines 3 --comment '#' report.csv\n"
      "  spiraltorch topk -k 100 --dtype f32 --cols 1000000 samples.bin --json\n"},
     {"midk", ST_MIDK, "[-k K] [options] [INPUT ...]",
-     "Finds the K elements in the middle of every row's order, ascending: ranks (n-K)/2 to (n-K)/2 + K - 1. With\n"
-     "-k 1 that is the lower median. Text is read several times; what comes through a pipe is kept in a file in\n"
-     "TMPDIR for that.\n",
-     "  spiraltorch midk -k 1 latencies.txt                       # the median\n"
+     "Finds the K middle elements of every row, in ascending order. They have the ranks (n-K)/2 to (n-K)/2 +\n"
+     "K - 1, so -k 1 gives the lower median. Text takes several passes, so piped text is stored in a\n"
+     "temporary file in TMPDIR.\n",
+     "  spiraltorch midk -k 1 latencies.txt                       # the lower median\n"
      "  spiraltorch midk -k 1 --axis 0 samples.npy -o median\n"
      "  spiraltorch midk -k 5 --column 2 --show 1 list.csv\n"},
     {"bottomk", ST_BOTTOMK, "[-k K] [options] [INPUT ...]",
-     "Finds the K smallest elements of every row, smallest first; equal ones come lowest index first.\n",
+     "Finds the K smallest elements of every row, smallest first. Ties go to the lowest index.\n",
      "  spiraltorch bottomk -k 10 distances.npy -o nearest\n"
      "  printf '3\\n1\\n2\\n' | spiraltorch bottomk -k 1\n"
      "  spiraltorch bottomk -k 3 --column created --type date --show name users.csv\n"
      "  spiraltorch bottomk -k 3 --column price --show name list.csv\n"},
     {"window", ST_WINDOW, "--lo LO --hi HI [options] [INPUT ...]",
-     "Finds the elements of ranks LO to HI - 1 of every row, counted from 0 at the smallest, or with --descending\n"
-     "at the largest; equal ones come lowest index first either way.\n",
+     "Finds the elements with ranks LO to HI - 1 in every row. Rank 0 is the smallest element, or the largest\n"
+     "with --descending. Ties go to the lowest index in either direction.\n",
      "  spiraltorch window --lo 10 --hi 20 numbers.txt            # the 11th to the 20th smallest\n"
      "  spiraltorch window --lo 0 --hi 5 --descending scores.npy  # as topk -k 5\n"
      "  spiraltorch window --lo 99 --hi 100 latencies.txt --json\n"},
@@ -201,17 +201,19 @@ int st_cli_rank(int argc, char **argv) {
     st_setup_start(&setup, about->name);
     int32_t unsorted = 0, has_k = 0, has_lo = 0, has_hi = 0, each = 0, has_each = 0;
     const st_option rank_options[] = {
-        {"k", 'k', ST_OPTION_NUMBER, "K", "elements to keep of every row; default: 10, or all of a shorter row", &job.k, 0, INT64_MAX, NULL, &has_k},
-        {"unsorted", 0, ST_OPTION_FLAG, NULL, "give them in ascending index order, not by rank", &unsorted, 0, 0, NULL,
+        {"k", 'k', ST_OPTION_NUMBER, "K", "number of elements to select per row; default: 10, or all of a shorter row",
+         &job.k, 0, INT64_MAX, NULL, &has_k},
+        {"unsorted", 0, ST_OPTION_FLAG, NULL, "return the elements in index order instead of rank order", &unsorted, 0, 0, NULL,
          NULL},
         {"nan", 0, ST_OPTION_WORD, "RULE",
          "where NaN ranks: greatest (default), least, last (after all\nnumbers), or error", &job.nan_rule, 0, 0,
          st_setup_nan_rules, &job.nan_given},
-        {"by", 0, ST_OPTION_TEXT, "NAME|N", "text: rank within groups, the records that have the same text\nhere; or in several columns, as host,day",
+        {"by", 0, ST_OPTION_TEXT, "NAME|N", "text: select within each group of records that agree in these columns, such as host,day",
          &setup.text.options.by, 0, 0, NULL, NULL},
-        {"each", 0, ST_OPTION_WORD, "sum|mean|count", "text: with --by, rank the groups by what their numbers add up to,\ntheir mean, or how many there are",
+        {"each", 0, ST_OPTION_WORD, "sum|mean|count", "text: with --by, rank the groups by their sum, mean or count",
          &each, 0, 0, eaches, &has_each},
-        {"ties", 0, ST_OPTION_WORD, "first|all", "text: of the numbers that equal the last, give the first of the\nfile (default), or all",
+        {"ties", 0, ST_OPTION_WORD, "first|all", "text: if several numbers tie for the last rank, return the first ones in the file "
+                                                 "(default), or all of them; not for midk",
          &job.ties, 0, 0, ties, NULL},
         {"device", 0, ST_OPTION_TEXT, "ID", "where to run: auto (default), or an id from spiraltorch devices",
          &job.device, 0, 0, NULL, NULL},
@@ -219,7 +221,7 @@ int st_cli_rank(int argc, char **argv) {
     const st_option window_options[] = {
         {"lo", 0, ST_OPTION_NUMBER, "LO", "first rank, from 0", &job.lo, 0, INT64_MAX, NULL, &has_lo},
         {"hi", 0, ST_OPTION_NUMBER, "HI", "the rank after the last", &job.hi, 0, INT64_MAX, NULL, &has_hi},
-        {"descending", 0, ST_OPTION_FLAG, NULL, "count ranks from the largest element down", &job.descending, 0, 0,
+        {"descending", 0, ST_OPTION_FLAG, NULL, "count ranks from the largest element", &job.descending, 0, 0,
          NULL, NULL},
     };
     st_option options[ST_SETUP_OPTIONS + 10];

@@ -10,15 +10,14 @@
 #include "support/paths.h"
 
 const char st_setup_notes[] =
-    "INPUT is a file, or - for standard input, which it also is where nothing is named and something is piped in:\n"
-    "  .npy       1 to 8 axes, any order; an archive's as file.npz:name; --dtype bf16 reads 2-byte void or uint16 as bf16\n"
-    "  raw        binary in this machine's byte order, with --dtype and --cols\n"
-    "  text       one number a line, or columns with --column; separators, quotes and a header are found by themselves\n"
-    "Several files of text are read as one table.\n"
-    "Text and .npy may be compressed (.gz, .zst, .zip), and text may be UTF-16.\n"
-    "dtypes: f32 f64 f16 bf16 i8 u8 i16 u16 i32 u32 i64 u64\n"
-    "\n"
-    "Without -o it prints row, position, index and value: a table on a terminal, tab-separated lines in a pipe.\n";
+    "INPUT is a file, or - for standard input. Without INPUT, piped input is read. The formats are:\n"
+    "  text    one number per line, or a table with --column; several files are read as one table\n"
+    "  .npy    1 to 8 axes, in C or Fortran order; write file.npz:name for an array in an archive\n"
+    "  raw     binary in the machine's byte order, with --dtype and --cols\n\n"
+    "Delimiters, quotes and headers are detected. Text and .npy may be compressed (.gz, .zst, .zip), and\n"
+    "text may be UTF-16. The dtypes are f32 f64 f16 bf16 i8 u8 i16 u16 i32 u32 i64 u64.\n\n"
+    "Without -o, each output line has the row, position, index and value. The output is a table on a\n"
+    "terminal, and tab-separated in a pipe.\n";
 
 const char *const st_setup_nan_rules[] = {"greatest", "least", "last", "error", NULL};
 
@@ -39,24 +38,26 @@ void st_setup_start(st_setup *setup, const char *command) {
 
 int32_t st_setup_options(st_setup *setup, st_option *options) {
     const st_option shared[] = {
-        {"axis", 0, ST_OPTION_NUMBER, "N", "the axis of a .npy array to go along; -1 (default) is the last",
+        {"axis", 0, ST_OPTION_NUMBER, "N", "the axis of a .npy array to select along; default: -1, the last",
          &setup->axis, -8, 7, NULL, &setup->axis_given},
         {"output", 'o', ST_OPTION_TEXT, "PREFIX",
-         "write PREFIX.values.npy and PREFIX.indices.npy, each whole or\nnot at all", &setup->prefix, 0, 0, NULL, NULL},
+         "write PREFIX.values.npy and PREFIX.indices.npy, each atomically", &setup->prefix, 0, 0, NULL, NULL},
         {"json", 0, ST_OPTION_FLAG, NULL, "print one JSON object", &setup->json, 0, 0, NULL, NULL},
-        {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "the elements of raw binary; bf16 also for .npy", &setup->dtype, 0, 0,
+        {"dtype", 0, ST_OPTION_TEXT, "DTYPE", "element type of raw binary; bf16 also reads 2-byte void or uint16 .npy files",
+         &setup->dtype, 0, 0,
          NULL, NULL},
-        {"cols", 0, ST_OPTION_NUMBER, "N", "elements of a row of raw binary", &setup->input.cols, 1, INT64_MAX, NULL,
+        {"cols", 0, ST_OPTION_NUMBER, "N", "number of elements per row of raw binary", &setup->input.cols, 1, INT64_MAX, NULL,
          NULL},
-        {"show", 0, ST_OPTION_TEXT, "NAME|N", "text: the field to print in place of the index, or several as\nname,city; 9- is the record from field 9 on",
+        {"show", 0, ST_OPTION_TEXT, "NAME|N", "text: columns to print instead of the index, such as name,city; 9- is everything from "
+                                              "field 9 on",
          &setup->text.options.show, 0, 0, NULL, NULL},
-        {"lines", 0, ST_OPTION_FLAG, NULL, "text: print the records as they stand in the file, header first", &setup->lines, 0, 0,
+        {"lines", 0, ST_OPTION_FLAG, NULL, "text: print the header and the selected records unchanged", &setup->lines, 0, 0,
          NULL, NULL},
-        {"names", 0, ST_OPTION_FLAG, NULL, "begin with the names of the columns in a pipe too, as on a\nterminal", &setup->names, 0, 0, NULL,
+        {"names", 0, ST_OPTION_FLAG, NULL, "print a header line in a pipe too, as on a terminal", &setup->names, 0, 0, NULL,
          NULL},
-        {"format", 0, ST_OPTION_WORD, "FORMAT", "auto (default), npy, raw or text", &setup->input.format, 0, 0,
+        {"format", 0, ST_OPTION_WORD, "FORMAT", "input format: auto (default), npy, raw or text", &setup->input.format, 0, 0,
          st_input_formats, NULL},
-        {"threads", 0, ST_OPTION_NUMBER, "N", "most threads to use; default: ST_NUM_THREADS, or all CPUs",
+        {"threads", 0, ST_OPTION_NUMBER, "N", "maximum number of threads; default: ST_NUM_THREADS, or all CPUs",
          &setup->threads, 1, 4096, NULL, &setup->threads_given},
         {"quiet", 'q', ST_OPTION_FLAG, NULL, "no progress and no notes on standard error", &setup->input.quiet, 0, 0,
          NULL, NULL},

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "support/short_help.h"
+#include "support/terminal.h"
 
 static void print_error(const char *command, const char *format, va_list arguments) {
     char text[2048];
@@ -382,6 +383,8 @@ int st_options_read(const st_command *command, int argc, char **argv, const char
 /* ---- help -----------------------------------------------------------------------------------------------------------
  */
 
+enum { HELP_WIDTH = 100 };
+
 static void print_option(const char *name, char letter, const char *value, const char *about) {
     enum { COLUMN = 26 };
     char head[96];
@@ -395,12 +398,26 @@ static void print_option(const char *name, char letter, const char *value, const
         putchar('\n');
         length = 0;
     }
-    for (const char *line = about; line;) {
-        const char *end = strchr(line, '\n');
-        int bytes = end ? (int)(end - line) : (int)strlen(line);
-        printf("%*s%.*s\n", COLUMN - length, "", bytes, line);
-        length = 0;
-        line = end ? end + 1 : NULL;
+    printf("%*s", COLUMN - length, "");
+    st_terminal_wrap(about, COLUMN, COLUMN, HELP_WIDTH);
+}
+
+/* Prints text that ends with a line break. Paragraphs are wrapped, and indented lines are kept as they are. */
+static void print_paragraphs(const char *text) {
+    char paragraph[2048];
+    while (*text) {
+        const int is_verbatim = *text == ' ' || *text == '\n';
+        size_t length = strcspn(text, "\n") + 1;
+        while (!is_verbatim && strchr(" \n", text[length]) == NULL) {
+            length += strcspn(text + length, "\n") + 1;
+        }
+        snprintf(paragraph, sizeof paragraph, "%.*s", (int)length, text);
+        if (is_verbatim) {
+            fputs(paragraph, stdout);
+        } else {
+            st_terminal_wrap(paragraph, 0, 0, HELP_WIDTH);
+        }
+        text += length;
     }
 }
 
@@ -417,16 +434,18 @@ void st_options_help(const st_command *command) {
         help_receiver(command, help_argument);
         return;
     }
-    printf("usage: spiraltorch %s%s%s\n\n%s", command->name, *command->usage ? " " : "", command->usage,
-           command->about);
+    st_terminal_wrap(command->usage, printf("usage: spiraltorch %s", command->name), 9, HELP_WIDTH);
+    putchar('\n');
+    print_paragraphs(command->about);
     fputs("\noptions:\n", stdout);
     for (int32_t i = 0; i < command->option_count; i++) {
         const st_option *option = &command->options[i];
         print_option(option->name, option->letter, option->value, option->about);
     }
-    print_option("help", 'h', NULL, "print this page; -h prints a short one");
+    print_option("help", 'h', NULL, "print this help; -h prints a summary");
     if (command->notes) {
-        printf("\n%s", command->notes);
+        putchar('\n');
+        print_paragraphs(command->notes);
     }
     printf("\nexamples:\n%s", command->examples);
 }

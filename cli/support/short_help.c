@@ -17,14 +17,15 @@ static const struct {
     const char *commands; /* separated and surrounded by spaces; NULL: any */
     const char *option, *text;
 } briefs[] = {
-    {RANKS "nearest ", "k", "how many to keep of every row (default: 10)"},
+    {RANKS, "k", "elements to select per row (default: 10)"},
+    {" nearest ", "k", "neighbors per query (default: 10)"},
     {" embed ", "k", "how many neighbors --near lists"},
-    {NULL, "k", "elements to keep of every row"},
+    {NULL, "k", "elements to select per row"},
     {" window ", "lo", "the first rank, from 0"},
     {" window ", "hi", "the rank after the last"},
     {" window ", "descending", "count ranks from the largest element"},
     {NULL, "percentiles", "such as 50,95,99; also median, min and max"},
-    {NULL, "lower", "the least value to keep"},
+    {NULL, "lower", "the smallest value to keep"},
     {NULL, "upper", "the largest value to keep"},
     {TABLES, "column", "the column with the numbers, by name or position"},
     {TABLES, "show", "columns to print with each number"},

@@ -173,6 +173,7 @@ def test_help_teaches(command):
     assert text.startswith(f"usage: spiraltorch {command}")
     assert "--help" in names and "examples:" in text and f"spiraltorch {command}" in text.split("examples:")[1]
     assert run("help", command, check=0).out == text
+    assert max(map(len, text.splitlines())) <= 100
 
 
 def test_help_of_the_program_names_every_command():
