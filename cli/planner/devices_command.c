@@ -126,9 +126,9 @@ int st_cli_devices(int argc, char **argv) {
     const st_command command = {
         .name = "devices",
         .usage = "[--json]",
-        .about = "Lists what rows can be ranked on here, and for what cannot be used, why not. Lanes are those of a "
-                 "subgroup,\n"
-                 "or of a CPU's vector register for 32-bit elements; a workgroup's threads are a CPU's workers.\n",
+        .about = "Lists the devices, and explains why any of them cannot be used. Lanes are the size of a GPU subgroup,\n"
+                 "or the number of 32-bit elements in a SIMD register. For the CPU, the workgroup size is the number of\n"
+                 "threads.\n",
         .examples =
             "  spiraltorch devices\n  spiraltorch devices --json\n  ST_CPU_DISABLE=avx512 spiraltorch devices\n",
         .options = options,
