@@ -34,7 +34,7 @@ class _Slot(typing.NamedTuple):
         if holder is None:
             vars(self.owner)[self.attribute] = tensor
         else:
-            self.owner._register(holder, self.attribute, tensor)
+            self.owner._store_member(holder, self.attribute, tensor)
 
 
 def _slots(module: Module) -> typing.Dict[str, _Slot]:

@@ -240,8 +240,8 @@ def test_lists_of_modules():
     assert list(chain) == [c, a, b, c, a, b] and chain.pop(0) is c
     del chain[:2]
     assert names(chain) == ["0.weight"] and list(chain) == [c, a, b]
-    with pytest.raises(TypeError, match="got function"):
-        nn.Sequential(lambda x: x)
+    with pytest.raises(TypeError, match="got int"):
+        nn.Sequential(1)
 
 
 def test_keys_that_release_3_allowed():

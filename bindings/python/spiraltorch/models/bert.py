@@ -7,7 +7,6 @@ import typing
 from .. import nn
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
-from ..nn._registry import member
 from ._text_models import activation_of, heads_of
 from .encoder import Attend, Encoder
 from .family import Config
@@ -16,8 +15,6 @@ __all__ = ["Bert", "Roberta"]
 
 
 class _Output(nn.Module):
-    dense, dropout, LayerNorm = member(), member(), member()
-
     def __init__(self, config: Config, inputs: int, width: int) -> None:
         super().__init__()
         self.dense, self.dropout = nn.Linear(inputs, width), nn.Dropout(config.share("hidden_dropout_prob", 0.1))
@@ -28,8 +25,6 @@ class _Output(nn.Module):
 
 
 class _Layer(nn.Module):
-    attention, intermediate, output = member(), member(), member()
-
     def __init__(self, config: Config, width: int) -> None:
         super().__init__()
         inner = config.count("intermediate_size", 3072, 1 << 18)

@@ -10,7 +10,6 @@ from .._tensor.functions import zeros
 from .._tensor.ops import _MATMUL, _SLICE, _run, _wrap
 from .._tensor.tensor import Tensor
 from .._tensor.views import view
-from ..nn._registry import member
 from ..nn.linear import linear
 from ..nn.parameter import uniform
 from ._causal_attention import Attention, Batch, Cache, cached_length
@@ -24,8 +23,6 @@ __all__ = ["GPT2"]
 class _Projection(nn.Module):
     """A linear layer whose weight has shape (inputs, outputs)."""
 
-    weight, bias = member(), member()
-
     def __init__(self, inputs: int, outputs: int) -> None:
         super().__init__()
         self.weight, self.bias = uniform((inputs, outputs), 1 / math.sqrt(inputs)), nn.Parameter(zeros(outputs))
@@ -38,8 +35,6 @@ class _Projection(nn.Module):
 
 
 class _Block(nn.Module):
-    ln_1, attn, ln_2, mlp, dropout = member(), member(), member(), member(), member()
-
     def __init__(self, config: Config, number: int, width: int, epsilon: float) -> None:
         super().__init__()
         inner = config.count("n_inner", 4 * width, 1 << 18)

@@ -9,7 +9,6 @@ from .. import nn
 from .._core.dtypes import numpy
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
-from ..nn._registry import member
 from ..nn.linear import linear
 from ._causal_attention import Attention
 from ._source import Source
@@ -61,8 +60,6 @@ class _Rotation:
 
 
 class _SelfAttention(nn.Module):
-    q_proj, k_proj, v_proj, o_proj = member(), member(), member(), member()
-
     def __init__(self, config: Config, number: int, width: int) -> None:
         super().__init__()
         self.number, self.heads, self.dropout = number, config.count("num_attention_heads", 32), config.share("attention_dropout", 0)
@@ -86,8 +83,6 @@ class _SelfAttention(nn.Module):
 
 
 class _GatedMLP(nn.Module):
-    gate_proj, up_proj, down_proj, act_fn = member(), member(), member(), member()
-
     def __init__(self, config: Config, width: int) -> None:
         super().__init__()
         inner, has_bias = config.count("intermediate_size", 11008, 1 << 18), config.choice("mlp_bias", False, True)
@@ -99,8 +94,6 @@ class _GatedMLP(nn.Module):
 
 
 class _Layer(nn.Module):
-    self_attn, mlp, input_layernorm, post_attention_layernorm = member(), member(), member(), member()
-
     def __init__(self, config: Config, number: int, width: int) -> None:
         super().__init__()
         self.self_attn, self.mlp = _SelfAttention(config, number, width), _GatedMLP(config, width)

@@ -1,18 +1,23 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Where a module keeps its parameters, buffers and submodules, and how attribute access finds them.
 
-As in PyTorch, they are the entries of the dicts ``_parameters``, ``_buffers`` and ``_modules``, which other code may edit directly. Earlier
-releases kept them in ``__dict__``, which allowed three things that PyTorch does not. They still work:
+As in PyTorch, they are the entries of the dicts ``_parameters``, ``_buffers`` and ``_modules``, which other code may edit directly. As in
+earlier releases, they are in the module's ``__dict__`` too, where attribute access finds them. The three dicts repeat every edit there.
+Earlier releases allowed more that PyTorch does not, and it still works:
 
 - A module need not call ``Module.__init__``. The dicts are created on first use, and adopt whatever an old pickle put in ``__dict__``.
-- A member may have the name of a class attribute. It is then in ``__dict__`` too, because ``__getattr__`` would never be called.
+- A member may have the name of a class attribute.
 - Any value may be assigned to the name of a member. It becomes a plain attribute, and None keeps the member's position in its dict.
+- Editing ``__dict__`` adds, replaces or removes members. After ``as_torch()`` it does not: libraries hide submodules that way.
 """
 from __future__ import annotations
 
 import collections
 import typing
+import weakref
+from collections.abc import MutableMapping
 
+from .._core import torch_mode
 from .._tensor.sparse import SparseTensor
 from .._tensor.tensor import Tensor
 from .parameter import Buffer, Parameter
@@ -29,31 +34,69 @@ _CONTAINERS: typing.Dict[str, type] = {**dict.fromkeys(_REGISTRIES, dict), "_non
 _ABSENT: typing.Any = object()
 
 
-class _Member:
-    """A parameter or buffer of the layer, or None if it has none of this name."""
+class _Members(typing.Dict[str, typing.Any]):
+    """A dict of members that repeats every edit in its module's ``__dict__``. Copies and pickles of it are plain dicts."""
 
-    def __init__(self, default: typing.Any) -> None:
-        self._default = default
+    __slots__ = ("checked_ids", "owner")
 
-    def __set_name__(self, owner: type, name: str) -> None:
-        self._name = name
+    def __init__(self, module: Registry, members: typing.Mapping[str, typing.Any]) -> None:
+        super().__init__(members)
+        self.owner = weakref.ref(module)  # a reference cycle would delay freeing the weights
+        self.checked_ids: typing.Tuple[int, ...] = ()  # of the values of __dict__, when _adopt_edits last looked at them
+        for name, value in members.items():
+            vars(module).setdefault(name, value)
 
-    def __get__(self, module: typing.Optional[Registry], owner: type) -> typing.Any:
-        if module is None:
-            return self
-        if self._name in (parameters := module._parameters):
-            return parameters[self._name]
-        for registry in module._buffers, module._modules:
-            if self._name in registry:
-                return registry[self._name]
-        if self._default is _ABSENT:
-            raise AttributeError(f"{owner.__name__!r} object has no attribute {self._name!r}")
-        return self._default
+    def _attributes(self) -> typing.Dict[str, typing.Any]:
+        return {} if (module := self.owner()) is None else vars(module)
+
+    def __setitem__(self, name: str, value: typing.Any) -> None:
+        super().__setitem__(name, value)
+        self._attributes()[name] = value
+
+    def __delitem__(self, name: str) -> None:
+        if super().pop(name) is self._attributes().get(name, _ABSENT):
+            del self._attributes()[name]
+
+    # The methods of dict would bypass the two above.
+    update, setdefault, clear = MutableMapping.update, MutableMapping.setdefault, MutableMapping.clear
+
+    def pop(self, name: str, default: typing.Any = _ABSENT) -> typing.Any:
+        if name not in self and default is not _ABSENT:
+            return default
+        value = self[name]
+        del self[name]
+        return value
+
+    def popitem(self) -> typing.Tuple[str, typing.Any]:
+        name = next(reversed(self), "")
+        return name, self.pop(name)
+
+    def __ior__(self, other: typing.Any) -> _Members:  # type: ignore[override, misc]
+        self.update(other)
+        return self
+
+    def __reduce__(self) -> typing.Tuple[typing.Any, ...]:
+        return dict, (), None, None, iter(self.items())
 
 
-def member(default: typing.Any = _ABSENT) -> typing.Any:
-    """Declare a parameter or buffer in a class body. Reading it is then faster than through ``__getattr__``, and it can have a default."""
-    return _Member(default)
+def _registry(holder: str) -> typing.Any:
+    """Return the property for one of the three dicts."""
+    def read(module: Registry) -> _Members:
+        own = module.__dict__
+        if holder not in own:
+            module._create_containers()
+        members = own[holder]
+        # Unpickling, or copying __dict__, leaves a plain dict or that of another module.
+        if type(members) is not _Members or (members.owner() is not module and members._attributes() is not own):
+            members = own[holder] = _Members(module, members)
+        return members
+
+    def write(module: Registry, given: typing.Mapping[str, typing.Any]) -> None:
+        members, entries = read(module), dict(given)
+        members.clear()
+        members.update(entries)
+
+    return property(read, write)
 
 
 class _FormerName(property):
@@ -73,9 +116,9 @@ def _former_name(old: str, new: str) -> property:
 class Registry:
     """The lowest base class of Module."""
 
-    _parameters: typing.Dict[str, typing.Optional[Tensor]]
-    _buffers: typing.Dict[str, typing.Optional[Tensor]]
-    _modules: typing.Dict[str, typing.Any]
+    _parameters: typing.Dict[str, typing.Optional[Tensor]] = _registry("_parameters")
+    _buffers: typing.Dict[str, typing.Optional[Tensor]] = _registry("_buffers")
+    _modules: typing.Dict[str, typing.Any] = _registry("_modules")
     _non_persistent_buffers_set: typing.Set[str]
     _renamed: typing.Dict[str, str] = {}  # former names of attributes, which code and pickles may still use
 
@@ -90,17 +133,53 @@ class Registry:
         is_new = "_parameters" not in own
         is_saved = own.pop("_buffers", {}) if is_new else {}  # earlier releases mapped a buffer's name to this flag
         attributes = list(own.items()) if is_new else []
-        own.update({name: container() for name, container in _CONTAINERS.items() if name not in own})
+        own.update({name: _Members(self, {}) if name in _REGISTRIES else container()
+                    for name, container in _CONTAINERS.items() if name not in own})
         for name, value in attributes:
             if isinstance(value, (Parameter, Registry)):
-                self._register("_modules" if isinstance(value, Registry) else "_parameters", name, value)
+                self._store_member("_modules" if isinstance(value, Registry) else "_parameters", name, value)
             elif name in is_saved:
                 Registry.register_buffer(self, name, value, is_saved[name] is not False)
+
+    def _adopt_edits(self) -> None:
+        """Update the three dicts after direct edits of ``__dict__``. Everything that enumerates members calls this first."""
+        if torch_mode.torch_meaning:
+            return
+        modules, own = typing.cast(_Members, self._modules), self.__dict__
+        if modules.checked_ids == tuple(map(id, own.values())):
+            return
+        members = {**self._parameters, **self._buffers, **modules}
+        for name in members.keys() - own.keys():
+            Registry.__delattr__(self, name)
+        for name in [name for name, value in own.items() if name not in _CONTAINERS and value is not members.get(name, _ABSENT)
+                     and (name in members or isinstance(value, Registry) or (isinstance(value, Tensor) and value._is_parameter))]:
+            self._store_attribute(name, own[name])
+        modules.checked_ids = tuple(map(id, own.values()))
+
+    def __reduce_ex__(self, protocol: typing.SupportsIndex) -> typing.Any:
+        """Apply what a subclass's ``__getstate__`` did to one copy of a member, in ``__dict__`` or in its dict, to the other copy too."""
+        self._adopt_edits()
+        registries, reduced = {holder: getattr(self, holder) for holder in _REGISTRIES}, super().__reduce_ex__(protocol)
+        if isinstance(reduced, str) or len(reduced) < 3 or not isinstance(reduced[2], dict):
+            return reduced
+        state = dict(reduced[2])
+        for holder in registries.keys() & state.keys():
+            entries = state[holder] = dict(state[holder])
+            for name, value in registries[holder].items():
+                edited, other = (state, entries) if entries.get(name, _ABSENT) is value else (entries, state)
+                if name not in edited:
+                    other.pop(name, None)
+                elif edited is entries or state[name] is not vars(self).get(name):
+                    other[name] = edited[name] if isinstance(edited[name], (Tensor, SparseTensor, Registry)) else None
+        return (*reduced[:2], state, *reduced[3:])
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         own, renamed = vars(self), {old: new for old, new in self._renamed.items() if new not in state}
         if "_parameters" not in state:
             own.pop("_parameters", None)
+        else:
+            for holder in _REGISTRIES:
+                own.update(state.get(holder, ()))
         # Without copies of the containers, assigning to the result of copy.copy would change the original.
         own.update({renamed.get(name, name): value.copy() if name in _CONTAINERS else value for name, value in state.items()})
         self._create_containers()
@@ -120,23 +199,28 @@ class Registry:
         declared = getattr(type(self), name, None)
         if name in _CONTAINERS:
             self._create_containers()
-            vars(self)[name] = value
+            object.__setattr__(self, name, value)
         elif type(declared) is not _FormerName and hasattr(declared, "__set__") and getattr(declared, "fset", True):
             object.__setattr__(self, name, value)
-        elif isinstance(value, Parameter):
+        else:
+            self._store_attribute(name, value)
+
+    def _store_attribute(self, name: str, value: typing.Any) -> None:
+        """Store an attribute, and register it if it is a member."""
+        if isinstance(value, Parameter):
             self.register_parameter(name, value)
         elif isinstance(value, Registry):
-            self._register("_modules", name, value)
+            self._store_member("_modules", name, value)
         elif isinstance(value, Buffer):
             self.register_buffer(name, typing.cast(Tensor, value), vars(value)["persistent"])
         elif name in self._buffers and isinstance(value, SparseTensor):
             self.register_buffer(name, typing.cast(Tensor, value))
         elif name in self._buffers and isinstance(value, Tensor):
-            self._register("_buffers", name, value)
+            self._store_member("_buffers", name, value)
         else:
             holder = self._holder_of(name)
             if holder is not None:
-                self._register(holder, name, None)
+                self._store_member(holder, name, None)
             if holder is None or value is not None:
                 object.__setattr__(self, name, value)
 
@@ -145,7 +229,7 @@ class Registry:
         if holder is None:
             object.__delattr__(self, name)
             return
-        del vars(self)[holder][name]
+        del getattr(self, holder)[name]
         vars(self).pop(name, None)
         self._non_persistent_buffers_set.discard(name)
 
@@ -159,30 +243,25 @@ class Registry:
             return "_parameters"
         return "_buffers" if name in self._buffers else "_modules" if name in self._modules else None
 
-    def _register(self, holder: str, name: str, value: typing.Any) -> None:
+    def _store_member(self, holder: str, name: str, value: typing.Any) -> None:
         """Store a member in the dict called `holder`, in place of any other attribute of that name."""
         if not isinstance(name, str):
             raise TypeError(f"name: expected a string, but got {type(name).__name__}")
         if self._holder_of(name) not in (None, holder):
             Registry.__delattr__(self, name)
-        own, declared = vars(self), getattr(type(self), name, _ABSENT)
-        own[holder][name] = value
-        if declared is _ABSENT or type(declared) in (property, _Member):
-            own.pop(name, None)
-        else:
-            own[name] = value
+        getattr(self, holder)[name] = value
 
     def register_parameter(self, name: str, param: typing.Optional[Tensor]) -> None:
         """Add a ``Parameter``, or None, as the attribute `name`."""
         if param is None or isinstance(param, Parameter):
-            self._register("_parameters", name, param)
+            self._store_member("_parameters", name, param)
         else:
             setattr(self, name, param)
 
     def register_buffer(self, name: str, tensor: typing.Optional[Tensor], persistent: bool = True) -> None:
         """Add a tensor attribute that is not trained. It is part of ``state_dict`` unless it is sparse or `persistent` is False."""
         is_tensor, persistent = isinstance(tensor, (Tensor, SparseTensor)), persistent and not isinstance(tensor, SparseTensor)
-        self._register("_buffers", name, tensor if is_tensor else None)
+        self._store_member("_buffers", name, tensor if is_tensor else None)
         (self._non_persistent_buffers_set.discard if persistent else self._non_persistent_buffers_set.add)(name)
         if not is_tensor:
             setattr(self, name, tensor)
@@ -190,7 +269,7 @@ class Registry:
     def add_module(self, name: str, module: typing.Optional[Module]) -> None:
         """Add a submodule, or None, as the attribute `name`."""
         if module is None or isinstance(module, Registry):
-            self._register("_modules", name, module)
+            self._store_member("_modules", name, module)
         else:
             setattr(self, name, module)
 
@@ -200,4 +279,5 @@ class Registry:
 
     def _submodules(self) -> typing.List[typing.Tuple[str, Module]]:
         """Return the direct submodules under all of their names."""
+        self._adopt_edits()
         return [(name, module) for name, module in self._modules.items() if module is not None]

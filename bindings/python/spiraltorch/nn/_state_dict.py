@@ -92,6 +92,7 @@ class Serializable(Callable):
 
     def _saved_tensors(self) -> typing.Dict[str, Tensor]:
         """Return this module's own parameters and persistent buffers."""
+        self._adopt_edits()
         return {name: tensor for name, tensor in (*self._parameters.items(), *self._buffers.items())
                 if tensor is not None and name not in self._non_persistent_buffers_set}
 
@@ -132,7 +133,7 @@ class Serializable(Callable):
         fitting = _check_entries(self, state_dict, prefix, missing_keys if strict else [], unexpected_keys if strict else [], error_msgs)
         for name, (tensor, source) in fitting.items():
             if local_metadata.get("assign_to_params_buffers"):
-                self._register(typing.cast(str, self._holder_of(name)), name, in_place_of(tensor, source))
+                self._store_member(typing.cast(str, self._holder_of(name)), name, in_place_of(tensor, source))
             else:
                 _copy(tensor, source)
         if _overrides(self, "set_extra_state") and prefix + _EXTRA_STATE_KEY_SUFFIX in state_dict:
@@ -233,7 +234,7 @@ class _Loader:
         for prefix, module in self.modules.items():
             for name, tensor in (*module._parameters.items(), *module._buffers.items()):
                 if id(old := self.tensors.get(prefix + name, tensor)) in new:
-                    module._register(typing.cast(str, module._holder_of(name)), name, new[id(old)])
+                    module._store_member(typing.cast(str, module._holder_of(name)), name, new[id(old)])
 
 
 def _overrides(module: Serializable, method: str) -> bool:

@@ -254,7 +254,7 @@ class PReLU(Module):
         super().__init__()
         self.num_parameters, self.init = num_parameters, init
         self.weight = empty((num_parameters,), device, dtype)
-        self._initialize(PReLU)
+        self._initialize_as(PReLU)
 
     def reset_parameters(self) -> None:
         """Set the slopes to `init`."""

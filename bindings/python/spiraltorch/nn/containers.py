@@ -21,10 +21,35 @@ _List = typing.TypeVar("_List", bound="ModuleList")
 _FREE = ("bfloat16", "compile", "half", "type")  # methods that earlier releases lacked, and so allowed as keys
 
 
+class _Function(Module):
+    """A plain function as an entry of a list."""
+
+    def __init__(self, function: typing.Callable[..., typing.Any]) -> None:
+        super().__init__()
+        self.function = function
+
+    def forward(self, *args: typing.Any, **kwargs: typing.Any) -> typing.Any:
+        return self.function(*args, **kwargs)
+
+    def extra_repr(self) -> str:
+        return getattr(self.function, "__name__", repr(self.function))
+
+
 def _checked(module: typing.Any) -> typing.Any:
-    if module is not None and not isinstance(module, Module):
-        raise TypeError(f"module: expected an nn.Module, but got {module.__name__ if isinstance(module, type) else type(module).__name__}")
-    return module
+    """Return an entry of a list as a module or None."""
+    if module is None or isinstance(module, Module):
+        return module
+    if isinstance(module, type):
+        raise TypeError(f"module: expected an nn.Module, but got the class {module.__name__}; write {module.__name__}(...)")
+    if not callable(module):
+        raise TypeError(f"module: expected an nn.Module or a function, but got {type(module).__name__}")
+    return _Function(module)
+
+
+def _entries(container: Module) -> typing.Dict[str, typing.Any]:
+    """Return the entries of a container by name. None counts as an entry only after ``as_torch()``."""
+    modules = container._modules
+    return modules if torch_mode.torch_meaning else {name: module for name, module in modules.items() if module is not None}
 
 
 def _position(index: typing.Any, count: int) -> int:
@@ -39,12 +64,16 @@ def _pairs(given: typing.Any) -> typing.Iterable[typing.Tuple[str, typing.Any]]:
 
 
 def _check_key(container: typing.Any, name: typing.Any) -> None:
-    if not isinstance(name, str) or not name or "." in name or (name not in container and name not in _FREE and hasattr(container, name)):
+    is_valid = isinstance(name, str) and name and "." not in name
+    if not is_valid or (hasattr(container, name) and not (name in container or name in container._modules or name in _FREE)):
         raise KeyError(f"{name!r}: is not a valid name, or is already an attribute; choose another")
 
 
 class ModuleList(Module):
-    """A list of submodules, with indexing, slicing and iteration."""
+    """A list of submodules, with indexing, slicing and iteration.
+
+    A plain function is wrapped in a module. None is left out, except after ``as_torch()``.
+    """
 
     def __init__(self, modules: typing.Optional[typing.Iterable[Module]] = None) -> None:
         super().__init__()
@@ -53,7 +82,13 @@ class ModuleList(Module):
 
     def append(self: _List, module: Module) -> _List:
         """Add a module at the end, and return this list."""
-        self.add_module(next(name for name in map(str, itertools.count(len(self._modules))) if name not in self._modules), _checked(module))
+        entry, modules = _checked(module), self._modules
+        if entry is not None or torch_mode.torch_meaning:
+            # Functions are numbered separately: checkpoints of earlier releases, which dropped them, count only the modules.
+            prefix = "function" if type(entry) is _Function else ""
+            count = sum(type(other) is _Function for other in modules.values()) if prefix or "function0" in modules else 0
+            names = (f"{prefix}{number}" for number in itertools.count(count if prefix else len(modules) - count))
+            self.add_module(next(name for name in names if name not in modules), entry)
         return self
 
     def extend(self: _List, modules: typing.Iterable[Module]) -> _List:
@@ -66,10 +101,11 @@ class ModuleList(Module):
 
     def insert(self: _List, index: int, module: Module) -> _List:
         """Insert a module before position `index`, and return this list."""
-        modules = list(self._modules.values())
-        modules.insert(index, module)
-        self.append(module)
-        self._modules.update(zip(list(self._modules), modules, strict=True))
+        modules, entry = list(_entries(self).values()), _checked(module)
+        modules.insert(index, entry)
+        self.append(entry)
+        if len(modules) == len(_entries(self)):
+            self._modules.update(zip(list(_entries(self)), modules, strict=True))
         return self
 
     def pop(self, key: typing.Any) -> typing.Any:
@@ -82,21 +118,22 @@ class ModuleList(Module):
         return type(self)(modules)
 
     def __len__(self) -> int:
-        return len(self._modules)
+        return len(_entries(self))
 
     def __iter__(self) -> typing.Iterator[typing.Any]:
-        return iter(list(self._modules.values()))
+        return iter(list(_entries(self).values()))
 
     def __getitem__(self, index: typing.Any) -> typing.Any:
         """Return one module, or a container of the same class for a slice."""
-        modules = list(self._modules.values())
+        modules = list(_entries(self).values())
         return self._like(modules[index]) if isinstance(index, slice) else modules[_position(index, len(modules))]
 
     def __setitem__(self, index: int, module: Module) -> None:
-        self.add_module(list(self._modules)[_position(index, len(self._modules))], _checked(module))
+        names = list(_entries(self))
+        self.add_module(names[_position(index, len(names))], _checked(module))
 
     def __delitem__(self, index: typing.Any) -> None:
-        modules = list(self._modules.values())
+        modules = list(_entries(self).values())
         del modules[index]
         self._modules = {str(position): module for position, module in enumerate(modules)}
 
@@ -107,14 +144,19 @@ class ModuleList(Module):
 class Sequential(ModuleList):
     """A chain of modules, in which each one's output is the next one's input.
 
-    Pass the modules as separate arguments, or as one dict to name them.
+    Pass the modules as separate arguments, or as one dict to name them. Plain functions are applied too, and None is skipped.
     """
 
     def __init__(self, *modules: typing.Any) -> None:
         super().__init__()
-        is_named = len(modules) == 1 and isinstance(modules[0], collections.abc.Mapping)
-        for name, module in modules[0].items() if is_named else enumerate(modules):
-            self.add_module(str(name), _checked(module))
+        if len(modules) == 1 and isinstance(modules[0], collections.abc.Mapping):
+            for name, module in modules[0].items():
+                self.add_module(str(name), _checked(module) if callable(module) else module)
+        elif torch_mode.torch_meaning:  # PyTorch calls no override of append or extend
+            for module in modules:
+                ModuleList.append(self, module)
+        else:
+            self.extend(modules)
 
     def _like(self, modules: typing.Iterable[Module]) -> typing.Any:
         return type(self)(*modules)
@@ -134,6 +176,8 @@ class Sequential(ModuleList):
         """Apply the modules in order. A ReLU directly before a MaxPool2d runs after it, which is faster and gives the same result."""
         waiting = None
         for module in self:
+            if module is None:
+                continue
             if waiting is not None:
                 x = waiting(module(x)) if _commute(waiting, module) else module(waiting(x))
                 waiting = None
@@ -150,7 +194,10 @@ def _commute(relu: ReLU, following: Module) -> bool:
 
 
 class ModuleDict(Module):
-    """A dict of submodules, in insertion order. ``m["conv"]`` is also available as ``m.conv``."""
+    """A dict of submodules, in insertion order. ``m["conv"]`` is also available as ``m.conv``.
+
+    A value that is not a module is only an attribute, not an entry. After ``as_torch()``, None is an entry.
+    """
 
     def __init__(self, modules: typing.Any = None) -> None:
         super().__init__()
@@ -163,10 +210,11 @@ class ModuleDict(Module):
 
     def __setitem__(self, name: str, module: Module) -> None:
         _check_key(self, name)
-        self.add_module(name, _checked(module))
+        self.add_module(name, module)
 
     def __getitem__(self, name: str) -> typing.Any:
-        return self._modules[name]
+        module = self._modules[name]
+        return _entries(self)[name] if module is None else module
 
     def __delitem__(self, name: str) -> None:
         self.pop(name)
@@ -184,24 +232,24 @@ class ModuleDict(Module):
 
     def keys(self) -> typing.Any:
         """Return a list of the names, or after ``as_torch()`` a view of them."""
-        return self._modules.keys() if torch_mode.torch_meaning else list(self._modules)
+        return self._modules.keys() if torch_mode.torch_meaning else list(_entries(self))
 
     def values(self) -> typing.List[typing.Any]:
         """Return a list of the modules."""
-        return list(self._modules.values())
+        return list(_entries(self).values())
 
     def items(self) -> typing.List[typing.Tuple[str, typing.Any]]:
         """Return a list of (name, module) pairs."""
-        return list(self._modules.items())
+        return list(_entries(self).items())
 
     def __len__(self) -> int:
-        return len(self._modules)
+        return len(_entries(self))
 
     def __iter__(self) -> typing.Iterator[str]:
-        return iter(list(self._modules))
+        return iter(list(_entries(self)))
 
     def __contains__(self, name: object) -> bool:
-        return name in self._modules
+        return name in _entries(self)
 
 
 def _as_parameter(value: typing.Any) -> typing.Any:

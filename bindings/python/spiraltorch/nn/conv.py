@@ -55,7 +55,7 @@ class _ConvNd(Affine):
         self.in_channels, self.out_channels, self.kernel_size, self.transposed = in_channels, out_channels, kernel_size, transposed
         self.stride, self.padding, self.dilation, self.output_padding = stride, padding, dilation, output_padding
         self.groups, self.padding_mode = groups, padding_mode
-        self._create(self._weight_shape(), (out_channels,) if bias else None, device, dtype)
+        self._create_weight_and_bias(self._weight_shape(), (out_channels,) if bias else None, device, dtype)
 
     def _weight_shape(self) -> typing.Tuple[int, ...]:
         first, second = (self.in_channels, self.out_channels) if self.transposed else (self.out_channels, self.in_channels)

@@ -9,7 +9,6 @@ from .._tensor.tensor import Tensor
 from . import init
 from ._operators.arguments import OptionalTensor
 from ._operators.linear import bilinear, embedding, embedding_bag, expert_linear, linear
-from ._registry import member
 from .module import Module
 from .parameter import Parameter, empty
 
@@ -30,14 +29,14 @@ class Identity(Module):
 class Affine(Module):
     """The base class of layers with a weight and an optional bias, which both start uniform within ``1 / sqrt(fan_in)`` of 0."""
 
-    weight: Tensor = member()
-    bias: OptionalTensor = member()
+    weight: Tensor
+    bias: OptionalTensor
 
-    def _create(self, weight_shape: typing.Sequence[int], bias_shape: typing.Optional[typing.Sequence[int]], device: typing.Any,
-                dtype: typing.Any) -> None:
+    def _create_weight_and_bias(self, weight_shape: typing.Sequence[int], bias_shape: typing.Optional[typing.Sequence[int]],
+                                device: typing.Any, dtype: typing.Any) -> None:
         self.weight = empty(weight_shape, device, dtype)
         self.register_parameter("bias", None if bias_shape is None else empty(bias_shape, device, dtype))
-        self._initialize(Affine)
+        self._initialize_as(Affine)
 
     def _fan_in(self) -> int:
         return math.prod(self.weight.shape[1:])
@@ -56,7 +55,7 @@ class Linear(Affine):
     def __init__(self, in_features: int, out_features: int, bias: bool = True, device: typing.Any = None, dtype: typing.Any = None) -> None:
         super().__init__()
         self.in_features, self.out_features = in_features, out_features
-        self._create((out_features, in_features), (out_features,) if bias else None, device, dtype)
+        self._create_weight_and_bias((out_features, in_features), (out_features,) if bias else None, device, dtype)
 
     def forward(self, x: Tensor) -> Tensor:
         return linear(x, self.weight, self.bias)
@@ -76,7 +75,7 @@ class Bilinear(Affine):
                  dtype: typing.Any = None) -> None:
         super().__init__()
         self.in1_features, self.in2_features, self.out_features = in1_features, in2_features, out_features
-        self._create((out_features, in1_features, in2_features), (out_features,) if bias else None, device, dtype)
+        self._create_weight_and_bias((out_features, in1_features, in2_features), (out_features,) if bias else None, device, dtype)
 
     def _fan_in(self) -> int:
         return self.weight.shape[1]
@@ -92,13 +91,13 @@ class Bilinear(Affine):
 class _Table(Module):
     """The implementation of Embedding and EmbeddingBag."""
 
-    weight: Tensor = member()
+    weight: Tensor
     padding_idx: typing.Optional[int] = None
     max_norm: typing.Optional[float] = None
     norm_type, scale_grad_by_freq, sparse = 2.0, False, False
 
-    def _create(self, rows: int, columns: int, padding_idx: typing.Optional[int], weight: OptionalTensor, device: typing.Any,
-                dtype: typing.Any) -> None:
+    def _create_weight_and_bias(self, rows: int, columns: int, padding_idx: typing.Optional[int], weight: OptionalTensor,
+                                device: typing.Any, dtype: typing.Any) -> None:
         if padding_idx is not None and not -rows <= padding_idx < rows:
             raise ValueError(f"padding_idx: {padding_idx}; there are {rows} rows")
         if weight is not None and tuple(weight.shape) != (rows, columns):
@@ -106,7 +105,7 @@ class _Table(Module):
         self.num_embeddings, self.embedding_dim, self.padding_idx = rows, columns, None if padding_idx is None else padding_idx % rows
         self.weight = empty((rows, columns), device, dtype) if weight is None else Parameter(weight)
         if weight is None:
-            self._initialize(_Table)
+            self._initialize_as(_Table)
 
     def reset_parameters(self) -> None:
         """Draw the rows from the standard normal distribution. Row `padding_idx` becomes zeros."""
@@ -145,7 +144,7 @@ class Embedding(_Table):
         if isinstance(device, Tensor):  # PyTorch has _weight and _freeze in these positions
             _weight, _freeze, device, dtype = device, bool(dtype or _freeze), None, None
         self.max_norm, self.norm_type, self.scale_grad_by_freq, self.sparse = max_norm, norm_type, scale_grad_by_freq, sparse
-        self._create(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
+        self._create_weight_and_bias(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
         self.weight.requires_grad_(not _freeze)
 
     @classmethod
@@ -173,7 +172,7 @@ class EmbeddingBag(_Table):
         super().__init__()
         self.max_norm, self.norm_type, self.scale_grad_by_freq, self.sparse = max_norm, norm_type, scale_grad_by_freq, sparse
         self.mode, self.include_last_offset = mode, include_last_offset
-        self._create(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
+        self._create_weight_and_bias(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
 
     @classmethod
     def from_pretrained(cls, embeddings: Tensor, freeze: bool = True, max_norm: typing.Optional[float] = None, norm_type: float = 2.0,
@@ -200,7 +199,7 @@ class Experts(Affine):
     def __init__(self, num_experts: int, in_features: int, out_features: int, bias: bool = True, device: typing.Any = None,
                  dtype: typing.Any = None) -> None:
         super().__init__()
-        self._create((num_experts, out_features, in_features), (num_experts, out_features) if bias else None, device, dtype)
+        self._create_weight_and_bias((num_experts, out_features, in_features), (num_experts, out_features) if bias else None, device, dtype)
 
     def _fan_in(self) -> int:
         return self.weight.shape[2]

@@ -13,7 +13,6 @@ from ._operators.arguments import OptionalTensor
 from ._operators.class_losses import cross_entropy, nll_loss
 from ._operators.losses import binary_cross_entropy, binary_cross_entropy_with_logits, l1_loss, mse_loss, reduction_of, smooth_l1_loss
 from ._options import WithOptions
-from ._registry import member
 from .module import Module
 
 __all__ = [
@@ -36,7 +35,7 @@ class _Loss(Module):
 
 
 class _WeightedLoss(_Loss):
-    weight: OptionalTensor = member(None)
+    weight: OptionalTensor = None
 
     def __init__(self, weight: OptionalTensor = None, size_average: typing.Any = None, reduce: typing.Any = None,
                  reduction: str = "mean") -> None:
@@ -82,7 +81,7 @@ class BCELoss(_WeightedLoss):
 class BCEWithLogitsLoss(_WeightedLoss):
     """The binary cross-entropy loss for logits. See ``functional.binary_cross_entropy_with_logits``."""
 
-    pos_weight: OptionalTensor = member(None)
+    pos_weight: OptionalTensor = None
 
     def __init__(self, weight: OptionalTensor = None, size_average: typing.Any = None, reduce: typing.Any = None,
                  reduction: str = "mean", pos_weight: OptionalTensor = None) -> None:

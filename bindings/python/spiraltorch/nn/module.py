@@ -56,7 +56,7 @@ class Module(Serializable):
         if self.call_super_init:
             super().__init__(*args, **kwargs)
 
-    def _initialize(self, layer: typing.Any) -> None:
+    def _initialize_as(self, layer: typing.Any) -> None:
         """End the constructor of the class `layer`. As in earlier releases, an override is called only after ``as_torch()``."""
         initializing: typing.Any = type(self) if torch_mode.torch_meaning else layer
         if not are_parameters_unset():
@@ -139,9 +139,11 @@ class Module(Serializable):
             return
         if remove_duplicate:
             seen.add(self)
+        self._adopt_edits()
         yield prefix, self
-        for name, child in self._submodules():
-            yield from child.named_modules(seen, f"{prefix}.{name}" if prefix else name, remove_duplicate)
+        for name, child in list(self._modules.items()):
+            if child is not None:
+                yield from child.named_modules(seen, f"{prefix}.{name}" if prefix else name, remove_duplicate)
 
     def modules(self, remove_duplicate: bool = True) -> typing.Iterator[Module]:
         """Yield this module and its descendants. A shared module is yielded once, unless `remove_duplicate` is False."""
@@ -151,8 +153,8 @@ class Module(Serializable):
                        recurse: bool = True, remove_duplicate: bool = True) -> _Named:
         seen = set()
         for path, module in Module.named_modules(self, None, prefix, remove_duplicate) if recurse else [(prefix, self)]:
-            if "_parameters" not in vars(module):
-                module._create_containers()
+            if not recurse:  # otherwise named_modules has done it
+                module._adopt_edits()
             for name, tensor in list(get_members_fn(module)):
                 if tensor is not None and not (remove_duplicate and id(tensor) in seen):
                     seen.add(id(tensor))
@@ -218,7 +220,7 @@ class Module(Serializable):
                     if old is not None:
                         if id(old) not in converted:
                             converted[id(old)] = old, _convert(old, fn)
-                        self._register(holder, name, converted[id(old)][1])
+                        self._store_member(holder, name, converted[id(old)][1])
         finally:
             _converted.reset(outer)
         return self

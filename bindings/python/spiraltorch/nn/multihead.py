@@ -13,7 +13,6 @@ from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
 from . import init
 from ._operators.attention import attend, causal_mask, multi_head_attention_forward, scaled_dot_product_attention, score_mask, split_heads
-from ._registry import member
 from .linear import Linear, linear
 from .module import Module
 from .parameter import are_parameters_unset, empty
@@ -32,8 +31,13 @@ class MultiheadAttention(Module):
     heads: int
     width: int
     dropout, batch_first, add_zero_attn, _qkv_same_embed_dim = 0.0, True, False, True  # defaults for pickles of earlier releases
-    in_proj_weight, in_proj_bias, bias_k, bias_v = member(), member(), member(None), member(None)
-    q_proj_weight, k_proj_weight, v_proj_weight = member(None), member(None), member(None)
+    bias_k: typing.Any = None
+    bias_v: typing.Any = None
+    q_proj_weight: typing.Any = None
+    k_proj_weight: typing.Any = None
+    v_proj_weight: typing.Any = None
+    in_proj_weight: typing.Any
+    in_proj_bias: typing.Any
 
     @legacy_order(4, "batch_first")
     def __init__(self, embed_dim: int, num_heads: int, dropout: float = 0.0, bias: bool = True, add_bias_kv: bool = False,

@@ -16,7 +16,6 @@ from ._operators.arguments import OptionalTensor, Sizes, check_axes
 from ._operators.normalization import (
     OWN_EPSILON, batch_norm, group_norm, instance_norm, layer_norm, local_response_norm, rms_norm, shape_of,
 )
-from ._registry import member
 from .module import Module
 from .parameter import empty
 
@@ -27,9 +26,9 @@ __all__ = ["BatchNorm1d", "BatchNorm2d", "BatchNorm3d", "GroupNorm", "InstanceNo
 class _Scaled(Module):
     """The base class of normalizations with an optional scale, which starts at 1, and an optional bias, which starts at 0."""
 
-    weight: OptionalTensor = member()
+    weight: OptionalTensor
 
-    def _create(self, shape: typing.Sequence[int], device: typing.Any, dtype: typing.Any, **wanted: bool) -> None:
+    def _create_weight_and_bias(self, shape: typing.Sequence[int], device: typing.Any, dtype: typing.Any, **wanted: bool) -> None:
         for name, is_wanted in wanted.items():
             self.register_parameter(name, empty(shape, device, dtype) if is_wanted else None)
         _Scaled.reset_parameters(self)
@@ -47,14 +46,14 @@ class LayerNorm(_Scaled):
 
     _renamed = {"shape": "normalized_shape"}
     shape: typing.Tuple[int, ...]
-    bias: OptionalTensor = member()
+    bias: OptionalTensor
 
     def __init__(self, normalized_shape: Sizes, eps: float = 1e-5, elementwise_affine: bool = True, bias: bool = True,
                  device: typing.Any = None, dtype: typing.Any = None) -> None:
         super().__init__()
         self.normalized_shape, self.eps, self.elementwise_affine = shape_of(normalized_shape), eps, elementwise_affine
-        self._create(self.normalized_shape, device, dtype, weight=elementwise_affine, bias=elementwise_affine and bias)
-        self._initialize(LayerNorm)
+        self._create_weight_and_bias(self.normalized_shape, device, dtype, weight=elementwise_affine, bias=elementwise_affine and bias)
+        self._initialize_as(LayerNorm)
 
     def forward(self, x: Tensor) -> Tensor:
         return layer_norm(x, self.normalized_shape, self.weight, self.bias, self.eps)
@@ -74,8 +73,8 @@ class RMSNorm(_Scaled):
         super().__init__()
         self.normalized_shape, self.elementwise_affine = shape_of(normalized_shape), elementwise_affine
         self.eps = None if eps is OWN_EPSILON and torch_mode.torch_meaning else eps
-        self._create(self.normalized_shape, device, dtype, weight=elementwise_affine)
-        self._initialize(RMSNorm)
+        self._create_weight_and_bias(self.normalized_shape, device, dtype, weight=elementwise_affine)
+        self._initialize_as(RMSNorm)
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         super().__setstate__(state)
@@ -95,7 +94,7 @@ class RMSNorm(_Scaled):
 class GroupNorm(_Scaled):
     """Normalize each of `num_groups` groups of channels in each sample. See ``functional.group_norm``."""
 
-    bias: OptionalTensor = member()
+    bias: OptionalTensor
 
     def __init__(self, num_groups: int, num_channels: int, eps: float = 1e-5, affine: bool = True, device: typing.Any = None,
                  dtype: typing.Any = None, *, bias: bool = True) -> None:
@@ -103,8 +102,8 @@ class GroupNorm(_Scaled):
         if num_groups < 1 or num_channels % num_groups:
             raise ValueError(f"num_groups: {num_groups}; it must divide num_channels, which is {num_channels}")
         self.num_groups, self.num_channels, self.eps, self.affine = num_groups, num_channels, eps, affine
-        self._create((num_channels,), device, dtype, weight=affine, bias=affine and bias)
-        self._initialize(GroupNorm)
+        self._create_weight_and_bias((num_channels,), device, dtype, weight=affine, bias=affine and bias)
+        self._initialize_as(GroupNorm)
 
     def forward(self, x: Tensor) -> Tensor:
         return group_norm(x, self.num_groups, self.weight, self.bias, self.eps)
@@ -132,21 +131,22 @@ class _NormBase(_Scaled):
 
     _version = 2  # PyTorch's number for the states that have num_batches_tracked
     track_running_stats = True  # False in training: the running statistics are neither used nor updated
-    bias: OptionalTensor = member()
-    running_mean: OptionalTensor = member()
-    running_var: OptionalTensor = member()
-    num_batches_tracked: OptionalTensor = member()
+    bias: OptionalTensor
+    running_mean: OptionalTensor
+    running_var: OptionalTensor
+    num_batches_tracked: OptionalTensor
 
     def __init__(self, num_features: int, eps: float = 1e-5, momentum: typing.Optional[float] = 0.1, affine: bool = True,
                  track_running_stats: bool = True, device: typing.Any = None, dtype: typing.Any = None, *, bias: bool = True) -> None:
         super().__init__()
         self.num_features, self.eps, self.momentum = num_features, eps, momentum
         self.affine, self.track_running_stats, device = affine, track_running_stats, or_default(device)
-        self._create((num_features,), device, dtype, weight=affine, bias=affine and bias)
+        sizes = tuple(num_features) if isinstance(num_features, (tuple, list)) else (num_features,)
+        self._create_weight_and_bias(sizes, device, dtype, weight=affine, bias=affine and bias)
         self.register_buffer("running_mean", zeros(num_features, dtype=dtype, device=device) if track_running_stats else None)
         self.register_buffer("running_var", ones(num_features, dtype=dtype, device=device) if track_running_stats else None)
         self.register_buffer("num_batches_tracked", zeros((), dtype=int64, device=device) if track_running_stats else None)
-        self._initialize(_NormBase)
+        self._initialize_as(_NormBase)
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         super().__setstate__(state)

@@ -63,7 +63,7 @@ class RNNBase(_Recurrent):
             shapes = {"weight_ih": (gates, inputs), "weight_hh": (gates, outputs), "weight_hr": (proj_size, hidden_size)}
             for name in names:
                 setattr(self, name, empty(shapes.get(name.partition("_l")[0], (gates,)), device, dtype))
-        self._initialize(RNNBase)
+        self._initialize_as(RNNBase)
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         super().__setstate__({"kind": _MODES.index(state["mode"]), **state} if "mode" in state else state)  # PyTorch stores the mode
@@ -226,7 +226,7 @@ class RNNCellBase(_Recurrent):
         self.weight_ih, self.weight_hh = (empty((num_chunks * hidden_size, size), device, dtype) for size in (input_size, hidden_size))
         for name in "bias_ih", "bias_hh":
             self.register_parameter(name, empty((num_chunks * hidden_size,), device, dtype) if bias else None)
-        self._initialize(RNNCellBase)
+        self._initialize_as(RNNCellBase)
 
     def _step(self, kind: int, x: Tensor, state: OptionalTensor) -> Tensor:
         check_axes("x", x, 1, 2)

@@ -63,7 +63,7 @@ class ParametrizationList(ModuleList):
                 _check_alike(self(), value)
             if is_same:  # existing optimizers keep working
                 original._write(Ellipsis, self.original.data.clone())
-                self._register(typing.cast(str, self._holder_of("original")), "original", original)
+                self._store_member(typing.cast(str, self._holder_of("original")), "original", original)
 
     def _names(self) -> typing.List[str]:
         return ["original"] if self.is_tensor else [f"original{number}" for number in range(self.ntensors)]

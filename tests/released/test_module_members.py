@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""As in release 3, a module's members are in its __dict__, and its containers accept entries that are not modules."""
+import copy
+import gc
+import pickle
+import weakref
+
+import pytest
+
+st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
+from samples import filled, grid  # noqa: E402
+from spiraltorch import nn  # noqa: E402
+
+
+def names(module):
+    return list(module.state_dict())
+
+
+def assert_consistent(model):
+    for module in model.modules():
+        for name, member in {**module._parameters, **module._buffers, **module._modules}.items():
+            assert vars(module)[name] is getattr(module, name) is member
+
+
+class Restored(nn.Linear):
+    def __setstate__(self, state):
+        self.__dict__.update(state)
+
+
+def with_copied_dict(layer):
+    other = object.__new__(type(layer))
+    other.__dict__.update(layer.__dict__)
+    return other
+
+
+def test_members_are_in_the_instance_dict():
+    model = nn.Sequential(nn.Linear(2, 2, bias=False), nn.BatchNorm1d(2))
+    assert vars(model)["0"] is model[0] and model[0].__dict__["weight"] is model[0].weight and vars(model[0])["bias"] is None
+    assert vars(model.double()[1])["running_mean"].dtype is st.float64
+    model.load_state_dict(copy.deepcopy(model.state_dict()), assign=True)
+    assert_consistent(model)
+    del model[0].weight
+    assert "weight" not in vars(model[0]) and not hasattr(model[0], "weight")
+
+
+@pytest.mark.parametrize("kind", [nn.Linear, Restored])
+@pytest.mark.parametrize("duplicate", [copy.copy, copy.deepcopy, lambda layer: pickle.loads(pickle.dumps(layer)), with_copied_dict])
+def test_a_copy_follows_its_own_registries(kind, duplicate):
+    layer, new = kind(1, 1), nn.Parameter(st.ones(1, 1))
+    other = duplicate(layer)
+    assert vars(other)["weight"].equal(layer.weight)
+    other._parameters["weight"] = new
+    del other._parameters["bias"]
+    assert other.weight is new and not hasattr(other, "bias") and names(other) == ["weight"]
+    assert layer.weight is not new and names(layer) == ["weight", "bias"]
+
+
+@pytest.mark.parametrize(("edit", "left"), [
+    ("layer._parameters.update(weight=new)", "weight bias"), ("layer._parameters |= {'weight': new}", "weight bias"),
+    ("layer._parameters.setdefault('extra', new)", "weight bias extra"), ("layer._parameters.pop('weight')", "bias"),
+    ("layer._parameters.popitem()", "weight"), ("layer._parameters.clear()", ""), ("layer._parameters = {'extra': new}", "extra"),
+    ("vars(layer)['weight'] = new", "weight bias"), ("del vars(layer)['bias']", "weight"),
+    ("object.__setattr__(layer, 'extra', new)", "weight bias extra"),
+])
+def test_either_dict_may_be_edited(edit, left):
+    layer, new = nn.Linear(1, 1), nn.Parameter(st.ones(1, 1))
+    exec(edit, {"layer": layer, "new": new})
+    assert names(layer) == left.split() == [name for name in ("weight", "bias", "extra") if hasattr(layer, name)]
+    assert any(parameter is new for parameter in layer.parameters()) == ("new" in edit)
+    assert_consistent(layer)
+
+
+@pytest.mark.parametrize("edit", ["del state['teacher']", "state['teacher'] = None", "state['_modules'] = {'student': self.student}"])
+def test_getstate_may_leave_out_a_submodule(edit):
+    class Pair(nn.Module):
+        def __getstate__(self):
+            state = vars(self).copy()
+            exec(edit, {"state": state, "self": self})
+            return state
+
+    pair = Pair()
+    pair.student, pair.teacher = nn.Linear(1, 1, bias=False), nn.Linear(1, 1, bias=False)
+    other = copy.deepcopy(pair)
+    assert names(other) == ["student.weight"] and getattr(other, "teacher", None) is None and len(names(pair)) == 2
+
+
+def test_a_parametrized_tensor_leaves_the_instance_dict():
+    layer = nn.Linear(1, 1)
+    nn.utils.parametrize.register_parametrization(layer, "weight", nn.Tanh())
+    assert "weight" not in vars(layer) and layer.weight.equal(layer.parametrizations.weight.original.tanh())
+    assert_consistent(nn.utils.parametrize.remove_parametrizations(pickle.loads(pickle.dumps(layer)), "weight"))
+
+
+def test_a_module_is_freed_without_the_garbage_collector():
+    gc.disable()
+    try:
+        weight = weakref.ref(nn.Sequential(nn.Linear(1, 1))[0].weight)
+        assert weight() is None
+    finally:
+        gc.enable()
+
+
+@pytest.mark.parametrize("method", ["_assign", "_create", "_initialize", "_register"])
+def test_a_subclass_may_have_its_own_private_methods(method):
+    assert names(type("Layer", (nn.Linear,), {method: lambda self: None})(1, 1)) == ["weight", "bias"]
+
+
+# ---- containers ---------------------------------------------------------------------------------------------------------
+
+
+def test_none_is_not_an_entry():
+    first, last = filled(nn.Linear(2, 2, bias=False)), filled(nn.Linear(2, 1, bias=False))
+    for container in nn.ModuleList([first, None, last]), nn.Sequential(first, None, last):
+        container.insert(0, None)
+        assert len(container) == 2 and list(container) == [first, last] and names(container) == ["0.weight", "1.weight"]
+    assert container(grid(1, 2)).equal(last(first(grid(1, 2))))
+    container[0] = None
+    assert len(container) == 1 and container[0] is last and names(container) == ["1.weight"]
+
+
+def test_a_function_is_applied_and_changes_no_key():
+    """Release 3 dropped the function silently. Its checkpoints still load."""
+    first, last, x = filled(nn.Linear(2, 2, bias=False)), filled(nn.Linear(2, 1, bias=False)), grid(3, 2)
+    model = nn.Sequential(first, st.sin, last, st.cos)
+    assert names(model) == ["0.weight", "1.weight"] and model[:2](x).equal(first(x).sin())
+    assert model(x).equal(last(first(x).sin()).cos()) and copy.deepcopy(model)(x).equal(model(x))
+    with pytest.raises(TypeError, match=r"write ReLU\(\.\.\.\)"):
+        nn.Sequential(first, nn.ReLU)
+    with pytest.raises(TypeError, match="got list"):
+        nn.Sequential([first, last])
+
+
+@pytest.mark.parametrize("kind", [nn.ModuleDict, nn.Sequential])
+def test_other_named_values_are_attributes(kind):
+    container = kind({"layer": nn.Tanh(), "absent": None, "width": 3, "scale": nn.Parameter(st.ones(1))})
+    assert (len(container), container.absent, container.width, names(container)) == (1, None, 3, ["scale"])
+
+
+def test_sequential_calls_an_override_of_append():
+    class Frozen(nn.Sequential):
+        def append(self, module):
+            return super().append(module.requires_grad_(False))
+
+    assert not Frozen(nn.Linear(1, 1))[0].weight.requires_grad
