@@ -7,7 +7,7 @@ import math
 import operator
 import typing
 
-from .._core import dtypes
+from .._core import dtypes, torch_mode
 from .._core.dtypes import dtype, dtype_of, finfo, int64, numpy
 from .._core.exports import set_module
 from .._core.grad_mode import tracks_grad
@@ -191,12 +191,18 @@ def randn(*shape: typing.Any, size: typing.Any = (), generator: typing.Optional[
 @op(method=False)
 def randint(low: int = 0, high: typing.Any = None, size: typing.Any = None, *, generator: typing.Optional[Generator] = None,
             dtype: typing.Any = None, requires_grad: bool = False, device: typing.Any = None, **placement: typing.Any) -> Tensor:
-    """Return uniform random integers in [low, high). ``randint(high, size)`` samples from [0, high)."""
+    """Return uniform random integers in [low, high). ``randint(high, size)`` samples from [0, high).
+
+    Without ``as_torch()``, the bounds may be arrays, which are broadcast to `size`.
+    """
     gpu = check_placement(device, placement)
     if size is None:
         low, high, size = 0, low, high
     elif high is None:
         low, high = 0, low
+    if not torch_mode.torch_meaning and (numpy.ndim(low) or numpy.ndim(high)):
+        check_range(dtype_of(dtype), int(numpy.asarray(low).min()), int(numpy.asarray(high).max()) - 1)
+        return finish(_wrap(_numpy_rng(generator).integers(low, high, tuple(size)), dtype_of(dtype) or int64), requires_grad, gpu)
     numbers, low, high = _numpy_rng(generator), int(low), int(high)
     check_range(dtype_of(dtype), low, high - 1)
     return finish(_drawn(tuple(size), dtype_of(dtype) or int64, lambda count: numbers.integers(low, high, count)), requires_grad, gpu)
@@ -225,9 +231,10 @@ def randint_like(x: Tensor, low: int = 0, high: typing.Optional[int] = None, *, 
 @op(method=False)
 def randperm(n: int, *, generator: typing.Optional[Generator] = None, dtype: typing.Any = None, requires_grad: bool = False,
              device: typing.Any = None, **placement: typing.Any) -> Tensor:
-    """Return a random permutation of the integers from 0 to n - 1."""
+    """Return a random permutation of the integers from 0 to n - 1. Without ``as_torch()``, `n` may be a sequence to shuffle."""
     gpu = check_placement(device, placement)
-    return finish(_wrap(_numpy_rng(generator).permutation(operator.index(n)), dtype_of(dtype) or int64), requires_grad, gpu)
+    items = numpy.asarray(n) if not torch_mode.torch_meaning and numpy.ndim(n) else operator.index(n)
+    return finish(_wrap(_numpy_rng(generator).permutation(items), dtype_of(dtype) or int64), requires_grad, gpu)
 
 
 @op(method=False)

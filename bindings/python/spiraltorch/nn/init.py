@@ -34,6 +34,11 @@ def _sampled(tensor: Tensor, draw: typing.Callable[[int], typing.Any]) -> Tensor
     return _filled(tensor, _random._drawn(tuple(tensor.shape), tensor.dtype, _random._of_parts(tensor.dtype, draw)))
 
 
+def _has_axes(*arguments: typing.Any) -> bool:
+    """Return whether an argument is an array or a sequence, which is broadcast to the tensor's shape."""
+    return any(not isinstance(argument, (int, float)) and numpy.ndim(argument) > 0 for argument in arguments)
+
+
 def constant_(tensor: Tensor, val: float) -> Tensor:
     """Fill `tensor` with `val`, and return it."""
     return _filled(tensor, val)
@@ -51,11 +56,15 @@ def ones_(tensor: Tensor) -> Tensor:
 
 def uniform_(tensor: Tensor, a: float = 0.0, b: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from the uniform distribution between `a` and `b`, and return it."""
+    if _has_axes(a, b):
+        return _filled(tensor, _random._numpy_rng(generator).uniform(a, b, tensor.shape))
     return _sampled(tensor, uniform_stream(_random._numpy_rng(generator), a, b))
 
 
 def normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from a normal distribution, and return it."""
+    if _has_axes(mean, std):
+        return _filled(tensor, _random._numpy_rng(generator).normal(mean, std, tensor.shape))
     deviation = std * math.sqrt(0.5) if tensor.dtype.is_complex else std
     return _sampled(tensor, normal_stream(_random._numpy_rng(generator), mean, deviation))
 

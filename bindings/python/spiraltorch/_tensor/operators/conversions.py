@@ -103,7 +103,7 @@ def type_(x: Tensor, dtype: typing.Any = None, non_blocking: bool = False) -> ty
 @op(function=False)
 def type_as(x: Tensor, other: Tensor) -> Tensor:
     """Convert to the dtype and device of `other`."""
-    return x.to(other)
+    return x.to(other if isinstance(other, Tensor) else other.dtype)
 
 
 @op(function=False)

@@ -16,17 +16,20 @@ def get_worker_info() -> None:
     """Return None, as PyTorch does in the main process: there are no worker processes."""
 
 
-class _Batches:
-    """One pass over a loader. Unlike a generator, it has a length."""
+class _Batches(typing.Generator[typing.Any, None, None]):
+    """One pass over a loader: a generator with a length."""
 
     def __init__(self, loader: DataLoader[typing.Any]) -> None:
         self._loader, self._batches = loader, loader._batches()
 
-    def __iter__(self) -> _Batches:
-        return self
-
     def __next__(self) -> typing.Any:
         return next(self._batches)
+
+    def send(self, value: None) -> typing.Any:
+        return self._batches.send(value)
+
+    def throw(self, *error: typing.Any) -> typing.Any:
+        return self._batches.throw(*error)
 
     def __len__(self) -> int:
         return len(self._loader)
@@ -109,7 +112,7 @@ class DataLoader(typing.Generic[_Sample]):
         count = len(self.dataset if isinstance(self.dataset, IterableDataset) else self.sampler)
         return count if self.batch_size is None else _count_batches(count, self.batch_size, self.drop_last)
 
-    def _load(self, indices: typing.List[typing.Any]) -> typing.Any:
+    def _load_batch(self, indices: typing.List[typing.Any]) -> typing.Any:
         dataset = self.dataset
         while type(dataset) is Subset:
             dataset, indices = dataset.dataset, [dataset.indices[index] for index in indices]
@@ -121,13 +124,13 @@ class DataLoader(typing.Generic[_Sample]):
     def __iter__(self) -> typing.Iterator[typing.Any]:
         return _Batches(self)
 
-    def _batches(self) -> typing.Iterator[typing.Any]:
+    def _batches(self) -> typing.Generator[typing.Any, None, None]:
         is_stream = isinstance(self.dataset, IterableDataset)
         if self.batch_sampler is not None:
-            yield from map(self._load, self.batch_sampler)
+            yield from map(self._load_batch, self.batch_sampler)
         elif self.batch_size is None:
             yield from map(self.collate_fn or default_convert, self.dataset if is_stream else map(self.dataset.__getitem__, self.sampler))
         elif is_stream:
             yield from map(self.collate_fn or default_collate, _batched(self.dataset, self.batch_size, self.drop_last))
         else:
-            yield from map(self._load, _batched(self.sampler, self.batch_size, self.drop_last))
+            yield from map(self._load_batch, _batched(self.sampler, self.batch_size, self.drop_last))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections.abc
 import copy
+import numbers
 import typing
 
 from ...._core import torch_mode
@@ -12,6 +13,8 @@ from ...._core.exports import set_module
 from ...._core.masks import unmasked_array
 from ...._tensor.functions import stack, tensor
 from ...._tensor.tensor import Tensor
+
+_NUMBERS = (numbers.Number, numpy.bool_)  # what an array of objects may hold, such as a row of a mixed table
 
 
 def _like(sample: typing.Any, fields: typing.Any) -> typing.Any:
@@ -43,7 +46,7 @@ def default_collate(batch: typing.Sequence[typing.Any]) -> typing.Any:
             raise ValueError(f"batch: has samples of the lengths {sorted(lengths)}; pad them, for example in a collate_fn")
         return _like(first, [default_collate(field) for field in zip(*batch, strict=True)])
     array = unmasked_array(batch, "batch")
-    if array.dtype.kind in "OSU":
+    if array.dtype.kind in "SU" or (array.dtype.kind == "O" and not all(isinstance(item, _NUMBERS) for item in array.flat)):
         raise TypeError(f"batch: cannot make a tensor of {type(first).__name__}; convert the samples, or pass a collate_fn")
     return tensor(array)
 
