@@ -270,6 +270,7 @@ def main() -> None:
                     same = np.mean(library.search(few, database, k, options.threads) == expected)
                     if same < 0.99:
                         sys.exit(f"cols {cols}, k {k}: only {same:.1%} of the neighbors are Faiss's")
+                searches["baseline"](queries, database, k)  # so that allocating its output is not timed
                 times = measure_with_faiss(searches, (queries, database, k), options.rounds, options.seconds, clock)
                 speedup = min(times[name] for name in others) / times["spiraltorch"] if others else None
                 table.append((cols, count, k, *(times[name] * 1e3 for name in searches), speedup))
