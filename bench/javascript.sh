@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# javascript.sh - builds the npm package, installs its peers, and prints the results of browser.mjs and browser_threads.mjs as Markdown.
+# javascript.sh - builds the npm package, installs its peers, and prints the results of the browser*.mjs scripts as Markdown.
 # The first build takes several minutes. The peers are installed in $ST_BENCH_DATA/javascript, by default under build/bench/data.
 set -eu
 cd "$(dirname "$0")/.."
@@ -14,3 +14,5 @@ npm install --prefix "$peers" --save-exact --ignore-scripts --no-audit --no-fund
 node bench/browser.mjs "$peers"
 printf '## Threads\n\n'
 node bench/browser_threads.mjs
+printf '## Download sizes\n\n'
+node bench/browser_sizes.mjs
