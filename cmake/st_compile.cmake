@@ -37,13 +37,6 @@ target_compile_options(st_compile INTERFACE
     $<$<C_COMPILER_ID:GNU>:-fno-var-tracking>
     $<$<BOOL:${ST_WARNINGS_AS_ERRORS}>:-Werror>)
 
-# A wheel has the library twice, in its module and in its program. Each keeps only what it calls, and no tables for C++
-# exceptions, which never pass through it.
-if(SKBUILD AND CMAKE_SYSTEM_NAME STREQUAL "Linux")
-    target_compile_options(st_compile INTERFACE -ffunction-sections -fdata-sections -fno-asynchronous-unwind-tables)
-    target_link_options(st_link INTERFACE LINKER:--gc-sections)
-endif()
-
 if(ST_SANITIZE)
     target_compile_options(st_compile INTERFACE
         -fsanitize=${ST_SANITIZE} -fno-sanitize-recover=all -fno-omit-frame-pointer)
