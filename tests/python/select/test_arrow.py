@@ -161,6 +161,16 @@ def test_tables_and_fixed_size_lists_are_matrices():
         st.topk(pa.array(["a"]), 1, by=[0])
 
 
+def test_deeply_nested_lists():
+    lists = pa.array([3.0, 1.0, 2.0])
+    for depth in range(1, 34):
+        lists = pa.FixedSizeListArray.from_arrays(lists, len(lists))
+        if depth == 6:
+            assert st.median(lists, -1).tolist() == [[[[[[2.0]]]]]]
+    with pytest.raises(ValueError, match="x: its Arrow type has more than 32 levels"):
+        st.median(lists)
+
+
 def test_columns_are_not_copied_and_are_released(monkeypatch):
     monkeypatch.setattr("spiraltorch._select.groups._MAX_COPIED", 1000)
     before = pa.total_allocated_bytes()

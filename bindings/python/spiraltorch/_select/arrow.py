@@ -5,6 +5,7 @@ Format strings and buffer layouts are those of the Arrow C data interface. PyArr
 """
 from __future__ import annotations
 
+import re
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -14,6 +15,7 @@ from .. import _engine
 _NUMBERS = {"c": "i1", "C": "u1", "s": "i2", "S": "u2", "i": "i4", "I": "u4", "l": "i8", "L": "u8", "e": "f2", "f": "f4", "g": "f8"}
 TIME_UNITS = {"s": "s", "m": "ms", "u": "us", "n": "ns"}
 _OFFSET_TYPES = {"u": "i4", "z": "i4", "+l": "i4", "U": "i8", "Z": "i8", "+L": "i8"}
+_PARAMETERS = {"d": r"\d+,-?\d+(,(32|64|128|256))?", "w": r"\d+", "+w": r"\d+"}  # what follows the colon of a format
 _DESCRIPTIONS = {"b": "booleans", "u": "strings", "U": "strings", "vu": "strings", "d:": "decimals", "+l": "lists", "+L": "lists",
                  "+w": "lists", "+s": "structs", "tt": "times of day"}
 
@@ -134,6 +136,13 @@ def is_exported_by(x: Any) -> bool:
 
 def _array(name: str, owner: object, fields: tuple[Any, ...]) -> Array:
     form, length, null_count, offset, addresses, children, dictionary = fields
+    kind, _, parameters = form.partition(":")
+    if kind in _PARAMETERS and not re.fullmatch(_PARAMETERS[kind], parameters):
+        raise ValueError(f"{name}: is an invalid Arrow array, with the format {form!r:.40}")
+    if kind in ("+l", "+L", "+w") and len(children) != 1:
+        raise ValueError(f"{name}: is an invalid Arrow array, whose lists have {len(children)} child arrays")
+    if dictionary is not None and _NUMBERS.get(form, "f")[0] == "f":
+        raise ValueError(f"{name}: is an invalid Arrow array, whose dictionary has indices of format {form!r:.40}")
     return Array(name, owner, form, length, null_count, offset, addresses, [_array(name, owner, child) for child in children],
                  None if dictionary is None else _array(name, owner, dictionary))
 

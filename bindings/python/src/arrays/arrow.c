@@ -29,8 +29,7 @@ typedef struct arrow_stream {
     void *private_data;
 } arrow_stream;
 
-/* Deeper types are described without their children. No supported type is that deep. */
-enum { MAX_DEPTH = 4 };
+enum { MAX_DEPTH = 32 }; /* of nested types */
 
 static const char array_name[] = "arrow_array";
 
@@ -59,16 +58,16 @@ static int is_consistent(const arrow_schema *schema, const arrow_array *array) {
 static PyObject *describe(const char *name, const arrow_schema *schema, const arrow_array *array, int depth) {
     static const arrow_array empty;
     if (!is_consistent(schema, array)) return PyErr_Format(PyExc_ValueError, "%s: its Arrow array does not match its schema", name);
+    if (depth > MAX_DEPTH) return PyErr_Format(PyExc_ValueError, "%s: its Arrow type has more than %d levels", name, MAX_DEPTH);
     const arrow_array *shown = array != NULL ? array : &empty;
     PyObject *addresses = PyList_New(0), *children = PyList_New(0), *dictionary = NULL, *result = NULL;
     int failed = addresses == NULL || children == NULL;
     for (int64_t i = 0; i < shown->buffer_count && !failed; i++)
         failed = append(addresses, PyLong_FromSize_t((uintptr_t)shown->buffers[i])) < 0;
-    for (int64_t i = 0; i < schema->child_count && depth < MAX_DEPTH && !failed; i++)
+    for (int64_t i = 0; i < schema->child_count && !failed; i++)
         failed = append(children, describe(name, schema->children[i], array != NULL ? array->children[i] : NULL, depth + 1)) < 0;
     if (!failed)
-        dictionary = schema->dictionary != NULL && depth < MAX_DEPTH ? describe(name, schema->dictionary, shown->dictionary, depth + 1)
-                                                                     : Py_NewRef(Py_None);
+        dictionary = schema->dictionary != NULL ? describe(name, schema->dictionary, shown->dictionary, depth + 1) : Py_NewRef(Py_None);
     if (dictionary != NULL)
         result = Py_BuildValue("sLLLOOO", schema->format, (long long)shown->length, (long long)shown->null_count, (long long)shown->offset,
                                addresses, children, dictionary);
