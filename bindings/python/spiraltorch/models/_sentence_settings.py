@@ -46,7 +46,7 @@ def _normalization(tokenizer: Mapping[str, Any]) -> dict[str, Any]:
     """What the BertNormalizer of a tokenizer.json does, by the names of tokenizer_config.json. Empty if there is none."""
     normalizer = tokenizer.get("normalizer")
     steps = normalizer.get("normalizers", [normalizer]) if isinstance(normalizer, dict) else []
-    by_type = {step.get("type"): step for step in steps}
+    by_type = {str(step.get("type")): step for step in steps if isinstance(step, dict)} if isinstance(steps, list) else {}
     if "BertNormalizer" not in by_type:
         return {}
     bert = by_type["BertNormalizer"]

@@ -58,6 +58,16 @@ def read_tokenizer(path: pathlib.Path, options: Mapping[str, Any]) -> Any:
     return tokenizer
 
 
+def tokenize(tokenizer: Any, *texts: str, **options: bool) -> Any:
+    """Return the encoding of a text or a pair. Some defects of a tokenizer's file, such as a missing [UNK], appear only here."""
+    try:
+        return tokenizer.encode(*texts, **options)
+    except Exception as error:
+        if type(error) is not Exception:  # tokenizers before 1.0 raises plain Exception
+            raise
+        raise ValueError(f"the model's tokenizer failed: {error}") from None
+
+
 def well_formed(text: str) -> str:
     """Replace lone surrogates, as in JSON that was cut inside an emoji, with U+FFFD. Tokenizers reject them."""
     return text if text.isascii() else text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")

@@ -14,7 +14,7 @@ from . import _chat_template
 from ._causal_attention import Attention, Batch, Cache, KVCache, Step, cached_length
 from ._source import Source
 from ._text_models import TextModel, tokens_of
-from ._tokenization import Detokenizer, encode_start
+from ._tokenization import Detokenizer, encode_start, tokenize
 
 __all__ = ["Decoder"]
 
@@ -151,7 +151,7 @@ class Decoder(TextModel):
     def _prompt(self, text: str | list[int], **options: bool) -> list[int]:
         """The tokens of a prompt. Those of a text that is too long are incomplete, but still exceed the context."""
         if isinstance(text, str):
-            text = list(encode_start(lambda part: self.tokenizer.encode(part, **options).ids, text, self.context_length)[1])
+            text = list(encode_start(lambda part: tokenize(self.tokenizer, part, **options).ids, text, self.context_length)[1])
         if not text and self.config.get("bos_token_id", self._default_marker) is None:
             raise ValueError("text: is empty, and the model has no bos_token_id to start from")
         return list(text) or [self.config.count("bos_token_id", self._default_marker or 0, 1 << 24, 0)]

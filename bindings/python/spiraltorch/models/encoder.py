@@ -18,7 +18,7 @@ from ..nn.activations import Dropout
 from ._sentence_settings import SentenceSettings
 from ._source import Source
 from ._text_models import TextModel, attend_by_heads, tokens_of
-from ._tokenization import encode_start, well_formed
+from ._tokenization import encode_start, tokenize, well_formed
 
 __all__ = ["Encoder"]
 
@@ -323,7 +323,7 @@ class Encoder(TextModel):
         return "float64" if self.embeddings.LayerNorm.weight.dtype.name == "float64" else "float32"
 
     def _tokenize(self, text: str) -> Any:
-        return self.tokenizer.encode(text.lower() if self.lowers else text).ids
+        return tokenize(self.tokenizer, text.lower() if self.lowers else text).ids
 
     def _start(self, text: str) -> tuple[str, Sequence[int]]:
         """As much of a text as truncation may keep, and its tokens."""
@@ -350,7 +350,7 @@ class Encoder(TextModel):
 
     def _pair(self, first: str, second: str) -> _Input:
         parts = [self._start(text)[0] for text in (first, second)]
-        encoding = self.tokenizer.encode(*(part.lower() if self.lowers else part for part in parts))
+        encoding = tokenize(self.tokenizer, *(part.lower() if self.lowers else part for part in parts))
         owners = numpy.array([-1 if owner is None else owner for owner in encoding.sequence_ids])
         places = [numpy.flatnonzero(owners == owner) for owner in (0, 1)]
         counts = _longest_first([len(own) for own in places], max(self.max_tokens - int((owners < 0).sum()), 0))
