@@ -25,7 +25,7 @@ static void seal(char *file, int64_t size) {
     st_index_header header;
     if (size < (int64_t)sizeof header) return;
     memcpy(&header, file, sizeof header);
-    st_row_shape shape = {.dtype = 1 + (header.dtype & 3), .metric = header.metric & 3, .has_names = header.has_names & 1};
+    st_row_shape shape = {.dtype = 1 + (header.dtype & 7), .metric = header.metric & 3, .has_names = header.has_names & 1};
     shape.cols = (header.has_codes & 1 ? MOST_COLS - 3 : 1) + (header.cols & 3);
     const int has_codes = st_codes_suit(shape.dtype, shape.metric, shape.cols);
     header = st_index_header_of(&shape, (st_file_format){has_codes ? ST_INDEX_VERSION : 1 + (header.version & 1), has_codes});
