@@ -41,6 +41,27 @@ test('an agent without neighbors keeps its changes, and survives a NaN', async (
     assert.throws(() => agent.step(), /closed/);
 });
 
+test('random frames from a neighbor change nothing, and are reported', async (t) => {
+    const sockets = [], original = Object.getOwnPropertyDescriptor(globalThis, 'WebSocket');
+    Object.defineProperty(globalThis, 'WebSocket', { configurable: true, value: class { constructor() { sockets.push(this); } close() {} } });
+    t.after(() => original ? Object.defineProperty(globalThis, 'WebSocket', original) : delete globalThis.WebSocket);
+    let state = 1;
+    const below = (limit) => (state = state * 48271 % 2147483647) % limit;
+    const w = Float32Array.of(1, 2), warnings = [];
+    const agent = await Agent.create({ w }, { id: 5, neighbours: 'ws://127.0.0.1:1', onWarning: (text) => warnings.push(text) });
+    t.after(() => agent.close());
+    sockets[0].send = () => {};
+    for (let count = 0; count < 500; count++) {
+        const start = ['', 'id', 'no', 'STgm\x01', 'STgm\x02\x04', 'STgm\x02\x05', 'STgm\x02\x06'][below(7)];
+        const length = [0, 1, 9, 10, 104, 176, 200, 900, 5000][below(9)];
+        const frame = Uint8Array.from({ length }, (_, at) => at < start.length ? start.charCodeAt(at) : below(4) ? 0 : below(256));
+        sockets[0].onmessage({ data: below(20) ? frame.buffer : start });
+        agent.step();
+    }
+    assert.deepEqual([...w], [1, 2]);
+    assert.ok(warnings.some((text) => /too large/.test(text)) && warnings.length > 3);
+});
+
 /** Opens the demo page, and starts it. Its latest report is `last`. */
 async function join(browser, address, token, label) {
     const tab = await browser.open('/site/mesh/index.html');
