@@ -23,6 +23,7 @@ from typing import Any, NamedTuple
 import numpy as np
 from report import number, print_summary, print_table, print_versions
 from selection import HOPELESS, OURS, sample
+from selection_peers import sorted_nanmedian
 
 st = importlib.import_module("spiraltorch")
 
@@ -96,6 +97,7 @@ def stack_case(name: str, frames: Any) -> Case:
     peers = {"numpy": lambda: np.nanmedian(frames, 0), "bottleneck": lambda: bottleneck.nanmedian(np.asarray(frames, native.name), 0)}
     if np.ma.isMaskedArray(frames):
         peers = {"numpy": lambda: np.ma.median(frames, 0), "bottleneck": lambda: bottleneck.nanmedian(frames.filled(np.nan), 0)}
+    peers["numpy/sort"] = lambda: sorted_nanmedian(np.ma.filled(frames, np.nan), 0)
     return Case(name, f"{len(frames)} frames", {OURS: lambda: st.median(frames, 0, method="linear", nan="omit"), **peers})
 
 
