@@ -14,8 +14,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from statistics import geometric_mean
 
-__all__ = ["describe_processor", "geometric_mean", "number", "print_slower", "print_summary", "print_table", "print_versions", "progress"]
+__all__ = ["ROOT", "Cell", "describe_processor", "geometric_mean", "number", "print_slower", "print_summary", "print_table",
+           "print_versions", "progress", "project_version"]
 
+ROOT = Path(__file__).resolve().parent.parent
 Cell = str | float | None
 Speedups = Mapping[str, float] | Iterable[tuple[str, float]]  # by the name of the case
 MISSING = "-"
@@ -82,6 +84,10 @@ def print_versions(*distributions: str, others: Iterable[str] = ()) -> None:
 def progress(text: str) -> None:
     """Print a line that is not part of the results."""
     print(text, file=sys.stderr, flush=True)
+
+
+def project_version() -> str:
+    return str(re.findall(r"^project\(spiraltorch VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text(encoding="utf-8"), re.M)[0])
 
 
 def describe_processor() -> str:

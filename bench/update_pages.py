@@ -23,13 +23,13 @@ import tempfile
 import time
 from pathlib import Path
 
-from report import describe_processor, progress
+from report import ROOT, describe_processor, progress, project_version
 
-ROOT = Path(__file__).resolve().parent.parent
 PAGES = ROOT / "docs" / "benchmarks"
 START, END = "<!-- output of:", "<!-- end of output -->"
 BLOCK = re.compile(rf"^{START} (?P<command>[^\n]+) -->\n(?P<body>(?:(?!{START})[^\n]*\n)*?){END}$", re.M)
 SUMMARY = re.compile(r"^(?P<start><!-- summary of: (?P<page>\S+) -->\n).*?^(?P<end><!-- end of summary -->)$", re.M | re.S)
+interrupts: list[int] = []  # signals are only recorded, so that none can orphan a command or interrupt a write
 
 
 def find_page(name: str) -> Path:
@@ -52,17 +52,19 @@ def run(command: str, timeout: float) -> str:
     """Return a command's standard output, or raise RuntimeError. Tuning results of other commands are not visible to it."""
     with tempfile.TemporaryDirectory() as home, tempfile.TemporaryFile() as output:
         process = subprocess.Popen(["sh", "-c", command], cwd=ROOT, env=os.environ | {"SPIRALTORCH_HOME": home},
-                                   stdin=subprocess.DEVNULL, stdout=output, start_new_session=True)
-        try:
-            status = process.wait(timeout)
-        except subprocess.TimeoutExpired:
-            raise RuntimeError(f"stopped after {timeout:g} s; raise --timeout") from None
-        finally:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)  # a leftover worker would disturb the next measurement
-            process.wait()
+                                   stdin=subprocess.DEVNULL, stdout=output, process_group=0)
+        deadline = time.monotonic() + timeout
+        while (status := process.poll()) is None and not interrupts and time.monotonic() < deadline:
+            time.sleep(0.02)
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)  # a leftover worker would disturb the next measurement
+        process.wait()
         output.seek(0)
         text = output.read().decode(errors="replace").strip("\n")
+    if interrupts:
+        raise KeyboardInterrupt
+    if status is None:
+        raise RuntimeError(f"stopped after {timeout:g} s; raise --timeout")
     if status != 0:
         raise RuntimeError(f"exit status {status}")
     if not text.strip():
@@ -71,9 +73,7 @@ def run(command: str, timeout: float) -> str:
 
 
 def describe_run(command: str) -> str:
-    version = re.search(r"^project\(.*?VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text(encoding="utf-8"), re.M | re.S)
-    assert version
-    return f"Measured with `{command}` on {describe_processor()}, SpiralTorch {version[1]}, {datetime.date.today()}."
+    return f"Measured with `{command}` on {describe_processor()}, SpiralTorch {project_version()}, {datetime.date.today()}."
 
 
 def replace_file(path: Path, text: str) -> None:
@@ -138,7 +138,8 @@ def main() -> None:
     if options.list:
         print(*(f"{page.name}: {command}" for page, commands in work.items() for command in commands), sep="\n")
         return
-    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda received, _: interrupts.append(received))
     try:
         failures = [failure for page, commands in work.items() for failure in update_page(page, commands, options.timeout)]
     except KeyboardInterrupt:
