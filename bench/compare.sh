@@ -64,7 +64,7 @@ mkdir -p "$results" || {
 if [ -n "$overview" ]; then
     set_up_benchmarks '^(bottleneck|duckdb|faiss-cpu|jax|polars|simsimd|usearch)=' \
         spiraltorch spiraltorch_bench_peers spiraltorch_python || exit 1
-    exec python3 bench/overview.py --cli "$ST_BUILD/spiraltorch" --out "$results"
+    exec python3 bench/overview.py --chart "$results/overview.png" --json "$results/overview.json"
 fi
 set_up_benchmarks '^(faiss-cpu|jax)=' spiraltorch spiraltorch_bench_peers || exit 1
 

@@ -1,175 +1,172 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Measures the named workloads of the README's chart on one thread, draws the chart and prints a Markdown table.
+"""Measures the workloads of the README's chart on one thread, draws the chart, and prints a summary and a table in Markdown.
 
-`sh bench/compare.sh --overview` installs the peers and runs this script. `spiraltorch bench` does the timing: it interleaves the
-implementations, verifies their results, and lets each peer use the fastest of its methods.
+The timing and verification are those of topk.py, medians.py, groups.py and index_search.py.
+`sh bench/compare.sh --overview` installs the peers and runs this script.
 """
-
 import argparse
+import importlib
+import itertools
 import json
-import platform
-import re
-import subprocess
-import sys
+import os
+import warnings
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-Record = dict[str, Any]  # one result of `spiraltorch bench --json`
+import topk
+from report import describe_processor, geometric_mean, number, print_slower, print_table, print_versions, progress
 
-
-class Workload(NamedTuple):
-    """A selection from float32 rows of normally distributed values."""
-
-    name: str
-    kind: str
-    rows: int
-    cols: int
-    k: int
-
-    @property
-    def shape(self) -> str:
-        return f"{self.rows:,} x {self.cols:,}"
-
-
-class Bar(NamedTuple):
-    """The median time of one implementation."""
-
-    label: str
-    milliseconds: float
+OURS = "SpiralTorch"
+LABELS = topk.PEERS | {"spiraltorch": OURS, "index": OURS, "nth_element": "std::nth_element", "partial_sort": "std::partial_sort",
+                       "heap": "binary heap", "bottleneck": "Bottleneck", "scipy": "SciPy", "polars": "polars", "duckdb": "DuckDB",
+                       "blas": "OpenBLAS", "panorama": "Faiss Panorama", "simsimd": "SimSIMD", "usearch": "USearch"}
+DISTRIBUTIONS = ["bottleneck", "duckdb", "polars", "scipy", "simsimd", "usearch"]  # `spiraltorch bench` reports the other versions
+SELECTIONS = [("Top-k", "LLM logits, top 50", 64, 128_256, 50), ("Top-k", "Expert routing, top 8", 16_384, 256, 8),
+              ("Top-k", "Pruning, top 25%", 256, 4096, 1024), ("Medians", "Each row, with its index", 1000, 4096, 1)]
+BLUE, GRAY, INK = "#1f6feb", "#57606a", "#1f2328"
 
 
 class Result(NamedTuple):
-    """The times of one workload. `other` is the fastest peer besides NumPy and PyTorch."""
+    """The times of one workload in milliseconds. `peers` has the fastest first."""
 
-    workload: Workload
-    ours: Bar
-    numpy: Bar
-    torch: Bar
-    other: Bar
-
-    @property
-    def bars(self) -> list[Bar]:
-        return [self.ours, self.numpy, self.torch, self.other]
+    topic: str
+    name: str
+    data: str
+    ours: float
+    peers: list[tuple[str, float]]
 
     @property
     def speedup(self) -> float:
-        """The fastest peer's time divided by ours."""
-        return min(bar.milliseconds for bar in self.bars[1:]) / self.ours.milliseconds
+        return self.peers[0][1] / self.ours
 
 
-WORKLOADS = [
-    Workload("LLM logits, top 50", "topk", 64, 128_256, 50),
-    Workload("k-NN distances, nearest 10", "bottomk", 100, 100_000, 10),
-    Workload("Expert routing, top 8", "topk", 16_384, 256, 8),
-    Workload("One long row, top 1,000", "topk", 1, 10_000_000, 1000),
-    Workload("Pruning, top 25%", "topk", 256, 4096, 1024),
-    Workload("Median of each row", "midk", 1000, 4096, 1),
-]
-OTHER_PEERS = {
-    "vqsort": "Highway",
-    "faiss": "Faiss",
-    "jax": "JAX",
-    "nth_element": "std::nth_element",
-    "partial_sort": "std::partial_sort",
-    "heap": "binary heap",
-}
-LABELS = {"spiraltorch": "SpiralTorch", "numpy": "NumPy", "torch": "PyTorch", **OTHER_PEERS}
-REPETITIONS = 9
+def make_result(topic: str, name: str, data: str, times: dict[str, float], scale: float = 1) -> Result:
+    """Keep the best time of each library. The keys of `times` are a library's name or "library/setting"."""
+    best: dict[str, float] = {}
+    for key, time in sorted(times.items(), key=lambda item: item[1]):
+        best.setdefault(LABELS[key.partition("/")[0]], time * scale)
+    progress(f"Measured: {topic}, {name}")
+    return Result(topic, name, data, best.pop(OURS), list(best.items()))
 
 
-def measure(cli: str, workload: Workload) -> list[Record]:
-    """Times one workload. Exits if a peer is missing or a result is wrong."""
-    command = [cli, "bench", "--json", "--threads", "1", "--device", "cpu", "--reps", str(REPETITIONS), "--kinds", workload.kind]
-    command += ["--shapes", f"{workload.rows}x{workload.cols}", "-k", str(workload.k)]
-    peers = ["numpy", "torch", *OTHER_PEERS] if workload.kind != "midk" else ["numpy", "torch", "vqsort", "nth_element"]
-    done = subprocess.run([*command, "--against", ",".join(peers)], stdout=subprocess.PIPE, check=False)
-    if done.returncode != 0:
-        sys.exit(f"{workload.name}: the benchmark failed; `sh bench/compare.sh --overview` installs all peers")
-    records: list[Record] = json.loads(done.stdout)
-    return records
+def selections(versions: set[str]) -> Iterator[Result]:
+    for topic, name, rows, cols, k in SELECTIONS:
+        kind, peers = ("topk", [*topk.PEERS, "partial_sort", "heap"]) if topic == "Top-k" else ("midk", ["vqsort", "numpy", "torch"])
+        request = f"--kinds {kind} --shapes {rows}x{cols} -k {k}"
+        records = topk.run_bench(f"{request} --threads 1 --reps 15 --against nth_element,{','.join(peers)}")
+        versions.update(topk.peer_versions(records))
+        yield make_result(topic, name, f"{rows:,} x {cols:,} float32", topk.milliseconds({record["impl"]: record for record in records}))
 
 
-def summarize(workload: Workload, records: list[Record]) -> Result:
-    """Picks the four bars of a workload. Exits if one of them has no time."""
-    bars = {each["impl"]: Bar(LABELS[each["impl"]], each["ns"] / 1e6) for each in records if each["ns"] is not None}
-    others = [bar for name, bar in bars.items() if name in OTHER_PEERS]
-    if not others or not {"spiraltorch", "numpy", "torch"} <= set(bars):
-        reasons = "; ".join(f"{each['impl']}: {each['left_out']}" for each in records if each["left_out"])
-        sys.exit(f"{workload.name}: too few peers were timed ({reasons})")
-    return Result(workload, bars["spiraltorch"], bars["numpy"], bars["torch"], min(others, key=lambda bar: bar.milliseconds))
+def stacks_and_windows() -> Iterator[Result]:
+    import medians
+    import numpy as np
+
+    random = np.random.default_rng(0)
+    frames = random.standard_normal((25, 512, 512), dtype=np.float32)
+    frames[random.random(frames.shape) < 0.05] = np.nan
+    times = medians.measure(medians.stack_case("stack", frames), repeats=7)
+    yield make_result("Medians", "Image stack with NaN", "25 x 512 x 512 float32", times, scale=1e3)
+    times = medians.measure(medians.rolling_case("noise", random.standard_normal(1_000_000), 101), repeats=7)
+    yield make_result("Rolling windows", "Median, window of 101", "1,000,000 float64", times, scale=1e3)
 
 
-def format_time(bar: Bar) -> str:
-    return f"{bar.milliseconds:.{2 if bar.milliseconds < 1 else 1}f}"
+def groups_by_key() -> Iterator[Result]:
+    import groups
+
+    for name, prefix, count, kind, keys in (("Top 3 per key", "top 3", 100_000, "short strings", "string keys"),
+                                            ("Median per key", "median", 1000, "integers", "integer keys")):
+        case = next(case for case in groups.key_cases(count, kind) if case.name.startswith(prefix))
+        data = f"{groups.ROWS / 1e6:g}M rows, {count:,} {keys}"
+        yield make_result("Groups", name, data, groups.measure(case, repeats=7), scale=1e3)
 
 
-def markdown_table(results: list[Result]) -> str:
-    lines = ["| Workload | Rows x columns | SpiralTorch | NumPy | PyTorch | Best other peer | Speedup |", "|---|---|--:|--:|--:|--:|--:|"]
+def searches(versions: set[str]) -> Iterator[Result]:
+    import index_search
+    import minilm_vectors
+    from nearest import blas_kernels
+
+    rows, queries = minilm_vectors.load("rows", 200_000), minilm_vectors.load("paragraph_queries", 1000)
+    calls = index_search.our_searches(rows) | index_search.peer_searches(rows, [8, 16])
+    del calls[index_search.FULL_SCAN]
+    versions.update(blas_kernels())
+    for name, count in (("Nearest 10, one query", 1), ("Nearest 10, 100 queries", 100)):
+        times = index_search.measure(calls, queries, count, rounds=15, seconds=2)
+        yield make_result("Exact search", name, "{:,} x {} embeddings".format(*rows.shape), times)
+
+
+def ratio(speedup: float) -> str:
+    """One decimal, unless that would hide a loss."""
+    return f"{speedup:.1f}" if speedup >= 1 else number(speedup)
+
+
+def print_results(results: list[Result]) -> None:
+    """The first paragraph is also the README's summary."""
+    speedups = [result.speedup for result in results]
+    print(f"On these {len(results)} workloads, SpiralTorch is {ratio(min(speedups))} to {ratio(max(speedups))} times as fast as the "
+          f"fastest peer, with a geometric mean of {ratio(geometric_mean(speedups))}.\n")
+    rows = []
     for result in results:
-        *times, other = map(format_time, result.bars)
-        cells = [result.workload.name, result.workload.shape, *times, f"{other} ({result.other.label})", f"{result.speedup:.1f}x"]
-        lines.append(f"| {' | '.join(cells)} |")
-    return "\n".join(lines)
+        best, *others = (f"{peer} {number(time)}" for peer, time in result.peers)
+        rows.append((f"{result.topic}: {result.name}", result.data, result.ours, best, result.speedup, ", ".join(others)))
+    print_table(["Workload", "Data", "SpiralTorch, ms", "Fastest peer, ms", "Speedup", "Other peers, ms"], rows)
+    print_slower({f"{result.topic}: {result.name}": result.speedup for result in results})
 
 
-def describe_cpu(records: list[Record]) -> str:
-    """The CPU model, with the instruction set of the kernels that ran."""
-    cpuinfo = Path("/proc/cpuinfo")
-    model = re.search(r"^model name\s*: (.+)$", cpuinfo.read_text(encoding="utf-8") if cpuinfo.exists() else "", re.M)
-    isa = next(each["kernel"] for each in records if each["kernel"]).split("/")[1]
-    return f"{model[1] if model else platform.machine()} ({isa.upper().replace('AVX512', 'AVX-512')})"
+def draw(results: list[Result], subtitle: str, path: Path) -> None:
+    """Draw one bar per workload, grouped by topic, on a logarithmic axis. Bars start at a speedup of 1, so a loss points left."""
+    from matplotlib.figure import Figure
 
-
-def describe_versions(records: list[Record]) -> str:
-    """The versions of SpiralTorch and of the peer libraries. The binary heap is part of the benchmark and has none."""
-    ours = next(each["version"] for each in records if each["impl"] == "spiraltorch")
-    peers = {each["version"] for each in records if each["impl"] not in ("spiraltorch", "heap")}
-    return ", ".join([f"SpiralTorch {ours}", *sorted(peers, key=str.lower)])
-
-
-def draw(results: list[Result], title: str, path: Path) -> None:
-    """Draws one group of horizontal bars per workload, all on one linear axis."""
-    from matplotlib.figure import Figure  # only the chart needs Matplotlib
-
-    figure = Figure(figsize=(9, 0.7 + 0.85 * len(results)), dpi=130, layout="constrained")
-    axes = figure.subplots()
-    colors = ["#1f6feb", "#aeb6bf", "#aeb6bf", "#aeb6bf"]
-    for group, result in enumerate(results):
-        positions = [5 * group + offset for offset in range(4)]
-        drawn = axes.barh(positions, [bar.milliseconds for bar in result.bars], height=0.85, color=colors)
-        texts = [f"{bar.label}  {format_time(bar)} ms" for bar in result.bars]
-        texts[0] += f"  ({result.speedup:.1f}x)"
-        labels = axes.bar_label(drawn, texts, padding=4, fontsize=9, color="#424a53")
-        labels[0].set(color=colors[0], fontweight="bold")
-    names = [f"{result.workload.name}\n{result.workload.shape}" for result in results]
-    axes.set_yticks([5 * group + 1.5 for group in range(len(results))], names)
-    axes.set_ylim(5 * len(results) - 1, -1)
-    axes.margins(x=0.25)
-    axes.tick_params(axis="y", length=0, pad=8)
-    axes.spines[["top", "right"]].set_visible(False)
-    axes.set_xlabel("Milliseconds (lower is better). In parentheses: speedup over the fastest peer.")
-    axes.set_title(title, loc="left", fontsize=11)
+    figure = Figure(figsize=(9, 1 + 0.5 * len(results)), dpi=160)
+    axes = figure.add_axes((0.41, 0.02, 0.39, 0.85), xscale="log")
+    columns = axes.get_yaxis_transform()  # x is a fraction of the axes' width, and y is a row
+    axes.set_axis_off()
+    y = 0.0
+    for topic, members in itertools.groupby(results, lambda result: result.topic):
+        axes.plot([-1.02, 1.48], [y - 0.62] * 2, transform=columns, color="#d0d7de", linewidth=0.8, clip_on=False)
+        axes.text(-1.02, y, topic.replace(" ", "\n"), transform=columns, va="center", fontsize=11, fontweight="bold", color=INK)
+        for result in members:
+            axes.text(-0.74, y - 0.16, result.name, transform=columns, va="center", fontsize=11, color=INK)
+            axes.text(-0.74, y + 0.24, result.data, transform=columns, va="center", fontsize=9, color=GRAY)
+            axes.barh(y, result.speedup - 1, left=1, height=0.6, color=BLUE if result.speedup >= 1 else GRAY)
+            axes.text(1.05 * max(result.speedup, 1), y, f"{ratio(result.speedup)}x", va="center", fontsize=11, fontweight="bold", color=INK)
+            for offset, library, time, color in ((-0.16, OURS, result.ours, BLUE), (0.24, *result.peers[0], GRAY)):
+                label = f"{library} {number(time)} ms"
+                axes.text(1.48, y + offset, label, transform=columns, ha="right", va="center", fontsize=10, color=color)
+            y += 1
+        y += 0.25
+    speedups = [1, *(result.speedup for result in results)]
+    for tick in (tick for tick in (1, 2, 5, 10, 20, 50) if tick <= 1.2 * max(speedups)):
+        axes.plot([tick, tick], [-0.62, y - 0.7], color=INK if tick == 1 else "#eaeef2", linewidth=0.9, zorder=2 if tick == 1 else 0)
+        axes.text(tick, y - 0.6, f"{tick}x", va="top", ha="center", fontsize=9, color=GRAY)
+    axes.set(xlim=(0.97 * min(speedups), 1.7 * max(speedups)), ylim=(y - 0.2, -0.7))
+    figure.text(0.012, 0.95, "SpiralTorch's speedup over the fastest peer", fontsize=14, fontweight="bold", color=INK)
+    figure.text(0.012, 0.905, subtitle, fontsize=10, color=GRAY)
     figure.savefig(path)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--cli", required=True, help="the spiraltorch executable; $ST_BENCH_WORKER must name the peers' worker")
-    parser.add_argument("--out", required=True, type=Path, help="the directory for overview.png and overview.json")
-    arguments = parser.parse_args()
-    arguments.out.mkdir(parents=True, exist_ok=True)
+    parser.add_argument("--chart", type=Path, metavar="FILE.png", help="draw the chart to this file")
+    parser.add_argument("--json", type=Path, metavar="FILE", help="also write the times to this file")
+    options = parser.parse_args()
+    for path in (options.chart, options.json):
+        if path and not path.parent.is_dir():
+            parser.error(f"{path.parent} is not a directory")
+    os.environ.update(OPENBLAS_NUM_THREADS="1", OMP_NUM_THREADS="1", POLARS_MAX_THREADS="1")  # read when the libraries are imported
+    importlib.import_module("spiraltorch").set_num_threads(1)
+    warnings.simplefilter("ignore", RuntimeWarning)  # the peers warn about NaN
 
-    results, records = [], []
-    for workload in WORKLOADS:
-        print(f"Measuring: {workload.name}", file=sys.stderr)
-        measured = measure(arguments.cli, workload)
-        results.append(summarize(workload, measured))
-        records += measured
-    cpu = describe_cpu(records)
-    print(f"{markdown_table(results)}\n\nHardware: {cpu}, one thread.\nVersions: {describe_versions(records)}.")
-    (arguments.out / "overview.json").write_text(json.dumps(records), encoding="utf-8")
-    draw(results, f"float32 values and indices, one thread, {cpu}", arguments.out / "overview.png")
+    versions: set[str] = set()
+    results = [*selections(versions), *stacks_and_windows(), *groups_by_key(), *searches(versions)]
+    print_results(results)
+    print_versions(*DISTRIBUTIONS, others=sorted(versions))
+    if options.json:
+        options.json.write_text(json.dumps([result._asdict() for result in results], indent=1) + "\n", encoding="utf-8")
+    if options.chart:
+        draw(results, f"One thread of {describe_processor()}. Logarithmic scale; longer is better.", options.chart)
 
 
 if __name__ == "__main__":

@@ -6,8 +6,15 @@ import sys
 
 OURS = "spiraltorch"
 APART = "spiraltorch:apart"
-CASE_FIELDS = ("kind", "dtype", "data", "threads", "rows", "cols", "k")
-Case = collections.namedtuple("Case", CASE_FIELDS)
+Case = collections.namedtuple("Case", "kind dtype data threads rows cols k")
+
+
+def group_by_case(records, cases=None):
+    """{Case: {impl: record}}, added to `cases` if it is given."""
+    cases = {} if cases is None else cases
+    for record in records:
+        cases.setdefault(Case(*(record[field] for field in Case._fields)), {})[record["impl"]] = record
+    return cases
 
 
 def load(paths):
@@ -16,10 +23,7 @@ def load(paths):
     for path in paths:
         try:
             with open(path, encoding="utf-8") as file:
-                records = json.load(file)
-            for record in records:
-                case = Case(*(record[field] for field in CASE_FIELDS))
-                cases.setdefault(case, {})[record["impl"]] = record
+                group_by_case(json.load(file), cases)
         except (OSError, ValueError, KeyError, TypeError) as error:
             sys.exit(f"{path}: not what `spiraltorch bench --json` writes: {type(error).__name__}: {error}")
     return cases

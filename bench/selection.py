@@ -17,7 +17,6 @@ import json
 import os
 import pathlib
 import re
-import statistics
 import subprocess
 import sys
 import time
@@ -26,6 +25,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import numpy as np
+from report import geometric_mean, print_slower, print_table, print_versions
 from selection_cells import CELLS, CLASSES, DATA, Cell, make_input
 from selection_peers import checker, peer_calls, versions
 
@@ -53,7 +53,7 @@ def options() -> argparse.Namespace:
                         help="reuse the peers' times from an earlier --json; quick, but too noisy for figures to publish")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="write every time, in seconds")
     parser.add_argument("--repeats", type=int, default=5)
-    parser.add_argument("--worst", type=int, default=3, metavar="N", help="how many of each class's worst cells to list")
+    parser.add_argument("--worst", type=int, default=0, metavar="N", help="how many of each class's worst cells to list")
     parser.add_argument("--verbose", action="store_true", help="print every cell")
     parser.add_argument("--serve", action="store_true", help=argparse.SUPPRESS)
     return parser.parse_args()
@@ -156,15 +156,13 @@ def describe(record: Record) -> str:
 def summarize(records: list[Record], field: str, title: str, worst: int) -> None:
     groups = {label: members for key, label in CLASSES.items()
               if (members := sorted((r for r in records if r["class"] == key and r[field]), key=lambda r: r[field]))}
-    if groups:
-        print(f"\n{title:30} {'cells':>5} {'below 1':>8} {'below 0.9':>10} {'geometric mean':>15} {'worst':>6}")
-    for label, members in groups.items():
-        ratios = [record[field] for record in members]
-        print(f"{label:30} {len(ratios):5} {sum(r < 1 for r in ratios):8} {sum(r < 0.9 for r in ratios):10} "
-              f"{statistics.geometric_mean(ratios):15.2f} {ratios[0]:6.2f}")
-    for members in groups.values():
-        for record in members[:worst]:
-            print("  " + describe(record))
+    if not groups:
+        return
+    print_table([title, "Cells", "Cells below 1", "Geometric mean", "Worst", "Worst cell"],
+                [[label, len(members), sum(r[field] < 1 for r in members), geometric_mean(r[field] for r in members), members[0][field],
+                  members[0]["name"]] for label, members in groups.items()])
+    if worst:
+        print(*(describe(record) for members in groups.values() for record in members[:worst]), "", sep="\n")
 
 
 def load_peer_times(path: pathlib.Path, cells: list[Cell]) -> dict[str, dict[str, float]]:
@@ -181,19 +179,23 @@ def sweep(given: argparse.Namespace) -> None:
         sys.exit("no cell matches all of the filters")
     saved = load_peer_times(given.peer_times, cells) if given.peer_times else {}
     libraries = [] if saved else given.peers
-    setup = {OURS: spiraltorch.__version__} | versions(libraries) | {"ST_CPU_DISABLE": os.environ.get("ST_CPU_DISABLE", "unset")}
+    setup = versions(libraries)
+    if "ST_CPU_DISABLE" in os.environ:
+        setup["ST_CPU_DISABLE"] = os.environ["ST_CPU_DISABLE"]
     if saved:
         setup["peer times reused from"] = str(given.peer_times)
-    print(", ".join(f"{name} {value}" for name, value in setup.items()), flush=True)
     records = []
     with baseline_sampler(given.baseline) if given.baseline else contextlib.nullcontext() as baseline:
         for cell in cells:
             records.append(make_record(cell, measure(cell, libraries, baseline, given.repeats) | saved.get(cell.name, {})))
             if given.verbose:
                 print(describe(records[-1]), flush=True)
-    summarize(records, "speedup", "speedup over the best peer", given.worst)
-    summarize(records, "baseline_speedup", "speedup over the baseline", given.worst)
+    summarize(records, "speedup", "Speedup over the best peer", given.worst)
+    summarize(records, "baseline_speedup", "Speedup over the baseline", given.worst)
+    print_slower({record["name"]: record["speedup"] for record in records if record["speedup"]})
+    print_versions(others=[f"{name} {value}" for name, value in setup.items()])
     if given.json:
+        setup[OURS] = spiraltorch.__version__
         given.json.write_text(json.dumps({"setup": setup, "cells": records}, indent=1) + "\n", encoding="utf-8")
 
 

@@ -22,3 +22,10 @@ if(HIGHWAY_FOUND)
     target_compile_definitions(spiraltorch_bench_peers PRIVATE ST_PEERS_HIGHWAY="${HIGHWAY_libhwy-contrib_VERSION}")
     target_link_libraries(spiraltorch_bench_peers PRIVATE PkgConfig::HIGHWAY)
 endif()
+
+# docs/benchmarks/cuda-compiled.md needs this test program, and the benchmarks are built without the tests.
+if(NOT ST_BUILD_TESTS AND NOT ST_BUILD_FUZZ)
+    add_executable(kernel_texts tests/nvrtc/kernel_texts.c)
+    target_include_directories(kernel_texts PRIVATE ${group_folders})
+    target_link_libraries(kernel_texts PRIVATE spiraltorch_static st_compile Threads::Threads m)
+endif()

@@ -78,15 +78,16 @@ def main():
                 print(who, took, file=sys.stderr, flush=True)
                 failed += 1
             if took:
-                rows[name, str(bits) if by_hand else "all"].append(took)
+                rows[name, str(bits) if by_hand else ""].append(took)
     done = sum(map(len, rows.values()))
     turns = "" if given.kinds else " in turn"
-    print(f"NVRTC {compiler.version}, {done} kernels for {', '.join(given.architectures)}{turns}; seed {given.seed}")
-    print(f"{'kernel':20} {'bits':>4} {'variants':>8} {'registers':>9} {'spilled':>7} {'instructions':>12}")
+    print(f"NVRTC {compiler.version} compiled {done} kernels for {', '.join(given.architectures)}{turns}, with seed {given.seed};",
+          f"{failed} failed.\n")
+    print(f"| {'Kernel':20} | Bits | Variants | Registers | Spilled bytes | Instructions |\n|---|--:|--:|--:|--:|--:|")
     for (name, bits), found in sorted(rows.items()):
         registers, spilled, instructions = (max(column) for column in zip(*found, strict=True))
-        print(f"{name:20} {bits:>4} {len(found):>8} {registers:>9} {spilled:>7} {f'{instructions:.1f}' if instructions else '':>12}")
-    print(f"{failed} failed")
+        per_element = f"{instructions:.1f}" if instructions else ""
+        print(f"| {name:20} | {bits:>4} | {len(found):>8} | {registers:>9} | {spilled:>13} | {per_element:>12} |")
     return failed > 0
 
 
