@@ -139,7 +139,7 @@ if(TARGET spiraltorch_python)
     st_add_pytest(models/transformers_against_pytorch ARGS tests/huggingface/test_against_pytorch.py -k cpu COST 600 ENV ${hub})
     st_add_pytest(models/transformers_architectures ARGS tests/huggingface/test_architectures.py COST 900)
     st_add_pytest(docs/site ARGS tests/docs SIZE ci COST 20)
-    # The wheel is compiled with the flags of this build, so ccache has its objects.
+    # A wheel has flags of its own (cmake/st_wheel.cmake), so the first run compiles the library again.
     st_add_pytest(package/wheel ARGS tests/package/test_wheel.py PYTHON system SIZE ci COST 40
         ENV "CMAKE_C_COMPILER_LAUNCHER=${CMAKE_C_COMPILER_LAUNCHER}")
 else()

@@ -89,7 +89,7 @@ def source(sdist, tmp_path_factory):
 def build(python, source, tmp_path_factory):
     """Runs pip on the unpacked source, without a network; what was compiled once serves again.
 
-    Folders and flags are those of the release build, whose objects ccache then has: CMAKE_C_COMPILER_LAUNCHER says whether it is there.
+    The build directory is the same in every run, so that ccache, if CMAKE_C_COMPILER_LAUNCHER names it, can reuse the objects.
     """
     folder = tmp_path_factory.mktemp("build")
     settings = [f"--config-settings=build-dir={source}/build/release", "--config-settings=cmake.build-type=RelWithDebInfo",
