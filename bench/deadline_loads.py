@@ -12,6 +12,8 @@ import time
 import timeit
 import typing
 
+import report
+
 from spiraltorch import causal
 
 Service = typing.Callable[[float], typing.Awaitable[bool]]
@@ -45,24 +47,28 @@ def by_graph(ceiling: float, parallel: bool, max_abandoned: typing.Optional[int]
 
 async def compare(ceiling: float, latencies: typing.Sequence[float], interval: float) -> None:
     """Send each request to all services at once, and count the answers that include the stage."""
-    services = {"asyncio.wait_for": by_hand(ceiling), "parallel graph": by_graph(ceiling, True), "serial graph": by_graph(ceiling, False),
-                "serial graph, max_abandoned=4": by_graph(ceiling, False, 4)}
+    services = {"`asyncio.wait_for(asyncio.to_thread(...))`": by_hand(ceiling), "Parallel graph": by_graph(ceiling, True),
+                "Serial graph": by_graph(ceiling, False), "Serial graph, `max_abandoned=4`": by_graph(ceiling, False, 4)}
     requests = []
     for seconds in latencies:
         requests.append(asyncio.gather(*(serve(seconds) for serve in services.values())))
         if interval:
             await asyncio.sleep(interval)
-    for name, answers in zip(services, zip(*await asyncio.gather(*requests), strict=True), strict=True):
-        print(f"{name}: {sum(answers)} of {len(answers)} full answers")
+    counts = [sum(answers) for answers in zip(*await asyncio.gather(*requests), strict=True)]
+    report.print_table(["Service", f"Complete answers, of {len(requests)}"], zip(services, counts, strict=True))
+    behind = [name.lower() for name, count in zip(services, counts, strict=True) if count < counts[0]]
+    print(f"asyncio completes more answers than: {'; '.join(behind)}." if behind else "asyncio completes no more answers than any graph.")
 
 
 def overhead() -> None:
-    for kind, must, effect, runs in (("required", True, 0, 1000), ("skipped", False, 0, 1000), ("optional", False, 1, 100)):
+    rows = []
+    for kind, must, effect, runs in (("Required", True, 0, 1000), ("Skipped", False, 0, 1000), ("Optional, and run", False, 1, 100)):
         graph = causal.Graph("x", skip_threshold=0.5)
         for number in range(7):
             graph.stage(name=f"stage{number}", must=must, effect=effect, otherwise=None if must else "x")(lambda x: x)
         seconds = min(timeit.repeat(functools.partial(graph, 0, ceiling=100), number=runs, repeat=9))
-        print(f"{kind}: {1e6 * seconds / runs / 7:.2f} us per stage, in a graph of 7")
+        rows.append((kind, 1e6 * seconds / runs / 7))
+    report.print_table(["Stage in Python", "Time per stage (µs)"], rows)
 
 
 if __name__ == "__main__":

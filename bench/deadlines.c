@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * deadlines.c - the overhead of a stage; then the service of staged_load.h on real threads, with stages that wait four times as long and a
- * ceiling of 144 ms. Three graphs take turns: the required stages alone, a serial graph, and a parallel one.
+ * deadlines.c - runs the service of staged_load.h on real threads, with stages that wait four times as long and a deadline of 144 ms.
+ * Three graphs are interleaved: the required stages alone, a serial graph, and a parallel one. Then it times empty stages. The output is
+ * Markdown. -DST_BUILD_BENCH_PEERS=ON builds it.
  *
- *   cc -O2 bench/deadlines.c -Iinclude build/release/libspiraltorch.so -Wl,-rpath,build/release -lm -o build/deadlines
- *   build/deadlines [RUNS]        1000, which take 4 minutes
+ *   deadlines [RUNS]        1000 by default, which take 4 minutes; 0 times only the empty stages
  */
 #define _GNU_SOURCE
 #include <spiraltorch/spiraltorch.h>
@@ -49,17 +49,16 @@ static double microseconds_of_empty_run(double skip_threshold) {
     st_causal *graph = make_graph(skip_threshold, 0);
     st_causal_report report = {.struct_size = sizeof report};
     double sum = 0;
-    for (int i = 0; i < REPEATS; i++, sum += (double)report.ns)
+    for (int i = 0; i < REPEATS; i++) {
         check(st_causal_run(graph, INT64_MAX, (double[LOAD_STAGES]){0}, NULL, &report));
+        sum += (double)report.ns;
+    }
     st_causal_destroy(graph);
     return sum / 1e3 / REPEATS;
 }
 
-int main(int argc, char **argv) {
-    const long runs = argc > 1 ? strtol(argv[1], NULL, 10) : 1000;
-    const double must = microseconds_of_empty_run(INFINITY), all = microseconds_of_empty_run(0);
-    printf("serial, 3 required stages and 4 skipped ones: %.2f us; an optional stage that runs: %.1f us\n", must, (all - must) / 4);
-    static const char *const names[GRAPHS] = {"required only", "serial", "parallel"};
+static void print_quality(long runs) {
+    static const char *const names[GRAPHS] = {"Required stages only", "Serial", "Parallel"};
     st_causal *graphs[GRAPHS] = {make_graph(INFINITY, 0), make_graph(0, 0), make_graph(0, 1)};
     double on_time[GRAPHS] = {0}, effect[GRAPHS] = {0}, possible[GRAPHS] = {0};
     uint64_t random = 1;
@@ -75,11 +74,20 @@ int main(int argc, char **argv) {
             possible[i] += load_possible(scaled, i == GRAPHS - 1);
         }
     }
+    puts("| Graph | Requests | On time (%) | Effect (% of oracle) |\n|---|--:|--:|--:|");
     for (int i = 0; i < GRAPHS; i++) {
-        if (runs > 0)
-            printf("%s: %.1f %% on time, %.1f %% of the oracle's effect\n", names[i], 100 * on_time[i] / (double)runs,
-                   100 * effect[i] / possible[i]);
+        printf("| %s | %ld | %.1f | %.1f |\n", names[i], runs, 100 * on_time[i] / (double)runs, 100 * effect[i] / possible[i]);
         st_causal_destroy(graphs[i]);
     }
+    puts("");
+}
+
+int main(int argc, char **argv) {
+    const long runs = argc > 1 ? strtol(argv[1], NULL, 10) : 1000;
+    if (runs > 0) print_quality(runs);
+    const double required = microseconds_of_empty_run(INFINITY), all = microseconds_of_empty_run(0);
+    printf("With empty stages in C, a serial run of three required and four skipped stages takes %.2f µs. "
+           "Each optional stage that runs adds %.1f µs.\n",
+           required, (all - required) / 4);
     return 0;
 }

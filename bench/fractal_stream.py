@@ -13,6 +13,8 @@ import sys
 import tempfile
 import time
 
+import report
+
 BLOCK = 1 << 20
 CAPACITY = 64
 
@@ -20,9 +22,9 @@ ABOUT = """\
 Streams a file of patches into a fractal scheduler of 64, which recycles all but the last, and reads the same file with
 nothing but pread, in turns and in one run, so that both meet the same machine and the same cache.
 
-  loop    os.preadv into one buffer of 1 MiB, from the first byte to the last; nothing is done with the bytes
-  ours    st_fractal_stream_open, _push of all patches, _close: reading, checking every element, copying into the ring
-  ratio   median of each round's loop time / time of ours: 1 is the speed of one reading thread
+  pread loop    os.preadv into one buffer of 1 MiB, from the first byte to the last; nothing is done with the bytes
+  SpiralTorch   st_fractal_stream_open, _push of all patches, _close: reading, checking every element, copying into the ring
+  Speedup       median of each round's loop time / SpiralTorch's time: 1 is the speed of one reading thread
 """
 
 
@@ -120,17 +122,16 @@ def measure(options, path, elements):
     size = path.stat().st_size
     loop, ours = (statistics.median(times[way]) for way in ("loop", "ours"))
     ratio = statistics.median(a / b for a, b in zip(times["loop"], times["ours"]))
-    print(f"{elements:8} {patches:10} {size / loop / 1e9:7.2f} GB/s {size / ours / 1e9:7.2f} GB/s "
-          f"{ours / patches * 1e9:9.0f} ns {ratio:7.2f}", flush=True)
+    return elements, round(patches / ours, -3), size / ours / 1e9, size / loop / 1e9, ratio
 
 
 def main():
     options = arguments()
-    print(f"files of {options.gigabytes:g} GB, {options.cache} cache, medians of {options.rounds} rounds, {os.cpu_count()} CPUs")
-    print(f"{'elements':>8} {'patches':>10} {'loop':>12} {'ours':>12} {'a patch':>12} {'ratio':>7}")
     with tempfile.TemporaryDirectory(prefix="fractal_stream-", dir=options.folder) as folder:
-        for elements in options.elements:
-            measure(options, pathlib.Path(folder) / "patches.npy", elements)
+        rows = [measure(options, pathlib.Path(folder) / "patches.npy", elements) for elements in options.elements]
+    print(f"Files of {options.gigabytes:g} GB, {options.cache} cache, medians of {options.rounds} rounds, {os.cpu_count()} CPUs.\n")
+    report.print_table(["Elements per patch", "Patches/s", "SpiralTorch (GB/s)", "`pread` loop (GB/s)", "Speedup"], rows)
+    report.print_slower({f"{row[0]:,} elements": row[-1] for row in rows})
 
 
 if __name__ == "__main__":

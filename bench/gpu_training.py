@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Benchmarks training steps on a GPU, beside PyTorch or tinygrad on the same GPU. All losses must be those of the CPU.
+"""Benchmarks training steps on a GPU, compared with PyTorch or tinygrad on the same GPU. All losses must match the CPU's.
 
 usage: PYTHONPATH=build/release/python python3 bench/gpu_training.py --device cuda:0 --peers torch
        PYTHONPATH=build/release/python python3 bench/gpu_training.py --device wgpu:0 --peers tinygrad --models mlp gpt
@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import argparse
 import importlib
-import importlib.metadata
 import importlib.util
 import os
 import pathlib
@@ -25,6 +24,7 @@ from collections.abc import Callable
 from typing import Any
 
 import numpy
+import report
 
 import spiraltorch
 
@@ -90,7 +90,6 @@ def in_torch_style(torch: Any, device: str, name: str, first_weights: list[Any],
 
 def in_torch(device: str, name: str, first_weights: list[Any]) -> Step:
     torch = importlib.import_module("torch")
-    print(f"torch {torch.__version__}")
     where = "mps" if torch.backends.mps.is_available() else f"cuda:{device.partition(':')[2] or 0}"
     return in_torch_style(torch, where, name, first_weights, fused=True)
 
@@ -103,7 +102,6 @@ def in_tinygrad(_device: str, name: str, first_weights: list[Any]) -> Step:
     pattern = f"lib/*{platform.machine()}.{'dylib' if sys.platform == 'darwin' else 'so'}"
     os.environ.setdefault("WEBGPU_PATH", str(next(pathlib.Path(dawn.origin).parent.glob(pattern))))
     tinygrad = importlib.import_module("tinygrad")
-    print(f"tinygrad {importlib.metadata.version('tinygrad')}")
     # It builds and frees a pipeline for each dispatch. If they are kept, Dawn finds them in its cache.
     vars(importlib.import_module("tinygrad.runtime.autogen.webgpu"))["wgpuComputePipelineRelease"] = lambda _: None
     layers = types.SimpleNamespace(
@@ -137,7 +135,7 @@ PEERS = {"torch": in_torch, "tinygrad": in_tinygrad}
 
 
 def compare(name: str, device: str, peers: list[str], steps: int) -> bool:
-    """Print a line per library, and return whether all losses were right."""
+    """Print a table with a row per library, and return whether all losses were right."""
     weights, batches = make_problem(name, steps)
     runners = {"cpu": in_torch_style(spiraltorch, "cpu", name, weights), device: in_torch_style(spiraltorch, device, name, weights)}
     runners |= {peer: PEERS[peer](device, name, weights) for peer in peers}
@@ -151,12 +149,14 @@ def compare(name: str, device: str, peers: list[str], steps: int) -> bool:
             seconds[who].append(time.perf_counter() - start)
     cost = spiraltorch.accelerator.counts(device) - before
     errors = {who: float(numpy.abs(numpy.divide(losses[who], losses["cpu"]) - 1).max()) for who in runners}
-    for who, times in seconds.items():
-        print(
-            f"{name:10} {who:9} best step {min(times) * 1e3:8.2f} ms ({min(times) / min(seconds[device]):5.2f}x)   "
-            f"first {times[0]:6.2f} s   loss off by {errors[who]:.1e}"
-        )
-    print(f"{name:10} {device:9} per step: dispatches {cost.dispatches}, submissions {cost.submissions}, waits {cost.waits}")
+    labels = {"cpu": "SpiralTorch on the CPU", device: f"SpiralTorch on {device}"}
+    report.print_table(
+        [f"Model `{name}`", "Best step (ms)", "First step (s)", "Relative error of the loss"],
+        [(labels.get(who, who), min(times) * 1e3, times[0], f"{errors[who]:.0e}") for who, times in seconds.items()],
+    )
+    print(f"Per step on {device}: dispatches {cost.dispatches}, submissions {cost.submissions}, waits {cost.waits}.\n")
+    if peers:
+        report.print_slower({f"{name}, {peer}": min(seconds[peer]) / min(seconds[device]) for peer in peers})
     return all(error <= TOLERANCE for error in errors.values())
 
 
@@ -168,6 +168,8 @@ def main() -> int:
     parser.add_argument("--steps", type=int, default=8)
     given = parser.parse_args()
     spiraltorch.accelerator.allow_fallback(False)
+    if given.peers:
+        report.print_versions(*given.peers)
     results = [compare(name, given.device, given.peers, given.steps) for name in given.models]
     return 0 if all(results) else 1
 

@@ -3,11 +3,11 @@
 """Benchmarks `spiraltorch.embed` against gensim's PoincareModel, on hierarchies that are available on a Debian machine.
 
 Both get the same (node, ancestor) pairs, 5 dimensions and one thread, and otherwise use their defaults. These are 10 negative samples for
-gensim and 50 for SpiralTorch. gensim resamples until the negatives are distinct, which with 50 never ends on a flat hierarchy. `ms` is the
-CPU time of one epoch, which visits every pair once. The same function computes mean rank and MAP for both; 1 is perfect.
+gensim and 50 for SpiralTorch. gensim resamples until the negatives are distinct, which with 50 never ends on a flat hierarchy. An epoch
+visits every pair once, and is timed in CPU time. The same function computes mean rank and MAP for both; 1 is perfect.
 
-    python3 -m venv build/gensim && build/gensim/bin/pip install gensim==4.4.0
-    PYTHONPATH=build/release/python build/gensim/bin/python bench/hierarchies.py
+usage: PYTHONPATH=build/release/python python3 bench/hierarchies.py [options]
+Needs: pip install gensim
 """
 from __future__ import annotations
 
@@ -20,16 +20,23 @@ import time
 import typing
 
 import numpy
+import report
 
 import spiraltorch
 
 if typing.TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
 DIMENSIONS = 5
 TIMED_EPOCHS = 100
 
-Links = dict[str, list[str]]  # a thing's parents
+Links = dict[str, list[str]]  # each node's parents
+
+
+class Result(typing.NamedTuple):
+    epoch_milliseconds: float
+    mean_rank: float | None = None
+    mean_average_precision: float | None = None
 
 
 def read_wordnet() -> Links:
@@ -54,12 +61,12 @@ def read_wordnet() -> Links:
             if child not in found:
                 found.add(child)
                 waiting.append(child)
-    return {words[number]: [words[parent] for parent in parents[number] if parent in found] for number in found}
+    return {words[number]: [words[parent] for parent in parents[number] if parent in found] for number in sorted(found)}
 
 
 def read_folders() -> Links:
     """The folders below /usr/include."""
-    return {folder: [os.path.dirname(folder)] for folder, _, _ in os.walk("/usr/include") if folder != "/usr/include"}
+    return {folder: [os.path.dirname(folder)] for folder, _, _ in sorted(os.walk("/usr/include")) if folder != "/usr/include"}
 
 
 def read_packages() -> Links:
@@ -147,26 +154,35 @@ def seconds_of(call: Callable[[], object]) -> float:
     return time.process_time() - start
 
 
-def run_spiraltorch(pairs: list[tuple[str, str]], epochs: int) -> Iterator[str]:
-    """Neither reading the pairs nor measuring the places is an epoch: so a shorter training is taken from a longer one."""
+def run_spiraltorch(pairs: list[tuple[str, str]], epochs: int) -> Result:
+    """Time an epoch as the difference of two runs, which excludes reading the pairs and evaluating the embedding."""
     short = seconds_of(lambda: spiraltorch.embed(pairs, DIMENSIONS, epochs=1))
     long = seconds_of(lambda: spiraltorch.embed(pairs, DIMENSIONS, epochs=1 + TIMED_EPOCHS))
-    yield f"{(long - short) / TIMED_EPOCHS * 1e3:9.2f}"
-    places = spiraltorch.embed(pairs, DIMENSIONS, epochs=epochs)
-    yield "{:9.3f} {:6.3f}".format(*measure(places.names, places.points, pairs))
+    embedding = spiraltorch.embed(pairs, DIMENSIONS, epochs=epochs)
+    return Result((long - short) / TIMED_EPOCHS * 1e3, *measure(embedding.names, embedding.points, pairs))
 
 
-def run_gensim(pairs: list[tuple[str, str]], epochs: int) -> Iterator[str]:
+def run_gensim(pairs: list[tuple[str, str]], epochs: int) -> Result:
     from gensim.models.poincare import PoincareModel
 
     model = PoincareModel(pairs, size=DIMENSIONS, seed=1, burn_in=0)
     model.train(1)
-    yield f"{seconds_of(lambda: model.train(1)) * 1e3:9.2f}"
+    milliseconds = seconds_of(lambda: model.train(1)) * 1e3
     if epochs == 0:
-        return
+        return Result(milliseconds)
     model = PoincareModel(pairs, size=DIMENSIONS, seed=1)
     model.train(epochs)
-    yield "{:9.3f} {:6.3f}".format(*measure(model.kv.index_to_key, model.kv.vectors, pairs))
+    return Result(milliseconds, *measure(model.kv.index_to_key, model.kv.vectors, pairs))
+
+
+def print_comparison(results: dict[str, tuple[Result, Result]]) -> None:
+    """Print where gensim is faster, and where its embedding is better."""
+    report.print_slower({name: theirs.epoch_milliseconds / ours.epoch_milliseconds for name, (ours, theirs) in results.items()})
+    for metric, field, sign in (("mean rank", 1, 1), ("MAP", 2, -1)):
+        values = {name: (ours[field], theirs[field]) for name, (ours, theirs) in results.items()}
+        better = [name for name, (ours, theirs) in values.items() if ours and theirs and sign * theirs < sign * ours]
+        if better:
+            print(f"gensim has the better {metric} for: {', '.join(better)}.\n")
 
 
 def main() -> None:
@@ -178,16 +194,23 @@ def main() -> None:
     parser.add_argument("--against", choices=["gensim", "none"], default="gensim")
     given = parser.parse_args()
     spiraltorch.set_num_threads(1)
-    print(f"{'hierarchy':12} {'things':>6} {'pairs':>6} {'':11} {'ms':>9} {'mean rank':>9} {'MAP':>6}")
+    rows: list[list[report.Cell]] = []
+    compared = {}
     for name in given.only:
+        report.progress(name)
         pairs = close(HIERARCHIES[name](), given.pairs)
-        things = len({thing for pair in pairs for thing in pair})
-        for who, run, epochs in (("spiraltorch", run_spiraltorch, given.epochs), ("gensim", run_gensim, given.gensim_epochs)):
-            if who in ("spiraltorch", given.against):
-                print(f"{name:12} {things:6} {len(pairs):6} {who:11}", end="", flush=True)
-                for cells in run(pairs, epochs):
-                    print(f" {cells}", end="", flush=True)
-                print(flush=True)
+        results = {"SpiralTorch": run_spiraltorch(pairs, given.epochs)}
+        if given.against == "gensim":
+            results["gensim"] = run_gensim(pairs, given.gensim_epochs)
+            compared[name] = results["SpiralTorch"], results["gensim"]
+        for library, (milliseconds, *quality) in results.items():
+            rows.append([name.capitalize(), len({node for pair in pairs for node in pair}), len(pairs), library, milliseconds,
+                         *(value and f"{value:.3f}" for value in quality)])
+    if compared:
+        report.print_versions("gensim")
+    report.print_table(["Hierarchy", "Nodes", "Pairs", "Library", "CPU ms per epoch", "Mean rank", "MAP"], rows)
+    if compared:
+        print_comparison(compared)
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@ import typing
 import jax
 import jaxopt
 import numpy
+import report
 
 import spiraltorch as st
 from spiraltorch import bilevel
@@ -59,7 +60,7 @@ def of_ours(kind: str, data: list[_Any], w: _Any, h: _Any) -> typing.Callable[[]
 def main() -> None:
     jax.config.update("jax_enable_x64", True)
     draw = numpy.random.default_rng(1)
-    print(f"jax {jax.__version__}\n{'':22} {'ours ms':>9} {'jaxopt ms':>10} {'ratio':>6} {'our error':>10} {'theirs':>8}")
+    table = []
     for kind in ("ridge", "logistic"):
         for rows, cols in ((200, 20), (2000, 200), (5000, 784)):
             x, held_x = (draw.normal(size=(rows, cols)) * numpy.logspace(0, -1, cols) for _ in range(2))
@@ -72,8 +73,11 @@ def main() -> None:
                 start = time.perf_counter()
                 calls[turn % 2]()
                 least[turn % 2] = min(least[turn % 2], time.perf_counter() - start)
-            print(f"{f'{kind} {rows} x {cols}':22} {least[0] * 1e3:9.2f} {least[1] * 1e3:10.2f} {least[0] / least[1]:6.2f} "
-                  f"{errors[0]:10.1e} {errors[1]:8.1e}", flush=True)
+            table.append((f"{kind.capitalize()} regression, {rows:,} x {cols}", least[0] * 1e3, least[1] * 1e3, least[1] / least[0],
+                          f"{errors[0]:.0e}", f"{errors[1]:.0e}"))
+    report.print_versions("jax", "jaxopt")
+    report.print_table(["Problem, examples x features", "SpiralTorch (ms)", "jaxopt (ms)", "Speedup", "Error", "jaxopt's error"], table)
+    report.print_summary({row[0]: row[3] for row in table})
 
 
 if __name__ == "__main__":

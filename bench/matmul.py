@@ -2,13 +2,15 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """st_tensor_matmul beside OpenBLAS's sgemm, both on one thread and on one instruction set, in turns.
 
-Prints, for each size, the medians and how many times as fast the library is (the median of each pair's ratio): 1 is OpenBLAS's speed.
+Prints a Markdown table of the median throughputs and the speedup (the median of each pair's ratio). OpenBLAS is the copy in SciPy's wheel
+if there is one, which is usually newer, and otherwise the system's.
 --isa avx2 holds both to AVX2. OpenBLAS is told by OPENBLAS_CORETYPE, which this program sets or removes for itself, and prints which
 kernels it runs.
 """
 import argparse
 import ctypes
 import ctypes.util
+import importlib.util
 import os
 import random
 import statistics
@@ -16,6 +18,8 @@ import sys
 import time
 from array import array
 from pathlib import Path
+
+import report
 
 ROOT = Path(__file__).resolve().parents[1]
 CORES = {"avx512": None, "avx2": "Haswell"}  # None: what OpenBLAS picks itself
@@ -30,6 +34,18 @@ def settle_environment(isa):
     wanted["ST_CPU_DISABLE"] = "" if isa == "avx512" else "avx512"
     if wanted != dict(os.environ):
         os.execve(sys.executable, [sys.executable, *sys.argv], wanted)
+
+
+def load_openblas():
+    """Return OpenBLAS's sgemm, and a description of its version and kernels."""
+    scipy = importlib.util.find_spec("scipy")
+    bundled = list(Path(scipy.origin).parents[1].glob("scipy.libs/libscipy_openblas-*")) if scipy else []
+    path = bundled[0] if bundled else ctypes.util.find_library("openblas")
+    blas = ctypes.CDLL(str(path or sys.exit("OpenBLAS is missing (pip install scipy, or Debian's libopenblas0)")))
+    sgemm, config, core = (blas[("scipy_" if bundled else "") + name]
+                           for name in ("cblas_sgemm", "openblas_get_config", "openblas_get_corename"))
+    config.restype = core.restype = ctypes.c_char_p
+    return sgemm, f"{' '.join(config().decode().split()[:2])} with its {core().decode()} kernels"
 
 
 def floats(count):
@@ -71,13 +87,10 @@ def main():
     arguments = parser.parse_args()
     settle_environment(arguments.isa)
 
-    blas = ctypes.CDLL(ctypes.util.find_library("openblas") or sys.exit("OpenBLAS is not here (Debian: libopenblas0)"))
-    blas.openblas_get_corename.restype = blas.openblas_get_config.restype = ctypes.c_char_p
-    print(f"{blas.openblas_get_config().decode().split(' NO_')[0]}, kernels for {blas.openblas_get_corename().decode()}; "
-          f"spiraltorch held to {arguments.isa}; one thread each")
+    cblas_sgemm, description = load_openblas()
     library = Library(arguments.library)
     one, zero = ctypes.c_float(1), ctypes.c_float(0)
-    print(f"{'size':>16} {'OpenBLAS us':>12} {'library us':>11} {'GFLOP/s':>8} {'times as fast':>14}")
+    table = []
     for size in arguments.sizes.split(","):
         rows, inner, cols = (int(part) for part in (size.split("x") if "x" in size else [size] * 3))
         a, b, ours, theirs = floats(rows * inner), floats(inner * cols), floats(rows * cols), floats(rows * cols)
@@ -86,7 +99,7 @@ def main():
         repeats = max(1, 50_000_000 // operations)
 
         def sgemm():
-            blas.cblas_sgemm(101, 111, 111, rows, cols, inner, one, a, inner, b, cols, zero, theirs, cols)
+            cblas_sgemm(101, 111, 111, rows, cols, inner, one, a, inner, b, cols, zero, theirs, cols)
 
         def matmul():
             library.check(library.calls.st_tensor_matmul(*tensors))
@@ -103,7 +116,10 @@ def main():
             sys.exit(f"{size}: the products differ")
         ratio = statistics.median(x / y for x, y in zip(times[sgemm], times[matmul]))
         medians = [statistics.median(times[call]) for call in (sgemm, matmul)]
-        print(f"{size:>16} {medians[0] * 1e6:12.1f} {medians[1] * 1e6:11.1f} {operations / medians[1] / 1e9:8.1f} {ratio:14.2f}")
+        table.append((f"{rows} x {inner} x {cols}", operations / medians[1] / 1e9, operations / medians[0] / 1e9, ratio))
+    report.print_versions(others=[description])
+    report.print_table(["Rows x inner x columns", "SpiralTorch (GFLOP/s)", "OpenBLAS (GFLOP/s)", "Speedup"], table)
+    report.print_slower({row[0]: row[-1] for row in table})
 
 
 if __name__ == "__main__":

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * mesh_exchange.c - an agent with a million numbers asks three neighbours. Writing and reading of questions and answers, on both sides,
- * beside memcpy of the same messages where they are written and where they are read, in turns. Prints the least time of each.
- *
- *   cc -O2 bench/mesh_exchange.c -Iinclude build/release/libspiraltorch.so -Wl,-rpath,build/release -o build/mesh_exchange
+ * mesh_exchange.c - an agent with a million values gossips with three neighbors. Times the writing and reading of requests and responses
+ * on both sides, interleaved with a memcpy for each write and each read. Prints the best times as Markdown. -DST_BUILD_BENCH_PEERS=ON
+ * builds it.
  */
 #include <spiraltorch/spiraltorch.h>
 #include <stdio.h>
@@ -55,7 +54,8 @@ int main(void) {
         const double times[2] = {second - first, now() - second};
         for (int i = 0; i < 2 && round > 2; i++) least[i] = times[i] < least[i] ? times[i] : least[i];
     }
-    printf("3 questions and 3 answers of %zu bytes: %.1f ms; copies: %.1f ms; ratio %.2f\n", size, least[0], least[1], least[0] / least[1]);
+    puts("| Messages | Mesh (ms) | `memcpy` (ms) | Time / copy's |\n|---|--:|--:|--:|");
+    printf("| 3 requests and 3 responses of %.1f MB | %.1f | %.1f | %.2f |\n", (double)size / 1e6, least[0], least[1], least[0] / least[1]);
     for (int i = 0; i < AGENTS; i++) st_agent_destroy(agents[i]);
     st_tensor_destroy(start);
     free(message);

@@ -16,6 +16,7 @@ import time
 import typing
 from pathlib import Path
 
+import report
 import torch
 import torch.distributed
 
@@ -82,9 +83,11 @@ def main() -> None:
     if not torch.allclose(torch.tensor(samples[0]), torch.tensor(samples[1]), atol=2e-6):
         raise SystemExit("the agents have not reached one model")
     mesh, gloo = (statistics.median(a[i] + b[i] for a, b in zip(*times, strict=True)) for i in (0, 1))
-    print(f"PyTorch {torch.__version__}, {options.parameters:,} float32 parameters")
-    print(f"CPU time per exchange: mesh {mesh * 1e3:.0f} ms, gloo {gloo * 1e3:.0f} ms, ratio {mesh / gloo:.2f}")
-    print(f"more memory per agent: {min(memory):.0f} and {max(memory):.0f} MB")
+    case = f"{options.parameters:,} float32 parameters"
+    report.print_versions("torch")
+    report.print_table(["Model", "Mesh (CPU ms)", "gloo (CPU ms)", "Speedup", "Added peak memory of an agent (MB)"],
+                       [(case, mesh * 1e3, gloo * 1e3, gloo / mesh, max(memory))])
+    report.print_slower({case: gloo / mesh})
 
 
 if __name__ == "__main__":

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Times common tensor operators beside PyTorch on one thread, and prints Markdown tables.
+"""Times common tensor operators and PyTorch's on one thread, and prints Markdown tables.
 
-Each operator runs on float32 inputs of 100 and of about a million elements: forward without gradients, and forward plus backward. A cell
-is SpiralTorch's time divided by PyTorch's, each the least of interleaved runs. Results and gradients are compared first.
+Each operator runs on inputs of 100 and of about a million elements: forward without gradients, and forward plus backward. A speedup is
+PyTorch's time divided by SpiralTorch's, each the best of interleaved runs. Results and gradients are compared first.
 
 usage: PYTHONPATH=build/release/python python3 bench/operators.py [--rounds N] [OPERATOR ...]
 """
@@ -12,13 +12,13 @@ from __future__ import annotations
 import argparse
 import importlib
 import math
-import statistics
 import time
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any
 
 import numpy as np
+import report
 
 st, torch = importlib.import_module("spiraltorch"), importlib.import_module("torch")
 
@@ -68,8 +68,12 @@ COMPOSED: dict[str, Operator] = {  # several of them, from Python
     "avg_pool2d": lambda a: a.F.avg_pool2d(a.images, 2),
     "interpolate": lambda a: a.F.interpolate(a.images, scale_factor=2, mode="bilinear"),
     "group_norm": lambda a: a.F.group_norm(a.images, 2, a.channels, a.channels),
+    "grid_sample": lambda a: a.F.grid_sample(a.images, a.grid, align_corners=False),
+    "complex mul": lambda a: a.z * a.w,
+    "nn.Linear of a vector": lambda a: a.linear(a.row),
+    "nn.Conv1d": lambda a: a.conv1d(a.signals),
 }
-ORDERING: dict[str, Operator] = {  # forward only, and not part of the mean
+ORDERING: dict[str, Operator] = {  # forward only, and not part of the means
     "sort": lambda a: a.x.flatten().sort().values,
     "sort rows": lambda a: a.x.sort(1).values,
     "argsort": lambda a: a.x.flatten().argsort(stable=True),
@@ -86,10 +90,19 @@ def inputs(lib: Any, size: str, requires_grad: bool) -> SimpleNamespace:
     shapes = {"x": square, "y": square, "row": (side,), "images": images, "filters": (channels, channels, 3, 3), "channels": (channels,)}
     floats = {name: random.standard_normal(shape, np.float32) for name, shape in shapes.items()}
     floats["positive"] = random.random(square, np.float32) + np.float32(0.5)
+    floats["signals"] = floats["images"].reshape(*images[:2], -1)
+    floats["grid"] = random.uniform(-1, 1, (images[0], *images[2:], 2)).astype(np.float32)
+    floats |= {"z": floats["x"] + 1j * floats["y"], "w": floats["positive"] - 1j * floats["x"]}
     others = {"mask": random.random(square) < 0.5, "labels": random.integers(0, side, side), "indices": random.integers(0, side, square)}
-    leaves = {name: lib.tensor(each, requires_grad=requires_grad) for name, each in floats.items()}
-    return SimpleNamespace(lib=lib, F=lib.nn.functional, leaves=list(leaves.values()), **leaves,
-                           **{name: lib.tensor(each) for name, each in others.items()})
+    leaves = {name: lib.tensor(array, dtype=getattr(lib, array.dtype.name), requires_grad=requires_grad) for name, array in floats.items()}
+    modules = {"linear": lib.nn.Linear(side, side), "conv1d": lib.nn.Conv1d(channels, channels, 3)}
+    for module in modules.values():
+        module.requires_grad_(requires_grad)
+        module.load_state_dict({name: lib.tensor(random.standard_normal(tuple(weight.shape), np.float32))
+                                for name, weight in module.named_parameters()})
+    parameters = [parameter for module in modules.values() for parameter in module.parameters()]
+    return SimpleNamespace(lib=lib, F=lib.nn.functional, leaves=[*leaves.values(), *parameters], **leaves, **modules,
+                           **{name: lib.tensor(array) for name, array in others.items()})
 
 
 def call_of(operator: Operator, given: SimpleNamespace) -> Callable[[], list[Any]]:
@@ -97,16 +110,16 @@ def call_of(operator: Operator, given: SimpleNamespace) -> Callable[[], list[Any
     result = operator(given)
     if not result.requires_grad:
         return lambda: [operator(given)]
-    seed = given.lib.tensor(np.random.default_rng(1).standard_normal(tuple(result.shape), np.float32))
+    seed = given.lib.tensor(np.random.default_rng(1).standard_normal(tuple(result.shape), np.float32)).to(result.dtype)
     result.backward(seed)
-    used = [each for each in given.leaves if each.grad is not None]
+    used = [leaf for leaf in given.leaves if leaf.grad is not None]
 
     def call() -> list[Any]:
-        for each in used:
-            each.grad = None
+        for leaf in used:
+            leaf.grad = None
         result = operator(given)
         result.backward(seed)
-        return [result, *(each.grad for each in used)]
+        return [result, *(leaf.grad for leaf in used)]
 
     return call
 
@@ -121,8 +134,8 @@ def seconds(call: Callable[[], Any], repeats: int) -> float:
 def measure(name: str, operator: Operator, operands: list[SimpleNamespace], rounds: int) -> tuple[float, float]:
     """Return SpiralTorch's and PyTorch's time, after checking that they agree."""
     for given in operands:
-        for each in given.leaves:
-            each.grad = None
+        for leaf in given.leaves:
+            leaf.grad = None
     calls = [call_of(operator, given) for given in operands]
     for ours, theirs in zip(*(call() for call in calls), strict=True):
         expected = theirs.detach().numpy()
@@ -130,23 +143,27 @@ def measure(name: str, operator: Operator, operands: list[SimpleNamespace], roun
             raise SystemExit(f"{name}: the result or a gradient differs from PyTorch's")
     repeats = [math.ceil(1e-3 / seconds(call, 1)) for call in calls]
     times = [[seconds(call, count) for call, count in zip(calls, repeats, strict=True)] for _ in range(rounds)]
-    return min(each[0] for each in times), min(each[1] for each in times)
+    return min(pair[0] for pair in times), min(pair[1] for pair in times)
 
 
-def table(title: str, operators: dict[str, Operator], passes: tuple[bool, ...], rounds: int) -> list[float]:
-    """Print a table with a row per operator, and return its ratios."""
+def table(title: str, operators: dict[str, Operator], passes: tuple[bool, ...], rounds: int) -> dict[str, list[float]]:
+    """Print a table with a row per operator, and return the speedups by column."""
     if not operators:
-        return []
+        return {}
     columns = {f"{size}, {'with backward' if backward else 'forward'}": [inputs(lib, size, backward) for lib in (st, torch)]
                for size in SIZES for backward in passes}
-    print(f"\n| {title} | {' | '.join(columns)} |\n|{'---|' * (len(columns) + 1)}")
-    ratios = []
-    for name, operator in operators.items():
-        times = [measure(name, operator, operands, rounds) for operands in columns.values()]
-        ratios += [ours / theirs for ours, theirs in times]
-        cells = [f"{ours / theirs:.2f} ({f'{ours * 1e6:.3g} µs' if ours < 9e-4 else f'{ours * 1e3:.3g} ms'})" for ours, theirs in times]
-        print(f"| {name} | {' | '.join(cells)} |", flush=True)
-    return ratios
+    times = {name: {column: measure(name, operator, operands, rounds) for column, operands in columns.items()}
+             for name, operator in operators.items()}
+    print(f"### {title}\n")
+    report.print_table(["Operator", *columns], [[name, *(format_times(*pair) for pair in row.values())] for name, row in times.items()])
+    worst = (min((theirs / ours, f"{name} at {column}") for column, (ours, theirs) in row.items()) for name, row in times.items())
+    report.print_slower([(name, speedup) for speedup, name in worst])
+    return {column: [row[column][1] / row[column][0] for row in times.values()] for column in columns}
+
+
+def format_times(ours: float, theirs: float) -> str:
+    duration = f"{report.number(ours * 1e6)} µs" if ours < 1e-3 else f"{report.number(ours * 1e3)} ms"
+    return f"{report.number(theirs / ours)}x ({duration})"
 
 
 def main() -> None:
@@ -156,16 +173,19 @@ def main() -> None:
     options = parser.parse_args()
     if unknown := set(options.operators) - {*NATIVE, *COMPOSED, *ORDERING}:
         parser.error(f"unknown operators: {', '.join(sorted(unknown))}")
-    native, composed, ordering = ({name: each for name, each in group.items() if name in (options.operators or group)}
+    native, composed, ordering = ({name: call for name, call in group.items() if name in (options.operators or group)}
                                   for group in (NATIVE, COMPOSED, ORDERING))
     for lib in (st, torch):
         lib.set_num_threads(1)
-    print(f"SpiralTorch {st.__version__}, PyTorch {torch.__version__}. Each cell is the ratio of the times, and SpiralTorch's time.")
-    ratios = table("Native", native, (False, True), options.rounds) + table("Composed", composed, (False, True), options.rounds)
-    if ratios:
-        print(f"\nGeometric mean of {len(ratios)} cells: {statistics.geometric_mean(ratios):.2f}. Worst cell: {max(ratios):.2f}.")
-        print("By column:", ", ".join(f"{statistics.geometric_mean(ratios[column::4]):.2f}" for column in range(4)))
-    table("Ordering", ordering, (False,), options.rounds)
+    report.print_versions("torch")
+    groups = {"Primitives and fused kernels": native, "Composed operators": composed}
+    speedups = [table(title, group, (False, True), options.rounds) for title, group in groups.items() if group]
+    if speedups:
+        columns = {column: [speedup for group in speedups for speedup in group[column]] for column in speedups[0]}
+        print(f"### Summary of these {len(native) + len(composed)} operators\n")
+        report.print_table(["Speedup", *columns], [["Geometric mean", *map(report.geometric_mean, columns.values())],
+                                                   ["Lowest", *map(min, columns.values())], ["Highest", *map(max, columns.values())]])
+    table("Sorting and order statistics", ordering, (False,), options.rounds)
 
 
 if __name__ == "__main__":

@@ -3,19 +3,19 @@
 """Benchmarks pretrained models, convolutions and small operations against PyTorch: best CPU time of interleaved calls on one thread.
 
 usage: PYTHONPATH=build/release/python python3 bench/pretrained.py [models] [convolutions] [operations] [--rounds N]
-Needs: pip install torch transformers timm. The models, 490 MB, are downloaded once.
+Needs: pip install torch transformers timm. The models, 400 MB, are downloaded once.
 
-Results are compared, too: "differs" is the largest absolute difference divided by the largest absolute value.
+The error is the largest absolute difference of the results, divided by their largest magnitude. serving.py times embedding and generation.
 """
 from __future__ import annotations
 
 import argparse
 import importlib
-import statistics
 import time
 import typing
 
 import numpy
+import report
 
 import spiraltorch as st
 
@@ -26,7 +26,7 @@ random = numpy.random.default_rng(1)
 
 
 def both(name: str, ours: typing.Any, theirs: typing.Any, *arrays: typing.Any) -> tuple[str, Call, Call]:
-    own, other = [st.tensor(each) for each in arrays], [torch.tensor(each) for each in arrays]
+    own, other = [st.tensor(array) for array in arrays], [torch.tensor(array) for array in arrays]
     return name, lambda: ours(*own), lambda: theirs(*other)
 
 
@@ -41,25 +41,19 @@ def models() -> Cases:
     for texts in (1, 4):
         yield both(f"distilgpt2, {texts} x 128 tokens", ours, lambda x: gpt2(x, use_cache=False).logits,
                    random.integers(0, 50000, (texts, 128)))
-    yield both("distilgpt2, 20 new tokens", lambda x: numpy.array([ours.generate(x[0], 20, temperature=0)]),
-               lambda x: gpt2.generate(x, max_new_tokens=20, do_sample=False, pad_token_id=50256), numpy.array([[464, 5417, 379, 1755]]))
-    name = "sentence-transformers/all-MiniLM-L6-v2"
-    ours, bert = st.models.load(name), transformers.AutoModel.from_pretrained(name, add_pooling_layer=False).eval()
-    for texts in (1, 32):
-        yield both(f"MiniLM, {texts} x 32 tokens", ours, lambda x: bert(x).last_hidden_state, random.integers(1000, 30000, (texts, 32)))
     name = "timm/resnet18.a1_in1k"
     ours, resnet = st.models.load(name), timm.create_model("hf-hub:" + name, pretrained=True).eval()
-    for pictures in (1, 8):
-        yield both(f"ResNet-18, {pictures} x 224 x 224", ours, resnet, normal(pictures, 3, 224, 224))
+    for images in (1, 8):
+        yield both(f"ResNet-18, {images} x 224 x 224", ours, resnet, normal(images, 3, 224, 224))
 
 
 def convolutions() -> Cases:
-    for pictures in (1, 8):
+    for images in (1, 8):
         for channels, outputs, side, size, stride in [(3, 64, 224, 7, 2), (64, 64, 56, 3, 1), (64, 128, 56, 3, 2), (128, 128, 28, 3, 1),
                                                       (256, 256, 14, 3, 1), (256, 512, 14, 3, 2), (512, 512, 7, 3, 1), (256, 64, 56, 1, 1)]:
             ours, theirs = (lambda x, w, of=of, s=stride: of.nn.functional.conv2d(x, w, None, s, w.shape[2] // 2) for of in (st, torch))
-            yield both(f"{pictures} x {channels} x {side}^2 to {outputs}, {size}^2 / {stride}", ours, theirs,
-                       normal(pictures, channels, side, side), normal(outputs, channels, size, size))
+            yield both(f"{images} x {channels} x {side}² to {outputs} channels, kernel {size}, stride {stride}", ours, theirs,
+                       normal(images, channels, side, side), normal(outputs, channels, size, size))
 
 
 def operations() -> Cases:
@@ -72,18 +66,19 @@ def operations() -> Cases:
     yield both("masked_fill", lambda x, mask: x.masked_fill(mask, 0), lambda x, mask: x.masked_fill(mask, 0), x, y > 0)
 
 
-def measure(name: str, calls: typing.Sequence[Call], rounds: int) -> float:
+def measure(name: str, calls: typing.Sequence[Call], rounds: int) -> tuple[str, float, float, float, str]:
     found, wanted = (numpy.asarray(call()).astype("float64") for call in calls)
     times: list[list[float]] = [[], []]
     while len(times[0]) < rounds or sum(times[1]) < 0.02 * rounds:
-        for call, each in zip(calls, times, strict=True):
+        for call, samples in zip(calls, times, strict=True):
             start = time.process_time()
             call()
-            each.append(time.process_time() - start)
+            samples.append(time.process_time() - start)
     ours, theirs = map(min, times)
-    print(f"{name:36} {ours * 1e3:9.2f} {theirs * 1e3:9.2f} {ours / theirs:6.2f} {abs(found - wanted).max() / abs(wanted).max():8.0e}",
-          flush=True)
-    return ours / theirs
+    error = abs(found - wanted).max() / abs(wanted).max()
+    if not error < 1e-3:
+        raise SystemExit(f"{name}: the result differs from PyTorch's")
+    return name, ours * 1e3, theirs * 1e3, theirs / ours, f"{error:.0e}"
 
 
 def main() -> None:
@@ -96,12 +91,13 @@ def main() -> None:
         parser.error(f"TABLE is one of {', '.join(tables)}")
     st.set_num_threads(1)
     torch.set_num_threads(1)
-    print(f"PyTorch {torch.__version__}, float32, one thread")
-    for table in given.tables or tables:
-        print(f"\n{table:36} {'ours, ms':>9} {'PyTorch':>9} {'ratio':>6} {'differs':>8}")
+    chosen = given.tables or tables
+    report.print_versions("torch", *(["transformers", "timm"] if "models" in chosen else []))
+    for table in chosen:
         with st.no_grad(), torch.no_grad():
-            ratios = [measure(name, calls, given.rounds) for name, *calls in tables[table]()]
-        print(f"{'geometric mean':56} {statistics.geometric_mean(ratios):6.2f}")
+            rows = [measure(name, calls, given.rounds) for name, *calls in tables[table]()]
+        report.print_table([table.capitalize(), "SpiralTorch (ms)", "PyTorch (ms)", "Speedup", "Error"], rows)
+        report.print_summary({row[0]: row[3] for row in rows})
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ import functools
 import timeit
 import typing
 
+import report
 import torch
 
 import spiraltorch
@@ -28,12 +29,15 @@ CALLS: typing.Dict[str, typing.Callable[[typing.Any, typing.Any], object]] = {
 def main() -> None:
     torch.set_num_threads(1)
     spiraltorch.set_num_threads(1)
-    print(f"{'':14}SpiralTorch {spiraltorch.__version__}  PyTorch {torch.__version__}  ratio")
+    rows = []
     for name, call in CALLS.items():
         calls = [functools.partial(call, library, library.zeros(SIDE, SIDE)) for library in (spiraltorch, torch)]
         rounds = [[timeit.timeit(function, number=1) for function in calls] for _ in range(REPETITIONS)]
         ours, theirs = (min(times) * 1e9 / SIDE**2 for times in zip(*rounds, strict=True))
-        print(f"{name:14}{ours:17.2f}{theirs:16.2f}{ours / theirs:7.2f}")
+        rows.append((name, ours, theirs, theirs / ours))
+    report.print_versions("torch")
+    report.print_table(["Call", "SpiralTorch (ns per element)", "PyTorch (ns per element)", "Speedup"], rows)
+    report.print_slower({row[0]: row[-1] for row in rows})
 
 
 if __name__ == "__main__":

@@ -15,9 +15,10 @@ import importlib
 import itertools
 import multiprocessing
 import time
-from typing import Any, Callable, Sequence
+from typing import Any, Callable, Iterator, NamedTuple, Sequence
 
 import numpy
+import report
 
 import spiraltorch as st
 
@@ -27,6 +28,14 @@ SENTENCES = ["The harbor was quiet before the fishing boats returned with the mo
              "Boil the noodles for eight minutes, then rinse them under cold water.",
              "A storm is moving in from the west, bringing heavy rain to the coast.",
              "She repaired the chain of the bicycle and rode home through the park."]
+
+
+class Result(NamedTuple):
+    task: str
+    seconds: float
+    baseline: str
+    baseline_seconds: float
+    peers: tuple[str, ...] = ()  # the distributions that the baseline runs on; none if it is SpiralTorch or a hardware limit
 
 
 def paragraphs(count: int) -> list[str]:
@@ -43,17 +52,12 @@ def best_times(calls: Sequence[Callable[[], Any]], rounds: int, clock: Callable[
     return [float(best) for best in times.min(0)]
 
 
-def report(name: str, ours: float, baseline: float) -> None:
-    print(f"  {name:64} {ours * 1e3:8.2f} ms {baseline * 1e3:8.2f} ms {ours / baseline:6.2f}", flush=True)
-
-
 def onnx_embedder(tokenizer: Any) -> Callable[[list[str], int], Any]:
     """MiniLM in float32 with all of ONNX Runtime's graph optimizations. Texts are sorted by length and run in padded batches."""
     runtime, hub = importlib.import_module("onnxruntime"), importlib.import_module("huggingface_hub")
     options = runtime.SessionOptions()
     options.intra_op_num_threads = options.inter_op_num_threads = 1
     session = runtime.InferenceSession(hub.hf_hub_download("Xenova/all-MiniLM-L6-v2", "onnx/model.onnx"), options)
-    print(f"MiniLM from text to embeddings, and ONNX Runtime {runtime.__version__} with its best batch size")
 
     def embed(texts: list[str], batch: int) -> Any:
         tokens, vectors = [tokenizer.encode(text).ids for text in texts], numpy.empty((len(texts), 384), "float32")
@@ -69,7 +73,7 @@ def onnx_embedder(tokenizer: Any) -> Callable[[list[str], int], Any]:
     return embed
 
 
-def embed(rounds: int) -> None:
+def embed(rounds: int) -> Iterator[Result]:
     model = st.models.load(MINILM)
     theirs = onnx_embedder(model.tokenizer)
     cases = [("a query", ["how do i cook pasta?"], 30), ("a paragraph", paragraphs(1), 6), ("32 paragraphs", paragraphs(32), 1)]
@@ -77,7 +81,8 @@ def embed(rounds: int) -> None:
         numpy.testing.assert_allclose(model.embed(texts), theirs(texts, 32), atol=1e-5)
         peers = [functools.partial(theirs, texts, batch) for batch in (1, 4, 32) if batch <= len(texts)]
         ours, *baselines = best_times([functools.partial(model.embed, texts), *peers], rounds * repeats)
-        report(f"{name}, {sum(len(model.tokenizer.encode(text).ids) for text in texts)} tokens", ours, min(baselines))
+        tokens = sum(len(model.tokenizer.encode(text).ids) for text in texts)
+        yield Result(f"MiniLM, {name} ({tokens:,} tokens)", ours, "ONNX Runtime", min(baselines), ("onnxruntime",))
 
 
 def decoding(model: Any, prompt: list[int], count: int) -> Callable[[], Any]:
@@ -88,23 +93,23 @@ def decoding(model: Any, prompt: list[int], count: int) -> Callable[[], Any]:
     return functools.partial(next, stream)
 
 
-def gpt2(rounds: int) -> None:
+def gpt2(rounds: int) -> Iterator[Result]:
     model, count = st.models.load(GPT2), 4 * rounds
     matrices = [weight.detach().numpy() for name, weight in model.named_parameters() if weight.ndim == 2 and "wpe" not in name]
     rows = [st.from_numpy(matrix.reshape(-1, 768)) for matrix in matrices]
     ones = st.ones(768)
     readers = {"NumPy's max": lambda: [matrix.view("uint64").max() for matrix in matrices],
-               "our dot products": lambda: [st.nn.functional.linear(ones, matrix) for matrix in rows]}
+               "SpiralTorch's dot products": lambda: [st.nn.functional.linear(ones, matrix) for matrix in rows]}
     early, late, *reads = best_times([*(decoding(model, [464] * length, count) for length in (20, 900)), *readers.values()], count)
-    print(f"GPT-2, {sum(matrix.nbytes for matrix in matrices) / 1e6:.0f} MB of matrices")
+    megabytes = sum(matrix.nbytes for matrix in matrices) / 1e6
     for name, read in zip(readers, reads, strict=True):
-        report(f"a token, and one read of the weights by {name}", early, read)
-    report("a token at position 900, and at position 20", late, early)
-    batches = [functools.partial(model.generate, [[464]] * size, 8, temperature=0) for size in (4, 1)]
-    report("a step for 4 prompts, and for 1", *(seconds / 8 for seconds in best_times(batches, rounds)))
+        yield Result("GPT-2, a token", early, f"One read of its {megabytes:.0f} MB by {name}", read)
+    yield Result("GPT-2, a token at position 900", late, "A token at position 20", early)
+    four, one = best_times([functools.partial(model.generate, [[464]] * size, 8, temperature=0) for size in (4, 1)], rounds)
+    yield Result("GPT-2, a step for 4 prompts", four / 8, "A step for 1 prompt", one / 8)
 
 
-def llama(rounds: int) -> None:
+def llama(rounds: int) -> Iterator[Result]:
     torch, transformers = importlib.import_module("torch"), importlib.import_module("transformers")
     torch.set_num_threads(1)
     peer, count = transformers.AutoModelForCausalLM.from_pretrained(SMOLLM2, dtype=torch.float32), 24
@@ -116,9 +121,9 @@ def llama(rounds: int) -> None:
     if results != [results[0]] * 3 or len(results[0]) != len(prompt) + count:
         raise SystemExit(f"the generated tokens differ: {results}")
     *ours, theirs = best_times(calls, rounds)
-    print(f"SmolLM2-135M, and transformers {transformers.__version__} on PyTorch {torch.__version__} in float32")
     for dtype, seconds in zip(models, ours, strict=True):
-        report(f"a token of {count}, {dtype}", seconds / count, theirs / count)
+        yield Result(f"SmolLM2-135M in {dtype}, a token", seconds / count, "transformers on PyTorch, float32", theirs / count,
+                     ("torch", "transformers"))
 
 
 @functools.cache
@@ -131,7 +136,7 @@ def embed_paragraphs(count: int) -> bytes:
     return b"".join(shared_model().embed(text).tobytes() for text in paragraphs(count))
 
 
-def threads(rounds: int) -> None:
+def threads(rounds: int) -> Iterator[Result]:
     expected, count = embed_paragraphs(16), 16
 
     def run(pool: concurrent.futures.Executor) -> None:
@@ -141,8 +146,7 @@ def threads(rounds: int) -> None:
     with concurrent.futures.ThreadPoolExecutor(2) as in_threads, \
             concurrent.futures.ProcessPoolExecutor(2, multiprocessing.get_context("spawn")) as in_processes:
         times = best_times([functools.partial(run, pool) for pool in (in_threads, in_processes)], 2 * rounds + 1, time.perf_counter)
-    print("MiniLM on two cores, with bit-identical results")
-    report("a paragraph: two threads that share a model, and two processes", *(seconds / (2 * count) for seconds in times))
+    yield Result("MiniLM on two threads, a paragraph", times[0] / (2 * count), "Two processes", times[1] / (2 * count))
 
 
 def main() -> None:
@@ -154,8 +158,17 @@ def main() -> None:
     if not set(given.tables) <= set(tables):
         parser.error(f"TABLE is one of {', '.join(tables)}")
     st.set_num_threads(1)
-    for table in given.tables or tables:
-        tables[table](given.rounds)
+    results = [result for table in given.tables or tables for result in tables[table](given.rounds)]
+    compared = [result for result in results if result.peers]
+    header = ["Task", "SpiralTorch (ms)", "Baseline", "Baseline (ms)"]
+    if compared:
+        report.print_versions(*sorted({peer for result in compared for peer in result.peers}))
+        report.print_table([*header, "Speedup"], [(task, ours * 1e3, baseline, theirs * 1e3, theirs / ours)
+                                                  for task, ours, baseline, theirs, _ in compared])
+        report.print_slower({result.task: result.baseline_seconds / result.seconds for result in compared})
+    if len(compared) < len(results):
+        report.print_table([*header, "Time / baseline's"], [(task, ours * 1e3, baseline, theirs * 1e3, ours / theirs)
+                                                            for task, ours, baseline, theirs, peers in results if not peers])
 
 
 if __name__ == "__main__":

@@ -52,12 +52,18 @@ def _usual_experts(torch: typing.Any) -> typing.Any:
     return Network()
 
 
+def adam(torch: typing.Any, model: typing.Any, lr: float = 1e-3) -> typing.Any:
+    """Return the library's fastest Adam. PyTorch has a fused one for CPUs since 2.4, and SpiralTorch's is always fused."""
+    options = {"fused": True} if torch.__name__ == "torch" and torch.__version__ >= "2.4" else {}
+    return torch.optim.Adam(model.parameters(), lr=lr, **options)
+
+
 def experts(torch: typing.Any) -> Model:
     """2 of 16 experts, with Adam."""
     import train_experts
 
     model = train_experts.Network() if torch.__name__ == "spiraltorch" else _usual_experts(torch)
-    optimiser = torch.optim.Adam(model.parameters(), lr=2e-3)
+    optimiser = adam(torch, model, 2e-3)
 
     def step(images: typing.Any, labels: typing.Any) -> float:
         answer, unevenness = model(images)

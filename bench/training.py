@@ -17,6 +17,7 @@ import sys
 import time
 import typing
 
+import report
 import sparse_models
 
 WARM_UP = 3
@@ -64,11 +65,18 @@ def gpt(torch: typing.Any) -> tuple[typing.Any, tuple[int, ...], int]:
 
 
 DENSE = {"mlp": mlp, "cnn": cnn, "gpt": gpt}
-MODELS = [*DENSE, *sparse_models.MODELS]
+MODELS = {
+    "mlp": "MLP 784-256-10, batch 64",
+    "cnn": "CNN with 16 and 32 channels, batch 64",
+    "gpt": "GPT with 4 layers of width 128, batch 12 x 64",
+    "experts": "Mixture of experts, 2 of 16 active, batch 256",
+    "autoencoder": "Sparse autoencoder, 32 of 8,192 features active, batch 256",
+    "autoencoder by rows": "Sparse autoencoder, with `embedding_bag` in PyTorch",
+}
 
 
 def prepare(torch: typing.Any, model: str) -> typing.Callable[[], None]:
-    """One step of training, with data of its own."""
+    """Return a function that runs one training step on fixed random data."""
     if model not in DENSE:
         step = sparse_models.MODELS[model](torch)[1]
         images, labels = torch.rand(256, sparse_models.PIXELS), torch.randint(0, sparse_models.CLASSES, (256,))
@@ -76,7 +84,7 @@ def prepare(torch: typing.Any, model: str) -> typing.Callable[[], None]:
     network, shape, classes = DENSE[model](torch)
     x = torch.randint(0, 80, shape) if model == "gpt" else torch.rand(*shape)
     y = torch.randint(0, classes, (shape[0] * 64 if model == "gpt" else shape[0],))
-    optimiser = torch.optim.Adam(network.parameters())
+    optimiser = sparse_models.adam(torch, network)
 
     def dense_step() -> None:
         loss = torch.nn.functional.cross_entropy(network(x), y)
@@ -88,12 +96,13 @@ def prepare(torch: typing.Any, model: str) -> typing.Callable[[], None]:
 
 
 def work(library: str, model: str, steps: int, threads: int, cpu: bool) -> None:
-    """In a process of its own: prints milliseconds of a step, and megabytes above what the library itself takes."""
+    """Print the milliseconds per step, and the megabytes used beyond the library's imports. Runs in a separate process."""
     clock, typical = (time.thread_time, min) if cpu else (time.perf_counter, statistics.median)
     torch = importlib.import_module(library)
     for part in ("nn", "optim"):
         importlib.import_module(f"{library}.{part}")  # NumPy, too, which PyTorch imports at once
     torch.set_num_threads(threads)
+    torch.optim.Adam([torch.zeros(1, requires_grad=True)]).step()  # PyTorch's first optimizer imports much of the library
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     step = prepare(torch, model)
     times = []
@@ -113,13 +122,13 @@ def run(library: str, model: str, given: argparse.Namespace) -> tuple[float, flo
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description="Steps of training beside PyTorch, in processes that take turns.")
-    parser.add_argument("--models", nargs="+", default=MODELS, choices=MODELS)
+    parser = argparse.ArgumentParser(description="Times training steps in SpiralTorch and PyTorch, in interleaved processes.")
+    parser.add_argument("--models", nargs="+", default=list(MODELS), choices=list(MODELS))
     parser.add_argument("--steps", type=int, default=30)
     parser.add_argument("--repeats", type=int, default=3)
     parser.add_argument("--threads", type=int, default=2)
     parser.add_argument("--cpu", action="store_true",
-                        help="one thread, and the processor time of the fastest step: for machines that others use, too")
+                        help="use one thread, and report the CPU time of the fastest step")
     parser.add_argument("--worker", help=argparse.SUPPRESS)
     given = parser.parse_args()
     if given.cpu:
@@ -127,15 +136,17 @@ def main() -> None:
     if given.worker:
         work(given.worker, given.models[0], given.steps, given.threads, given.cpu)
         return
-    print(f"{'model':19} {'ours, ms':>9} {'PyTorch':>9} {'ratio':>6} {'ours, MB':>9} {'PyTorch':>9} {'ratio':>6}")
+    rows = []
     for model in given.models:
         found: dict[str, list[tuple[float, float]]] = {"spiraltorch": [], "torch": []}
         for _ in range(given.repeats):
             for library, results in found.items():
                 results.append(run(library, model, given))
         ours, theirs = ([statistics.median(column) for column in zip(*results, strict=True)] for results in found.values())
-        print(f"{model:19} {ours[0]:9.2f} {theirs[0]:9.2f} {ours[0] / theirs[0]:6.2f} "
-              f"{ours[1]:9.1f} {theirs[1]:9.1f} {ours[1] / theirs[1]:6.2f}", flush=True)
+        rows.append((MODELS[model], ours[0], theirs[0], theirs[0] / ours[0], round(ours[1]), round(theirs[1])))
+    report.print_versions("torch")
+    report.print_table(["Model", "SpiralTorch (ms)", "PyTorch (ms)", "Speedup", "SpiralTorch (MiB)", "PyTorch (MiB)"], rows)
+    report.print_summary({row[0]: row[3] for row in rows})
 
 
 if __name__ == "__main__":

@@ -5,17 +5,19 @@
 usage: PYTHONPATH=build/release/python python3 bench/transformers_library.py [MODEL...] [--tasks TASK...] [--rounds N]
 Needs: pip install torch transformers. The models, 1.7 GB, are downloaded once.
 
-Each library runs in a process of its own. "differs" is the largest difference of the results, divided by their largest magnitude.
+Each library runs in a separate process. The error is the largest difference of the results, divided by their largest magnitude.
 """
 from __future__ import annotations
 
 import argparse
+import gc
 import importlib
 import multiprocessing
 import time
 import typing
 
 import numpy
+import report
 
 MODELS = {
     "bert": ("sentence-transformers/all-MiniLM-L6-v2", "AutoModel"),
@@ -26,14 +28,12 @@ MODELS = {
     "vit": ("google/vit-base-patch16-224", "AutoModelForImageClassification"),
     "whisper": ("openai/whisper-tiny", "AutoModelForSpeechSeq2Seq"),
 }
-TASKS = ["forward", "greedy", "beam", "train"]
+TASKS = {"forward": "Forward pass", "greedy": "Greedy search", "beam": "Beam search", "train": "Training step"}
 TOKENS, NEW_TOKENS, BEAMS = 64, 16, 3
 
 
-def tasks_of(name: str, is_ours: bool) -> dict[str, typing.Callable[[], typing.Any]]:
+def tasks_of(name: str) -> dict[str, typing.Callable[[], typing.Any]]:
     """Load a model, and return a function for each task that it has."""
-    if is_ours:
-        importlib.import_module("spiraltorch").as_torch()
     torch, transformers = importlib.import_module("torch"), importlib.import_module("transformers")
     torch.set_num_threads(1)
     transformers.logging.set_verbosity_error()
@@ -44,7 +44,7 @@ def tasks_of(name: str, is_ours: bool) -> dict[str, typing.Callable[[], typing.A
     shape = {"vit": (1, 3, 224, 224), "whisper": (1, 80, 3000)}.get(name)
     inputs = ids if shape is None else torch.tensor(random.standard_normal(shape, "float32"))
     labels = {} if name == "bert" else {"labels": ids[:len(inputs), 0] % 2 if name in ("distilbert", "vit") else ids[:len(inputs)]}
-    optimizer = torch.optim.AdamW(model.parameters(), lr=1e-5)
+    optimizer = torch.optim.AdamW(model.parameters(), lr=1e-5, fused=True)
 
     def train() -> typing.Any:
         optimizer.zero_grad()
@@ -62,43 +62,70 @@ def tasks_of(name: str, is_ours: bool) -> dict[str, typing.Callable[[], typing.A
     return {"forward": torch.no_grad()(lambda: model(inputs, **decoder)[0]), **generating, "train": train}
 
 
-def serve(pipe: typing.Any, name: str, is_ours: bool) -> None:
-    """Run each task that the pipe names, and send its time and a sample of its result."""
-    tasks = tasks_of(name, is_ours)
-    pipe.send(list(tasks))
-    for task in iter(pipe.recv, None):
-        start = time.process_time()
-        result = tasks[task]()
-        pipe.send((time.process_time() - start, result.flatten()[:10000].numpy().astype(float)))
+def serve(pipe: typing.Any, is_ours: bool) -> None:
+    """For each model named on the pipe, send its tasks. Then run each task named, and send its time and a sample of its result."""
+    if is_ours:
+        importlib.import_module("spiraltorch").as_torch()
+    for name in iter(pipe.recv, None):
+        tasks = tasks_of(name)
+        pipe.send(list(tasks))
+        for task in iter(pipe.recv, None):
+            start = time.process_time()
+            result = tasks[task]()
+            pipe.send((time.process_time() - start, result.flatten()[:10000].numpy().astype(float)))
+        tasks.clear()
+        gc.collect()
 
 
-def compare(name: str, wanted: list[str], rounds: int) -> None:
-    pipes = []
-    for is_ours in (True, False):
-        near, far = multiprocessing.Pipe()
-        multiprocessing.get_context("spawn").Process(target=serve, args=(far, name, is_ours), daemon=True).start()
-        far.close()
-        pipes.append(near)
-    available, _ = (pipe.recv() for pipe in pipes)
+def start_server(is_ours: bool) -> typing.Any:
+    near, far = multiprocessing.Pipe()
+    multiprocessing.get_context("spawn").Process(target=serve, args=(far, is_ours), daemon=True).start()
+    far.close()
+    return near
+
+
+def request(pipe: typing.Any, message: str) -> typing.Any:
+    pipe.send(message)
+    return pipe.recv()
+
+
+def compare(pipes: list[typing.Any], name: str, wanted: list[str], rounds: int) -> dict[str, tuple[float, float, float]]:
+    """Return SpiralTorch's seconds, the speedup and the error of each wanted task that the model has."""
+    report.progress(name)
+    available, _ = (request(pipe, name) for pipe in pipes)
+    results = {}
     for task in (task for task in available if task in wanted):
-        runs = [[(pipe.send(task), pipe.recv())[1] for pipe in pipes] for _ in range(rounds)]  # type: ignore[func-returns-value]
+        runs = [[request(pipe, task) for pipe in pipes] for _ in range(rounds)]
         ours, theirs = (min(run[side][0] for run in runs) for side in (0, 1))
         found, expected = (result for _, result in runs[0])
-        differs = abs(found - expected).max() / abs(expected).max()
-        print(f"{name:11}{task:8}{ours * 1e3:9.0f}{theirs * 1e3:9.0f}{ours / theirs:7.2f}{differs:9.0e}", flush=True)
+        error = abs(found - expected).max() / abs(expected).max()
+        if not error < 1e-3:
+            raise SystemExit(f"{name}, {task}: the result differs from PyTorch's")
+        results[task] = ours, theirs / ours, error
     for pipe in pipes:
         pipe.send(None)
+    return results
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("models", nargs="*", metavar="MODEL", default=list(MODELS), help=", ".join(MODELS))
-    parser.add_argument("--tasks", nargs="+", choices=TASKS, default=TASKS)
+    parser.add_argument("--tasks", nargs="+", choices=list(TASKS), default=list(TASKS))
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
-    print(f"{'model':11}{'task':8}{'ms':>9}{'PyTorch':>9}{'ratio':>7}{'differs':>9}")
-    for name in options.models:
-        compare(name, options.tasks, options.rounds)
+    if not set(options.models) <= set(MODELS):
+        parser.error(f"MODEL is one of {', '.join(MODELS)}")
+    pipes = [start_server(is_ours) for is_ours in (True, False)]
+    results = {MODELS[name][0].partition("/")[2]: compare(pipes, name, options.tasks, options.rounds) for name in options.models}
+    cases = {f"{model}, {TASKS[task].lower()}": result for model, tasks in results.items() for task, result in tasks.items()}
+    if not cases:
+        parser.error("none of these models has any of these tasks")
+    rows = [[model, *(f"{report.number(tasks[task][1])}x ({report.number(tasks[task][0] * 1e3)} ms)" if task in tasks else None
+                      for task in options.tasks)] for model, tasks in results.items()]
+    report.print_versions("torch", "transformers")
+    report.print_table(["Model", *(TASKS[task] for task in options.tasks)], rows)
+    print(f"The largest error is {max(error for _, _, error in cases.values()):.0e}.")
+    report.print_summary({name: speedup for name, (_, speedup, _) in cases.items()})
 
 
 if __name__ == "__main__":

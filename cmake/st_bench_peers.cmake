@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # st_bench_peers.cmake - the C++ peers of the benchmark as a shared library for bench/peers/worker.py. It is no part of
 # what is installed, and the only C++ here beside the tests' headers: switched on by ST_BUILD_BENCH_PEERS alone.
+# The benchmarks that are written in C are built with it.
 enable_language(CXX)
 find_package(PkgConfig QUIET)
 if(PkgConfig_FOUND)
@@ -8,6 +9,13 @@ if(PkgConfig_FOUND)
 endif()
 include(CheckCXXCompilerFlag)
 check_cxx_compiler_flag(-march=native ST_CXX_HAS_MARCH_NATIVE)
+
+if(ST_BUILD_ML)
+    foreach(benchmark IN ITEMS deadlines mesh_exchange)
+        add_executable(${benchmark} bench/${benchmark}.c)
+        target_link_libraries(${benchmark} PRIVATE spiraltorch_static st_compile m)
+    endforeach()
+endif()
 
 add_library(spiraltorch_bench_peers MODULE bench/peers/native.cpp cli/bench/bench_crew.c)
 target_include_directories(spiraltorch_bench_peers PRIVATE include cli)
