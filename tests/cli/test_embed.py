@@ -130,7 +130,7 @@ def test_pictures(tmp_path):
     text = table([*tree(), ("x", "y"), ("y", "x")])
     done = run("embed", "--epochs", 60, "-q", "--picture", path, "-o", tmp_path / "places.tsv", input=text)
     if "cannot draw plots" in done.err:
-        pytest.skip("built without pictures")
+        pytest.skip("built without plot support")
     assert (done.returncode, done.err) == (0, "")
     pixels = image.imread(path)
     assert pixels.shape == (1200, 1200, 4) and len({tuple(pixel) for pixel in pixels[::7, ::7, :3].reshape(-1, 3)}) > 20
@@ -146,7 +146,7 @@ def test_long_names_stay_inside_the_picture(tmp_path):
     text = table([(f"src/algorithms/a_long_folder_name_{i}", "src") for i in range(12)])
     done = run("embed", "-q", "--picture", tmp_path / "map.png", "-o", tmp_path / "places.tsv", input=text)
     if "cannot draw plots" in done.err:
-        pytest.skip("built without pictures")
+        pytest.skip("built without plot support")
     pixels = image.imread(tmp_path / "map.png")
     assert pixels[:, [0, -1]].min() > 0.9 and pixels[[0, -1]].min() > 0.9
 

@@ -96,7 +96,7 @@ def test_a_file_size_limit_for_what_waits(tmp_path):
 
 def test_a_full_file_system(tmp_path, wide):
     if os.geteuid() != 0:
-        pytest.skip("a small file system can be mounted by root alone")
+        pytest.skip("only root can mount a small file system")
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", tmp_path],
                       capture_output=True).returncode != 0:
         pytest.skip("mounting a small tmpfs is not allowed here")
@@ -238,13 +238,13 @@ def test_interrupted_with_a_temporary_file(tmp_path):
         done.stdin.close()
 
 
-@pytest.mark.skipif(not hasattr(os, "O_TMPFILE"), reason="files have names from the start here")
+@pytest.mark.skipif(not hasattr(os, "O_TMPFILE"), reason="O_TMPFILE is not supported here")
 def test_what_is_kept_for_later_never_has_a_name(tmp_path):
     """A program that is killed leaves nothing, at whatever moment."""
     try:
         os.close(os.open(tmp_path, os.O_TMPFILE | os.O_RDWR))
     except OSError:
-        pytest.skip("files have names from the start on this file system")
+        pytest.skip("this file system does not support O_TMPFILE")
     done = start("compact", "--lower", 0, "--dtype", "u8", "--cols", 1000, "-", "-o", tmp_path / "out")
     hold_back(done, bytes(3_000_500))
     deadline = time.monotonic() + 60

@@ -24,7 +24,7 @@ print(json.dumps([done.returncode, done.stdout, done.stderr, peak]))
 
 def measure(*arguments, stdin=subprocess.DEVNULL, limit=LIMIT):
     if SANITIZER:
-        pytest.skip("a sanitizer's own memory is in the way")
+        pytest.skip("a sanitizer distorts memory use")
     done = subprocess.run([sys.executable, "-S", "-E", "-c", MEASURE, PROGRAM, *map(str, arguments)], stdin=stdin,
                           capture_output=True, text=True, check=True)
     status, out, err, peak = json.loads(done.stdout)

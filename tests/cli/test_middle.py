@@ -41,7 +41,7 @@ def test_more_than_there_are():
     assert run("midk", "-k", 9, "-", input="3\n1\n", check=0).out == "0\t0\t1\t1\n0\t1\t0\t3\n"
 
 
-@pytest.mark.skipif(not sys.platform.startswith("linux"), reason="memory stands in for a file on Linux alone")
+@pytest.mark.skipif(not sys.platform.startswith("linux"), reason="in-memory files need Linux")
 def test_a_short_pipe_needs_no_folder_for_temporary_files():
     assert run("midk", "-k", 1, "-", input="5\n1\n2\n", env={"TMPDIR": "/nonexistent"}, check=0).out == "0\t0\t2\t2\n"
 

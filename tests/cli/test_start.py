@@ -55,7 +55,7 @@ def test_commands_of_the_cpu_look_for_none(opened, tmp_path):
 def test_a_caller_with_fewer_rights_names_no_libraries(tmp_path, rights):
     """As in a program that runs as its owner, whoever calls it."""
     if os.geteuid() != 0 or os.statvfs(tmp_path).f_flag & os.ST_NOSUID:
-        pytest.skip("only root can make such a program, and only where the file system lets it have its way")
+        pytest.skip("only root can make a setuid program, and only on a file system that allows it")
     program = tmp_path / "spiraltorch"
     shutil.copy(PROGRAM, program)
     os.chown(program, 65534, -1)

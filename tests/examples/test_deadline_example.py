@@ -12,7 +12,7 @@ from project_paths import BUILD, ROOT
 PACKAGE = BUILD / "python"
 
 
-@pytest.mark.skipif(not Path("/usr/share/datasets/fashion-mnist").is_dir() or not PACKAGE.is_dir(), reason="it needs pictures and Python")
+@pytest.mark.skipif(not Path("/usr/share/datasets/fashion-mnist").is_dir() or not PACKAGE.is_dir(), reason="needs Fashion-MNIST and Python")
 def test_with_time_enough_a_single_caller_gets_the_reranked_answer():
     said = subprocess.run([sys.executable, ROOT / "examples/python/search_by_deadline.py", "5000", "0.2"], capture_output=True, text=True,
                           timeout=300, check=True, env=dict(os.environ, PYTHONPATH=str(PACKAGE))).stdout.splitlines()

@@ -9,7 +9,7 @@ import pytest
 
 BUILD = Path(os.environ.get("ST_BUILD", str(Path(__file__).resolve().parents[2] / "build/release")))
 PROGRAM = BUILD / "examples/fractal_canvas"
-Image = pytest.importorskip("PIL.Image", reason="no Pillow, which reads pictures")
+Image = pytest.importorskip("PIL.Image", reason="Pillow is not installed")
 pytestmark = pytest.mark.skipif(not PROGRAM.exists(), reason="this build has no fractal_canvas: it needs libpng")
 SIDE, ARMS = 800, 9
 

@@ -73,7 +73,7 @@ def find_wgpu():
     if not os.environ.get("ST_WGPU_LIBRARY"):
         found = subprocess.run([ROOT / "tools/get_wgpu.sh"], stdout=subprocess.PIPE, text=True, check=False)
         if found.returncode != 0:
-            sys.exit("wgpu-native is not here: run tools/get_wgpu.sh where there is a network, and bring build/wgpu along")
+            sys.exit("wgpu-native is missing: run tools/get_wgpu.sh on a machine with a network, and copy build/wgpu")
         os.environ["ST_WGPU_LIBRARY"] = found.stdout.splitlines()[-1]
 
 
@@ -119,7 +119,7 @@ def sanitize(folder, device, seconds):
     """Random configurations under memcheck and racecheck; whether both found nothing."""
     sanitizer = find_sanitizer()
     if not sanitizer:
-        print("compute-sanitizer is not here (PyPI: nvidia-cuda-sanitizer-api)")
+        print("compute-sanitizer is not installed (PyPI: nvidia-cuda-sanitizer-api)")
         return False
     passed = True
     for tool in ("memcheck", "racecheck"):

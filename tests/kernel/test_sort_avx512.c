@@ -26,7 +26,7 @@ int main(void) { return run_sort_cases(); }
 #else
 static void test_sort(void **state) {
     (void)state;
-    print_message("skipped: %s is of another architecture\n", st_isa_name(ST_ISA_AVX512));
+    print_message("skipped: %s is for another architecture\n", st_isa_name(ST_ISA_AVX512));
     skip();
 }
 

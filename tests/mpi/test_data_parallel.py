@@ -22,7 +22,7 @@ def environment(tmp_path):
     if importlib.util.find_spec("mpi4py") is None:
         pytest.skip("mpi4py is not installed")
     if "-launcher" not in local(LAUNCHER):
-        pytest.skip("CMake found another MPI than MPICH")
+        pytest.skip("CMake found an MPI other than MPICH")
     (tmp_path / "libmpi.so.12").symlink_to(next(Path("/usr/lib").glob("*/libmpich.so.12")))
     return {**python_environment(), "LD_LIBRARY_PATH": str(tmp_path)}
 

@@ -149,7 +149,7 @@ def test_mpi4py(tmp_path):
     if not (Path(os.environ.get("ST_TEST_PYTHON_PEERS", "")) / "mpi4py").is_dir():
         pytest.skip("ST_TEST_PYTHON_PEERS names no folder with mpi4py: tools/get_python_peers.sh makes one")
     if "-launcher" not in local(LAUNCHER):
-        pytest.skip("CMake found another MPI than MPICH")
+        pytest.skip("CMake found an MPI other than MPICH")
     (tmp_path / "libmpi.so.12").symlink_to(next(Path("/usr/lib").glob("*/libmpich.so.12")))
     program = example_of("mpi4py") + PYTHON_MAIN.format(library="numpy", rank="MPI.COMM_WORLD.rank", size="MPI.COMM_WORLD.size")
     program += "assert quantile(whole[first:end], 0.99) == st.quantile(whole, 0.99)"

@@ -89,7 +89,7 @@ def test_who_needs_a_library_is_told(prefix, tmp_path, name):
     assert status == 0, said
     run(["cmake", "--build", tmp_path / "shared"])
     assert run([tmp_path / "shared/outside_default"]) == EXPECTED
-    missing = f"needs the library {name}, which is not here (Debian: lib{name}-dev)"
+    missing = f"needs the library {name}, which is not installed (Debian: lib{name}-dev)"
     status, said = configure(prefix, tmp_path / "used", *hidden)
     assert status != 0 and missing in said and "CMakeLists.txt" in said
     status, said = configure(prefix, tmp_path / "asked", *hidden, "-DOUTSIDE_STATIC=OFF", "-DOUTSIDE_COMPONENTS=static")

@@ -52,7 +52,7 @@ def python():
         got = subprocess.run([interpreter, "-m", "pip", "install", "-q", "--disable-pip-version-check", *PINS], capture_output=True,
                              text=True, check=False, timeout=300)
         if got.returncode != 0:
-            pytest.skip(f"{PINS[0]} cannot be had from PyPI: {got.stderr[-300:]}")
+            pytest.skip(f"{PINS[0]} cannot be installed from PyPI: {got.stderr[-300:]}")
         kept.write_text("\n".join(PINS), encoding="utf-8")
     return interpreter
 
@@ -62,7 +62,7 @@ def committed():
     """What git has, by name; it may have been changed since."""
     listed = subprocess.run(["git", "ls-files", "-z"], cwd=ROOT, capture_output=True, text=True, check=False)
     if listed.returncode != 0:
-        pytest.skip("this is no git checkout")
+        pytest.skip("this is not a git checkout")
     return sorted(name for name in listed.stdout.split("\0") if name and (ROOT / name).is_file())
 
 

@@ -364,7 +364,7 @@ int main(int argc, char **argv) {
     if (settings.hash) failures += result_hash_report(hash, settings.expected_hash);
     printf("%" PRId64 " configurations, %" PRId64 " failures\n", done, failures);
     if (failures == 0 && done < settings.configs)
-        printf("skipped: the time was over after %" PRId64 " of %" PRId64 " configurations\n1 passed, 0 failed, 1 skipped\n", done,
+        printf("skipped: the time limit was reached after %" PRId64 " of %" PRId64 " configurations\n1 passed, 0 failed, 1 skipped\n", done,
                settings.configs);
     return failures > 0;
 }

@@ -36,7 +36,7 @@ def test_a_fault_is_found(folder, name):
     (folder / name).write_text(text, encoding="utf-8")
     done = lint(folder / name)
     if f"skipped: {tool}" in done.stdout:
-        pytest.skip(f"{tool} is not here")
+        pytest.skip(f"{tool} is not installed")
     assert done.returncode == 1 and name in done.stdout, done.stdout + done.stderr
 
 

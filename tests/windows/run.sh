@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../.."
 . tools/cache.sh
 here=$(pwd)
 if ! command -v wine >/dev/null; then
-    echo "skipped: there is no wine (Debian: wine wine64)"
+    echo "skipped: wine is not installed (Debian: wine wine64)"
     exit 77
 fi
 work=$here/build/windows

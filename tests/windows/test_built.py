@@ -57,7 +57,7 @@ def test_the_wheel(windows):
     got = subprocess.run([sys.executable, "-m", "pip", "download", "-q", "--platform", "win_amd64", "--python-version", "3.11",
                           "--only-binary", ":all:", "-d", wheels, NUMPY], capture_output=True, timeout=240, check=False)
     if got.returncode != 0:
-        pytest.skip("NumPy for Windows cannot be had from PyPI")
+        pytest.skip("NumPy for Windows cannot be installed from PyPI")
     windows.env["WINEPATH"] = str(PYTHON.parent / "Library/bin")  # where conda keeps OpenSSL and zlib
     python = windows.folder / "Jörg/Scripts/python.exe"
     pip = next(PYTHON.parent.glob("Lib/ensurepip/_bundled/pip-*.whl")) / "pip"  # unpacking it would take most of the time

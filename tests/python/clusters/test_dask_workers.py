@@ -9,7 +9,7 @@ import pytest
 
 import spiraltorch as st
 
-pytest.importorskip("dask.array", reason="there is no Dask (Debian: python3-dask)")
+pytest.importorskip("dask.array", reason="Dask is not installed (Debian: python3-dask)")
 distributed = pytest.importorskip("distributed", reason="Dask has no workers (Debian: python3-distributed)")
 
 from chunkings import case, same_bits  # noqa: E402 - needs Dask
@@ -49,7 +49,7 @@ def test_random_chunkings(client):
 
 
 def test_groups_of_a_table_that_was_shuffled_or_persisted(client, tmp_path):
-    frames = pytest.importorskip("dask.dataframe", reason="there is no pandas (Debian: python3-pandas)")
+    frames = pytest.importorskip("dask.dataframe", reason="pandas is not installed (Debian: python3-pandas)")
     for number, rows in enumerate(["a,1\nb,10\na,2\nb,20\n", "a,3\nb,30\na,4\nb,40\n"]):
         (tmp_path / f"{number}.csv").write_text("k,v\n" + rows)
 

@@ -52,7 +52,7 @@ def test_links_lead_somewhere():
         assert target.startswith("https://") or (PAGE.parent / target).exists(), target
 
 
-@pytest.mark.skipif(not has("torch"), reason="there is no PyTorch")
+@pytest.mark.skipif(not has("torch"), reason="PyTorch is not installed")
 def test_the_docstring_of_st_torch():
     done = doctest.testmod(st.torch, optionflags=OPTIONS)
     assert done.attempted >= 5 and done.failed == 0

@@ -31,9 +31,9 @@ print(*sorted(set(re.findall(r"libnvrtc\\.so\\.\\d+", open("/proc/self/maps").re
 def packages(tmp_path_factory):
     """A copy of the package, as in site-packages; what a test puts beside it is removed."""
     if not STAND_IN.exists():
-        pytest.skip(f"{STAND_IN} is not built: what stands in for a CUDA device")
+        pytest.skip(f"{STAND_IN} (the CUDA emulator) is not built")
     if "libasan" in os.environ.get("LD_PRELOAD", ""):
-        pytest.skip("the address sanitizer calls dlopen for the module, whose own search path then counts for nothing")
+        pytest.skip("the address sanitizer calls dlopen for the module, which bypasses its search path")
     folder = tmp_path_factory.mktemp("packages")
     shutil.copytree(pathlib.Path(st.__file__).parent, folder / "spiraltorch")
     return folder

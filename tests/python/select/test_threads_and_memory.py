@@ -141,7 +141,7 @@ def test_other_threads_run_meanwhile(make):
     assert during > 5
 
 
-@pytest.mark.skipif(not hasattr(os, "fork"), reason="no fork here")
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
 def test_a_forked_child_has_threads_of_its_own():
     x = numpy.random.default_rng(4).normal(size=(64, 20_000)).astype("float32")
     expected = st.topk(x, 8).indices
@@ -157,7 +157,7 @@ def test_a_forked_child_has_threads_of_its_own():
     assert numpy.array_equal(st.topk(x, 8).indices, expected)
 
 
-@pytest.mark.skipif(not hasattr(os, "fork"), reason="no fork here")
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
 def test_a_stream_does_not_go_on_in_a_child():
     status = []
 
@@ -181,7 +181,7 @@ def test_a_stream_does_not_go_on_in_a_child():
     assert found.values.tolist() == [3] and status == [7]
 
 
-@pytest.mark.skipif(not hasattr(os, "fork"), reason="no fork here")
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
 def test_a_child_leaves_the_threads_of_older_calls_alone():
     """The number of threads changed while a stream was open, so that its threads are no longer those of new calls."""
     before = st.get_num_threads()
@@ -362,7 +362,7 @@ def test_tensors_of_many_threads_take_turns():
     in_threads(8, work)
 
 
-@pytest.mark.skipif(not hasattr(os, "fork"), reason="no fork here")
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
 def test_a_child_of_a_thread_that_calculates_has_tensors():
     big = st.ones(900, 900)
     stop = threading.Event()

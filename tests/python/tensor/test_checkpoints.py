@@ -245,7 +245,7 @@ def test_altered_pickles_give_a_value_or_a_value_error():
 @pytest.mark.parametrize("format", ["safetensors", "pt"])
 def test_loading_takes_the_memory_of_the_file(format, tmp_path):
     if "asan" in os.environ.get("LD_PRELOAD", "") or not os.path.exists("/proc/self/status"):
-        pytest.skip("a sanitizer's own memory is in the way, or the system does not say")
+        pytest.skip("a sanitizer distorts memory use, or the system does not report it")
     st.save({str(number): st.ones(5_000_000) for number in range(3)}, tmp_path / "large", format=format)
     program = ("import re, sys, spiraltorch as st; st.load; st.ones(1)\n"
                "peak = lambda: int(re.search(r'VmHWM:\\s*(\\d+)', open('/proc/self/status').read())[1]) * 1024\n"

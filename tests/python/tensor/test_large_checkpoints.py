@@ -19,7 +19,7 @@ FORMATS = ["safetensors", "pt", "npz"]
 
 def test_saving_takes_little_memory(tmp_path):
     if "asan" in os.environ.get("LD_PRELOAD", "") or not os.path.exists("/proc/self/status"):
-        pytest.skip("a sanitizer's own memory is in the way, or the system does not say")
+        pytest.skip("a sanitizer distorts memory use, or the system does not report it")
     program = ("import re, sys, spiraltorch as st; st.as_torch(); st.save\n"
                "peak = lambda: int(re.search(r'VmHWM:\\s*(\\d+)', open('/proc/self/status').read())[1]) * 1024\n"
                "state = {'dense': st.ones(6_000_000), 'strided': st.ones(2, 3_000_000, 2)[:, :, 0]}; before = peak()\n"

@@ -52,7 +52,7 @@ def test_a_backward_pass_runs_while_another_waits_in_a_hook():
     assert numpy.all(x.grad.numpy() == 5)
 
 
-@pytest.mark.skipif(not hasattr(os, "fork"), reason="no fork here")
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
 def test_a_child_trains_the_model_that_a_thread_was_training_at_the_fork(model):
     x, stop = st.randn(130, 256), threading.Event()
     expected = bits(model, x)

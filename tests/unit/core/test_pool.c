@@ -300,7 +300,7 @@ static void test_idle_workers_sleep(void **state) {
     st_processor processor;
     st_processor_detect(&processor);
     if (processor.cpus < 2) {
-        print_message("skipped: workers do not watch where there is one CPU\n");
+        print_message("skipped: workers do not spin with a single CPU\n");
         skip();
     }
     st_failing_host_open(&failing, 0);
