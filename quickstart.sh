@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 . tools/packages.sh
 
 need_packages cmake ninja-build gcc libc6-dev pkgconf libjansson-dev libhiredis-dev zlib1g-dev dataset-fashion-mnist
-need_packages python3-pip libvulkan1 || echo "Without them there may be no WebGPU device."
+need_packages python3-pip libvulkan1 || echo "Without them, WebGPU may be unavailable."
 echo "Building (build/release) ..."
 log=$(mktemp)
 build() {
@@ -30,7 +30,7 @@ step() { # EXPLANATION COMMAND
     eval "$2"
 }
 
-step "What this machine can run on." "spiraltorch devices"
+step "The devices of this machine." "spiraltorch devices"
 
 if command -v dpkg-query >/dev/null 2>&1; then # a removed package that left files has no size
     step "Top-k of text from a pipe: the largest packages here, in KiB." \
@@ -39,7 +39,7 @@ fi
 
 step "Classify 1,000 images of clothes by their nearest neighbors, and keep some distances." "knn_fashion --distances distances.npy"
 
-step "Select the 10 smallest of each row, beside a heap and a sort. A ratio of 1 is as fast as reading the data." \
+step "Select the 10 smallest of each row, compared with a heap and a sort. A ratio of 1 is as fast as reading the data." \
     "spiraltorch bench distances.npy --kinds bottomk -k 10 --against heap,qsort --reps 5"
 
 step "The plan that was chosen for this data, and why." "spiraltorch plan distances.npy --kind bottomk -k 10 --explain"
@@ -47,4 +47,4 @@ step "The plan that was chosen for this data, and why." "spiraltorch plan distan
 step "Measure the other plans on this data. With --install, later calls would use the winner." \
     "spiraltorch tune distances.npy --kinds bottomk -k 10,1000 --budget 10"
 
-printf '\nThe program is build/release/spiraltorch. Continue with docs/getting-started/cli.md or python.md.\n'
+printf '\nThe CLI is build/release/spiraltorch. Continue with docs/getting-started/cli.md or python.md.\n'

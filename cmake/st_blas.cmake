@@ -7,7 +7,7 @@ if(PkgConfig_FOUND)
 endif()
 if(ST_BLAS)
     if(NOT BLAS_FOUND)
-        message(FATAL_ERROR "ST_BLAS: pkg-config knows none of openblas, cblas and blis (Debian: libopenblas-dev)")
+        message(FATAL_ERROR "ST_BLAS: pkg-config found none of openblas, cblas and blis (Debian: libopenblas-dev)")
     endif()
     set_property(SOURCE src/core/tensor/matmul.c src/runtime/engine/version.c APPEND PROPERTY COMPILE_DEFINITIONS
                  ST_BLAS="${BLAS_MODULE_NAME} ${BLAS_VERSION}")

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # st_hiredis.cmake - hiredis, which writes and reads what is said to Redis, where pkg-config finds it. Without it machines share nothing
 # of what they learn.
-option(ST_HIREDIS "Share what is learned through Redis with hiredis, where it is found" ON)
+option(ST_HIREDIS "Share tuning results through Redis, if hiredis is found" ON)
 set(ST_HIREDIS_FOUND OFF)
 if(ST_HIREDIS)
     find_package(PkgConfig QUIET)
@@ -15,7 +15,7 @@ if(ST_HIREDIS)
         target_compile_definitions(spiraltorch_objects PRIVATE ST_HIREDIS="${HIREDIS_VERSION}")
         target_link_libraries(spiraltorch_objects PRIVATE PkgConfig::HIREDIS)
     else()
-        message(STATUS "hiredis is not here (Debian: libhiredis-dev and pkgconf): what is learned is not shared through Redis")
+        message(STATUS "hiredis not found (Debian: libhiredis-dev and pkgconf): tuning results are not shared through Redis")
     endif()
 endif()
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # st_jansson.cmake - jansson, which reads JSON, where pkg-config finds it. Without it the Python package alone reads measured tables.
-option(ST_JANSSON "Read measured tables with jansson, where it is found" ON)
+option(ST_JANSSON "Read tuning tables with jansson, if it is found" ON)
 set(ST_JANSSON_FOUND OFF)
 set(ST_PC_LIBRARIES "")
 if(ST_JANSSON)
@@ -16,6 +16,6 @@ if(ST_JANSSON)
         target_compile_definitions(spiraltorch_objects PRIVATE ST_JANSSON="${JANSSON_VERSION}")
         target_link_libraries(spiraltorch_objects PRIVATE PkgConfig::JANSSON)
     else()
-        message(STATUS "jansson is not here (Debian: libjansson-dev and pkgconf): measured tables are read by the Python package alone")
+        message(STATUS "jansson not found (Debian: libjansson-dev and pkgconf): only the Python package can read tuning tables")
     endif()
 endif()

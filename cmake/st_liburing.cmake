@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # st_liburing.cmake - liburing's headers, where they are. The library itself is opened at run time, never linked; without it, or where
 # the system refuses io_uring, threads read ahead.
-option(ST_LIBURING "Read files of patches through io_uring, where liburing's headers are found" ON)
+option(ST_LIBURING "Read files of patches through io_uring, if liburing's headers are found" ON)
 set(ST_LIBURING_FOUND OFF)
 # The headers are those of this machine, and a program that is linked statically opens no library.
 if(ST_LIBURING AND CMAKE_SYSTEM_NAME STREQUAL "Linux" AND NOT CMAKE_CROSSCOMPILING AND
@@ -15,6 +15,6 @@ if(ST_LIBURING AND CMAKE_SYSTEM_NAME STREQUAL "Linux" AND NOT CMAKE_CROSSCOMPILI
             string(APPEND ST_PC_LIBRARIES " -ldl")
         endif()
     else()
-        message(STATUS "liburing's headers are not here: files of patches are read ahead by threads")
+        message(STATUS "liburing's headers not found: files of patches are read ahead by threads")
     endif()
 endif()

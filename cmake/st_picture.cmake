@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # st_picture.cmake - pictures of the program: drawn where the headers of libpng and FreeType are found. The libraries are opened at run time,
 # so that the program runs without them.
-option(ST_PICTURE "Let the program draw pictures, where the headers of libpng and FreeType are found" ON)
+option(ST_PICTURE "Let the CLI draw plots, if the headers of libpng and FreeType are found" ON)
 function(st_add_pictures program)
     find_package(PkgConfig QUIET)
     if(NOT ST_PICTURE OR NOT PkgConfig_FOUND OR NOT UNIX OR "${CMAKE_EXE_LINKER_FLAGS}" MATCHES "-static( |$)")
@@ -10,7 +10,7 @@ function(st_add_pictures program)
     pkg_check_modules(PICTURE_PNG QUIET libpng>=1.6)
     pkg_check_modules(PICTURE_FREETYPE QUIET freetype2)
     if(NOT PICTURE_PNG_FOUND OR NOT PICTURE_FREETYPE_FOUND)
-        message(STATUS "Pictures are left out: they need the headers of libpng and FreeType")
+        message(STATUS "Plots are disabled: they need the headers of libpng and FreeType")
         return()
     endif()
     file(GLOB picture_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/cli/picture/*.c")

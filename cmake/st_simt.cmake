@@ -2,7 +2,7 @@
 # st_simt.cmake - CUDA. Its driver and its compiler are opened at run time, so nothing of NVIDIA's is needed here.
 set(ST_SIMT_FOUND OFF)
 if("${CMAKE_EXE_LINKER_FLAGS}" MATCHES "-static( |$)" OR NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
-    message(STATUS "A program that is linked statically, or not for Linux, opens no driver of CUDA: this build has no cuda backend")
+    message(STATUS "Static and non-Linux builds cannot load the CUDA driver: this build has no cuda backend")
     get_target_property(sources spiraltorch_objects SOURCES)
     list(FILTER sources EXCLUDE REGEX "/backends/simt/native/")
     set_target_properties(spiraltorch_objects PROPERTIES SOURCES "${sources}")

@@ -185,7 +185,7 @@ if(ST_BUILD_TESTS)
             endforeach()
         endif()
     else()
-        message(STATUS "cmocka is not here: the unit, kernel, property and wgpu test programs are left out")
+        message(STATUS "cmocka not found: the unit, kernel, property and wgpu test programs are not built")
     endif()
 
     set(python_test_folders select tensor search runtime extras)

@@ -24,7 +24,7 @@ fail() {
 # ---- tools, pinned in tools/wheels.txt ------------------------------------------------------------------------------
 tools=$ST_CACHE/wheel-tools-$("$python" -c 'import sys; print(sys.implementation.cache_tag + sys.abiflags)')
 if ! cmp -s tools/wheels.txt "$tools/wheels.txt"; then
-    say "installs its tools into $tools"
+    say "installing the build tools into $tools"
     rm -rf "$tools"
     "$python" -m venv "$tools"
     "$tools/bin/python" -m pip install -q --disable-pip-version-check -r tools/wheels.txt
@@ -51,7 +51,7 @@ shutil.copy(own if own.is_file() else headers / "pyconfig.h", sys.argv[1])
 EOF
 
 # ---- the source distribution: of the commit, so that nothing else that lies here is in it -----------------------------
-git diff --quiet HEAD || say "there are changes that are not committed; they are left out"
+git diff --quiet HEAD || say "uncommitted changes are not included"
 rm -rf "$work/source" "$work/tree"
 mkdir "$work/source"
 git archive HEAD | tar -x -C "$work/source"
@@ -71,7 +71,7 @@ print(f"{name}-{name}t" if free else "cp311-abi3")')
 
 # for_windows: headers and an import library for python3.dll, of the names of the stable interface.
 for_windows() {
-    [ "$abi" = cp311-abi3 ] || fail "windows-x86_64 is built with a Python that has a GIL"
+    [ "$abi" = cp311-abi3 ] || fail "windows-x86_64 must be built with a Python that has a GIL"
     headers=$work/include-windows
     rm -rf "$headers"
     cp -R "$work/include" "$headers"
@@ -125,7 +125,7 @@ check_wheel() {
         auditwheel show "$wheel" >"$folder/audit.txt"
         grep -q "\"$1\"" "$folder/audit.txt" || {
             cat "$folder/audit.txt" >&2
-            fail "$wheel: auditwheel does not find it to be $1"
+            fail "$wheel: auditwheel does not confirm the tag $1"
         }
         ;;
     win_amd64)

@@ -31,7 +31,7 @@ for candidate in "${ST_PYTHON:-python3}" python3 /usr/bin/python3; do
     fi
 done
 if [ -z "$python" ]; then
-    echo "get_wgpu.sh: no python3 that has pip (Debian: python3-pip)" >&2
+    echo "get_wgpu.sh: no python3 with pip was found (Debian: python3-pip)" >&2
     exit 1
 fi
 mkdir -p "$folder"
@@ -56,7 +56,7 @@ pip_status=0
 "$python" -E -c "$pip_within" "$seconds" "$@" >"$work/log" 2>&1 || pip_status=$?
 if [ "$pip_status" -ne 0 ]; then
     cat "$work/log" >&2
-    [ "$pip_status" -ne 142 ] || echo "get_wgpu.sh: pip was not done within $seconds seconds" >&2
+    [ "$pip_status" -ne 142 ] || echo "get_wgpu.sh: pip did not finish within $seconds seconds" >&2
     exit 1
 fi
 "$python" -m zipfile -e "$work"/wgpu-"$version"-*.whl "$work/unpacked"

@@ -134,7 +134,7 @@ def run(check: tuple[list[str], str]) -> str:
     if stamp is not None and done.returncode == 0:
         stamp.parent.mkdir(parents=True, exist_ok=True)
         stamp.touch()
-    return "" if done.returncode == 0 else (done.stdout + done.stderr).strip() or f"{name}: {command[0]} fails without a word"
+    return "" if done.returncode == 0 else (done.stdout + done.stderr).strip() or f"{name}: {command[0]} failed without output"
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -150,7 +150,7 @@ def main(arguments: Sequence[str]) -> int:
     for complaint in filter(None, complaints):
         print(complaint)
     for tool in sorted(missing):
-        print(f"skipped: {tool} is not here")
+        print(f"skipped: {tool} is not installed")
     failed = sum(map(bool, complaints))
     print(f"{len(runnable) - failed} passed, {failed} failed, {len(wanted) - len(runnable)} skipped")
     return 1 if failed else 0

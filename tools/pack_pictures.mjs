@@ -12,4 +12,4 @@ const files = [['t10k-images-idx3-ubyte.gz', 16, 28 * 28], ['t10k-labels-idx1-ub
 if (files.every(([name]) => existsSync(path.join(folder, name)))) {
     const parts = files.map(([name, header, item]) => gunzipSync(readFileSync(path.join(folder, name))).subarray(header, header + COUNT * item));
     writeFileSync(process.argv[2], gzipSync(Buffer.concat(parts)));
-} else console.log(`pack_pictures.mjs: no Fashion-MNIST in ${folder} (Debian: dataset-fashion-mnist): the page that searches it has no pictures`);
+} else console.log(`pack_pictures.mjs: no Fashion-MNIST in ${folder} (Debian: dataset-fashion-mnist): the search demo will have no images`);

@@ -4,7 +4,7 @@
 # need_packages PACKAGE...: 0 where all are there afterwards. Needs no network where none is missing.
 need_packages() {
     if ! command -v dpkg-query >/dev/null 2>&1; then
-        echo "This is no Debian system: please see to it that there is something like: $*"
+        echo "This is not a Debian system. Please install the equivalents of: $*"
         return 0
     fi
     packages_missing=

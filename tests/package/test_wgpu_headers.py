@@ -41,7 +41,7 @@ def test_a_network_that_hangs(silent, tmp_path):
     done = run(["sh", ROOT / "tools/get_wgpu.sh", tmp_path, 2], ROOT, PIP_INDEX_URL=silent)
     if "has pip" in done.stderr:
         pytest.skip("no python3 here has pip")
-    assert done.returncode == 1 and "pip was not done within 2 seconds" in done.stderr
+    assert done.returncode == 1 and "pip did not finish within 2 seconds" in done.stderr
     assert os.listdir(tmp_path) == []
 
 
@@ -64,7 +64,7 @@ def configure(source, build, *options, **environment):
 
 def test_a_build_goes_on_without_them(source, tmp_path):
     said = configure(source, tmp_path, "-DST_FETCH_WGPU=ON", PIP_INDEX_URL=NOWHERE)
-    assert "Fetching wgpu-native's headers" in said and "the build goes on without them: " in said and "has no wgpu backend" in said
+    assert "Fetching wgpu-native's headers" in said and "building without them: " in said and "has no wgpu backend" in said
     # CMake runs again where a list of files changes: that does not wait for the network once more.
     assert "Fetching" not in configure(source, tmp_path, PIP_INDEX_URL=NOWHERE)
 
