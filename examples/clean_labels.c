@@ -141,7 +141,7 @@ static st_status draw(st_context *context, const char *path, const idx_set *set,
 }
 
 static st_status compare(st_context *context, const examples sets[3], float *trust, const char *is_wrong) {
-    static const char *const names[] = {"the 500 right ones alone", "all, as they are", "those known to be right", "all, by learnt trust"};
+    static const char *const names[] = {"the 500 clean images", "all images", "correct labels (oracle)", "all, with learned weights"};
     st_status status = ST_OK;
     for (int way = 0; way < 4 && status == ST_OK; way++) {
         double percent = 0;
@@ -152,7 +152,7 @@ static st_status compare(st_context *context, const examples sets[3], float *tru
     double found = 0, wrong = 0, both = 0;
     for (int64_t i = 0; i < sets[0].count; i++) found += trust[i] < 0, wrong += is_wrong[i], both += trust[i] < 0 && is_wrong[i];
     if (status == ST_OK)
-        printf("%.0f are distrusted, %.0f of the %.0f wrong ones among them: F1 %.3f\n", found, both, wrong, 2 * both / (found + wrong));
+        printf("%.0f labels flagged, including %.0f of the %.0f wrong ones: F1 %.3f\n", found, both, wrong, 2 * both / (found + wrong));
     return status;
 }
 
@@ -165,7 +165,7 @@ int main(int argc, char **argv) {
     examples sets[3] = {{0}};
     st_context *context = NULL;
     size_t *order = read_fashion(&training, &test) && training.count >= MOST + RIGHT ? number_pictures(training.count) : NULL;
-    st_status status = order != NULL ? st_context_create(NULL, &context) : st_apply_message(ST_E_IO, "it needs 5,500 pictures");
+    st_status status = order != NULL ? st_context_create(NULL, &context) : st_apply_message(ST_E_IO, "it needs 5,500 images");
     for (long seed = argc > 1 ? strtol(argv[1], NULL, 10) % 100 : 1; seed > 0 && status == ST_OK; seed--) shuffle(order, training.count);
     for (int64_t i = 0; i < count && order != NULL; i += 2) {
         is_wrong[i] = 1;

@@ -19,19 +19,19 @@
 #define FLAT (-1e-12)
 
 static const char help[] = "Usage: embed_wordnet [OPTION...]\n"
-                           "Places WordNet's nouns in hyperbolic space: what a noun is a kind of shall lie nearer to it than all else.\n"
+                           "Embeds WordNet's nouns in hyperbolic space, so that each noun is closest to its hypernyms (ancestors).\n"
                            "\n"
-                           "  --root SYNSET      the noun below which all are taken (mammal.n.01)\n"
-                           "  --all-nouns        take all 82,115 nouns\n"
+                           "  --root SYNSET      the root of the subtree to embed (mammal.n.01)\n"
+                           "  --all-nouns        embed all 82,115 nouns\n"
                            "  --dim N            dimensions (5)\n"
-                           "  --epochs N         times that every noun is looked at (300)\n"
-                           "  --negatives N      others that a noun is compared with each time (50)\n"
-                           "  --seed N           of all that is random (1); the same seed gives the same bits\n"
+                           "  --epochs N         passes over the nouns (300)\n"
+                           "  --negatives N      negative samples per noun (50)\n"
+                           "  --seed N           random seed (1); the same seed gives bit-identical results\n"
                            "  --runs N           train N times, with seeds from --seed on, and show mean and worst (1)\n"
-                           "  --threads N        default: the CPUs that there are\n"
+                           "  --threads N        default: all CPUs\n"
                            "  --euclidean        train in flat space instead, to compare\n"
                            "  --out FILE         write each noun's name and coordinates, separated by tabs\n"
-                           "  --picture FILE     write the disk as PNG; with --dim 2 alone\n"
+                           "  --picture FILE     write the disk as PNG; requires --dim 2\n"
                            "  --wordnet FOLDER   with data.noun and index.noun (/usr/share/wordnet)\n";
 
 typedef struct choice {
@@ -46,7 +46,7 @@ static int read_number(const char *option, const char *text, int64_t least, int6
     errno = 0;
     const long long value = strtoll(text, &end, 10);
     if (end == text || *end != 0 || errno != 0 || value < least || value > most) {
-        fprintf(stderr, "embed_wordnet: --%s: \"%s\" is no whole number from %lld to %lld\n", option, text, (long long)least,
+        fprintf(stderr, "embed_wordnet: --%s: \"%s\" is not an integer from %lld to %lld\n", option, text, (long long)least,
                 (long long)most);
         return 0;
     }
@@ -94,7 +94,7 @@ static int read_options(int argc, char **argv, choice *chosen) {
     }
     chosen->embedding.seed = (uint64_t)seed;
     if (good && optind < argc) {
-        fprintf(stderr, "embed_wordnet: \"%s\" is no option; --help lists them\n", argv[optind]);
+        fprintf(stderr, "embed_wordnet: \"%s\" is not an option; --help lists them\n", argv[optind]);
         good = 0;
     }
     if (good && chosen->picture != NULL && (chosen->embedding.dimension != 2 || chosen->embedding.curvature == FLAT)) {
@@ -177,7 +177,7 @@ static int run(const choice *chosen, wordnet *nouns, const st_embedding_pair *pa
     const double positives = (double)nouns->above_start[nouns->count] * (double)chosen->embedding.epochs;
     double ranks = 0, precisions = 0, seconds = 0, worst_rank = 1, worst_precision = 1, slowest = 0;
     int good = 1;
-    printf("%lld nouns, %lld pairs of a noun and what it is a kind of\n", (long long)nouns->count,
+    printf("%lld nouns, %lld noun-hypernym pairs\n", (long long)nouns->count,
            (long long)nouns->above_start[nouns->count]);
     printf("%s space, %lld dimensions, %lld epochs, %lld negatives\n", chosen->embedding.curvature == FLAT ? "Euclidean" : "hyperbolic",
            (long long)chosen->embedding.dimension, (long long)chosen->embedding.epochs, (long long)chosen->embedding.negatives);

@@ -21,11 +21,11 @@ static int complain(const char *path, const char *what) {
 /* The header: two zero bytes, the type (8: bytes), the number of axes, then each axis as a big-endian 32-bit number. */
 static int read_header(gzFile file, const char *path, unsigned axes, uint32_t *sizes) {
     unsigned char head[4], size[4];
-    if (gzread(file, head, sizeof head) != (int)sizeof head) return complain(path, "ends in its header");
+    if (gzread(file, head, sizeof head) != (int)sizeof head) return complain(path, "is truncated in its header");
     if (head[0] != 0 || head[1] != 0 || head[2] != 8 || head[3] != axes)
-        return complain(path, "is no IDX file of bytes");
+        return complain(path, "is not an IDX file of bytes");
     for (unsigned axis = 0; axis < axes; axis++) {
-        if (gzread(file, size, sizeof size) != (int)sizeof size) return complain(path, "ends in its header");
+        if (gzread(file, size, sizeof size) != (int)sizeof size) return complain(path, "is truncated in its header");
         sizes[axis] = (uint32_t)size[0] << 24 | (uint32_t)size[1] << 16 | (uint32_t)size[2] << 8 | size[3];
         if (sizes[axis] == 0 || sizes[axis] > (axis == 0 ? MOST_IMAGES : MOST_SIDE))
             return complain(path, "has an absurd size");
@@ -45,7 +45,7 @@ static int read_images(const char *path, size_t limit, idx_set *set) {
     row = malloc(set->pixels);
     set->images = calloc(set->count, set->pixels * sizeof *set->images);
     if (row == NULL || set->images == NULL) {
-        complain(path, "needs more memory than there is");
+        complain(path, "does not fit in memory");
         goto done;
     }
     for (size_t image = 0; image < set->count; image++) {
@@ -71,7 +71,7 @@ static int read_labels(const char *path, idx_set *set) {
     set->labels = malloc(set->count);
     if (set->labels == NULL || size < set->count ||
         gzread(file, set->labels, (unsigned)set->count) != (int)set->count) {
-        complain(path, "has no label for each image");
+        complain(path, "does not have one label per image");
         goto done;
     }
     good = 1;

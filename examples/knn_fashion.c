@@ -47,7 +47,7 @@ static int read_sets(const char *folder, long tests, idx_set *train, idx_set *te
     for (int i = 0; i < 4; i++) {
         const int length = snprintf(paths[i], sizeof paths[i], "%s/%s", folder, names[i]);
         if (length < 0 || length >= (int)sizeof paths[i]) {
-            fprintf(stderr, "knn_fashion: FOLDER is too long a path\n");
+            fprintf(stderr, "knn_fashion: the path FOLDER is too long\n");
             return 0;
         }
     }
@@ -69,9 +69,9 @@ static st_status name_all(const idx_set *train, const idx_set *test, int64_t *ne
         const double seconds = now_seconds() - start;
         size_t right = 0;
         for (size_t t = 0; t < test->count; t++) right += vote(neighbours + t * NEIGHBOURS, train->labels) == test->labels[t];
-        printf("neighbours: the %d nearest of %zu pictures among %zu in %.0f ms (%d threads)\n", NEIGHBOURS, test->count, train->count,
+        printf("neighbors:  the %d nearest of %zu images among %zu in %.0f ms (%d threads)\n", NEIGHBOURS, test->count, train->count,
                seconds * 1e3, (int)st_context_threads(context));
-        printf("accuracy:   %.3f (%zu of %zu right by a vote of %d neighbours)\n", (double)right / (double)test->count, right, test->count,
+        printf("accuracy:   %.3f (%zu of %zu correct by a vote of %d neighbors)\n", (double)right / (double)test->count, right, test->count,
                NEIGHBOURS);
     }
     st_context_destroy(context);

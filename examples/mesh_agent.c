@@ -120,7 +120,7 @@ static st_status open_socket(carrier *c, void *context, const char *address, int
 
 int main(int argc, char **argv) {
     if (argc < 4 || argc > 3 + MOST || (argc == 4 && strcmp(argv[3], "-") == 0))
-        return fputs("usage: mesh_agent ID NUMBER LISTEN|- [NEIGHBOUR...]\n", stderr), 2;
+        return fputs("usage: mesh_agent ID NUMBER LISTEN|- [NEIGHBOR...]\n", stderr), 2;
     carrier c = {.id = strtoull(argv[1], NULL, 10), .listens = strcmp(argv[3], "-") != 0};
     double number = strtod(argv[2], NULL);
     void *context = zmq_ctx_new();

@@ -12,7 +12,7 @@ static int read_set(const char *folder, const char *name, size_t limit, idx_set 
     snprintf(labels, sizeof labels, "%s/%s-labels-idx1-ubyte.gz", folder, name);
     if (!idx_read(images, labels, limit, set)) return 0;
     if (set->pixels == PIXELS) return 1;
-    fprintf(stderr, "%s: pictures of %zu pixels; expected 28 x 28\n", images, set->pixels);
+    fprintf(stderr, "%s: images of %zu pixels; expected 28 x 28\n", images, set->pixels);
     return 0;
 }
 

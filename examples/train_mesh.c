@@ -19,7 +19,7 @@
 enum { AGENTS = 8, STEPS = 600, BATCH = 32, LOOK = 10, AWAY = 300, BACK = 340 };
 enum { ONE_PLACE, MIXED, BY_CLASS, ONE_AWAY, WAYS };
 
-static const char *const names[WAYS] = {"all data in one place", "mixed data", "one or two classes each", "mixed, one agent away"};
+static const char *const names[WAYS] = {"centralized", "mixed data", "one or two classes each", "mixed, one agent away"};
 
 typedef struct member {
     st_model *model;
@@ -124,7 +124,7 @@ static st_status try_way(study *s, int way) {
     if (status == ST_OK) status = st_agent_step(members[0].agent);
     if (status == ST_OK) status = measure(s, members[0].model, &all, s->by_class[way]);
     for (int i = 0; i < CLASSES; i++) worst = fmax(worst, s->by_class[ONE_PLACE][i] - s->by_class[way][i]);
-    if (status == ST_OK) printf("%-24s %.1f %% at rest; no class more than %.1f below one place\n", names[way], all, worst);
+    if (status == ST_OK) printf("%-24s %.1f %% after settling; no class more than %.1f below centralized\n", names[way], all, worst);
     st_mesh_destroy(mesh);
     for (size_t i = 0; i < count; i++) {
         st_agent_destroy(members[i].agent);
@@ -151,7 +151,7 @@ int main(int argc, char **argv) {
     s.part = argc > 3 ? strtod(argv[3], NULL) : 1;
     if (s.every < 1) return fputs("usage: train_mesh [PICTURE.png] [EVERY] [PART]\n", stderr), 2;
     const int has_pictures = read_fashion(&s.training, &s.test) && s.training.count >= (size_t)BATCH * AGENTS;
-    st_status status = has_pictures ? st_context_create(NULL, &s.context) : st_apply_message(ST_E_IO, "it needs 256 pictures");
+    st_status status = has_pictures ? st_context_create(NULL, &s.context) : st_apply_message(ST_E_IO, "it needs 256 images");
     if (status == ST_OK) status = st_tape_create(s.context, NULL, &s.tape);
     if (status == ST_OK) status = open_batch(s.context, (int64_t)s.test.count, &s.tests);
     if (status == ST_OK) take_batch(&s.test, NULL, 0, &s.tests);

@@ -104,12 +104,12 @@ static int read_data(database *from) {
         if (from->count == room) {
             room = room == 0 ? 4096 : 2 * room;
             noun_synset *more = realloc(from->synsets, (size_t)room * sizeof *more);
-            if (more == NULL) return complain("data.noun", "needs more memory than there is");
+            if (more == NULL) return complain("data.noun", "does not fit in memory");
             from->synsets = more;
         }
         if (!read_synset(line, &from->synsets[from->count], &from->up, &from->up_total) ||
             (from->count > 0 && from->synsets[from->count - 1].offset >= from->synsets[from->count].offset))
-            return complain("data.noun", "has a line that is no synset");
+            return complain("data.noun", "has a line that is not a synset");
         from->count++;
     }
     return 1;
@@ -139,14 +139,14 @@ static int read_senses(database *from) {
     char *text = from->index, *line;
     while ((line = next_line(&text)) != NULL) {
         const char *word = next_field(&line), *type = next_field(&line), *count = next_field(&line);
-        if (word == NULL || type == NULL || count == NULL) return complain("index.noun", "has a line that is no word");
+        if (word == NULL || type == NULL || count == NULL) return complain("index.noun", "has a line that is not a word");
         const int senses = atoi(count);
         char *last = line + strlen(line);
         for (int sense = senses; sense > 0; sense--) {
             while (last > line && last[-1] == ' ') *--last = 0;
             while (last > line && last[-1] != ' ') last--;
             const int found = find(from, strtol(last, NULL, 10));
-            if (found < 0) return complain("index.noun", "names a synset that data.noun has not");
+            if (found < 0) return complain("index.noun", "names a synset that data.noun lacks");
             if (same_word(from->synsets[found].word, word)) from->synsets[found].sense = sense;
         }
     }
@@ -245,7 +245,7 @@ int wordnet_read(const char *folder, const char *root, wordnet *nouns) {
     good = 1;
     goto done;
 no_memory:
-    complain(folder, "needs more memory than there is");
+    complain(folder, "does not fit in memory");
 done:
     free(from.data);
     free(from.index);

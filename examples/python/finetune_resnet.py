@@ -24,7 +24,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--pictures", type=int, default=4000, help="the number of training images, each used once")
     parser.add_argument("--test-pictures", type=int, default=1000)
-    parser.add_argument("--size", type=int, default=56, help="pixels that a side is enlarged to")
+    parser.add_argument("--size", type=int, default=56, help="the image size after upscaling, in pixels")
     parser.add_argument("--save", metavar="FILE", help="where the weights go, such as fashion.safetensors")
     given = parser.parse_args()
     torch.manual_seed(1)

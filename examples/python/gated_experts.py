@@ -80,7 +80,7 @@ def main():
     with torch.no_grad():
         answer, _ = model(test_images)
     right = (answer.argmax(1) == test_labels).float().mean().item()
-    print(f"{100 * right:.1f} % of {len(test_labels)} test pictures are named rightly, each by {PICKED} of {EXPERTS} experts")
+    print(f"{100 * right:.1f} % of {len(test_labels)} test images are classified correctly, each by {PICKED} of {EXPERTS} experts")
 
 
 if __name__ == "__main__":

@@ -66,9 +66,9 @@ def train_with_tabs(site: Learner, agent: Agent, keyboard: threading.Thread) -> 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--listen", default="ws://127.0.0.1:7002", help="the address that tabs dial (default: %(default)s)")
+    parser.add_argument("--listen", default="ws://127.0.0.1:7002", help="the address that tabs connect to (default: %(default)s)")
     parser.add_argument("--origin", default="http://127.0.0.1:8400", help="the site that serves the page (default: %(default)s)")
-    parser.add_argument("--tokens", metavar="FILE", help="require a token of this file")
+    parser.add_argument("--tokens", metavar="FILE", help="require a token from this file")
     options, site, central = parser.parse_args(), Learner(1), Learner(CLASSES)
     keyboard = threading.Thread(target=input, daemon=True)
     with Agent(site.model, 0, options.listen, share=POINTS, origins=options.origin, tokens=options.tokens) as agent:

@@ -14,7 +14,7 @@ WORDNET = pathlib.Path("/usr/share/wordnet/data.noun")
 
 pytestmark = [
     pytest.mark.skipif(not PROGRAM.exists(), reason="embed_wordnet is not built: it needs libpng and FreeType"),
-    pytest.mark.skipif(not WORDNET.exists(), reason="no WordNet here: Debian has it in wordnet-base"),
+    pytest.mark.skipif(not WORDNET.exists(), reason="WordNet is not installed (Debian: wordnet-base)"),
 ]
 
 
@@ -43,7 +43,7 @@ def distance(u, v):
 def test_mammals(tmp_path):
     out = tmp_path / "mammals.tsv"
     done = run("--epochs", 100, "--seed", 2, "--out", out)
-    assert done.stdout.startswith("1180 nouns, 6540 pairs ")
+    assert done.stdout.startswith("1180 nouns, 6540 noun-hypernym pairs")
     rank, precision = results(done.stdout)["2"]
     assert rank < 1.3 and precision > 0.95  # seeds differ by a tenth after so few epochs
     assert done.stderr == ""  # no progress bar but on a terminal
@@ -88,7 +88,7 @@ def test_picture(tmp_path):
 
 def test_what_it_refuses(tmp_path):
     assert "--picture" in run("--help").stdout
-    assert '"-1" is no whole number from 1' in run("--dim", -1, check=2).stderr
+    assert '"-1" is not an integer from 1' in run("--dim", -1, check=2).stderr
     assert "--dim 2" in run("--picture", "x.png", check=2).stderr
     assert "unrecognized" in run("--dimensions", 5, check=2).stderr
     assert "names are like mammal.n.01" in run("--root", "mammal", check=1).stderr
@@ -98,4 +98,4 @@ def test_what_it_refuses(tmp_path):
     (tmp_path / "index.noun").write_text("entity n 1\n")
     assert "names a synset" in run("--wordnet", tmp_path, check=1).stderr
     (tmp_path / "data.noun").write_text("00001740 03 n 01 entity 0 2 @ 1\n")
-    assert "no synset" in run("--wordnet", tmp_path, check=1).stderr
+    assert "not a synset" in run("--wordnet", tmp_path, check=1).stderr
