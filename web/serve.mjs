@@ -10,7 +10,7 @@ const types = { '.html': 'text/html; charset=utf-8', '.js': 'text/javascript', '
     '.svg': 'image/svg+xml' };
 const site = fileURLToPath(new URL('../build/web/site/', import.meta.url));
 const usage = `usage: node web/serve.mjs [PORT]
-Shows the pages of build/web/site at http://127.0.0.1:PORT/; PORT is 8400 where nothing is said, and 0 takes any that is free.`;
+Shows the pages of build/web/site at http://127.0.0.1:PORT/; PORT defaults to 8400, and 0 picks a free port.`;
 
 /** The file of a request within a folder; undefined where there is none. */
 function fileOf(folder, url) {
@@ -32,7 +32,7 @@ export function answer(folder, request, response, isolated = true) {
         response.setHeader('Cross-Origin-Embedder-Policy', 'require-corp');
     }
     if (!file) {
-        response.writeHead(404, { 'content-type': 'text/plain' }).end('There is no such page.\n');
+        response.writeHead(404, { 'content-type': 'text/plain' }).end('Page not found.\n');
         return;
     }
     response.writeHead(200, { 'content-type': types[path.extname(file)] ?? 'application/octet-stream', 'cache-control': 'no-cache' });
@@ -52,7 +52,7 @@ function serve(words) {
     if (words.length > 1 || !/^\d{1,5}$/.test(port) || port > 65535) return fail(2, `${words.join(' ')}: expected one port, from 0 to 65535\n${usage}`);
     if (!fileOf(site, '/')) return fail(1, 'build/web/site has no pages yet; sh tools/build_web.sh makes them');
     const server = http.createServer((request, response) => answer(site, request, response));
-    server.on('error', ({ code, message }) => fail(1, code === 'EADDRINUSE' ? `port ${port} is taken; node web/serve.mjs 0 takes one that is free` : message));
+    server.on('error', ({ code, message }) => fail(1, code === 'EADDRINUSE' ? `port ${port} is taken; node web/serve.mjs 0 picks a free one` : message));
     server.listen(Number(port), '127.0.0.1', () => console.log(`http://127.0.0.1:${server.address().port}/`));
 }
 

@@ -38,7 +38,7 @@ function checkPages({ failures, answer, features, rate, moving, still, name, ali
     assert.match(rate, /^\d+ frames a second$/);
     assert.deepEqual([moving, still], [true, true]);
     assert.match(name, /^dog, a kind of canine, a kind of carnivore: 189 kinds$/);
-    assert.match(alike, /^(trousers,){9}trousers$|built without the pictures/);
+    assert.match(alike, /^(trousers,){9}trousers$|built without the images/);
     assert.match(note, gpu === 'on' ? /^$/ : /^There is no GPU to measure: /);
     checkTable(table);
 }
@@ -64,7 +64,7 @@ function checkGpu({ error, features, compared, wrong, dispatches, refused, famil
     assert.deepEqual(wrong, []);
     assert.ok(dispatches <= 2, `${dispatches} dispatches for 131072 columns`);
     assert.match(refused.k, /^RangeError: k is 4/);
-    assert.equal(refused.option, 'TypeError: options: "largest" is none of sorted, nan, indices');
+    assert.equal(refused.option, 'TypeError: options: "largest" is not one of sorted, nan, indices');
     assert.equal(refused.closed, 'Error: the engine is closed; load() gives another');
     assert.match(refused.nan, /^RangeError: row 0, column 1 is NaN/);
     assert.match(refused.lost, /^Error: gpu: the device was lost/);

@@ -23,7 +23,7 @@ test('invalid arguments are named', async () => {
     for (const [model, options, message] of [
         [[w], {}, /^model: expected an object/], [{ w: [1] }, {}, /^model: "w" is an Array/], [{ w: Float32Array.of(NaN) }, {}, /"w" has NaN/],
         [{ a: w, b: w.subarray(1) }, {}, /"a" and "b" overlap/], [{ w }, { id: -1 }, /^id:/], [{ w }, { share: 0 }, /^share:/],
-        [{ w }, { damping: 2 }, /damping: 2/], [{ w }, { joins: 1 }, /^joins:/], [{ w }, { listen: 'x' }, /"listen" is none of/],
+        [{ w }, { damping: 2 }, /damping: 2/], [{ w }, { joins: 1 }, /^joins:/], [{ w }, { listen: 'x' }, /"listen" is not one of/],
         [{ w }, { neighbours: 'tcp://127.0.0.1:1' }, /^neighbours: expected/], [{ w }, { neighbours: 'ws://127.0.0.1:1/?token=x' }, /use the option token/],
         [{ w }, { neighbours: 'ws://mesh.invalid:1', token: 'x' }, /needs wss/], [{ w }, { neighbours: 'wss://mesh.invalid:1' }, /and a token/],
     ]) await assert.rejects(Agent.create(model, options), { message });

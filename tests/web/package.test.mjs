@@ -84,25 +84,25 @@ test('wrong arguments are named, and the next call works', () => {
         [() => st.topk(undefined, 1), 'TypeError', /^x: .* got undefined/],
         [() => st.topk(x, 4), 'RangeError', /^k is 4/],
         [() => st.topk(x, -1), 'RangeError', /^k is -1/],
-        [() => st.topk(x, 1.5), 'RangeError', 'k: 1.5 is not a whole number'],
+        [() => st.topk(x, 1.5), 'RangeError', 'k: 1.5 is not an integer'],
         [() => st.topk(x, '1'), 'TypeError', 'k: expected a number, got "1"'],
-        [() => st.topk(x, 2 ** 40), 'RangeError', /^k: .* beyond 31 bits/],
+        [() => st.topk(x, 2 ** 40), 'RangeError', /^k: .* out of the 32-bit range/],
         [() => st.window(x, 2, 1), 'RangeError', /lo/],
         [() => st.topk({ data: x, shape: [2, 2] }, 1), 'RangeError', 'x.shape: 2 x 2 is 4 elements, and the array has 3'],
-        [() => st.topk({ data: x, dtype: 'f8' }, 1), 'TypeError', /^x.dtype: "f8" is none of f32, /],
+        [() => st.topk({ data: x, dtype: 'f8' }, 1), 'TypeError', /^x.dtype: "f8" is not one of f32, /],
         [() => st.topk({ data: x, dtype: 'f16' }, 1), 'TypeError', 'x.dtype: f16 must be stored in a Uint16Array, not in a Float32Array'],
-        [() => st.topk(x, 1, { nan: 'first' }), 'TypeError', /^nan: "first" is none of greatest, /],
+        [() => st.topk(x, 1, { nan: 'first' }), 'TypeError', /^nan: "first" is not one of greatest, /],
         [() => st.topk(x, 1, { nan: 'error' }), 'RangeError', /row 0, column 1 is NaN/],
         [() => st.topk(x, 1, { indices: Float32Array }), 'TypeError', 'indices: expected Int32Array or BigInt64Array, got Float32Array'],
-        [() => st.topk(x, 1, { largest: false }), 'TypeError', 'options: "largest" is none of sorted, nan, indices'],
-        [() => st.bottomk(x, 1, { descending: true }), 'TypeError', 'options: "descending" is none of sorted, nan, indices'],
-        [() => st.window(x, 0, 1, { Descending: true }), 'TypeError', 'options: "Descending" is none of sorted, nan, indices, descending'],
+        [() => st.topk(x, 1, { largest: false }), 'TypeError', 'options: "largest" is not one of sorted, nan, indices'],
+        [() => st.bottomk(x, 1, { descending: true }), 'TypeError', 'options: "descending" is not one of sorted, nan, indices'],
+        [() => st.window(x, 0, 1, { Descending: true }), 'TypeError', 'options: "Descending" is not one of sorted, nan, indices, descending'],
         [() => st.topk(x, 1, false), 'TypeError', 'options: expected { sorted, nan, indices }, got false'],
         [() => st.midk(x, 1, null), 'TypeError', 'options: expected { sorted, nan, indices }, got null'],
         [() => st.topk(x, 1, { sorted: 'no' }), 'TypeError', 'sorted: expected true or false, got "no"'],
-        [() => st.compact(x, 0, 1, { sorted: false }), 'TypeError', 'options: "sorted" is none of indices'],
-        [() => st.stream({ k: 1 }), 'TypeError', /^options: "k" is none of dtype, lo, hi, /],
-        [() => st.topk({ data: x, dims: [3, 1] }, 1), 'TypeError', 'x: "dims" is none of data, shape, dtype'],
+        [() => st.compact(x, 0, 1, { sorted: false }), 'TypeError', 'options: "sorted" is not one of indices'],
+        [() => st.stream({ k: 1 }), 'TypeError', /^options: "k" is not one of dtype, lo, hi, /],
+        [() => st.topk({ data: x, dims: [3, 1] }, 1), 'TypeError', 'x: "dims" is not one of data, shape, dtype'],
         [() => st.topk(gone, 1), 'TypeError', /^x: its memory is detached/],
         [() => st.compact(x, NaN, 1), 'RangeError', /^lower: is NaN/],
         [() => st.array('f32', -1), 'RangeError', /negative/],
@@ -114,8 +114,8 @@ test('wrong arguments are named, and the next call works', () => {
 });
 
 test('load() names an option that it does not have', async () => {
-    for (const [options, message] of [[{ thread: 2 }, 'options: "thread" is none of threads, wasm, gpu, table'], [null, /^options: .* got null$/],
-        [{ gpu: { adapter: 1 } }, 'gpu: "adapter" is none of device, wasm'], [{ gpu: null }, 'gpu: expected { device, wasm }, got null']]) {
+    for (const [options, message] of [[{ thread: 2 }, 'options: "thread" is not one of threads, wasm, gpu, table'], [null, /^options: .* got null$/],
+        [{ gpu: { adapter: 1 } }, 'gpu: "adapter" is not one of device, wasm'], [{ gpu: null }, 'gpu: expected { device, wasm }, got null']]) {
         await assert.rejects(load(options), { name: 'TypeError', message });
     }
     await load({ threads: undefined, gpu: false, more: undefined }); // as if they were not there

@@ -43,8 +43,8 @@ test('an empty ring renders as a transparent canvas', () => {
 
 test('what a picture refuses is named', () => {
     assert.ok(palettes().includes('aurora'));
-    assert.throws(() => new FractalCanvas(8, 32, 16, { palette: 'mud' }), { name: 'TypeError', message: /^palette: "mud" is none of grey, / });
-    assert.throws(() => new FractalCanvas(8, 32, 16, { colours: 'grey' }), { name: 'TypeError', message: 'options: "colours" is none of rows, cols, palette' });
+    assert.throws(() => new FractalCanvas(8, 32, 16, { palette: 'mud' }), { name: 'TypeError', message: /^palette: "mud" is not one of grey, / });
+    assert.throws(() => new FractalCanvas(8, 32, 16, { colours: 'grey' }), { name: 'TypeError', message: 'options: "colours" is not one of rows, cols, palette' });
     assert.throws(() => new FractalCanvas(0, 32, 16), { name: 'RangeError', message: /capacity/ });
     const fractal = new FractalCanvas(2, 4, 4);
     assert.throws(() => fractal.refresh(), /empty/);

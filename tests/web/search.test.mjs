@@ -59,12 +59,12 @@ test('Hamming distances of packed bits, with one thread and with two', async () 
 test('mistakes are named', async () => {
     const st = await load(), x = { data: new Float32Array(6), shape: [3, 2] }, index = await st.index(x), other = await st.index(x);
     await assert.rejects(st.index(x.data), /^TypeError: x: expected \{ data, shape/);
-    await assert.rejects(st.index(x, { metric: 'euclid' }), /^TypeError: metric: "euclid" is none of l2, dot, cosine/);
+    await assert.rejects(st.index(x, { metric: 'euclid' }), /^TypeError: metric: "euclid" is not one of l2, dot, cosine/);
     await assert.rejects(st.index(new Uint8Array(99)), /^TypeError: index: is not an index/);
     assert.throws(() => index.search(x.data, 1), /^RangeError: queries: have 6 columns, and the index has 2/);
     assert.throws(() => index.search(x, -1), /^RangeError: k: /);
     assert.throws(() => index.search(x, 1, { keep: async () => false }), /keep: returned a promise/);
-    assert.throws(() => index.search(x, 1, { keep: () => index.free() }), /index: it is freed/);
+    assert.throws(() => index.search(x, 1, { keep: () => index.free() }), /index: it has been freed/);
     st.close();
     assert.throws(() => other.search(x, 1), /the engine is closed/);
 });

@@ -32,7 +32,7 @@ test('what it cannot do is said in a line', async () => {
         assert.deepEqual(await run(copy, '0'), { status: 1, stdout: '', stderr: 'serve.mjs: build/web/site has no pages yet; sh tools/build_web.sh makes them\n' });
         await new Promise((resolve) => other.listen(0, '127.0.0.1', resolve));
         const { port } = other.address(), { status, stderr } = await run(program, String(port));
-        assert.deepEqual([status, stderr], [1, `serve.mjs: port ${port} is taken; node web/serve.mjs 0 takes one that is free\n`]);
+        assert.deepEqual([status, stderr], [1, `serve.mjs: port ${port} is taken; node web/serve.mjs 0 picks a free one\n`]);
     } finally {
         other.close();
         rmSync(folder, { recursive: true });

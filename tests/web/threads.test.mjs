@@ -35,7 +35,7 @@ function compare(call, words) {
 
 test('what is on, and why threads are not', async () => {
     assert.deepEqual(st.features.threads, { on: true, count: THREADS, reason: '' });
-    assert.deepEqual(alone.features.threads, { on: false, count: 1, reason: 'there is one unless load({ threads }) asks for more' });
+    assert.deepEqual(alone.features.threads, { on: false, count: 1, reason: 'one thread is the default; pass load({ threads }) for more' });
     for (const [options, reason] of [[{ threads: 2, table: '[]' }, /tables/], [{ threads: 2, wasm: new URL('./spiraltorch.wasm', address) }, /^wasm: /]]) {
         const { features: { threads } } = await load(options);
         assert.equal(threads.on, false);

@@ -35,7 +35,7 @@ if (typeof Float16Array === 'function') natural.set('Float16Array', { dtype: dty
 /** The dtype of a name. */
 export function dtypeOf(name, argument = 'dtype') {
     if (typeof name === 'string' && Object.hasOwn(dtypes, name)) return dtypes[name];
-    throw new TypeError(`${argument}: ${show(name)} is none of ${Object.keys(dtypes).join(', ')}`);
+    throw new TypeError(`${argument}: ${show(name)} is not one of ${Object.keys(dtypes).join(', ')}`);
 }
 
 /** A value in a message: short, whatever it is. */
@@ -49,7 +49,7 @@ export function show(value) {
 export function whole(value, argument) {
     if (typeof value !== 'number') throw new TypeError(`${argument}: expected a number, got ${show(value)}`);
     if (!Number.isInteger(value) || Math.abs(value) >= 2 ** 31) {
-        throw new RangeError(`${argument}: ${value} is ${Number.isInteger(value) ? 'beyond 31 bits' : 'not a whole number'}`);
+        throw new RangeError(`${argument}: ${value} is ${Number.isInteger(value) ? 'out of the 32-bit range' : 'not an integer'}`);
     }
     return value;
 }
@@ -60,7 +60,7 @@ export const atMost31Bits = (value) => (typeof value === 'number' ? Math.min(val
 /** One word of a list, by its position. */
 function word(value, words, argument) {
     const position = words.indexOf(value);
-    if (position < 0) throw new TypeError(`${argument}: ${show(value)} is none of ${words.join(', ')}`);
+    if (position < 0) throw new TypeError(`${argument}: ${show(value)} is not one of ${words.join(', ')}`);
     return position;
 }
 

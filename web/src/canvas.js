@@ -43,7 +43,7 @@ export class FractalCanvas {
     constructor(capacity, width, height, options) {
         const { rows = height, cols = width, palette = 'aurora' } = optionsOf(options, ['rows', 'cols', 'palette']);
         const { exports } = loaded(), colours = palettes().indexOf(palette);
-        if (colours < 0) throw new TypeError(`palette: ${show(palette)} is none of ${palettes().join(', ')}`);
+        if (colours < 0) throw new TypeError(`palette: ${show(palette)} is not one of ${palettes().join(', ')}`);
         for (const [name, value] of Object.entries({ capacity, width, height, rows, cols })) whole(value, name);
         this.#handle = exports.canvas_create(capacity, rows, cols, width, height, colours);
         if (this.#handle === 0) throw instance.failure();
@@ -52,7 +52,7 @@ export class FractalCanvas {
     }
 
     get #canvas() {
-        if (this.#handle === 0) throw new Error('canvas: it is freed');
+        if (this.#handle === 0) throw new Error('canvas: it has been freed');
         return this.#handle;
     }
 

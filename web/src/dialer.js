@@ -19,7 +19,7 @@ export function checkAddress(address, token) {
         throw new RangeError(`neighbours: the address of ${url.host} has credentials, a query or a fragment, which get logged; use the option token`);
     }
     const isLocal = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(url.hostname);
-    if (!isLocal && (url.protocol !== 'wss:' || !token)) throw new RangeError(`neighbours: ${url.host} is beyond this machine, so it needs wss:// and a token`);
+    if (!isLocal && (url.protocol !== 'wss:' || !token)) throw new RangeError(`neighbours: ${url.host} is not a loopback address, so it needs wss:// and a token`);
     return url.href;
 }
 

@@ -26,7 +26,7 @@ function signalOf(x, isComplex, { axes = -1, norm = 'backward' }) {
         throw new RangeError(
             `axes: expected distinct axes among the ${shape.length} that x has, got ${along.length ? show(String(axes)) : 'none'}`);
     }
-    if (!norms.includes(norm)) throw new TypeError(`norm: ${show(norm)} is none of ${norms.join(', ')}`);
+    if (!norms.includes(norm)) throw new TypeError(`norm: ${show(norm)} is not one of ${norms.join(', ')}`);
     return { data, dtype, shape, axes: along, norm: norms.indexOf(norm), inverse: false };
 }
 

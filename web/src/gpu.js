@@ -24,7 +24,7 @@ const isBuffer = (x) => typeof GPUBuffer === 'function' && x instanceof GPUBuffe
 export async function findAdapter() {
     if (!globalThis.navigator?.gpu) return { reason: 'this runtime has no WebGPU' };
     const adapter = await navigator.gpu.requestAdapter({ powerPreference: 'high-performance' }).catch(() => null);
-    return adapter ? { adapter, reason: '' } : { reason: 'the browser offers no GPU to this page' };
+    return adapter ? { adapter, reason: '' } : { reason: 'no GPU is available to this page' };
 }
 
 /** A device with what its kernels share. It may be lost at any time; then another takes its place. */
@@ -335,7 +335,7 @@ export class Gpu {
                 count * IndexType.BYTES_PER_ELEMENT);
             if (flags === 0) {
                 if (options.nan === 'error' && row !== 0xffffffff) {
-                    throw Object.assign(new RangeError(`row ${row}, column ${column} is NaN, and the rule is error`), { code: 'ST_E_NAN' });
+                    throw Object.assign(new RangeError(`row ${row}, column ${column} is NaN, and the NaN policy is error`), { code: 'ST_E_NAN' });
                 }
                 return { values: new input.Type(back, 0, count), indices: new IndexType(back, indicesAt, count) };
             }

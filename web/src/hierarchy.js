@@ -67,7 +67,7 @@ export class Hierarchy {
     }
 
     #used() {
-        if (this.#handle === 0) throw new Error('hierarchy: it is freed');
+        if (this.#handle === 0) throw new Error('hierarchy: it has been freed');
     }
 
     free() {

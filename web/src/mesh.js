@@ -242,21 +242,21 @@ export class Agent {
             if (peer.id !== undefined) instance.exports.agent_drop(this.#agent, peer.id);
             peer.id = undefined;
         } else if (start === 'no') {
-            peer.refusal = `refuses: ${textOf(frame.subarray(2, 300))}`;
+            peer.refusal = `rejected this agent: ${textOf(frame.subarray(2, 300))}`;
         } else if (start === 'id' && frame.length >= 10) {
             const id = new DataView(frame.buffer).getBigUint64(2, true);
             if (peer.id !== undefined) return;
             status = instance.exports.agent_connect(this.#agent, id);
             if (status === 0) Object.assign(peer, { id, silence: 0, refusal: '' });
         } else if (frame.length > largest + 1024) {
-            peer.refusal = `is refused: a message of ${frame.length} bytes is too large for this model`;
+            peer.refusal = `was rejected: a message of ${frame.length} bytes is too large for this model`;
         } else {
             const [place] = frame.length > largest ? instance.lay([frame.length]) : [address];
             instance.view(Uint8Array, place, frame.length).set(frame);
             status = instance.exports.agent_read(this.#agent, place, frame.length);
             if (status === 0) peer.silence = 0;
         }
-        if (status !== 0) peer.refusal = `is refused: ${instance.failure(status).message}`;
+        if (status !== 0) peer.refusal = `was rejected: ${instance.failure(status).message}`;
     }
 
     async #comeToRest(tolerance, deadline) {

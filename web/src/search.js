@@ -74,7 +74,7 @@ class Index {
         if (keep !== undefined && typeof keep !== 'function') throw new TypeError(`keep: expected a function of a row's number, got ${show(keep)}`);
         const kept = keep && this.#rowsKept(keep); // before all else: it may call the engine, or free this
         const input = vectorsOf(queries, 'queries'), context = this.#context(), width = Math.min(k, kept?.length ?? rows), count = input.rows * width;
-        if (this.#address === 0) throw new Error('index: it is freed');
+        if (this.#address === 0) throw new Error('index: it has been freed');
         if (input.cols !== cols && cols > 0) {
             throw new RangeError(`queries: have ${input.cols} columns, and the index has ${cols}; give several as { data, shape: [count, ${cols}] }`);
         }
@@ -135,7 +135,7 @@ export class Indexes {
     async make(x, options, engines) {
         const { metric } = optionsOf(options, ['metric']), isBuffer = Object.prototype.toString.call(x) === '[object ArrayBuffer]';
         const file = isBuffer ? new Uint8Array(x) : ArrayBuffer.isView(x) && arrayOf(x).dtype === dtypes.u8 ? x : undefined;
-        if (metric !== undefined && !metrics.includes(metric)) throw new TypeError(`metric: ${show(metric)} is none of ${metrics.join(', ')}`);
+        if (metric !== undefined && !metrics.includes(metric)) throw new TypeError(`metric: ${show(metric)} is not one of ${metrics.join(', ')}`);
         if (!file && !(x?.shape?.length >= 2)) throw new TypeError(`x: expected { data, shape: [rows, cols] }, or the bytes of a saved index, got ${show(x)}`);
         const given = file ? { data: file } : vectorsOf(x, 'x');
         if (given.cols === 0) throw new RangeError('x.shape: vectors have at least 1 column');

@@ -42,7 +42,7 @@ class EngineArray {
 
     /** The elements. Read this property again after every call, because memory growth detaches older views. */
     get data() {
-        if (this.#address === 0) throw new TypeError('array: it is freed');
+        if (this.#address === 0) throw new TypeError('array: it has been freed');
         if (this.#view === undefined || this.#view.buffer !== this.#instance.memory.buffer) {
             this.#view = this.#instance.view(dtypes[this.dtype].Type, this.#address, this.length);
         }
@@ -75,7 +75,7 @@ class Stream {
         const how = howOf(rest);
         for (const [name, value] of Object.entries({ lo, hi, length })) {
             if (typeof value !== 'number') throw new TypeError(`${name}: expected a number, got ${show(value)}`);
-            if (!Number.isSafeInteger(value)) throw new RangeError(`${name}: ${value} is not a whole number`);
+            if (!Number.isSafeInteger(value)) throw new RangeError(`${name}: ${value} is not an integer`);
         }
         this.#instance = instance;
         const { stream_open: open, stream_close: close } = instance.exports;

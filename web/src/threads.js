@@ -8,10 +8,10 @@ const INITIAL_PAGES = 64, MOST_PAGES = 65536, FEWEST_PAGES = 4096;
 /** Milliseconds that a worker may take to begin. */
 const PATIENCE = 30000;
 
-const ONE_WANTED = 'there is one unless load({ threads }) asks for more';
+const ONE_WANTED = 'one thread is the default; pass load({ threads }) for more';
 const NOT_ISOLATED = 'the page is not isolated: its server must send Cross-Origin-Opener-Policy: same-origin and Cross-Origin-Embedder-Policy: require-corp';
 /** Browsers say nothing of why. */
-const UNLOADED = 'worker.js is not there, comes without Cross-Origin-Embedder-Policy: require-corp (from another origin: Access-Control-Allow-Origin), or is forbidden by the page\'s worker-src';
+const UNLOADED = 'worker.js is missing, comes without Cross-Origin-Embedder-Policy: require-corp (from another origin: Access-Control-Allow-Origin), or is forbidden by the page\'s worker-src';
 
 const locateShared = () => locate('spiraltorch-threads.wasm', () => new URL('./spiraltorch-threads.wasm', import.meta.url));
 
