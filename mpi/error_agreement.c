@@ -27,7 +27,7 @@ static st_status name_nan(const st_mpi_call *call, int has_one) {
     if (row == lowest) column = call->nan_column;
     if (sent == ST_OK) sent = st_mpi_status(MPI_Allreduce(MPI_IN_PLACE, &column, 1, MPI_INT64_T, MPI_MIN, call->comm));
     if (sent != ST_OK) return sent;
-    return st_mpi_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the rule is error", (long long)lowest, (long long)column);
+    return st_mpi_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the NaN policy is error", (long long)lowest, (long long)column);
 }
 
 /* The least of these numbers over all processes says how they fare: a rank, and beyond all ranks that a NaN was met, or nothing. */

@@ -36,7 +36,7 @@ static st_status check_mpi(MPI_Comm comm) {
     if (started) MPI_Finalized(&ended);
     if (!started || ended)
         return st_mpi_fail(ST_E_STATE, "MPI is %s; call st_mpi_rank between MPI_Init and MPI_Finalize",
-                           ended ? "finalised" : "not initialised");
+                           ended ? "finalised" : "not initialized");
     if (comm == MPI_COMM_NULL) return st_mpi_fail(ST_E_ARGUMENT, "comm is MPI_COMM_NULL; this process is not in that communicator");
     MPI_Comm_test_inter(comm, &between);
     return between ? st_mpi_fail(ST_E_ARGUMENT, "comm is an intercommunicator; merge its groups with MPI_Intercomm_merge") : ST_OK;

@@ -140,7 +140,7 @@ static int take_file(settings *chosen) {
                                : is_of_transforms(chosen) ? "--kinds fft"
                                                           : NULL;
     if (file->path && option) {
-        return st_cli_usage("bench", "%s: does not go with a FILE, here '%s'; leave one of them out", option, file->path);
+        return st_cli_usage("bench", "%s: cannot be combined with a FILE, here '%s'; leave one of them out", option, file->path);
     }
     const int status = st_array_file_read("bench", "--dtypes", chosen->lists.dtypes, 1, file);
     if (status != ST_CLI_OK || !file->path) {
@@ -162,28 +162,30 @@ static int settle(settings *chosen) {
         return unfit;
     }
     if (chosen->with_given && !chosen->regret) {
-        return st_cli_usage("bench", "--with: goes with --regret alone; add --regret, or leave it out");
+        return st_cli_usage("bench", "--with: requires --regret; add it, or leave it out");
     }
     if (chosen->points_given && !chosen->regret) {
-        return st_cli_usage("bench", "--points: goes with --regret alone; add --regret, or leave it out");
+        return st_cli_usage("bench", "--points: requires --regret; add it, or leave it out");
     }
     if (chosen->points_given && (lists->shapes || lists->k)) {
-        return st_cli_usage("bench", "--points: draws shapes and k; leave out --shapes and -k");
+        return st_cli_usage("bench", "--points: picks random shapes and k; leave out --shapes and -k");
     }
     if (chosen->seed_given && !chosen->points_given) {
-        return st_cli_usage("bench", "--seed: draws points; add --points, or leave it out");
+        return st_cli_usage("bench", "--seed: requires --points; add it, or leave it out");
     }
     lists->seed = (uint64_t)chosen->seed;
     if (chosen->regret) {
         if (chosen->give_up_given) {
-            return st_cli_usage("bench", "--give-up: not with --regret, which leaves out what takes five times as long as the engine's plan; leave it out");
+            return st_cli_usage("bench", "--give-up: not with --regret, which drops candidates five times as slow as the engine's plan; leave it out");
         }
         chosen->give_up = 0;
         if (chosen->worker && *chosen->worker) {
             return st_cli_usage("bench", "--worker: not with --regret, which compares the library's own plans; leave it out");
         }
         if (chosen->rules) {
-            return st_cli_usage("bench", "--rules: not with --regret, which measures the rules that plans hear; set SPIRAL_HEUR_K to the text, or leave it out");
+            return st_cli_usage(
+                "bench",
+                "--rules: not with --regret, which measures the active rules; set SPIRAL_HEUR_K to the program's text, or leave it out");
         }
         if (chosen->against) {
             return st_cli_usage("bench", "--against: not with --regret, which compares every candidate; leave it out");
@@ -202,7 +204,7 @@ static int settle(settings *chosen) {
             return st_cli_usage("bench", "--shapes: missing; give rows x columns, such as --shapes 8x65536");
         }
         if (!lists->k) {
-            return st_cli_usage("bench", "-k: missing; give how many elements of each row are kept, such as -k 8,64");
+            return st_cli_usage("bench", "-k: missing; give the number of elements to select per row, such as -k 8,64");
         }
         lists->kinds = lists->kinds ? lists->kinds : "topk";
     }
@@ -247,7 +249,7 @@ static int run_matrix(st_bench_lab *lab, const st_bench_matrix *matrix, const se
         status = status != 0 ? status : printed;
     }
     if (status == 0 && rows.wrong > 0) {
-        status = st_cli_fail("bench", "wrong answers of the worker's peers: %lld; they are left out, and the results say where",
+        status = st_cli_fail("bench", "wrong results from the worker's baselines: %lld; they are excluded, and the notes name them",
                              (long long)rows.wrong);
     }
     st_bench_worker_stop(lab->worker); /* it holds the versions that were printed */

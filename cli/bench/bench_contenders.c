@@ -90,7 +90,7 @@ int st_bench_gather(const st_bench_lab *lab, const st_bench_case *point, const s
     lineup->list = calloc((size_t)candidates + (size_t)peers + (size_t)remotes + 4, sizeof *lineup->list);
     if (!lineup->list) {
         free(choices);
-        return failed(point, "not enough memory for the list of contenders");
+        return failed(point, "not enough memory for the list of implementations");
     }
     st_bench_contender *next = lineup->list;
     snprintf(next->name, sizeof next->name, "spiraltorch");
@@ -209,8 +209,8 @@ int st_bench_inspect(const st_bench_lab *lab, const st_bench_matrix *matrix, con
     }
     for (int32_t j = 0; against && j < against->count && j < 64 && !st_cli_interrupted(); j++) {
         if (!(met >> j & 1)) {
-            return st_cli_usage("bench", "--against: nothing named '%s' takes part in these cases; 'all' shows the names "
-                                "that do: peers are qsort and heap (topk and bottomk)%s, forced plans spiraltorch:FAMILY, and "
+            return st_cli_usage("bench", "--against: no implementation named '%s' applies to these cases; 'all' shows "
+                                "those that do: baselines are qsort and heap (topk and bottomk)%s, forced plans spiraltorch:FAMILY, and "
                                 "spiraltorch:apart (two threads or more, with k elements or a row for each)",
                                 against->names[j], lab->worker ? " and the worker's" : "; others, such as torch, need --worker");
         }

@@ -86,11 +86,11 @@ int st_bench_inspect_transforms(const st_bench_lab *lab, const st_bench_matrix *
             return st_cli_usage("bench", "--dtypes: FFTs support f32 and f64, not %s", st_dtype_name(point->dtype));
         }
         if (bytes > 9e18 || (lab->memory > 0 && bytes > (double)lab->memory)) {
-            return st_cli_usage("bench", "--shapes: transforms of %lldx%lld do not fit in memory; use fewer lines", (long long)point->rows,
+            return st_cli_usage("bench", "--shapes: transforms of %lldx%lld do not fit in memory; use fewer rows", (long long)point->rows,
                                 (long long)point->cols);
         }
         if (against->count > 0 && !open_fftw(point->dtype, point->threads, &found)) {
-            return st_cli_fail("bench", "--against: fftw is not found here for %s; install libfftw3, or leave it out",
+            return st_cli_fail("bench", "--against: fftw was not found for %s; install libfftw3, or leave it out",
                                st_dtype_name(point->dtype));
         }
     }
@@ -171,10 +171,10 @@ static int set_up(const st_bench_lab *lab, const st_bench_case *point, const cha
     run->output = aligned_alloc(64, rounded);
     run->right = aligned_alloc(64, rounded);
     if (!run->input || !run->output || !run->right) {
-        return st_cli_fail("bench", "not enough memory for %lldx%lld; use fewer lines", (long long)point->rows, (long long)point->cols);
+        return st_cli_fail("bench", "not enough memory for %lldx%lld; use fewer rows", (long long)point->rows, (long long)point->cols);
     }
     if (with_fftw && !make_fftw_plan(run)) {
-        return st_cli_fail("bench", "fftw: it has no plan for %lldx%lld; leave it out with --against none", (long long)point->rows,
+        return st_cli_fail("bench", "fftw: cannot plan %lldx%lld; leave it out with --against none", (long long)point->rows,
                            (long long)point->cols);
     }
     if (st_unit_normal(point->dtype, point->rows, 2 * point->cols, run->input) != ST_OK ||

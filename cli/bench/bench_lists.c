@@ -44,7 +44,7 @@ static int span(const st_list lists[AXES], int64_t total, int skip_large_k, st_b
                                             at[SHAPES].first,           at[SHAPES].second,
                                             at[KINDS].first == ST_FFT ? 0 : at[KS].first};
     }
-    return *count > 0 ? 0 : st_cli_usage("bench", "-k: every k is more than the columns of every shape; give a smaller one");
+    return *count > 0 ? 0 : st_cli_usage("bench", "-k: every k exceeds the number of columns of every shape; give a smaller one");
 }
 
 int st_bench_span(const st_bench_lists *lists, st_bench_case **cases, int64_t *count) {
@@ -115,7 +115,7 @@ int st_bench_read_against(const char *list, st_bench_against *against, const cha
     }
     for (int64_t i = 0; i < count; i++) {
         if (strcmp((*names)[i], "all") == 0 || strcmp((*names)[i], "none") == 0) {
-            return st_cli_usage("bench", "--against: '%s' stands alone; leave out the other names", (*names)[i]);
+            return st_cli_usage("bench", "--against: '%s' cannot be combined with other names", (*names)[i]);
         }
     }
     against->names = *names;

@@ -124,10 +124,10 @@ static void print_disturbed(const st_bench_rows *rows, FILE *file) {
         char name[160];
         st_bench_case_name(&rows->list[r].point, name, sizeof name);
         if (rows->list[r].spread > MOST_SPREAD) {
-            fprintf(file, "%s: the largest read limit is %.2f times the smallest: something else used the memory; measure "
-                          "it again\n", name, rows->list[r].spread);
+            fprintf(file, "%s: the slowest read_ns is %.2f times the fastest: the machine was busy; measure "
+                          "again\n", name, rows->list[r].spread);
         } else if (least < LEAST_RATIO) {
-            fprintf(file, "%s: a ratio of %.2f is faster than reading: something else used the memory; measure it again\n",
+            fprintf(file, "%s: a ratio of %.2f is faster than reading: the machine was busy; measure again\n",
                     name, least);
         }
     }
@@ -227,7 +227,7 @@ int st_bench_print_regret(const st_bench_regret *regret, const char *with) {
     free(all.cells);
     if (regret->count > 0) {
         const int terminal = isatty(STDOUT_FILENO);
-        printf(terminal ? "regret of %s over %lld points: geomean %.3f, p95 %.3f, worst %.3f, or %.3f with confidence\n"
+        printf(terminal ? "regret of %s over %lld points: geomean %.3f, p95 %.3f, worst %.3f, or at least %.3f at 95%% confidence\n"
                         : "regret\t%s\t%lld\t%.3f\t%.3f\t%.3f\t%.3f\n",
                with, (long long)regret->count, regret->geomean, regret->p95, regret->worst, regret->worst_bound);
         printf(terminal ? "noise (%s against itself, %lld points): geomean %.3f, p95 %.3f, worst %.3f\n"

@@ -213,7 +213,7 @@ static int heap_takes(int32_t kind) { return kind == ST_TOPK || kind == ST_BOTTO
 
 static const st_bench_peer peers[] = {
     {"qsort", "libc's qsort of packed (key, index) pairs", qsort_version, qsort_takes, qsort_scratch, qsort_rows},
-    {"heap", "a plain binary heap of k pairs; topk and bottomk alone", st_version, heap_takes, heap_scratch, heap_rows},
+    {"heap", "a plain binary heap of k pairs; topk and bottomk only", st_version, heap_takes, heap_scratch, heap_rows},
 };
 
 int32_t st_bench_peer_workers(const st_bench_case *point) {

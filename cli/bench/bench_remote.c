@@ -17,9 +17,9 @@ static int is(const st_bench_reply *reply, const char *word, int32_t fields) {
 /* "failed REASON" answers anything. */
 static int failed(st_bench_worker *worker, const st_bench_reply *reply) {
     if (is(reply, "failed", 2)) {
-        return st_bench_worker_fail(worker, "--worker: it says: %s", reply->fields[1]);
+        return st_bench_worker_fail(worker, "--worker: it reported: %s", reply->fields[1]);
     }
-    return st_bench_worker_nonsense(worker, "is not one that the protocol has");
+    return st_bench_worker_nonsense(worker, "is not part of the protocol");
 }
 
 static void copy(char *text, size_t capacity, const char *field) { snprintf(text, capacity, "%s", field); }
@@ -66,11 +66,11 @@ int st_bench_remote_meet(st_bench_worker *worker) {
         return st_bench_worker_nonsense(worker, "names another protocol");
     }
     if (reply.count > ST_BENCH_FIELDS) {
-        return st_bench_worker_nonsense(worker, "names more peers than the 22 that there is room for");
+        return st_bench_worker_nonsense(worker, "names more than 22 baselines, the limit");
     }
     for (int32_t i = 2; i < reply.count; i++) {
         if (!is_name(reply.fields[i]) || is_taken(roster, reply.fields[i])) {
-            return st_bench_worker_nonsense(worker, "names a peer that cannot be one");
+            return st_bench_worker_nonsense(worker, "names an invalid baseline");
         }
         copy(roster->peers[roster->count++].name, sizeof roster->peers[0].name, reply.fields[i]);
     }
@@ -156,14 +156,14 @@ int st_bench_remote_check(st_bench_worker *worker, const st_bench_remote *remote
         return failed(worker, &reply);
     }
     if (!st_options_number(reply.fields[1], 1, MOST_PICOSECONDS, &picoseconds)) {
-        return st_bench_worker_nonsense(worker, "has a time that cannot be");
+        return st_bench_worker_nonsense(worker, "has an invalid time");
     }
     if (!st_options_number(reply.fields[2], outputs, outputs, &values) ||
         !st_options_number(reply.fields[3], outputs, outputs, &indices)) {
-        return st_bench_worker_nonsense(worker, "tells of more or fewer results than were wanted");
+        return st_bench_worker_nonsense(worker, "has the wrong number of results");
     }
     if (!st_options_number(reply.fields[5], 1, 4096, &threads)) {
-        return st_bench_worker_nonsense(worker, "has a number of threads that cannot be");
+        return st_bench_worker_nonsense(worker, "has an invalid number of threads");
     }
     copy(finding->index_dtype, sizeof finding->index_dtype, reply.fields[4]);
     copy(finding->how, sizeof finding->how, reply.fields[6]);
@@ -186,7 +186,7 @@ int st_bench_remote_time(st_bench_worker *worker, const st_bench_remote *remote,
     }
     if (!st_options_number(reply.fields[1], 1, MOST_PICOSECONDS, &picoseconds) ||
         !st_options_number(reply.fields[2], 1, MOST_PICOSECONDS, &read_picoseconds)) {
-        return st_bench_worker_nonsense(worker, "has a time that cannot be");
+        return st_bench_worker_nonsense(worker, "has an invalid time");
     }
     *ns = (double)picoseconds / 1000;
     *read_ns = (double)read_picoseconds / 1000;

@@ -24,11 +24,11 @@ static int block_is_right(const st_bench_case *point, const st_bench_arrays *exp
         if (index < 0 || index >= point->cols) {
             wrong = "is outside of the row";
         } else if (seen[index / 64] >> (index % 64) & 1) {
-            wrong = "is there twice";
+            wrong = "occurs twice";
         } else if (memcmp(values + (size_t)i * size, input + (size_t)index * size, size) != 0) {
-            wrong = "is not where the value beside it comes from";
+            wrong = "does not point to the returned value";
         } else if (given[i] != wanted[i]) {
-            wrong = "has a value that does not belong in this place";
+            wrong = "has a value that does not belong at this position";
         }
         if (wrong) {
             snprintf(why, capacity, "at row %lld, position %lld: index %lld %s", (long long)row, (long long)(from + i),
@@ -44,7 +44,7 @@ int st_bench_is_right(const st_bench_case *point, const st_bench_arrays *expecte
                       size_t capacity) {
     uint64_t *seen = calloc((size_t)(point->cols / 64) + 1, sizeof *seen);
     if (!seen) {
-        snprintf(why, capacity, "not enough memory to look at it");
+        snprintf(why, capacity, "not enough memory to verify it");
         return 0;
     }
     int right = 1;
@@ -99,7 +99,7 @@ int st_bench_is_answer(const st_bench_case *point, const st_bench_arrays *found,
             if (here.index < 0 || here.index >= point->cols) {
                 wrong = "is outside of the row";
             } else if (memcmp(values + i * size, row + here.index * size, (size_t)size) != 0) {
-                wrong = "is not where the value beside it comes from";
+                wrong = "does not point to the returned value";
             } else {
                 st_bench_keys(point->dtype, point->kind == ST_TOPK, values + i * size, 1, &here.key);
                 wrong = i > 0 && !is_before(last, here) ? "does not come after the one before it" : NULL;

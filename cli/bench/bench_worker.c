@@ -158,8 +158,8 @@ int st_bench_worker_fail(st_bench_worker *worker, const char *format, ...) {
 }
 
 int st_bench_worker_nonsense(st_bench_worker *worker, const char *what) {
-    return st_bench_worker_fail(worker, "--worker: its answer to '%s' %s; this is no worker of this version: %s", worker->asked,
-                                what, worker->command);
+    return st_bench_worker_fail(worker, "--worker: its answer to '%s' %s; the worker is not compatible with this version: %s",
+                                worker->asked, what, worker->command);
 }
 
 /* It closed its output: how it ended tells more than that. */
@@ -170,10 +170,10 @@ static int gone(st_bench_worker *worker) {
     }
     char end[64] = "closed its output";
     if (has_ended(worker, &how)) {
-        snprintf(end, sizeof end, how.si_code == CLD_EXITED ? "ended with exit status %d" : "was ended by signal %d",
+        snprintf(end, sizeof end, how.si_code == CLD_EXITED ? "ended with exit status %d" : "was killed by signal %d",
                  how.si_status);
     }
-    return st_bench_worker_fail(worker, "--worker: it %s when it was asked '%s'; run it by itself to see why: %s", end,
+    return st_bench_worker_fail(worker, "--worker: it %s during the request '%s'; run it by itself to see why: %s", end,
                                 worker->asked, worker->command);
 }
 
@@ -202,7 +202,7 @@ static int listen_for(st_bench_worker *worker) {
     const double until = st_cli_now() + 1e9 * (double)worker->seconds;
     while (!take_line(worker)) {
         if (worker->held == sizeof worker->heard) {
-            return st_bench_worker_nonsense(worker, "is a line without an end");
+            return st_bench_worker_nonsense(worker, "is an unterminated line");
         }
         struct pollfd pipe = {.fd = worker->from, .events = POLLIN};
         const int ready = poll(&pipe, 1, SLICE_MS); /* in slices: a signal may come just before */
@@ -212,7 +212,7 @@ static int listen_for(st_bench_worker *worker) {
         }
         if (ready <= 0) {
             if (ready == 0 && st_cli_now() > until) {
-                return st_bench_worker_fail(worker, "--worker: no answer to '%s' within %lld seconds; give it more with "
+                return st_bench_worker_fail(worker, "--worker: no answer to '%s' within %lld seconds; raise "
                                                     "--worker-timeout, or run it by itself to see why: %s",
                                             worker->asked, (long long)worker->seconds, worker->command);
             }
@@ -251,14 +251,14 @@ int st_bench_worker_ask(st_bench_worker *worker, st_bench_reply *reply, const ch
     const int written = vsnprintf(line, sizeof line - 1, format, arguments);
     va_end(arguments);
     if (worker->broken || written < 0 || (size_t)written >= sizeof line - 1) {
-        return st_bench_worker_fail(worker, "--worker: it cannot be asked any more");
+        return st_bench_worker_fail(worker, "--worker: it no longer accepts requests");
     }
     const size_t bytes = (size_t)written + 1;
     for (size_t i = 0; i < bytes; i++) {
         worker->asked[i] = line[i] == '\t' ? ' ' : line[i];
     }
     if (worker->held > 0) {
-        return st_bench_worker_nonsense(worker, "came before it was asked");
+        return st_bench_worker_nonsense(worker, "arrived before the request");
     }
     line[bytes - 1] = '\n';
     /* A line is shorter than what a pipe takes at once, and the worker reads each before it answers: no short writes. */

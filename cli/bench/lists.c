@@ -11,7 +11,7 @@ enum { MOST_THREADS = 4096 };
 
 static int read_number(const char *command, const char *option, const char *text, int64_t high, st_list_entry *found) {
     if (!st_options_number(text, 1, high, &found->first)) {
-        return st_cli_usage(command, "%s: '%s' is not a whole number from 1 to %lld", option, text, (long long)high);
+        return st_cli_usage(command, "%s: '%s' is not an integer from 1 to %lld", option, text, (long long)high);
     }
     return ST_CLI_OK;
 }
@@ -39,7 +39,7 @@ static int read_kind(const char *command, const char *option, const char *text, 
         }
     }
     if (strcmp(text, st_kind_name(ST_FFT)) == 0) {
-        return st_cli_usage(command, "%s: fft stands alone here; leave out the other kinds", option);
+        return st_cli_usage(command, "%s: fft cannot be combined with other kinds", option);
     }
     return st_cli_usage(command, "%s: '%s' is not one of topk, midk, bottomk%s", option, text, is_tuned ? ", fft, matmul" : "");
 }

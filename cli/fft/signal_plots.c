@@ -88,7 +88,7 @@ static int choose_frequencies(const st_signal_plot *plot, double step, double hi
     name_frequencies(plot->signal, title);
     if (range->text == NULL && !range->is_log && highest > 0 && zoomed < 0.6 * nyquist) {
         axis->high = zoomed;
-        snprintf(title + strlen(title), TEXT, "; --range all goes on to %.6g", nyquist);
+        snprintf(title + strlen(title), TEXT, "; --range all extends to %.6g", nyquist);
     }
     if (range->text == NULL || strcmp(range->text, "all") == 0 || axis->high - axis->low >= 2 * step) return ST_CLI_OK;
     return st_cli_usage(plot->signal->command, "--range: %s has too few of the frequencies, which go from 0 to %.6g in steps of %.6g",

@@ -141,7 +141,7 @@ int st_input_copy_pipe(const st_input *input) {
     if (st_cli_interrupted()) {
         return ST_CLI_INTERRUPTED;
     }
-    return failed ? st_cli_fail(input->options.command, "standard input: cannot be kept in a file in TMPDIR, to be read again: %s",
+    return failed ? st_cli_fail(input->options.command, "standard input: cannot be stored in TMPDIR for another pass: %s",
                                 strerror(cause))
                   : ST_CLI_OK;
 }
@@ -194,19 +194,19 @@ static int check_array(const st_input *input, int is_raw) {
     const st_input_options *options = &input->options;
     const char *what = is_raw ? "raw binary" : "a .npy file";
     if (st_input_has_files(options)) {
-        return st_cli_usage(options->command, "'%s': one INPUT too many, after '%s', which is %s; several are read as one where they are text",
+        return st_cli_usage(options->command, "'%s': one INPUT too many, after '%s', which is %s; only text files can be read as one table",
                             options->paths[1], options->paths[0], what);
     }
     if (options->text_given) {
-        return st_cli_usage(options->command, "--%s: speaks of text, but %s is %s; leave it out", options->text_given, input->name,
+        return st_cli_usage(options->command, "--%s: applies to text, but %s is %s; leave it out", options->text_given, input->name,
                             what);
     }
     if (is_raw && !options->dtype) {
         return st_cli_usage(options->command,
-                            "--dtype: raw binary does not say what its elements are; add --dtype f32 or another");
+                            "--dtype: is required for raw binary; add one, such as --dtype f32");
     }
     if (is_raw && !options->cols) {
-        return st_cli_usage(options->command, "--cols: raw binary does not say where its rows end; add --cols N");
+        return st_cli_usage(options->command, "--cols: is required for raw binary; add --cols N");
     }
     if (!is_raw && options->cols) {
         return st_cli_usage(options->command, "--cols: %s is a .npy file, which has its own shape; leave --cols out",
@@ -226,7 +226,7 @@ static int open_found(st_input *input, int seen) {
     int format = options->format;
     if (seen == ST_SEEN_WAV && options->takes_wav) {
         input->is_wav = 1;
-        return options->text_given ? st_cli_usage(options->command, "--%s: speaks of text, but %s is a .wav file; leave it out",
+        return options->text_given ? st_cli_usage(options->command, "--%s: applies to text, but %s is a .wav file; leave it out",
                                                   options->text_given, input->name)
                                    : ST_CLI_OK;
     }

@@ -230,7 +230,7 @@ static int print_json(st_sink *sink) {
         return ST_CLI_INTERRUPTED;
     }
     if (failed) {
-        return st_cli_fail(sink->options.command, "reading back what was kept of the results: %s", strerror(errno));
+        return st_cli_fail(sink->options.command, "reading the buffered results: %s", strerror(errno));
     }
     putchar('\n');
     if (ferror(stdout)) {

@@ -27,7 +27,7 @@ int st_wav_begins(const void *bytes, size_t count) {
 }
 
 static const char *read_format(const unsigned char *chunk, uint64_t size, st_wav *wav) {
-    if (size < 16) return "its header is cut short";
+    if (size < 16) return "its header is truncated";
     uint64_t format = number_at(wav, chunk, 2);
     const int is_extensible = format == EXTENSIBLE && size >= 28;
     if (is_extensible) format = number_at(wav, chunk + 24, 4);
@@ -133,7 +133,7 @@ const char *st_wav_parse(const unsigned char *bytes, size_t count, st_wav *wav) 
             at += 8;
             continue;
         }
-        if (size > left) return "its header is cut short";
+        if (size > left) return "its header is truncated";
         if (memcmp(name, "ds64", 4) == 0 && size >= 16) long_size = number_at(wav, chunk + 8, 8);
         const char *const trouble = memcmp(name, "fmt ", 4) == 0 ? read_format(chunk, size, wav) : NULL;
         if (trouble != NULL) return trouble;

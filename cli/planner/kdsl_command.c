@@ -174,7 +174,7 @@ static int check(int argc, char **argv) {
         fflush(stdout); /* warnings come behind it */
         st_kdsl_warn(name, &text, program);
         if (cost.factor > 1) {
-            fprintf(stderr, "spiraltorch %s: %s:%d: makes this plan %.1f times as slow as expected of the fallback\n", name,
+            fprintf(stderr, "spiraltorch %s: %s:%d: makes this plan %.1f times as slow as the default, by estimate\n", name,
                     text.name, (int)cost.line, cost.factor);
         }
         status = ST_CLI_OK;

@@ -22,7 +22,7 @@ int st_cost_check(const char *command, const st_cost_wish *want) {
                             (long long)want->cols);
     }
     if (want->caps && want->device) {
-        return st_cli_usage(command, "--caps: describes hardware, and --device names one that is here; leave one of them out");
+        return st_cli_usage(command, "--caps: describes a device, and --device selects an actual one; leave one of them out");
     }
     if (want->dtype && !st_dtype_from_name(want->dtype)) {
         return st_cli_usage(command, "--dtype: '%s' is not one of f32, f64, f16, bf16, i8, u8, i16, u16, i32, u32, i64, u64", want->dtype);

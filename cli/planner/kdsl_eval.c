@@ -149,14 +149,14 @@ static int check(const wish *want) {
                             missing);
     }
     if (is_fft && want->has_k) {
-        return st_cli_usage(name, "-k: a transform selects nothing; leave it out");
+        return st_cli_usage(name, "-k: an FFT has no k; leave it out");
     }
     if (want->k > want->cols && ST_TOPK + want->kind != ST_MATMUL) {
         return st_cli_usage(name, "-k: %lld is more than --cols %lld; give at most %lld", (long long)want->k,
                             (long long)want->cols, (long long)want->cols);
     }
     if (want->caps && want->device) {
-        return st_cli_usage(name, "--caps: describes hardware, and --device names one that is here; leave one of them "
+        return st_cli_usage(name, "--caps: describes a device, and --device selects an actual one; leave one of them "
                                   "out");
     }
     return ST_CLI_OK;

@@ -53,12 +53,12 @@ static void print_report(const char *file, const struct outcome *outcome) {
         if (rule->kept != NULL) fprintf(stderr, "%s:%d: kept: %s\n", file, rule->line, rule->kept);
         if (rule->kept == NULL && fit->improved) fprintf(stderr, "%s:%d: weight %g -> %g\n", file, rule->line, rule->before, rule->after);
     }
-    fprintf(stderr, "regret (time of the plan / best time) on %lld held-out findings, after fitting on %lld:\n", (long long)fit->held_out,
+    fprintf(stderr, "regret (time of the plan / best time) on %lld held-out results, after fitting on %lld:\n", (long long)fit->held_out,
             (long long)fit->training);
     print_regret("before", &fit->before);
     print_regret("after", &fit->after);
     print_regret("no rules", &fit->without_rules);
-    if (fit->before.unmeasured + fit->after.unmeasured > 0) fprintf(stderr, "an unmeasured plan is charged the time of the worst rival\n");
+    if (fit->before.unmeasured + fit->after.unmeasured > 0) fprintf(stderr, "an unmeasured plan is charged the slowest measured time\n");
     if (!fit->improved) fprintf(stderr, "no better weights were found, so the program is unchanged\n");
 }
 

@@ -77,7 +77,7 @@ static int print_line(st_context *context, const st_rank_request *request, const
            plan.source >= 0 && plan.source < 5 ? sources[plan.source] : "elsewhere");
     fflush(stdout); /* the warning comes behind it */
     if (cost.factor > 1) {
-        fprintf(stderr, "spiraltorch plan: %s:%d makes this plan %.1f times as slow as expected of the fallback\n", cost.rules,
+        fprintf(stderr, "spiraltorch plan: %s:%d makes this plan %.1f times as slow as the default, by estimate\n", cost.rules,
                 (int)cost.line, cost.factor);
     }
     return ST_CLI_OK;
@@ -157,18 +157,18 @@ typedef struct wish {
 static int check(const wish *want) {
     if (want->caps && want->device) {
         return st_cli_usage("plan",
-                            "--caps: describes hardware, and --device names one that is here; leave one of them out");
+                            "--caps: describes a device, and --device selects an actual one; leave one of them out");
     }
     if (want->identity) { /* a device has one, whatever the request */
         return want->explain || want->json || want->candidates || want->wgsl
-                   ? st_cli_usage("plan", "--identity: prints one line alone; leave out --explain, --json, --candidates and --wgsl")
+                   ? st_cli_usage("plan", "--identity: prints only the identity; leave out --explain, --json, --candidates and --wgsl")
                    : ST_CLI_OK;
     }
     if (want->candidates && want->explain) {
         return st_cli_usage("plan", "--candidates: lists kernels in place of a plan; leave out --explain");
     }
     if (want->wgsl && (want->explain || want->json || want->candidates)) {
-        return st_cli_usage("plan", "--wgsl: prints shaders alone; leave out --explain, --json and --candidates");
+        return st_cli_usage("plan", "--wgsl: prints only shaders; leave out --explain, --json and --candidates");
     }
     const char *missing = !want->has_kind ? "--kind" : !want->has_rows ? "--rows" : !want->has_cols ? "--cols" : NULL;
     int is_window = want->has_kind && ST_TOPK + want->kind == ST_WINDOW;
@@ -184,20 +184,20 @@ static int check(const wish *want) {
                             missing);
     }
     if (!is_window && (want->has_lo || want->has_hi || want->descending)) {
-        return st_cli_usage("plan", "--%s: is for --kind window alone; leave it out",
+        return st_cli_usage("plan", "--%s: requires --kind window; leave it out",
                             want->has_lo   ? "lo"
                             : want->has_hi ? "hi"
                                            : "descending");
     }
     if (want->has_batch && !is_matmul) {
-        return st_cli_usage("plan", "--batch: is for --kind matmul alone; leave it out");
+        return st_cli_usage("plan", "--batch: requires --kind matmul; leave it out");
     }
     if (is_matmul && (want->wgsl || want->unsorted || want->nan_rule)) {
-        return st_cli_usage("plan", "--%s: does not go with --kind matmul; leave it out",
+        return st_cli_usage("plan", "--%s: cannot be combined with --kind matmul; leave it out",
                             want->wgsl ? "wgsl" : want->unsorted ? "unsorted" : "nan");
     }
     if (is_fft && want->has_k) {
-        return st_cli_usage("plan", "-k: a transform selects nothing; leave it out");
+        return st_cli_usage("plan", "-k: an FFT has no k; leave it out");
     }
     if (is_window && want->has_k) {
         return st_cli_usage("plan", "-k: a window is given by --lo and --hi; leave -k out");
@@ -207,7 +207,7 @@ static int check(const wish *want) {
                             (long long)want->cols, (long long)want->cols);
     }
     if (is_window && (want->lo > want->hi || want->hi > want->cols)) {
-        return st_cli_usage("plan", "--hi: %lld does not lie between --lo %lld and --cols %lld", (long long)want->hi,
+        return st_cli_usage("plan", "--hi: %lld is not between --lo %lld and --cols %lld", (long long)want->hi,
                             (long long)want->lo, (long long)want->cols);
     }
     return ST_CLI_OK;
@@ -216,7 +216,7 @@ static int check(const wish *want) {
 /* Takes the shape and dtype from FILE, if there is one. */
 static int take_file(st_array_file *file, wish *want) {
     if (file->path && (want->has_rows || want->has_cols || want->identity)) {
-        return st_cli_usage("plan", "--%s: does not go with a FILE; leave one of them out",
+        return st_cli_usage("plan", "--%s: cannot be combined with a FILE; leave one of them out",
                             want->has_rows ? "rows" : want->has_cols ? "cols" : "identity");
     }
     const int status = st_array_file_read("plan", "--dtype", want->dtype, 0, file);

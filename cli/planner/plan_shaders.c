@@ -74,7 +74,7 @@ int st_plan_shaders_print(const st_plan *plan) {
     st_dispatches *dispatches = NULL;
     if (plan->caps.backend == ST_BACKEND_CPU || plan->caps.backend == ST_BACKEND_CALLER)
         return st_cli_usage("plan",
-                            "--wgsl: the plan is for %s, which has no shaders; name a GPU by --device, or one that is not here by "
+                            "--wgsl: the plan is for %s, which has no shaders; select a GPU with --device, or describe one with "
                             "--caps wgpu:32,sg,256",
                             plan->device);
     st_status status = make(plan, &dispatches);

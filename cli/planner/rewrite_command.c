@@ -195,9 +195,9 @@ static void show_time(void *user, const st_shared_time *time) {
     }
     printf("%s\n    with %s: ", where_text(&time->where, where), choice_text(&time->choice, &nothing, choice));
     if (time->runs == 0)
-        printf("no time is known");
+        printf("no timing");
     else
-        printf("%.3g ns an element in %lld run%s", time->element_ns, (long long)time->runs, time->runs == 1 ? "" : "s");
+        printf("%.3g ns per element in %lld run%s", time->element_ns, (long long)time->runs, time->runs == 1 ? "" : "s");
     if (time->weight > 0) printf("; a hint of weight %.3f", time->weight);
     printf("\n");
 }
@@ -283,9 +283,9 @@ static int show(const wish *want) {
         return st_json_finish(&json) == ST_OK ? ST_CLI_OK : st_sink_stdout_failed();
     }
     if (to.shown == 0)
-        printf(want->history ? "the log has no events\n" : "no trials so far; programs that run with ST_SELF_REWRITE=1 make some\n");
+        printf(want->history ? "the log has no events\n" : "no trials so far; run a program with ST_SELF_REWRITE=1 to collect some\n");
     if (broken > 0)
-        fprintf(stderr, "spiraltorch rewrite: %lld line%s of the log %s not a pair of runs, and left out\n", (long long)broken,
+        fprintf(stderr, "spiraltorch rewrite: %lld line%s of the log %s not a valid trial, and ignored\n", (long long)broken,
                 broken == 1 ? "" : "s", broken == 1 ? "is" : "are");
     return ST_CLI_OK;
 }

@@ -21,7 +21,7 @@ typedef struct wish {
 
 static int check(const wish *want) {
     if (want->installed && want->removes) {
-        return st_cli_usage("table", "--installed shows the table that --remove takes away; give one of them");
+        return st_cli_usage("table", "--installed cannot be combined with --remove; give one of them");
     }
     const char *alone = want->installed ? "--installed" : want->removes ? "--remove" : NULL;
     const char *others = want->files[0]                  ? "FILE"
@@ -37,10 +37,10 @@ static int check(const wish *want) {
         return st_cli_usage("table", "FILE: missing; give a table such as tuner.json, or --installed");
     }
     if (want->files[1] && !want->merges) {
-        return st_cli_usage("table", "'%s': a second table; add --merge to make one of them", want->files[1]);
+        return st_cli_usage("table", "'%s': a second table; add --merge to combine them", want->files[1]);
     }
     if (want->trust && !want->install) {
-        return st_cli_usage("table", "--trust: says how to install; add --install");
+        return st_cli_usage("table", "--trust: requires --install");
     }
     if (want->name && !want->header) {
         return st_cli_usage("table", "--name: is the prefix of a header's names; add --header");
@@ -106,14 +106,14 @@ static int remove_installed(const char *path, int32_t json) {
         putchar('\n');
         (void)st_json_finish(&writer);
     } else {
-        printf(there ? "removed %s\n" : "no table is installed; %s is where one would be\n", path);
+        printf(there ? "removed %s\n" : "no table is installed; %s does not exist\n", path);
     }
     return ST_CLI_OK;
 }
 
 static int none_installed(const char *path, int32_t json) {
     if (!json) {
-        printf("no table is installed; %s is where one would be\n", path);
+        printf("no table is installed; %s does not exist\n", path);
         return ST_CLI_OK;
     }
     st_json_writer writer;

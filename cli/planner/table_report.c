@@ -93,14 +93,14 @@ static void print_summary(const look *report, const char *file) {
     char unknown[32];
     int64_t unknown_count = st_table_unknown(report->table, unknown);
     if (unknown_count) {
-        printf("  %-10s%lld not known here, the first is \"%s\"\n", "fields", (long long)unknown_count, unknown);
+        printf("  %-10s%lld unknown; the first is \"%s\"\n", "fields", (long long)unknown_count, unknown);
     }
 }
 
 static void print_device(const st_table_finding *finding) {
     int counts = finding->standing == ST_STANDING_MEASURED || finding->standing == ST_STANDING_TRUSTED;
     printf("  %-10s%d %s %s", finding->id[0] ? finding->id : "-", (int)finding->entries, finding->entries == 1 ? "entry" : "entries",
-           counts ? "count" : finding->entries == 1 ? "is a hint alone" : "are hints alone");
+           counts ? "count" : finding->entries == 1 ? "is only a hint" : "are only hints");
     printf(": %s", finding->why);
     putchar('\n');
 }
@@ -113,7 +113,7 @@ static void print_area(const st_table_finding *finding) {
     printf("rows %lld: columns %lld to %lld, k %lld to %lld", (long long)finding->rows, (long long)finding->cols_min,
            (long long)finding->cols_max, (long long)finding->k_min, (long long)finding->k_max);
     if (finding->what == ST_FINDING_OVERLAP) {
-        printf(": entries %d and %d, of which %d holds", (int)finding->entry, (int)finding->other, (int)finding->other);
+        printf(": entries %d and %d, of which %d takes precedence", (int)finding->entry, (int)finding->other, (int)finding->other);
     }
     putchar('\n');
 }
@@ -126,7 +126,7 @@ static void print_sort(const look *report, int32_t what, const char *name, const
     if (count) {
         puts(head);
     } else {
-        printf("%s: none%s\n", name, report->count > report->held ? " among those told of here" : "");
+        printf("%s: none%s\n", name, report->count > report->held ? " among those listed" : "");
     }
     int64_t shown = 0;
     for (int64_t i = 0; i < report->held && shown < MOST_SHOWN; i++) {
@@ -150,11 +150,11 @@ static void print_text(const look *report, const st_table_done *done) {
     print_summary(report, done->file);
     if (st_table_count(report->table)) {
         print_sort(report, ST_FINDING_DEVICE, "devices", "devices");
-        print_sort(report, ST_FINDING_GAP, "gaps", "gaps: no entry is for");
-        print_sort(report, ST_FINDING_OVERLAP, "overlaps", "overlaps: two entries are for");
+        print_sort(report, ST_FINDING_GAP, "gaps", "gaps: no entry covers");
+        print_sort(report, ST_FINDING_OVERLAP, "overlaps", "overlaps: two entries cover");
     }
     if (report->count > report->held) {
-        printf("findings: %lld, of which the first %lld are told of here\n", (long long)report->count,
+        printf("findings: %lld, of which the first %lld are listed\n", (long long)report->count,
                (long long)report->held);
     }
     if (done->written) {

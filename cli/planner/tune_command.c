@@ -279,9 +279,9 @@ static int report(const survey_run *run, const summary *found) {
     if (file->path) {
         printf("tuned on %s in %.1f s, and wrote %s\n", file->path, found->seconds, run->chosen->out);
     } else {
-        printf("%s: %lld entries from %lld cells, measured in %.0f s\n", run->chosen->out, (long long)found->entries,
+        printf("%s: %lld entries from %lld grid points, measured in %.0f s\n", run->chosen->out, (long long)found->entries,
                (long long)found->cells, found->seconds);
-        printf("another plan than the fallback was faster in %lld cells; over all cells that is a factor of %.3f\n",
+        printf("a plan beat the default at %lld grid points; the geometric mean speedup over all points is %.3f\n",
                (long long)found->changed, exp(found->gain));
     }
     if (file->is_moved) {
@@ -289,8 +289,8 @@ static int report(const survey_run *run, const summary *found) {
     }
     if (run->is_installed) {
         const long long entries = run->installed.entries, cells = run->installed.findings;
-        printf("installed: contexts that are made from now on choose by %lld %s, made from the %lld %s of all runs here\n", entries,
-               entries == 1 ? "entry" : "entries", cells, cells == 1 ? "cell" : "cells");
+        printf("installed: new contexts use %lld %s, built from the %lld %s of all runs on this machine\n", entries,
+               entries == 1 ? "entry" : "entries", cells, cells == 1 ? "grid point" : "grid points");
     }
     if (file->path) {
         printf("%s applies to all data of this shape and nearby shapes, not only to %s\n",
@@ -302,16 +302,16 @@ static int report(const survey_run *run, const summary *found) {
     if (run->overruled > 0) {
         char name[160];
         name_cell(&run->overruled_first, name);
-        printf("rules decide otherwise for %lld of these %lld cells, such as %s; spiraltorch plan --explain names them\n",
+        printf("rules override the table at %lld of these %lld grid points, such as %s; spiraltorch plan --explain names them\n",
                (long long)run->overruled, (long long)found->cells, name);
     }
     if (run->installed.left_out > 0) {
-        printf("%lld entries of the table before are left out: they were more than a table holds\n", (long long)run->installed.left_out);
+        printf("%lld entries of the previous table were dropped, because the table is full\n", (long long)run->installed.left_out);
     }
     if (found->cells < found->coarse) {
-        printf("the budget ended before the coarse grid of %lld cells was through; --resume goes on\n", (long long)found->coarse);
+        printf("the budget ended before the coarse grid of %lld points was complete; continue with --resume\n", (long long)found->coarse);
     } else if (!run->finished) {
-        printf("a finer grid is possible; --resume goes on\n");
+        printf("a finer grid is possible; continue with --resume\n");
     }
     return st_tune_gains_print(&run->gains, found->cells);
 }
@@ -366,7 +366,7 @@ static int conclude(survey_run *run, int status) {
     const int kept = keep(run);
     if (status != 0 || kept != 0) {
         if (status == ST_CLI_INTERRUPTED && kept == 0 && !run->chosen->file.path) {
-            fprintf(stderr, "spiraltorch tune: %lld cells are kept in %s; go on with --resume\n", (long long)found.cells, run->state);
+            fprintf(stderr, "spiraltorch tune: %lld points are saved in %s; continue with --resume\n", (long long)found.cells, run->state);
         }
         return status != 0 ? status : kept;
     }
@@ -387,7 +387,7 @@ static int conclude(survey_run *run, int status) {
     const int reported = report(run, &found);
     status = status != 0 ? status : reported;
     if (status == 0 && st_tuner_wrong(run->tuner) > 0) {
-        status = st_cli_fail("tune", "wrong answers of candidates: %lld; they are named above; none is in the table, which is not installed",
+        status = st_cli_fail("tune", "wrong results from candidates: %lld, named above; they are excluded, and the table was not installed",
                              (long long)st_tuner_wrong(run->tuner));
     }
     return status;
@@ -476,7 +476,7 @@ static int open_survey(survey_run *run, const plan_lists *lists) {
         return 0;
     }
     if (access(run->state, F_OK) != 0 && errno == ENOENT) {
-        return st_cli_fail("tune", "--resume: there is no %s to go on from; leave --resume out", run->state);
+        return st_cli_fail("tune", "--resume: %s does not exist; leave --resume out", run->state);
     }
     char signature[sizeof finished_mark + sizeof run->signature];
     int64_t coarse;
@@ -499,7 +499,7 @@ static int reads_tables(void) {
 
 static int check_install(int32_t replace) {
     const st_status status = reads_tables() ? st_survey_check_install(NULL, NULL, replace) : ST_E_UNSUPPORTED;
-    const char *way_out = status == ST_E_FORMAT ? "; remove that file to go on with what lies beside it, or --replace to begin anew" : "";
+    const char *way_out = status == ST_E_FORMAT ? "; remove that file to keep earlier measurements, or use --replace to start over" : "";
     return status == ST_OK ? 0 : st_cli_fail("tune", "--install: %s%s", st_last_message(), way_out);
 }
 
@@ -520,7 +520,7 @@ static int tune(const settings *chosen) {
     }
     const int is_cpu = strcmp(run.device.backend, "cpu") == 0;
     if (status == 0 && chosen->threads && !is_cpu) {
-        status = st_cli_usage("tune", "--threads: those of a call do not matter on %s; leave it out", run.device.backend);
+        status = st_cli_usage("tune", "--threads: has no effect on %s; leave it out", run.device.backend);
     }
     if (status == 0) {
         const int threads = (int)st_context_threads(run.context);
@@ -537,7 +537,7 @@ static int tune(const settings *chosen) {
         status = open_tuner(&run, 1e9 * fmin(fmax(share, LEAST_CELL_SECONDS), MOST_CELL_SECONDS));
         status = status == 0 ? st_tune_enable_kinds(&lists, run.tuner) : status;
         if (status == 0 && !reads_tables()) {
-            fprintf(stderr, "spiraltorch tune: %s will be for other builds and the Python package; %s\n", chosen->out, st_last_message());
+            fprintf(stderr, "spiraltorch tune: %s can be read only by other builds and Python; %s\n", chosen->out, st_last_message());
         }
         status = status == 0 ? conclude(&run, measure_all(&run)) : status;
     }
@@ -553,15 +553,15 @@ static int tune(const settings *chosen) {
 static int take_file(settings *chosen) {
     st_array_file *file = &chosen->file;
     if (file->path && (chosen->shapes || chosen->resume)) {
-        return st_cli_usage("tune", "--%s: does not go with a FILE, here '%s'; leave one of them out", chosen->shapes ? "shapes" : "resume",
-                            file->path);
+        return st_cli_usage("tune", "--%s: cannot be combined with a FILE, here '%s'; leave one of them out",
+                            chosen->shapes ? "shapes" : "resume", file->path);
     }
     if (file->path && chosen->kinds && (strstr(chosen->kinds, "fft") || strstr(chosen->kinds, "matmul"))) {
         return st_cli_usage("tune", "--kinds: the time of %s does not depend on the data; give --shapes instead of a FILE",
                             strstr(chosen->kinds, "fft") ? "an FFT" : "matmul");
     }
     if (file->path && !chosen->k) {
-        return st_cli_usage("tune", "-k: missing; give how many elements of each row of '%s' are kept, such as -k 8", file->path);
+        return st_cli_usage("tune", "-k: missing; give the number of elements to select per row of '%s', such as -k 8", file->path);
     }
     chosen->budget = chosen->budget ? chosen->budget : file->path ? FILE_BUDGET_SECONDS : BUDGET_SECONDS;
     const int status = st_array_file_read("tune", "--dtypes", chosen->dtypes, 1, file);
@@ -589,7 +589,7 @@ int st_cli_tune(int argc, char **argv) {
     settings chosen = {.seed = 1, .out = "tuner.json"};
     int status = read_settings(argc, argv, &chosen);
     if (status == ST_CLI_OK && chosen.replace && !chosen.install) {
-        return st_cli_usage("tune", "--replace: says how to install; add --install");
+        return st_cli_usage("tune", "--replace: requires --install");
     }
     status = status == ST_CLI_OK ? check_outputs(&chosen) : status;
     status = status == ST_CLI_OK ? take_file(&chosen) : status;

@@ -31,7 +31,8 @@ int st_tune_gains_print(const st_tune_gains *gains, int64_t cells) {
     char *text = malloc((size_t)length + 1);
     if (text == NULL) return st_cli_fail("tune", "not enough memory");
     const st_status status = st_tuner_gains_text(gains->list, gains->count, text, length + 1, &length);
-    if (status == ST_OK && gains->count < cells) printf("\nthe %d of %lld cells with the largest gains:", gains->count, (long long)cells);
+    if (status == ST_OK && gains->count < cells)
+        printf("\nthe %d of %lld grid points with the largest gains:", gains->count, (long long)cells);
     if (status == ST_OK) printf("\n%s", text);
     free(text);
     return status == ST_OK ? ST_CLI_OK : st_cli_fail("tune", "%s", st_last_message());

@@ -95,8 +95,8 @@ static int check_shapes(const plan_lists *lists) {
             }
             const int64_t bytes = cell_bytes(&cell);
             if (bytes == 0 || bytes > MOST_BYTES) {
-                return st_cli_usage("tune", "--shapes: %lldx%lld of %s takes more than %d MiB with its outputs; a smaller shape of "
-                                    "the same columns tells as much", (long long)cell.rows, (long long)cell.cols,
+                return st_cli_usage("tune", "--shapes: %lldx%lld of %s takes more than %d MiB with its outputs; use fewer rows, "
+                                    "which gives the same information", (long long)cell.rows, (long long)cell.cols,
                                     st_dtype_name(cell.dtype), (int)(MOST_BYTES >> 20));
             }
         }
@@ -140,7 +140,7 @@ int st_tune_read_lists(const settings *chosen, const char *threads, plan_lists *
         selects |= lists->kinds[i] != ST_FFT;
     }
     if (status == ST_CLI_OK && chosen->k && !selects) {
-        return st_cli_usage("tune", "-k: transforms select nothing; leave it out");
+        return st_cli_usage("tune", "-k: an FFT has no k; leave it out");
     }
     if (status != ST_CLI_OK) {
         return status;

@@ -54,7 +54,7 @@ int st_tune_gains_plot(const st_tune_gains *gains, const char *path) {
     char why[PNG_FILE_WHY];
     chart picture;
     if (!chart_open(&picture, 1, (uint32_t)(TITLE + count * CELL))) return st_cli_fail("tune", "%s: no memory for the plot", path);
-    if (count < gains->count) fprintf(stderr, "spiraltorch tune: %s shows the first %d of %d cells\n", path, count, gains->count);
+    if (count < gains->count) fprintf(stderr, "spiraltorch tune: %s shows the first %d of %d grid points\n", path, count, gains->count);
     if (!chart_has_text(&picture))
         fprintf(stderr, "spiraltorch tune: %s has no text, because FreeType or a font is missing (Debian: fonts-dejavu-core)\n", path);
     write_from(&picture.on, 32, 30, TEXT + 6, "Time per call, before and after tuning");

@@ -42,7 +42,7 @@ static const char *open_bound(st_dtype dtype, int is_upper) {
 static int parse_bound(const compaction *run, const char *option, const char *text, int is_upper, uint64_t *bound) {
     const st_rank_job *job = &run->job;
     if (st_parse_element(text ? text : open_bound(job->dtype, is_upper), job->dtype, bound) != ST_OK) {
-        return st_cli_usage(job->command, "%s: '%s' is no %s, the dtype of %s; give a number that it can hold", option,
+        return st_cli_usage(job->command, "%s: '%s' is not a valid %s, the dtype of %s; give a number that it can hold", option,
                             text, st_dtype_name(job->dtype), job->input.name);
     }
     if (st_input_first_nan(job->dtype, bound, 1, 1) == 0) {
@@ -218,7 +218,7 @@ static int run_other_axis(compaction *run) {
     }
     if (job->inner > columns) {
         st_job_note(job,
-                    "must hold %lld rows side by side that come through a pipe: save them to a file to bound memory",
+                    "must hold %lld interleaved rows from a pipe: save them to a file to bound memory",
                     (long long)job->inner);
     }
     return st_job_units(job, job->cols * job->inner, take_slabs, run);

@@ -165,7 +165,7 @@ static int check_window(const st_rank_job *job, int has_lo, int has_hi) {
     }
     if (job->lo > job->hi) {
         return st_cli_usage(job->command,
-                            "--lo: %lld is above --hi %lld; the window holds ranks from --lo up to, and without, --hi",
+                            "--lo: %lld is above --hi %lld; the window holds ranks from --lo up to, but not including, --hi",
                             (long long)job->lo, (long long)job->hi);
     }
     return ST_CLI_OK;
@@ -176,10 +176,11 @@ static int check_each(const st_rank_job *job, st_setup *setup) {
     st_delimited_options *text = &setup->input.text;
     const char *record = setup->lines ? "lines" : text->show ? "show" : NULL;
     if (!text->by) {
-        return st_cli_usage(job->command, "--each: has one number for each group; say with --by what makes them, as in --by city");
+        return st_cli_usage(job->command, "--each: requires groups; define them with --by, as in --by city");
     }
     if (record || setup->prefix) {
-        return st_cli_usage(job->command, "--each: ranks groups, which are no records; leave %s%s out", record ? "--" : "-o", record ? record : "");
+        return st_cli_usage(job->command, "--each: ranks groups, which are not records; leave %s%s out", record ? "--" : "-o",
+                            record ? record : "");
     }
     if (text->cells == ST_CELLS_DATES && job->each != ST_EACH_COUNT) {
         return st_cli_usage(job->command, "--each: adds numbers up, and --type date has none; --each count counts them");

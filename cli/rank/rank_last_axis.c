@@ -168,7 +168,7 @@ static int rank_long_rows(st_rank_job *job) {
     } else if (status == ST_CLI_OK) {
         if (is_large && job->width < held) {
             st_job_note(job,
-                        "must hold %lld of the %lld numbers of a row that comes through a pipe: save it to a file to "
+                        "must hold %lld of the %lld numbers of a row from a pipe: save it to a file to "
                         "bound memory",
                         (long long)held, (long long)job->cols);
         }

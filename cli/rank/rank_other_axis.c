@@ -294,7 +294,7 @@ int st_job_other_axis(st_rank_job *job) {
         return rank_tiles(job);
     }
     st_job_note(job,
-                "must hold all %lld numbers of %lld rows side by side that come through a pipe: save them to a file to "
+                "must hold all %lld numbers of %lld interleaved rows from a pipe: save them to a file to "
                 "bound memory",
                 (long long)(job->cols * job->inner), (long long)job->inner);
     return rank_slabs(job);

@@ -221,7 +221,7 @@ int st_setup_shape(const st_setup *setup, const st_input *input, st_setup_axes *
     }
     if (axes->cols < 0) {
         return st_cli_usage(setup->command,
-                            "--axis: %lld goes along the rows of raw binary from a pipe, whose number is not known; "
+                            "--axis: %lld needs the number of rows, which is unknown for raw binary from a pipe; "
                             "save it to a file",
                             (long long)setup->axis);
     }

@@ -204,7 +204,7 @@ static int take_value(const st_command *command, const st_option *option, int is
         if (!st_options_number(value, option->low, option->high, (int64_t *)option->target)) {
             int64_t any = 0;
             const char *what =
-                st_options_number(value, INT64_MIN, INT64_MAX, &any) ? "is out of range" : "is not a whole number";
+                st_options_number(value, INT64_MIN, INT64_MAX, &any) ? "is out of range" : "is not an integer";
             if (option->high == INT64_MAX && option->low == INT64_MIN) {
                 return st_cli_usage(command->name, "%s: '%s' %s; give one such as 1 or -1", name, value, what);
             }
@@ -263,7 +263,7 @@ static int read_long(const st_command *command, int argc, char **argv, int *posi
         }
         if (option->kind == ST_OPTION_FLAG) {
             if (equals) {
-                return st_cli_usage(command->name, "--%s: takes no value, but was given '%s'; write --%s alone",
+                return st_cli_usage(command->name, "--%s: takes no value, but was given '%s'; write only --%s",
                                     option->name, equals + 1, option->name);
             }
             return take_flag(option);
@@ -357,7 +357,7 @@ int st_options_read(const st_command *command, int argc, char **argv, const char
             continue;
         }
         if (!command->operand) {
-            return st_cli_usage(command->name, "'%s': this command takes options alone; see spiraltorch %s --help",
+            return st_cli_usage(command->name, "'%s': this command takes only options; see spiraltorch %s --help",
                                 text, command->name);
         }
         if (!operands) {

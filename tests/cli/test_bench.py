@@ -133,7 +133,7 @@ def test_a_terminal_gets_an_aligned_table():
         os.close(leader)
     lines = text.replace("\r", "").rstrip("\n").split("\n")
     # On a busy machine a line may say that the case is worth another run.
-    lines = [line for line in lines if not line.endswith("measure it again")]
+    lines = [line for line in lines if not line.endswith("measure again")]
     assert len(lines) == 4
     assert lines[3].startswith("qsort (") and lines[3].endswith("indices i64, 1 thread")
     assert lines[0].split() == ["impl", "device", "kind", "dtype", "rows", "cols", "k", "threads", "data", "ns", "read_ns",
@@ -315,7 +315,7 @@ def test_transforms():
     assert all(row["kind"] == "fft" and row["k"] == 0 and row["ns"] > 0 and row["read_ns"] > 0 for row in rows)
     assert all("/fft4" in row["kernel"] and row["choice"]["radix"] == 4 for row in own)
     refused = {"-k": ["-k", "3"], "fftw": ["--against", "qsort"], "f32 and f64": ["--dtypes", "u8"], "--regret": ["--regret"],
-               "stands alone": ["--kinds", "fft,topk", "-k", "2"]}
+               "cannot be combined": ["--kinds", "fft,topk", "-k", "2"]}
     for words, wrong in refused.items():
         done = run(*fft, *wrong)
         assert done.returncode == 2 and words in done.stderr, done.stderr

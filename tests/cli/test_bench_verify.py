@@ -78,7 +78,7 @@ def test_right_answers(judge, kind):
     (TOPK, [0], None, "elements come before the last"),
     (TOPK, [2, 8], None, "outside of the row"),
     (TOPK, [2, -1], None, "outside of the row"),
-    (TOPK, [2, 3], [7, 6], "not where the value"),
+    (TOPK, [2, 3], [7, 6], "does not point to the returned value"),
     (BOTTOMK, [1, 6], None, "does not come after"),
     (BOTTOMK, [6, 7], None, "elements come before the last"),
     (MIDK, [7, 4], None, "elements come before the last"),

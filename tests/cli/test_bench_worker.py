@@ -103,7 +103,7 @@ def test_the_environment_names_the_worker(tmp_path):
     assert [line.split("\t")[0] for line in done.stdout.splitlines()] == ["spiraltorch", "twin"]
     # The twin's made-up read limit, of 2 ms, is far from the real one, and that is said, too.
     assert done.stderr.splitlines()[0] == "twin (1.0): sorted; indices i64, 1 thread"
-    assert "topk f32 2x100 k 3, threads 1, data normal: the largest read limit is" in done.stderr
+    assert "topk f32 2x100 k 3, threads 1, data normal: the slowest read_ns is" in done.stderr
 
 
 def test_an_empty_worker_is_none(tmp_path):
@@ -129,32 +129,32 @@ def replaced(name, body):
 
 BROKEN = {
     "it ends at once": ("sys.exit(3)", "ended with exit status 3"),
-    "it ends when a case comes": (replaced("case", "sys.exit(4)"), "ended with exit status 4 when it was asked 'case topk f32"),
-    "it is killed": (replaced("timed", "os.kill(os.getpid(), 9)"), "was ended by signal 9 when"),
+    "it ends when a case comes": (replaced("case", "sys.exit(4)"), "ended with exit status 4 during the request 'case topk f32"),
+    "it is killed": (replaced("timed", "os.kill(os.getpid(), 9)"), "was killed by signal 9 during"),
     "it closes its output": (replaced("check", "os.close(1); time.sleep(30)"), "closed its output"),
     "it never answers": (replaced("probe", "time.sleep(60)"), "no answer to 'probe twin 1' within 1 seconds"),
     "half a line": (replaced("probe", "sys.stdout.write('rea'); sys.stdout.flush(); time.sleep(60)"), "no answer"),
-    "words of its own": (replaced("hello", "say('good morning')"), "not one that the protocol has"),
-    "bytes": (replaced("hello", "os.write(1, bytes(range(256)) + b'\\n')"), "not one that the protocol has"),
-    "no end of line": (replaced("hello", "os.write(1, b'x' * 100000); time.sleep(60)"), "a line without an end"),
-    "an empty line": (replaced("case", "say('')"), "not one that the protocol has"),
+    "words of its own": (replaced("hello", "say('good morning')"), "not part of the protocol"),
+    "bytes": (replaced("hello", "os.write(1, bytes(range(256)) + b'\\n')"), "not part of the protocol"),
+    "no end of line": (replaced("hello", "os.write(1, b'x' * 100000); time.sleep(60)"), "an unterminated line"),
+    "an empty line": (replaced("case", "say('')"), "not part of the protocol"),
     "another protocol": (replaced("hello", "say('hello', 2, 'twin')"), "another protocol"),
-    "no peers": (replaced("hello", "say('hello', 1)"), "not one that the protocol has"),
-    "a name that is a path": (replaced("hello", "say('hello', 1, '../twin')"), "cannot be one"),
-    "a name that is ours": (replaced("hello", "say('hello', 1, 'qsort')"), "cannot be one"),
-    "a name that is a word": (replaced("hello", "say('hello', 1, 'all')"), "cannot be one"),
-    "too many names": (replaced("hello", "say('hello', 1, *[f'peer{i}' for i in range(23)])"), "more peers than"),
-    "a name twice": (replaced("hello", "say('hello', 1, 'twin', 'twin')"), "cannot be one"),
-    "two answers": (replaced("probe", "os.write(1, b'ready\\t1\\nready\\t1\\n')"), "came before it was asked"),
-    "an error": (replaced("case", "say('failed', 'out of tapes')"), "it says: out of tapes"),
-    "too few results": (replaced("check", "say('checked', 5000, 5, 6, 'i64', 1, 'x')"), "more or fewer results"),
-    "too many results": (replaced("check", "say('checked', 5000, 6, 7000000000, 'i64', 1, 'x')"), "more or fewer results"),
-    "no time": (replaced("check", "say('checked', 0, 6, 6, 'i64', 1, 'x')"), "a time that cannot be"),
-    "a time that is no number": (replaced("check", "say('checked', '1e3', 6, 6, 'i64', 1, 'x')"), "a time that cannot be"),
-    "no threads": (replaced("check", "say('checked', 5000, 6, 6, 'i64', 0, 'x')"), "number of threads that cannot be"),
-    "a field too few": (replaced("check", "say('checked', 5000, 6, 6, 'i64', 1)"), "not one that the protocol has"),
-    "time runs backwards": (replaced("timed", "answer(lambda best: best); say('timed', -5, 2000)"), "a time that cannot be"),
-    "an endless read": (replaced("timed", "say('timed', 5, 9999999999999999999999)"), "a time that cannot be"),
+    "no peers": (replaced("hello", "say('hello', 1)"), "not part of the protocol"),
+    "a name that is a path": (replaced("hello", "say('hello', 1, '../twin')"), "an invalid baseline"),
+    "a name that is ours": (replaced("hello", "say('hello', 1, 'qsort')"), "an invalid baseline"),
+    "a name that is a word": (replaced("hello", "say('hello', 1, 'all')"), "an invalid baseline"),
+    "too many names": (replaced("hello", "say('hello', 1, *[f'peer{i}' for i in range(23)])"), "more than 22 baselines"),
+    "a name twice": (replaced("hello", "say('hello', 1, 'twin', 'twin')"), "an invalid baseline"),
+    "two answers": (replaced("probe", "os.write(1, b'ready\\t1\\nready\\t1\\n')"), "arrived before the request"),
+    "an error": (replaced("case", "say('failed', 'out of tapes')"), "it reported: out of tapes"),
+    "too few results": (replaced("check", "say('checked', 5000, 5, 6, 'i64', 1, 'x')"), "the wrong number of results"),
+    "too many results": (replaced("check", "say('checked', 5000, 6, 7000000000, 'i64', 1, 'x')"), "the wrong number of results"),
+    "no time": (replaced("check", "say('checked', 0, 6, 6, 'i64', 1, 'x')"), "an invalid time"),
+    "a time that is not a number": (replaced("check", "say('checked', '1e3', 6, 6, 'i64', 1, 'x')"), "an invalid time"),
+    "no threads": (replaced("check", "say('checked', 5000, 6, 6, 'i64', 0, 'x')"), "an invalid number of threads"),
+    "a field too few": (replaced("check", "say('checked', 5000, 6, 6, 'i64', 1)"), "not part of the protocol"),
+    "time runs backwards": (replaced("timed", "answer(lambda best: best); say('timed', -5, 2000)"), "an invalid time"),
+    "an endless read": (replaced("timed", "say('timed', 5, 9999999999999999999999)"), "an invalid time"),
 }
 
 
@@ -176,7 +176,7 @@ def test_a_worker_that_breaks_them(tmp_path, name):
 WRONG = {
     "beyond the row": ("lambda best: [col + 100 for col in best]", "outside of the row"),
     "negative": ("lambda best: [-1 for col in best]", "outside of the row"),
-    "in a wrong order": ("lambda best: best[::-1]", "not where the value"),
+    "in a wrong order": ("lambda best: best[::-1]", "does not point to the returned value"),
 }
 
 
@@ -186,7 +186,7 @@ def test_a_wrong_answer_is_found(tmp_path, name):
     other = f"def check(*arguments):\n    answer({order})\n    say('checked', 5000000, 6, 6, 'i64', 1, 'sorted')\n"
     done = run(*SMALL, "--against", "twin,qsort", "--json", worker=twin(tmp_path, other))
     assert done.returncode == 1
-    assert "wrong answers of the worker's peers: 1" in done.stderr
+    assert "wrong results from the worker's baselines: 1" in done.stderr
     rows = {row["impl"]: row for row in json.loads(done.stdout)}
     assert rows["qsort"]["ns"] > 0 and rows["twin"]["ns"] is None
     assert words in rows["twin"]["left_out"]
@@ -196,7 +196,7 @@ def test_an_index_that_is_there_twice_is_found(tmp_path):
     other = "def check(*arguments):\n    answer(lambda best: [7, 7, 7])\n    say('checked', 5000000, 6, 6, 'i64', 1, 'sorted')\n"
     done = run(*SMALL, "--data", "equal", "--against", "twin", "--json", worker=twin(tmp_path, other))
     assert done.returncode == 1
-    assert "position 1: index 7 is there twice" in json.loads(done.stdout)[1]["left_out"]
+    assert "position 1: index 7 occurs twice" in json.loads(done.stdout)[1]["left_out"]
 
 
 def test_right_values_of_the_wrong_ranks_are_found(tmp_path):
@@ -205,7 +205,7 @@ def test_right_values_of_the_wrong_ranks_are_found(tmp_path):
              "    say('checked', 5000000, 6, 6, 'i64', 1, 'sorted')\n")
     done = run(*SMALL, "--against", "twin", "--json", worker=twin(tmp_path, other))
     assert done.returncode == 1
-    assert "does not belong in this place" in json.loads(done.stdout)[1]["left_out"]
+    assert "does not belong at this position" in json.loads(done.stdout)[1]["left_out"]
 
 
 def test_equal_elements_in_any_order_are_right(tmp_path):

@@ -69,8 +69,8 @@ def test_bounds_that_are_none():
     assert "--lower: 'x'" in error("compact", "--lower", "x", "-", input="1\n", status=2)
     assert "--upper: NaN" in error("compact", "--upper", "nan", "-", input="1\n", status=2)
     raw = ["--dtype", "u8", "--cols", 2, "-"]
-    assert "--upper: '256' is no u8" in error("compact", "--upper", 256, *raw, input="ab", status=2)
-    assert "--lower: '1.5' is no u8" in error("compact", "--lower", 1.5, *raw, input="ab", status=2)
+    assert "--upper: '256' is not a valid u8" in error("compact", "--upper", 256, *raw, input="ab", status=2)
+    assert "--lower: '1.5' is not a valid u8" in error("compact", "--lower", 1.5, *raw, input="ab", status=2)
     assert "--device" in error("compact", "--lower", 0, "--device", "cuda:0", *raw, input="ab", status=1)
 
 

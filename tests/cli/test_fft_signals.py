@@ -176,7 +176,7 @@ def test_sound_of_other_kinds():
     assert "using the 2 frames" in run("fft", "-", input=riff(1, 1, 2, bytes(5), 100), check=0).err
     for content, words in ((riff(7, 1, 1, b"ab"), "compressed"), (riff(1, 0, 2, b"ab"), "no channels"), (riff(3, 1, 2, b"ab"), "neither"),
                            (riff(1, 1, 2, b""), "no numbers"), (sound(np.ones((4, 1)), 4).replace(b"\4\0 \0", b"\4\0\20\0"), "do not fit"),
-                           (riff(1, 1, 2, b"ab")[:40], "cut short")):
+                           (riff(1, 1, 2, b"ab")[:40], "truncated")):
         assert words in error("fft", "-", input=content, status=1)
     assert ".wav file" in error("fft", "-c", 1, "-", input=riff(1, 1, 2, b"ab"), status=2)
 
@@ -211,7 +211,7 @@ def test_pictures(tmp_path):
     (tmp_path / "a.wav").write_bytes(sound(np.round(9000 * np.sin(TURN * np.where(t < 1, 1000, 3000) * t) * (1 + (t < 1)))[:, None], 2))
     done = run("fft", "--picture", tmp_path / "a.png", "--spectrogram", tmp_path / "b.png", tmp_path / "a.wav")
     if "cannot draw plots" in done.err or "not installed" in done.err:
-        pytest.skip("the program draws no pictures here")
+        pytest.skip("this build draws no plots")
     assert (done.returncode, done.out) == (0, "")
     area = pixels_of(tmp_path / "a.png")[48:-66, 90:-40]
     highest = np.argmax(area[..., 2] - area[..., 0] > 0.3, axis=0)

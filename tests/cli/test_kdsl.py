@@ -118,7 +118,7 @@ def test_a_wrong_program_is_shown_with_a_caret(part, tmp_path):
     path.write_text("mk: 1\n  ctile: sel(tle > 3, 1, 2)  # \x1b[31m\n")
     done = run("kdsl", *part, path, check=1)
     assert done.out == ""
-    assert done.err == (f"spiraltorch kdsl {part[0]}: {path}:2:14: there is no name 'tle'; did you mean 'tile'?\n"
+    assert done.err == (f"spiraltorch kdsl {part[0]}: {path}:2:14: unknown name 'tle'; did you mean 'tile'?\n"
                         "    ctile: sel(tle > 3, 1, 2)  #  [31m\n"
                         "               ^\n")
     assert path.read_text().startswith("mk: 1\n  ctile")
@@ -154,7 +154,7 @@ def test_limits():
     assert "4096 statements" in run("kdsl", "check", "-", input="mk:1;" * 4097, check=1).err
     assert "64 deep" in run("kdsl", "check", "-", input="mk: " + "(" * 10000, check=1).err
     err = run("kdsl", "check", "-", input="tile: 2\nmk: c" + "-c" * 60000, check=1).err
-    assert "standard input:2:1: with this statement" in err and "more operations than any plan may wait for" in err
+    assert "standard input:2:1: with this statement" in err and "exceeds the limit on operations" in err
     dense = "mk:" + "1+" * 80000 + "1"
     assert "at most 262144" in run("kdsl", "fmt", "-", input=dense, check=1).err
 

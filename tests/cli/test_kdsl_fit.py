@@ -103,7 +103,7 @@ def test_a_program_that_cannot_be_improved_is_unchanged(findings, text):
 def test_in_place(findings, tmp_path):
     (tmp_path / "rules.kdsl").write_text(RULES)
     done = run("kdsl", "fit", "-i", tmp_path / "rules.kdsl", "--findings", findings, check=0)
-    assert done.out == "" and "rules.kdsl:2: weight 0.1 -> " in done.err and "8 held-out findings" in done.err
+    assert done.out == "" and "rules.kdsl:2: weight 0.1 -> " in done.err and "8 held-out results" in done.err
     assert (tmp_path / "rules.kdsl").read_text() == fit(findings, RULES)["program"]
 
 
@@ -112,7 +112,7 @@ def test_the_installed_findings_are_the_default(tmp_path):
         pytest.skip("this build installs no tables")
     home = {"SPIRALTORCH_HOME": str(tmp_path)}
     tune = ["tune", "-k", 4, "--kinds", "topk", "--dtypes", "f32", "--threads", 1, "--install", "--out", tmp_path / "t.json", "--shapes"]
-    assert "there are no findings" in error("kdsl", "fit", "-", input=RULES, status=1, env=home)
+    assert "there are no tuning results" in error("kdsl", "fit", "-", input=RULES, status=1, env=home)
     run(*tune, "1x1000,1x2000,1x3000", check=0, env=home)
     assert "at least 4 shapes, and there are 3" in error("kdsl", "fit", "-", input=RULES, status=1, env=home)
     run(*tune, "1x4000", check=0, env=home)

@@ -20,7 +20,7 @@ BEST = "0\t0\tbob\t9\n0\t1\tcéd\t8\n"
 BY_SCORE = ["-k", 2, "--column", "score", "--show", "name"]
 ARRAY = np.random.default_rng(3).normal(size=(40, 3000)).astype("f4")
 
-needs_libraries = pytest.mark.skipif(answer("version")["features"]["gzip"] == "no", reason="this build unpacks nothing")
+needs_libraries = pytest.mark.skipif(answer("version")["features"]["gzip"] == "no", reason="this build cannot decompress files")
 pytestmark = needs_libraries
 
 
@@ -85,7 +85,7 @@ def test_damaged_gz_is_no_data(tmp_path):
     file = tmp_path / "in.gz"
     for cut in (1, 4, 9, 1000, len(whole) - 20):
         file.write_bytes(whole[:-cut])
-        assert "cut short" in error("topk", "-k", 1, file, status=1)
+        assert "truncated" in error("topk", "-k", 1, file, status=1)
     for at in (len(whole) - 5, len(whole) // 2):
         file.write_bytes(whole[:at] + bytes([whole[at] ^ 255]) + whole[at + 1:])
         said = error("topk", "-k", 1, file, status=1)
@@ -100,10 +100,10 @@ def test_damaged_packed_arrays_are_no_data(tmp_path):
     (tmp_path / "in").write_bytes(whole[:-5] + bytes([whole[-5] ^ 1]) + whole[-4:])
     assert "damaged" in error("topk", "-k", 1, tmp_path / "in", status=1)
     (tmp_path / "in").write_bytes(whole[:-1])
-    assert "cut short" in error("topk", "-k", 1, tmp_path / "in", status=1)
+    assert "truncated" in error("topk", "-k", 1, tmp_path / "in", status=1)
 
 
-@pytest.mark.skipif(SANITIZER is not None, reason="a sanitizer's own memory is in the way")
+@pytest.mark.skipif(SANITIZER is not None, reason="a sanitizer distorts memory use")
 def test_a_bomb_takes_no_memory(tmp_path):
     """200 MB of one line after another, out of 200 kB."""
     packer = zlib.compressobj(9, zlib.DEFLATED, 31)

@@ -86,8 +86,8 @@ def test_errors(tmp_path):
     tune = ["tune", "--kinds", "matmul", "--device", "cpu", "--out", tmp_path / "tuner.json"]
     assert "only for GPUs, not for cpu" in run(*request(), "--device", "cpu").err
     assert "planned for f32" in run(*request(), *GPU, "--dtype", "f64").err
-    assert "--wgsl: does not go with --kind matmul" in error(*request(), *GPU, "--wgsl", status=2)
-    assert "--batch: is for --kind matmul" in error(*request(k=8, kind="topk"), "--batch", 2, status=2)
+    assert "--wgsl: cannot be combined with --kind matmul" in error(*request(), *GPU, "--wgsl", status=2)
+    assert "--batch: requires --kind matmul" in error(*request(k=8, kind="topk"), "--batch", 2, status=2)
     assert "--device: matmul is tuned only for GPUs" in error(*tune, status=1)
     assert "--dtypes: matmul is tuned for f32 only" in error(*tune, "--dtypes", "f16", status=2)
     assert "takes more than 256 MiB" in error(*tune, "--shapes", "64x64", "-k", 1 << 20, status=2)

@@ -126,9 +126,9 @@ def test_a_pipe_in_the_state_folder_is_not_waited_for(state):
     os.mkfifo(state / "heur.kdsl")
     os.mkfifo(state / "tuner.json")
     notes = plan()["notes"]
-    assert any("heur.kdsl: is no file" in note for note in notes)
+    assert any("heur.kdsl: is not a regular file" in note for note in notes)
     if answer("version")["features"]["jansson"] != "no":
-        assert any("tuner.json: is no file" in note for note in notes)
+        assert any("tuner.json: is not a regular file" in note for note in notes)
 
 
 def test_settings_that_are_wrong_are_named():
@@ -231,7 +231,7 @@ def test_what_is_doubtful_is_said():
 
 def test_a_program_is_no_file_name():
     said = run("plan", *SHAPE, check=0, env={"SPIRAL_HEUR_K": "/home/me/heur.kdsl"}).err
-    assert "'/home/me/heur.kdsl' is a file's name; what is wanted here is the text in it" in said
+    assert "'/home/me/heur.kdsl' is a file name; expected the file's contents" in said
 
 
 # ---- what hard statements cost, and who is not heard -------------------------------------------------------------------
@@ -242,7 +242,7 @@ SLOW = "kl: 3\nmk: 0  # sorting networks, for long rows\nsoft(ctile, 512, 0.1, 1
 def test_hard_statements_that_cost_much_are_named():
     found = plan(SPIRAL_HEUR_K=SLOW)
     assert found["source"] == "dsl" and found["choice"]["mk"] == 0
-    said = re.fullmatch(r"SPIRAL_HEUR_K:2 makes this plan (\d+\.\d) times as slow as expected of the fallback", found["notes"][0])
+    said = re.fullmatch(r"SPIRAL_HEUR_K:2 makes this plan (\d+\.\d) times as slow as the default, by estimate", found["notes"][0])
     factor = found["predicted_ns"] / plan()["predicted_ns"]
     assert said and factor > 1.5 and abs(float(said[1]) - factor) < 0.06
     assert found["notes"][0] in "\n".join(screen(SPIRAL_HEUR_K=SLOW))
@@ -257,8 +257,8 @@ def test_check_says_what_hard_statements_cost(tmp_path):
     path.write_text(SLOW, encoding="utf-8")
     request = SHAPE[2:]
     done = run("kdsl", "check", *request, path, check=0)
-    assert re.fullmatch(rf"spiraltorch kdsl check: {re.escape(str(path))}:2: makes this plan \d+\.\d times as slow as expected of the "
-                        r"fallback\n", done.err)
+    assert re.fullmatch(rf"spiraltorch kdsl check: {re.escape(str(path))}:2: makes this plan \d+\.\d times as slow as the "
+                        r"default, by estimate\n", done.err)
     found = answer("kdsl", "check", *request, path)
     assert found["valid"] and found["slows"]["line"] == 2 and found["slows"]["factor"] > 1.5
     assert run("kdsl", "check", path, check=0).err == "" and "slows" not in answer("kdsl", "check", path)
@@ -292,7 +292,7 @@ def test_a_table_without_an_entry_is_named(tmp_path):
     assert plan()["notes"] == []
     longer = ["--kind", "topk", "--rows", 8, "--cols", 100001, "-k", 40]
     assert answer("plan", *longer)["notes"] == [
-        "the table has no entry for this request: 1 of its 1 are for such a kind, dtype and number of threads, but for other columns or k"]
+        "the table has no entry for this request: 1 of its 1 match its kind, dtype and number of threads, but for other columns or k"]
 
 
 def test_rules_for_another_machine_can_be_tried():

@@ -111,7 +111,7 @@ def test_a_log_without_reason_teaches_nothing(tmp_path, home):
     assert (trials["outcome"], trials["rule"]) == ("lost", None)
     log.write_text("".join(pair("cpu elsewhere 0", 900000, 300000) for i in range(9)))
     (trials,) = answer("rewrite", "--apply", log, env=home)["trials"]
-    assert trials["outcome"] == "won" and "device is not here" in trials["why"]
+    assert trials["outcome"] == "won" and "device is absent" in trials["why"]
     assert (tmp_path / "heur.kdsl").read_text() == "soft(mk, bitonic, 9, 1)\n"
 
 
@@ -207,7 +207,7 @@ def test_only_pairs_recommend(redis, home):
     assert wished((1024, 4096, 16, 0, -0.9), (4096, 8192, 7, 0, -0.3)) == []  # it beat one, and lost against another
     assert wished((1024, 8192, 16, 16, 0.2), (4096, 8192, 16, 16, 0.4)) == [4096]
     assert wished((1024, 4096, 16, 16, 0.1), (4096, 8192, 16, 16, 0.4)) == [1024]
-    assert "no time is known; a hint of weight 0.025" in run("rewrite", "--shared", env=home, check=0).out
+    assert "no timing; a hint of weight 0.025" in run("rewrite", "--shared", env=home, check=0).out
 
 
 def test_what_machines_share(redis, home):
@@ -223,7 +223,7 @@ def test_what_machines_share(redis, home):
     assert (other["choice"]["tile"], other["runs"], other["weight"]) == (8192, 96, 0)
     assert best["element_ns"] == pytest.approx(0.1353, abs=1e-4)
     text = run("rewrite", "--shared", env=home, check=0).out
-    assert "0.135 ns an element in 32 runs; a hint of weight 0.025" in text and "2 publishers" in text
+    assert "0.135 ns per element in 32 runs; a hint of weight 0.025" in text and "2 publishers" in text
     say(redis, "SET", key, "something else")
     refusal = error("rewrite", "--shared", env=home, status=1)
     assert "WRONGTYPE" in refusal and f'key "{key}"' in refusal

@@ -68,7 +68,7 @@ def test_report(tmp_path):
     assert areas == {(True, 4096, 8191, 129, 4096), (True, 8192, 65535, 2049, 4096), (False, 4096, 65535, 2049, 4096)}
     assert report["overlaps"] == [] and report["findings"] == 4
     text = run("table", path, check=0).out
-    assert "5 entries" in text and "hints alone: does not say which backend" in text and "overlaps: none" in text
+    assert "5 entries" in text and "only hints: does not say which backend" in text and "overlaps: none" in text
     assert "sg yes, rows 1024: columns 4096 to 8191, k 129 to 4096" in text
     from_pipe = run("table", "-", input=json.dumps(FIRST), check=0).out
     assert from_pipe == text.replace(str(path), "standard input")
@@ -81,7 +81,7 @@ def test_overlaps_and_unknown_fields(tmp_path):
     assert [(o["entry"], o["holds"], o["cols_min"], o["cols_max"], o["k_min"], o["k_max"]) for o in report["overlaps"]] == [
         (1, 2, 500, 1000, 50, 100)]
     text = run("table", path, check=0).out
-    assert "entries 1 and 2, of which 2 holds" in text and '"tile_col"' in text and "any kind 2, midk 1" in text
+    assert "entries 1 and 2, of which 2 takes precedence" in text and '"tile_col"' in text and "any kind 2, midk 1" in text
 
 
 def test_foreign_and_stale_devices(tmp_path):

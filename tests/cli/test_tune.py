@@ -68,7 +68,7 @@ def test_a_long_run_shows_its_largest_gains(tmp_path, home):
     slowed = {**home, "SPIRAL_HEUR_K": "mk: sel(k == 7, bitonic, keep)"}
     said = tune(tmp_path, slowed, "tune", "--shapes", "1x50000", "-k", "1,2,3,4,5,6,7,8,9,10,11,12", "--dtypes", "f32", "--kinds", "topk",
                 "--threads", 1).out.splitlines()
-    assert said[-12] == "the 10 of 12 cells with the largest gains:"
+    assert said[-12] == "the 10 of 12 grid points with the largest gains:"
     assert any(line.startswith("topk f32 1x50000 k 7, 1 thread") and "bitonic -> " in line for line in said[-10:])
 
 
@@ -83,7 +83,7 @@ def test_who_cannot_install_learns_it_first(tmp_path):
 def test_an_installed_table_is_chosen_by(tmp_path, home):
     if "jansson: no" in run("version", check=0).out:
         assert "jansson" in error(*SMALL, "--install", "--out", tmp_path / "t.json", status=1, env=home)
-        assert "for other builds" in tune(tmp_path, home, *SMALL).err
+        assert "only by other builds" in tune(tmp_path, home, *SMALL).err
         pytest.skip("this build reads no tables")
     plan = ["plan", "--kind", "topk", "--rows", 8, "--cols", 1000, "-k", 20, "--threads", 1, "--json"]
     assert json.loads(run(*plan, check=0, env=home).out)["source"] == "fallback"
@@ -118,7 +118,7 @@ def test_a_broken_table_is_told_before_measuring(tmp_path, home):
     for name, content in (("tuner.findings", "none"), ("tuner.json", "[{}]")):
         (tmp_path / "home" / name).write_text(content)
         said = error("tune", "--install", "--out", tmp_path / "t.json", status=1, env=home)
-        assert name in said and said.endswith("; remove that file to go on with what lies beside it, or --replace to begin anew")
+        assert name in said and said.endswith("; remove that file to keep earlier measurements, or use --replace to start over")
     assert not (tmp_path / "t.json").exists()
 
 
@@ -130,7 +130,7 @@ def test_rules_over_what_was_measured_are_told(tmp_path, home):
     (tmp_path / "home/heur.kdsl").write_text("mk: sel(c > 10000, bitonic, keep)\n")
     assert json.loads(tune(tmp_path, home, *lists, "--json").out)["overruled_cells"] == 1
     said = tune(tmp_path, home, *lists).out
-    assert "rules decide otherwise for 1 of these 2 cells, such as topk f32 8x50000 k 20" in said
+    assert "rules override the table at 1 of these 2 grid points, such as topk f32 8x50000 k 20" in said
 
 
 def test_findings_outlive_a_broken_table(tmp_path, home):
@@ -163,7 +163,7 @@ def test_runs_add_up(tmp_path, home):
     entries = json.loads((tmp_path / "home/tuner.json").read_text())
     assert sum(entry.get("trusted", False) for entry in entries) == 2 and sum(entry.get("n", 0) > 0 for entry in entries) >= 1
     said = tune(tmp_path, home, "tune", "--shapes", "8x300", *lists, "--replace").out
-    assert "from the 1 cell of all runs" in said
+    assert "from the 1 grid point of all runs" in said
     assert not any(entry.get("trusted") for entry in json.loads((tmp_path / "home/tuner.json").read_text()))
 
 
@@ -227,8 +227,8 @@ def test_an_interrupt_keeps_what_was_measured(tmp_path, home):
     (["--budget", "0"], 2, ["--budget"]),
     (["--shapes", "8"], 2, ["--shapes", "ROWSxCOLS"]),
     (["--shapes", "100000x100000"], 2, ["--shapes", "256 MiB"]),
-    (["--shapes", "1x100", "-k", "200"], 2, ["tune: -k: every k is more than the columns"]),
-    (["--replace"], 2, ["--replace", "add --install"]),
+    (["--shapes", "1x100", "-k", "200"], 2, ["tune: -k: every k exceeds the number of columns"]),
+    (["--replace"], 2, ["--replace", "requires --install"]),
     (["--kinds", "window"], 2, ["--kinds", "topk, midk, bottomk"]),
     (["--dtypes", "f31"], 2, ["--dtypes"]),
     (["--threads", "0"], 2, ["--threads"]),

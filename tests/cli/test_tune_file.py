@@ -72,8 +72,8 @@ def test_the_plot(home):
 @pytest.mark.parametrize(("arguments", "status", "words"), [
     (["tune", "data.npy"], 2, "-k: missing"),
     (["tune", "data.npy", "-k", "8,999999"], 2, "-k: 999999 is more than the 131072 elements"),
-    (["tune", "data.npy", "-k", 8, "--shapes", "1x9"], 2, "--shapes: does not go with a FILE"),
-    (["tune", "data.npy", "-k", 8, "--resume"], 2, "--resume: does not go with a FILE"),
+    (["tune", "data.npy", "-k", 8, "--shapes", "1x9"], 2, "--shapes: cannot be combined with a FILE"),
+    (["tune", "data.npy", "-k", 8, "--resume"], 2, "--resume: cannot be combined with a FILE"),
     (["tune", "data.npy", "-k", 8, "--dtypes", "f64"], 2, "--dtypes: data.npy holds f32, not f64"),
     (["tune", "data.npy", "-k", 8, "--kinds", "topk,fft"], 2, "--kinds: the time of an FFT"),
     (["tune", "data.npy", "--kinds", "fft"], 2, "--kinds: the time of an FFT"),
@@ -85,9 +85,9 @@ def test_the_plot(home):
     (["tune", "--axis", 0], 2, "--axis: needs a FILE"),
     (["tune", "empty.npy", "-k", 1], 1, "empty.npy: has no elements"),
     (["tune", "missing.npy", "-k", 1], 1, "missing.npy"),
-    (["bench", "data.npy", "-k", 8, "--data", "few"], 2, "--data: does not go with a FILE"),
+    (["bench", "data.npy", "-k", 8, "--data", "few"], 2, "--data: cannot be combined with a FILE"),
     (["plan", "data.npy", "-k", 999999], 2, "-k: 999999 is more than the 131072 elements along the axis of data.npy"),
-    (["plan", "data.npy", "-k", 8, "--rows", 3], 2, "--rows: does not go with a FILE"),
+    (["plan", "data.npy", "-k", 8, "--rows", 3], 2, "--rows: cannot be combined with a FILE"),
 ])
 def test_errors(home, arguments, status, words):
     np.save("empty.npy", np.zeros((3, 0)))

@@ -153,7 +153,7 @@ static void check_nan(void) {
         if (rank == 0) given->input[3][0] = NAN;
         if (rank == 1) given->input[2][7] = NAN;
         if (rank == 2) given->input[2][1] = -NAN;
-        expect("NaN", call(given), ST_E_NAN, "row 2, column 107 is NaN, and the rule is error");
+        expect("NaN", call(given), ST_E_NAN, "row 2, column 107 is NaN, and the NaN policy is error");
     }
 }
 
@@ -191,7 +191,7 @@ int main(int argc, char **argv) {
     const st_context_options options = {.struct_size = sizeof options, .threads = 1};
     int size;
     if (st_context_create(&options, &context) != ST_OK) return 2;
-    if (st_mpi_rank(context, 0, -1, NULL, 0, NULL) != ST_E_STATE || strstr(st_last_message(), "not initialised") == NULL) return 3;
+    if (st_mpi_rank(context, 0, -1, NULL, 0, NULL) != ST_E_STATE || strstr(st_last_message(), "not initialized") == NULL) return 3;
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &size);

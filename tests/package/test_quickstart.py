@@ -39,7 +39,7 @@ def test_devices(printed):
 def test_webgpu_is_in_the_build(printed):
     """Its line has a device, or says what is missing on this machine: the library is found where the build has it."""
     listed = next(line for line in shown(printed, "spiraltorch devices").splitlines() if line.startswith("wgpu:0"))
-    if "wgpu-native's headers were not there" in listed:
+    if "wgpu-native's headers were missing" in listed:
         pytest.skip("quickstart.sh could not fetch wgpu-native")
     assert "libwgpu_native" not in listed and (" yes " in listed or "driver" in listed), listed
 
@@ -58,7 +58,7 @@ def test_neighbours(printed):
     body = shown(printed, "knn_fashion")
     accuracy = re.search(r"accuracy: +([0-9.]+)", body)
     assert 0.84 < float(accuracy.group(1)) < 0.87
-    assert re.search(r"the 10 nearest of 1000 pictures among 60000 in [0-9]+ ms", body)
+    assert re.search(r"the 10 nearest of 1000 images among 60000 in [0-9]+ ms", body)
 
 
 def test_plan(printed):

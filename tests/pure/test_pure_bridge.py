@@ -86,7 +86,7 @@ def test_a_tape_keeps_to_its_topos(bridge):
     (lambda b: b.topos(-1.0, 0.0, 1.0, 0, 1), ValueError, "max_depth"),
     (lambda b: b.topos(-1.0, 0.0, 1.0, 2**64 + 1, 1), ValueError, "max_depth: .* beyond 64 bits"),
     (lambda b: b.hypergrad(-1.0, 0.1, -1, 8), ValueError, "-1 x 8"),
-    (lambda b: b.hypergrad(-1.0, 0.1, 2**40, 2**40), ValueError, "more than memory"),
+    (lambda b: b.hypergrad(-1.0, 0.1, 2**40, 2**40), ValueError, "do not fit in memory"),
     (lambda b: b.hypergrad(-1.0, 0.1, 1.5, 8), TypeError, "integer"),
     (lambda b: b.hypergrad(-1.0, 0.1, 1, 8, topos=b.encoder(-1.0, 0.5)), TypeError, "topos: wants Topos, not Encoder"),
     (lambda b: b.hypergrad(-1.0, 0.1, 1, 8).absorb_text(b.hypergrad(-1.0, 0.1, 1, 8), "a"), TypeError, "encoder: wants Encoder"),

@@ -273,7 +273,7 @@ static void test_places_are_checked(void **state) {
                  {{.struct_size = sizeof good, .starts = {starts, 0}}, "input.memory is NULL"},
                  {{.struct_size = sizeof good, .input = {input, 4}, .starts = {starts, 0}}, "input: bytes 0 to 16"},
                  {{.struct_size = sizeof good, .input = {input, 0}, .starts = {starts, 12}}, "starts: bytes 0 to 8"},
-                 {{.struct_size = sizeof good, .input = {input, 0}, .starts = {input, 0}}, "starts and input lie in one memory"},
+                 {{.struct_size = sizeof good, .input = {input, 0}, .starts = {input, 0}}, "starts and input share one buffer"},
                  {{.struct_size = sizeof good, .input = {input, 0}, .starts = {starts, 0}, .values = {starts, 0}, .capacity = -1}, "capacity is -1"}};
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         assert_int_equal(st_band_compact_on(context, &request, &wrong[i].places), ST_E_ARGUMENT);

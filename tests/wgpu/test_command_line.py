@@ -88,7 +88,7 @@ def test_transforms(tmp_path):
     found = np.load(tmp_path / "out.npy")
     assert found.dtype == "c8" and np.abs(found - np.fft.fft(signal, axis=0)).max() < 1e-5
     np.save(tmp_path / "wide.npy", signal.astype("c16"))
-    assert 'take "cpu" for f64' in error("fft", "--device", DEVICE, tmp_path / "wide.npy", status=1)
+    assert 'use "cpu" for f64' in error("fft", "--device", DEVICE, tmp_path / "wide.npy", status=1)
     text = run("plan", "--kind", "fft", "--rows", 5, "--cols", 60, "--device", DEVICE, "--wgsl", check=0).out
     assert text.startswith("// wgpu/fft") and "fn main(" in text
 

@@ -35,7 +35,7 @@ static void test_one_device_has_two_names(void **state) {
     assert_true(first.available && second.available && first.caps.backend == ST_BACKEND_MPS);
     assert_string_equal(first.id, "mps:0");
     assert_string_equal(second.id, "wgpu:0");
-    assert_string_equal(second.reason, "a second name of mps:0");
+    assert_string_equal(second.reason, "an alias of mps:0");
     for (int64_t k = 1; k < 5000; k *= 7) {
         st_rank_request_init(&request, ST_TOPK, 64, 10000, k);
         for (int i = 0; i < 2; i++) assert_int_equal(st_plan_request(context, &request, i ? "wgpu:0" : "mps:0", NULL, &plans[i]), ST_OK);

@@ -322,7 +322,7 @@ static void test_a_programs_own_buffers_and_encoder(void **state) {
     st_memory *memory = NULL;
     char byte = 0;
     refused(st_wgpu_wrap_buffer(scene.context, scene.id, (void *)poor[1], &memory), ST_E_UNSUPPORTED, "without WGPUBufferUsage_Storage");
-    refused(st_wgpu_wrap_buffer(scene.context, "cpu", (void *)poor[0], &memory), ST_E_ARGUMENT, "cpu is no WebGPU device");
+    refused(st_wgpu_wrap_buffer(scene.context, "cpu", (void *)poor[0], &memory), ST_E_ARGUMENT, "cpu is not a WebGPU device");
     refused(st_wgpu_wrap_buffer(scene.context, scene.id, NULL, &memory), ST_E_ARGUMENT, "buffer is NULL");
     assert_null(memory);
     assert_fine(st_wgpu_wrap_buffer(scene.context, scene.id, (void *)poor[0], &memory));

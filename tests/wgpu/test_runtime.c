@@ -248,7 +248,7 @@ static void test_memory_runs_out(void **state) {
         }
         assert_int_equal(setrlimit(RLIMIT_AS, &before), 0);
         assert_int_equal(status, ST_E_MEMORY);
-        assert_non_null(strstr(st_last_message(), "not enough memory"));
+        assert_non_null(strstr(st_last_message(), "is out of memory"));
     }
 #endif
     while (count > 0) st_wgpu_buffer_free(device, held[--count]);

@@ -269,8 +269,8 @@ static void test_what_is_refused(void **state) {
     st_fft *fft;
     st_fence *fence;
     st_fft_request_init(&request, ST_FFT_COMPLEX, ST_F64, 2, extents);
-    refused(st_fft_create(context, &request, id, NULL, &fft), ST_E_UNSUPPORTED, "f32 alone");
-    refused(st_fft_create(context, &request, id, &choice, &fft), ST_E_UNSUPPORTED, "f32 alone");
+    refused(st_fft_create(context, &request, id, NULL, &fft), ST_E_UNSUPPORTED, "only f32");
+    refused(st_fft_create(context, &request, id, &choice, &fft), ST_E_UNSUPPORTED, "only f32");
     st_fft_request_init(&request, ST_FFT_FRACTIONAL, ST_F32, 2, extents);
     refused(st_fft_create(context, &request, id, NULL, &fft), ST_E_UNSUPPORTED, "form: ");
     st_fft_request_init(&request, ST_FFT_COMPLEX, ST_F32, 2, extents);
@@ -280,7 +280,7 @@ static void test_what_is_refused(void **state) {
     refused(st_fft_run_on(fft, &first, &first, NULL), ST_E_UNSUPPORTED, "no memory of its own");
     st_fft_destroy(fft);
     assert_fine(st_fft_create(context, &request, id, &choice, &fft));
-    refused(st_fft_run_on(fft, &first, &second, &fence), ST_E_ARGUMENT, "lie in one memory");
+    refused(st_fft_run_on(fft, &first, &second, &fence), ST_E_ARGUMENT, "share one buffer");
     assert_null(fence);
     refused(st_fft_run_on(fft, &first, &crooked, NULL), ST_E_ARGUMENT, "output.offset is 2");
     refused(st_fft_run_on(fft, &first, &small, NULL), ST_E_ARGUMENT, "output: bytes 0 to 2048");

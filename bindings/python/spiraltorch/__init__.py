@@ -213,7 +213,7 @@ def __getattr__(name: str) -> object:
             return globals().setdefault(name, getattr(_moved.load("_tensor.functions"), name))
     except ModuleNotFoundError as error:
         if error.name == needed:
-            error.msg = f"spiraltorch.{name} needs {needed}, which is not here"
+            error.msg = f"spiraltorch.{name} needs {needed}, which is not installed"
         raise
     from ._core.exports import not_implemented
 

@@ -31,7 +31,7 @@ def _enter_script(options: int) -> None:
     """Set sys.argv and sys.path as `python FILE` does. FILE follows `options` arguments."""
     del sys.argv[:1 + options]
     if not os.path.exists(sys.argv[0]):
-        sys.exit(f"spiraltorch: there is no file {sys.argv[0]}")
+        sys.exit(f"spiraltorch: no such file: {sys.argv[0]}")
     sys.path[0] = os.path.dirname(os.path.realpath(sys.argv[0]))
 
 
@@ -80,7 +80,7 @@ def _program() -> pathlib.Path | None:
 def _run_program() -> None:
     program, library = _program(), wgpu_native.path()
     if program is None:
-        sys.exit("spiraltorch: this package came without the program; sh quickstart.sh in a clone builds it")
+        sys.exit("spiraltorch: this package does not include the CLI; sh quickstart.sh in a clone builds it")
     if sys.platform == "win32":  # exec would return to the shell at once; the child handles Ctrl-C
         signal.signal(signal.SIGINT, lambda number, frame: None)
         sys.exit(subprocess.call([program, *sys.argv[1:]]))

@@ -139,7 +139,7 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: _Method = "linear", kee
     """
     if by is not None:
         if dim is not None or axis is not ... or keepdim or keepdims is not ...:
-            raise TypeError("by: goes with a series, which has no axes to choose or keep")
+            raise TypeError("by: requires a series, so the axis and keepdims options do not apply")
         return groups.quantile(x, q, by, method, nan)
     x = _array(x)
     probe = np.zeros((1,) * x.ndim, x.dtype)

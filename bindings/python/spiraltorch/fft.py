@@ -131,7 +131,7 @@ def _integer(value: typing.Any, name: str) -> int:
     try:
         return operator.index(value)
     except TypeError:
-        raise TypeError(f"{name}: expected an integer, and got {value!r}") from None
+        raise TypeError(f"{name}: expected an integer, got {value!r}") from None
 
 
 def _is_on_gpu(x: _Array) -> bool:
@@ -164,7 +164,7 @@ def _line(what: int, x: _Array, n: typing.Optional[int], axis: typing.Any, norm:
 
 def _check_out(out: _Array) -> None:
     if not isinstance(out, numpy.ndarray):
-        raise TypeError(f"out: expected an array of NumPy, and got {type(out).__name__}")
+        raise TypeError(f"out: expected a NumPy array, got {type(out).__name__}")
     if not out.flags.writeable:
         raise ValueError("out: is read-only; give an array that can be written")
 
@@ -495,9 +495,9 @@ def _of_scipy(name: str) -> typing.Callable[..., typing.Any]:
         try:
             function = getattr(importlib.import_module("scipy.fft"), name)
         except ImportError as error:
-            raise ImportError(f"spiraltorch.fft.{name} is SciPy's, which is not installed; pip install scipy") from error
+            raise ImportError(f"spiraltorch.fft.{name} needs SciPy, which is not installed; pip install scipy") from error
         except AttributeError as error:
-            raise ImportError(f"spiraltorch.fft.{name} is SciPy's, and the one here is too old for it; pip install -U scipy") from error
+            raise ImportError(f"spiraltorch.fft.{name} needs a newer SciPy; pip install -U scipy") from error
         return function(*args, **kwargs)
 
     call.__name__ = call.__qualname__ = name

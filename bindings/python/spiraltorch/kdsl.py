@@ -58,15 +58,15 @@ else:
     Counts = namedtuple("Counts", "hard soft penalties")
     Counts.__doc__ = "How many statements of each kind a program has."
     Verdict = namedtuple("Verdict", "hard soft")
-    Verdict.__doc__ = "What a program says: fields that it sets, a dict; and the rules that can hold for the request, a list of Rule."
+    Verdict.__doc__ = "What a program says: fields that it sets, a dict; and the rules that can match the request, a list of Rule."
     Rule = namedtuple("Rule", "field value weight line conditional")
     Rule.__doc__ = "A soft rule; field and value are None for penalty_if. conditional: it depends on other fields."
     Regret = namedtuple("Regret", "regret unmeasured")
-    Regret.__doc__ = "The geometric mean of (time of the plan / best time), and how many plans were charged the worst rival's time."
+    Regret.__doc__ = "The geometric mean of (time of the plan / best time), and how many plans were charged the slowest measured time."
     FittedRule = namedtuple("FittedRule", "line before after kept")
     FittedRule.__doc__ = "A rule's weight before and after fitting; NaN if it is computed. kept: why it was not fitted, or None."
     Fit = namedtuple("Fit", "program improved training held_out before after without_rules rules")
-    Fit.__doc__ = "The program with its new weights, the numbers of findings, the Regret on the held-out ones, and a list of FittedRule."
+    Fit.__doc__ = "The program with its new weights, the numbers of results, the Regret on the held-out ones, and a list of FittedRule."
 
 
 def check(text: str) -> Counts:

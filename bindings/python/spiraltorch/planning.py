@@ -26,7 +26,7 @@ else:
     from collections import namedtuple
 
     Device = namedtuple("Device", "id backend name driver available software reason caps", module="spiraltorch")
-    Device.__doc__ = "One line of devices(): reason says why it is not available, or why auto passes it by; caps is a dict."
+    Device.__doc__ = "One line of devices(): reason says why it is not available, or why auto skips it; caps is a dict."
 
 
 class Plan:
@@ -95,13 +95,13 @@ def plan(rows: int, cols: int, k: int | None = None, *, kind: Literal["topk", "m
             raise ValueError("lo, hi: a window needs both, and no k")
     elif kind == "fft":
         if k is not None or lo is not None or hi is not None:
-            raise ValueError("k: a transform selects nothing; leave k, lo and hi out")
+            raise ValueError("k: an FFT has no k; leave k, lo and hi out")
     elif k is None or lo is not None or hi is not None:
         raise ValueError(f"k: {kind} needs k, and neither lo nor hi")
     if batch is not None and (kind != "matmul" or batch < 1):
         raise ValueError(f'batch: {batch} with kind "{kind}"; it must be at least 1, and needs kind="matmul"')
     if caps is not None and device not in (None, "auto"):
-        raise ValueError("caps: describes hardware, and device names one that is here; leave one of them out")
+        raise ValueError("caps: describes a device, and device selects an actual one; leave one of them out")
     return Plan(_engine.plan(kind, rows, cols, k or 0, lo or 0, hi or batch or 0, descending, dtype, sorted, nan, device, caps))
 
 

@@ -61,7 +61,7 @@ def _is_stand_in(value: typing.Any) -> bool:
 
 def _check_tensor(x: typing.Any, other: str) -> None:
     if not isinstance(x, torch.Tensor) and not _is_stand_in(x):
-        raise TypeError(f"x: expected a tensor of PyTorch, got {type(x)}; spiraltorch.{other} takes arrays of any library")
+        raise TypeError(f"x: expected a PyTorch tensor, got {type(x)}; spiraltorch.{other} takes arrays of any library")
     if isinstance(x, torch.Tensor) and x.is_nested:
         raise ValueError("x: is a nested tensor; give torch.nested.to_padded_tensor(x, 0), and lengths= for its rows")
     if isinstance(x, torch.Tensor) and x.layout != torch.strided:
@@ -82,7 +82,7 @@ def _axis(dim: typing.Any, axis: typing.Any) -> typing.Any:
     if axis is ...:
         return dim if dim is None else _integer(dim, "dim")
     if dim != -1 and dim != axis:
-        raise ValueError(f"axis: {axis}, but dim is {dim}: they are two names of one argument; give one")
+        raise ValueError(f"axis: {axis}, but dim is {dim}: they are aliases; give one")
     return axis if axis is None else _integer(axis, "axis")
 
 
@@ -94,7 +94,7 @@ def _row_axis(x: typing.Any, dim: typing.Any) -> typing.Any:
         if x.dim() == 0:
             raise ValueError("x: is a single element, which has no axis to rank along; give dim=None")
         if not -x.dim() <= dim < x.dim():
-            raise ValueError(f"dim: {dim} is no axis of x, which has {x.dim()}; give {-x.dim()} to {x.dim() - 1}")
+            raise ValueError(f"dim: {dim} is not an axis of x, which has {x.dim()}; give {-x.dim()} to {x.dim() - 1}")
     return x, dim
 
 
@@ -132,9 +132,9 @@ def _pass_on(x: typing.Any, kind: str, descending: bool, axes: int, *, k: int = 
               out: typing.Any = None) -> "st.TopK[torch.Tensor]":
     """What spiraltorch.topk and its like are asked while PyTorch records, or of a tensor without memory, as the operator."""
     if out is not None:
-        raise ValueError("out: PyTorch records this call, and cannot see what is written to it; take the results that come back")
+        raise ValueError("out: PyTorch tracks this call, and cannot see writes to it; use the return value")
     if device not in (None, "auto"):
-        raise ValueError("device: PyTorch records this call, and the recorded one runs where its tensors are; leave it out")
+        raise ValueError("device: PyTorch tracks this call, so it runs on the device of its tensors; leave it out")
     if axes and isinstance(x, torch.Tensor) and x.dim() != axes:
         raise ValueError(f"x: has {x.dim()} axes; this function takes {axes}, rows and columns")
     if kind == "midk":
@@ -169,7 +169,7 @@ if hasattr(torch.library, "custom_op"):
         """All rows of vmap in one call: the batch becomes the first axis."""
         x = x.expand(info.batch_size, *x.shape) if batched[0] is None else x.movedim(batched[0], 0)
         if not 1 - x.dim() <= dim < x.dim() - 1:
-            raise ValueError(f"dim: {dim} is no axis of x, which has {x.dim() - 1}")
+            raise ValueError(f"dim: {dim} is not an axis of x, which has {x.dim() - 1}")
         dim = dim % (x.dim() - 1) + 1
         if lengths is not None:
             lengths = lengths.expand(info.batch_size, *lengths.shape) if batched[7] is None else lengths.movedim(batched[7], 0)

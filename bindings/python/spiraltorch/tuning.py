@@ -222,7 +222,7 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | None 
         notes.append(f"{'' if installed else 'install=True makes calls use the winner; '}an installed entry applies to all data of this "
                      "shape and nearby shapes")
     if len(gains) < result.cells:
-        notes.append(f"the {len(gains)} of {result.cells} cells with the largest gains:")
+        notes.append(f"the {len(gains)} of {result.cells} grid points with the largest gains:")
     result.gains, result.report = tuple(Gain(*gain) for gain in gains), "\n".join([*notes, report.rstrip()])
     if verbose or (verbose is None and (matrix is not None or (sys.stdout is not None and sys.stdout.isatty()))):
         print(result.report)
@@ -240,12 +240,12 @@ def _check_lists(**lists: object) -> None:
 def _check_with_data(shapes: object, k: Sequence[int] | None, kinds: Sequence[str], dtypes: Sequence[str], resume: bool) -> None:
     for name, is_given in (("shapes", shapes is not None), ("dtypes", dtypes is not _DTYPES), ("resume", resume)):
         if is_given:
-            raise ValueError(f"{name}: does not go with data; leave one of them out")
+            raise ValueError(f"{name}: cannot be combined with data; leave one of them out")
     for kind, name in (("fft", "an FFT"), ("matmul", "matmul")):
         if kind in kinds:
             raise ValueError(f"kinds: the time of {name} does not depend on the data; pass shapes instead")
     if k is None or not hasattr(k, "__len__") or len(k) == 0:
-        raise ValueError("k: with data, give a list of how many elements of each row are kept, such as k=[8]")
+        raise ValueError("k: with data, give a list of how many elements to select per row, such as k=[8]")
 
 
 def _as_matrix(data: Any, axis: int) -> tuple[Any, str, bool]:

@@ -24,7 +24,7 @@ __all__ = ["median", "quantile", "topk"]
 def _library(array: Any) -> Any:
     """Return the module that handles the array's data: the engine, or spiraltorch.dask if it is chunked."""
     if not isinstance(array, xr.DataArray):
-        raise TypeError(f"array: expected a DataArray of xarray, got {type(array)}; of a Dataset give a variable, or use its map")
+        raise TypeError(f"array: expected an xarray DataArray, got {type(array)}; for a Dataset, give one variable or use Dataset.map")
     return _engine if array.chunks is None else importlib.import_module(".dask", __package__)
 
 
@@ -65,7 +65,7 @@ def quantile(array: Any, q: Any, dim: Any = None, *, method: str = "linear", kee
     _library(array)
     points = np.asarray(q, "f8")
     if points.size == 0 or points.ndim > 1:
-        raise ValueError(f"q: has shape {points.shape}; give a number, or a sequence of some")
+        raise ValueError(f"q: has shape {points.shape}; give a number, or a nonempty sequence")
     numbers = array if array.dtype.kind in "Mm" else array.copy(deep=False, data=array.data.astype("f8", copy=False))
     found, first = _reduced(numbers, points.reshape(-1).tolist(), dim, method, skipna, keep_attrs)
     first = first.drop_vars([name for name, each in first.coords.items() if each.ndim == 0])  # as xarray's quantile does, and no mean

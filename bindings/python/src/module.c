@@ -71,14 +71,15 @@ static int execute(PyObject *module) {
     memset(state, 0, sizeof *state);
     if (make_names(state) < 0) return -1;
     state->error = PyErr_NewExceptionWithDoc(
-        "spiraltorch.Error", "What the engine could not do: status is the name of its answer, such as 'ST_E_DEVICE', and message says why.",
+        "spiraltorch.Error",
+        "An error from the C library: status is the name of the error code, such as 'ST_E_DEVICE', and message says why.",
         PyExc_RuntimeError, NULL);
-    state->topk = named_tuple_type("TopK", "values indices", "Elements and their places along the axis.");
+    state->topk = named_tuple_type("TopK", "values indices", "The selected values and their indices along the axis.");
     state->band = named_tuple_type("Band", "values indices counts",
-                                   "Elements, their places along the axis, and how many are of each row, rows one after the other.");
+                                   "The values and indices of all rows, concatenated, and the count for each row.");
     state->sample = named_tuple_type("Sample", "tokens logprobs", "A token of each row, and the logarithm of its probability.");
     state->candidates = named_tuple_type("Candidates", "tokens probabilities counts",
-                                         "Tokens, their probabilities, and how many are of each row, rows one after the other.");
+                                         "The tokens and probabilities of all rows, concatenated, and the count for each row.");
     state->array = st_py_own_type(module);
     state->survey = st_py_survey_type(module);
     state->value = st_py_value_type(module);

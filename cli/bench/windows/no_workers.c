@@ -4,7 +4,9 @@
 #include "bench/bench_worker.h"
 #include "support/options.h"
 
-static int refuse(void) { return st_cli_fail("bench", "peers in other processes, such as NumPy and PyTorch, are left out on Windows"); }
+static int refuse(void) {
+    return st_cli_fail("bench", "baselines in other processes, such as NumPy and PyTorch, are not supported on Windows");
+}
 
 int st_bench_worker_start(const char *command, int64_t seconds, st_progress *progress, st_bench_worker **worker) {
     (void)command, (void)seconds, (void)progress;

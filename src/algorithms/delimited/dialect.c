@@ -33,7 +33,7 @@ static st_status check_options(const st_delimited_options *options) {
     if (thousands != 0 && thousands == (options->decimal != 0 ? options->decimal : '.'))
         return st_fail(ST_E_ARGUMENT, "options.thousands: %c is also the decimal separator; give another options.decimal", (char)thousands);
     if (options->day < ST_DAY_AUTO || options->day > ST_YEAR_FIRST)
-        return st_fail(ST_E_ARGUMENT, "options.day: %d is none of ST_DAY_AUTO, ST_DAY_FIRST, ST_MONTH_FIRST and ST_YEAR_FIRST",
+        return st_fail(ST_E_ARGUMENT, "options.day: %d is not one of ST_DAY_AUTO, ST_DAY_FIRST, ST_MONTH_FIRST and ST_YEAR_FIRST",
                        options->day);
     if (options->skip_lines < 0) return st_fail(ST_E_ARGUMENT, "options.skip_lines: %lld is below 0", (long long)options->skip_lines);
     if (options->time_format == NULL) return ST_OK;

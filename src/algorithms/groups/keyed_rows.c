@@ -103,7 +103,7 @@ static st_status reject_nan(const st_keyed_rows *rows, const st_keyed_block *blo
     for (size_t i = 0; i < block->count; i++) {
         const int is_nan = (block->bits[i] & order.mask >> 1) > order.infinity || (block->has_nulls && block->is_null[i]);
         if (is_nan && block->groups[i] < rows->groups)
-            return st_fail(ST_E_NAN, "row %lld is NaN or null, and the rule is error", (long long)block->first + (long long)i);
+            return st_fail(ST_E_NAN, "row %lld is NaN or null, and the NaN policy is error", (long long)block->first + (long long)i);
     }
     return ST_OK;
 }

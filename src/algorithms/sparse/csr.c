@@ -29,7 +29,7 @@ st_status st_csr_check_fields(const st_csr *matrix, const char *name) {
     if (matrix == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", name);
     if (matrix->struct_size != sizeof *matrix)
         return st_fail(ST_E_ARGUMENT, "%s.struct_size is %u; set it to sizeof(st_csr)", name, matrix->struct_size);
-    if (st_dtype_size(matrix->dtype) == 0) return st_fail(ST_E_ARGUMENT, "%s.dtype is %d, which is no dtype", name, matrix->dtype);
+    if (st_dtype_size(matrix->dtype) == 0) return st_fail(ST_E_ARGUMENT, "%s.dtype is %d, which is not a dtype", name, matrix->dtype);
     if (matrix->index_dtype != ST_I32 && matrix->index_dtype != ST_I64)
         return st_fail(ST_E_ARGUMENT, "%s.index_dtype is %d; use ST_I32 or ST_I64", name, matrix->index_dtype);
     if (matrix->rows < 0 || matrix->rows == INT64_MAX || matrix->cols < 0 || matrix->stored < 0)

@@ -469,7 +469,7 @@ static st_status refuse_nan(struct job *job, st_pool *pool, int32_t workers) {
     const int64_t number = atomic_load(&job->nan_row);
     if (number == INT64_MAX) return ST_OK;
     const size_t column = find_nan(job, number, 0, length_of(job, number));
-    return st_fail(ST_E_NAN, "row %lld, column %zu is NaN, and the rule is error", (long long)number, column);
+    return st_fail(ST_E_NAN, "row %lld, column %zu is NaN, and the NaN policy is error", (long long)number, column);
 }
 
 /* How the job's rows are ranked: many of them at once, where that can be, else each by itself. */

@@ -121,5 +121,5 @@ st_status st_cpu_run_statistics(const st_cpu_table *table, const st_pickers *pic
     if (!is_done) return st_stopped();
     const int64_t number = atomic_load(&job.nan_row);
     if (number == INT64_MAX) return ST_OK;
-    return st_fail(ST_E_NAN, "row %lld, column %zu is NaN, and the rule is error", (long long)number, find_nan(&job, number));
+    return st_fail(ST_E_NAN, "row %lld, column %zu is NaN, and the NaN policy is error", (long long)number, find_nan(&job, number));
 }

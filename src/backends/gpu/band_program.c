@@ -70,7 +70,7 @@ st_status st_gpu_compose_band(const st_band_request *request, int32_t two_passes
     if (capacity > UINT32_MAX) capacity = UINT32_MAX; /* more cannot be found: places are counted in 32 bits */
     st_status status = st_gpu_begin(&composer);
     if (status == ST_OK && (uint64_t)composer.rows * composer.cols > UINT32_MAX - 1)
-        status = st_fail(ST_E_CAPACITY, "places are counted in 32 bits on this device");
+        status = st_fail(ST_E_CAPACITY, "positions are limited to 32 bits on this device");
     if (status == ST_OK && outputs != 0 && capacity > 0) status = st_gpu_set_outputs(&composer, 0, 1, capacity);
     uint32_t starts;
     if (status == ST_OK) status = st_gpu_take(&composer, (uint64_t)composer.rows + 1, &starts);

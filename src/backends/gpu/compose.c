@@ -272,7 +272,7 @@ st_status st_gpu_begin(st_gpu_composer *composer) {
     const st_rank_request *request = composer->request;
     const st_gpu_layout *layout = composer->layout;
     if (request->cols >= UINT32_MAX || layout->first_row + layout->output_rows >= UINT32_MAX)
-        return st_fail(ST_E_CAPACITY, "rows and columns are counted in 32 bits on this device");
+        return st_fail(ST_E_CAPACITY, "rows and columns are limited to 32 bits on this device");
     composer->binding = st_gpu_most_bound(composer->limits);
     composer->rows = (uint32_t)layout->output_rows;
     composer->cols = (uint32_t)request->cols;

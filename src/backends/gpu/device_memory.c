@@ -53,7 +53,7 @@ st_status st_gpu_place_check(const st_backend_place *place, uint64_t size, const
 /* Bytes of one word, whose others must stay as they are: another thread may be writing those. */
 static st_status patch(st_gpu_self *self, const st_gpu_memory *memory, uint64_t offset, const void *source, uint64_t bytes) {
     char word[4];
-    st_status status = st_gpu_memory_needs(memory->no_download, "an upload that is no multiple of 4");
+    st_status status = st_gpu_memory_needs(memory->no_download, "an upload that is not a multiple of 4");
     if (status != ST_OK) return status;
     pthread_mutex_lock(&self->patches);
     status = self->calls->download(self->device, memory->buffer, offset / 4 * 4, word, sizeof word);

@@ -177,14 +177,13 @@ static st_status judge(st_gpu_self *self, st_gpu_execution *execution) {
     atomic_fetch_or(&self->met, met);
     if (flags != 0 && met == 0) return end(self, execution, st_gpu_cut_loop());
     if (met != 0 && execution->recorded)
-        return end(self, execution,
-                   st_fail(ST_E_UNSUPPORTED, "the device does not run kernels as it said it would; record the plan again"));
+        return end(self, execution, st_fail(ST_E_UNSUPPORTED, "the device does not run kernels as it reported; record the plan again"));
     if (met != 0) {
         status = run_again(self, execution);
         return status == ST_OK ? ST_OK : end(self, execution, status);
     }
     if (execution->finds_nan && state[ST_GPU_STATE_NAN_ROW] != UINT32_MAX)
-        status = st_fail(ST_E_NAN, "row %u, column %u is NaN, and the rule is error", state[ST_GPU_STATE_NAN_ROW],
+        status = st_fail(ST_E_NAN, "row %u, column %u is NaN, and the NaN policy is error", state[ST_GPU_STATE_NAN_ROW],
                          state[ST_GPU_STATE_NAN_COLUMN]);
     return end(self, execution, status);
 }

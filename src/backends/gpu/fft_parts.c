@@ -7,7 +7,7 @@
 
 st_status st_gpu_transform_check(const st_fft_request *request) {
     if (request->dtype != ST_F32)
-        return st_fail(ST_E_UNSUPPORTED, "dtype: GPUs transform f32 alone; use the device \"cpu\" for %s",
+        return st_fail(ST_E_UNSUPPORTED, "dtype: GPU FFTs support only f32; use the device \"cpu\" for %s",
                        st_dtype_name((st_dtype)request->dtype));
     if (request->form > ST_FFT_REAL)
         return st_fail(ST_E_UNSUPPORTED, "form: GPUs support only COMPLEX and REAL; use the device \"cpu\" for others");

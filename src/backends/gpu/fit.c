@@ -66,5 +66,5 @@ st_status st_gpu_state_take(st_gpu_self *self, st_gpu_buffer **state) {
 }
 
 st_status st_gpu_cut_loop(void) {
-    return st_fail(ST_E_UNSUPPORTED, "this device's driver ended a kernel's loops before their time, with the most threads too; a smaller window or shorter rows may run");
+    return st_fail(ST_E_UNSUPPORTED, "this device's driver cut a kernel's loops short, even with the most threads; a smaller window or shorter rows may run");
 }

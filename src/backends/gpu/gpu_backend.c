@@ -10,7 +10,7 @@
 
 static st_status gpu_device(void *self, st_device_info *info) {
     const st_gpu_self *gpu = self;
-    if (gpu->device == NULL) return st_fail(ST_E_DEVICE, "there is no such device here");
+    if (gpu->device == NULL) return st_fail(ST_E_DEVICE, "no such device is present");
     gpu->calls->info(gpu->device, info);
     return ST_OK;
 }
@@ -56,7 +56,7 @@ static st_status gpu_run(void *self, const st_plan *plan, const st_rank_buffers 
     (void)self;
     (void)buffers;
     (void)services;
-    return st_fail(ST_E_DEVICE, "%.31s: there is no such device here", plan->device);
+    return st_fail(ST_E_DEVICE, "%.31s: no such device is present", plan->device);
 }
 
 static void close_device(const st_gpu_self *gpu) { (void)gpu; }
@@ -66,7 +66,7 @@ static void close_device(const st_gpu_self *gpu) { (void)gpu; }
 static st_status gpu_run(void *self, const st_plan *plan, const st_rank_buffers *buffers, const st_backend_services *services) {
     st_gpu_self *gpu = self;
     (void)services;
-    if (gpu->device == NULL) return st_fail(ST_E_DEVICE, "%.31s: there is no such device here", plan->device);
+    if (gpu->device == NULL) return st_fail(ST_E_DEVICE, "%.31s: no such device is present", plan->device);
     return st_gpu_run(gpu, plan, buffers);
 }
 

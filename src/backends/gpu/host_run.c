@@ -165,7 +165,7 @@ static st_status unpack(struct run *run, const struct flight *flight, const char
     /* Chunks, and rows within one, come in the order of the list; the lowest row of all may be another. */
     if (run->request->nan_rule == ST_NAN_ERROR && state[ST_GPU_STATE_NAN_ROW] != UINT32_MAX &&
         st_gpu_rows_find_nan(run->request, run->buffers, &row, &column))
-        return st_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the rule is error", (long long)row, (long long)column);
+        return st_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the NaN policy is error", (long long)row, (long long)column);
     const st_gpu_rows rows = {run->request, run->buffers, flight->first};
     if (flight->values_bytes > 0) st_gpu_rows_put_values(&rows, 0, flight->count * run->width, back);
     if (flight->indices_bytes > 0) st_gpu_rows_put_indices(&rows, 0, flight->count * run->width, back + flight->values_bytes);

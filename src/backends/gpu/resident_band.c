@@ -28,7 +28,7 @@ static st_status compose(const st_gpu_opened *opened, const st_band_request *req
         st_gpu_compose_band(request, two_passes, &opened->limits, &layout, (uint64_t)band->capacity, program);
     if (status != ST_E_CAPACITY) return status;
     st_message_copy(reason);
-    return st_fail(ST_E_UNSUPPORTED, "%s; take fewer rows at a time", reason);
+    return st_fail(ST_E_UNSUPPORTED, "%s; pass fewer rows at a time", reason);
 }
 
 /* Records the program, and the copy of where rows start, and submits both. */

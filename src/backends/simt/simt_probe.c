@@ -112,8 +112,7 @@ static st_status place(const st_host *host, int32_t kind, const settings *all, s
 #else
 static st_status place(const st_host *host, int32_t kind, const settings *all, st_registry *registry) {
     (void)all;
-    return place_absent(
-        host, kind, "this build has no cuda or hip backend: they are for Linux, and not for programs that are linked statically", registry);
+    return place_absent(host, kind, "this build has no cuda or hip backend: they need Linux and dynamic linking", registry);
 }
 #endif
 

@@ -54,7 +54,7 @@ static void explain_metal(const char *lack, st_registry *registry) {
 #ifndef __APPLE__
     lack = NULL;
 #endif
-    snprintf(info->reason, sizeof info->reason, "%.190s", lack != NULL ? lack : "mps needs an adapter that Metal drives, as on a Mac");
+    snprintf(info->reason, sizeof info->reason, "%.190s", lack != NULL ? lack : "mps needs a Metal adapter, as on a Mac");
 }
 
 /* Plans for WebGPU without a device: its line in the list stays, and says why. */
@@ -106,7 +106,7 @@ static st_status find(const st_host *host, const void *memory, st_registry *regi
         if (of_metal == 0) explain_metal(NULL, registry);
         place_kind(host, ST_BACKEND_WGPU, devices, backends, count, more, registry);
         registry->wgpu_is_mps = of_metal == count;
-        return registry->wgpu_is_mps ? place_absent(host, "a second name of mps:0", registry) : ST_OK;
+        return registry->wgpu_is_mps ? place_absent(host, "an alias of mps:0", registry) : ST_OK;
     }
     for (int32_t i = 0; i < opened; i++) backends[i].close(backends[i].self);
     for (int32_t i = opened; i < count; i++) st_wgpu_device_close(devices[i]);
@@ -115,10 +115,9 @@ static st_status find(const st_host *host, const void *memory, st_registry *regi
 #else
 static st_status find(const st_host *host, const void *memory, st_registry *registry) {
 #ifdef _WIN32
-    const char *reason = "the wgpu backend is left out on Windows";
+    const char *reason = "the wgpu backend is not supported on Windows";
 #else
-    const char *reason =
-        "this build has no wgpu backend, for wgpu-native's headers were not there: build with -DST_FETCH_WGPU=ON and a network";
+    const char *reason = "this build has no wgpu backend, as wgpu-native's headers were missing: build online with -DST_FETCH_WGPU=ON";
 #endif
     (void)memory;
     return place_absent(host, reason, registry);

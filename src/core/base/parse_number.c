@@ -260,7 +260,7 @@ st_status st_parse_element(const char *text, st_dtype dtype, void *element) {
     if (text == NULL || element == NULL)
         return st_fail(ST_E_ARGUMENT, "%s: is NULL", text == NULL ? "text" : "element");
     const int64_t bytes = st_dtype_size(dtype);
-    if (bytes == 0) return st_fail(ST_E_ARGUMENT, "dtype: %d is none; use ST_F32 to ST_U64", dtype);
+    if (bytes == 0) return st_fail(ST_E_ARGUMENT, "dtype: %d is invalid; use ST_F32 to ST_U64", dtype);
     const size_t length = strlen(text);
     char shown[96];
     if (dtype <= ST_BF16) {
@@ -272,7 +272,7 @@ st_status st_parse_element(const char *text, st_dtype dtype, void *element) {
     uint64_t bits = 0;
     const int read = read_integer(text, length, is_signed, bytes, &bits);
     if (read == 0)
-        return st_fail(ST_E_ARGUMENT, "text: \"%s\" is not an integer; %s takes decimal digits alone",
+        return st_fail(ST_E_ARGUMENT, "text: \"%s\" is not an integer; %s takes only decimal digits",
                        st_show_text(shown, sizeof shown, text, length), st_dtype_name(dtype));
     if (read < 0)
         return st_fail(ST_E_ARGUMENT, "text: %s is out of the range of %s",

@@ -331,7 +331,7 @@ static void start_threads(st_pool *pool, int32_t wanted) {
         struct worker *member = &pool->members[pool->started];
         member->pool = pool;
         if (pool->host.start_thread(pool->host.user, &member->thread, worker_main, member) != 0) {
-            if (!pool->warned) pool->host.warn(pool->host.user, "a worker thread cannot be started; going on with fewer");
+            if (!pool->warned) pool->host.warn(pool->host.user, "a worker thread cannot be started; continuing with fewer");
             pool->warned = 1;
             return;
         }

@@ -271,10 +271,11 @@ st_status st_processor_disable(st_processor *processor, const char *list) {
             processor->features &= ~feature_names[i].bit;
         }
         if (!found)
-            return st_fail(ST_E_ARGUMENT,
-                           "cpu_disable (ST_CPU_DISABLE): \"%.*s\" is no instruction set; use avx512, avx2, neon, avx512vnni, avxvnni or "
-                           "dotprod",
-                           (int)(length < 32 ? length : 32), at);
+            return st_fail(
+                ST_E_ARGUMENT,
+                "cpu_disable (ST_CPU_DISABLE): \"%.*s\" is not an instruction set; use avx512, avx2, neon, avx512vnni, avxvnni or "
+                "dotprod",
+                (int)(length < 32 ? length : 32), at);
         at += length;
     }
     return ST_OK;

@@ -74,7 +74,8 @@ st_device_caps st_caps_with_shared_mem(st_device_caps caps, int64_t bytes) {
 
 st_status st_caps_check(const st_device_caps *caps) {
     if (caps->struct_size != sizeof *caps)
-        return st_fail(ST_E_ARGUMENT, "caps.struct_size is %u; start from st_caps_cpu, st_caps_wgpu and the like", caps->struct_size);
+        return st_fail(ST_E_ARGUMENT, "caps.struct_size is %u; start from st_caps_cpu, st_caps_wgpu or a similar function",
+                       caps->struct_size);
     if (caps->backend < ST_BACKEND_CPU || caps->backend > ST_BACKEND_CALLER)
         return st_fail(ST_E_ARGUMENT, "caps.backend is %d; use ST_BACKEND_CPU (1) to ST_BACKEND_CALLER (6)", caps->backend);
     if (caps->subgroup != 0 && caps->subgroup != 1)
@@ -84,12 +85,12 @@ st_status st_caps_check(const st_device_caps *caps) {
     if (caps->max_workgroup < 1 || caps->max_workgroup > ST_MOST_WORKGROUP)
         return st_fail(ST_E_ARGUMENT, "caps.max_workgroup is %d; it must be from 1 to %d", caps->max_workgroup, ST_MOST_WORKGROUP);
     if (caps->compute_units < 0)
-        return st_fail(ST_E_ARGUMENT, "caps.compute_units is %d; use 0 where it is not known", caps->compute_units);
+        return st_fail(ST_E_ARGUMENT, "caps.compute_units is %d; use 0 if it is unknown", caps->compute_units);
     if (caps->shared_mem < 0 || caps->l2_cache < 0 || caps->l3_cache < 0)
-        return st_fail(ST_E_ARGUMENT, "caps.%s is negative; use 0 where it is not known",
+        return st_fail(ST_E_ARGUMENT, "caps.%s is negative; use 0 if it is unknown",
                        caps->shared_mem < 0 ? "shared_mem" : caps->l2_cache < 0 ? "l2_cache" : "l3_cache");
     if (!isfinite(caps->bandwidth) || caps->bandwidth < 0)
-        return st_fail(ST_E_ARGUMENT, "caps.bandwidth must be a number of bytes per second; use 0 where it is not known");
+        return st_fail(ST_E_ARGUMENT, "caps.bandwidth must be a number of bytes per second; use 0 if it is unknown");
     return ST_OK;
 }
 

@@ -51,7 +51,7 @@ static void tiles_of(const st_device_caps *caps, int32_t mk, int32_t *least, int
 void st_gpu_transform_normalise(const st_rank_request *request, const st_device_caps *caps, st_choice *choice, st_changes *changes) {
     int32_t least, most;
     if (choice->mk == ST_MK_WARP && !has_lanes(caps))
-        st_change_field(choice, ST_FIELD_MK, ST_MK_SHARED, changes, "this device has no subgroups, or none of a power of two of lanes");
+        st_change_field(choice, ST_FIELD_MK, ST_MK_SHARED, changes, "this device has no subgroups, or their size is not a power of two");
     tiles_of(caps, choice->mk, &least, &most);
     if (choice->tile_cols == 0) st_change_field(choice, ST_FIELD_TILE_COLS, clamp(USUAL_TILE, least, most), changes, "it was not decided");
     st_change_field(choice, ST_FIELD_TILE_COLS, power_at_most(clamp(choice->tile_cols, least, most)), changes,
@@ -63,11 +63,11 @@ void st_gpu_transform_normalise(const st_rank_request *request, const st_device_
                   all = warp || choice->tile_cols / 2 > largest ? largest : choice->tile_cols / 2;
     if (choice->wg == 0) st_change_field(choice, ST_FIELD_WG, warp ? clamp(256, fewest, all) : fewest, changes, "it was not decided");
     st_change_field(choice, ST_FIELD_WG, power_at_most(clamp(choice->wg, fewest, all)), changes,
-                    "%d numbers are for a power of two from %d to %d threads", choice->tile_cols, fewest, all);
+                    "%d numbers need a power of two from %d to %d threads", choice->tile_cols, fewest, all);
     if (choice->radix != 2) st_change_field(choice, ST_FIELD_RADIX, 4, changes, "it was not decided");
     const int32_t lines = clamp(request->rows, 1, MOST_SEGMENTS);
     if (choice->segments == 0) st_change_field(choice, ST_FIELD_SEGMENTS, 1, changes, "it was not decided");
-    st_change_field(choice, ST_FIELD_SEGMENTS, clamp(choice->segments, 1, lines), changes, "these lines are cut into %d dispatches at most",
+    st_change_field(choice, ST_FIELD_SEGMENTS, clamp(choice->segments, 1, lines), changes, "this batch is split into at most %d dispatches",
                     lines);
 }
 

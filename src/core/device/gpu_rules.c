@@ -85,7 +85,7 @@ static void fit_family(const st_rank_request *request, const st_device_caps *cap
         st_change_field(choice, ST_FIELD_MKD, ST_MKD_AUTO, changes, "the merge kind changed");
     }
     if (!st_gpu_legal(request->kind, choice->mk, choice->mkd))
-        st_change_field(choice, ST_FIELD_MKD, ST_MKD_AUTO, changes, "mkd %s does not go with mk %s for this kind",
+        st_change_field(choice, ST_FIELD_MKD, ST_MKD_AUTO, changes, "mkd %s is incompatible with mk %s for this kind",
                         st_mkd_name(choice->mkd), st_mk_name(choice->mk));
 }
 

@@ -28,7 +28,7 @@ static void into_bounds(st_choice *choice, st_changes *changes) {
         const st_choice_field *bounds = st_choice_field_at(field);
         const int32_t value = st_choice_get(choice, field);
         const int32_t inside = value < bounds->low ? bounds->low : value > bounds->high ? bounds->high : value;
-        st_change_field(choice, field, inside, changes, "%s lies in [%d, %d]", bounds->name, bounds->low, bounds->high);
+        st_change_field(choice, field, inside, changes, "%s must be in [%d, %d]", bounds->name, bounds->low, bounds->high);
     }
     if (choice->radix == 1 || choice->radix == 3)
         st_change_field(choice, ST_FIELD_RADIX, 2, changes, "a butterfly has radix 2 or 4");
@@ -78,7 +78,7 @@ static void record_difference(const st_backend *backend, const st_device_caps *c
 static void settle_transform(st_choice *choice, st_changes *changes) {
     static const int32_t unread[] = {ST_FIELD_MKD,  ST_FIELD_USE_2CE, ST_FIELD_KL,   ST_FIELD_CH,
                                      ST_FIELD_TILE, ST_FIELD_CTILE,   ST_FIELD_MIDK, ST_FIELD_BOTTOMK};
-    if (choice->mk != ST_MK_WARP) st_change_field(choice, ST_FIELD_MK, ST_MK_SHARED, changes, "a transform has mk 1 and 2");
+    if (choice->mk != ST_MK_WARP) st_change_field(choice, ST_FIELD_MK, ST_MK_SHARED, changes, "FFTs support mk 1 and 2");
     for (size_t i = 0; i < sizeof unread / sizeof unread[0]; i++)
         st_change_field(choice, unread[i], 0, changes, "FFTs do not use it");
 }

@@ -105,7 +105,7 @@ static int32_t count_behind(const st_registry *registry, int callers) {
 
 st_status st_registry_place_further(st_registry *registry, const st_backend *backend, const st_device_info *info, int32_t *position) {
     if (count_behind(registry, 0) == ST_FURTHER_DEVICES)
-        return st_fail(ST_E_CAPACITY, "%d more devices than backends are in the list already, the most there can be", ST_FURTHER_DEVICES);
+        return st_fail(ST_E_CAPACITY, "the device list is full: it has %d more devices than backends", ST_FURTHER_DEVICES);
     *position = registry->count++;
     registry->items[*position] = (st_registered){.backend = *backend, .info = *info};
     return ST_OK;
@@ -122,7 +122,7 @@ void st_registry_place_all(st_registry *registry, const st_host *host, const st_
     }
     if (more == 0 || count == 0) return;
     char text[160];
-    snprintf(text, sizeof text, "%d more %s %s here than the list of devices holds, and left out", more, backends[0].name,
+    snprintf(text, sizeof text, "%d more %s %s present than the device list holds, and ignored", more, backends[0].name,
              more == 1 ? "device is" : "devices are");
     host->warn(host->user, text);
 }
@@ -134,8 +134,8 @@ static st_status check_name(const st_registry *registry, const char *name) {
     if (length == 0 || length > 15)
         return st_fail(ST_E_ARGUMENT, "backend.name has %s; use 1 to 15", length == 0 ? "no characters" : "more than 15 characters");
     if (strspn(name, characters) != length)
-        return st_fail(ST_E_ARGUMENT, "backend.name \"%s\": use lower-case letters and digits alone", name);
-    if (strcmp(name, "auto") == 0) return st_fail(ST_E_ARGUMENT, "backend.name \"auto\" has a meaning of its own; use another");
+        return st_fail(ST_E_ARGUMENT, "backend.name \"%s\": use only lowercase letters and digits", name);
+    if (strcmp(name, "auto") == 0) return st_fail(ST_E_ARGUMENT, "backend.name \"auto\" is reserved; use another");
     for (int32_t i = 0; i < registry->count; i++)
         if (strcmp(registry->items[i].info.backend, name) == 0)
             return st_fail(ST_E_ARGUMENT, "backend.name \"%s\" is taken; use another", name);
@@ -193,7 +193,7 @@ static st_status ask_device(const st_backend *backend, st_device_info *info) {
     info->caps.struct_size = sizeof info->caps;
     info->caps.backend = ST_BACKEND_CALLER;
     snprintf(info->backend, sizeof info->backend, "%s", backend->name);
-    if (info->reason[0] == '\0') snprintf(info->reason, sizeof info->reason, "registered by the program; auto never picks it");
+    if (info->reason[0] == '\0') snprintf(info->reason, sizeof info->reason, "registered by the application; auto never picks it");
     return st_caps_check(&info->caps);
 }
 
@@ -215,7 +215,7 @@ st_status st_registry_add(st_registry *registry, const st_backend *given) {
     if (status != ST_OK) return status;
     if ((status = check_name(registry, backend->name)) != ST_OK) return status;
     if (count_behind(registry, 1) == ST_CALLER_BACKENDS)
-        return st_fail(ST_E_CAPACITY, "backend: %d are registered already, the most there can be", ST_CALLER_BACKENDS);
+        return st_fail(ST_E_CAPACITY, "backend: %d are already registered, which is the limit", ST_CALLER_BACKENDS);
     st_registered *item = &registry->items[registry->count];
     if ((status = ask_device(backend, &item->info)) != ST_OK) return status;
     item->backend = own;

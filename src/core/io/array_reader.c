@@ -47,10 +47,10 @@ struct st_array_reader {
 
 static st_status check_options(const st_array_options *options) {
     if (options->format < ST_FORMAT_AUTO || options->format > ST_FORMAT_RAW)
-        return st_fail(ST_E_ARGUMENT, "options.format: %d is none; use ST_FORMAT_AUTO, ST_FORMAT_NPY or ST_FORMAT_RAW",
+        return st_fail(ST_E_ARGUMENT, "options.format: %d is invalid; use ST_FORMAT_AUTO, ST_FORMAT_NPY or ST_FORMAT_RAW",
                        options->format);
     if (options->dtype != 0 && st_dtype_size(options->dtype) == 0)
-        return st_fail(ST_E_ARGUMENT, "options.dtype: %d is none; use 0, or ST_F32 to ST_U64", options->dtype);
+        return st_fail(ST_E_ARGUMENT, "options.dtype: %d is invalid; use 0, or ST_F32 to ST_U64", options->dtype);
     return ST_OK;
 }
 
@@ -63,7 +63,7 @@ static st_status read_header(st_array_reader *reader, void *buffer, size_t bytes
     if (status != ST_OK) return status;
     reader->data_offset += (int64_t)got;
     if (got == bytes) return ST_OK;
-    return st_fail(ST_E_FORMAT, "%s: ends inside the .npy header, after %lld bytes; the file is cut short",
+    return st_fail(ST_E_FORMAT, "%s: ends inside the .npy header, after %lld bytes; the file is truncated",
                    reader->source.name, (long long)reader->data_offset);
 }
 
@@ -142,7 +142,7 @@ static st_status open_npy(st_array_reader *reader, st_dtype wanted) {
                                          .size = reader->element_bytes};
     const int64_t there = reader->source.size - reader->data_offset;
     if (reader->source.seekable && there < header.bytes)
-        return st_fail(ST_E_FORMAT, "%s: the header says %lld bytes of data, the file has %lld; it is cut short",
+        return st_fail(ST_E_FORMAT, "%s: the header says %lld bytes of data, the file has %lld; it is truncated",
                        reader->source.name, (long long)header.bytes, (long long)(there > 0 ? there : 0));
     return ST_OK;
 }
@@ -160,7 +160,7 @@ static st_status fail_partial_row(const st_array_reader *reader, int64_t bytes) 
 static st_status open_raw(st_array_reader *reader, const st_array_options *options) {
     const char *name = reader->source.name;
     if (options->dtype == 0)
-        return st_fail(ST_E_ARGUMENT, "options.dtype: %s is no .npy file; raw data needs a dtype and cols", name);
+        return st_fail(ST_E_ARGUMENT, "options.dtype: %s is not a .npy file; raw data needs a dtype and cols", name);
     if (options->cols < 1)
         return st_fail(ST_E_ARGUMENT, "options.cols: %lld; raw data needs the elements of a row, at least 1",
                        (long long)options->cols);
@@ -199,7 +199,7 @@ static st_status open_format(st_array_reader *reader, const st_array_options *op
             return open_npy(reader, options->dtype);
         }
         if (options->format == ST_FORMAT_NPY)
-            return st_fail(ST_E_FORMAT, "%s: is no .npy file (it does not begin with its magic)", reader->source.name);
+            return st_fail(ST_E_FORMAT, "%s: is not a .npy file (its magic string is missing)", reader->source.name);
     }
     return open_raw(reader, options);
 }
@@ -272,7 +272,7 @@ int st_array_file(const st_array_reader *reader, int64_t *offset) {
 /* ---- reading ---- */
 
 static st_status fail_short(const st_array_reader *reader, int64_t have, int64_t wanted) {
-    return st_fail(ST_E_FORMAT, "%s: ended after %lld bytes of data where there should be %lld; it was cut short",
+    return st_fail(ST_E_FORMAT, "%s: ended after %lld bytes of data where there should be %lld; it is truncated",
                    reader->source.name, (long long)have, (long long)wanted);
 }
 
@@ -286,7 +286,7 @@ static st_status read_fortran(st_array_reader *reader, int64_t first, int64_t co
 st_status st_array_read_at(st_array_reader *reader, int64_t first, int64_t count, void *elements) {
     if (reader == NULL) return st_fail(ST_E_ARGUMENT, "reader: is NULL");
     if (!reader->source.seekable)
-        return st_fail(ST_E_STATE, "%s: is a pipe, which only reads on; use st_array_next, or a file",
+        return st_fail(ST_E_STATE, "%s: is a pipe, which cannot seek; use st_array_next, or a file",
                        reader->source.name);
     if (first < 0 || count < 0 || first > reader->info.elements || count > reader->info.elements - first)
         return st_fail(ST_E_ARGUMENT, "first, count: elements %lld to %lld + %lld are not all within the array's %lld",

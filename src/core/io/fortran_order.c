@@ -27,7 +27,7 @@ int64_t st_fortran_step(const st_fortran_array *array) {
 }
 
 static st_status fail_short(const st_fortran_array *array) {
-    return st_fail(ST_E_FORMAT, "%s: ended before its %lld bytes of data; it was cut short", array->source->name,
+    return st_fail(ST_E_FORMAT, "%s: ended before its %lld bytes of data; it is truncated", array->source->name,
                    (long long)(array->elements * array->size));
 }
 

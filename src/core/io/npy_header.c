@@ -138,7 +138,7 @@ static st_status take_dtype(struct cursor *cursor, st_npy_header *header) {
     if (kind == 'O')
         fix = "object arrays hold Python objects, which are not read; convert with array.astype('float64')";
     if (kind == 'f' && code_length > 2) fix = "convert with array.astype('float64')";
-    if (kind == 'b' || kind == '?') fix = "booleans are no numbers; convert with array.astype('uint8')";
+    if (kind == 'b' || kind == '?') fix = "booleans are not supported; convert with array.astype('uint8')";
     if (kind == 'c')
         fix = header->takes & ST_NPY_COMPLEX ? "convert with array.astype('complex128')"
                                     : "complex numbers have no order; save array.real or np.abs(array)";

@@ -30,7 +30,7 @@ struct st_npy_writer {
 
 static st_status check_shape(st_dtype dtype, int is_complex, int32_t dims, const int64_t *shape, int64_t *elements) {
     const int64_t size = st_dtype_size(dtype) * (1 + is_complex);
-    if (size == 0) return st_fail(ST_E_ARGUMENT, "dtype: %d is none; use ST_F32 to ST_U64", dtype);
+    if (size == 0) return st_fail(ST_E_ARGUMENT, "dtype: %d is invalid; use ST_F32 to ST_U64", dtype);
     if (is_complex && dtype != ST_F32 && dtype != ST_F64)
         return st_fail(ST_E_ARGUMENT, "dtype: %s; complex numbers are pairs of ST_F32 or ST_F64", st_dtype_name(dtype));
     if (dims < 1 || dims > 8) return st_fail(ST_E_ARGUMENT, "dims: %d; a shape has 1 to 8 axes", dims);

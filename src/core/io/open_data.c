@@ -84,7 +84,7 @@ static st_status open_member(const st_host *host, const char *name, st_source *s
     if (status != ST_OK) return status;
     if (member.is_encrypted || (member.method != 0 && member.method != 8))
         return st_fail(ST_E_FORMAT, "%s: its files are %s; unpack it first", source->name,
-                       member.is_encrypted ? "encrypted" : "packed in a way that is not read");
+                       member.is_encrypted ? "encrypted" : "compressed with an unsupported method");
     status = st_zip_narrow(&member, source);
     return status == ST_OK && member.method == 8 ? st_source_decompress(host, ST_PACKED_DEFLATE, member.check, source) : status;
 }

@@ -149,7 +149,7 @@ st_status st_read_ahead_next(st_read_ahead *ahead, const void **block, size_t *b
     *block = NULL;
     *bytes = 0;
     if (is_left_behind(ahead))
-        return st_fail(ST_E_STATE, "the process was forked since this was opened, and the thread that reads is the parent's; open it anew here");
+        return st_fail(ST_E_STATE, "the process was forked since this was opened, and the reader thread belongs to the parent; open it again");
     pthread_mutex_lock(&ahead->mutex);
     if (ahead->held) {
         ahead->held = 0;

@@ -59,7 +59,7 @@ st_status st_source_open_file(const char *path, st_source *source) {
     const st_status status = open_with(path, O_NONBLOCK, source); /* a pipe would be waited for */
     if (status != ST_OK || source->seekable) return status;
     st_source_close(source);
-    return st_fail(ST_E_IO, "%s: is no file; remove it", source->name);
+    return st_fail(ST_E_IO, "%s: is not a regular file; remove it", source->name);
 }
 
 void st_source_close(st_source *source) {

@@ -28,7 +28,7 @@ static st_status join(const char *file, char path[ST_STATE_PATH_BYTES]) {
     else if (home != NULL)
         length = snprintf(path, ST_STATE_PATH_BYTES, "%s/.spiraltorch%s", home, file);
     else
-        return st_fail(ST_E_STATE, "the state folder has no place: neither SPIRALTORCH_HOME nor " HOME " is set; set one");
+        return st_fail(ST_E_STATE, "the state folder cannot be located: neither SPIRALTORCH_HOME nor " HOME " is set; set one");
     if (length < 0 || length >= ST_STATE_PATH_BYTES)
         return st_fail(ST_E_ARGUMENT, "the state folder's path has %d bytes or more; set SPIRALTORCH_HOME to a shorter one",
                        ST_STATE_PATH_BYTES);
@@ -63,7 +63,7 @@ st_status st_state_folder_make(void) {
     if (mkdir(path, 0700) != 0 && errno != EEXIST)
         return st_fail_system(errno, "%s: cannot make the state folder", st_show_path(shown, path));
     if (stat(path, &about) == 0 && !S_ISDIR(about.st_mode))
-        return st_fail(ST_E_IO, "%s: is no folder, and the state folder's place; set SPIRALTORCH_HOME to another",
+        return st_fail(ST_E_IO, "%s: must be the state folder, but is not a folder; set SPIRALTORCH_HOME to another",
                        st_show_path(shown, path));
     if (access(path, W_OK | X_OK) == 0) return ST_OK;
     return st_fail_system(errno, "%s: cannot write in the state folder", st_show_path(shown, path));

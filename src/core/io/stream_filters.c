@@ -97,7 +97,7 @@ static st_status read_unpacked(st_stage *stage, void *buffer, size_t bytes, int 
             if (self->is_inside) continue;
         }
         if (input->is_over && self->is_inside)
-            return st_fail(ST_E_FORMAT, "%s: ends within its compressed data; it was cut short", input->below.name);
+            return st_fail(ST_E_FORMAT, "%s: ends within its compressed data; it is truncated", input->below.name);
         if (input->is_over) return ST_OK;
         status = fill_input(input, stop_file);
         if (status != ST_OK) return status;
@@ -192,7 +192,7 @@ static st_status read_utf16(st_stage *stage, void *buffer, size_t bytes, int sto
         if (left == 0) return ST_OK;
         const unsigned first = left >= 2 ? unit_at(self, input->at) : 0;
         if (left == 1 || (left == 2 && first >= 0xd800 && first < 0xdc00))
-            return st_fail(ST_E_FORMAT, "%s: is UTF-16 that ends within a character; it was cut short", input->below.name);
+            return st_fail(ST_E_FORMAT, "%s: is UTF-16 that ends within a character; it is truncated", input->below.name);
         if (first < 0x80) { /* most of any table */
             out[(*got)++] = (unsigned char)first;
             input->at += 2;

@@ -34,7 +34,7 @@ static const char *reason(int error) {
 #ifdef EDQUOT
     case EDQUOT: return "the disk quota is used up";
 #endif
-    case EFBIG: return "the file would pass the largest allowed size";
+    case EFBIG: return "the file would exceed the largest allowed size";
     case EIO: return "the device failed (input/output error)";
     case ENXIO:
     case ENODEV: return "no such device";

@@ -30,12 +30,12 @@ static st_status resolve_target(st_whole_file *whole, const char *path, char res
         return errno == ENOENT ? ST_OK : st_fail_system(errno, "%s: cannot write there", whole->name);
     if (S_ISLNK(about.st_mode)) {
         if (stat(path, &about) != 0 || realpath(path, resolved) == NULL)
-            return st_fail_system(errno, "%s: is a symbolic link that leads nowhere", whole->name);
+            return st_fail_system(errno, "%s: is a symbolic link to a missing file", whole->name);
         *target = resolved;
     }
     if (S_ISDIR(about.st_mode)) return st_fail(ST_E_IO, "%s: is a folder; name a file in it", whole->name);
     if (!S_ISREG(about.st_mode))
-        return st_fail(ST_E_IO, "%s: is a device or pipe, where a file cannot be put whole or not at all; name a file",
+        return st_fail(ST_E_IO, "%s: is a device or pipe, which cannot be written atomically; name a file",
                        whole->name);
     /* Not set-user-ID and its like: the new file's owner may be another. */
     whole->mode = (int)(about.st_mode & 0777);
@@ -165,7 +165,7 @@ st_status st_whole_file_create(const st_host *host, const char *path, int anonym
         status = st_fail_system(errno, "%s: cannot make a file in its folder", whole->name);
     /* Before a byte is in it: nobody reads in the meantime what the old file kept from them. */
     if (status == ST_OK && whole->mode >= 0 && fchmod(whole->file, (mode_t)whole->mode) != 0)
-        status = st_fail_system(errno, "%s: cannot keep the permissions of the file that is there", whole->name);
+        status = st_fail_system(errno, "%s: cannot keep the permissions of the existing file", whole->name);
     if (status != ST_OK) st_whole_file_discard(host, whole);
     return status;
 }
@@ -185,14 +185,14 @@ st_status st_whole_file_write(const st_whole_file *whole, int64_t offset, const 
 }
 
 static st_status fail_commit(const st_whole_file *whole, const char *what) {
-    return st_fail_system(errno, "%s: cannot %s; what was there still stands", whole->name, what);
+    return st_fail_system(errno, "%s: cannot %s; any existing file is unchanged", whole->name, what);
 }
 
 static st_status name_file(st_whole_file *whole, int64_t size) {
     /* What was never written reads as zero, the end included. */
     if (ftruncate(whole->file, (off_t)size) != 0) return fail_commit(whole, "set its size");
     /* Before the name: else a crash could leave the name with nothing behind it. */
-    if (fsync(whole->file) != 0) return fail_commit(whole, "bring it to the disk");
+    if (fsync(whole->file) != 0) return fail_commit(whole, "flush it to disk");
     if (!whole->named && !link_anonymous(whole)) return fail_commit(whole, "name the temporary file");
     if (renameat(whole->folder, whole->temporary_name, whole->folder, whole->final_name) != 0)
         return fail_commit(whole, "put it in place");

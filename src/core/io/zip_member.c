@@ -28,7 +28,7 @@ static uint64_t number_at(const unsigned char *bytes, int count) {
 }
 
 static st_status fail_damaged(const st_source *source, const char *what) {
-    return st_fail(ST_E_FORMAT, "%s: the zip archive is damaged or cut short: %s", source->name, what);
+    return st_fail(ST_E_FORMAT, "%s: the zip archive is damaged or truncated: %s", source->name, what);
 }
 
 static st_status read_exactly(const st_source *source, int64_t offset, void *buffer, size_t bytes) {

@@ -340,7 +340,7 @@ st_status st_passes_push(st_passes *passes, const void *elements, int64_t count)
             const size_t found = passes->scanner.find_nan(&passes->order, at, 1, part);
             if (found < part) {
                 passes->stage = ENDED;
-                return st_fail(ST_E_NAN, "element %lld is NaN, and the rule is error",
+                return st_fail(ST_E_NAN, "element %lld is NaN, and the NaN policy is error",
                                (long long)(passes->part.first + passes->pushed + (int64_t)found));
             }
         }

@@ -233,7 +233,7 @@ static st_status gather(const st_merge_request *request, const st_order *order, 
         if (indices[i] < 0) continue;
         const uint64_t bits = st_element_bits(values + (size_t)i * size, order->bits);
         if (request->nan_rule == ST_NAN_ERROR && (bits & (order->mask >> 1)) > order->infinity)
-            return st_fail(ST_E_NAN, "values[%d]: element %lld is NaN, and the rule is error", part, (long long)i);
+            return st_fail(ST_E_NAN, "values[%d]: element %lld is NaN, and the NaN policy is error", part, (long long)i);
         entries[(*count)++] = (st_carried){st_key_of(order, bits), (uint64_t)indices[i], bits};
     }
     return ST_OK;

@@ -142,7 +142,7 @@ void st_quantile_between_unchecked(st_dtype dtype, const void *below, const void
 st_status st_quantile_between(st_dtype dtype, const void *below, const void *above, double way, st_dtype result, void *value) {
     ST_PLAIN_FLOATS;
     if (below == NULL || above == NULL || value == NULL) return st_fail(ST_E_ARGUMENT, "below, above or value is NULL");
-    if (st_dtype_size(dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is no dtype", dtype);
+    if (st_dtype_size(dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is not a dtype", dtype);
     if (!st_is_float(result)) return st_fail(ST_E_ARGUMENT, "result is %d; use a float type, ST_F32 (1) to ST_BF16 (4)", result);
     if (!(way >= 0 && way <= 1)) return st_fail(ST_E_ARGUMENT, "way is %g; it must be in 0 to 1", way);
     st_quantile_between_unchecked(dtype, below, above, way, result, value);

@@ -163,7 +163,7 @@ st_status st_reference_rank(const st_host *host, const st_rank_request *request,
         write_row(request, buffers, &row, position, columns + window.lo, (int64_t)count, width);
     }
     if (nan_row < INT64_MAX)
-        status = st_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the rule is error", (long long)nan_row, (long long)nan_column);
+        status = st_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the NaN policy is error", (long long)nan_row, (long long)nan_column);
     st_release(host, columns, bytes);
     return status;
 }

@@ -31,7 +31,7 @@ int st_request_extent(const st_rank_request *request, int64_t *low, int64_t *hig
 
 static st_status check_dtype(st_dtype dtype) {
     if (st_dtype_size(dtype) > 0) return ST_OK;
-    return st_fail(ST_E_ARGUMENT, "dtype is %d, which is no dtype; use one of ST_F32 (1) to ST_U64 (12)", dtype);
+    return st_fail(ST_E_ARGUMENT, "dtype is %d, which is not a dtype; use one of ST_F32 (1) to ST_U64 (12)", dtype);
 }
 
 static st_status check_nan_rule(int32_t nan_rule) {
@@ -134,8 +134,8 @@ static st_status check_window(const st_rank_request *request) {
 static st_status check_transform(const st_rank_request *request, int32_t most_threads, st_rank_request *resolved) {
     if (request->dtype != ST_F32 && request->dtype != ST_F64)
         return st_fail(ST_E_ARGUMENT, "dtype: %s; transforms have f32 and f64",
-                       st_dtype_size(request->dtype) > 0 ? st_dtype_name(request->dtype) : "none that there is");
-    if (request->k != 0) return st_fail(ST_E_ARGUMENT, "k is %lld; a transform selects nothing, so give 0", (long long)request->k);
+                       st_dtype_size(request->dtype) > 0 ? st_dtype_name(request->dtype) : "invalid");
+    if (request->k != 0) return st_fail(ST_E_ARGUMENT, "k is %lld; an FFT has no k, so give 0", (long long)request->k);
     if (request->cols < 1) return st_fail(ST_E_ARGUMENT, "cols is %lld; a transform's line has 1 number at least", (long long)request->cols);
     st_status status = check_threads(request->threads);
     if (status == ST_OK)
@@ -346,7 +346,7 @@ static st_status check_bound(const char *name, const void *bound, st_dtype dtype
     if (status != ST_OK) return status;
     const st_order order = st_order_of(dtype, 0, ST_NAN_GREATEST);
     if ((st_element_bits(bound, order.bits) & (order.mask >> 1)) > order.infinity)
-        return st_fail(ST_E_ARGUMENT, "%s is NaN, which bounds nothing; use -inf or inf for an open end", name);
+        return st_fail(ST_E_ARGUMENT, "%s is NaN, which is not a valid bound; use -inf or inf for an open end", name);
     return ST_OK;
 }
 
@@ -393,7 +393,7 @@ st_status st_band_request_check(const st_band_request *request, int32_t most_thr
                           request->col_stride);
     if (status != ST_OK) return status;
     if (request->passes < 0 || request->passes > 2)
-        return st_fail(ST_E_ARGUMENT, "passes is %d; use 0 (as is best), 1 or 2", request->passes);
+        return st_fail(ST_E_ARGUMENT, "passes is %d; use 0 (automatic), 1 or 2", request->passes);
     *resolved = *request;
     if (request->threads == 0 || request->threads > most_threads) resolved->threads = most_threads;
     if (request->rows > 0) status = check_bound("lower", request->lower, request->dtype, &bounds[0]);
@@ -483,7 +483,7 @@ st_status st_stream_check(const st_stream_options *options) {
         return st_fail(ST_E_ARGUMENT, "hi is %lld but lo is %lld; hi must be at least lo", (long long)options->hi,
                        (long long)options->lo);
     if (options->length < -1)
-        return st_fail(ST_E_ARGUMENT, "length is %lld; use -1 where it is not known, or at least 0", (long long)options->length);
+        return st_fail(ST_E_ARGUMENT, "length is %lld; use -1 if it is unknown, or at least 0", (long long)options->length);
     return ST_OK;
 }
 

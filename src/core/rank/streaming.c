@@ -113,7 +113,7 @@ st_status st_stream_push(st_stream *stream, const void *elements, int64_t count)
             const size_t found = stream->scanner.find_nan(&stream->order, at, 1, block);
             if (found < block) {
                 stream->ended = 1;
-                return st_fail(ST_E_NAN, "element %lld is NaN, and the rule is error", (long long)(stream->pushed + (int64_t)found));
+                return st_fail(ST_E_NAN, "element %lld is NaN, and the NaN policy is error", (long long)(stream->pushed + (int64_t)found));
             }
         }
         if (!stream->closed) {

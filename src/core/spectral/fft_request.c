@@ -140,7 +140,7 @@ static st_status check_numbers(const st_fft_request *request) {
                        st_dtype_name((st_dtype)request->dtype) != NULL ? st_dtype_name((st_dtype)request->dtype) : "no dtype");
     if (request->form <= ST_FFT_REAL) {
         if (request->norm < ST_FFT_BACKWARD || request->norm > ST_FFT_FORWARD)
-            return st_fail(ST_E_ARGUMENT, "norm: %d is none of backward, ortho and forward", request->norm);
+            return st_fail(ST_E_ARGUMENT, "norm: %d is not one of backward, ortho and forward", request->norm);
     } else if (!isfinite(request->order)) {
         return st_fail(ST_E_ARGUMENT, "order: %g; give a finite number", request->order);
     }

@@ -90,7 +90,7 @@ st_status st_complex_tensor_matmul(const st_complex_tensor *a, const st_complex_
     if (a == out || b == out) return st_fail(ST_E_ARGUMENT, "out is %s; give another tensor", a == out ? "a" : "b");
     const size_t inner = b->pairs->rows, cols = b->pairs->cols;
     if (a->pairs->cols / 2 != inner)
-        return st_fail(ST_E_ARGUMENT, "a has %zu columns, and b %zu rows; they must be as many", a->pairs->cols / 2, inner);
+        return st_fail(ST_E_ARGUMENT, "a has %zu columns, and b %zu rows; they must be equal", a->pairs->cols / 2, inner);
     if (out->pairs->rows != a->pairs->rows || out->pairs->cols != cols)
         return st_fail(ST_E_ARGUMENT, "out is %zu x %zu; it must be %zu x %zu", out->pairs->rows, out->pairs->cols / 2,
                        a->pairs->rows, cols / 2);

@@ -51,7 +51,7 @@ static st_status name_refused(const elementwise *e, size_t rows, size_t cols, si
             e->kernels->write[e->operation](1, e->a + row * a_stride + col, e->b + row * b_stride + col, e->factor, &made);
             if (!isfinite(made)) return st_operand_not_finite(row, col, (double)made);
         }
-    return st_fail(ST_E_RANGE, "an element of the result would not be finite; out is as it was"); /* a or b has changed since */
+    return st_fail(ST_E_RANGE, "an element of the result would not be finite; out is unchanged"); /* a or b has changed since */
 }
 
 static st_status run(st_elementwise operation, const st_tensor *a, const st_tensor *b, size_t b_stride, float factor, st_tensor *out) {

@@ -81,11 +81,11 @@ static st_status refuse_step(const st_tensor *x, const st_tensor *y) {
             for (size_t col = 0; col < given[i]->cols; col++) {
                 const float element = given[i]->data[row * given[i]->row_stride + col];
                 if (!isfinite(element))
-                    return st_fail(ST_E_RANGE, "row %zu, column %zu of %s is %g; weights and bias are as they were", row, col,
+                    return st_fail(ST_E_RANGE, "row %zu, column %zu of %s is %g; weights and bias are unchanged", row, col,
                                    i == 0 ? "x" : "y", (double)element);
             }
     return st_fail(ST_E_RANGE, "the model diverges: this step would make numbers that are not finite. Make rate smaller, or scale x "
-                               "and y; weights and bias are as they were");
+                               "and y; weights and bias are unchanged");
 }
 
 st_status st_linear_model_train_batch(st_linear_model *model, const st_tensor *x, const st_tensor *y, float rate) {

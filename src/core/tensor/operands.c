@@ -42,5 +42,5 @@ st_status st_operand_apart(const char *name, const st_tensor *input, const st_te
 }
 
 st_status st_operand_not_finite(size_t row, size_t col, double value) {
-    return st_fail(ST_E_RANGE, "row %zu, column %zu of the result would be %g; out is as it was", row, col, value);
+    return st_fail(ST_E_RANGE, "row %zu, column %zu of the result would be %g; out is unchanged", row, col, value);
 }

@@ -28,7 +28,7 @@ static st_status check_shape(int64_t rows, int64_t cols, int64_t row_stride, st_
     if (row_stride < cols)
         return st_fail(ST_E_ARGUMENT, "row_stride: %lld is less than the %lld columns", (long long)row_stride, (long long)cols);
     if (!extent(rows, cols, row_stride, bytes))
-        return st_fail(ST_E_ARGUMENT, "%lld x %lld floats are more than memory can have", (long long)rows, (long long)cols);
+        return st_fail(ST_E_ARGUMENT, "%lld x %lld floats do not fit in memory", (long long)rows, (long long)cols);
     return ST_OK;
 }
 

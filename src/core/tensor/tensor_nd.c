@@ -28,7 +28,7 @@ st_status st_shape_check(const char *name, int32_t axes, const int64_t *shape, i
         if (shape[axis] > 0 && !st_multiply_i64(least, shape[axis], &least)) least = INT64_MAX;
         if (least > PTRDIFF_MAX / size) {
             char text[ST_SHAPE_TEXT];
-            return st_fail(ST_E_ARGUMENT, "%s: %s numbers are more than memory can have", name, st_shape_text(axes, shape, text));
+            return st_fail(ST_E_ARGUMENT, "%s: %s numbers do not fit in memory", name, st_shape_text(axes, shape, text));
         }
     }
     *count = elements * least;

@@ -76,6 +76,6 @@ int setenv(const char *name, const char *value, int replaces) {
 char *st_windows_strerror(int number) {
     static char held[] = "another program holds it open; close it there";
     static char device[] = "Windows keeps CON, NUL, AUX, PRN, COM1, LPT1 and similar names for devices; give another name";
-    static char signs[] = "Windows allows none of < > : \" | ? * in a name, and no dot or blank at its end";
+    static char signs[] = "Windows allows none of < > : \" | ? * in a name, and no dot or space at its end";
     return number == ST_E_HELD_OPEN ? held : number == ST_E_DEVICE_NAME ? device : number == ST_E_NAME_SIGNS ? signs : strerror(number);
 }

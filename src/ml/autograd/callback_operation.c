@@ -105,7 +105,7 @@ st_value *st_value_callback_output(st_value *node, int32_t number, st_value *res
     st_value *output;
     if (!st_inputs_anywhere("callback", 2, 2, (st_value *[]){node, result}, &tape, &output)) return output;
     if (node->operation != &node_operation || number < 0 || number >= node->sizes[OUTPUT_COUNT] || result->tape == NULL)
-        return st_tape_set_error(tape, "callback", ST_E_ARGUMENT, "node is no callback node with an output %d, or result is on no tape",
+        return st_tape_set_error(tape, "callback", ST_E_ARGUMENT, "node is not a callback node with an output %d, or result is on no tape",
                                  number);
     output = st_same_elements("callback", result);
     if (st_is_error_value(output)) return output;

@@ -52,7 +52,7 @@ static st_status create(const st_resources *resources, const st_model *model, co
     const st_status status = st_optimiser_check(options);
     if (status != ST_OK) return status;
     *optimiser = st_allocate_zeroed(&resources->host, sizeof **optimiser);
-    if (*optimiser == NULL) return st_fail(ST_E_MEMORY, "no memory for an optimiser");
+    if (*optimiser == NULL) return st_fail(ST_E_MEMORY, "no memory for an optimizer");
     (*optimiser)->resources = resources;
     (*optimiser)->model = model;
     (*optimiser)->options = *options;

@@ -25,7 +25,7 @@ static st_status check(const st_optimiser *optimiser) {
 
 static st_status find(const st_optimiser *optimiser, int64_t index) {
     if (index >= 0 && (size_t)index < optimiser->count) return ST_OK;
-    return st_fail(ST_E_ARGUMENT, "index: %" PRId64 "; the optimiser has %zu parameters", index, optimiser->count);
+    return st_fail(ST_E_ARGUMENT, "index: %" PRId64 "; the optimizer has %zu parameters", index, optimiser->count);
 }
 
 /* Downloads the state of a parameter that is, or was, on a GPU. */
@@ -57,7 +57,7 @@ st_status st_optimiser_get_state(const st_optimiser *optimiser, int64_t index, i
 static st_status check_tensor(const char *name, const st_tensor *given, const st_value *value, int is_needed) {
     char text[ST_SHAPE_TEXT], wanted[ST_SHAPE_TEXT];
     if (!is_needed) return ST_OK;
-    if (given == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL, and the optimiser's kind needs it", name);
+    if (given == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL, and the optimizer's kind needs it", name);
     const st_tensor *own = &value->tensor;
     if (given->dtype == own->dtype && given->axes == own->axes && (given->row_stride == given->cols || given->rows < 2) &&
         memcmp(given->shape, own->shape, (size_t)own->axes * sizeof *own->shape) == 0)
@@ -218,7 +218,7 @@ static st_status read_options(const st_optimiser *optimiser, const st_tensor_arc
     for (int i = 1; i < OPTIONS && status == ST_OK; i++) status = read_number(archive, option_names[i], &numbers[i], found);
     if (status != ST_OK) return status;
     if (numbers[1] != optimiser->options.kind)
-        return st_fail(ST_E_ARGUMENT, "%s: is of kind %g, and the optimiser of kind %d (ST_OPTIMISER_...)", name, numbers[1],
+        return st_fail(ST_E_ARGUMENT, "%s: is of kind %g, and the optimizer of kind %d (ST_OPTIMISER_...)", name, numbers[1],
                        optimiser->options.kind);
     *options = (st_optimiser_options){.struct_size = sizeof *options,
                                       .kind = optimiser->options.kind,

@@ -46,7 +46,7 @@ static st_status check(const st_context *context, const st_tensor *points, int64
     const int64_t rows = (int64_t)points->rows;
     if (count < 0) return st_fail(ST_E_ARGUMENT, "count is %lld", (long long)count);
     if (k < 0 || k > (rows > 0 ? rows - 1 : 0))
-        return st_fail(ST_E_ARGUMENT, "k is %lld; each of %lld nodes has from 0 to %lld neighbours", (long long)k, (long long)rows,
+        return st_fail(ST_E_ARGUMENT, "k is %lld; each of %lld nodes has from 0 to %lld neighbors", (long long)k, (long long)rows,
                        (long long)(rows > 0 ? rows - 1 : 0));
     if (count > 0 && (nodes == NULL || (neighbours == NULL && k > 0)))
         return st_fail(ST_E_ARGUMENT, "%s is NULL", nodes == NULL ? "nodes" : "neighbours");

@@ -102,7 +102,7 @@ static st_status measure_kin(st_context *context, const st_hierarchy *of, const 
     int64_t *kin = st_blocks_take(&own, of->nodes, sizeof *kin), *nodes = st_blocks_take(&own, of->nodes / stride + 1, sizeof *nodes);
     int64_t *near = st_blocks_take(&own, (of->nodes / stride + 1) * NEAREST, sizeof *near);
     int64_t count = 0, found = 0, possible = 0;
-    st_status status = own.failed ? st_fail(ST_E_MEMORY, "no memory to look at %lld nodes' neighbours", (long long)of->nodes) : ST_OK;
+    st_status status = own.failed ? st_fail(ST_E_MEMORY, "no memory to look at %lld nodes' neighbors", (long long)of->nodes) : ST_OK;
     if (status == ST_OK) count_kin(of, kin);
     for (int64_t i = 0; i < of->nodes && status == ST_OK; i += stride)
         if (kin[i] > 0) nodes[count++] = i;

@@ -37,7 +37,7 @@ st_status st_embedding_check_options(const st_embedding_options *options) {
 
 st_status st_embedding_ask(const st_embedding_options *options) {
     if (options->stops == NULL || options->stops(options->user) == 0) return ST_OK;
-    return st_fail(ST_E_STATE, "stopped, as options.stops asked for");
+    return st_fail(ST_E_STATE, "stopped by options.stops");
 }
 
 static double memory_there(void) {

@@ -31,7 +31,7 @@ st_status st_link_open(st_agent *agent, uint64_t id, st_link **link) {
     if (agent->link_count == agent->link_room && agent->link_room < ST_AGENT_NEIGHBOURS) {
         const size_t room = agent->link_room == 0 ? 4 : 2 * agent->link_room;
         st_link *links = st_allocate(&agent->resources->host, room * sizeof *links);
-        if (links == NULL) return st_fail(ST_E_MEMORY, "no memory for a neighbour");
+        if (links == NULL) return st_fail(ST_E_MEMORY, "no memory for a neighbor");
         for (size_t i = 0; i < agent->link_count; i++) links[i] = agent->links[i];
         st_release(&agent->resources->host, agent->links, agent->link_room * sizeof *links);
         agent->links = links;
@@ -224,5 +224,5 @@ st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st_neighb
         ST_SIZED_WRITE(st_neighbour_info, info, &own);
         return ST_OK;
     }
-    return status != ST_OK ? status : st_fail(ST_E_ARGUMENT, "index: %d; the agent has %d neighbours", index, seen);
+    return status != ST_OK ? status : st_fail(ST_E_ARGUMENT, "index: %d; the agent has %d neighbors", index, seen);
 }

@@ -243,7 +243,7 @@ static st_status split(st_fit_examples *examples) {
         examples->held_out += examples->items[i].is_held_out;
     }
     if (shapes >= HOLD_OUT_EVERY) return ST_OK;
-    return st_fail(ST_E_STATE, "fitting needs findings of at least %d shapes, and there are %lld; tune more shapes", HOLD_OUT_EVERY,
+    return st_fail(ST_E_STATE, "fitting needs results for at least %d shapes, and there are %lld; tune more shapes", HOLD_OUT_EVERY,
                    (long long)shapes);
 }
 
@@ -252,7 +252,7 @@ static st_status list_examples(st_fit_examples *examples, const st_survey_device
     const int32_t own = st_finding_store_device(store, device);
     st_status status = ST_OK;
     if (own < 0 || store->count == 0)
-        return st_fail(ST_E_STATE, "there are no findings for %s with these kernels; make some with spiraltorch tune --install",
+        return st_fail(ST_E_STATE, "there are no tuning results for %s with these kernels; make some with spiraltorch tune --install",
                        device->device);
     examples->item_bytes = (size_t)store->count * sizeof *examples->items;
     examples->items = st_allocate(&store->host, examples->item_bytes);

@@ -18,6 +18,6 @@ st_status st_ball_check_rows(int64_t rows, int64_t cols, int64_t size) {
     if (rows < 0) return st_fail(ST_E_ARGUMENT, "rows: %lld is negative", (long long)rows);
     if (cols < 0) return st_fail(ST_E_ARGUMENT, "cols: %lld is negative", (long long)cols);
     if (!st_multiply_i64(rows, cols, &elements) || !st_multiply_i64(elements, size, &bytes))
-        return st_fail(ST_E_ARGUMENT, "%lld x %lld elements are more than memory can have", (long long)rows, (long long)cols);
+        return st_fail(ST_E_ARGUMENT, "%lld x %lld elements do not fit in memory", (long long)rows, (long long)cols);
     return ST_OK;
 }

@@ -47,7 +47,7 @@ st_status st_canvas_create(st_fractal_scheduler *scheduler, int64_t width, int64
                        (long long)(width < 1 ? width : height));
     const int64_t rows = st_fractal_scheduler_rows(scheduler), cols = st_fractal_scheduler_cols(scheduler);
     if (!sizes_fit(width, height, rows))
-        return st_fail(ST_E_ARGUMENT, "%lld x %lld pixels are more than memory can have", (long long)width, (long long)height);
+        return st_fail(ST_E_ARGUMENT, "%lld x %lld pixels do not fit in memory", (long long)width, (long long)height);
     uint8_t colours[1024];
     st_status status = st_palette_colours(palette, colours);
     if (status != ST_OK) return status;

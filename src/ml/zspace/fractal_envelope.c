@@ -28,7 +28,7 @@ st_status st_fractal_envelope_create(st_context *context, const st_topos *topos,
                        (long long)(rows < 1 ? rows : cols));
     int64_t count = 0;
     if (!st_multiply_i64(rows, cols, &count) || count > PTRDIFF_MAX / (int64_t)sizeof(double))
-        return st_fail(ST_E_ARGUMENT, "%lld x %lld floats are more than memory can have", (long long)rows, (long long)cols);
+        return st_fail(ST_E_ARGUMENT, "%lld x %lld floats do not fit in memory", (long long)rows, (long long)cols);
     const st_status status = st_topos_guard_volume(topos, "relations", count);
     if (status != ST_OK) return status;
     const st_host *host = &st_resources_of(context)->host;

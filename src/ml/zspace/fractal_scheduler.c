@@ -93,7 +93,7 @@ st_status st_fractal_scheduler_create(st_context *context, int64_t capacity, int
                        (long long)(rows < 1 ? rows : cols));
     size_t count = 0;
     if (!sizes_fit((size_t)capacity, (size_t)rows, (size_t)cols, &count))
-        return st_fail(ST_E_ARGUMENT, "%lld patches of %lld x %lld floats are more than memory can have", (long long)capacity,
+        return st_fail(ST_E_ARGUMENT, "%lld patches of %lld x %lld floats do not fit in memory", (long long)capacity,
                        (long long)rows, (long long)cols);
     const st_host *host = &st_resources_of(context)->host;
     st_fractal_scheduler *scheduler = st_allocate_zeroed(host, sizeof *scheduler);

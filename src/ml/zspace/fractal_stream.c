@@ -220,7 +220,7 @@ static st_status fail_patch(const st_fractal_stream *stream, const float *patch)
     snprintf(name, sizeof name, "%s: patch %lld", stream->name, (long long)stream->next);
     if (st_patch_check_traits((st_patch_traits){patch[0], patch[1], 0}, name) != ST_OK) return ST_E_FORMAT;
     if (!is_depth(patch[2]))
-        return st_fail(ST_E_FORMAT, "%s.depth: %g; depths are whole numbers from 0 to %d", name, (double)patch[2], MOST_DEPTH);
+        return st_fail(ST_E_FORMAT, "%s.depth: %g; depths are integers from 0 to %d", name, (double)patch[2], MOST_DEPTH);
     return st_fail(ST_E_FORMAT, "%s.relation: has an element that is infinite or NaN", name);
 }
 

@@ -27,9 +27,9 @@ static st_status check_options(const st_hypergrad_options *options) {
         return st_fail(ST_E_ARGUMENT, "options: struct_size is %u; set it to sizeof(st_hypergrad_options)",
                        (unsigned)options->struct_size);
     if (options->optimiser < ST_OPTIMISER_PLAIN || options->optimiser > ST_OPTIMISER_ADAM)
-        return st_fail(ST_E_ARGUMENT, "options: %d is no optimiser", (int)options->optimiser);
+        return st_fail(ST_E_ARGUMENT, "options.optimiser: %d is not a valid optimizer", (int)options->optimiser);
     if (options->step != ST_STEP_GEODESIC && options->step != ST_STEP_RETRACTION)
-        return st_fail(ST_E_ARGUMENT, "options: %d is no kind of step", (int)options->step);
+        return st_fail(ST_E_ARGUMENT, "options.step: %d is not a valid kind of step", (int)options->step);
     if (options->rows < 0 || options->cols < 0)
         return st_fail(ST_E_ARGUMENT, "options: %lld x %lld weights; sizes are at least 0", (long long)options->rows,
                        (long long)options->cols);
@@ -94,7 +94,7 @@ st_status st_hypergrad_create(st_context *context, const st_hypergrad_options *o
     if (status != ST_OK) return status;
     if (!st_multiply_i64(options->rows, options->cols, &elements) || !st_multiply_i64(elements, sizeof(float), &bytes) ||
         !st_multiply_i64(options->rows, sizeof(st_row_memory), &bytes))
-        return st_fail(ST_E_ARGUMENT, "options: %lld x %lld weights are more than memory can have", (long long)options->rows,
+        return st_fail(ST_E_ARGUMENT, "options: %lld x %lld weights do not fit in memory", (long long)options->rows,
                        (long long)options->cols);
     float limit = LIMIT;
     status = ask_topos(options->topos, options->curvature, elements, &limit);
@@ -210,7 +210,7 @@ st_status st_hypergrad_accumulate_rows(st_hypergrad *tape, int64_t count, const 
     int64_t elements;
     if (tape == NULL) return missing_tape();
     if (count < 0 || !st_multiply_i64(count, (int64_t)tape->cols, &elements))
-        return st_fail(ST_E_ARGUMENT, "count: %lld is no number of rows", (long long)count);
+        return st_fail(ST_E_ARGUMENT, "count: %lld is not a valid number of rows", (long long)count);
     if (count > 0 && rows == NULL) return st_fail(ST_E_ARGUMENT, "rows is NULL, but count is %lld", (long long)count);
     if (elements > 0 && gradients == NULL)
         return st_fail(ST_E_ARGUMENT, "gradients is NULL, but count is %lld", (long long)count);

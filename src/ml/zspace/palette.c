@@ -59,7 +59,7 @@ const char *st_palette_name(int32_t palette) { return palette >= 0 && palette < 
 st_status st_palette_colours(int32_t palette, uint8_t colours[4 * COLOURS]) {
     ST_PLAIN_FLOATS;
     if (st_palette_name(palette) == NULL)
-        return st_fail(ST_E_ARGUMENT, "palette: %d is none; use ST_PALETTE_GREY to ST_PALETTE_PHASE", palette);
+        return st_fail(ST_E_ARGUMENT, "palette: %d is invalid; use ST_PALETTE_GREY to ST_PALETTE_PHASE", palette);
     if (colours == NULL) return st_fail(ST_E_ARGUMENT, "colours: is NULL; give 1024 bytes");
     const palette_path *path = &paths[palette];
     double lengths[PIECES + 1] = {0}, before[3], here[3];

@@ -36,7 +36,7 @@ st_status st_topos_create(st_context *context, double curvature, double toleranc
     const st_status status = st_ball_of(curvature, ST_BALL_MARGIN_F32, &ball);
     if (status != ST_OK) return status;
     if (!(saturation >= FLT_MIN && saturation <= FLT_MAX))
-        return st_fail(ST_E_ARGUMENT, "saturation: %g is no positive float", saturation);
+        return st_fail(ST_E_ARGUMENT, "saturation: %g is not a positive float", saturation);
     if (!(tolerance >= 0 && tolerance <= saturation))
         return st_fail(ST_E_ARGUMENT, "tolerance: %g is not between 0 and the saturation, %g", tolerance, saturation);
     if (max_depth < 1) return st_fail(ST_E_ARGUMENT, "max_depth: %lld is less than 1", (long long)max_depth);

@@ -29,7 +29,7 @@ st_status st_wave_encoder_create(st_context *context, double curvature, double t
     const st_status status = st_ball_of(curvature, ST_BALL_MARGIN_F32, &ball);
     if (status != ST_OK) return status;
     if (!(temperature >= FLT_MIN && temperature <= FLT_MAX))
-        return st_fail(ST_E_ARGUMENT, "temperature: %g is no positive float; try 0.5", temperature);
+        return st_fail(ST_E_ARGUMENT, "temperature: %g is not a positive float; try 0.5", temperature);
     const st_resources *resources = st_resources_of(context);
     st_wave_encoder *made = st_allocate(&resources->host, sizeof *made);
     if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for an encoder");
@@ -51,7 +51,7 @@ static st_status count_characters(const char *text, size_t length, size_t *count
         uint32_t code;
         const int bytes = st_utf8_next((const unsigned char *)text + at, length - at, &code);
         if (bytes < 0)
-            return st_fail(ST_E_ARGUMENT, "text: byte %zu, 0x%02x, begins no character of UTF-8", at, (unsigned char)text[at]);
+            return st_fail(ST_E_ARGUMENT, "text: byte %zu, 0x%02x, is not valid UTF-8", at, (unsigned char)text[at]);
         at += (size_t)bytes;
     }
     return ST_OK;

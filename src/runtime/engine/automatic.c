@@ -54,7 +54,7 @@ static void consider(st_automatic *automatic, const st_host *host, st_registered
         st_transfer_estimate(item->link, &item->info.caps, &device->transfer);
     } else if (position != CPU && st_transfer_find(host, &item->backend, &item->info, &device->transfer) != ST_OK) {
         st_message_copy(why);
-        snprintf(item->info.reason, sizeof item->info.reason, "auto passes it by: %.150s", why);
+        snprintf(item->info.reason, sizeof item->info.reason, "auto skips it: %.150s", why);
         return;
     }
     if (position != CPU) learn_caps(&device->transfer.throughput, &item->info.caps);
@@ -69,7 +69,7 @@ static void explain(st_registry *registry, const st_settings *settings) {
         if (info->software)
             snprintf(info->reason, sizeof info->reason, "a software adapter, which auto never picks");
         else if (priority_of(settings, info->caps.backend) < 0)
-            snprintf(info->reason, sizeof info->reason, "not in ST_DEVICE_AUTO_PRIORITIES, so auto passes it by");
+            snprintf(info->reason, sizeof info->reason, "not in ST_DEVICE_AUTO_PRIORITIES, so auto skips it");
     }
 }
 
@@ -84,7 +84,7 @@ void st_automatic_settle(st_automatic *automatic, const st_host *host, st_regist
             if (twin == NULL)
                 consider(automatic, host, item, position);
             else
-                snprintf(item->info.reason, sizeof item->info.reason, "the GPU of %s, which auto uses by that name", twin->id);
+                snprintf(item->info.reason, sizeof item->info.reason, "the same GPU as %s, which auto uses instead", twin->id);
         }
     explain(registry, settings);
 }
@@ -110,7 +110,7 @@ void st_automatic_tell(const st_automatic *automatic, int32_t position, st_devic
     const st_auto_failure *failure = &automatic->failures[position];
     if (atomic_load(&failure->told) != 2) return;
     snprintf(info->reason, sizeof info->reason, "failed under auto, %s the CPU: %s",
-             atomic_load(&failure->lost) ? "which keeps to" : "which then took", failure->why);
+             atomic_load(&failure->lost) ? "which now uses only" : "which then used", failure->why);
 }
 
 int st_automatic_stands_in(const st_automatic *automatic, int32_t position, st_status status) {

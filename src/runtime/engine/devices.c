@@ -56,7 +56,7 @@ st_status st_device_at(const st_context *context, int32_t position, st_device_in
     if (is_second_name) {
         snprintf(own.id, sizeof own.id, "wgpu:0");
         snprintf(own.backend, sizeof own.backend, "wgpu");
-        snprintf(own.reason, sizeof own.reason, "a second name of mps:0");
+        snprintf(own.reason, sizeof own.reason, "an alias of mps:0");
     }
     ST_SIZED_WRITE(st_device_info, info, &own);
     return ST_OK;

@@ -14,7 +14,7 @@ enum { CPU = ST_BACKEND_CPU - 1 };
 static const st_registered *registered_at(const st_context *context, int32_t position) { return &context->registry.items[position]; }
 
 static st_status no_kernels(const st_registered *registered) {
-    return st_fail(ST_E_UNSUPPORTED, "device: %s has no kernels for transforms; take \"cpu\" or \"auto\"", registered->info.id);
+    return st_fail(ST_E_UNSUPPORTED, "device: %s has no FFT kernels; use \"cpu\" or \"auto\"", registered->info.id);
 }
 
 /* ---- plans ------------------------------------------------------------------------------------------------------------ */
@@ -100,8 +100,7 @@ st_status st_transform_device_run_on(const st_device_transform *transform, const
     if (backend->memory == NULL)
         return st_fail(ST_E_UNSUPPORTED, "device %s has no memory of its own; run its transforms with st_fft_run", registered->info.id);
     if (backend->memory->transform == NULL)
-        return st_fail(ST_E_UNSUPPORTED, "device %s has no kernels for transforms in its memory; st_fft_run has the same",
-                       registered->info.id);
+        return st_fail(ST_E_UNSUPPORTED, "device %s has no FFT kernels for device memory; use st_fft_run", registered->info.id);
     st_status status = st_transform_places_check(context, transform->position, transform->request, input, output, places);
     if (status == ST_OK) status = st_fence_open(context, transform->position, &made);
     if (status != ST_OK) return status;

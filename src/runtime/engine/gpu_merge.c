@@ -28,14 +28,14 @@ static st_status check_number(const char *name, int64_t number) {
 static st_status check_request(const st_gpu_merge_request *request) {
     if (request->kind != ST_TOPK && request->kind != ST_BOTTOMK)
         return st_fail(ST_E_ARGUMENT, "kind is %d; parts merge for ST_TOPK and ST_BOTTOMK", request->kind);
-    if (st_dtype_size(request->dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is none", request->dtype);
+    if (st_dtype_size(request->dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is invalid", request->dtype);
     if (request->index_dtype != ST_I32 && request->index_dtype != ST_I64)
         return st_fail(ST_E_ARGUMENT, "index_dtype is %d; give ST_I32 or ST_I64", request->index_dtype);
     if (request->nan_rule == ST_NAN_ERROR)
         return st_fail(ST_E_UNSUPPORTED,
                        "nan_rule is error, but a merge is asynchronous: use it to select the parts, and another rule to merge");
     if (request->nan_rule != ST_NAN_GREATEST && request->nan_rule != ST_NAN_LEAST && request->nan_rule != ST_NAN_LAST)
-        return st_fail(ST_E_ARGUMENT, "nan_rule is %d, which is none", request->nan_rule);
+        return st_fail(ST_E_ARGUMENT, "nan_rule is %d, which is invalid", request->nan_rule);
     if (request->parts < 1 || request->parts > MOST_PARTS)
         return st_fail(ST_E_ARGUMENT, "parts is %d; give 1 to %d", request->parts, MOST_PARTS);
     if (request->widths == NULL) return st_fail(ST_E_ARGUMENT, "widths is NULL");

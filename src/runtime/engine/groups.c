@@ -116,7 +116,7 @@ static st_status refuse_nan(const st_context *context, const extent *all, st_dty
         else
             low = middle + 1;
     }
-    return st_fail(ST_E_NAN, "group %lld, element %lld is NaN, and the rule is error", (long long)low,
+    return st_fail(ST_E_NAN, "group %lld, element %lld is NaN, and the NaN policy is error", (long long)low,
                    (long long)(at - rows->offsets[low]));
 }
 

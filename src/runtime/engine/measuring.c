@@ -88,7 +88,7 @@ static int has_callers_data(const st_tuner *tuner) { return tuner->data != NULL 
 st_status st_tuner_set_data(st_tuner *tuner, st_dtype dtype, int64_t rows, int64_t cols, const void *elements) {
     ST_PLAIN_FLOATS;
     if (tuner == NULL || elements == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", tuner == NULL ? "tuner" : "elements");
-    if (st_dtype_size(dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is no dtype", dtype);
+    if (st_dtype_size(dtype) == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is not a dtype", dtype);
     if (rows < 1 || cols < 1) return st_fail(ST_E_ARGUMENT, "%s is less than 1", rows < 1 ? "rows" : "cols");
     st_release(&tuner->context->resources.host, tuner->input, tuner->input_bytes);
     tuner->input = NULL;
@@ -223,7 +223,7 @@ static void report_wrong(struct contest *contest, int32_t candidate, const char 
         const int32_t value = st_choice_get(&plan->choice, field);
         if (value != 0) length += (size_t)snprintf(text + length, sizeof text - length, " %s %d", st_choice_field_at(field)->name, value);
     }
-    snprintf(text + length, sizeof text - length, " ) %.200s; it takes no part", where);
+    snprintf(text + length, sizeof text - length, " ) %.200s; it is excluded", where);
     contest->tuner->wrong++;
     if (contest->tuner->options.wrong != NULL) contest->tuner->options.wrong(contest->tuner->options.user, text);
 }
@@ -287,7 +287,7 @@ static int32_t compare(struct contest *contest, int32_t candidate) {
         report_wrong(contest, candidate, where);
         return ST_RACE_WRONG;
     }
-    report_wrong(contest, 0, "differs from another's, which is right");
+    report_wrong(contest, 0, "differs from a verified result");
     contest->incumbent_is_wrong = 1;
     return ST_RACE_STOP;
 }

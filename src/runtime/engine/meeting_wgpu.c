@@ -26,7 +26,7 @@ static int is_wgpu(const st_device_info *info) { return info->caps.backend == ST
 static st_status check_wgpu(const st_context *context, int32_t position) {
     const st_device_info *info = &context->registry.items[position].info;
     if (is_wgpu(info)) return ST_OK;
-    return st_fail(ST_E_ARGUMENT, "device %s is no WebGPU device; use one whose id begins with wgpu", info->id);
+    return st_fail(ST_E_ARGUMENT, "device %s is not a WebGPU device; use one whose id begins with wgpu", info->id);
 }
 
 /* Ids count on from the devices that were found here. */
@@ -53,7 +53,7 @@ st_status st_wgpu_add_device(st_context *context, void *instance, void *device, 
     if (status != ST_OK) return status;
     status = backend.device(backend.self, &info);
     snprintf(info.id, sizeof info.id, "wgpu:%d", next_number(&context->registry));
-    snprintf(info.reason, sizeof info.reason, "the program's own, which auto never picks");
+    snprintf(info.reason, sizeof info.reason, "the application's own, which auto never picks");
     if (status == ST_OK) status = st_registry_place_further(&context->registry, &backend, &info, &position);
     if (status != ST_OK) {
         backend.close(backend.self);

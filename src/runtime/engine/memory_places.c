@@ -28,7 +28,7 @@ static st_status check_place(const struct claim *claim, const char *name, const 
                        (unsigned long long)place->offset, (long long)size);
     const int64_t bytes = (int64_t)memory->bytes;
     if (place->offset > memory->bytes || (int64_t)place->offset < -low || high > bytes - (int64_t)place->offset)
-        return st_fail(ST_E_ARGUMENT, "%s: bytes %lld to %lld from offset %llu on do not lie in its memory of %lld bytes", name,
+        return st_fail(ST_E_ARGUMENT, "%s: bytes %lld to %lld from offset %llu on are outside its memory of %lld bytes", name,
                        (long long)low, (long long)high, (unsigned long long)place->offset, (long long)bytes);
     *checked = (st_backend_place){memory->handle, place->offset};
     return ST_OK;
@@ -59,7 +59,7 @@ static st_status check_apart(const st_backend_place *const *places, const char *
     for (int written = 0; written < outputs; written++)
         for (int other = written + 1; other < count; other++)
             if (places[written]->memory != NULL && places[written]->memory == places[other]->memory)
-                return st_fail(ST_E_ARGUMENT, "%s and %s lie in one memory; give %s one of its own", names[written], names[other],
+                return st_fail(ST_E_ARGUMENT, "%s and %s share one buffer; give %s its own", names[written], names[other],
                                names[written]);
     return ST_OK;
 }
@@ -110,7 +110,7 @@ st_status st_transform_places_check(const st_context *context, int32_t position,
     st_fft_extent(&resolved->output, size * (st_fft_writes_complex(resolved) ? 2 : 1), &low, &high);
     status = check_place(&claim, "output", output, low, high, size, &checked[1]);
     if (status != ST_OK || input->memory != output->memory || st_fft_is_in_place(resolved, input->offset, output->offset)) return status;
-    return st_fail(ST_E_ARGUMENT, "input and output lie in one memory; give output one of its own, or the input's place");
+    return st_fail(ST_E_ARGUMENT, "input and output share one buffer; give output its own, or the same offset as the input");
 }
 
 st_status st_band_places_check(const st_context *context, int32_t position, const st_band_request *resolved,

@@ -38,7 +38,7 @@ static st_sources sources_of(void *user, int32_t position) { return st_own_sourc
 /* Why a rule that is written down would not be heard; NULL: it would. */
 static const char *obstacle(const st_context *context, const st_settings *settings) {
     if (settings->rules_all != NULL || settings->rules_over_all != NULL || settings->rules_midk != NULL || settings->rules_bottomk != NULL)
-        return "SPIRAL_HEUR_* has rules, so that heur.kdsl is not read";
+        return "SPIRAL_HEUR_* has rules, so heur.kdsl is not read";
     if (!settings->soft_rules) return "SPIRAL_HEUR_SOFT switches soft rules off";
     if (settings->soft_mode != ST_SOFT_SUM) return "SPIRAL_HEUR_MODE is not sum";
     if (context->rules.refused > 0) return "heur.kdsl is ignored";
@@ -67,7 +67,7 @@ void st_learning_open(st_context *context, const st_settings *settings) {
     if (why != NULL) warn(context, "no learning", why);
     if (status != ST_OK) return;
     if (why != NULL) setup.has_trials = 0;
-    if (st_sharing_read_address(&setup.sharing) != ST_OK) warn(context, "what is learned is not shared", st_last_message());
+    if (st_sharing_read_address(&setup.sharing) != ST_OK) warn(context, "tuning results are not shared", st_last_message());
     if (!setup.has_trials && !setup.sharing.is_on) return;
     if (st_learner_open(&setup, &context->learner) != ST_OK) warn(context, "no learning", st_last_message());
 }

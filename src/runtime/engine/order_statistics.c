@@ -79,7 +79,7 @@ static st_status rank_window(st_context *context, const st_order_statistics_requ
     if (!st_multiply_size((size_t)request->rows * (size_t)width, (size_t)st_dtype_size(request->dtype), &bytes)) bytes = SIZE_MAX;
     char *found = bytes == SIZE_MAX ? NULL : st_allocate(&context->resources.host, bytes);
     if (found == NULL)
-        return st_fail(ST_E_MEMORY, "no memory for %lld ranks of %lld rows; take fewer rows at a time", (long long)width,
+        return st_fail(ST_E_MEMORY, "no memory for %lld ranks of %lld rows; pass fewer rows at a time", (long long)width,
                        (long long)request->rows);
     const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input, .values = found};
     status = st_execute_rank(context, &plan, &buffers);

@@ -185,7 +185,7 @@ st_status st_plan_revise(const st_context *context, const st_plan *plan, st_plan
     if (plan->struct_size != sizeof *plan)
         return st_fail(ST_E_ARGUMENT, "plan.struct_size is %u; make the plan with st_plan_request", plan->struct_size);
     if (memchr(plan->device, '\0', sizeof plan->device) == NULL || memchr(plan->kernel, '\0', sizeof plan->kernel) == NULL)
-        return st_fail(ST_E_ARGUMENT, "plan.device or plan.kernel is no string; make the plan with st_plan_request");
+        return st_fail(ST_E_ARGUMENT, "plan.device or plan.kernel is not a string; make the plan with st_plan_request");
     *revised = *plan;
     if ((status = st_request_check(&plan->request, context->resources.threads, &revised->request)) != ST_OK) return status;
     if ((status = st_device_find(context, plan->device, position)) != ST_OK) return status;

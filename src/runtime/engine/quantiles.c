@@ -74,7 +74,7 @@ static st_status refuse_nan(const struct quantiles *all, const struct block *blo
     for (int64_t row = 0; row < block->rows; row++)
         for (int64_t col = 0; col < block->cols; col++)
             if (isnan(st_element_load(request->dtype, block->input + (row * request->row_stride + col * request->col_stride) * size)))
-                return st_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the rule is error", (long long)(block->first + row),
+                return st_fail(ST_E_NAN, "row %lld, column %lld is NaN, and the NaN policy is error", (long long)(block->first + row),
                                (long long)col);
     return ST_E_NAN;
 }

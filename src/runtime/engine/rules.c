@@ -47,7 +47,7 @@ static void tell_doubts(const st_host *host, st_rules *rules) {
         for (int32_t j = 0; j < st_spiralk_warning_count(text->program); j++) {
             st_spiralk_error warning = {.struct_size = sizeof warning};
             if (st_spiralk_warning_at(text->program, j, &warning) != ST_OK) continue;
-            tell(host, rules, "doubtful rule: %s:%d:%d: %s", text->name, warning.line, warning.column, warning.message);
+            tell(host, rules, "suspicious rule: %s:%d:%d: %s", text->name, warning.line, warning.column, warning.message);
         }
     }
 }
@@ -141,7 +141,7 @@ st_status st_rules_load(const st_host *host, const st_settings *settings, st_rul
     if (named != NULL) note_passed_over(named, rules);
     if (status == ST_OK) tell_doubts(host, rules);
     if (status == ST_OK && settings->odd_soft != NULL)
-        tell(host, rules, "SPIRAL_HEUR_SOFT is \"%.40s\", which is neither on nor off; soft rules are heard", settings->odd_soft);
+        tell(host, rules, "SPIRAL_HEUR_SOFT is \"%.40s\", which is neither on nor off; soft rules stay on", settings->odd_soft);
     if (status == ST_OK) tell_unknown(host, rules);
     return finish(host, status, rules);
 }

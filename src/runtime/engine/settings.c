@@ -30,7 +30,7 @@ static st_status read_threads(const char *text, int32_t *threads) {
     for (size_t i = 0; i < length && value >= 0 && value <= ST_MOST_THREADS; i++)
         value = text[i] >= '0' && text[i] <= '9' ? value * 10 + (text[i] - '0') : -1;
     if (value < 1 || value > ST_MOST_THREADS)
-        return st_fail(ST_E_ARGUMENT, "ST_NUM_THREADS is \"%.40s\"; set it to a whole number from 1 to %d, or unset it", text,
+        return st_fail(ST_E_ARGUMENT, "ST_NUM_THREADS is \"%.40s\"; set it to an integer from 1 to %d, or unset it", text,
                        ST_MOST_THREADS);
     *threads = value;
     return ST_OK;
@@ -50,7 +50,7 @@ static st_status read_priorities(const char *text, st_settings *settings) {
         const size_t length = strcspn(at, separators);
         const int32_t backend = backend_of(at, length);
         if (backend == 0)
-            return st_fail(ST_E_ARGUMENT, "ST_DEVICE_AUTO_PRIORITIES: \"%.*s\" is no backend; use wgpu, cuda, hip, mps and cpu",
+            return st_fail(ST_E_ARGUMENT, "ST_DEVICE_AUTO_PRIORITIES: \"%.*s\" is not a backend; use wgpu, cuda, hip, mps and cpu",
                            (int)(length < 40 ? length : 40), at);
         int known = 0;
         for (int32_t i = 0; i < settings->priority_count; i++) known |= settings->priorities[i] == backend;

@@ -20,7 +20,7 @@ st_status st_view_index_on(st_context *context, const st_view *view, int64_t fir
     const st_memory *memory = elements->memory != NULL ? elements->memory : segments->memory;
     if (status != ST_OK || memory == NULL || count == 0) return status;
     if (elements->memory == segments->memory)
-        return st_fail(ST_E_ARGUMENT, "elements and segments lie in one memory; give each its own");
+        return st_fail(ST_E_ARGUMENT, "elements and segments share one buffer; give each its own");
     const int32_t position = memory->position;
     if (elements->memory != NULL)
         status = st_memory_list_check(context, position, "elements", elements, count, &checked[0]);
@@ -29,7 +29,7 @@ st_status st_view_index_on(st_context *context, const st_view *view, int64_t fir
     if (status != ST_OK) return status;
     const st_backend *backend = &context->registry.items[position].backend;
     if (backend->memory->view == NULL)
-        return st_fail(ST_E_UNSUPPORTED, "device %s has no kernel for views; st_view_index has the same",
+        return st_fail(ST_E_UNSUPPORTED, "device %s has no kernel for views; use st_view_index",
                        context->registry.items[position].info.id);
     return backend->memory->view(backend->self, view, first, count, segment_length, &checked[0], &checked[1]);
 }

@@ -347,7 +347,7 @@ static void meet(teacher *self) {
     pthread_mutex_lock(&learner->mutex);
     if (status == ST_OK || learner->stops || self->has_warned_of_redis) return;
     self->has_warned_of_redis = 1;
-    warn(self, "what is learned is not shared for now");
+    warn(self, "tuning results are not shared for now");
 }
 
 /* is_short: for a second at most. Else until somebody asks, or it is time to meet. */

@@ -345,7 +345,7 @@ static void open_unison(st_learner *learner) {
     const st_learner_setup *setup = &learner->setup;
     if (!setup->sharing.is_on || st_redis_sync_create(host, setup->registry, &setup->sharing, &learner->unison) == ST_OK) return;
     learner->setup.sharing.publishes = 0;
-    snprintf(text, sizeof text, "what is learned is not shared: %s", st_last_message());
+    snprintf(text, sizeof text, "tuning results are not shared: %s", st_last_message());
     host->warn(host->user, text);
 }
 

@@ -164,7 +164,7 @@ static st_status receive_all(const st_redis_link *link, redisReader *reader) {
     int64_t total = 0;
     while (reply == NULL) {
         const ssize_t got = recv(link->socket, block, sizeof block, 0);
-        if (got == 0) return st_fail(ST_E_IO, "it hung up");
+        if (got == 0) return st_fail(ST_E_IO, "it closed the connection");
         if (got < 0 && errno != EINTR && errno != EAGAIN && errno != EWOULDBLOCK) return st_fail(ST_E_IO, "%s", strerror(errno));
         if (got < 0) {
             const st_status status = wait_for(link, POLLIN);
@@ -208,7 +208,7 @@ static st_status greet(const st_redis_link *link, const char *first, const char 
 
 static st_status dial(st_redis_link *link) {
     const st_redis_address *address = &link->address;
-    static const char refused[] = "it refuses the user or the password";
+    static const char refused[] = "it rejected the user or the password";
     struct addrinfo *places;
     char database[16];
     st_status status = st_name_look_up(address->host, address->port, link->deadline_ns, link->stops[0], &places);

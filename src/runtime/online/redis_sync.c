@@ -289,7 +289,7 @@ void st_redis_sync_resume(st_redis_sync *unison) { st_redis_resume(unison->link)
 st_status st_redis_sync_create(const st_host *host, const st_registry *registry, const st_sharing *sharing, st_redis_sync **out) {
     *out = NULL;
     st_redis_sync *unison = st_allocate_zeroed(host, sizeof *unison);
-    if (unison == NULL) return st_fail(ST_E_MEMORY, "no memory to share what is learned");
+    if (unison == NULL) return st_fail(ST_E_MEMORY, "no memory to share tuning results");
     unison->host = *host;
     name_devices(registry, unison->keys);
     unison->sharing = *sharing;

@@ -200,7 +200,7 @@ static st_status open_court(struct scene *scene, struct court *court, st_decisio
     const st_soft_answer *answer = &court->answer;
     if (answer->left_out > 0) st_note(decision, "rules ignored: %d beyond the first %d", answer->left_out, ST_SOFT_RULES);
     if (!answer->gave_up && !answer->exact)
-        st_note(decision, "the rules allow more Choices than a plan may look at; a better one may be among the others");
+        st_note(decision, "the rules allow more configurations than the planner examines; a better one may be missed");
     court->is_open = !answer->gave_up;
     court->problem.work = JUDGING_WORK;
     return ST_OK;

@@ -53,7 +53,7 @@ void st_slowed_text(const st_decision *decision, char text[ST_NOTE_BYTES]) {
     if (decision->slowed <= 1) return;
     const long long tenths = llround(fmin(decision->slowed, 1e9) * 10);
     st_mark_text(&decision->slowed_by, mark);
-    snprintf(text, ST_NOTE_BYTES, "%s makes this plan %lld.%lld times as slow as expected of the fallback", mark, tenths / 10, tenths % 10);
+    snprintf(text, ST_NOTE_BYTES, "%s makes this plan %lld.%lld times as slow as the default, by estimate", mark, tenths / 10, tenths % 10);
 }
 
 static st_status has_no_kernel(const st_registered *device, int32_t kind) {
@@ -76,7 +76,8 @@ st_status st_kind_check(const st_registered *device, const st_rank_request *requ
     if (request->kind != ST_FFT || backend == ST_BACKEND_CPU) return ST_OK;
     if (backend == ST_BACKEND_CALLER) return device->backend.transform != NULL ? ST_OK : has_no_kernel(device, ST_FFT);
     if (request->dtype == ST_F32) return ST_OK;
-    return st_fail(ST_E_UNSUPPORTED, "dtype: device %s transforms f32 alone; take \"cpu\" for %s", device->info.id, st_dtype_name(request->dtype));
+    return st_fail(ST_E_UNSUPPORTED, "dtype: device %s supports only f32 FFTs; use \"cpu\" for %s", device->info.id,
+                   st_dtype_name(request->dtype));
 }
 
 st_status st_choice_legal(const st_registered *device, int32_t kind, const st_choice *choice) {

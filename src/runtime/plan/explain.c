@@ -144,7 +144,7 @@ static void put_changes(st_text_page *page, const st_changes *changes) {
     }
     if (changes->count == 0) put_text(page, "  normalized", "nothing", 1);
     if (changes->count > MOST_CHANGES) {
-        snprintf(text, sizeof text, "and %d changes more", changes->count - MOST_CHANGES);
+        snprintf(text, sizeof text, "and %d more changes", changes->count - MOST_CHANGES);
         put_text(page, "", text, 1);
     }
 }
@@ -171,7 +171,7 @@ static void put_notes(st_text_page *page, const st_decision *decision, int room)
         room -= lines_of(decision->notes[shown]);
     }
     if (shown < decision->note_count && room > 0)
-        st_text_page_put(page, "%-*s%d more, which JSON has\n", INDENT, "  note", decision->note_count - shown);
+        st_text_page_put(page, "%-*s%d more in the JSON output\n", INDENT, "  note", decision->note_count - shown);
 }
 
 void st_explain_text(const st_registered *device, const st_plan *plan, const st_decision *decision, st_text_page *page) {

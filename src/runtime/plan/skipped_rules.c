@@ -67,7 +67,7 @@ static void note_table(const st_plan *plan, const st_sources *sources, st_decisi
                 (entry->dtype == 0 || st_dtype_size(entry->dtype) == st_dtype_size(request->dtype)) &&
                 (entry->threads == 0 || entry->threads == request->threads);
     }
-    st_note(decision, "the table has no entry for this request: %d of its %d are for such a kind, dtype and number of threads%s", akin,
+    st_note(decision, "the table has no entry for this request: %d of its %d match its kind, dtype and number of threads%s", akin,
             table->count, akin > 0 ? other : "");
 }
 

@@ -91,7 +91,7 @@ static st_status read_number(st_parser *parser, int32_t *node) {
 /* ---- words that stand for a value ---- */
 
 static const char keep_words[] =
-    "'keep' leaves a field undecided: it is the whole value of a hard statement, or one of those that sel there chooses from";
+    "'keep' leaves a field undecided: it is the whole value of a hard statement, or a branch of its sel";
 
 static st_status read_keep(st_parser *parser, int32_t *node) {
     if (!parser->keeps) return st_parser_refuse(parser, parser->token.start, operand_words, NULL, "%s", keep_words);
@@ -143,18 +143,18 @@ static st_status refuse_name(st_parser *parser) {
     if (names != NULL && !is_call) {
         const char *near = st_near_value(parser->wanted, name, token.length);
         if (near != NULL)
-            return st_parser_refuse(parser, token.start, names, near, "there is no value '%.*s'; did you mean '%s'?", shown, name, near);
+            return st_parser_refuse(parser, token.start, names, near, "unknown value '%.*s'; did you mean '%s'?", shown, name, near);
     }
     for (int32_t field = 0; field < ST_FIELDS && !is_call; field++)
         if (st_names_of(field) != NULL && st_value_of_name(field, name, token.length) >= 0)
             return st_parser_refuse(parser, token.start, names != NULL ? names : operand_words, NULL,
-                                    "'%.*s' is a value of %s, and stands where that is set or compared%s%s", shown, name,
+                                    "'%.*s' is a value of %s, and is valid only where that is set or compared%s%s", shown, name,
                                     st_choice_field_at(field)->name, names != NULL ? "; expected one of " : "", names != NULL ? names : "");
     const char *near = st_near_name(name, token.length, is_call ? ST_NEAR_FUNCTIONS : ST_NEAR_FACTS | ST_NEAR_FIELDS);
     if (near != NULL)
-        return st_parser_refuse(parser, token.start, operand_words, near, "there is no name '%.*s'; did you mean '%s'?", shown,
+        return st_parser_refuse(parser, token.start, operand_words, near, "unknown name '%.*s'; did you mean '%s'?", shown,
                                 name, near);
-    return st_parser_refuse(parser, token.start, operand_words, NULL, "there is no name '%.*s'; expected %s", shown, name,
+    return st_parser_refuse(parser, token.start, operand_words, NULL, "unknown name '%.*s'; expected %s", shown, name,
                             operand_words);
 }
 
@@ -177,7 +177,7 @@ static st_status read_field(st_parser *parser, int32_t field, int32_t *node) {
                                 length, name, hint, fact);
     if (parser->scope == ST_SCOPE_CANDIDATE && field == ST_FIELD_ALGO)
         return st_parser_refuse(parser, token.start, "mk or mkd", NULL,
-                                "a candidate has no 'algo', which can be set alone; read mk or mkd");
+                                "a candidate has no 'algo', which can only be set; read mk or mkd");
     if (parser->scope == ST_SCOPE_HARD && parser->given[field] < 0)
         return st_parser_refuse(parser, token.start, "a field that is set above", *fact != '\0' ? fact : NULL,
                                 "field '%.*s' is not set yet; a hard statement reads only fields that are set above it%s%s",
@@ -196,7 +196,7 @@ static st_status read_field(st_parser *parser, int32_t field, int32_t *node) {
 static st_status read_key(st_parser *parser, int32_t *node) {
     st_spiralk *program = parser->program;
     const st_token token = parser->token;
-    if (token.kind != ST_TOKEN_STRING) return st_parser_expected(parser, "a text in double quotes");
+    if (token.kind != ST_TOKEN_STRING) return st_parser_expected(parser, "a string in double quotes");
     const int32_t length = (int32_t)token.length - 2;
     void *keys = program->keys;
     const st_status status =
@@ -335,7 +335,7 @@ static st_status read_operand(st_parser *parser, int32_t *node) {
     if (token.kind == ST_TOKEN_NUMBER) return read_number(parser, node);
     if (token.kind == ST_TOKEN_NAME) return read_name(parser, node);
     if (token.kind == ST_TOKEN_STRING)
-        return st_parser_refuse(parser, token.start, operand_words, NULL, "a text stands in device(\"key\") alone");
+        return st_parser_refuse(parser, token.start, operand_words, NULL, "a string is allowed only in device(\"key\")");
     if (token.kind != ST_TOKEN_OPEN && token.kind != ST_TOKEN_NOT && !is_minus) return st_parser_expected(parser, operand_words);
     if ((status = enter(parser)) != ST_OK) return status;
     if (token.kind == ST_TOKEN_OPEN) {

@@ -20,9 +20,9 @@ st_status st_spiralk_facts_of(const st_rank_request *request, const st_device_ca
         return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_rank_request_init", request->struct_size);
     st_status status = ST_SIZED_CHECK(st_spiralk_facts, facts, "facts");
     if (status != ST_OK) return status;
-    if (st_dtype_size(request->dtype) == 0) return st_fail(ST_E_ARGUMENT, "request.dtype: %d is none", request->dtype);
+    if (st_dtype_size(request->dtype) == 0) return st_fail(ST_E_ARGUMENT, "request.dtype: %d is invalid", request->dtype);
     if (request->kind < ST_TOPK || request->kind > ST_MATMUL)
-        return st_fail(ST_E_ARGUMENT, "request.kind: %d is none; use ST_TOPK to ST_MATMUL", request->kind);
+        return st_fail(ST_E_ARGUMENT, "request.kind: %d is invalid; use ST_TOPK to ST_MATMUL", request->kind);
     if ((status = st_caps_check(caps)) != ST_OK) return status;
     const int is_cpu = caps->backend == ST_BACKEND_CPU;
     const int is_float =

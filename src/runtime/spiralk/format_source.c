@@ -180,7 +180,7 @@ st_status st_spiralk_format(const st_host *host, const char *text, uint64_t byte
     lay_out(&measured);
     *length = measured.page.length;
     if (*length > ST_SPIRALK_BYTES)
-        return st_fail(ST_E_CAPACITY, "laid out, the program would have %llu bytes; at most %d are read",
+        return st_fail(ST_E_CAPACITY, "the formatted program would have %llu bytes; at most %d are read",
                        (unsigned long long)*length, ST_SPIRALK_BYTES);
     if (capacity == 0) return ST_OK;
     if (*length > capacity)

@@ -52,7 +52,7 @@ static st_token number_token(const st_lexer *lexer, st_token token) {
     if (length > token.length) {
         token.kind = ST_TOKEN_BAD;
         token.length = length;
-        token.complaint = "is no number";
+        token.complaint = "is not a number";
     }
     return token;
 }
@@ -67,13 +67,14 @@ static st_token string_token(const st_lexer *lexer, st_token token) {
     }
     token.kind = ST_TOKEN_BAD;
     token.length = 1;
-    token.complaint = "opens a text that is not closed on its line";
+    token.complaint = "opens a string that is not closed on its line";
     return token;
 }
 
 /* Operators that are words in other languages. */
 static st_token name_token(const st_lexer *lexer, st_token token) {
-    static const char *const words[][2] = {{"and", "is no operator; write &&"}, {"or", "is no operator; write ||"}, {"not", "is no operator; write !"}};
+    static const char *const words[][2] = {
+        {"and", "is not an operator; write &&"}, {"or", "is not an operator; write ||"}, {"not", "is not an operator; write !"}};
     token.kind = ST_TOKEN_NAME;
     while (is_letter(peek(lexer, token.length)) || is_digit(peek(lexer, token.length))) token.length++;
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
@@ -108,11 +109,11 @@ static const struct {
     uint32_t code;
     const char *complaint;
 } lookalikes[] = {
-    {0x00a0, "is a blank that does not break; write a plain one"}, {0x3000, "is a full-width blank; write a plain one"},
-    {0x201c, "is no quote of a program; write \""},                {0x201d, "is no quote of a program; write \""},
-    {0x2264, "is no operator; write <="},                          {0x2265, "is no operator; write >="},
-    {0x2260, "is no operator; write !="},                          {0x2212, "is no operator; write -"},
-    {0x00d7, "is no operator; write *"},                           {0x00f7, "is no operator; write /"},
+    {0x00a0, "is a no-break space; write a plain one"}, {0x3000, "is a full-width space; write a plain one"},
+    {0x201c, "is not a valid quote; write \""},                {0x201d, "is not a valid quote; write \""},
+    {0x2264, "is not an operator; write <="},                          {0x2265, "is not an operator; write >="},
+    {0x2260, "is not an operator; write !="},                          {0x2212, "is not an operator; write -"},
+    {0x00d7, "is not an operator; write *"},                           {0x00f7, "is not an operator; write /"},
     {0x3001, "is a full-width character; write ,"},                {0x3002, "is a full-width character; write ;"},
 };
 
@@ -120,12 +121,12 @@ static const char *complaint_of(const char *here, char next, uint32_t code) {
     for (size_t i = 0; i < sizeof lookalikes / sizeof lookalikes[0]; i++)
         if (code == lookalikes[i].code) return lookalikes[i].complaint;
     switch (*here) {
-        case '/': return next == '/' ? "begins no comment; write #" : "begins no comment; write # on every line";
-        case '=': return "compares with nothing; write == to compare, and : to set a field";
-        case '&': return "is no operator; write &&";
-        case '|': return "is no operator; write ||";
-        case '?': return "is no operator; write sel(condition, a, b)";
-        case '\'': return "opens no text; write it in double quotes";
+        case '/': return next == '/' ? "does not begin a comment; write #" : "does not begin a comment; write # on every line";
+        case '=': return "is not an operator; write == to compare, and : to set a field";
+        case '&': return "is not an operator; write &&";
+        case '|': return "is not an operator; write ||";
+        case '?': return "is not an operator; write sel(condition, a, b)";
+        case '\'': return "does not open a string; write it in double quotes";
         default: return "has no meaning here";
     }
 }

@@ -121,7 +121,7 @@ st_status st_parser_expected(st_parser *parser, const char *expected) {
                                 parser->token.complaint, expected);
     if (parser->token.kind == ST_TOKEN_NEWLINE && parser->scope == ST_SCOPE_HARD)
         return st_parser_refuse(parser, parser->token.start, expected, NULL,
-                                "expected %s, found %s; a statement goes on over lines within parentheses alone",
+                                "expected %s, found %s; a statement can span lines only within parentheses",
                                 expected, words);
     return st_parser_refuse(parser, parser->token.start, expected, NULL, "expected %s, found %s", expected, words);
 }
@@ -238,10 +238,10 @@ static st_status read_soft(st_parser *parser, st_statement *made) {
     made->field = parser->token.kind == ST_TOKEN_NAME ? st_field_of_name(name, length) : -1;
     if (made->field == ST_FIELD_ALGO)
         return st_parser_refuse(parser, parser->token.start, "mk or mkd", NULL,
-                                "'algo' can be set alone; write the rule for mk or mkd");
+                                "'algo' can only be set; write the rule for mk or mkd");
     if (made->field < 0 && parser->token.kind == ST_TOKEN_NAME) {
         const char *near = st_near_name(name, length, ST_NEAR_FIELDS);
-        return st_parser_refuse(parser, parser->token.start, "the name of a field", near, "'%.*s' is no field%s%s%s",
+        return st_parser_refuse(parser, parser->token.start, "the name of a field", near, "'%.*s' is not a field%s%s%s",
                                 length < 40 ? (int)length : 40, name, near != NULL ? "; did you mean '" : "",
                                 near != NULL ? near : "", near != NULL ? "'?" : "; see the list with spiraltorch kdsl --help");
     }
@@ -293,13 +293,13 @@ static st_status read_statement(st_parser *parser) {
         const char *near = st_near_name(name, head.length, ST_NEAR_FIELDS | ST_NEAR_STATEMENTS);
         const int shown = head.length < 40 ? (int)head.length : 40;
         if (near != NULL)
-            return st_parser_refuse(parser, head.start, statement_words, near, "there is no field '%.*s'; did you mean '%s'?",
+            return st_parser_refuse(parser, head.start, statement_words, near, "unknown field '%.*s'; did you mean '%s'?",
                                     shown, name, near);
         if (st_fact_of_name(name, head.length) >= 0)
             return st_parser_refuse(parser, head.start, statement_words, NULL,
-                                    "'%.*s' comes with the request, and cannot be set; expected %s", shown, name,
+                                    "'%.*s' is an input variable, and cannot be set; expected %s", shown, name,
                                     statement_words);
-        return st_parser_refuse(parser, head.start, statement_words, NULL, "there is no field '%.*s'; expected %s", shown, name,
+        return st_parser_refuse(parser, head.start, statement_words, NULL, "unknown field '%.*s'; expected %s", shown, name,
                                 statement_words);
     }
     if (status != ST_OK) return status;
@@ -308,7 +308,7 @@ static st_status read_statement(st_parser *parser) {
         return st_parser_expected(parser, "';', the end of the line or an operator");
     if (!st_prepare_can(parser->program))
         return st_parser_refuse(parser, head.start, "", NULL,
-                                "with this statement the program has more operations than any plan may wait for");
+                                "with this statement the program exceeds the limit on operations");
     made.reads_matmul = parser->reads_matmul;
     return add_statement(parser, &made);
 }
@@ -355,7 +355,7 @@ static int is_path(const char *text, size_t bytes) {
 static st_status refuse_path(st_parser *parser, const char *text, size_t bytes) {
     char shown[72];
     return st_parser_refuse(parser, 0, "the text of a program", NULL,
-                            "'%s' is a file's name; what is wanted here is the text in it, which a shell writes as \"$(cat FILE)\"",
+                            "'%s' is a file name; expected the file's contents, which a shell writes as \"$(cat FILE)\"",
                             st_show_text(shown, sizeof shown, text, bytes));
 }
 

@@ -183,7 +183,7 @@ static void decide_algorithm(st_prepared *prepared, double given, int32_t line) 
 /* ---- */
 
 static st_status refuse_work(void) {
-    return st_fail(ST_E_CAPACITY, "the program takes too long for a plan: it has too many operations or rules that hold, or long remainders (%%)");
+    return st_fail(ST_E_CAPACITY, "the program takes too long for a plan: it has too many operations or matching rules, or long remainders (%%)");
 }
 
 st_status st_prepare(const st_spiralk *program, const st_spiralk_facts *facts, void *workspace, size_t bytes, int64_t *work,
@@ -263,6 +263,6 @@ st_status st_spiralk_evaluate(const st_spiralk *program, const st_spiralk_facts 
                                     .weight = rule->weight};
     }
     if (capacity > 0 && prepared.rule_count > capacity)
-        return st_fail(ST_E_CAPACITY, "capacity is %d but %d rules can hold", capacity, prepared.rule_count);
+        return st_fail(ST_E_CAPACITY, "capacity is %d but %d rules can match", capacity, prepared.rule_count);
     return ST_OK;
 }

@@ -59,7 +59,7 @@ void st_standing_text(int32_t standing, const st_table_entry *entry, const st_de
     char shown[72];
     if (identity == NULL && standing == ST_STANDING_BACKEND) {
         st_show_text(shown, sizeof shown, entry->backend, strlen(entry->backend));
-        snprintf(why, 192, "measured on backend %s, which is not here", shown);
+        snprintf(why, 192, "measured on backend %s, which is unavailable", shown);
         return;
     }
     switch (standing) {

@@ -247,7 +247,7 @@ static st_status only_source(const st_table *table, const st_table_entry **sourc
         if (strcmp(entry->backend, (*source)->backend) != 0 || strcmp(entry->device, (*source)->device) != 0 ||
             strcmp(entry->isa, (*source)->isa) != 0)
             return st_fail(ST_E_ARGUMENT,
-                           "%s: entries %d and %d were measured on different devices; a header is for one, so make a table of each",
+                           "%s: entries %d and %d were measured on different devices; a header is for one, so make a table for each",
                            table->name, (*source)->number, entry->number);
     }
     return ST_OK;
@@ -262,7 +262,7 @@ static st_status write_header(struct writer *writer, const char *prefix, const s
     put_keys(writer, prefix);
     st_text_page_put(writer->page, "\n#endif\n");
     if (goes_on(writer)) return ST_OK;
-    return st_fail(ST_E_UNSUPPORTED, "%s: its entries overlap too much for a header; leave out those that others stand in for",
+    return st_fail(ST_E_UNSUPPORTED, "%s: its entries overlap too much for a header; remove those that others override",
                    writer->table->name);
 }
 

@@ -71,7 +71,7 @@ static st_status read_integer(struct reader *reader, const char *field, const st
         *number = value->integer;
     } else {
         st_format_element(ST_F64, &real, shown);
-        if (real != floor(real)) return wrong(reader, field, "is %s; it must be a whole number", shown);
+        if (real != floor(real)) return wrong(reader, field, "is %s; it must be an integer", shown);
         if (fabs(real) > 0x1p53)
             return wrong(reader, field, "is %s; it must be from %" PRId64 " to %" PRId64, shown, low, high);
         *number = (int64_t)real;

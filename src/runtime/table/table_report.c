@@ -189,7 +189,7 @@ st_status st_table_look_over(const st_table *table, const st_device_identity *he
         const size_t bytes = size * (4 * sizeof(int64_t) + sizeof(st_band *) + 2 * sizeof(struct hole) + 3 * sizeof(int32_t)) +
                              2 * sizeof(struct hole);
         char *memory = st_allocate(&table->host, bytes);
-        if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory to look over a table of %d entries", table->count);
+        if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory to check a table of %d entries", table->count);
         struct area area = {.table = table, .findings = &findings};
         area.bounds = (int64_t *)memory;
         area.holes = (struct hole *)(area.bounds + 4 * size);

@@ -173,7 +173,7 @@ static st_status read_line(st_finding_store *store, const char *line, size_t len
     }
     if (*device < 0 || !st_finding_read(line, length, &finding) || !is_cell(&finding.cell) || finding.n < 1 ||
         !st_finding_is_sound(&finding)) {
-        *what = "is no finding";
+        *what = "is not a valid result";
         return ST_OK;
     }
     return append(store, *device, &finding);
@@ -186,7 +186,7 @@ static st_status read_lines(st_finding_store *store, const char *text, size_t by
         const char *what = NULL;
         const char *line = st_line_at(text, bytes, &at, &length);
         if (line == NULL) {
-            return bad_line(name, number, "is cut or changed");
+            return bad_line(name, number, "is truncated or modified");
         }
         if (at == bytes) {
             char end[32];

@@ -316,8 +316,8 @@ st_status st_race(const st_race_options *options, const st_race_calls *calls, st
     own.stopped = answer == ST_RACE_STOP;
     ST_SIZED_WRITE(st_race_result, result, &own);
     if (answer == ST_RACE_RIGHT || answer == ST_RACE_STOP) return ST_OK;
-    return st_fail(ST_E_STATE, "the incumbent %s, so there is nothing to race against",
-                   answer == ST_RACE_WRONG ? "gives a wrong answer" : "refuses to run");
+    return st_fail(ST_E_STATE, "the incumbent %s, so there is no baseline to compare with",
+                   answer == ST_RACE_WRONG ? "gives a wrong answer" : "fails to run");
 }
 
 int64_t st_race_most_measurements(int32_t candidates) {

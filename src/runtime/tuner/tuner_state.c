@@ -58,7 +58,7 @@ st_status st_survey_save(const st_survey *survey, const char *path, const char *
 /* ---- reading -------------------------------------------------------------------------------------------------------- */
 
 static st_status bad_line(const char *name, int64_t line, const char *what) {
-    return st_fail(ST_E_FORMAT, "%s: line %lld %s; the file is broken, remove it or leave --resume out", name, (long long)line, what);
+    return st_fail(ST_E_FORMAT, "%s: line %lld %s; the file is damaged; remove it or leave --resume out", name, (long long)line, what);
 }
 
 static int is_heading(const char *line, size_t length, const char *signature) {
@@ -97,7 +97,7 @@ st_status st_survey_read_text(st_survey *survey, const char *text, size_t bytes,
     char end[32];
     const char *line = st_line_at(text, bytes, &at, &length);
     if (line == NULL || length < sizeof heading - 1 || memcmp(line, heading, sizeof heading - 1) != 0)
-        return bad_line(name, 1, "is no heading of a tuner's state");
+        return bad_line(name, 1, "is not the header of a tuner state file");
     if (!is_heading(line, length, signature)) {
         char differs[320];
         list_differences(line + sizeof heading - 1, length - (sizeof heading - 1), signature, differs, sizeof differs);
@@ -105,15 +105,15 @@ st_status st_survey_read_text(st_survey *survey, const char *text, size_t bytes,
     }
     for (int64_t number = 2; at < bytes; number++) {
         st_survey_finding finding;
-        if ((line = st_line_at(text, bytes, &at, &length)) == NULL) return bad_line(name, number, "is cut or changed");
+        if ((line = st_line_at(text, bytes, &at, &length)) == NULL) return bad_line(name, number, "is truncated or modified");
         if (at == bytes) {
             const int expected = snprintf(end, sizeof end, "end %lld", (long long)(number - 2));
             if (length == (size_t)expected && memcmp(line, end, length) == 0) return ST_OK;
             return bad_line(name, number, "is not the end that was written");
         }
-        if (!st_finding_read(line, length, &finding)) return bad_line(name, number, "is no finding");
+        if (!st_finding_read(line, length, &finding)) return bad_line(name, number, "is not a valid result");
         const st_status status = st_survey_record(survey, &finding);
-        if (status != ST_OK) return status == ST_E_MEMORY ? status : bad_line(name, number, "is no finding of this survey");
+        if (status != ST_OK) return status == ST_E_MEMORY ? status : bad_line(name, number, "is not a result of this run");
     }
     return bad_line(name, 2, "is missing");
 }

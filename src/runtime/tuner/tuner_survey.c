@@ -101,7 +101,7 @@ static st_status read_options(const st_survey_options *given, st_survey_options 
     }
     for (int32_t i = 0; i < options->dtype_count; i++)
         if (st_dtype_size(options->dtypes[i]) == 0)
-            return st_fail(ST_E_ARGUMENT, "options.dtypes has %d, which is no dtype", options->dtypes[i]);
+            return st_fail(ST_E_ARGUMENT, "options.dtypes has %d, which is not a dtype", options->dtypes[i]);
     for (int32_t i = 0; i < options->thread_count; i++)
         if (options->threads[i] < 0) return st_fail(ST_E_ARGUMENT, "options.threads has %d; it must be at least 0", options->threads[i]);
     for (int32_t i = 0; i < 2 * options->shape_count; i++)
@@ -197,7 +197,7 @@ static st_status open_places(st_survey *survey) {
         return st_fail(ST_E_ARGUMENT, survey->series[0].dtype != ST_F32 ? "options.dtypes: matmul is tuned for f32 only"
                                                                         : "options.shapes: too large for a grid; give shapes and k");
     if (survey->series[0].kind == ST_FFT) return st_fail(ST_E_ARGUMENT, "options.dtypes: transforms have ST_F32 and ST_F64");
-    return st_fail(ST_E_ARGUMENT, "options.k: every k is more than the columns of every shape; give a smaller one");
+    return st_fail(ST_E_ARGUMENT, "options.k: every k exceeds the number of columns of every shape; give a smaller one");
 }
 
 st_status st_survey_create(const st_host *host, const st_survey_options *options, st_survey **survey) {
@@ -295,8 +295,8 @@ st_status st_survey_record(st_survey *survey, const st_survey_finding *finding) 
     if (survey == NULL || finding == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", survey == NULL ? "survey" : "finding");
     if (finding->struct_size != sizeof *finding)
         return st_fail(ST_E_ARGUMENT, "finding.struct_size is %u; set it to sizeof(st_survey_finding)", finding->struct_size);
-    if (!find_place(survey, &finding->cell, &place)) return st_fail(ST_E_ARGUMENT, "finding.cell is no cell of this survey");
-    if (!st_finding_is_sound(finding)) return st_fail(ST_E_ARGUMENT, "finding has a number that no race gives");
+    if (!find_place(survey, &finding->cell, &place)) return st_fail(ST_E_ARGUMENT, "finding.cell is not a cell of this survey");
+    if (!st_finding_is_sound(finding)) return st_fail(ST_E_ARGUMENT, "finding has a number that is out of range");
     int32_t *at = &survey->places[st_survey_index(survey, &place)];
     if (finding->n == 0) {
         if (*at >= 0) return st_fail(ST_E_ARGUMENT, "finding.n is 0, but its cell was measured before");

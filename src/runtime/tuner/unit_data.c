@@ -49,7 +49,7 @@ static double uniform(uint64_t *state) { return ((double)(st_random_bits(state) 
 st_status st_unit_normal(st_dtype dtype, int64_t rows, int64_t cols, void *elements) {
     ST_PLAIN_FLOATS;
     const int64_t size = st_dtype_size(dtype);
-    if (size == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is no dtype", dtype);
+    if (size == 0) return st_fail(ST_E_ARGUMENT, "dtype is %d, which is not a dtype", dtype);
     if (rows < 0 || cols < 0) return st_fail(ST_E_ARGUMENT, "%s is %lld; it must be at least 0", rows < 0 ? "rows" : "cols", (long long)(rows < 0 ? rows : cols));
     if (elements == NULL && rows > 0 && cols > 0) return st_fail(ST_E_ARGUMENT, "elements is NULL");
     char *element = elements;

@@ -13,7 +13,7 @@ from doc_examples import page_examples, run_examples
 
 import spiraltorch as st
 
-dask = pytest.importorskip("dask", reason="there is no Dask (Debian: python3-dask)")
+dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
 da = pytest.importorskip("dask.array")
 
 from chunkings import case, forget_lengths, same_bits  # noqa: E402 - needs Dask
@@ -58,7 +58,7 @@ X = np.arange(24.0).reshape(4, 6)
     (lambda x: st.dask.topk(x, 7), ValueError, "^k: 7 is not in 0 to 6, the elements that are ranked$"),
     (lambda x: st.dask.topk(x, -1), ValueError, "^k: -1 is not in 0 to 6, the"),
     (lambda x: st.dask.topk(x, 2.5), TypeError, "^k: expected an integer"),
-    (lambda x: st.dask.topk(x, 1, 2), ValueError, "^dim: 2 is no axis of x"),
+    (lambda x: st.dask.topk(x, 1, 2), ValueError, "^dim: 2 is not an axis of x"),
     (lambda x: st.dask.topk(x, 1, 0, axis=1), ValueError, "^axis: 1, but dim is 0"),
     (lambda x: st.dask.topk(x, 1, nan="first"), ValueError, "^nan: 'first' is not one of"),
     (lambda x: st.dask.topk(x > 2, 1), TypeError, "^x: elements of bool cannot be ranked"),
@@ -89,7 +89,7 @@ def test_the_first_nan_is_named(name, dim):
     holes = X.copy()
     holes[3, 1] = holes[1, 5] = holes[1, 4] = np.nan
     expected = {None: "row 0, column 10", 0: "row 1, column 3", 1: "row 1, column 4"}[dim]
-    with pytest.raises(st.Error, match=f"^ST_E_NAN: {expected} is NaN, and the rule is error$") as caught:
+    with pytest.raises(st.Error, match=f"^ST_E_NAN: {expected} is NaN, and the NaN policy is error$") as caught:
         CALLS[name](da.from_array(holes, chunks=(2, 2)), dim=dim, nan="error").compute()
     assert caught.value.status == "ST_E_NAN"
     assert same_bits(CALLS[name](da.from_array(X, chunks=(2, 2)), dim=dim, nan="error").compute(),

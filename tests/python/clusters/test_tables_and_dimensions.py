@@ -10,8 +10,8 @@ from doc_examples import page_examples, run_examples
 
 import spiraltorch as st
 
-dask = pytest.importorskip("dask", reason="there is no Dask (Debian: python3-dask)")
-pandas = pytest.importorskip("pandas", reason="there is no pandas (Debian: python3-pandas)")
+dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
+pandas = pytest.importorskip("pandas", reason="pandas is not installed (Debian: python3-pandas)")
 
 import dask.array as da  # noqa: E402
 import dask.dataframe as dd  # noqa: E402
@@ -64,7 +64,7 @@ def test_values_that_were_filtered_without_their_keys():
     frame, twice = (dd.from_pandas(each, npartitions=2) for each in (table, table.set_axis([0, 0, 1, 1, 2, 2, 3, 3])))
     assert st.dask.median(frame.v[frame.v > 2**60 + 2], by=frame.k).compute().to_dict() == {"a": 2**60 + 3, "b": 2**60 + 20}
     assert st.dask.median(twice.v, by=twice.k).compute().to_dict() == {"a": 2**60 + 2, "b": 2**60 + 20}
-    with pytest.raises(ValueError, match="by: has other rows than x"):
+    with pytest.raises(ValueError, match="by: has different rows than x"):
         st.dask.median(twice.v[twice.v > 2**60 + 2], by=twice.k).compute()
 
 
@@ -119,7 +119,7 @@ def test_the_plain_functions_warn_that_they_load_everything():
 
 @pytest.fixture
 def heat():
-    xarray = pytest.importorskip("xarray", reason="there is no xarray (Debian: python3-xarray)")
+    xarray = pytest.importorskip("xarray", reason="xarray is not installed (Debian: python3-xarray)")
     random = np.random.default_rng(3)
     numbers = np.where(random.random((4, 30, 3)) < 0.1, np.nan, random.integers(0, 40, (4, 30, 3))).astype("f4")
     numbers[0, :, 0] = np.nan
@@ -162,7 +162,7 @@ def test_the_pages_example_for_xarray(heat):
 
 
 def test_the_pages_example_for_spark():
-    pyspark = pytest.importorskip("pyspark", reason="there is no pyspark")
+    pyspark = pytest.importorskip("pyspark", reason="pyspark is not installed")
     names = {}
     exec(next(block.text for block in page_examples("spark") if "mapPartitions" in block.text), names)
     whole = np.sin(np.arange(10_000.0))

@@ -162,7 +162,7 @@ def test_intervals_hold_the_true_effect():
 
 
 @pytest.mark.parametrize("function, options, text", [
-    (lambda later: 0, {}, "new: its argument 'later' is not there yet"), (lambda: 0, {"name": "x"}, "x: the name is taken"),
+    (lambda later: 0, {}, "new: its argument 'later' is not defined yet"), (lambda: 0, {"name": "x"}, "x: the name is taken"),
     (lambda: 0, {"effect": -1}, "new: its effect"), (lambda: 0, {"effect": float("nan")}, "new: its effect"),
     (lambda: 0, {"otherwise": "maybe"}, "always has a value: x"), (lambda: 0, {"expected": -1}, "expected"),
     (lambda: 0, {"max_abandoned": 0}, "max_abandoned: 0"), (lambda: 0, {"max_abandoned": 2, "must": True}, "never abandoned"),

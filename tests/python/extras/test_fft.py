@@ -269,7 +269,7 @@ def test_spectral_derivatives(n):
 
 def test_cosine_transforms_name_scipy_where_it_lacks(monkeypatch):
     monkeypatch.setitem(sys.modules, "scipy.fft", None)
-    with pytest.raises(ImportError, match="dct is SciPy's.*pip install scipy"):
+    with pytest.raises(ImportError, match="dct needs SciPy.*pip install scipy"):
         fft.dct([1.0])
 
 

@@ -296,7 +296,7 @@ def test_another_model_or_run_is_named(make, size, options, text):
 def test_rubbish_is_counted_and_changes_nothing(make):
     numbers = numpy.ones(3)
     agent = make([numbers], 1, ANY)
-    with zmq.Context() as context, context.socket(zmq.DEALER) as socket, pytest.warns(RuntimeWarning, match="is refused"):
+    with zmq.Context() as context, context.socket(zmq.DEALER) as socket, pytest.warns(RuntimeWarning, match="was rejected"):
         socket.linger = 0
         socket.connect(agent.address)
         for frame in (b"x", b"STgm" * 30, b"id"):

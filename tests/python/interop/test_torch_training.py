@@ -104,7 +104,7 @@ def test_rows_of_vmap():
 def test_plain_selections_under_transforms_name_the_way_out():
     x = torch.tensor([3.0, 1, 2])
     for transform in (func.jacfwd, func.jacrev):
-        with pytest.raises(ValueError, match=r"x: .* does not pass on.*spiraltorch\.torch"):
+        with pytest.raises(ValueError, match=r"x: .* does not propagate.*spiraltorch\.torch"):
             transform(lambda x: st.topk(x, 2).values)(x)
     rows = torch.stack([x, -x])
     moved = func.jvp(func.vmap(lambda x: st.torch.topk(x, 2).values), (rows,), (rows,))[1]
@@ -156,10 +156,10 @@ def test_arguments_are_read_as_by_the_plain_functions():
         for k in (2.0, None, "2"):
             with pytest.raises(TypeError, match=r"^(k|hi): expected an integer, got"):
                 select(x, k)
-        with pytest.raises(TypeError, match="^x: expected a tensor of PyTorch, got .*ndarray.*spiraltorch"):
+        with pytest.raises(TypeError, match="^x: expected a PyTorch tensor, got .*ndarray.*spiraltorch"):
             select(x.numpy(), 1)
         for words in ({"dim": 2}, {"axis": -3}):
-            with pytest.raises(ValueError, match="^dim: .* is no axis of x, which has 2; give -2 to 1"):
+            with pytest.raises(ValueError, match="^dim: .* is not an axis of x, which has 2; give -2 to 1"):
                 select(x, 1, **words)
         with pytest.raises(ValueError, match="^axis: 0, but dim is 1"):
             select(x, 1, 1, axis=0)
@@ -204,11 +204,11 @@ def test_compiled_transforms():
 
 def test_a_model_learns_through_it():
     if not DATA.is_dir():
-        pytest.skip(f"there is no {DATA}: Debian's dataset-fashion-mnist has it")
+        pytest.skip(f"{DATA} is missing (Debian: dataset-fashion-mnist)")
     done = subprocess.run([sys.executable, str(ROOT / "examples/python/gated_experts.py")], capture_output=True, text=True,
                           timeout=300)
     assert done.returncode == 0, done.stderr
     losses = [float(loss) for loss in re.findall(r"loss (\d+\.\d+)$", done.stdout, re.M)]
-    right = float(re.search(r"^(\d+\.\d) % of 10000 test pictures", done.stdout, re.M).group(1))
+    right = float(re.search(r"^(\d+\.\d) % of 10000 test images", done.stdout, re.M).group(1))
     assert len(losses) >= 3 and losses[-1] < 0.75 * losses[0], done.stdout
     assert right > 70, done.stdout

@@ -87,7 +87,7 @@ class There:
 @pytest.fixture(scope="module", params=["cuda", "hip"])
 def driver(request):
     if not STAND_IN.exists():
-        pytest.skip(f"{STAND_IN} is not built: what stands in for a GPU")
+        pytest.skip(f"{STAND_IN} (the GPU emulator) is not built")
     with pytest.MonkeyPatch.context() as patch:
         for name in ("ST_CUDA_LIBRARY", "ST_NVRTC_LIBRARY") if request.param == "cuda" else ("ST_HIP_LIBRARY",):
             patch.setenv(name, str(STAND_IN))
@@ -132,7 +132,7 @@ def test_transforms(driver):
     x = numpy.random.default_rng(1).normal(size=(3, 64)).astype("f4")
     found = st.fft.fft(x, device=driver.device)
     assert found.dtype == "c8" and numpy.abs(found - numpy.fft.fft(x)).max() < 1e-5
-    with pytest.raises(st.Error, match='take "cpu" for f64'):
+    with pytest.raises(st.Error, match='use "cpu" for f64'):
         st.fft.fft(x.astype("f8"), device=driver.device)
 
 

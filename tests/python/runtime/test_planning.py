@@ -211,7 +211,7 @@ def test_tuning_installs(tmp_path):
 
 
 @pytest.mark.parametrize("words, error, match", [
-    ({"shapes": [(8, 100)], "k": [1000]}, ValueError, "^k: every k is more than the columns"),
+    ({"shapes": [(8, 100)], "k": [1000]}, ValueError, "^k: every k exceeds the number of columns"),
     ({"budget": 0}, ValueError, "budget"), ({"kinds": ["window"]}, ValueError, "kinds: 'window'"), ({"kinds": []}, ValueError, "kind"),
     ({"dtypes": ["f99"]}, ValueError, "dtypes: 'f99'"), ({"dtypes": [3]}, TypeError, "dtypes"), ({"threads": [0]}, ValueError, "threads: 0"),
     ({"shapes": [(1, 2, 3)]}, ValueError, "shapes: expected pairs"), ({"k": ["a"]}, TypeError, "k: "), ({"device": "cuda:9"}, st.Error, "cuda:9"),

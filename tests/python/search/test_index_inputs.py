@@ -200,7 +200,7 @@ SEEN = np.eye(2, 300, dtype=bool)
 
 @pytest.mark.parametrize(("matrix", "error", "words"), [
     (csr_of(SEEN, format="csc"), TypeError, r"format 'csc'; give leave_out.tocsr\(\)"),
-    (csr_of(SEEN[:1]), ValueError, "1 lists are not one for each query"),
+    (csr_of(SEEN[:1]), ValueError, "got 1 lists; expected one for each query"),
     (csr_of(SEEN[:, :7]), ValueError, "has 7 columns; expected 300"),
     (csr_of(SEEN, indptr=np.array([0, 2, 1])), ValueError, "indptr"),
     (csr_of(SEEN, indptr=np.array([0, 1, 3])), ValueError, "indptr"),
@@ -226,7 +226,7 @@ def test_one_list_of_ids_per_query(name, id_of, rows):
         found = index.search(VECTORS[:3], 3, **{name: [collection([id_of(row) for row in listed]) for listed in rows]})
         np.testing.assert_array_equal(found.values, wanted.values)
         assert found.ids[wanted.indices >= 0].tolist() == [id_of(row) for row in wanted.indices[wanted.indices >= 0]]
-    with pytest.raises(ValueError, match=f"{name}: 3 lists are not one for each query, of which there are 2"):
+    with pytest.raises(ValueError, match=f"{name}: got 3 lists; expected one for each query, of which there are 2"):
         index.search(VECTORS[:2], **{name: [[id_of(row) for row in listed] for listed in rows]})
 
 

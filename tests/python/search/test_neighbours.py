@@ -54,7 +54,7 @@ def test_booleans_are_a_mask():
         assert st.nearest(database[0], database, 5, search=given).indices.tolist() == among.tolist()
         assert not mask[st.nearest(database, database, 5, leave_out=given).indices].any()
     for word in ("search", "leave_out"):
-        with pytest.raises(ValueError, match=f"{word}: 49 booleans are not one for each of 50"):
+        with pytest.raises(ValueError, match=f"{word}: got 49 booleans; expected one for each of 50"):
             st.nearest(database, database, 1, **{word: mask[1:]})
 
 
@@ -130,7 +130,7 @@ def test_lists_for_each_query():
         for words in ({"search": allowed}, {"search": lists}, {"leave_out": ~allowed}, {"search": allowed, "leave_out": ~allowed}):
             assert (st.nearest(asked, database, k, **words).indices == order).all(), (case, words)
     assert (st.nearest(database, database, 1, leave_out=np.arange(rows)[:, None]).indices[:, 0] != np.arange(rows)).all()
-    with pytest.raises(ValueError, match="leave_out: 2 lists are not one for each query, of which there are 3"):
+    with pytest.raises(ValueError, match="leave_out: got 2 lists; expected one for each query, of which there are 3"):
         st.nearest(np.zeros((3, 6)), database, 1, leave_out=[[1], [2]])
 
 

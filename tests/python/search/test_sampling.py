@@ -219,7 +219,7 @@ def test_booleans_are_a_mask():
     assert st.sample(np.array([3.0, 2.0, 1.0]), temperature=0, leave_out=[True, False, False]).tokens == 1
     assert st.sample(np.array([3.0, 2.0, 1.0]), temperature=0, leave_out=range(2)).tokens == 2
     for wrong in (masks[:, 1:], masks[:3], masks[0, 1:], [True, False], [[True]] * 4):
-        with pytest.raises(ValueError, match="leave_out: .* not one for each"):
+        with pytest.raises(ValueError, match="leave_out: .* expected one for each"):
             st.sample(logits, leave_out=wrong)
 
 
@@ -242,7 +242,7 @@ def test_infinities():
 
 @pytest.mark.parametrize(("options", "error", "words"), [
     ({"top_p": 1.5}, ValueError, "top_p is 1.5"), ({"temperature": -1}, ValueError, "temperature"), ({"min_p": "a"}, TypeError, "min_p"),
-    ({"top_k": [1, 2, 3]}, ValueError, "top_k: 3 numbers"), ({"seed": 1.5}, TypeError, "seed"), ({"step": "x"}, TypeError, "step"),
+    ({"top_k": [1, 2, 3]}, ValueError, "top_k: got 3 numbers"), ({"seed": 1.5}, TypeError, "seed"), ({"step": "x"}, TypeError, "step"),
     ({"leave_out": [99]}, ValueError, "token 99"),
     ({"repetition_penalty": 0, "prompt": [1]}, ValueError, "repetition_penalty"), ({"prompt": [5]}, ValueError, "prompt names token 5"),
     ({"logit_bias": {9: 1}}, ValueError, "logit_bias names token 9"), ({"logit_bias": [1, 2]}, TypeError, "logit_bias: expected a dict"),

@@ -21,14 +21,14 @@ class Index:
 @pytest.mark.parametrize("words, error, match", [
     ({"k": 5}, ValueError, "k: 5 is not in 0 to 4"), ({"k": -1}, ValueError, "k: -1"), ({"k": 10**30}, ValueError, "k: does not fit"),
     ({"k": 2.0}, TypeError, "k: expected an integer.*float"), ({"k": None}, TypeError, "k: expected"), ({"k": "2"}, TypeError, "k: "),
-    ({"dim": 2}, ValueError, "dim: 2 is no axis.*-2 to 1"), ({"dim": -3}, ValueError, "dim: -3"), ({"dim": 0.5}, TypeError, "dim: "),
+    ({"dim": 2}, ValueError, "dim: 2 is not an axis.*-2 to 1"), ({"dim": -3}, ValueError, "dim: -3"), ({"dim": 0.5}, TypeError, "dim: "),
     ({"nan": "first"}, ValueError, "nan: 'first' is not one of greatest, least, last, error"), ({"nan": 3}, TypeError, "nan: 3"),
     ({"device": 0}, TypeError, "device: expected a string"), ({"x": [3.0, 1.0]}, TypeError, "x: expected an array"),
     ({"x": X.astype(complex)}, TypeError, "x: elements of complex128 cannot be ranked"), ({"x": X > 3}, TypeError, "x: elements of bool"),
     ({"x": numpy.array(["a", "b"])}, TypeError, "x: elements of <U1"), ({"x": numpy.array([object()])}, TypeError, "x: "),
     ({"x": numpy.float64(3)}, ValueError, "x: is a single element.*dim=None"),
     ({"x": None}, TypeError, "x: expected an array"),
-    ({"lengths": "abc"}, TypeError, "lengths: expected an array"), ({"lengths": [2]}, ValueError, "lengths: 1 integers.*3 rows"),
+    ({"lengths": "abc"}, TypeError, "lengths: expected an array"), ({"lengths": [2]}, ValueError, "lengths: got 1 integers.*3 rows"),
     ({"x": numpy.zeros((2, 2, 3)), "lengths": [1, 2]}, ValueError, "lengths: .*have 2; give an array"),
     ({"sorted": X}, ValueError, "truth value"),
 ])
@@ -42,7 +42,7 @@ def test_refused(words, error, match):
     (lambda: st.median((3, 1, 2)), TypeError, r"^x: expected an array.*'tuple'>; give numpy\.array\(x\)$"),
     (lambda: st.topk(3, 1), TypeError, "^x: expected an array.*'int'>$"),
     (lambda: st.topk(X, 1, device="cuda"), st.Error, r'device "cuda" is not in the list.*spiraltorch\.devices\(\)'),
-    (lambda: st.quantile(X, 50), ValueError, "^q: 50 is not in 0 to 1; 50 percent.*0.5$"),
+    (lambda: st.quantile(X, 50), ValueError, "^q: 50 is not in 0 to 1; for example, 50 percent.*0.5$"),
     (lambda: st.quantile(X, numpy.array([0.5, -0.25])), ValueError, "^q: -0.25 is not in 0 to 1$"),
     (lambda: st.quantile(X, [0.5, numpy.nan]), ValueError, "^q: nan is not in 0 to 1$"),
     (lambda: st.quantile(X, numpy.array([[0.5, 0.2]])), TypeError, "^q: has more than one axis"),
@@ -73,7 +73,7 @@ def test_numpys_names_of_the_axis():
             for ours, theirs in zip(call(dim=axis), call(axis=axis), strict=True):
                 assert numpy.array_equal(ours, theirs)
             call(dim=axis, axis=axis)
-            with pytest.raises(ValueError, match="axis: 7 is no axis"):
+            with pytest.raises(ValueError, match="axis: 7 is not an axis"):
                 call(axis=7)
             if axis is not None:
                 with pytest.raises(ValueError, match=f"axis: 7, but dim is {axis}"):

@@ -142,7 +142,7 @@ def test_pandas_columns():
     assert st.topk(large, 2, by=KEYS, nan="least").values.tolist() == [[2**60 + 2, 2**60 + 1], [1, None], [None, 0]]
     pairs = pd.MultiIndex.from_arrays([KEYS, X > 4])
     assert st.topk(X, 1, by=pairs).keys.tolist() == [("b", True), ("a", False), ("c", False), ("a", True)]
-    with pytest.raises(ValueError, match="by: has another index"):
+    with pytest.raises(ValueError, match="by: has a different index"):
         st.topk(pd.Series(X), 1, by=pd.Series(KEYS)[::-1])
 
 

@@ -265,7 +265,7 @@ def test_integers_that_were_rounded_are_refused(dtype, view, most):
     small = st.topk(Column(numpy.array([1, numpy.nan, most - 1], view), dtype), 1, nan="least")
     assert small.values.tolist() == [most - 1] and small.indices.tolist() == [2]
     for large in (most, -most):
-        with pytest.raises(ValueError, match=r"x: its .*nt.* became float.*gaps.*drop or fill the gaps"):
+        with pytest.raises(ValueError, match=r"x: its .*nt.* became float.*missing values.*drop or fill the missing values"):
             st.topk(Column(numpy.array([1, numpy.nan, large], view), dtype), 1)
     with pytest.raises(ValueError, match="lengths: its"):
         st.topk(numpy.zeros(1), 1, lengths=Column(numpy.array([most], view), dtype))
@@ -425,7 +425,7 @@ class Capsuled:
 @pytest.mark.parametrize("device, name", [((2, 1), "cuda:1"), ((8, 0), "mps:0"), ((10, 3), "hip:3"), ((15, 0), "wgpu:0"), ((99, 0), "device:0")])
 def test_memory_of_a_device_is_refused_before_anything_is_asked_of_it(device, name):
     exporter = Exporter(numpy.zeros(3), True, device=device)
-    with pytest.raises(st.Error, match=f"x: lies on {name}.*device=.*copy on the host") as caught:
+    with pytest.raises(st.Error, match=f"x: is on {name}.*device=.*copy on the host") as caught:
         st.topk(exporter, 1)
     assert caught.value.status == "ST_E_DEVICE" and exporter.given == (name == "mps:0")  # Metal's is asked whether the host shares it
 
@@ -439,7 +439,7 @@ class Cuda:
 
 
 def test_the_cuda_array_interface_is_refused():
-    with pytest.raises(st.Error, match="x: lies on a CUDA device.*copy_to_host") as caught:
+    with pytest.raises(st.Error, match="x: is on a CUDA device.*copy_to_host") as caught:
         st.topk(Cuda(), 1)
     assert caught.value.status == "ST_E_DEVICE"
 

@@ -53,7 +53,7 @@ def test_offsets_leave_missing_places_missing():
     assert found.indices.tolist() == [[0, 2, -1], [0, 1, 2]] and found.values.tolist() == [[5, -2, 0], [-3, -4, -5]]
     narrow = [(values, indices.astype("i4")) for values, indices in parts]
     assert (st.merge(narrow, 3, offsets=numpy.array([10, 12])).indices == numpy.where(found.indices < 0, -1, found.indices + 10)).all()
-    for offsets, words in [([0], "1 numbers are not one for each of 2 parts"), ([0, -1], "-1, of part 1, is negative"),
+    for offsets, words in [([0], "got 1 numbers; expected one for each of 2 parts"), ([0, -1], "-1, of part 1, is negative"),
                            ([2**63 - 1, 2**63 - 1], "above")]:
         with pytest.raises(ValueError, match=f"offsets: .*{words}"):
             st.merge(parts, 3, offsets=offsets)
@@ -85,7 +85,7 @@ PLACES = numpy.arange(6).reshape(2, 3)
     ([(X, PLACES), (X,)], 1, TypeError, "^parts: item 1 .* is not a .values, indices. pair"),
     ([(X, PLACES), (X, X)], 1, TypeError, r"^parts\[1\]\[1\]: has dtype float64; indices are"),
     ([(X, PLACES), (PLACES, PLACES)], 1, TypeError, r"^parts\[1\]\[0\]: has dtype int64, and the first part has float64"),
-    ([(X, PLACES), (X[:1], PLACES[:1])], 1, ValueError, r"^parts\[1\]\[0\]: values and indices have one shape"),
+    ([(X, PLACES), (X[:1], PLACES[:1])], 1, ValueError, r"^parts\[1\]\[0\]: values and indices must have the same shape"),
     ([(X, PLACES[:, :2])], 1, ValueError, r"^parts\[0\]\[1\]: values and"),
     ([(X, PLACES), (X[0], PLACES[0])], 1, ValueError, r"^parts\[1\]\[0\]: "),
     ([(numpy.float64(1), 0)], 1, ValueError, "is a single element"),
@@ -102,7 +102,7 @@ def test_refused(parts, k, error, match):
 def test_a_nan_is_named():
     hole = X.copy()
     hole[1, 2] = math.nan
-    with pytest.raises(st.Error, match=r"ST_E_NAN: parts\[1\]\[0\]: row 1, element 2 is NaN, and the rule is error"):
+    with pytest.raises(st.Error, match=r"ST_E_NAN: parts\[1\]\[0\]: row 1, element 2 is NaN, and the NaN policy is error"):
         st.merge([(X, PLACES), (hole, PLACES + 3)], 1, nan="error")
     with pytest.raises(ValueError, match="nan: 'first'"):
         st.merge([(X, PLACES)], 1, nan="first")

@@ -79,13 +79,13 @@ def test_a_recorded_selection_selects(record, name):
 @pytest.mark.parametrize("name", OTHERS)
 @pytest.mark.parametrize("record", RECORDERS)
 def test_what_is_no_operator_is_refused_while_recording(record, name):
-    with pytest.raises(ValueError, match=r"^(x|chunks|lengths): PyTorch records this call.*use spiraltorch\.torch"):
+    with pytest.raises(ValueError, match=r"^(x|chunks|lengths): PyTorch is tracing this call.*use spiraltorch\.torch"):
         record(OTHERS[name], numbers(1))
 
 
 def test_a_recorded_call_cannot_write_elsewhere():
-    for words, match in (({"out": (torch.zeros(4, 2), torch.zeros(4, 2, dtype=torch.int64))}, "^out: PyTorch records"),
-                         ({"device": "cpu"}, "^device: PyTorch records")):
+    for words, match in (({"out": (torch.zeros(4, 2), torch.zeros(4, 2, dtype=torch.int64))}, "^out: PyTorch tracks"),
+                         ({"device": "cpu"}, "^device: PyTorch tracks")):
         with pytest.raises(ValueError, match=match):
             by_make_fx(functools.partial(st.topk, k=2, **words), numbers(1))
     with pytest.raises(ValueError, match="x: has 1 axes; this function takes 2"):
@@ -125,8 +125,8 @@ def test_exports_to_onnx_are_refused():
             return self.function(x)
 
     if not hasattr(torch.jit, "trace"):
-        pytest.skip("this PyTorch exports to ONNX by a package of its own")
-    for function, match in ((SELECTIONS["topk"], "spiraltorch::select"), (OTHERS["median"], "PyTorch records this call")):
+        pytest.skip("this PyTorch needs a separate package to export to ONNX")
+    for function, match in ((SELECTIONS["topk"], "spiraltorch::select"), (OTHERS["median"], "PyTorch is tracing this call")):
         with pytest.raises(Exception, match=match):
             torch.onnx.export(Model(function), (numbers(1),), io.BytesIO())
 
@@ -157,7 +157,7 @@ def test_fake_tensors():
         x = mode.from_tensor(numbers(1))
         found = st.topk(x, 2)
         assert type(found.values) is type(x) and found.values.shape == (4, 2)
-        with pytest.raises(ValueError, match="x: PyTorch records this call"):
+        with pytest.raises(ValueError, match="x: PyTorch is tracing this call"):
             st.median(x)
     with pytest.raises(ValueError, match="x: is a tensor without memory of its own"):
         st.median(x)
@@ -190,7 +190,7 @@ def test_torch_compile():
 
 
 COMPILES = pytest.mark.skipif(not hasattr(getattr(torch, "compiler", None), "substitute_in_graph"),
-                              reason="this PyTorch cannot be told what stands for a function in C; 2.5 and newer can")
+                              reason="this PyTorch cannot substitute a C function when compiling; 2.5 and newer can")
 
 
 @COMPILES

@@ -90,7 +90,7 @@ def test_xarray():
     ({"window": 0}, ValueError, "^window: must be at least 1"), ({"window": 2.5}, TypeError, "^window:"),
     ({"min_count": 4}, ValueError, "^min_count: must be between 0 and the window, 3"), ({"min_count": -1}, ValueError, "^min_count:"),
     ({"q": 50}, ValueError, "^q:"), ({"dim": 1}, ValueError, "^dim: 1"), ({"dim": None}, TypeError, "^dim:"),
-    ({"dim": 0, "axis": -1}, ValueError, "two names"), ({"method": "mean"}, ValueError, "^method:"),
+    ({"dim": 0, "axis": -1}, ValueError, "aliases"), ({"method": "mean"}, ValueError, "^method:"),
     ({"x": np.arange(9), "method": "lower"}, ValueError, "returns integers; use a min_count of at most 1"),
     ({"x": np.array(1.0)}, ValueError, "^x: has no axis"), ({"x": [1, 2]}, TypeError, "^x: expected an array"),
 ])

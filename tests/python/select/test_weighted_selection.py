@@ -61,7 +61,7 @@ def test_rows_take_different_paths():
     wanted = [by_definition(x[:, i], 0.5, weights[:, i]) for i in range(2)]
     np.testing.assert_array_equal(st.median(x, 0, weights=weights), [*wanted, np.nan])
     np.testing.assert_array_equal(st.median(st.tensor(x), 0, weights=weights).tolist(), [*wanted, np.nan])
-    with pytest.raises(ValueError, match="add up to 0"):
+    with pytest.raises(ValueError, match="sum over a row is 0"):
         st.median(x, 0, weights=np.zeros(N))
 
 

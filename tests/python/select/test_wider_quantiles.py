@@ -53,7 +53,7 @@ def test_weights_by_their_definition():
 
 @pytest.mark.parametrize("words, error, said", [
     ({"weights": [1, 2]}, ValueError, r"weights: has shape \(2,\)"), ({"weights": [1, -1, 1]}, ValueError, "below 0"),
-    ({"weights": [0, 0, 0]}, ValueError, "add up to 0"), ({"weights": [1, np.nan, 1]}, ValueError, "NaN"),
+    ({"weights": [0, 0, 0]}, ValueError, "sum over a row is 0"), ({"weights": [1, np.nan, 1]}, ValueError, "NaN"),
     ({"weights": ["a", "b", "c"]}, TypeError, "weights: "), ({"weights": [1, 1, 1], "method": "linear"}, ValueError, "method: 'linear'"),
     ({"weights": [1, 1, 1], "method": "lower"}, ValueError, "method: 'lower'"), ({"axis": (0, 0)}, ValueError, r"axis: \(0, 0\)"),
     ({"dim": (1,)}, ValueError, r"dim: \(1,\)"), ({"dim": ()}, ValueError, r"dim: \(\)"),
@@ -84,7 +84,7 @@ def test_times(dtype):
     for call in (lambda: st.topk(x, 1, nan="error"), lambda: st.median(x, 1, nan="error")):
         with pytest.raises(st.Error, match="row 0, column 2"):
             call()
-    with pytest.raises(TypeError, match=r"for topk, median and quantile alone; give their integers, x.astype\('int64'\)"):
+    with pytest.raises(TypeError, match=r"only by topk, median and quantile; give their integers, x.astype\('int64'\)"):
         st.midk2d(own, 1)
 
 

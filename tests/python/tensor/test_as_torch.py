@@ -70,7 +70,7 @@ def test_a_program_runs_as_it_is(tmp_path):
                        "if __name__ == '__main__':\n    print(sys.argv, (ONE + 1).item())\n    sys.exit(3)\n")
     ran = run("-m", "spiraltorch", str(program), "--epochs", "2")
     assert (ran.returncode, ran.stdout) == (3, f"{[str(program), '--epochs', '2']} 2.0\n"), ran.stderr
-    for arguments, message in (([], "usage: "), (["nothing.py"], "there is no file nothing.py")):
+    for arguments, message in (([], "usage: "), (["nothing.py"], "no such file: nothing.py")):
         ran = run("-m", "spiraltorch", *arguments)
         assert ran.returncode == 1 and message in ran.stderr and "Traceback" not in ran.stderr
 

@@ -253,7 +253,7 @@ static void truncated_headers(void **state) {
             st_array_reader *reader = NULL;
             st_put_file(path, file, keep);
             assert_int_equal(open_with(path, ST_FORMAT_AUTO, 0, 0, &reader), ST_E_FORMAT);
-            assert_non_null(strstr(st_last_message(), "cut short"));
+            assert_non_null(strstr(st_last_message(), "truncated"));
         }
         free(file);
     }

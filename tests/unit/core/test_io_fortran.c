@@ -160,7 +160,7 @@ static void cut_pipes(void **state) {
     const void *elements;
     assert_int_equal(st_array_open(NULL, pipe.path, NULL, &reader), ST_OK);
     assert_int_equal(st_array_next(reader, &elements, &count), ST_E_FORMAT);
-    assert_non_null(strstr(st_last_message(), "cut short"));
+    assert_non_null(strstr(st_last_message(), "truncated"));
     st_array_close(reader);
     st_pipe_close(&pipe);
     free(file);

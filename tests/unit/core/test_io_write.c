@@ -150,7 +150,7 @@ static void complex_numbers(void **state) {
 static void numpy_reads(void **state) {
     (void)state;
     if (system("/usr/bin/python3 -c 'import numpy' 2>/dev/null") != 0) {
-        print_message("NumPy is not here\n");
+        print_message("NumPy is not installed\n");
         skip();
     }
     static const char *const names[] = {"",    "<f4", "<f8", "<f2", "|V2", "|i1", "|u1",
@@ -313,7 +313,7 @@ static void symbolic_links(void **state) {
     st_npy_writer *writer = NULL;
     assert_int_equal(symlink("out.npy", link), 0);
     assert_int_equal(st_npy_create(NULL, link, ST_F64, 1, &shape, &writer), ST_E_IO);
-    assert_non_null(strstr(st_last_message(), "leads nowhere"));
+    assert_non_null(strstr(st_last_message(), "link to a missing file"));
     st_put_file(path, "old", 3);
     assert_int_equal(st_npy_create(NULL, link, ST_F64, 1, &shape, &writer), ST_OK);
     assert_int_equal(st_npy_append(writer, &value, 1), ST_OK);

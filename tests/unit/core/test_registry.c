@@ -85,13 +85,13 @@ static void test_more_than_the_list_holds(void **state) {
         const int32_t held = given < HELD ? given : HELD;
         assert_int_equal(closes, given - held);
         assert_int_equal(registry.count, ST_OWN_BACKENDS + (held > 0 ? held - 1 : 0));
-        assert_string_equal(warning, given == DEVICES ? "3 more wgpu devices are here than the list of devices holds, and left out" : "");
+        assert_string_equal(warning, given == DEVICES ? "3 more wgpu devices are present than the device list holds, and ignored" : "");
         st_registry_close(&registry);
         assert_int_equal(closes, given);
     }
     st_registry_start(&registry);
     st_registry_place_all(&registry, &host, backends, infos, 2, 1);
-    assert_string_equal(warning, "1 more wgpu device is here than the list of devices holds, and left out");
+    assert_string_equal(warning, "1 more wgpu device is present than the device list holds, and ignored");
     st_registry_close(&registry);
 }
 

@@ -73,8 +73,8 @@ static void test_refusals(void **state) {
     assert_int_equal(st_tensor_create(NULL, 1, 1, NULL), ST_E_ARGUMENT);
     refused(st_tensor_create(NULL, -1, 1, &tensor), &tensor, "rows");
     refused(st_tensor_create(NULL, 1, -1, &tensor), &tensor, "cols");
-    refused(st_tensor_create(NULL, INT64_MAX, INT64_MAX, &tensor), &tensor, "more than memory");
-    refused(st_tensor_create(NULL, INT64_MAX / 3, 1, &tensor), &tensor, "more than memory");
+    refused(st_tensor_create(NULL, INT64_MAX, INT64_MAX, &tensor), &tensor, "do not fit in memory");
+    refused(st_tensor_create(NULL, INT64_MAX / 3, 1, &tensor), &tensor, "do not fit in memory");
     refused(st_tensor_view(NULL, 2, 3, 2, data, &tensor), &tensor, "row_stride");
     refused(st_tensor_view(NULL, 2, 2, 2, NULL, &tensor), &tensor, "data");
     refused(st_tensor_view(NULL, 1, 1, 1, (float *)((uintptr_t)data + 2), &tensor), &tensor, "aligned");

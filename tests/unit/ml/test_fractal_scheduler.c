@@ -180,9 +180,9 @@ static void test_refusals(void **state) {
     refused(st_fractal_scheduler_create(NULL, 0, 1, 1, &scheduler), "capacity");
     refused(st_fractal_scheduler_create(NULL, 1, 0, 1, &scheduler), "rows");
     refused(st_fractal_scheduler_create(NULL, 1, 1, -1, &scheduler), "cols");
-    refused(st_fractal_scheduler_create(NULL, INT64_MAX, 1, 1, &scheduler), "more than memory");
-    refused(st_fractal_scheduler_create(NULL, 2, INT64_MAX, INT64_MAX, &scheduler), "more than memory");
-    refused(st_fractal_scheduler_create(NULL, INT64_MAX / 16, 1, 100, &scheduler), "more than memory");
+    refused(st_fractal_scheduler_create(NULL, INT64_MAX, 1, 1, &scheduler), "do not fit in memory");
+    refused(st_fractal_scheduler_create(NULL, 2, INT64_MAX, INT64_MAX, &scheduler), "do not fit in memory");
+    refused(st_fractal_scheduler_create(NULL, INT64_MAX / 16, 1, 100, &scheduler), "do not fit in memory");
     assert_null(scheduler);
     assert_int_equal(st_fractal_scheduler_rows(NULL), 0);
     assert_int_equal(st_fractal_scheduler_cols(NULL), 0);

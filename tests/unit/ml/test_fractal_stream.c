@@ -227,7 +227,7 @@ static int64_t push_what_is_left(st_fractal_stream *stream, int64_t patches) {
         all += pushed;
         if (status == ST_OK) continue;
         assert_int_equal(status, ST_E_FORMAT);
-        assert_non_null(strstr(st_last_message(), "cut short"));
+        assert_non_null(strstr(st_last_message(), "truncated"));
         assert_int_equal(++failures, 1);
         pushed = 1;
     }
@@ -286,7 +286,7 @@ static void test_other_files_are_refused(void **state) {
     assert_int_equal(st_fractal_scheduler_create(NULL, 2, 1, 5, &scheduler), ST_OK);
     refused(scheduler, path, ST_E_IO, "no such file");
     st_put_file(path, "coherence", 9);
-    refused(scheduler, path, ST_E_FORMAT, "no .npy file");
+    refused(scheduler, path, ST_E_FORMAT, "not a .npy file");
     write_patches(path, 1, 6, -1, 0, 0);
     refused(scheduler, path, ST_E_FORMAT, "a row of 8");
     assert_int_equal(st_npy_create(NULL, path, ST_F64, 2, shape + 1, &writer), ST_OK);

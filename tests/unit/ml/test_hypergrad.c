@@ -243,7 +243,7 @@ static void test_refusals(void **state) {
     const st_hypergrad_options good = {.struct_size = sizeof good, .rows = 2, .cols = 2, .curvature = -1, .rate = 0.1};
     st_hypergrad_options wrong[10];
     const char *named[10] = {"struct_size", "optimiser", "step",   "sizes",      "curvature",
-                             "rate",        "momentum",  "memory", "memory can", "curvature"};
+                             "rate",        "momentum",  "memory", "do not fit", "curvature"};
     st_hypergrad *tape;
     for (int i = 0; i < 10; i++) wrong[i] = good;
     wrong[0].struct_size = 4;

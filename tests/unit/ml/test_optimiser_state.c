@@ -128,7 +128,7 @@ static void test_state_by_hand(void **state) {
     train(&later, 6, 8);
     assert_same(whole.model, later.model);
     assert_int_equal(st_optimiser_get_state(whole.optimiser, 99, &steps, NULL, NULL), ST_E_ARGUMENT);
-    assert_says("index: 99; the optimiser has 5 parameters");
+    assert_says("index: 99; the optimizer has 5 parameters");
     assert_int_equal(st_optimiser_set_state(whole.optimiser, 0, 1, NULL, square), ST_E_ARGUMENT);
     assert_says("mean is NULL");
     assert_int_equal(st_optimiser_set_state(whole.optimiser, 0, 1, square, square), ST_E_ARGUMENT);
@@ -176,7 +176,7 @@ static void test_wrong_files(void **state) {
     assert_int_equal(st_model_save(t.model, model), ST_OK);
     assert_int_equal(st_optimiser_save(t.optimiser, path), ST_OK);
     assert_int_equal(st_optimiser_load(other.optimiser, path), ST_E_ARGUMENT);
-    assert_says("is of kind 2, and the optimiser of kind 1");
+    assert_says("is of kind 2, and the optimizer of kind 1");
     assert_int_equal(st_optimiser_load(same.optimiser, path), ST_E_ARGUMENT);
     assert_says("load the model first");
     assert_int_equal(st_optimiser_load(t.optimiser, model), ST_E_FORMAT);

@@ -189,7 +189,7 @@ static void test_a_gpu_that_hip_serves_too(void **state) {
         gpu = (struct gpu){.ns = 1000, .by_hip = 0x1002740f + other};
         st_context *context = context_of(NULL);
         assert_int_equal(context->automatic.count, 2 + other);
-        assert_string_equal(info_of(context, ST_BACKEND_WGPU - 1).reason, other ? "" : "the GPU of hip:0, which auto uses by that name");
+        assert_string_equal(info_of(context, ST_BACKEND_WGPU - 1).reason, other ? "" : "the same GPU as hip:0, which auto uses instead");
         st_context_destroy(context);
     }
 }
@@ -202,7 +202,7 @@ static void test_a_gpu_that_cuda_serves_too(void **state) {
     assert_int_equal(context->automatic.count, 2);
     assert_int_equal(context->automatic.devices[0].position, ST_BACKEND_CUDA - 1);
     assert_true(context->automatic.devices[0].transfer.up == 1e10);
-    assert_string_equal(info_of(context, ST_BACKEND_WGPU - 1).reason, "the GPU of cuda:0, which auto uses by that name");
+    assert_string_equal(info_of(context, ST_BACKEND_WGPU - 1).reason, "the same GPU as cuda:0, which auto uses instead");
     st_context_destroy(context);
     context = context_of("wgpu,cuda,cpu");
     assert_int_equal(context->automatic.count, 3);
@@ -274,7 +274,7 @@ static void test_software_and_others_are_passed_by(void **state) {
     gpu = (struct gpu){.ns = 1, .no_memory = 1};
     context = context_of(NULL);
     assert_string_equal(planned(context, 4096, 65536), "cpu");
-    assert_string_equal(info_of(context, 1).reason, "auto passes it by: the bus is silent");
+    assert_string_equal(info_of(context, 1).reason, "auto skips it: the bus is silent");
     st_context_destroy(context);
 
     gpu = (struct gpu){.ns = 1};
@@ -315,7 +315,7 @@ static void test_the_cpu_stands_in(void **state) {
     context->automatic.devices[0].transfer = (st_transfer){.up = 1e13, .down = 1e13, .launch_ns = 0};
     assert_int_equal(run_large(context, NULL), ST_OK);
     assert_int_equal(gpu.runs, 1);
-    assert_string_equal(info_of(context, 1).reason, "failed under auto, which then took the CPU: the cooling is off");
+    assert_string_equal(info_of(context, 1).reason, "failed under auto, which then used the CPU: the cooling is off");
     /* One request was too much for it; others go there as before. */
     gpu.status = ST_OK;
     assert_int_equal(run_large(context, "auto"), ST_OK);
@@ -326,7 +326,7 @@ static void test_the_cpu_stands_in(void **state) {
     assert_int_equal(gpu.runs, 3);
     assert_int_equal(run_large(context, NULL), ST_OK);
     assert_int_equal(gpu.runs, 3);
-    assert_string_equal(info_of(context, 1).reason, "failed under auto, which keeps to the CPU: the cooling is off");
+    assert_string_equal(info_of(context, 1).reason, "failed under auto, which now uses only the CPU: the cooling is off");
     /* Named, it is asked, and its failure is the caller's. */
     assert_int_equal(run_large(context, "wgpu:0"), ST_E_DEVICE);
     assert_string_equal(st_last_message(), "the cooling is off");
@@ -382,7 +382,7 @@ static void test_bands(void **state) {
     assert_int_equal(compact(context, NULL, counts, 0), ST_OK);
     assert_int_equal(gpu.bands, 3);
     assert_int_equal(counts[0], 20); /* the CPU's */
-    assert_string_equal(info_of(context, 1).reason, "failed under auto, which then took the CPU: the cooling is off");
+    assert_string_equal(info_of(context, 1).reason, "failed under auto, which then used the CPU: the cooling is off");
     assert_int_equal(compact(context, "wgpu:0", counts, 0), ST_E_UNSUPPORTED);
     assert_string_equal(st_last_message(), "the cooling is off");
     gpu.status = ST_E_CAPACITY; /* the request's own fault */
@@ -458,7 +458,7 @@ static void test_transforms(void **state) {
     assert_string_equal(info_of(context, 1).reason, "");
     assert_int_equal(transform(context, ST_FFT_COMPLEX, ST_F32, 2, 0, &first), ST_OK);
     assert_true(gpu.transforms == 1 && first == 32);
-    assert_string_equal(info_of(context, 1).reason, "failed under auto, which then took the CPU: too many axes");
+    assert_string_equal(info_of(context, 1).reason, "failed under auto, which then used the CPU: too many axes");
     /* The CPU stands in, in place as well, unless nobody knows what is left of the input. */
     gpu.status = ST_E_MEMORY;
     for (int in_place = 0; in_place < 2; in_place++) {

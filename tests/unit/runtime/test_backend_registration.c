@@ -352,7 +352,7 @@ static void test_transforms(void **state) {
     st_fft *fft;
     st_fft_request_init(&request, ST_FFT_COMPLEX, ST_F32, 2, extents);
     request.axes[0] = 0;
-    refused(st_fft_create(context, &request, "plain", NULL, &fft), ST_E_UNSUPPORTED, "plain has no kernels for transforms");
+    refused(st_fft_create(context, &request, "plain", NULL, &fft), ST_E_UNSUPPORTED, "plain has no FFT kernels");
     assert_int_equal(st_fft_create(context, &request, "searcher", NULL, &fft), ST_OK);
     assert_int_equal(searcher.runs, 0);
     assert_int_equal(st_fft_run(fft, input, output, NULL, 0), ST_OK);
@@ -465,8 +465,8 @@ static void test_bad_descriptions(void **state) {
     static const struct {
         const char *name, *words;
     } names[] = {{NULL, "backend.name is NULL"},   {"", "no characters"},       {"abcdefghijklmnop", "more than 15"},
-                 {"Search", "lower-case letters"}, {"a b", "lower-case letters"}, {"a:0", "lower-case letters"},
-                 {"cpu", "is taken"},              {"wgpu", "is taken"},        {"auto", "meaning of its own"}};
+                 {"Search", "lowercase letters"}, {"a b", "lowercase letters"}, {"a:0", "lowercase letters"},
+                 {"cpu", "is taken"},              {"wgpu", "is taken"},        {"auto", "is reserved"}};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         backend = backend_of(&searcher, names[i].name);
         refused(st_register_backend(context, &backend), ST_E_ARGUMENT, names[i].words);
@@ -520,7 +520,7 @@ static void test_sixteen(void **state) {
         if (i < 16)
             assert_int_equal(st_register_backend(context, &backend), ST_OK);
         else
-            refused(st_register_backend(context, &backend), ST_E_CAPACITY, "16 are registered");
+            refused(st_register_backend(context, &backend), ST_E_CAPACITY, "16 are already registered");
         if (i == 5) refused(st_register_backend(context, &backend), ST_E_ARGUMENT, "is taken");
     }
     assert_int_equal(st_device_count(context), 21);

@@ -508,7 +508,7 @@ static void test_work_is_shared(void **state) {
     for (int i = 0; i < 3; i++) st_set_variable(names[i], i == 1 ? text : NULL);
     st_context *without = st_context_with_warnings(&warnings);
     assert_int_equal(warnings.count, 1);
-    assert_non_null(strstr(warnings.text, "rules ignored: SPIRAL_HEUR_K_LAB:1:1: with this statement the program has more"));
+    assert_non_null(strstr(warnings.text, "rules ignored: SPIRAL_HEUR_K_LAB:1:1: with this statement the program exceeds"));
     assert_non_null(strstr(st_explanation(without, &request, NULL), "rules ignored: SPIRAL_HEUR_K_LAB:1:1: with this statement"));
     st_context_destroy(without);
     free(text);

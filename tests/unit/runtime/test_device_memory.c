@@ -316,10 +316,10 @@ static void test_places_are_checked(void **state) {
     REFUSED("input: bytes");
     buffers = buffers_of(scene);
     buffers.values = (st_memory_place){scene->input, 0};
-    REFUSED("values and input lie in one memory");
+    REFUSED("values and input share one buffer");
     buffers = buffers_of(scene);
     buffers.indices = (st_memory_place){scene->input, 0};
-    REFUSED("indices and input lie in one memory");
+    REFUSED("indices and input share one buffer");
     buffers = buffers_of(scene);
     buffers.indices.memory = NULL;
     REFUSED("indices.memory is NULL");
@@ -338,7 +338,7 @@ static void test_places_are_checked(void **state) {
     buffers.lengths = (st_memory_place){scene->lists, 88};
     REFUSED("lengths: bytes 0 to 16 from offset 88 on");
     buffers.lengths = (st_memory_place){scene->values, 0};
-    REFUSED("values and lengths lie in one memory");
+    REFUSED("values and lengths share one buffer");
     buffers = buffers_of(scene);
     buffers.row_list = (st_memory_place){scene->lists, 0};
     buffers.row_list_count = -1;

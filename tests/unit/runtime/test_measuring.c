@@ -300,7 +300,7 @@ static void wrong_candidates_are_told_and_out(void **state) {
     listener.told[0] = '\0';
     clerk.spoils_values = 1;
     assert_int_equal(st_tuner_measure(tuner, &small, &finding, &stopped), ST_OK);
-    assert_non_null(strstr(listener.told, "clerk/2 ( mk 1 mkd 1 wg 2 ) with the right indices and wrong values; it takes no part"));
+    assert_non_null(strstr(listener.told, "clerk/2 ( mk 1 mkd 1 wg 2 ) with the right indices and wrong values; it is excluded"));
     st_tuner_destroy(tuner);
     st_context_destroy(context);
     st_context_destroy(clerk.behind);
@@ -320,7 +320,7 @@ static void a_wrong_plan_of_the_engine_ends_the_race(void **state) {
     assert_non_null(strstr(listener.told, "clerk/4 ( mk 1 mkd 1 wg 4 ) at row 1, position 2"));
     assert_int_equal(st_tuner_measure(tuner, &large, &finding, &stopped), ST_OK); /* by another's answer */
     assert_true(finding.n == 0 && stopped == 0 && st_tuner_wrong(tuner) == 2);
-    assert_non_null(strstr(listener.told, "clerk/4 ( mk 1 mkd 1 wg 4 ) differs from another's, which is right"));
+    assert_non_null(strstr(listener.told, "clerk/4 ( mk 1 mkd 1 wg 4 ) differs from a verified result"));
     st_tuner_destroy(tuner);
     st_context_destroy(context);
     st_context_destroy(clerk.behind);

@@ -20,37 +20,37 @@ static void test_refusals(void **state) {
         const char *text, *words, *suggestion;
         int32_t line, column;
     } cases[] = {
-        {"mk: tle", "no name 'tle'", "tile", 1, 5},
-        {"# one\n  ctile: tlie / 2", "no name 'tlie'", "tile", 2, 10},
-        {"mk: sle(1, 2, 3)", "no name 'sle'", "sel", 1, 5},
-        {"tlie: 3", "no field 'tlie'", "tile", 1, 1},
-        {"penalty_fi(1, 2)", "no field 'penalty_fi'", "penalty_if", 1, 1},
-        {"mk: wibblewobble", "no name 'wibblewobble'; expected a number", "", 1, 5},
-        {"r: 3", "'r' comes with the request", "", 1, 1},
+        {"mk: tle", "unknown name 'tle'", "tile", 1, 5},
+        {"# one\n  ctile: tlie / 2", "unknown name 'tlie'", "tile", 2, 10},
+        {"mk: sle(1, 2, 3)", "unknown name 'sle'", "sel", 1, 5},
+        {"tlie: 3", "unknown field 'tlie'", "tile", 1, 1},
+        {"penalty_fi(1, 2)", "unknown field 'penalty_fi'", "penalty_if", 1, 1},
+        {"mk: wibblewobble", "unknown name 'wibblewobble'; expected a number", "", 1, 5},
+        {"r: 3", "'r' is an input variable", "", 1, 1},
         {"mk 2", "expected ':'", "", 1, 4},
         {"mk = 2", "write == to compare", "", 1, 4},
         {"mk: 1 &2", "write &&", "", 1, 7},
         {"mk: 1 |2", "write ||", "", 1, 7},
-        {"mk: k > 5 ? 1 : 2", "'?' is no operator; write sel(condition, a, b)", "", 1, 11},
-        {"mk: k > 5 and c > 3", "'and' is no operator; write &&", "", 1, 11},
-        {"mk: k > 5 or c > 3", "'or' is no operator; write ||", "", 1, 11},
-        {"mk: not k", "'not' is no operator; write !", "", 1, 5},
-        {"mk: device('cpu')", "opens no text; write it in double quotes", "", 1, 12},
+        {"mk: k > 5 ? 1 : 2", "'?' is not an operator; write sel(condition, a, b)", "", 1, 11},
+        {"mk: k > 5 and c > 3", "'and' is not an operator; write &&", "", 1, 11},
+        {"mk: k > 5 or c > 3", "'or' is not an operator; write ||", "", 1, 11},
+        {"mk: not k", "'not' is not an operator; write !", "", 1, 5},
+        {"mk: device('cpu')", "does not open a string; write it in double quotes", "", 1, 12},
         {"mk: if(k > 5, 1, 2)", "did you mean 'sel'", "sel", 1, 5},
         {"mk: rows > 5", "did you mean 'r'", "r", 1, 5},
         {"mk: 3 + columns", "did you mean 'c'", "c", 1, 9},
         {"mk: 1 $", "'$' has no meaning", "", 1, 7},
-        {"mk: 1 // one", "'//' begins no comment; write #", "", 1, 7},
-        {"/* one */", "begins no comment; write #", "", 1, 1},
-        {"//one", "'//' begins no comment; write #", "", 1, 1},
+        {"mk: 1 // one", "'//' does not begin a comment; write #", "", 1, 7},
+        {"/* one */", "does not begin a comment; write #", "", 1, 1},
+        {"//one", "'//' does not begin a comment; write #", "", 1, 1},
         {"mk\xef\xbc\x9a 1", "is a full-width character; write :", "", 1, 3},
         {"mk: \xef\xbc\x88" "1)", "is a full-width character; write (", "", 1, 5},
-        {"mk:\xe3\x80\x80" "1", "is a full-width blank; write a plain one", "", 1, 4},
+        {"mk:\xe3\x80\x80" "1", "is a full-width space; write a plain one", "", 1, 4},
         {"mk: device(\xe2\x80\x9c" "cpu\xe2\x80\x9d)", "write \"", "", 1, 12},
         {"mk: c \xe2\x89\xa4 5", "write <=", "", 1, 7},
-        {"mk: wrap", "there is no value 'wrap'; did you mean 'warp'", "warp", 1, 5},
+        {"mk: wrap", "unknown value 'wrap'; did you mean 'warp'", "warp", 1, 5},
         {"mk: filter", "'filter' is a value of mkd", "", 1, 5},
-        {"tile: warp", "'warp' is a value of mk, and stands where that is set or compared", "", 1, 7},
+        {"tile: warp", "'warp' is a value of mk, and is valid only where that is set or compared", "", 1, 7},
         {"penalty_if(warp, 1)", "'warp' is a value of mk", "", 1, 12},
         {"mk: keep + 1", "'keep' leaves a field undecided", "", 1, 5},
         {"mk: sel(c, keep, 1) * 2", "'keep' leaves a field undecided", "", 1, 12},
@@ -59,9 +59,9 @@ static void test_refusals(void **state) {
         {"mk: sel(keep, 1, 2)", "'keep' leaves a field undecided", "", 1, 9},
         {"soft(mk, keep, 1, 1)", "'keep' leaves a field undecided", "", 1, 10},
         {"mk: sel(midk, 1, 2)", "the kind of the request is midk_kind", "midk_kind", 1, 9},
-        {"heur.kdsl", "'heur.kdsl' is a file's name; what is wanted here is the text in it", "", 1, 1},
-        {"/etc/rules of mine.kdsl", "is a file's name", "", 1, 1},
-        {"~/rules", "is a file's name", "", 1, 1},
+        {"heur.kdsl", "'heur.kdsl' is a file name; expected the file's contents", "", 1, 1},
+        {"/etc/rules of mine.kdsl", "is a file name", "", 1, 1},
+        {"~/rules", "is a file name", "", 1, 1},
         {"mk: \x01", "'\\x01' has no meaning", "", 1, 5},
         {"mk: \xff", "'\\xff' has no meaning", "", 1, 5},
         {"tile: mk", "'mk' is not set yet", "", 1, 7},
@@ -71,8 +71,8 @@ static void test_refusals(void **state) {
         {"penalty_if(1, tile)", "'tile' cannot be read here", "", 1, 15},
         {"penalty_if(algo, 1)", "'algo'", "", 1, 12},
         {"soft(algo, 1, 1, 1)", "'algo'", "", 1, 6},
-        {"soft(kt, 1, 1, 1)", "'kt' is no field", "", 1, 6},
-        {"soft(tiel, 1, 1, 1)", "'tiel' is no field", "tile", 1, 6},
+        {"soft(kt, 1, 1, 1)", "'kt' is not a field", "", 1, 6},
+        {"soft(tiel, 1, 1, 1)", "'tiel' is not a field", "tile", 1, 6},
         {"soft(2, 1, 1, 1)", "name of a field", "", 1, 6},
         {"soft(mk, 2, 1)", "write soft(field, value, weight, condition)", "", 1, 14},
         {"soft(mk, 2, 1, 1, 1)", "too many", "", 1, 17},
@@ -96,16 +96,16 @@ static void test_refusals(void **state) {
         {"mk: 1 2", "found '2'", "", 1, 7},
         {"mk: 1 tile: 2", "found 'tile'", "", 1, 7},
         {"mk: 1e999", "too large", "", 1, 5},
-        {"mk: 0xa", "'0xa' is no number", "", 1, 5},
-        {"mk: 1.2.3", "'1.2.3' is no number", "", 1, 5},
-        {"mk: 1e", "'1e' is no number", "", 1, 5},
+        {"mk: 0xa", "'0xa' is not a number", "", 1, 5},
+        {"mk: 1.2.3", "'1.2.3' is not a number", "", 1, 5},
+        {"mk: 1e", "'1e' is not a number", "", 1, 5},
         {"mk: \"x\"", "device(\"key\")", "", 1, 5},
-        {"mk: device(3)", "text in double quotes", "", 1, 12},
+        {"mk: device(3)", "string in double quotes", "", 1, 12},
         {"mk: device(\"a\nb\")", "not closed", "", 1, 12},
         {"soft mk", "expected '('", "", 1, 6},
         {": 3", "expected a field", "", 1, 1},
         {"# \xc3\xa9\n mk: (\xc3\xa9)", "has no meaning", "", 2, 7},
-        {"\xef\xbb\xbfmk: tle", "no name 'tle'", "tile", 1, 5},
+        {"\xef\xbb\xbfmk: tle", "unknown name 'tle'", "tile", 1, 5},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         st_spiralk *program = (st_spiralk *)(uintptr_t)cases;
@@ -181,7 +181,7 @@ static void test_limits(void **state) {
     assert_true(error.line == 4097 && strstr(error.message, "4096 statements") != NULL);
 
     assert_int_equal(compile_repeated("wg: 64\nmk: c", "-c", 60000, "\nkl: 2", &error), ST_E_FORMAT);
-    assert_true(error.line == 2 && error.column == 1 && strstr(error.message, "more operations than any plan") != NULL);
+    assert_true(error.line == 2 && error.column == 1 && strstr(error.message, "exceeds the limit on operations") != NULL);
 
     assert_int_equal(compile_repeated("", "#", 262144, "", &error), ST_OK);
     assert_int_equal(compile_repeated("\n", "#", 262144, "", &error), ST_E_FORMAT);
@@ -239,7 +239,7 @@ static void test_too_much_work_is_refused(void **state) {
         const st_status status = evaluate(text);
         if (status != cases[i].status) fail_msg("%zu times \"%s\": status %d", cases[i].times, cases[i].again, status);
         if (status == ST_E_CAPACITY) assert_non_null(strstr(st_last_message(), "too long for a plan"));
-        if (status == ST_E_FORMAT) assert_non_null(strstr(st_last_message(), "more operations than any plan may wait for"));
+        if (status == ST_E_FORMAT) assert_non_null(strstr(st_last_message(), "exceeds the limit on operations"));
         free(text);
     }
 }

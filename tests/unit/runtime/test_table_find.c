@@ -198,7 +198,7 @@ static void test_standings(void **state) {
     strcpy(entry.backend, "cuda");
     expect_hint(&entry, ST_STANDING_BACKEND, "backend cuda, which is cpu here");
     st_standing_text(ST_STANDING_BACKEND, &entry, NULL, why);
-    assert_string_equal(why, "measured on backend cuda, which is not here");
+    assert_string_equal(why, "measured on backend cuda, which is unavailable");
     entry.kernel_hash[0] = '\0';
     expect_hint(&entry, ST_STANDING_UNNAMED, "which kernels");
     entry.device[0] = '\0';

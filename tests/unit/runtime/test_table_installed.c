@@ -111,7 +111,7 @@ static void test_no_place(void **state) {
     assert_int_equal(st_table_install(table, 0), ST_E_IO);
     setenv("SPIRALTORCH_HOME", "/dev/null", 1);
     assert_int_equal(st_table_install(table, 0), ST_E_IO);
-    assert_non_null(strstr(st_last_message(), "/dev/null: is no folder"));
+    assert_non_null(strstr(st_last_message(), "/dev/null: must be the state folder, but is not a folder"));
     assert_int_equal(st_table_read_installed(NULL, &installed, NULL), ST_OK);
     assert_null(installed);
     char *lengthy = malloc(5000);

@@ -157,7 +157,7 @@ static void test_what_is_refused(void **state) {
     refused(st_execute_rank(context, &plan, &buffers), ST_E_ARGUMENT, "kind is ST_FFT");
     refused(st_rank_workspace(context, &plan, &bytes), ST_E_ARGUMENT, "kind is ST_FFT");
     request = good, request.dtype = ST_F64;
-    refused(st_plan_request(context, &request, NULL, &gpu, &plan), ST_E_UNSUPPORTED, "transforms f32 alone");
+    refused(st_plan_request(context, &request, NULL, &gpu, &plan), ST_E_UNSUPPORTED, "supports only f32 FFTs");
     plan.choice.mk = ST_MK_RADIX;
     refused(st_plan_with_choice(context, &good, NULL, &plan.choice, &plan), ST_E_ARGUMENT, "not legal for fft");
     request = good, request.k = 1;

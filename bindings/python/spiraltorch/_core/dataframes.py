@@ -47,6 +47,6 @@ def check_exact(given: typing.Any, view: typing.Any, name: str) -> None:
             continue
         numbers = view if view.ndim == 1 else view[:, i]
         if (abs(numbers) >= exact).any():
-            raise ValueError(f"{name}: its {column} became {view.dtype} in NumPy, because of gaps (missing values) or other columns, "
-                             f"which rounds integers from 2**{int(exact).bit_length() - 1} on; drop or fill the gaps "
+            raise ValueError(f"{name}: its {column} became {view.dtype} in NumPy, because of missing values or other columns, "
+                             f"which rounds integers from 2**{int(exact).bit_length() - 1} on; drop or fill the missing values "
                              f"({name}.dropna() in pandas, {name}.drop_nulls() in polars), and pass columns of one dtype")

@@ -44,8 +44,8 @@ def _read(parts: list[Any], offsets: Any) -> tuple[list[tuple[Any, Any]], list[t
             raise TypeError(f"parts: item {number} ({type(pair)}) is not a (values, indices) pair")
         for which, each in enumerate(pair):
             if not _is_on_gpu(each) or _device_of(each) != _device_of(parts[0][0]):
-                raise ValueError(f"parts[{number}][{which}]: is not where parts[0][0] is, {_device_of(parts[0][0])}; "
-                                 "bring all to one device")
+                raise ValueError(f"parts[{number}][{which}]: is not on the device of parts[0][0], {_device_of(parts[0][0])}; "
+                                 "move all to one device")
         values, indices = (each.contiguous() if _is_tensor(each) else each for each in pair)
         arrays.append((values, indices))
         seen.append((_view(values, f"parts[{number}][0]"), _view(indices, f"parts[{number}][1]")))
@@ -53,11 +53,11 @@ def _read(parts: list[Any], offsets: Any) -> tuple[list[tuple[Any, Any]], list[t
         if not one.shape:
             raise ValueError(f"parts[{number}]: is a single element; parts are merged along the last axis")
         if one.shape != other.shape or one.shape[:-1] != first.shape[:-1]:
-            raise ValueError(f"parts[{number}]: values and indices have one shape, and all parts the same but for the last axis")
+            raise ValueError(f"parts[{number}]: values and indices must have the same shape, and parts may differ only in the last axis")
         if one.dtype != first.dtype or other.dtype not in ("int32", "int64"):
             raise TypeError(f"parts[{number}]: has {one.dtype} and {other.dtype}; give {first.dtype}, and int64 or int32")
         if _row_stride(one) is None or _row_stride(one) != _row_stride(other):
-            raise ValueError(f"parts[{number}]: on a GPU values and indices are in C order, or cut alike from such rows; give copies")
+            raise ValueError(f"parts[{number}]: on a GPU, values and indices must be C-contiguous or sliced alike; give copies")
     try:
         firsts = (0,) * len(parts) if offsets is None else tuple(map(operator.index, offsets))
     except TypeError as error:

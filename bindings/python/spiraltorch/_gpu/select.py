@@ -274,11 +274,11 @@ def _select(x: Any, kind: str, descending: bool, axes: int, *, k: Any = 0, lo: A
     if dim is None:
         joined = _joined(every)
         if len(joined) > 1 and 0 not in seen.shape:
-            raise ValueError("dim: None takes all elements as one row, and those of x are not in one stride; give a copy of it")
+            raise ValueError("dim: None takes all elements as one row, but x cannot be flattened without a copy; give a copy of it")
         place, row, others = 0, (math.prod(seen.shape), joined[0][1]), every[:0]
     else:
         if not -dims <= dim < dims:
-            raise ValueError(f"dim: {dim} is no axis of x, which has {dims}")
+            raise ValueError(f"dim: {dim} is not an axis of x, which has {dims}")
         place = dim % dims
         row, others = every[place], every[:place] + every[place + 1:]
         batch = seen.shape[:place] + seen.shape[place + 1:]

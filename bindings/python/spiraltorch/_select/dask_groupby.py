@@ -54,7 +54,7 @@ def _side_by_side(x: Any, *keys: Any) -> Any:
     for number, each in enumerate([*keys, x]):
         if not each.index.equals(x.index):
             if not each.index.is_unique or not x.index.isin(each.index).all():
-                raise ValueError("by: has other rows than x, which their labels do not match up; filter the table, then give its columns")
+                raise ValueError("by: has different rows than x, and cannot be aligned with it; filter the table, then give its columns")
             each = each.loc[x.index]
         columns[str(number)] = each.reset_index(drop=True)
     return importlib.import_module("pandas").DataFrame(columns)
@@ -205,12 +205,12 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
     dask, frames, pandas = (importlib.import_module(name) for name in ("dask", "dask.dataframe", "pandas"))
     keys = list(by) if isinstance(by, (list, tuple)) else [by]
     if not keys or not all(isinstance(each, frames.Series) for each in (x, *keys)):
-        raise TypeError("by: goes with series of dask.dataframe, as in quantile(frame.ms, 0.99, by=frame.host)")
+        raise TypeError("by: requires a dask.dataframe series, as in quantile(frame.ms, 0.99, by=frame.host)")
     x = x if isinstance(x.dtype, np.dtype) else plain_series(x)
     result = _engine.quantile(np.zeros(1, x.dtype), q, method=method, nan=nan).dtype
     points = np.asarray(q, "f8")
     if any(each.divisions != x.divisions for each in keys):
-        raise ValueError("by: has other partitions than x; give columns of one table")
+        raise ValueError("by: is partitioned differently from x; give columns of one table")
     table = x.map_partitions(_side_by_side, *keys, meta=_side_by_side(*(each._meta for each in (x, *keys))), align_dataframes=False)
     parts, wanted = table.to_delayed(), points.reshape(-1).tolist()
     bounds = dask.delayed(_bounds)([dask.delayed(_sample)(part, len(wanted), nan) for part in parts], wanted, method)
@@ -260,13 +260,13 @@ def _first_of_each(part: Any, n: int, column: Any, by: list[Any], ascending: boo
 
 def first_rows(frame: Any, n: Any, column: Any, by: Any, ascending: bool) -> Any:
     if not isinstance(frame, importlib.import_module("dask.dataframe").DataFrame):
-        raise TypeError(f"frame: expected a table of dask.dataframe, got {type(frame)}")
+        raise TypeError(f"frame: expected a Dask DataFrame, got {type(frame)}")
     if operator.index(n) < 0:
         raise ValueError(f"n: {n}; it is at least 0")
     columns, names = (each if isinstance(each, list) else [each] for each in (column, by))
     for argument, name in [*(("column", each) for each in columns), *(("by", each) for each in names)]:
         if hasattr(name, "dask") or name not in frame.columns:
-            raise KeyError(f"{argument}: {'a series' if hasattr(name, 'dask') else repr(name)} is none of the names {list(frame.columns)}")
+            raise KeyError(f"{argument}: {'a series' if hasattr(name, 'dask') else repr(name)} is not one of {list(frame.columns)}")
     while True:
         frame = frame.map_partitions(_first_of_each, operator.index(n), columns, names, ascending, meta=frame._meta).clear_divisions()
         if frame.npartitions == 1:

@@ -79,7 +79,7 @@ def _by_codes(operation: _Operation, column: Column, codes: Any, groups: int) ->
 
 def _by_keys(operation: _Operation, x: Any, column: Column, by: Any) -> Any:
     if hasattr(x, "iloc") and hasattr(by, "iloc") and not x.index.equals(by.index):
-        raise ValueError("by: has another index than x, but keys are matched by position; pass by.reindex(x.index) or by.array")
+        raise ValueError("by: has a different index than x, but keys are matched by position; pass by.reindex(x.index) or by.array")
     distinct, codes = keys.factorize(by)
     if len(codes) != column.length:
         raise ValueError(f"by: has {len(codes)} keys, but x has {column.length} elements")

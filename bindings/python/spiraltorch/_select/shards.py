@@ -71,6 +71,6 @@ def check_no_nan(holes: Any, ranked: int) -> None:
     if first.values.size == 0 or first.values[0] == 0:
         return
     row, column = divmod(int(first.places[0]), math.prod(first.region[-ranked:]))
-    error = _engine.Error(f"ST_E_NAN: row {row}, column {column} is NaN, and the rule is error")
+    error = _engine.Error(f"ST_E_NAN: row {row}, column {column} is NaN, and the NaN policy is error")
     error.status, error.message = str(error).split(": ", 1)
     raise error

@@ -61,7 +61,7 @@ def select(x: Any, _kind: str, largest: bool, required_ndim: int, *, k: Any, dim
     if required_ndim not in (0, ndim):
         raise ValueError(f"x: has {ndim} axes; this function takes 2, rows and columns")
     if dim is None or not -ndim <= operator.index(dim) < ndim:
-        raise ValueError(f"dim: {dim} is no axis of x; give {-ndim} to {ndim - 1}, or rank x.data for the largest entries overall")
+        raise ValueError(f"dim: {dim} is not an axis of x; give {-ndim} to {ndim - 1}, or rank x.data for the largest entries overall")
     is_transposed = ndim == 2 and dim % 2 == 0
     matrix = (matrix.T if is_transposed else matrix).tocsr()
     if not matrix.has_canonical_format:

@@ -30,7 +30,7 @@ def _by_sorting(rows: Any, q: list[float], weights: Any, nan: str, device: Any) 
     sums = np.cumsum(np.take_along_axis(weights, np.asarray(order), 1) * is_number, axis=1)
     is_nan = ~is_number[:, 0 if nan == "omit" else -1]
     if not (is_nan | ((sums[:, -1] > 0) & (sums[:, -1] < np.inf))).all():
-        raise ValueError("weights: those of a row's numbers add up to 0, or to more than a float holds")
+        raise ValueError("weights: their sum over a row is 0, or overflows")
     shares = sums / np.where(is_nan, 1, sums[:, -1])[:, None]
     places = np.array([np.count_nonzero((shares < one) | (sums == 0), axis=1) for one in q], "i8").reshape(len(q), len(sums))
     places[:, is_nan] = length - 1

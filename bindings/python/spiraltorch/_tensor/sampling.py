@@ -51,7 +51,7 @@ def sample(logits: Tensor, temperature: typing.Any = 1, top_k: typing.Any = 0, *
            **options: typing.Any) -> _engine.Sample:
     """Sample on the CPU, from as little of the logits as the options need. The results are tensors on the device of the logits."""
     if logits.requires_grad and _engine.is_recording():
-        raise ValueError("logits: requires a gradient, which this function does not pass on; give logits.detach()")
+        raise ValueError("logits: requires a gradient, which this function does not propagate; give logits.detach()")
     temperature, top_k, others, options = map_tensors(lambda each: to_device(each, None), (temperature, top_k, others, options))
     vocabulary = logits._shape[-1] if logits._shape and logits._kind in ("float32", "float16", "bfloat16") else 0
     kept = 1 if isinstance(temperature, (int, float)) and temperature == 0 else top_k if type(top_k) is int else 0

@@ -261,7 +261,7 @@ class SparseTensor:
     def matmul(self, other: typing.Any) -> typing.Any:
         """Return the product of this matrix and a vector, a matrix or a stack of matrices. It is sparse if `other` is."""
         if self.ndim != 2 or self.dense_dim() or not other.ndim or other.shape[max(other.ndim - 2, 0)] != self._shape[1]:
-            raise ValueError(f"matmul: the shapes {self._shape} and {tuple(other.shape)} do not match, or the first is no sparse matrix")
+            raise ValueError(f"matmul: the shapes {self._shape} and {tuple(other.shape)} do not match, or the first is not a sparse matrix")
         if isinstance(other, SparseTensor):
             return self._times_sparse(other.coalesce())
         if other.ndim != 2:

@@ -130,7 +130,7 @@ def gradient(training: Training, outer: typing.Any, steps: typing.Optional[int],
     if last is not None and operator.index(last) < 1:
         raise ValueError(f"last: {last}; expected at least 1, or None for all steps")
     if begin is not None and last is not None and steps is not None and last < steps:
-        raise ValueError(f"first, last: going back through {last} of {steps} steps does not reach the first weights; leave one out")
+        raise ValueError(f"first, last: backpropagating through {last} of {steps} steps does not reach the first weights; leave one out")
     if begin is not None and [each.shape for each in begin] != [each.shape for each in problem.weights]:
         raise ValueError("first: must have a tensor for each of the weights, in its shape")
     problem.write([array_of(each) for each in begin or ()])

@@ -51,7 +51,7 @@ def describe(function: typing.Any, name: str, must: bool, otherwise: typing.Opti
     if name in known:
         raise ValueError(f"{name}: the name is taken; give another by name=, or make a new graph")
     if otherwise is not None and must:
-        raise ValueError(f"{name}: must run, and so has no use for otherwise")
+        raise ValueError(f"{name}: is required, so otherwise does not apply")
     if otherwise is not None and (otherwise not in known or (otherwise in earlier and earlier[otherwise].may_be_missing)):
         sure = [each for each in known if each not in earlier or not earlier[each].may_be_missing]
         raise ValueError(f"{name}: otherwise is {otherwise!r}; give the name of what always has a value: {', '.join(sure)}")
@@ -65,7 +65,7 @@ def describe(function: typing.Any, name: str, must: bool, otherwise: typing.Opti
         if each.kind is each.POSITIONAL_ONLY:
             raise ValueError(f"{name}: takes {each.name!r} by position only, and stages get arguments by name; wrap it in a lambda")
         if each.name not in known:
-            raise ValueError(f"{name}: its argument {each.name!r} is not there yet; by name it can take {', '.join(known) or 'nothing'}")
+            raise ValueError(f"{name}: its argument {each.name!r} is not defined yet; it can take {', '.join(known) or 'nothing'}")
         arguments[each.name] = each.default if has_default else None
         if not must and not has_default and each.name in earlier and earlier[each.name].may_be_missing:
             needs.append(each.name)

@@ -165,7 +165,7 @@ class Graph:
                 if (difference := trial.difference(self._stages[name], compare)) is not None:
                     differences.append(difference)
         if count < 2:
-            raise ValueError(f"queries: has {count}; an interval needs 2, and a good one some hundreds")
+            raise ValueError(f"queries: has {count}; an interval needs 2, and a good one several hundred")
         for name, differences in found.items():
             if len(differences) < 2:
                 raise RuntimeError(f"{name}: ran for {len(differences)} of {count} queries") from errors.get(name)

@@ -37,7 +37,7 @@ def _checked(address: str, name: str, has_key: bool) -> str:
     if address.startswith("ipc://") or is_loopback(address[6:].rpartition(":")[0]):
         return address
     if not has_key:
-        raise ValueError(f"{name}: {address} is beyond this machine, so anyone could read and change the model; give `key` and "
+        raise ValueError(f"{name}: {address} is not a loopback address, so anyone could read and change the model; give `key` and "
                          "`allowed`, which `python3 -m spiraltorch.mesh key FILE` makes")
     return address
 
@@ -92,7 +92,7 @@ class Carrier:
         if key is not None and any(len(theirs) != 1 for theirs in dialled.values()):
             raise ValueError('neighbours: with `key`, give each one\'s public key: {"tcp://host:7001": "theirs.pub"}')
         if key is not None and not known:
-            raise ValueError("allowed: is empty; give the public keys of those who may take part")
+            raise ValueError("allowed: is empty; give the public keys of the permitted agents")
         self.context, self.poller = self.zmq.Context(), self.zmq.Poller()
         self.sockets: typing.Dict[typing.Optional[str], typing.Any] = {}  # None: the ROUTER
         self.dialings = {address: Dialing(self.zmq, next(iter(theirs), None)) for address, theirs in dialled.items()}

@@ -182,13 +182,13 @@ class Links:
         except (_engine.Error, ValueError) as error:
             self.refused += 1
             self.carrier.send(route, b"no" + str(error).encode())
-            self._complain(route, f"is refused: {error}")
+            self._complain(route, f"was rejected: {error}")
 
     def _hear_refusal(self, route: Route, reason: str) -> None:
         if "uses protocol version 2, and this one 1" in reason and route.address in self.found:  # it restarted as an earlier release
             self._reconnect(self.found[route.address])
         else:
-            self._complain(route, f"refuses: {reason!r}")
+            self._complain(route, f"rejected this agent: {reason!r}")
 
     def _reconnect(self, neighbour: int) -> None:
         for address in self._drop(neighbour):

@@ -50,7 +50,7 @@ class _Connection:
 
 def _origins(given: typing.Union[str, typing.Iterable[str], None]) -> typing.Set[str]:
     if given is None:
-        raise ValueError('origins: is missing, and any website can dial this machine; list those that may, such as ["http://127.0.0.1:8400"]')
+        raise ValueError('origins: is missing, and any website can connect here; list those that may, such as ["http://127.0.0.1:8400"]')
     origins = [given] if isinstance(given, str) else list(given)
     for each in origins:
         if not isinstance(each, str) or not _ORIGIN.fullmatch(each.lower()):
@@ -71,7 +71,7 @@ def _tls(certificate: Certificate) -> ssl.SSLContext:
 
 def _check_security(address: str, is_secure: bool, is_local: bool, access: Access, has_key: bool) -> None:
     if not is_local and not (is_secure and access.tokens is not None):
-        raise ValueError(f"listen: {address} is beyond this machine, so it needs wss://, `certificate` and `tokens`")
+        raise ValueError(f"listen: {address} is not a loopback address, so it needs wss://, `certificate` and `tokens`")
     if has_key and access.tokens is None:
         raise ValueError("tokens: is missing, so WebSocket callers would bypass `key`; run `python3 -m spiraltorch.mesh token FILE`")
     if is_secure != (access.certificate is not None):

@@ -104,8 +104,8 @@ class Weights:
         elif "float" in kind and (hasattr(tensor, "copy_") or (isinstance(tensor, numpy.ndarray) and tensor.flags.writeable)):
             role, checksum = _STATISTIC if _is_statistic(name) else _PARAMETER, 0
         else:
-            raise TypeError(f"model: {name!r} is a {type(tensor).__name__} of {kind}; give a module, or tensors or NumPy's arrays of "
-                            "floats that can be written to")
+            raise TypeError(f"model: {name!r} is a {type(tensor).__name__} of {kind}; give a module, or tensors or writable NumPy "
+                            "arrays of floats")
         count = math.prod(tensor.shape)
         dtype = numpy.dtype("f8" if role == _STATISTIC or kind in ("float64", "float128") else "f4")
         return Slot(name, count if "float" in kind else 0, dtype, role, checksum, must_stage=role == _STATISTIC) if count else None

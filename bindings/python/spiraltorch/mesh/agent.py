@@ -237,7 +237,7 @@ class Agent:
             if status.is_settled and (links.now > farewell or all(other.is_settled for other in others)):
                 return has_announced, True
             if status.is_joining and links.now > patient_until and others and not any(other.exchanges for other in others):
-                raise ConnectionError(f"agent {self.id} joins, and no neighbour has a model to begin with; start one without `joins`")
+                raise ConnectionError(f"agent {self.id} joins, and no neighbor has a model to begin with; start one without `joins`")
             if links.fatal:
                 raise ConnectionError(f"agent {self.id}: {links.fatal}")
             if links.now > deadline:
@@ -250,10 +250,10 @@ class Agent:
 
     def _report_missing(self) -> None:
         links = self._links
-        missed = [f"agent {each} fell silent" for each in sorted(links.lost)]
+        missed = [f"agent {each} timed out" for each in sorted(links.lost)]
         for address in links.unanswered:
             why = links.carrier.dialings[address].failure
-            missed.append(f"nobody answers at {address} (is it running, and are address and keys right?){why and ': ' + why}")
+            missed.append(f"no response from {address} (is it running, and are address and keys right?){why and ': ' + why}")
         has_company = bool(links.others or links.has_had_tabs)
         if missed or not has_company:
             how = "has settled without some peers, whose models may differ" if has_company else "found no peers"

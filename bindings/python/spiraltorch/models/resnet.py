@@ -99,7 +99,7 @@ class ResNet(Family):
                     raise ValueError(f"pictures: has an array of shape {each.shape}; one is height x width (x 3), and several are a list")
                 each = image.fromarray(each)
             elif not isinstance(each, image.Image):
-                raise TypeError(f"pictures: has a {getattr(each, 'dtype', '')} {type(each).__name__}; give paths, images of Pillow, or "
+                raise TypeError(f"pictures: has a {getattr(each, 'dtype', '')} {type(each).__name__}; give paths, Pillow images, or "
                                 "arrays of uint8")
             if each.mode.startswith("I;16"):  # Pillow would make all above 255 white
                 each = image.fromarray((numpy.asarray(each) >> 8).astype("uint8"))

@@ -101,7 +101,7 @@ class _LazyConvNd(_LazyLayer, _ConvNd):
         dims = len(self.kernel_size)
         check_axes("x", x, dims + 1, dims + 2)
         if x.shape[-dims - 1] % self.groups:
-            raise ValueError(f"x: has {x.shape[-dims - 1]} channels, which is no multiple of groups={self.groups}")
+            raise ValueError(f"x: has {x.shape[-dims - 1]} channels, which is not a multiple of groups={self.groups}")
         self.in_channels = x.shape[-dims - 1]
         self._materialize(self._weight_shape(), self.out_channels)
 

@@ -58,8 +58,9 @@ int st_py_refuse_dtype(const char *name, PyObject *dtype) {
     const char *words = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
     if (words != NULL && (strncmp(words, "datetime64", 10) == 0 || strncmp(words, "timedelta64", 11) == 0))
         PyErr_Format(PyExc_TypeError,
-                     "%s: elements of %U are for topk, median and quantile alone; give their integers, %s.astype('int64'), of which NaT is the least", name, text,
-                     name);
+                     "%s: elements of %U are supported only by topk, median and quantile; give their integers, %s.astype('int64'), of "
+                     "which NaT is the least",
+                     name, text, name);
     else if (words != NULL)
         PyErr_Format(PyExc_TypeError,
                      "%s: elements of %U cannot be ranked; give float16, bfloat16, float32, float64, or an integer of 8 to 64 bits", name,
@@ -69,8 +70,8 @@ int st_py_refuse_dtype(const char *name, PyObject *dtype) {
 }
 
 int st_py_refuse_device(const st_py_state *state, const char *name, const char *device, const char *fix) {
-    PyObject *text = PyUnicode_FromFormat("%s: lies on %s, where this call cannot run; device= says where plans run, not where data "
-                                          "lies, and nothing is copied unasked: %s", name, device, fix);
+    PyObject *text = PyUnicode_FromFormat("%s: is on %s, where this call cannot run; device= selects where kernels run, and data is "
+                                          "never copied implicitly: %s", name, device, fix);
     const char *message = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
     if (message != NULL) st_py_raise_error(state, ST_E_DEVICE, message, NULL);
     Py_XDECREF(text);
@@ -161,7 +162,7 @@ static int refuse_followed(st_py_state *state, PyObject *object, const char *nam
     const int is_followed = wanted == NULL ? -1 : PyObject_IsTrue(wanted);
     Py_XDECREF(wanted);
     if (is_followed > 0)
-        PyErr_Format(PyExc_ValueError, "%s: requires a gradient, which this function does not pass on; give %s.detach()", name, name);
+        PyErr_Format(PyExc_ValueError, "%s: requires a gradient, which this function does not propagate; give %s.detach()", name, name);
     return is_followed == 0 ? 0 : -1;
 }
 

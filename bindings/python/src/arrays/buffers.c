@@ -59,7 +59,7 @@ int st_py_buffer_import(PyObject *object, const char *name, int writable, st_py_
         return -1;
     }
     if (view->ndim > 0 && view->shape == NULL) {
-        PyErr_Format(PyExc_ValueError, "%s: is a buffer that keeps its shape to itself", name);
+        PyErr_Format(PyExc_ValueError, "%s: is a buffer that does not report its shape", name);
         return -1;
     }
     for (int i = 0; i < view->ndim; i++) array->shape[i] = view->shape[i];

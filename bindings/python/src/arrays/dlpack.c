@@ -139,7 +139,7 @@ static int take(const st_py_state *state, PyObject *capsule, const char *name, i
         return fill(state, &managed->tensor, 0, name, writable, array);
     }
     const st_dl_versioned *managed = PyCapsule_GetPointer(array->held, used_versioned_name);
-    if (managed->version.major != 1) return refuse_capsule(name, "gave a struct of a version that is not known here; 1 is");
+    if (managed->version.major != 1) return refuse_capsule(name, "returned an unsupported DLPack version; only 1 is supported");
     return fill(state, &managed->tensor, managed->flags, name, writable, array);
 }
 

@@ -19,7 +19,7 @@ static int read_array(const st_py_array *given, const st_py_rows *rows, int64_t 
     int same = given->dims == rows->dims;
     for (int32_t i = 0; i < rows->dims && same; i++) same = given->shape[i] == rows->shape[i];
     if (!same) {
-        PyErr_SetString(PyExc_ValueError, "lengths: has another shape than the rows: that of x without the axis that is ranked");
+        PyErr_SetString(PyExc_ValueError, "lengths: must have the shape of x without the ranked axis");
         return -1;
     }
     if (st_py_is_float(given->dtype)) {
@@ -46,7 +46,8 @@ static int read_sequence(PyObject *given, const st_py_rows *rows, int64_t *lengt
         return -1;
     }
     if (count != st_py_rows_count(rows)) {
-        PyErr_Format(PyExc_ValueError, "lengths: %zd integers are not one for each of %lld rows", count, (long long)st_py_rows_count(rows));
+        PyErr_Format(PyExc_ValueError, "lengths: got %zd integers; expected one for each of %lld rows", count,
+                     (long long)st_py_rows_count(rows));
         return -1;
     }
     for (Py_ssize_t i = 0; i < count; i++) {

@@ -48,7 +48,7 @@ static int check_shape(const st_py_array *array, const char *name, int32_t dims,
         PyObject *size = PyLong_FromLongLong(shape[i]);
         if (size == NULL || PyTuple_SetItem(wanted, i, size) < 0) Py_CLEAR(wanted);
     }
-    if (wanted != NULL) PyErr_Format(PyExc_ValueError, "%s: has another shape than the result, which has %R", name, wanted);
+    if (wanted != NULL) PyErr_Format(PyExc_ValueError, "%s: must have the shape of the result, %R", name, wanted);
     Py_XDECREF(wanted);
     return -1;
 }

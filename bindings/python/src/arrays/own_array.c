@@ -158,10 +158,10 @@ static PyObject *own_dlpack(PyObject *self, PyObject *arguments, PyObject *words
     PyObject *stream = Py_None, *version = Py_None, *device = Py_None, *copy = Py_None;
     int type = ST_DL_CPU, id = 0, copies;
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "|$OOOO:__dlpack__", names, &stream, &version, &device, &copy)) return NULL;
-    if (stream != Py_None) return PyErr_Format(PyExc_BufferError, "stream: this array lies on the host, which has none; give None");
+    if (stream != Py_None) return PyErr_Format(PyExc_BufferError, "stream: this array is on the host, which has none; give None");
     if (device != Py_None && !PyTuple_Check(device)) return PyErr_Format(PyExc_TypeError, "dl_device: expected a pair of integers");
     if (device != Py_None && !PyArg_ParseTuple(device, "ii;dl_device: expected a pair of integers", &type, &id)) return NULL;
-    if (type != ST_DL_CPU) return PyErr_Format(PyExc_BufferError, "dl_device: this array lies on the host, device (1, 0)");
+    if (type != ST_DL_CPU) return PyErr_Format(PyExc_BufferError, "dl_device: this array is on the host, device (1, 0)");
     long major = 0;
     if (version != Py_None) {
         if (!PyTuple_Check(version) || PyTuple_Size(version) < 1) return PyErr_Format(PyExc_TypeError, "max_version: expected a pair of integers");
@@ -202,10 +202,11 @@ static PyObject *own_reduce(PyObject *self, PyObject *unused) {
 static int read_shape(PyObject *sizes, st_dtype dtype, int32_t *dims, int64_t *shape, int64_t *bytes) {
     const Py_ssize_t count = PyTuple_Size(sizes);
     *bytes = st_dtype_size(dtype);
-    if (count > ST_PY_MOST_DIMS) PyErr_Format(PyExc_ValueError, "shape: has %zd axes; at most %d are known", count, ST_PY_MOST_DIMS);
+    if (count > ST_PY_MOST_DIMS) PyErr_Format(PyExc_ValueError, "shape: has %zd axes; at most %d are supported", count, ST_PY_MOST_DIMS);
     for (Py_ssize_t i = 0; i < count && !PyErr_Occurred(); i++) {
         if (st_py_read_integer(PyTuple_GetItem(sizes, i), "shape", &shape[i]) < 0) return -1;
-        if (shape[i] < 0 || __builtin_mul_overflow(*bytes, shape[i], bytes)) PyErr_SetString(PyExc_ValueError, "shape: is none of an array");
+        if (shape[i] < 0 || __builtin_mul_overflow(*bytes, shape[i], bytes))
+            PyErr_SetString(PyExc_ValueError, "shape: is not a valid array shape");
     }
     *dims = (int32_t)count;
     return PyErr_Occurred() ? -1 : 0;
@@ -296,7 +297,7 @@ PyTypeObject *st_py_own_type(PyObject *module) {
     static PyType_Slot slots[] = {
         {Py_tp_dealloc, (void *)own_dealloc}, {Py_tp_methods, methods}, {Py_tp_getset, attributes}, {Py_tp_repr, (void *)own_repr},
         {Py_bf_getbuffer, (void *)own_getbuffer}, {Py_sq_length, (void *)own_length}, {Py_sq_item, (void *)own_item},
-        {Py_tp_doc, "An array of the host's memory, in C order: what functions answer where their input was a plain buffer.\n\n"
+        {Py_tp_doc, "A C-contiguous array in host memory, returned by functions whose input is a plain buffer.\n\n"
                     "NumPy and others take it without a copy (numpy.asarray, from_dlpack), and so does memoryview."},
         {0, NULL}};
     static PyType_Spec spec = {"spiraltorch.Array", sizeof(own_array), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_DISALLOW_INSTANTIATION, slots};

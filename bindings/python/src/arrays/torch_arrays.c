@@ -78,8 +78,8 @@ static int truth(PyObject *value) {
 static int refuse_recording(const char *name, st_py_array *array) {
     array->torch_view = ST_PY_WATCHED;
     PyErr_Format(PyExc_ValueError,
-                 "%s: PyTorch records this call, and would not see what it does with the tensor's memory; use spiraltorch.torch, whose "
-                 "selections are operators, or call this function outside of what is recorded", name);
+                 "%s: PyTorch is tracing this call, and cannot see its access to the tensor's memory; use spiraltorch.torch, whose "
+                 "selections are operators, or call this function outside the traced code", name);
     return -1;
 }
 
@@ -134,7 +134,7 @@ static int check_tangent(const st_py_state *state, PyObject *object, const char 
     }
     if (has_one <= 0) return has_one;
     PyErr_Format(PyExc_ValueError,
-                 "%s: has a tangent, which this function does not pass on; give %s.detach(), or build on the selections of "
+                 "%s: has a tangent, which this function does not propagate; give %s.detach(), or build on the selections of "
                  "spiraltorch.torch, which do", name, name);
     return -1;
 }
@@ -147,7 +147,7 @@ static int check_gradient(const st_py_state *state, PyObject *object, const char
     if (follows <= 0) return follows;
     array->torch_view = ST_PY_FOLLOWED;
     PyErr_Format(PyExc_ValueError,
-                 "%s: requires a gradient, which this function does not pass on; give %s.detach(), or build on the selections of "
+                 "%s: requires a gradient, which this function does not propagate; give %s.detach(), or build on the selections of "
                  "spiraltorch.torch, which do", name, name);
     return -1;
 }

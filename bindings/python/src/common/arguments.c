@@ -129,7 +129,7 @@ int st_py_read_device(PyObject *value, const char **device) {
 int st_py_read_alias(PyObject **value, const char **name, PyObject *other, const char *other_name) {
     if (other == NULL || other == Py_Ellipsis) return 0;
     const int same = *value == NULL ? 1 : PyObject_RichCompareBool(*value, other, Py_EQ);
-    if (same == 0) PyErr_Format(PyExc_ValueError, "%s: %R, but %s is %R: they are two names of one argument; give one", other_name, other, *name, *value);
+    if (same == 0) PyErr_Format(PyExc_ValueError, "%s: %R, but %s is %R: they are aliases; give one", other_name, other, *name, *value);
     *value = other;
     *name = other_name;
     return same > 0 ? 0 : -1;
@@ -151,7 +151,7 @@ int st_py_read_axis(PyObject *value, const char *name, int32_t dims, int32_t *ax
         *axis = (int32_t)(number < 0 ? number + dims : number);
         return 0;
     }
-    PyErr_Format(PyExc_ValueError, "%s: %lld is no axis of x, which has %d; give %d to %d", name, (long long)number, dims, -dims,
+    PyErr_Format(PyExc_ValueError, "%s: %lld is not an axis of x, which has %d; give %d to %d", name, (long long)number, dims, -dims,
                  dims - 1);
     return -1;
 }

@@ -51,10 +51,11 @@ int st_py_warn_of_lazy(PyObject *x, const char *name) {
     const int is_lazy = graph != Py_None;
     Py_DECREF(graph);
     if (!is_lazy) return 0;
-    return PyErr_WarnFormat(PyExc_UserWarning, 1,
-                            "%s: is Dask's, and all of it is computed and loaded here; spiraltorch.dask and spiraltorch.xarray have topk, "
-                            "median and quantile that leave it where it is",
-                            name);
+    return PyErr_WarnFormat(
+        PyExc_UserWarning, 1,
+        "%s: is a Dask collection, and will be computed and loaded into memory; spiraltorch.dask and spiraltorch.xarray have "
+        "versions of topk, median and quantile that work chunk by chunk",
+        name);
 }
 
 int st_py_is_tensor(const st_py_state *state, PyObject *object) {

@@ -164,7 +164,7 @@ PyObject *st_py_kdsl_eval(PyObject *module, PyObject *arguments, PyObject *words
         return NULL;
     if (threads < 0 || threads > 4096) return PyErr_Format(PyExc_ValueError, "threads: %lld is not in 0 to 4096", (long long)threads);
     if (st_py_read_kind(kind, "kind", ST_MATMUL, &which) < 0 || st_py_read_device(device, &id) < 0) return NULL;
-    if (which == ST_FFT && k != 0) return PyErr_Format(PyExc_ValueError, "k: %lld; a transform selects nothing, so give 0", (long long)k);
+    if (which == ST_FFT && k != 0) return PyErr_Format(PyExc_ValueError, "k: %lld; an FFT has no k, so give 0", (long long)k);
     st_rank_request_init(&request, which, rows, cols, k);
     request.threads = (int32_t)threads;
     if (st_py_read_dtype(dtype, "dtype", &request.dtype) < 0) return NULL;

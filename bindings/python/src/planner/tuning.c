@@ -191,7 +191,7 @@ static PyObject *finding_dict(const st_survey_finding *finding) {
 }
 
 static int begin(survey *made, st_py_state *state) {
-    if (st_py_context_is_gone(made->context)) st_py_raise_error(state, ST_E_STATE, "the process was forked; tune anew in the child", NULL);
+    if (st_py_context_is_gone(made->context)) st_py_raise_error(state, ST_E_STATE, "the process was forked; tune again in the child", NULL);
     else if (made->is_busy) st_py_raise_error(state, ST_E_STATE, "another thread is measuring", NULL);
     else return 0;
     return -1;

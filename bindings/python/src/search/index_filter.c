@@ -62,7 +62,7 @@ static int check_length(const st_py_pickable *from, int64_t length) {
         PyErr_Format(PyExc_TypeError, "%s: expected integers, got booleans", from->name);
         return -1;
     }
-    PyErr_Format(PyExc_ValueError, "%s: %lld booleans are not one for each of %lld", from->name, (long long)length,
+    PyErr_Format(PyExc_ValueError, "%s: got %lld booleans; expected one for each of %lld", from->name, (long long)length,
                  (long long)from->length);
     return -1;
 }
@@ -151,8 +151,8 @@ static int set_ends(const st_py_pickable *from, int64_t lists, st_py_picked *pic
         return -1;
     }
     if (lists != from->batch) {
-        PyErr_Format(PyExc_ValueError, "%s: %lld lists are not one for each %s, of which there are %lld", from->name, (long long)lists,
-                     from->each, (long long)from->batch);
+        PyErr_Format(PyExc_ValueError, "%s: got %lld lists; expected one for each %s, of which there are %lld", from->name,
+                     (long long)lists, from->each, (long long)from->batch);
         return -1;
     }
     picked->is_for_each = 1;

@@ -61,7 +61,7 @@ static int read_names(id_list *list) {
         list->names[i] = PyUnicode_AsUTF8AndSize(PyTuple_GetItem(list->text, i), &length);
         if (list->names[i] == NULL) return -1;
         if (strlen(list->names[i]) == (size_t)length) continue;
-        PyErr_Format(PyExc_ValueError, "ids: %R has a NUL in it, which ends a text", PyTuple_GetItem(list->text, i));
+        PyErr_Format(PyExc_ValueError, "ids: %R contains a NUL character", PyTuple_GetItem(list->text, i));
         return -1;
     }
     return 0;

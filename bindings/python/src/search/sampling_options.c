@@ -60,7 +60,7 @@ static int read_option(PyObject *given, field to, int64_t rows, int *is_for_each
         *is_for_each = 1;
         failed = put_each(numbers, &to, rows, &count) < 0;
         if (!failed && count != rows) {
-            PyErr_Format(PyExc_ValueError, "%s: %lld numbers are not one for each of %lld rows", to.name, (long long)count,
+            PyErr_Format(PyExc_ValueError, "%s: got %lld numbers; expected one for each of %lld rows", to.name, (long long)count,
                          (long long)rows);
             failed = 1;
         }
@@ -166,7 +166,8 @@ static int read_biases(PyObject *given, int64_t rows, st_py_sampling *to) {
     int64_t count = 0, first = 0;
     if (given == NULL || given == Py_None) return 0;
     if (is_for_each && PySequence_Size(given) != rows) {
-        PyErr_Format(PyExc_ValueError, "logit_bias: %zd dicts are not one for each of %lld rows", PySequence_Size(given), (long long)rows);
+        PyErr_Format(PyExc_ValueError, "logit_bias: got %zd dicts; expected one for each of %lld rows", PySequence_Size(given),
+                     (long long)rows);
         return -1;
     }
     if (!is_for_each && add_biases(given, to, &count) < 0) return -1;

@@ -12,7 +12,7 @@
 static int read_bound(PyObject *value, const char *name, double *number) {
     if (st_py_read_number(value, name, number) < 0) return -1;
     if (!isnan(*number)) return 0;
-    PyErr_Format(PyExc_ValueError, "%s: is NaN, which bounds nothing; use -inf or inf for an open end", name);
+    PyErr_Format(PyExc_ValueError, "%s: is NaN, which is not a valid bound; use -inf or inf for an open end", name);
     return -1;
 }
 

@@ -45,7 +45,7 @@ static int check_shape(const merging *made, int32_t number, const char *name, co
     int same = array->dims == first->dims && array->shape[array->dims - 1] == values->shape[values->dims - 1];
     for (int32_t i = 0; i + 1 < array->dims && same; i++) same = array->shape[i] == first->shape[i];
     if (same) return 0;
-    PyErr_Format(PyExc_ValueError, "%s: values and indices have one shape, and all parts the same but for the last axis", name);
+    PyErr_Format(PyExc_ValueError, "%s: values and indices must have the same shape, and parts may differ only in the last axis", name);
     return -1;
 }
 
@@ -108,7 +108,7 @@ static int read_offsets(merging *made, PyObject *given) {
     const Py_ssize_t count = offsets == NULL ? -1 : PyList_Size(offsets);
     int failed = count < 0;
     if (!failed && count != made->request.parts) {
-        PyErr_Format(PyExc_ValueError, "offsets: %zd numbers are not one for each of %d parts", count, made->request.parts);
+        PyErr_Format(PyExc_ValueError, "offsets: got %zd numbers; expected one for each of %d parts", count, made->request.parts);
         failed = 1;
     }
     for (Py_ssize_t i = 0; i < count && !failed; i++) {
@@ -181,7 +181,8 @@ static st_status place_nan(int64_t row) {
     long long element;
     int number;
     if (sscanf(st_last_message(), "values[%d]: element %lld", &number, &element) != 2) return ST_E_NAN;
-    snprintf(text, sizeof text, "parts[%d][0]: row %lld, element %lld is NaN, and the rule is error", number, (long long)row, element);
+    snprintf(text, sizeof text, "parts[%d][0]: row %lld, element %lld is NaN, and the NaN policy is error", number, (long long)row,
+             element);
     return st_backend_fail(ST_E_NAN, text);
 }
 

@@ -163,8 +163,10 @@ static PyObject *select_on_gpu(const void *argument) {
 static PyObject *refuse_gradient(const question *asked) {
     static const char *const functions[] = {"topk", "midk", "topk", "rank_window"};
     PyErr_Clear();
-    return PyErr_Format(PyExc_ValueError, "x: requires a gradient, which this function does not pass on; use spiraltorch.torch.%s, or give "
-                                          "x.detach()", functions[asked->kind - 1]);
+    return PyErr_Format(PyExc_ValueError,
+                        "x: requires a gradient, which this function does not propagate; use spiraltorch.torch.%s, or give "
+                        "x.detach()",
+                        functions[asked->kind - 1]);
 }
 
 static PyObject *answer(PyObject *module, const question *asked) {

@@ -63,7 +63,7 @@ static PyObject *answer(st_py_state *state, st_rolling_request request, const st
     const int32_t dims = x->dims + (lead >= 0);
     st_py_outcome outcome = {.object = NULL};
     PyObject *result = NULL;
-    if (dims > ST_PY_MOST_DIMS) return PyErr_Format(PyExc_ValueError, "q: its axis would be the ninth of the result; give one at a time");
+    if (dims > ST_PY_MOST_DIMS) return PyErr_Format(PyExc_ValueError, "q: the result would have more than 8 axes; give one at a time");
     memcpy(shape + (lead >= 0), x->shape, (size_t)x->dims * sizeof *shape);
     request.dtype = x->dtype;
     request.count = lead < 0 ? 1 : lead;

@@ -98,7 +98,7 @@ st_status st_py_place_nan(int64_t first) {
     char text[128];
     long long row, column;
     if (first == 0 || sscanf(st_last_message(), "row %lld, column %lld", &row, &column) != 2) return ST_E_NAN;
-    snprintf(text, sizeof text, "row %lld, column %lld is NaN, and the rule is error", first + row, column);
+    snprintf(text, sizeof text, "row %lld, column %lld is NaN, and the NaN policy is error", first + row, column);
     return st_backend_fail(ST_E_NAN, text);
 }
 

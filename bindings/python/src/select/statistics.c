@@ -66,7 +66,7 @@ static PyObject *answer(st_py_state *state, st_py_job *work, st_py_array *x, con
     PyObject *result = NULL;
     if (where->dim != NULL && where->dim != Py_None && st_py_read_axis(where->dim, where->name, x->dims, &axis) < 0) return NULL;
     const int32_t dims = shape_of(x, axis, where->keeps, lead, shape);
-    if (dims > ST_PY_MOST_DIMS) return PyErr_Format(PyExc_ValueError, "q: its axis would be the ninth of the result; give one at a time");
+    if (dims > ST_PY_MOST_DIMS) return PyErr_Format(PyExc_ValueError, "q: the result would have more than 8 axes; give one at a time");
     const st_status status = st_py_rows_open(x, axis, &rows);
     if (status != ST_OK) return st_py_raise(state, status);
     const int is_empty = st_py_rows_count(&rows) == 0 || work->count == 0;
@@ -95,7 +95,7 @@ static int read_one(PyObject *item, double *q) {
     }
     if (st_py_read_number(item, "q", q) < 0) return -1;
     if (*q >= 0 && *q <= 1) return 0;
-    PyErr_Format(PyExc_ValueError, "q: %S is not in 0 to 1%s", item, *q > 1 ? "; 50 percent, for one, are 0.5" : "");
+    PyErr_Format(PyExc_ValueError, "q: %S is not in 0 to 1%s", item, *q > 1 ? "; for example, 50 percent is 0.5" : "");
     return -1;
 }
 
@@ -227,7 +227,7 @@ PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *wo
     if (st_py_is_tensor(state, given)) return st_py_call_for_tensors("_trimmed_mean", arguments, words);
     if (read_place(&where) < 0 || st_py_read_number(cut, "proportiontocut", &work.cut) < 0) return NULL;
     if (!(work.cut >= 0 && work.cut < 0.5))
-        return PyErr_Format(PyExc_ValueError, "proportiontocut: what is cut at each end must be at least 0 and below 0.5");
+        return PyErr_Format(PyExc_ValueError, "proportiontocut: the fraction cut from each end must be at least 0 and below 0.5");
     if (st_py_read_nan_use(nan, &work.nan) < 0 || st_py_read_device(device, &work.device) < 0) return NULL;
     if (st_py_array_import(state, given, "x", 0, &x) < 0)
         return st_py_was_masked(given) ? st_py_call_in("spiraltorch._select.masked", "trimmed_mean", arguments, words) : NULL;

@@ -98,14 +98,14 @@ static PyObject *run(st_py_state *state, PyObject *chunks, st_stream_options *op
         failed = take(state, &made, options, chunk) < 0;
         Py_DECREF(chunk);
         if (!failed && st_py_context_is_gone(made.context)) {
-            st_py_raise_error(state, ST_E_STATE, "chunks: the process was forked between two of them; begin anew in the child", NULL);
+            st_py_raise_error(state, ST_E_STATE, "chunks: the process was forked between two of them; start again in the child", NULL);
             failed = 1;
         }
     }
     Py_DECREF(iterator);
     if (made.context == NULL) return NULL;
     if (!failed && PyErr_Occurred() == NULL) {
-        if (made.chunks == 0) PyErr_SetString(PyExc_ValueError, "chunks: there are none, so that nothing says of which dtype the result is");
+        if (made.chunks == 0) PyErr_SetString(PyExc_ValueError, "chunks: there are none, so the dtype of the result is unknown");
         else result = finish(state, &made, options->hi);
     }
     st_stream_close(made.stream);

@@ -158,7 +158,7 @@ st_status st_simt_find(const st_host *host, const st_simt_settings *settings, st
     if (status != ST_OK) return status;
     const int error = library->nvml.init();
     if (error != 0) {
-        status = st_fail(ST_E_DEVICE, "NVIDIA's driver does not answer: %s", library->nvml.error_text(error));
+        status = st_fail(ST_E_DEVICE, "NVIDIA's driver does not respond: %s", library->nvml.error_text(error));
     } else {
         status = list(host, settings, library, found, &cuda_version);
         library->nvml.shutdown();

@@ -34,11 +34,11 @@ int st_simt_is_left_behind(const st_simt_device *device) {
 st_status st_simt_device_check(const st_simt_device *device) {
     if (st_simt_is_left_behind(device))
         return st_fail(ST_E_DEVICE,
-                       "device %s was started before this process was forked, and serves the parent alone; start processes by spawn",
+                       "device %s was started before this process was forked, and works only in the parent; start processes with spawn",
                        device->info.id);
     const int32_t lost = atomic_load_explicit(&device->lost, memory_order_acquire);
     if (lost == 0) return ST_OK;
-    return st_fail(ST_E_DEVICE, "device %s was lost: %s", device->info.id, lost == 2 ? device->why : "this is just happening");
+    return st_fail(ST_E_DEVICE, "device %s was lost: %s", device->info.id, lost == 2 ? device->why : "the cause is not known yet");
 }
 
 /* Errors after which every call of the context fails: the driver or its server was shut down, the GPU is gone, or a kernel ended it. */

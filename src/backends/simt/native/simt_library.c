@@ -75,7 +75,7 @@ static void *open_library(const char *name) { return dlopen(name, RTLD_NOW | RTL
 static st_status open_named(const char *path, const char *names, const char *library, void **handle) {
     *handle = NULL;
     if (path == NULL) return ST_OK;
-    if (strcmp(path, "none") == 0) return st_fail(ST_E_DEVICE, "%s is none, so no %s is looked for", names, library);
+    if (strcmp(path, "none") == 0) return st_fail(ST_E_DEVICE, "%s is none, so %s is not loaded", names, library);
     *handle = open_library(path);
     if (*handle != NULL) return ST_OK;
     const char *why = dlerror();
@@ -88,13 +88,13 @@ static st_status open_driver(const st_simt_settings *settings, st_simt_library *
     const st_status status = open_named(settings->cuda_library, "cuda_library (ST_CUDA_LIBRARY)", "libcuda", &handle);
     if (status != ST_OK) return status;
     if (handle == NULL) handle = open_library("libcuda.so.1");
-    if (handle == NULL) return st_fail(ST_E_DEVICE, "no libcuda.so.1 here: NVIDIA's driver brings it (Debian: nvidia-driver)");
+    if (handle == NULL) return st_fail(ST_E_DEVICE, "libcuda.so.1 not found: install NVIDIA's driver (Debian: nvidia-driver)");
     const char *missing = fill_cuda(handle, &library->cuda);
     if (missing != NULL)
         return st_fail(ST_E_DEVICE, "libcuda has no %s: a driver for CUDA 12 or later has it (Debian: nvidia-driver)", missing);
     void *lister = dlsym(handle, "nvmlInit_v2") != NULL ? handle : open_library("libnvidia-ml.so.1");
     if (lister == NULL)
-        return st_fail(ST_E_DEVICE, "no libnvidia-ml.so.1 here, which lists GPUs: NVIDIA's driver brings it (containers: "
+        return st_fail(ST_E_DEVICE, "libnvidia-ml.so.1, which lists GPUs, not found: install NVIDIA's driver (containers: "
                                     "NVIDIA_DRIVER_CAPABILITIES=compute,utility)");
     missing = fill_nvml(lister, &library->nvml);
     return missing == NULL ? ST_OK : st_fail(ST_E_DEVICE, "libnvidia-ml has no %s: a driver for CUDA 12 or later has it", missing);
@@ -173,7 +173,7 @@ st_status st_simt_library_find_compiler(const st_simt_settings *settings, int dr
         if (handle != NULL) return open_nvrtc(handle, &library->compilers[i]);
     }
     return st_fail(ST_E_DEVICE,
-                   "no %s, which compiles kernels for this GPU: pip install %s brings it to Python, and to other programs by "
+                   "no %s, which compiles kernels for this GPU: pip install %s, and outside Python set "
                    "ST_NVRTC_LIBRARY%s",
                    known[newest].name, known[newest].package, known[newest].debian);
 }
@@ -217,14 +217,14 @@ static st_status open_hip(const st_simt_settings *settings, st_simt_library *lib
     const st_status status = open_named(settings->hip_library, "ST_HIP_LIBRARY", "libamdhip64", &handle);
     if (status != ST_OK) return status;
     if (handle == NULL) handle = open_newest_of(hip);
-    if (handle == NULL) return st_fail(ST_E_DEVICE, "no libamdhip64.so here: AMD's ROCm brings it (Debian: libamdhip64-5)");
+    if (handle == NULL) return st_fail(ST_E_DEVICE, "libamdhip64.so not found: install AMD's ROCm (Debian: libamdhip64-5)");
     const char *missing = fill_hip(handle, &library->cuda);
     if (missing == NULL) missing = fill_hip_alone(handle, &library->hip);
     if (missing != NULL) return st_fail(ST_E_DEVICE, "libamdhip64 has no %s: ROCm 5.1 or later has it (Debian: libamdhip64-5)", missing);
     read_version(handle, library->version);
     if (dlsym(handle, "hiprtcCreateProgram") == NULL) handle = open_newest_of(compilers);
     if (handle == NULL)
-        return st_fail(ST_E_DEVICE, "no libhiprtc.so, which compiles kernels: AMD's ROCm brings it (package hip-runtime-amd)");
+        return st_fail(ST_E_DEVICE, "no libhiprtc.so, which compiles kernels: install AMD's ROCm (package hip-runtime-amd)");
     st_simt_compiler *compiler = library->compilers;
     compiler->name = "HIPRTC";
     missing = fill_hiprtc(handle, &compiler->call);

@@ -191,7 +191,7 @@ static st_status list(st_wgpu_connection *connection, const st_wgpu_settings *se
     const size_t found = connection->library.call.InstanceEnumerateAdapters(connection->instance, &options, NULL);
     const size_t bytes = found * (sizeof(struct listed) + sizeof(WGPUAdapter));
     if (found == 0)
-        return st_fail(ST_E_DEVICE, "no Vulkan, Metal or DX12 driver here: wgpu-native lists no adapter (Debian: libvulkan1, and "
+        return st_fail(ST_E_DEVICE, "no Vulkan, Metal or DX12 driver found: wgpu-native lists no adapter (Debian: libvulkan1, and "
                                     "mesa-vulkan-drivers or the GPU's own)");
     struct listed *all = st_allocate_zeroed(&connection->host, bytes);
     if (all == NULL) return st_fail(ST_E_MEMORY, "no memory for a list of %zu adapters", found);

@@ -41,11 +41,12 @@ void st_wgpu_device_lose(st_wgpu_device *device, const char *why, size_t length)
 
 st_status st_wgpu_device_check(const st_wgpu_device *device) {
     if (st_wgpu_is_left_behind(device->connection))
-        return st_fail(ST_E_DEVICE, "device %s was opened before this process was forked, and serves the parent alone; make a context here",
+        return st_fail(ST_E_DEVICE,
+                       "device %s was opened before this process was forked, and works only in the parent; create a new context",
                        device->info.id);
     const int32_t lost = atomic_load_explicit(&device->lost, memory_order_acquire);
     if (lost == 0) return ST_OK;
-    return st_fail(ST_E_DEVICE, "device %s was lost: %s", device->info.id, lost == 2 ? device->why : "this is just happening");
+    return st_fail(ST_E_DEVICE, "device %s was lost: %s", device->info.id, lost == 2 ? device->why : "the cause is not known yet");
 }
 
 static void hear_loss(WGPUDevice const *device, WGPUDeviceLostReason reason, WGPUStringView message, void *self, void *unused) {
@@ -112,8 +113,8 @@ st_status st_wgpu_scope_end(st_wgpu_device *device, const char *what) {
     if (strstr(error, "evice is lost") != NULL) st_wgpu_device_lose(device, error, sizeof device->error);
     if (atomic_load(&device->lost) != 0) return st_wgpu_device_check(device);
     if (device->heard == WGPUErrorType_OutOfMemory || strstr(error, "Not enough memory") != NULL)
-        return st_fail(ST_E_MEMORY, "%s: device %s has not enough memory: %s", what, device->info.id, error);
-    return st_fail(ST_E_UNSUPPORTED, "%s: device %s refuses it: %s", what, device->info.id, error);
+        return st_fail(ST_E_MEMORY, "%s: device %s is out of memory: %s", what, device->info.id, error);
+    return st_fail(ST_E_UNSUPPORTED, "%s: device %s rejected it: %s", what, device->info.id, error);
 }
 
 st_status st_wgpu_scope_leave(st_wgpu_device *device, const char *what) {
@@ -287,7 +288,7 @@ st_status st_wgpu_device_adopt(const st_host *host, const st_wgpu_settings *sett
     if (status != ST_OK) return status;
     snprintf(device->info.id, sizeof device->info.id, "wgpu");
     snprintf(device->info.backend, sizeof device->info.backend, "wgpu");
-    snprintf(device->info.name, sizeof device->info.name, "a device of the program's own");
+    snprintf(device->info.name, sizeof device->info.name, "the application's own device");
     call->DeviceAddRef(theirs);
     device->opened.call = call;
     device->opened.instance = instance;

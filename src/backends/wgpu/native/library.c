@@ -43,15 +43,15 @@ st_status st_wgpu_library_open(const char *path, st_wgpu_library *library) {
     static const char *const names[] = {"libwgpu_native" SUFFIX, "libwgpu_native-release" SUFFIX};
     memset(library, 0, sizeof *library);
     if (path != NULL && strcmp(path, "none") == 0)
-        return st_fail(ST_E_DEVICE, "wgpu_library (ST_WGPU_LIBRARY) is none, so no wgpu-native is looked for");
+        return st_fail(ST_E_DEVICE, "wgpu_library (ST_WGPU_LIBRARY) is none, so wgpu-native is not loaded");
     if (path == NULL && dlsym(RTLD_DEFAULT, "wgpuGetVersion") != NULL) return fill(RTLD_DEFAULT, &library->call);
     for (size_t i = 0; path == NULL && i < sizeof names / sizeof names[0] && library->handle == NULL; i++)
         library->handle = dlopen(names[i], RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
     if (path != NULL) library->handle = dlopen(path, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
     if (library->handle == NULL) {
         if (path == NULL)
-            return st_fail(ST_E_DEVICE, "no libwgpu_native" SUFFIX " here: pip install 'wgpu==" ST_WGPU_PACKAGE
-                                        ".*' brings one, which Python finds, and other programs by ST_WGPU_LIBRARY");
+            return st_fail(ST_E_DEVICE, "no libwgpu_native" SUFFIX " found: pip install 'wgpu==" ST_WGPU_PACKAGE
+                                        ".*' provides it; outside Python, also set ST_WGPU_LIBRARY");
         const char *why = dlerror();
         return st_fail(ST_E_DEVICE, "wgpu_library (ST_WGPU_LIBRARY): %.150s", why == NULL ? path : why);
     }

@@ -92,5 +92,5 @@ st_status st_wgpu_finish(st_wgpu_device *device, st_gpu_ticket ticket, const cha
     const st_status status = st_wgpu_wait(device, ticket, device->timeout, &done);
     if (status != ST_OK || done) return status;
     st_wgpu_device_lose(device, late, sizeof late);
-    return st_fail(ST_E_DEVICE, "%s: device %s did not finish within %g s; it is given up", what, device->info.id, device->timeout);
+    return st_fail(ST_E_DEVICE, "%s: device %s did not finish within %g s, and is treated as lost", what, device->info.id, device->timeout);
 }
