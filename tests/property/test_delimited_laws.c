@@ -73,7 +73,9 @@ static int64_t take_fields(const st_dialect *dialect, const char *record, size_t
     int64_t filled = 0;
     lengths[0] = lengths[1] = 0;
     while (st_plain_fields_next(&fields, &field)) {
-        if (field.length > 0) filled = fields.count;
+        char copy[MOST_TEXT + ST_CELL_SLACK] = "";
+        const size_t copied = st_plain_field_copy(&field, copy);
+        if (strspn(copy, " \t") < copied) filled = fields.count;
         if (fields.count - 1 == dialect->column) lengths[0] = st_plain_field_copy(&field, cell[0]);
         if (fields.count - 1 == dialect->columns[0]) lengths[1] = st_plain_field_copy(&field, cell[1]);
     }
@@ -162,10 +164,12 @@ static void texts(void **state) {
         wrong += it.wrong_line != 0;
         st_put_file(path, it.text, it.length);
         for (int isa = ST_ISA_PORTABLE; isa <= ST_ISA_AVX512; isa++)
-            for (int32_t threads = 1; threads <= 3; threads += 2)
-                if (processor.isas & 1u << isa)
-                    check(&it, path,
-                          &(st_delimited_tuning){.isa = (st_isa)isa, .threads = threads, .piece_bytes = 1 + draw(threads > 1 ? 30 : 100)});
+            for (int32_t threads = 1; threads <= 3; threads += 2) {
+                /* Drawn for missing instruction sets too, so that every processor tests the same texts. */
+                const st_delimited_tuning tuning = {
+                    .isa = (st_isa)isa, .threads = threads, .piece_bytes = 1 + draw(threads > 1 ? 30 : 100)};
+                if (processor.isas & 1u << isa) check(&it, path, &tuning);
+            }
     }
     st_remove_folder(folder);
     print_message("%d of %d texts have a dialect, %d of them a mistake\n", checked, TEXTS, wrong);
