@@ -35,7 +35,7 @@ def answer(state, *words):
 
 def options_of(page):
     """The options of a help page, each with the name of its value: "-k, --k K"."""
-    return re.findall(r"^ {2,6}((?:-\w, )?--[\w-]+(?: [A-Z][A-Z|,x.\w]*)?)(?=  |$)", page, re.M)
+    return re.findall(r"^ {2,6}((?:-\w, )?--[\w-]+(?: \S+)?)(?=  |$)", page, re.M)
 
 
 def described(library, headers, description):

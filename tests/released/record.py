@@ -5,7 +5,8 @@ usage: ST_BUILD=BUILD PYTHONPATH=BUILD/python python3 tests/released/record.py S
 
 BUILD is a build of SOURCE_TREE on x86-64 with debug information. This needs abidw, the optional packages that the Python package
 imports, and the oldest supported NumPy, whose pickles every later one reads. Put files that the release wrote into N/stored first, and
-add N/include/ to tools/lint_exempt.txt afterwards. It writes:
+add N/include/ to tools/lint_exempt.txt afterward. Until the release is tagged, run this again whenever the interface changes.
+It writes:
 
     include/          the public headers
     symbols.txt       the exported functions with their symbol versions
@@ -17,6 +18,8 @@ add N/include/ to tools/lint_exempt.txt afterwards. It writes:
     SHA256SUMS        of everything in the folder, as a record is never edited
 """
 import ast
+import ctypes
+import functools
 import gzip
 import hashlib
 import importlib
@@ -31,17 +34,22 @@ import tempfile
 from pathlib import Path
 
 import samples
+import samples_0_3
 import spiraltorch
 from library import LIBRARY, described, exported, options_of, said
 from signatures import method_signature, signature_of
 
 # Signatures are recorded for what these modules export. Of all other modules, only the names are.
 PUBLIC = ["spiraltorch", *(f"spiraltorch.{name}" for name in """
-    accelerator amp autograd autograd.functional backends backends.cuda backends.cudnn backends.mps bilevel causal cuda cuda.amp dask
-    distributed distributions fft kdsl lorentz mesh models nn nn.functional nn.init nn.parallel nn.utils on_cuda optim
-    optim.lr_scheduler poincare torch transformers utils utils.data xarray zspace""".split())]
-OPTIONAL = {"dask", "matplotlib", "pandas", "torch", "xarray", "zmq"}
-NEEDS_A_GPU = {"spiraltorch.on_cuda.CudaArray"}
+    accelerator amp autograd autograd.functional backends backends.cuda backends.cudnn backends.mps bilevel capi causal cuda cuda.amp dask
+    distributed distributions distributions.constraints fft func kdsl linalg lorentz mesh models mps multiprocessing nn nn.functional
+    nn.grad nn.init nn.parallel nn.utils nn.utils.parametrizations nn.utils.parametrize nn.utils.prune nn.utils.rnn numpy on_cuda optim
+    optim.lr_scheduler optim.swa_utils poincare random serialization sparse special testing torch transformers utils utils.checkpoint
+    utils.data utils.dlpack utils.hooks xarray zspace""".split())]
+OPTIONAL = {"dask", "matplotlib", "pandas", "tensorboardX", "torch", "xarray", "zmq"}
+# Classes that have no sample. Their instances need a GPU or other processes, or change the whole process.
+WITHOUT_SAMPLE = re.compile(r"spiraltorch\.(on_cuda\.CudaArray|cuda\.(Event|Stream|\w+Tensor)|"
+                            r"distributed\.Work|multiprocessing\.\w+|Acceleration)")
 NOT_PROTOCOLS = {"__class_getitem__", "__getstate__", "__init__", "__init_subclass__", "__new__", "__reduce__", "__setstate__"}
 
 
@@ -66,6 +74,7 @@ def names_of(module):
     return sorted({*exports, *own})
 
 
+@functools.cache
 def needs_of(module):
     """The optional packages that a module imports at its top, itself or through another module of the package."""
     found = set()
@@ -87,6 +96,7 @@ def class_lines(name, cls, public):
     bases = [each for each in cls.__mro__[1:-1] if each in public or each.__module__ == "builtins"]
     members = {word for each in own for word, value in vars(each).items()
                if not word.startswith("_") or re.fullmatch(r"__\w+__", word) and callable(value)} - NOT_PROTOCOLS
+    members = {word for word in members if hasattr(cls, word)}  # some exist only to explain that they are not implemented
     if hasattr(cls, "_fields"):
         yield f"tuple {name}({', '.join(cls._fields)})"
         members = {word for word in members - set(cls._fields) if not word.startswith("_")}
@@ -97,8 +107,14 @@ def class_lines(name, cls, public):
     if bases:
         yield f"bases {name}({', '.join(public.get(base) or 'builtins.' + base.__name__ for base in bases)})"
     for word in members:
-        if inspect.isroutine(getattr(cls, word)) and (signature := method_signature(cls, word)) is not None:
+        member = getattr(cls, word)
+        if inspect.isroutine(member) and callable(member) and (signature := method_signature(cls, word)) is not None:
             yield f"method {name}.{word}({signature})"
+
+
+def is_recordable(thing):
+    """Whether this can have a recorded signature. ctypes functions, which are not hashable, have none."""
+    return callable(thing) and not isinstance(thing, ctypes._CFuncPtr)
 
 
 def public_objects():
@@ -106,7 +122,7 @@ def public_objects():
     found = {}
     for module in map(importlib.import_module, PUBLIC):
         for name in names_of(module) if module is spiraltorch else getattr(module, "__all__", None) or names_of(module):
-            if callable(getattr(module, name)):
+            if is_recordable(getattr(module, name)):
                 found.setdefault(getattr(module, name), f"{module.__name__}.{name}")
     return found
 
@@ -114,12 +130,14 @@ def public_objects():
 def python_lines(public):
     paths = [each.name for each in pkgutil.walk_packages(spiraltorch.__path__, "spiraltorch.") if not re.search(r"\._[a-z]", each.name)]
     for module in map(importlib.import_module, ["spiraltorch", *paths]):
+        if functools.reduce(getattr, module.__name__.split(".")[1:], spiraltorch) is not module:
+            continue  # as in PyTorch, a function of the same name hides it
         yield f"module {module.__name__}({', '.join(sorted(needs_of(module)))})"
         if module.__name__ in PUBLIC and hasattr(module, "__all__"):
             yield f"exports {module.__name__}({', '.join(sorted(module.__all__))})"
         for word in names_of(module):
             name, thing = f"{module.__name__}.{word}", getattr(module, word)
-            if not callable(thing) or thing not in public:
+            if not is_recordable(thing) or thing not in public:
                 yield f"name {name}()"
             elif isinstance(thing, type):
                 yield from class_lines(name, thing, public) if public[thing] == name else [f"alias {name}({public[thing]})"]
@@ -138,15 +156,15 @@ def pickled(thing):
 
 
 def record_objects(release, public):
-    all_samples = dict(samples.SAMPLES)
+    all_samples = samples_0_3.SAMPLES | samples.SAMPLES
     for cls, path in public.items():
         if hasattr(cls, "_fields"):
             all_samples.setdefault(path.partition(".")[2], (f"st.{path.partition('.')[2]}(*range({len(cls._fields)}))", "it"))
     (release / "pickles").mkdir()
-    records, left = {}, {cls for cls, path in public.items() if isinstance(cls, type) and path not in NEEDS_A_GPU}
+    records, left = {}, {cls for cls, path in public.items() if isinstance(cls, type) and not WITHOUT_SAMPLE.fullmatch(path)}
     for name, (make, use) in sorted(all_samples.items()):
         it = samples.evaluate(make, release)
-        left = {cls for cls in left if not isinstance(it, cls)}
+        left = {cls for cls in left if not any(isinstance(part, cls) for part in (it if type(it) is tuple else [it]))}
         content, values = pickled(it), samples.attributes(it)
         if content is not None:
             (release / f"pickles/{name}.pickle").write_bytes(content)
@@ -165,6 +183,9 @@ def main(source, release):
     def write(name, lines):
         (release / name).write_text("".join(f"{line}\n" for line in lines), encoding="utf-8")
 
+    for folder in ("include", "pickles"):
+        shutil.rmtree(release / folder, ignore_errors=True)
+    (release / "SHA256SUMS").unlink(missing_ok=True)
     shutil.copytree(source / "include", release / "include")
     write("symbols.txt", (f"{name} {version}" for name, version in sorted(exported(LIBRARY).items())))
     with tempfile.TemporaryDirectory() as folder:

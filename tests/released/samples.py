@@ -157,6 +157,8 @@ OPAQUE = "<object>"
 
 def plain(value):
     """Numbers, strings and containers of them; anything else is OPAQUE, which matches every value."""
+    if isinstance(value, st.Tensor) and value.is_meta:
+        return OPAQUE
     if isinstance(value, st.Tensor | np.ndarray | np.generic):
         return plain(value.tolist())
     if isinstance(value, list | tuple):
@@ -187,7 +189,7 @@ def attributes(thing):
             try:
                 with warnings.catch_warnings(action="ignore"):
                     value = getattr(thing, name)
-            except (AttributeError, ImportError, OSError, RuntimeError, ValueError):  # a property that does not apply to this object
+            except (AttributeError, ImportError, IndexError, OSError, RuntimeError, ValueError):  # it does not apply to this object
                 continue
             if not inspect.isroutine(value):
                 found[name] = value

@@ -46,14 +46,19 @@ def broken(old, new, folder):
 needs_abidiff = pytest.mark.skipif(shutil.which("abidiff") is None, reason="abidiff is not here (Debian: abigail-tools)")
 
 
+@pytest.fixture(scope="module")
+def new(tmp_path_factory):
+    """The description of this build's library."""
+    return described(LIBRARY, ROOT / "include/spiraltorch", tmp_path_factory.mktemp("abi") / "new.abi")
+
+
 @needs_abidiff
 @pytest.mark.skipif(platform.machine() != "x86_64", reason="the description is that of an x86-64 library")
 @each_release
-def test_the_library_offers_what_it_did(release, tmp_path):
+def test_the_library_offers_what_it_did(release, new, tmp_path):
     old = tmp_path / "old.abi"
     old.write_bytes(gzip.decompress((release / "interface.abi.gz").read_bytes()))
     assert len(re.findall("<function-decl ", old.read_text(encoding="utf-8"))) == len(functions(code_of(release / "include")))
-    new = described(LIBRARY, ROOT / "include/spiraltorch", tmp_path / "new.abi")
     assert "<function-decl " in new.read_text(encoding="utf-8"), "the library has no debug information"
     assert broken(old, new, tmp_path) == ""
 

@@ -16,7 +16,7 @@ COMMANDS = list(dict.fromkeys(command for command, _ in OPTIONS))
 
 def parts(option):
     """Its names, and whether it takes a value."""
-    return re.findall(r"(?:^|, )(--?[\w-]+)", option), bool(re.search(" [A-Z]", option))
+    return re.findall(r"(?:^|, )(--?[\w-]+)", option), bool(re.search("[^,] ", option))
 
 
 def missing(old, page):

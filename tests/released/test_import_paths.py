@@ -15,12 +15,17 @@ from library import RECORDED
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 from samples import evaluate  # noqa: E402
 
-# Helpers that pickles need and programs do not. They keep the paths that release 3 wrote.
+# Helpers that pickles need and programs do not. They keep the paths that a release wrote.
 PICKLE_HELPERS = {
     "spiraltorch._engine": {"_array"},
     "spiraltorch.models.gpt2": {"_Block", "_Projection", "_Transformer"},
     "spiraltorch.models.bert": {"_Embeddings", "_Layer", "_Output"},
     "spiraltorch.models.resnet": {"_Block"},
+    "spiraltorch.models.distilbert": {"_Block"},
+    "spiraltorch.models.llama": {"_GatedMLP", "_Layer", "_SelfAttention"},
+    "spiraltorch.models.mpnet": {"_Layer"},
+    "spiraltorch.nn._state_dict": {"_WithModule"},
+    "spiraltorch.nn.lazy": {"_infer_parameters", "_take_shapes"},
     "spiraltorch.part_quantiles": {"Bounds", "Counts", "Sketch", "Zeros"},
     "spiraltorch.tensors": {"_rebuild"},
 }
