@@ -247,6 +247,22 @@ static void test_scratch_grows_with_the_row(void **state) {
     }
 }
 
+/* Random sizes rarely straddle a threshold of the layout, so this takes every step. */
+static void test_scratch_grows_at_every_step(void **state) {
+    (void)state;
+    enum { LENGTH = 100000, STEPS = 20000 };
+    for (int family = 0; family < FAMILIES; family++)
+        for (size_t depth = 1; depth <= 4; depth++)
+            for (int wide = 0; wide < 2; wide++) {
+                const st_cpu_shape shape = {(st_cpu_family)family, 256, depth};
+                for (size_t n = 1; n < STEPS; n++) {
+                    assert_true(st_cpu_select_bytes(&shape, wide, LENGTH, n) <= st_cpu_select_bytes(&shape, wide, LENGTH, n + 1));
+                    const size_t hi = (n + 3) / 4;
+                    assert_true(st_cpu_select_bytes(&shape, wide, n, hi) <= st_cpu_select_bytes(&shape, wide, n + 1, hi));
+                }
+            }
+}
+
 /* Sizes that no memory holds are SIZE_MAX or honest, never a small number that wrapped. */
 static void test_scratch_does_not_wrap(void **state) {
     (void)state;
@@ -308,7 +324,8 @@ int main(void) {
         FAMILY_TEST("filter", ST_CPU_FILTER),         FAMILY_TEST("lanes", ST_CPU_LANES),
         FAMILY_TEST("heap", ST_CPU_HEAP),             FAMILY_TEST("bitonic", ST_CPU_BITONIC),
         FAMILY_TEST("radix", ST_CPU_RADIX),           cmocka_unit_test(test_choices_name_families),
-        cmocka_unit_test(test_scratch_grows_with_the_row), cmocka_unit_test(test_scratch_does_not_wrap),
+        cmocka_unit_test(test_scratch_grows_with_the_row),
+        cmocka_unit_test(test_scratch_grows_at_every_step), cmocka_unit_test(test_scratch_does_not_wrap),
         cmocka_unit_test(test_single_ranks_by_value), cmocka_unit_test(test_keep)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -135,8 +135,11 @@ static st_cpu_layout layout_of(const st_cpu_shape *shape, int wide, size_t lengt
             if (!st_multiply_size(hi, shape->depth, &buffer) || !st_add_size(buffer, hi + SLACK + shape->block, &layout.entries))
                 return layout;
             /* A quarter of a short row may get no bound from a sample. Selecting from all of it once is faster than cutting back. */
-            if (shape->family == ST_CPU_LANES && hi >= MIN_SPARED && hi <= MAX_UNBOUNDED && layout.entries < 4 * hi + shape->block)
-                layout.entries = 4 * hi + shape->block;
+            if (shape->family == ST_CPU_LANES && hi >= MIN_SPARED) {
+                /* Larger windows keep this minimum, because their scratch also serves shorter rows with smaller windows. */
+                const size_t least = 4 * (hi < MAX_UNBOUNDED ? hi : MAX_UNBOUNDED) + shape->block;
+                if (layout.entries < least) layout.entries = least;
+            }
             /* No more than the row is ever held. */
             if (layout.entries > length + shape->block) layout.entries = length + shape->block;
             break;
