@@ -170,10 +170,10 @@ static int free_contexts(void **state) {
 }
 
 /* In blocks of random length, the last ones first. */
-static void search_in_blocks(st_context *context, const st_nearest_request *request, const vectors *queries, const vectors *rows,
-                             st_random *random, int64_t *indices, double *values) {
+static void search_in_blocks(st_context *context, const st_nearest_request *request, const st_nearest_options *options,
+                             const vectors *queries, const vectors *rows, st_random *random, int64_t *indices, double *values) {
     st_nearest_search *search;
-    assert_int_equal(st_nearest_open(context, request, queries->first, &search), ST_OK);
+    assert_int_equal(st_nearest_open_with(context, request, options, queries->first, &search), ST_OK);
     for (int64_t end = rows->rows; end > 0;) {
         const int64_t count = st_random_between(random, 1, end);
         end -= count;
@@ -207,18 +207,19 @@ static const int64_t *choose_rows(st_random *random, int64_t rows, int64_t *list
     return list;
 }
 
-static void check_case(st_random *random, int number) {
-    static const st_dtype dtypes[] = {ST_F32, ST_F32, ST_F32, ST_F16, ST_F16, ST_BF16, ST_I8, ST_U8};
+/* Integers have random bits; 8-bit ones may also have few values. */
+static int kind_for(st_dtype dtype, int kind) { return st_is_float(dtype) || (kind == FEW && st_dtype_size(dtype) == 1) ? kind : ANY_BITS; }
+
+static void check_case(st_random *random, int number, st_dtype query_dtype, st_dtype dtype) {
     static int64_t lists[2][MOST_ROWS];
     static char searched[MOST_ROWS];
-    const st_dtype dtype = dtypes[st_random_below(random, 8)];
-    const int any_kind = (int)st_random_below(random, KINDS), kind = st_dtype_size(dtype) > 1 || any_kind == FEW ? any_kind : ANY_BITS;
+    const int any_kind = (int)st_random_below(random, KINDS), kind = kind_for(dtype, any_kind);
     const int64_t cols = st_random_between(random, 1, st_random_chance(random, 1, 4) ? MOST_TERMS : 40);
     int64_t queries = st_random_between(random, 1, st_random_chance(random, 1, 3) ? 4 : MOST_QUERIES),
             most = MOST_ELEMENTS / cols / queries + 1;
     const int64_t rows = st_random_between(random, 1, most < MOST_ROWS ? most : MOST_ROWS);
-    vectors q = make(random, dtype, kind, queries, cols), x = make(random, dtype, kind, rows, cols);
-    read_numbers(&q, dtype);
+    vectors q = make(random, query_dtype, kind_for(query_dtype, any_kind), queries, cols), x = make(random, dtype, kind, rows, cols);
+    read_numbers(&q, query_dtype);
     read_numbers(&x, dtype);
     st_nearest_request request;
     st_nearest_request_init(&request, queries, rows, cols,
@@ -240,10 +241,11 @@ static void check_case(st_random *random, int number) {
     assert_non_null(expected);
     expect(&q, &x, &request, searched, expected_indices, expected);
     st_context *context = contexts[number % 6];
-    assert_int_equal(st_nearest(context, &request, q.first, x.first, indices, values), ST_OK);
+    const st_nearest_options options = {.struct_size = sizeof options, .query_dtype = query_dtype};
+    assert_int_equal(st_nearest_with(context, &request, &options, q.first, x.first, indices, values), ST_OK);
     check_same(number, kinds[kind], &request, "in one call", expected_indices, expected, indices, values);
     if (number % 4 == 0) {
-        search_in_blocks(context, &request, &q, &x, random, indices, values);
+        search_in_blocks(context, &request, &options, &q, &x, random, indices, values);
         check_same(number, kinds[kind], &request, "in blocks", expected_indices, expected, indices, values);
     }
     free(expected_indices);
@@ -253,13 +255,30 @@ static void check_case(st_random *random, int number) {
 }
 
 static void test_neighbours_are_those_of_plain_sums(void **state) {
+    static const st_dtype dtypes[] = {ST_F32, ST_F32, ST_F32, ST_F16, ST_F16, ST_BF16, ST_I8, ST_U8};
     (void)state;
     st_random random;
     st_random_seed(&random, 26);
-    for (int number = 0; number < CASES; number++) check_case(&random, number);
+    for (int number = 0; number < CASES; number++) {
+        const st_dtype dtype = dtypes[st_random_below(&random, 8)];
+        check_case(&random, number, dtype, dtype);
+    }
+}
+
+/* Every pair of supported dtypes, on every context (with a sanitizer, on fewer). */
+static void test_queries_and_rows_of_any_dtypes(void **state) {
+    static const st_dtype dtypes[] = {ST_F64, ST_F32, ST_F16, ST_BF16, ST_I8, ST_U8, ST_I16, ST_U16, ST_I32, ST_U32};
+    enum { DTYPES = sizeof dtypes / sizeof dtypes[0] };
+    (void)state;
+    st_random random;
+    st_random_seed(&random, 27);
+    for (int pair = 0; pair < DTYPES * DTYPES; pair++)
+        for (int context = 0; context < 6; context += ST_SLOWER)
+            check_case(&random, 6 * pair + context, dtypes[pair / DTYPES], dtypes[pair % DTYPES]);
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_neighbours_are_those_of_plain_sums)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_neighbours_are_those_of_plain_sums),
+                                       cmocka_unit_test(test_queries_and_rows_of_any_dtypes)};
     return cmocka_run_group_tests(tests, make_contexts, free_contexts);
 }
