@@ -10,6 +10,7 @@ cmake_dependent_option(ST_BUILD_SHARED "Build the shared library" ON "NOT WIN32"
 option(ST_BUILD_ML "Build src/ml (autograd, hyperbolic geometry, mesh) and the embed command" ON)
 option(ST_INSTALL "Generate rules for cmake --install" ON)
 option(ST_BUILD_TESTS "Build the test programs (needs cmocka)" ${PROJECT_IS_TOP_LEVEL})
+option(ST_FETCH_CMOCKA "For tests of a cross build: download cmocka with apt, and compile it" OFF)
 option(ST_BUILD_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(ST_BUILD_EXAMPLES "Build the examples whose libraries are found" OFF)
 option(ST_BUILD_PYTHON "Build the Python package (needs Python's headers)" OFF)

@@ -99,7 +99,8 @@ function(st_add_cmocka prefix folder)
         list(FILTER names EXCLUDE REGEX "${arg_EXCEPT}")
     endif()
     foreach(name IN LISTS names)
-        st_add_test(${prefix}/${name} COMMAND $<TARGET_FILE:${folder}_${name}> CMOCKA ${arg_UNPARSED_ARGUMENTS})
+        st_add_test(${prefix}/${name} COMMAND ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:${folder}_${name}>
+            CMOCKA ${arg_UNPARSED_ARGUMENTS})
     endforeach()
 endfunction()
 

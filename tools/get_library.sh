@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# get_library.sh - unpacks the release of a bundled library into a directory after verifying its hash. The archive comes from Debian's
-# source package through apt, or from JANSSON_ARCHIVE or HIREDIS_ARCHIVE. The download is cached.
-#     tools/get_library.sh jansson|hiredis FOLDER
+# get_library.sh - unpacks the source of a library that cross builds need into a directory after verifying its hash. The archive comes from
+# Debian's source package through apt, or from JANSSON_ARCHIVE, HIREDIS_ARCHIVE or CMOCKA_ARCHIVE. The download is cached.
+#     tools/get_library.sh jansson|hiredis|cmocka FOLDER
 set -eu
 name=$1
 folder=$2
@@ -15,8 +15,12 @@ hiredis)
     version=0.14.1 variable=HIREDIS_ARCHIVE archive=${HIREDIS_ARCHIVE:-} header=hiredis.h
     sha256=2663b2aed9fd430507e30fc5e63274ee40cdd1a296026e22eafd7d99b01c8913
     ;;
+cmocka)
+    version=1.1.5 variable=CMOCKA_ARCHIVE archive=${CMOCKA_ARCHIVE:-} header=include/cmocka.h
+    sha256=f0ccd8242d55e2fd74b16ba518359151f6f8383ff8aef4976e48393f77bba8b6
+    ;;
 *)
-    echo "get_library.sh: $name is neither jansson nor hiredis" >&2
+    echo "get_library.sh: $name is not jansson, hiredis or cmocka" >&2
     exit 2
     ;;
 esac

@@ -27,7 +27,7 @@ typedef struct kernel_case {
     const char *name, *disabled;
 } kernel_case;
 
-static const kernel_case kernel_cases[] = {{"portable", "avx2,neon"},        {"dotprod", ""},       {"avx2", "avx512,avxvnni"},
+static const kernel_case kernel_cases[] = {{"portable", "avx2,dotprod"},     {"dotprod", ""},       {"avx2", "avx512,avxvnni"},
                                            {"avx512", "avx512vnni,avxvnni"}, {"avxvnni", "avx512"}, {"avx512vnni", ""}};
 enum { KERNELS = sizeof kernel_cases / sizeof kernel_cases[0] };
 

@@ -444,6 +444,10 @@ static void ask(const room *of, const float_state *state, answer *to) {
 
 static void test_room(void **state) {
     const room *of = *state;
+    if (of->ask == ask_table && strstr(st_features(), "jansson: no") != NULL) {
+        print_message("skipped: this build has no jansson, and reads no tables\n");
+        skip();
+    }
     ask(of, &plain, &expected);
     assert_true(expected.used > 0);
     for (int i = 0; i < STATES; i++) {

@@ -1,0 +1,39 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+# arm_suites.cmake - the tests of a cross build for ARM64, which the target arm_tests builds. qemu is about ten times slower than the host,
+# so these are only rank_check and the programs that compare each *_neon*.c file with a scalar reference.
+
+file(STRINGS property/rank_hash.txt rank_hash)
+st_add_test(arm/rank_hash COMMAND rank_check --hash ${rank_hash})
+st_add_rank_check(arm 900 SHARD 450)
+add_custom_target(arm_tests DEPENDS rank_check)
+
+if(NOT CMOCKA_LIBRARY)
+    st_add_skipped(arm/programs "needs cmocka for ARM64 (-DST_FETCH_CMOCKA=ON)")
+    return()
+endif()
+
+# st_add_arm(CPU FOLDER NAME): the program test_NAME of tests/FOLDER, on one of qemu's CPU models.
+function(st_add_arm cpu folder name)
+    add_dependencies(arm_tests ${folder}_test_${name})
+    st_add_cmocka(arm/${cpu} ${folder} ONLY "^test_${name}$" ENV QEMU_CPU=${cpu})
+endfunction()
+
+# The Cortex-A72 implements ARMv8.0, the baseline of the wheels: any later instruction raises SIGILL.
+st_add_arm(cortex-a72 kernel kernels)          # kernels_neon.c
+st_add_arm(cortex-a72 kernel run_rank)         # argmax_neon.c, entry_sort_neon.c
+st_add_arm(cortex-a72 kernel quantile_kernels) # quantile_kernels_neon.c
+st_add_arm(cortex-a72 unit rolling)            # quantile_kernels_neon.c and entry_sort_neon.c, on windows
+st_add_arm(cortex-a72 unit delimited)          # scan_kernels_neon.c
+st_add_arm(cortex-a72 property nearest_laws)   # filter_kernels_neon.c, exact_kernels_neon.c
+st_add_arm(cortex-a72 property first_pass)     # the fallback for code_kernels_neon_dot.c
+st_add_arm(cortex-a72 unit matmul)             # matmul_kernels_neon.c
+st_add_arm(cortex-a72 unit unpacked_matmul)    # unpacked_kernels_neon.c
+st_add_arm(cortex-a72 unit processor)          # processor.c
+if(ST_BUILD_ML)
+    st_add_arm(cortex-a72 unit images)       # conv_kernels_neon.c
+    st_add_arm(cortex-a72 unit plain_floats) # fp_env.c
+endif()
+
+# The Neoverse N1 has the dot product extension, so its kernel must not be skipped.
+st_add_arm(neoverse-n1 property first_pass) # code_kernels_neon_dot.c
+set_tests_properties(arm/neoverse-n1/test_first_pass PROPERTIES FAIL_REGULAR_EXPRESSION "has no dotprod")
