@@ -32,6 +32,13 @@ def test_members_live_in_the_three_dicts():
     assert names(model) == ["count"] and not hasattr(model, "scale")
 
 
+@pytest.mark.parametrize("duplicate", [copy.deepcopy, lambda x: pickle.loads(pickle.dumps(x))], ids=["deepcopy", "pickle"])
+def test_a_copied_buffer_is_still_a_buffer(duplicate):
+    model = nn.Module()
+    model.saved, model.cache = duplicate(nn.Buffer(st.ones(1))), duplicate(nn.Buffer(st.ones(1), persistent=False))
+    assert list(dict(model.named_buffers())) == ["saved", "cache"] and list(model.state_dict()) == ["saved"]
+
+
 def test_dotted_names():
     model = nn.Sequential(nn.Sequential(nn.BatchNorm1d(1)))
     assert model.get_submodule("0.0") is model[0][0] and model.get_submodule("") is model

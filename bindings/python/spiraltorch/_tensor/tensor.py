@@ -81,10 +81,11 @@ class Tensor(GradMethods):
         if self.requires_grad and not self.is_leaf:
             raise TypeError("a tensor with a computation graph cannot be copied or pickled; use x.detach()")
         array = numpy.array(self.numpy(force=True))
+        marks = {"_is_buffer": True, "persistent": vars(self)["persistent"]} if vars(self).get("_is_buffer") else None  # of nn.Buffer
         if self._device is not None:
-            return _rebuild, (array, self.requires_grad, self._is_parameter, self._kind, str(self.device))
+            return _rebuild, (array, self.requires_grad, self._is_parameter, self._kind, str(self.device)), marks
         named = () if widened_dtype(array) is self.dtype else (self._kind,)  # earlier releases read the dtypes that they had
-        return _rebuild, (array, self.requires_grad, self._is_parameter, *named)
+        return _rebuild, (array, self.requires_grad, self._is_parameter, *named), marks
 
     def __array_ufunc__(self, function: typing.Any, method: str, *operands: typing.Any, **words: typing.Any) -> typing.Any:
         return numpy_protocol.array_ufunc(function, method, operands, words)
