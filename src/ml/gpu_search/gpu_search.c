@@ -2,7 +2,6 @@
 /* gpu_search.c - the public calls of spiraltorch/gpu_search.h: uploading a matrix for one search, and keeping up with an index. */
 #include "spiraltorch/gpu_search.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/fail.h"
@@ -36,12 +35,10 @@ struct st_gpu_index {
 };
 
 static st_status open_device(st_context *context, const char *name, int32_t metric, st_accelerator **device) {
-    char id[64];
     if (name == NULL) return st_fail(ST_E_ARGUMENT, "device is NULL; give a name such as \"wgpu:0\"");
     if (metric == ST_NEAREST_HAMMING)
         return st_fail(ST_E_UNSUPPORTED, "device: the metric hamming is searched only on the CPU; leave it out");
-    snprintf(id, sizeof id, "%.60s%s", name, strchr(name, ':') != NULL || strcmp(name, "cpu") == 0 ? "" : ":0");
-    return st_accel_open(context, id, device);
+    return st_accel_open(context, name, device);
 }
 
 static size_t slabs_for(const st_device_rows *rows, int64_t count) { return (size_t)((count - 1) / st_slab_most_rows(rows->cols) + 1); }

@@ -15,13 +15,30 @@ st_backend_services st_services_of(const st_context *context, int32_t threads) {
         .struct_size = sizeof(st_backend_services), .host = &context->resources.host, .pool = context->resources.pool, .threads = threads};
 }
 
+/* A backend's name stands for its device 0. Returns -1 if there is no such device. */
+static int32_t position_of(const st_registry *registry, const char *name) {
+    char first[sizeof registry->items[0].info.id + 2];
+    const int32_t found = st_registry_find(registry, name);
+    if (found >= 0 || snprintf(first, sizeof first, "%s:0", name) >= (int)sizeof first) return found;
+    return st_registry_find(registry, first);
+}
+
+static st_status fail_unknown(const st_registry *registry, const char *name) {
+    char usable[256] = "\"auto\"";
+    for (int32_t i = 0; i < registry->count; i++) {
+        const st_device_info *info = &registry->items[i].info;
+        const size_t length = strlen(usable);
+        if (info->available && length + sizeof info->id + 4 <= sizeof usable)
+            snprintf(usable + length, sizeof usable - length, ", \"%s\"", info->id);
+    }
+    return st_fail(ST_E_DEVICE, "device \"%.40s\" is not in the list of devices; use one of %s", name, usable);
+}
+
 st_status st_device_find(const st_context *context, const char *id, int32_t *position) {
     if (id == NULL || strcmp(id, "auto") == 0)
         return st_automatic_first(&context->automatic, position);
-    const int32_t found = st_registry_find(&context->registry, id);
-    if (found < 0)
-        return st_fail(ST_E_DEVICE, "device \"%.40s\" is not in the list; use \"auto\", \"cpu\", or another id that st_device_at gives, or "
-                                    "spiraltorch.devices() in Python", id);
+    const int32_t found = position_of(&context->registry, id);
+    if (found < 0) return fail_unknown(&context->registry, id);
     const st_device_info *info = &context->registry.items[found].info;
     if (!info->available) return st_fail(ST_E_DEVICE, "device %s cannot run: %s; use another, or \"auto\"", info->id, info->reason);
     *position = found;

@@ -142,6 +142,15 @@ def test_results_are_those_of_the_processor(driver, dtype):
     check(driver, st.topk(There(driver, x), 5), st.topk(x, 5))
 
 
+def test_a_backends_name_means_its_first_device(driver):
+    x, backend = numpy.random.default_rng(3).standard_normal((2, 64)).astype(numpy.float32), driver.device.removesuffix(":0")
+    assert st.plan(2, 64, 3, device=backend).device == st.explain(x, 3, device=backend).device == driver.device
+    numpy.testing.assert_array_equal(st.topk(x, 3, device=backend).indices, st.topk(x, 3).indices)
+    check(driver, st.topk(There(driver, x), 3, device=backend), st.topk(x, 3))
+    request = {"rows": 2, "cols": 64, "k": 3}
+    assert st.kdsl.eval("wg: 64", device=backend, **request) == st.kdsl.eval("wg: 64", device=driver.device, **request)
+
+
 def test_views_and_other_selections(driver):
     x = numpy.random.default_rng(2).standard_normal((2, 3, 90)).astype(numpy.float32)
     view, words = x[:, ::2, 5:77], {"largest": False, "sorted": False}

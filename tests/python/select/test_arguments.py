@@ -41,7 +41,7 @@ def test_refused(words, error, match):
     (lambda: st.topk([3, 1, 2], 2), TypeError, r"^x: expected an array.*'list'>; give numpy\.array\(x\)$"),
     (lambda: st.median((3, 1, 2)), TypeError, r"^x: expected an array.*'tuple'>; give numpy\.array\(x\)$"),
     (lambda: st.topk(3, 1), TypeError, "^x: expected an array.*'int'>$"),
-    (lambda: st.topk(X, 1, device="cuda"), st.Error, r'device "cuda" is not in the list.*spiraltorch\.devices\(\)'),
+    (lambda: st.topk(X, 1, device="gpu"), st.Error, 'device "gpu" is not in the list of devices; use one of "auto", .*"cpu"'),
     (lambda: st.quantile(X, 50), ValueError, "^q: 50 is not in 0 to 1; for example, 50 percent.*0.5$"),
     (lambda: st.quantile(X, numpy.array([0.5, -0.25])), ValueError, "^q: -0.25 is not in 0 to 1$"),
     (lambda: st.quantile(X, [0.5, numpy.nan]), ValueError, "^q: nan is not in 0 to 1$"),

@@ -292,6 +292,8 @@ static void test_bands(void **state) {
                                .row_stride = COLS, .col_stride = 1, .lower = &lower, .upper = &upper, .device = "searcher:0"};
     const st_band_buffers buffers = {.struct_size = sizeof buffers, .input = input, .counts = counts};
     refused(st_band_compact(context, &request, &buffers), ST_E_UNSUPPORTED, "device searcher:0 has no kernels for bands");
+    request.device = "searcher";
+    refused(st_band_compact(context, &request, &buffers), ST_E_UNSUPPORTED, "device searcher has no kernels for bands");
     request.device = "searcher:1";
     refused(st_band_compact(context, &request, &buffers), ST_E_DEVICE, "\"searcher:1\" is not in the list");
     request.device = "cuda:0";

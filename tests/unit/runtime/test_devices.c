@@ -86,11 +86,14 @@ static void test_named_devices(void **state) {
         assert_non_null(strstr(st_last_message(), absent[i]));
         assert_non_null(strstr(st_last_message(), "cannot run"));
         assert_non_null(strstr(st_last_message(), reasons[i]));
+        static const char *const backends[] = {"wgpu", "cuda", "hip", "mps"};
+        assert_int_equal(plan_on(context, backends[i], &plan), ST_E_DEVICE);
+        assert_non_null(strstr(st_last_message(), absent[i]));
     }
     static const char *const unknown[] = {"", "gpu", "cpu:0", "CPU", "cuda:1", "cpu "};
     for (size_t i = 0; i < sizeof unknown / sizeof unknown[0]; i++) {
         assert_int_equal(plan_on(context, unknown[i], &plan), ST_E_DEVICE);
-        assert_non_null(strstr(st_last_message(), "is not in the list"));
+        assert_non_null(strstr(st_last_message(), "is not in the list of devices; use one of \"auto\", \"cpu\""));
     }
     st_context_destroy(context);
 }

@@ -263,7 +263,7 @@ def _select(x: Any, kind: str, descending: bool, axes: int, *, k: Any = 0, lo: A
         return NotImplemented
     seen = _view(x, "x")
     dims = len(seen.shape)
-    if device not in (None, "auto", seen.device):
+    if device not in (None, "auto", seen.device, seen.device.removesuffix(":0")):
         raise ValueError(f"device: x is on {seen.device}, and is ranked there; leave it out")
     if out is not None:
         raise ValueError("out: results on a device are new arrays; use the return value")

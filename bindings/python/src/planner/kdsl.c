@@ -134,10 +134,12 @@ static int find_device(st_py_state *state, const char *id, st_device_caps *caps,
     st_py_context *context = st_py_context_enter_for(state, wanted, 0, 0);
     if (context == NULL) return -1;
     st_context *engine = st_py_context_engine(context);
+    char first[64]; /* a backend's name stands for its device 0 */
+    PyOS_snprintf(first, sizeof first, "%s:0", wanted);
     int found = 0;
     for (int32_t i = 0; i < st_device_count(engine) && !found; i++) {
         st_device_info info = {.struct_size = sizeof info};
-        if (st_device_at(engine, i, &info) != ST_OK || strcmp(info.id, wanted) != 0) continue;
+        if (st_device_at(engine, i, &info) != ST_OK || (strcmp(info.id, wanted) != 0 && strcmp(info.id, first) != 0)) continue;
         found = st_spiralk_identity(&info, identity) == ST_OK;
         *caps = info.caps;
     }

@@ -2,7 +2,6 @@
 /* value_devices.c - the public calls of spiraltorch/value_devices.h. */
 #include "spiraltorch/value_devices.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "autograd/device/task.h"
@@ -14,13 +13,11 @@ static int is_cpu(const char *name) { return name != NULL && (strcmp(name, "cpu"
 
 /* Sets *device to NULL for the CPU. */
 static st_status find_device(st_context *context, const char *name, st_accelerator **device) {
-    char id[64];
     *device = NULL;
     if (name == NULL) return st_fail(ST_E_ARGUMENT, "device is NULL; give a name such as \"cpu\" or \"wgpu:0\"");
     if (is_cpu(name)) return ST_OK;
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "device: a GPU needs a context; pass one instead of NULL");
-    snprintf(id, sizeof id, "%.60s%s", name, strchr(name, ':') != NULL ? "" : ":0");
-    return st_accel_open(context, id, device);
+    return st_accel_open(context, name, device);
 }
 
 static st_status device_of_tape(const st_tape *tape, const char *name, st_accelerator **device) {
