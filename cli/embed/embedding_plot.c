@@ -59,9 +59,7 @@ int st_embedding_plot_write(const char *command, const char *path, const st_edge
 
 #else
 
-int st_embedding_plot_check(const char *command, const char *path) {
-    return st_cli_fail(command, "%s: this build cannot draw plots, which need the headers of libpng and FreeType", path);
-}
+int st_embedding_plot_check(const char *command, const char *path) { return st_cli_cannot_plot(command, path); }
 
 int st_embedding_plot_write(const char *command, const char *path, const st_edge_list *table, const st_tensor *points) {
     (void)table;

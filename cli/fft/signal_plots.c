@@ -335,9 +335,7 @@ int st_signal_draw_spectrogram(const st_signal_plot *plot) {
 
 #else
 
-int st_signal_picture_check(const char *command, const char *path) {
-    return st_cli_fail(command, "%s: this build cannot draw plots, which need the headers of libpng and FreeType", path);
-}
+int st_signal_picture_check(const char *command, const char *path) { return st_cli_cannot_plot(command, path); }
 
 int st_signal_draw_spectrum(const st_signal_plot *plot, const st_peaks *peaks, const st_signal *density) {
     (void)peaks, (void)density;

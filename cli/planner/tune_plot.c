@@ -80,6 +80,6 @@ int st_tune_gains_check_plot(const char *path) {
     st_cli_note_picture("tune", path);
     return st_cli_check_writable("tune", path);
 #else
-    return st_cli_fail("tune", "%s: this build cannot draw plots, which need the headers of libpng and FreeType", path);
+    return st_cli_cannot_plot("tune", path);
 #endif
 }

@@ -77,6 +77,13 @@ void st_cli_note_picture(const char *command, const char *path) {
     if (path != NULL) st_cli_note_extension(command, path, ".png", "a PNG image");
 }
 
+int st_cli_cannot_plot(const char *command, const char *path) {
+    return st_cli_fail(command,
+                       "%s: this build cannot draw plots; omit the option that names this file, or build from source on Linux or macOS "
+                       "with libpng and FreeType (Debian: libpng-dev libfreetype-dev)",
+                       path);
+}
+
 int st_cli_default_input(const char *command, const char **path) {
     struct stat about;
     if (*path != NULL) return ST_CLI_OK;

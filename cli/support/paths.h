@@ -29,6 +29,9 @@ void st_cli_note_picture(const char *command, const char *path);
 /* The same for the prefix of -o, if it looks like the name of a whole file. */
 void st_cli_note_prefix(const char *command, const char *prefix);
 
+/* Prints the error for a plot that was requested from a build without ST_PICTURE. Returns the exit status. */
+int st_cli_cannot_plot(const char *command, const char *path);
+
 /* Whether two paths name one file. Files that do not exist yet are compared by name. A NULL path names no file. */
 int st_cli_is_same_file(const char *one, const char *other);
 
