@@ -66,6 +66,14 @@ static int read_elements(const char *command, st_array_reader *reader, int64_t i
     return ST_CLI_OK;
 }
 
+static int fail_to_open(const char *command, const char *path, st_status status) {
+    if (status != ST_E_FORMAT || strstr(st_last_message(), ": is not a .npy file") == NULL) return st_input_fail(command, status);
+    return st_cli_fail(command,
+                       "%s: is not a .npy file; %s takes an array saved by NumPy. For a column of a CSV file, use "
+                       "numpy.save('data.npy', pandas.read_csv(FILE)[COLUMN])",
+                       path, command);
+}
+
 int st_array_file_read(const char *command, const char *dtype_option, const char *dtype, int with_elements, st_array_file *file) {
     if (file->path == NULL)
         return file->has_axis ? st_cli_usage(command, "--axis: needs a FILE; name one, or leave --axis out") : ST_CLI_OK;
@@ -76,7 +84,7 @@ int st_array_file_read(const char *command, const char *dtype_option, const char
     int64_t inner = 1;
     st_status opened = st_array_open(NULL, file->path, &options, &reader);
     if (opened == ST_OK) opened = st_array_get_info(reader, &info);
-    int status = opened == ST_OK ? find_shape(command, &info, file, &inner) : st_input_fail(command, opened);
+    int status = opened == ST_OK ? find_shape(command, &info, file, &inner) : fail_to_open(command, file->path, opened);
     if (status == ST_CLI_OK && dtype != NULL && wanted != file->dtype)
         status = st_cli_usage(command, "%s: %s holds %s, not %s; leave %s out", dtype_option, file->path, st_dtype_name(file->dtype), dtype,
                               dtype_option);

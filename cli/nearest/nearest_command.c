@@ -311,6 +311,10 @@ static int execute(const wish *want) {
 }
 
 static int check(const wish *want) {
+    if (is_index(want->queries))
+        return st_cli_fail(name, "%s is an index, but QUERIES must be an array; %s", want->queries,
+                           is_index(want->database) ? "save the query vectors as a .npy file"
+                                                    : "swap the arguments: the order is QUERIES DATABASE");
     if (want->prefix != NULL && want->json)
         return st_cli_usage(name, "--json: prints the result, but -o writes it to files; leave one of them out");
     if (strcmp(want->queries, "-") == 0 && strcmp(want->database, "-") == 0)

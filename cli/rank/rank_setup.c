@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <unistd.h>
 
 #include "support/paths.h"
 
@@ -67,11 +68,33 @@ int32_t st_setup_options(st_setup *setup, st_option *options) {
     return count + st_text_setup_options(&setup->text, options + count);
 }
 
+/* Whether an operand is a number, or a list of numbers, that names no file. */
+static int is_stray_number(const char *operand) {
+    return operand[strspn(operand, "0123456789.,%")] == '\0' && strpbrk(operand, "0123456789") && access(operand, F_OK) != 0;
+}
+
+/* A number in place of an input is probably the value of -p or -k, without the option. */
+static int check_operands(const st_setup *setup, const st_command *command, char **operands) {
+    while (*operands && !is_stray_number(*operands)) {
+        operands++;
+    }
+    for (int32_t i = 0; *operands && i < command->option_count; i++) {
+        if (command->options[i].letter == 'p') {
+            return st_cli_fail(command->name, "%s: no such file; give percentiles with -p, from 0 to 100, as in -p 50 for the median%s",
+                               *operands, setup->input.quiet ? " (-q means --quiet)" : "");
+        }
+        if (command->options[i].letter == 'k') {
+            return st_cli_fail(command->name, "%s: no such file; give the number of elements with -k, as in -k 5", *operands);
+        }
+    }
+    return ST_CLI_OK;
+}
+
 int st_setup_read(st_setup *setup, const st_command *command, int argc, char **argv) {
     const int status = st_options_read(command, argc, argv, NULL);
     setup->input.paths = (const char *const *)(argv + 1);
     setup->input.path = argv[1];
-    return status;
+    return status == ST_CLI_OK ? check_operands(setup, command, argv + 1) : status;
 }
 
 int st_setup_check(st_setup *setup) {
@@ -154,15 +177,16 @@ int st_setup_device(const char *command, const st_context *context, const char *
     if (!device || strcmp(device, "auto") == 0) {
         return ST_CLI_OK;
     }
-    char list[256] = "auto";
+    char list[256] = "auto", first[64]; /* a backend's name stands for its device 0 */
+    snprintf(first, sizeof first, "%s:0", device);
     for (int32_t i = 0; i < st_device_count(context); i++) {
         st_device_info info = {.struct_size = sizeof info};
         if (st_device_at(context, i, &info) != ST_OK) {
             continue;
         }
-        if (strcmp(info.id, device) == 0) {
+        if (strcmp(info.id, device) == 0 || strcmp(info.id, first) == 0) {
             return info.available ? ST_CLI_OK
-                                  : st_cli_fail(command, "--device: %s cannot run here: %s", device, info.reason);
+                                  : st_cli_fail(command, "--device: %s cannot run here: %s", info.id, info.reason);
         }
         size_t length = strlen(list);
         snprintf(list + length, sizeof list - length, ", %s", info.id);

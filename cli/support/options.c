@@ -4,8 +4,10 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "support/repeated_options.h"
 #include "support/short_help.h"
 #include "support/terminal.h"
 
@@ -195,8 +197,10 @@ static int bad_word(const st_command *command, const st_option *option, const ch
     return st_cli_usage(command->name, "%s: '%s' is not one of %s", name, value, list);
 }
 
-static int take_value(const st_command *command, const st_option *option, int is_short, const char *value) {
+/* Also describes the occurrence in *use. */
+static int take_value(const st_command *command, const st_option *option, int is_short, const char *value, st_option_use *use) {
     char name[64];
+    *use = (st_option_use){option, value, is_short};
     option_name(option, is_short, name);
     if (option->kind == ST_OPTION_TEXT) {
         *(const char **)option->target = value;
@@ -248,7 +252,7 @@ static int take_flag(const st_option *option) {
 /* ---- reading --------------------------------------------------------------------------------------------------------
  */
 
-static int read_long(const st_command *command, int argc, char **argv, int *position) {
+static int read_long(const st_command *command, int argc, char **argv, int *position, st_option_use *use) {
     const char *text = argv[*position] + 2;
     const char *equals = strchr(text, '=');
     size_t length = equals ? (size_t)(equals - text) : strlen(text);
@@ -269,13 +273,13 @@ static int read_long(const st_command *command, int argc, char **argv, int *posi
             return take_flag(option);
         }
         if (equals) {
-            return take_value(command, option, 0, equals + 1);
+            return take_value(command, option, 0, equals + 1, use);
         }
         if (*position + 1 >= argc) {
             return missing_value(command, option, 0);
         }
         *position += 1;
-        return take_value(command, option, 0, argv[*position]);
+        return take_value(command, option, 0, argv[*position], use);
     }
     const char *nearest = nearest_option(command, text, length);
     if (nearest) {
@@ -293,7 +297,7 @@ static int has_long_help(int argc, char **argv, int position) {
     return position < argc;
 }
 
-static int read_short(const st_command *command, int argc, char **argv, int *position) {
+static int read_short(const st_command *command, int argc, char **argv, int *position, st_option_use *use) {
     const char *text = argv[*position] + 1;
     while (*text) {
         const st_option *option = NULL;
@@ -325,18 +329,19 @@ static int read_short(const st_command *command, int argc, char **argv, int *pos
             return st_cli_usage(command->name, "-%s: no such option; did you mean --%s?", text, slipped);
         }
         if (text[1]) {
-            return take_value(command, option, 1, text + 1 + (text[1] == '='));
+            return take_value(command, option, 1, text + 1 + (text[1] == '='), use);
         }
         if (*position + 1 >= argc) {
             return missing_value(command, option, 1);
         }
         *position += 1;
-        return take_value(command, option, 1, argv[*position]);
+        return take_value(command, option, 1, argv[*position], use);
     }
     return ST_CLI_OK;
 }
 
-int st_options_read(const st_command *command, int argc, char **argv, const char **operands) {
+/* uses[i] receives the option that starts at argv[i], if it takes a value. */
+static int read_arguments(const st_command *command, int argc, char **argv, const char **operands, st_option_use *uses) {
     int32_t count = 0;
     for (int32_t i = 0; operands && i < command->operands_high; i++) {
         operands[i] = NULL;
@@ -349,8 +354,7 @@ int st_options_read(const st_command *command, int argc, char **argv, const char
             continue;
         }
         if (!plain && text[0] == '-' && text[1]) {
-            int status =
-                text[1] == '-' ? read_long(command, argc, argv, &position) : read_short(command, argc, argv, &position);
+            int status = (text[1] == '-' ? read_long : read_short)(command, argc, argv, &position, &uses[position]);
             if (status != ST_CLI_OK) {
                 return status;
             }
@@ -378,6 +382,19 @@ int st_options_read(const st_command *command, int argc, char **argv, const char
                             command->usage);
     }
     return ST_CLI_OK;
+}
+
+int st_options_read(const st_command *command, int argc, char **argv, const char **operands) {
+    st_option_use *uses = calloc((size_t)argc + 1, sizeof *uses);
+    if (!uses) {
+        return st_cli_fail(command->name, "out of memory");
+    }
+    const int status = read_arguments(command, argc, argv, operands, uses);
+    if (status == ST_CLI_OK) {
+        st_repeated_options_note(command, uses, argc);
+    }
+    free(uses);
+    return status;
 }
 
 /* ---- help -----------------------------------------------------------------------------------------------------------

@@ -199,7 +199,7 @@ def test_an_interrupt_keeps_what_was_measured(tmp_path, home):
     kept = int(complaint.splitlines()[-1].split(":")[1].split()[0])
     assert kept > 0
 
-    said = error("tune", *lists, "--kinds", "topk", "--out", out, "--resume", status=1, env=home)
+    said = error("tune", *["topk" if word == "midk" else word for word in lists], "--out", out, "--resume", status=1, env=home)
     assert said.endswith("tuner.json.state belongs to another run: kinds midk there, kinds topk here")
     said = json.loads(run("tune", *lists, "--out", out, "--resume", "--budget", "1", "--json", check=0, env=home, timeout=300).out)
     assert said["cells"] > kept

@@ -83,7 +83,7 @@ EVAL = ["kdsl", "eval", "--rows", "8", "--cols", "100", "-k", "4"]
     ([*EVAL[:-2], "-"], ["-k", "missing"]),
     ([*EVAL, "--kind", "topq", "-"], ["--kind: 'topq'", "did you mean 'topk'"]),
     ([*EVAL, "--dtype", "f8", "-"], ["--dtype: 'f8'"]),
-    ([*EVAL, "-k", "101", "-"], ["-k: 101", "--cols 100"]),
+    ([*EVAL[:-2], "-k", "101", "-"], ["-k: 101", "--cols 100"]),
     ([*EVAL, "--caps", "wgpu", "-"], ["--caps", "'wgpu'"]),
     ([*EVAL, "--caps", "cpu", "--device", "cpu", "-"], ["--caps", "--device"]),
     ([*EVAL, "--device", "gpu", "-"], ["--device: 'gpu'"]),
