@@ -13,7 +13,7 @@ from ..._tensor.operators.primitives import as_tensor, positions
 from ..._tensor.tensor import Tensor
 from .arguments import OptionalTensor, check_axes, functional, rounds_once
 from .linear import linear
-from .losses import reduced, reduction_of
+from .losses import check_labels, reduced, reduction_of
 from .padding import padded
 
 _IMPOSSIBLE = -1e30  # stands for log(0), whose gradients would be NaN
@@ -30,6 +30,17 @@ def _labels(target: Tensor, ignore_index: int) -> Tensor:
 
 def _classes_last(x: Tensor) -> Tensor:
     return x.movedim(1, -1) if x.ndim > 2 else x if x.ndim > 1 else x.unsqueeze(0)
+
+
+def _check_probabilities(x: Tensor, target: Tensor) -> None:
+    """Raise ValueError unless a floating-point target has the shape of x, or has distributions that several rows of x share."""
+    if target._shape == x._shape:
+        return
+    rows, shares = _classes_last(x)._shape, _classes_last(target)._shape
+    broadcasts = shares[-1] == rows[-1] and all(a == b or 1 in (a, b) for a, b in zip(shares[::-1], rows[::-1], strict=False))
+    if not broadcasts or (target._shape == rows[:-1] and bool((target == target.round()).all())):
+        raise ValueError(f"target: has {target.dtype} and shape {target._shape}; pass target.long() for class indices, or class "
+                         f"probabilities in the shape of x, {x._shape}")
 
 
 def _of_labels(logs: Tensor, target: Tensor, weight: OptionalTensor, reduction: str, smoothing: float = 0.0) -> Tensor:
@@ -61,7 +72,9 @@ def nll_loss(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_aver
     `target` has class indices, and `weight` has one factor per class. Labels are ignored as in ``cross_entropy``.
     """
     reduction = reduction_of(reduction, size_average, reduce)
-    return _of_labels(_classes_last(x), _labels(target, ignore_index), weight, reduction)
+    labels = _labels(target, ignore_index)
+    check_labels(labels)
+    return _of_labels(_classes_last(x), labels, weight, reduction)
 
 
 @functional
@@ -70,13 +83,14 @@ def cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = None, size
                   reduce: typing.Any = None, reduction: str = "mean", label_smoothing: float = 0.0) -> Tensor:
     """Return the cross-entropy loss, ``-log(softmax(x)[target])``. `x` has logits, with the classes along axis 1.
 
-    `target` has class indices, or class probabilities in the shape of `x`. `weight` has one factor per class.
+    `target` has integer class indices, or floating-point class probabilities in the shape of `x`. `weight` has one factor per class.
 
     Labels equal to `ignore_index` are ignored. Other negative labels are ignored too, or raise IndexError after ``as_torch()``.
     """
     reduction = reduction_of(reduction, size_average, reduce)
     rows = _classes_last(x)
     if target.dtype.is_floating_point:
+        _check_probabilities(x, target)
         logs, shares = rows.log_softmax(-1), _classes_last(target)
         if label_smoothing > 0:
             shares = shares * (1 - label_smoothing) + label_smoothing / rows._shape[-1]

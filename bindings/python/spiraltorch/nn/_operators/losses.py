@@ -8,6 +8,7 @@ from __future__ import annotations
 import math
 import typing
 import warnings
+from itertools import zip_longest
 
 from ..._core import torch_mode
 from ..._tensor import ops
@@ -46,6 +47,20 @@ def check_target(x: Tensor, target: Tensor) -> None:
     """Raise ValueError unless the shapes match."""
     if x._shape != target._shape:
         raise ValueError(f"target: has shape {target._shape}, but x has {x._shape}")
+
+
+def check_labels(target: Tensor) -> None:
+    """Raise ValueError if class indices have a floating-point dtype."""
+    if target.dtype.is_floating_point:
+        raise ValueError(f"target: has {target.dtype}, but class indices must be integers; pass target.long()")
+
+
+def _check_broadcasts(x: Tensor, **factors: OptionalTensor) -> None:
+    """Raise ValueError if broadcasting would repeat the elements of x, as a column does with a vector."""
+    for name, factor in factors.items():
+        if isinstance(factor, Tensor) and any(size not in (1, own) for size, own in zip_longest(factor._shape[::-1], x._shape[::-1],
+                                                                                                fillvalue=1)):
+            raise ValueError(f"{name}: has shape {factor._shape}, which cannot be broadcast to the shape of x, {x._shape}")
 
 
 def _errors(x: Tensor, target: Tensor) -> Tensor:
@@ -114,6 +129,7 @@ def binary_cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = Non
     """
     reduction = reduction_of(reduction, size_average, reduce)
     check_target(x, target)
+    _check_broadcasts(x, weight=weight)
     for name, given in (("x", x.detach()), ("target", target.detach())):
         if given.numel() and not (given.amin().item() >= 0 and given.amax().item() <= 1):
             raise ValueError(f"{name}: has NaN or numbers outside of 0 to 1; give probabilities" +
@@ -139,6 +155,7 @@ def binary_cross_entropy_with_logits(x: Tensor, target: Tensor, weight: Optional
     if weight is None and pos_weight is None and reduction == "mean" and x.numel():
         return ops._run(ops._BINARY_CROSS_ENTROPY, x, target)
     check_target(x, target)
+    _check_broadcasts(x, weight=weight, pos_weight=pos_weight)
     each = (1 - target) * x - (logsigmoid(x) if pos_weight is None else logsigmoid(x) * ((pos_weight - 1) * target + 1))
     return reduced(each if weight is None else each * weight, reduction)
 
@@ -148,6 +165,7 @@ def binary_cross_entropy_with_logits(x: Tensor, target: Tensor, weight: Optional
 def soft_margin_loss(x: Tensor, target: Tensor, size_average: typing.Any = None, reduce: typing.Any = None,
                      reduction: str = "mean") -> Tensor:
     """Return the logistic loss ``log(1 + exp(-target * x))`` for targets of 1 and -1."""
+    _check_broadcasts(x, target=target)
     return reduced(-logsigmoid(target * x), reduction, size_average, reduce)
 
 

@@ -9,7 +9,7 @@ from ..._tensor.operators.primitives import MAX
 from ..._tensor.tensor import Tensor
 from .arguments import OptionalTensor, check_axes, functional, rounds_once
 from .distances import pairwise_distance
-from .losses import check_target, reduced, reduction_of
+from .losses import check_labels, check_target, reduced, reduction_of
 
 _Distance = typing.Callable[[Tensor, Tensor], Tensor]
 
@@ -19,6 +19,8 @@ _Distance = typing.Callable[[Tensor, Tensor], Tensor]
 def margin_ranking_loss(input1: Tensor, input2: Tensor, target: Tensor, margin: float = 0.0, size_average: typing.Any = None,
                         reduce: typing.Any = None, reduction: str = "mean") -> Tensor:
     """Return ``max(0, margin - target * (input1 - input2))``. A target of 1 ranks `input1` higher, and -1 `input2`."""
+    check_axes("input2", input2, input1.ndim)
+    check_axes("target", target, input1.ndim)
     return reduced((-target * (input1 - input2) + margin).clamp(min=0), reduction, size_average, reduce)
 
 
@@ -51,6 +53,8 @@ def triplet_margin_with_distance_loss(anchor: Tensor, positive: Tensor, negative
 
     With `swap`, ``d(positive, negative)`` replaces the second distance where it is smaller.
     """
+    check_axes("positive", positive, anchor.ndim)
+    check_axes("negative", negative, anchor.ndim)
     distance = distance_function or pairwise_distance
     far = distance(anchor, negative).minimum(distance(positive, negative)) if swap else distance(anchor, negative)
     return reduced((margin + distance(anchor, positive) - far).clamp(min=0), reduction)
@@ -75,6 +79,7 @@ def multi_margin_loss(x: Tensor, target: Tensor, p: int = 1, margin: float = 1.0
     `x` has the shape (batch, classes) or (classes,). `weight` has a factor for each target class.
     """
     check_axes("x", x, 0, 1, 2)
+    check_labels(target)
     rows, labels = x if x.ndim == 2 else x.reshape(1, -1), target.reshape(-1, 1)
     if len(labels) != len(rows) or p not in (1, 2):
         raise ValueError(f"target, p: expected {len(rows)} labels and a power of 1 or 2, but got {len(labels)} and {p}")
@@ -92,6 +97,7 @@ def multilabel_margin_loss(x: Tensor, target: Tensor, size_average: typing.Any =
     `x` has the shape (batch, classes) or (classes,). Each row of `target`, of the same shape, lists classes up to its first -1.
     """
     check_axes("x", x, 0, 1, 2)
+    check_labels(target)
     if x.ndim == 2:
         check_target(x, target)
     rows = x if x.ndim == 2 else x.reshape(1, -1)
