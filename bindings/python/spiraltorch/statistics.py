@@ -14,6 +14,15 @@ if TYPE_CHECKING:
     from ._engine import _Arrow, _Buffer, _Exporter, _Method, _NanUse, _Viewed
 
 
+class _Default(int):
+    """A default value that can be distinguished from the same integer as an argument."""
+
+    __slots__ = ()
+
+
+_LAST_AXIS = _Default(-1)
+
+
 def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int | Sequence[int] | None = None, keepdim: bool = False,
            *, method: _Method = "lower", nan: _NanUse = "propagate", device: str | None = "auto", axis: Any = ...,
            keepdims: Any = ..., weights: Any = None, lengths: Any = None, offsets: Any = None, by: Any = None) -> Any:
@@ -52,14 +61,15 @@ def median(x: _Exporter | _Buffer | _Viewed | _Arrow | Sequence[Any], dim: int |
                     lengths=lengths)
 
 
-def rolling_median(x: _Exporter | _Buffer | _Viewed, window: int, dim: int = -1, *, min_count: int | None = None, center: bool = False,
-                   method: _Method = "linear", axis: Any = ...) -> Any:
+def rolling_median(x: _Exporter | _Buffer | _Viewed, window: int, dim: int = _LAST_AXIS, *, min_count: int | None = None,
+                   center: bool = False, method: _Method = "linear", axis: Any = ...) -> Any:
     """The median of a window that moves along an axis, like pandas' rolling(window).median().
 
     This is rolling_quantile with q=0.5, which documents the arguments. By default, an even number of elements gives the mean of the
     middle two, as in pandas; median's default differs.
 
-    Returns an array of x's library and shape. Raises ValueError for an invalid window or min_count, and what topk raises.
+    Returns an array of x's library and shape. Raises ValueError for an invalid window or min_count, for a data frame without dim
+    (0 moves down its columns), and what topk raises.
 
     >>> import numpy, spiraltorch
     >>> x = numpy.array([7., 2., 5., 9., 1.])
@@ -68,5 +78,5 @@ def rolling_median(x: _Exporter | _Buffer | _Viewed, window: int, dim: int = -1,
     >>> spiraltorch.rolling_median(x, 3, center=True, min_count=1).tolist()
     [4.5, 5.0, 5.0, 5.0, 5.0]
     """
-    dim = axis if axis is not ... and dim == -1 else dim
-    return rolling_quantile(x, 0.5, window, dim, min_count=min_count, center=center, method=method, axis=axis)
+    dims = () if dim is _LAST_AXIS else (dim,)
+    return rolling_quantile(x, 0.5, window, *dims, min_count=min_count, center=center, method=method, axis=axis)

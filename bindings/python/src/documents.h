@@ -149,6 +149,7 @@
     "--\n\n"                                                                                                                     \
     "Quantiles of a window that moves along an axis, like pandas' rolling(window).quantile(q).\n\n"                              \
     "x: as in topk, on the CPU. q, method: as in quantile. Several quantiles share most of the work.\n"                          \
+    "dim, or axis: the axis to move along. It is required for a data frame: 0 moves down its columns.\n"                         \
     "window: the number of elements. A window ends at its element or, with center=True, (window - 1) // 2 elements later.\n"     \
     "min_count: pandas' min_periods; the default is window. NaN and masked elements are omitted, and a window with fewer\n"      \
     "    remaining elements gives NaN. If the results are integers, the windows at the ends must have that many.\n\n"            \

@@ -97,3 +97,23 @@ def test_xarray():
 def test_invalid_arguments(options, error, message):
     with pytest.raises(error, match=message):
         st.rolling_quantile(**{"x": NOISE, "q": 0.5, "window": 3, **options})
+
+
+@pytest.mark.parametrize(("library", "constructor"), [("pandas", "DataFrame"), ("polars", "DataFrame"), ("pyarrow", "table")])
+def test_a_data_frame_needs_an_axis(library, constructor):
+    frame = getattr(pytest.importorskip(library, reason=f"{library} is not installed"), constructor)({"a": [1.0, 3.0], "b": [5.0, 9.0]})
+    for call in (st.rolling_median, lambda x, window, **options: st.rolling_quantile(x, 0.5, window, **options)):
+        with pytest.raises(ValueError, match="give dim=0"):
+            call(frame, 2)
+        assert call(frame, 2, dim=0)[1].tolist() == call(frame, 2, axis=0)[1].tolist() == [2, 7]
+        assert call(frame, 2, dim=-1)[:, 1].tolist() == [3, 6]
+        assert call(frame["a"], 2)[1] == 2
+
+
+@pytest.mark.parametrize("dtype", ["timedelta64[ms]", "datetime64[ms]"])
+def test_the_advice_for_times_keeps_nat_missing(dtype):
+    x = np.array([1000, "NaT", 4000], dtype)
+    with pytest.raises(TypeError, match="convert them to seconds") as caught:
+        st.rolling_median(x, 2)
+    seconds = eval(str(caught.value).rpartition(": ")[2], {"x": x, "np": np})
+    assert st.rolling_median(seconds, 3, min_count=1).tolist() == [1, 1, 2.5]

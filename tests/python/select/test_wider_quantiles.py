@@ -84,7 +84,7 @@ def test_times(dtype):
     for call in (lambda: st.topk(x, 1, nan="error"), lambda: st.median(x, 1, nan="error")):
         with pytest.raises(st.Error, match="row 0, column 2"):
             call()
-    with pytest.raises(TypeError, match=r"only by topk, median and quantile; give their integers, x.astype\('int64'\)"):
+    with pytest.raises(TypeError, match=r"only by topk, median and quantile; convert them to seconds"):
         st.midk2d(own, 1)
 
 

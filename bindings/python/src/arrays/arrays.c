@@ -58,9 +58,9 @@ int st_py_refuse_dtype(const char *name, PyObject *dtype) {
     const char *words = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
     if (words != NULL && (strncmp(words, "datetime64", 10) == 0 || strncmp(words, "timedelta64", 11) == 0))
         PyErr_Format(PyExc_TypeError,
-                     "%s: elements of %U are supported only by topk, median and quantile; give their integers, %s.astype('int64'), of "
-                     "which NaT is the least",
-                     name, text, name);
+                     "%s: elements of %U are supported only by topk, median and quantile; convert them to seconds, which turns NaT into "
+                     "NaN: %s%s%s / np.timedelta64(1, 's')",
+                     name, text, words[0] == 'd' ? "(" : "", name, words[0] == 'd' ? " - np.datetime64(0, 's'))" : "");
     else if (words != NULL)
         PyErr_Format(PyExc_TypeError,
                      "%s: elements of %U cannot be ranked; give float16, bfloat16, float32, float64, or an integer of 8 to 64 bits", name,

@@ -107,6 +107,9 @@ PyObject *st_py_rolling_quantile(PyObject *module, PyObject *arguments, PyObject
         if (st_py_array_import(state, given, "x", 0, &x) == 0) {
             if (x.dims == 0)
                 PyErr_SetString(PyExc_ValueError, "x: has no axis to move a window along");
+            else if (dim == NULL && x.dims == 2 && PyObject_HasAttrString((PyObject *)Py_TYPE(given), "columns"))
+                PyErr_SetString(PyExc_ValueError, "dim: is required for a data frame; give dim=0 to move the window down each column, as "
+                                                  "pandas and polars do, or dim=1 to move it along each row");
             else if (st_py_read_axis(dim, axis_name, x.dims, &axis) == 0)
                 result = answer(state, request, &x, axis, q, lead);
             st_py_array_release(&x);
