@@ -4,6 +4,20 @@ from __future__ import annotations
 
 import sys
 
+# Selections and statistics that other libraries have under these names, and what to call instead.
+_ALTERNATIVES = {name: advice for names, advice in {
+    "percentile percentiles quantiles": "spiraltorch.quantile, with q from 0 to 1, or spiraltorch.numpy.percentile",
+    "nanpercentile": "spiraltorch.quantile with nan='omit' and q from 0 to 1, or spiraltorch.numpy.nanpercentile",
+    "partition argpartition nth_element": "spiraltorch.topk or spiraltorch.rank_window, which return values and indices",
+    "nlargest argtopk": "spiraltorch.topk, which returns values and indices",
+    "nsmallest bottomk bottom_k": "spiraltorch.topk with largest=False",
+    "trim_mean": "spiraltorch.trimmed_mean",
+    "weighted_median weighted_quantile": "spiraltorch.median or spiraltorch.quantile with weights=",
+    "rolling move_median moving_median running_median medfilt median_filter": "spiraltorch.rolling_median",
+    "rolling_percentile percentile_filter": "spiraltorch.rolling_quantile, with q from 0 to 1",
+    "knn": "spiraltorch.nearest or spiraltorch.Index",
+}.items() for name in names.split()}
+
 
 def set_module(module: str, *objects: object) -> None:
     """Make pickle, repr and help name `module` for these classes and functions, so that stored pickles never depend on a private path."""
@@ -22,8 +36,12 @@ def keep_old_module(module: str, *objects: object) -> None:
 
 def not_implemented(module: object, name: str) -> AttributeError:
     """Return the error for a name that a PyTorch-compatible module lacks."""
-    return AttributeError(f"module {getattr(module, '__name__', '')!r} has no attribute {name!r}; if PyTorch has it, SpiralTorch does not "
-                          "implement it (see docs/ml/operators.md)", name=name, obj=module)
+    module_name = getattr(module, "__name__", "")
+    if module_name == "spiraltorch" and name in _ALTERNATIVES:
+        advice = f"use {_ALTERNATIVES[name]}"
+    else:
+        advice = "if PyTorch has it, SpiralTorch does not implement it (see docs/ml/operators.md)"
+    return AttributeError(f"module {module_name!r} has no attribute {name!r}; {advice}", name=name, obj=module)
 
 
 def alias_submodules(package: str, module: object, names: str) -> None:
