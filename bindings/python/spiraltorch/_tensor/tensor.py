@@ -47,6 +47,7 @@ class Tensor(GradMethods):
 
     _parameter_types: typing.Dict[type, type] = {}  # nn.parameter enters the class that a tensor takes on as a parameter
     _successor: typing.Optional["Tensor"] = None  # the tensor that replaced this one when its module changed dtype
+    _is_derived = False  # a module computes it again before each forward pass, so a copy does not need its computation graph
 
     def __new__(cls, *data: typing.Any, size: typing.Any = None, device: typing.Any = None) -> typing.Any:
         """Create a tensor of the default dtype. Prefer ``tensor`` or ``zeros``, whose arguments are unambiguous."""
@@ -78,7 +79,7 @@ class Tensor(GradMethods):
 
     def __reduce__(self) -> typing.Tuple[typing.Any, ...]:
         """Support pickle and copy. A non-leaf tensor raises TypeError, because it would lose its computation graph."""
-        if self.requires_grad and not self.is_leaf:
+        if self.requires_grad and not self.is_leaf and not self._is_derived:
             raise TypeError("a tensor with a computation graph cannot be copied or pickled; use x.detach()")
         array = numpy.array(self.numpy(force=True))
         marks = {"_is_buffer": True, "persistent": vars(self)["persistent"]} if vars(self).get("_is_buffer") else None  # of nn.Buffer

@@ -22,12 +22,17 @@ class DerivedWeight:
         raise NotImplementedError
 
     def __call__(self, module: Module, inputs: typing.Any) -> None:
-        setattr(module, self.name, self.compute_weight(module))
+        self._store(module, self.compute_weight(module))
+
+    def _store(self, module: Module, weight: Tensor) -> None:
+        """Set the attribute `name` to a weight that does not keep the module from being pickled or copied."""
+        weight._is_derived = True
+        setattr(module, self.name, weight)
 
     def _install(self: _Hook, module: Module, weight: Tensor) -> _Hook:
         """Replace the parameter `name` with this hook. Until the first forward pass, the attribute is `weight`."""
         del module._parameters[self.name]
-        setattr(module, self.name, weight)
+        self._store(module, weight)
         module.register_forward_pre_hook(self)
         return self
 
