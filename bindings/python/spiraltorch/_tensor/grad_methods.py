@@ -6,7 +6,7 @@ from __future__ import annotations
 import typing
 
 from .._core import torch_mode
-from . import hooks
+from . import grad_copies, hooks
 from .backward import backward
 from .methods import TensorMethods
 
@@ -32,22 +32,33 @@ class GradMethods(TensorMethods):
     _rebindings = 0  # how often ``x.data = y`` has changed any tensor's shape or dtype; optimizers then reopen their kernels
     _retaining: typing.Optional[hooks.Hooks] = None  # after retain_grad(): the hooks that store the gradient in _retained
     _retained: typing.Optional["Tensor"] = None
+    _grad_version = 0  # how often ``grad`` has been assigned
+    _origin: typing.Optional[grad_copies.Origin] = None  # set in a copy of a gradient
 
     @property
     def grad(self: "Tensor") -> typing.Optional["Tensor"]:
         """The gradient that ``backward`` has accumulated, or None.
 
-        By default this is a copy, so assign to ``grad`` to change the gradient. After ``as_torch()``, and for gradients computed with
-        ``create_graph=True``, it shares the gradient's memory.
+        By default this is a copy, which later backward passes do not change. In-place methods such as ``x.grad.zero_()`` also update the
+        gradient, unless it has changed since the copy was made. Writes through an index or a view do not.
+
+        After ``as_torch()``, and for gradients computed with ``create_graph=True``, it shares the gradient's memory.
         """
         if self._retaining is not None:
             return self._retained
         if GradMethods._has_grad_graphs and (shared := self._share_gradient()) is not None and shared.requires_grad:
             return typing.cast("Tensor", shared)
-        return typing.cast("typing.Optional[Tensor]", self._share_gradient() if torch_mode.torch_meaning else self._gradient())
+        if torch_mode.torch_meaning:
+            return typing.cast("typing.Optional[Tensor]", self._share_gradient())
+        copy = typing.cast("typing.Optional[Tensor]", self._gradient())
+        if copy is not None:
+            grad_copies.wrap_methods(GradMethods)
+            copy._origin = grad_copies.Origin(self)
+        return copy
 
     @grad.setter
     def grad(self: "Tensor", gradient: typing.Optional["Tensor"]) -> None:
+        self._grad_version += 1
         if self._retaining is not None:
             self._retained = gradient
         elif gradient is None:
@@ -135,10 +146,19 @@ class GradMethods(TensorMethods):
         After ``x.data = y``, x shares the memory of y. If y is on another device, x and its gradient move there. Without
         ``as_torch()``, y must have the shape and dtype of x, or ValueError is raised. With it, another shape or dtype drops the gradient.
         """
-        return self._share()  # type: ignore[return-value] # a Tensor
+        shared: typing.Any = self._share()
+        if self._origin is not None:
+            shared._origin = self._origin
+        return shared  # type: ignore[no-any-return] # a Tensor
 
     @data.setter
     def data(self: "Tensor", source: "Tensor") -> None:
+        if self._origin is None:
+            self._set_data(source)
+        else:
+            grad_copies.write_through(self, lambda: self._set_data(source))
+
+    def _set_data(self: "Tensor", source: "Tensor") -> "Tensor":
         if source.is_meta != self.is_meta:
             raise RuntimeError(f"data: is on {source.device}, but the tensor is on {self.device}; create a new tensor or Parameter instead")
         if source.shape != self.shape or source.dtype is not self.dtype or self.is_meta:
@@ -147,12 +167,13 @@ class GradMethods(TensorMethods):
             self._become(source.data.requires_grad_(self.requires_grad))
             self.requires_grad = self.requires_grad  # makes this object the variable's owner
             GradMethods._rebindings += 1
-            return
+            return self
         gradient: typing.Any = self._gradient() if source._device != self._device else None
         if not self._set_elements(source):  # the elements of a gradient stay where its parameter has them
             self.data.copy_(source.data)
         elif gradient is not None and self.requires_grad:
             self._set_gradient(gradient)
+        return self
 
     def detach(self: "Tensor") -> "Tensor":
         """Return a copy that is detached from the computation graph. After ``as_torch()``, it shares this tensor's memory."""
