@@ -28,6 +28,7 @@ CASES = [
     "tune --shapes 1x256 -k 4 --kinds topk --dtypes f32 --threads 1 --budget 1 --out tuned.json",
     "table --installed",
     "rewrite",
+    "completion bash",
     "version",
 ]
 
