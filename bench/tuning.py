@@ -112,10 +112,10 @@ def fit_weights(folder: pathlib.Path) -> None:
 
 def compare_rule(rule: str, folder: pathlib.Path) -> None:
     (folder / "rules.kdsl").write_text(rule + "\n", encoding="utf-8")
-    records = run_bench("--shapes 1x1048576 -k 8 --data few,normal --threads 1 --reps 41 --rules", str(folder / "rules.kdsl"))
+    records = run_bench("--shapes 1x1048576 -k 64 --data desc,normal --threads 1 --reps 41 --rules", str(folder / "rules.kdsl"))
     found = {(record["data"], record["impl"]): record for record in records}
     rows = []
-    for data in ("few", "normal"):
+    for data in ("desc", "normal"):
         plain, ruled = found[data, "spiraltorch"], found[data, "spiraltorch:rules"]
         rows.append([f"`{data}`", plain["kernel"], plain["ns"] / 1e3, ruled["kernel"], ruled["ns"] / 1e3, plain["ns"] / ruled["ns"]])
     print_table(["`--data`", "Default kernel", "Time, µs", "Kernel with the rule", "Time, µs", "Speedup"], rows)
@@ -140,7 +140,7 @@ def main() -> None:
         elif arguments.part == "fit":
             fit_weights(pathlib.Path(folder))
         else:
-            compare_rule(arguments.rule or "soft(mk, shared, 0.2, topk && k <= 16 && c > 50000)", pathlib.Path(folder))
+            compare_rule(arguments.rule or "soft(mk, shared, 0.2, topk && k >= 64 && c > 50000)", pathlib.Path(folder))
 
 
 if __name__ == "__main__":
