@@ -65,10 +65,10 @@ def stacks_and_windows() -> Iterator[Result]:
     import numpy as np
 
     random = np.random.default_rng(0)
-    frames = random.standard_normal((25, 512, 512), dtype=np.float32)
+    frames = random.standard_normal((25, 500, 500), dtype=np.float32)
     frames[random.random(frames.shape) < 0.05] = np.nan
     times = medians.measure(medians.stack_case("stack", frames), repeats=7)
-    yield make_result("Medians", "Image stack with NaN", "25 x 512 x 512 float32", times, scale=1e3)
+    yield make_result("Medians", "Image stack with NaN", "25 x 500 x 500 float32", times, scale=1e3)
     times = medians.measure(medians.rolling_case("noise", random.standard_normal(1_000_000), 101), repeats=7)
     yield make_result("Rolling windows", "Median, window of 101", "1,000,000 float64", times, scale=1e3)
 
