@@ -18,6 +18,7 @@ It writes:
     SHA256SUMS        of everything in the folder, as a record is never edited
 """
 import ast
+import copyreg
 import ctypes
 import functools
 import gzip
@@ -147,6 +148,8 @@ def python_lines(public):
 
 def pickled(thing):
     """None if the object does not survive pickling."""
+    if isinstance(thing, BaseException):  # importing Dask registers tblib, whose pickles need it and contain local paths
+        copyreg.dispatch_table.pop(type(thing), None)
     try:
         content = pickle.dumps(thing, 4)
         pickle.loads(content)
