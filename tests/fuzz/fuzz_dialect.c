@@ -41,7 +41,8 @@ static void read_records(const st_dialect *dialect, const char *content, size_t 
         reached = text.next;
         while (st_plain_fields_next(&fields, &field)) {
             require(field.text >= content + record.start && field.text + field.length <= content + record.start + record.length);
-            require((size_t)fields.count <= record.length + 1);
+            /* A short line of fixed-width columns has all of them, empty. */
+            require(dialect->place_count > 0 ? fields.count <= dialect->place_count : (size_t)fields.count <= record.length + 1);
         }
     }
 }
