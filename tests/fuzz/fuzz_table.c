@@ -50,7 +50,7 @@ static void check_header(const st_table *table) {
     require(text != NULL && st_table_header(table, "x", text, length + 1, &length) == ST_OK && strlen(text) == length);
     int comments = 0;
     for (const char *at = strstr(text, "/*"); at != NULL; at = strstr(at + 2, "/*")) comments++;
-    require(comments == 1 + table->count); /* the top, and a number for each entry */
+    require(comments == 2 + table->count); /* the top, the scopes, and a number for each entry */
     free(text);
 }
 
@@ -77,7 +77,7 @@ static void check_lookups(const st_table *table) {
         st_rank_request_init(&request, query.kind, query.rows, query.cols, query.k);
         request.dtype = query.dtype;
         request.threads = query.threads != 0 ? query.threads : 1;
-        request.hi = query.k;
+        request.hi = query.kind == ST_MATMUL ? 1 : query.k; /* entries apply only to single products */
         st_device_caps caps = identity.caps;
         caps.subgroup = query.sg;
         st_table_result result;
