@@ -118,6 +118,19 @@ def test_none_is_not_an_entry():
     assert len(container) == 1 and container[0] is last and names(container) == ["1.weight"]
 
 
+def test_false_is_not_an_entry():
+    first, last, use_dropout = nn.Linear(2, 2), nn.Linear(2, 1), False
+    model = nn.Sequential(first, use_dropout and nn.Dropout(), last)
+    assert list(model) == [first, last] and names(model) == ["0.weight", "0.bias", "1.weight", "1.bias"]
+
+
+def test_a_parameter_at_the_end_of_a_list_is_trained():
+    layer, scale = nn.Linear(1, 1, bias=False), nn.Parameter(st.ones(1))
+    with pytest.warns(UserWarning, match="use nn.ParameterList"):
+        container = nn.ModuleList([layer, scale])
+    assert list(container) == [layer] and sorted(names(container)) == ["0.weight", "1"] and getattr(container, "1") is scale
+
+
 def test_a_function_is_applied_and_changes_no_key():
     """Release 3 dropped the function silently. Its checkpoints still load."""
     first, last, x = filled(nn.Linear(2, 2, bias=False)), filled(nn.Linear(2, 1, bias=False)), grid(3, 2)

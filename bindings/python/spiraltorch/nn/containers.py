@@ -6,6 +6,7 @@ import collections.abc
 import itertools
 import operator
 import typing
+import warnings
 
 from .._core import torch_mode
 from .._tensor.tensor import Tensor
@@ -39,6 +40,8 @@ def _checked(module: typing.Any) -> typing.Any:
     """Return an entry of a list as a module or None."""
     if module is None or isinstance(module, Module):
         return module
+    if module is False and not torch_mode.torch_meaning:  # from `use_dropout and nn.Dropout()`
+        return None
     if isinstance(module, type):
         raise TypeError(f"module: expected an nn.Module, but got the class {module.__name__}; write {module.__name__}(...)")
     if not callable(module):
@@ -72,7 +75,7 @@ def _check_key(container: typing.Any, name: typing.Any) -> None:
 class ModuleList(Module):
     """A list of submodules, with indexing, slicing and iteration.
 
-    A plain function is wrapped in a module. None is left out, except after ``as_torch()``.
+    A plain function is wrapped in a module. None and False are left out, except after ``as_torch()``.
     """
 
     def __init__(self, modules: typing.Optional[typing.Iterable[Module]] = None) -> None:
@@ -82,6 +85,11 @@ class ModuleList(Module):
 
     def append(self: _List, module: Module) -> _List:
         """Add a module at the end, and return this list."""
+        if isinstance(module, Parameter) and not torch_mode.torch_meaning:  # as in 0.2.0, which had no ParameterList
+            warnings.warn("module: is a Parameter, which is not an entry of the list, and the next one replaces it; use nn.ParameterList",
+                          stacklevel=2)
+            setattr(self, str(len(self)), module)
+            return self
         entry, modules = _checked(module), self._modules
         if entry is not None or torch_mode.torch_meaning:
             # Functions are numbered separately: checkpoints of earlier releases, which dropped them, count only the modules.
