@@ -27,6 +27,8 @@ def test_rows_can_share_class_probabilities(rows, shared):
 def test_other_losses_reject_float_labels(loss, target):
     with pytest.raises(ValueError, match=r"^target: .*target\.long\(\)"):
         loss(LOGITS, st.tensor(target))
+    with pytest.raises(TypeError, match=r"^target: expected a tensor, but got ndarray"):
+        loss(LOGITS, st.tensor(target).long().numpy())
 
 
 @pytest.mark.parametrize(("name", "call"), [

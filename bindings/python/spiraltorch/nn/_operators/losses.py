@@ -50,7 +50,9 @@ def check_target(x: Tensor, target: Tensor) -> None:
 
 
 def check_labels(target: Tensor) -> None:
-    """Raise ValueError if class indices have a floating-point dtype."""
+    """Raise TypeError unless the class indices are a tensor, and ValueError if they have a floating-point dtype."""
+    if not isinstance(target, Tensor):
+        raise TypeError(f"target: expected a tensor, but got {type(target).__name__}")
     if target.dtype.is_floating_point:
         raise ValueError(f"target: has {target.dtype}, but class indices must be integers; pass target.long()")
 
