@@ -143,6 +143,32 @@ def test_a_function_is_applied_and_changes_no_key():
         nn.Sequential([first, last])
 
 
+@pytest.mark.parametrize("edit", ["m.insert(0, new)", "m.insert(2, new)", "m.insert(1, st.cos)", "m[1] = new", "m.pop(-1)", "del m[0]",
+                                  "m[-1] = None; m.append(new)", "m.append(st.cos); m[-2] = None; m.append(new)"])
+def test_an_edited_list_has_the_keys_of_a_new_one(edit):
+    entries, new = [nn.Linear(1, 1), st.sin, nn.Linear(1, 1), nn.Linear(1, 1)], nn.Linear(1, 1)
+    model = nn.Sequential(*entries)
+    for edited in model, entries:
+        exec(edit, {"m": edited, "new": new, "st": st})
+    expected = nn.Sequential(*entries)
+    assert names(model) == names(expected) and model(grid(2, 1)).equal(expected(grid(2, 1)))
+
+
+def test_containers_follow_edits_of_their_dict():
+    first, second = nn.Tanh(), nn.ReLU()
+    chain, table = nn.Sequential(first, first), nn.ModuleDict({"a": first})
+    vars(chain)["1"] = vars(chain)["2"] = vars(table)["a"] = second
+    assert list(chain) == [first, second, second] and table["a"] is second
+
+
+def test_a_member_is_renamed_in_the_dict():
+    model = nn.Module()
+    model.old = nn.Linear(1, 1, bias=False)
+    assert names(model) == ["old.weight"]
+    vars(model)["new"] = vars(model).pop("old")
+    assert names(model) == ["new.weight"] and not hasattr(model, "old")
+
+
 @pytest.mark.parametrize("kind", [nn.ModuleDict, nn.Sequential])
 def test_other_named_values_are_attributes(kind):
     container = kind({"layer": nn.Tanh(), "absent": None, "width": 3, "scale": nn.Parameter(st.ones(1))})

@@ -37,12 +37,12 @@ _ABSENT: typing.Any = object()
 class _Members(typing.Dict[str, typing.Any]):
     """A dict of members that repeats every edit in its module's ``__dict__``. Copies and pickles of it are plain dicts."""
 
-    __slots__ = ("checked_ids", "owner")
+    __slots__ = ("checked", "owner")
 
     def __init__(self, module: Registry, members: typing.Mapping[str, typing.Any]) -> None:
         super().__init__(members)
         self.owner = weakref.ref(module)  # a reference cycle would delay freeing the weights
-        self.checked_ids: typing.Tuple[int, ...] = ()  # of the values of __dict__, when _adopt_edits last looked at them
+        self.checked: typing.Tuple[object, ...] = ()  # the keys of __dict__ and the ids of its values, at the last _adopt_edits
         for name, value in members.items():
             vars(module).setdefault(name, value)
 
@@ -146,7 +146,7 @@ class Registry:
         if torch_mode.torch_meaning:
             return
         modules, own = typing.cast(_Members, self._modules), self.__dict__
-        if modules.checked_ids == tuple(map(id, own.values())):
+        if modules.checked == (*own, *map(id, own.values())):
             return
         members = {**self._parameters, **self._buffers, **modules}
         for name in members.keys() - own.keys():
@@ -154,7 +154,7 @@ class Registry:
         for name in [name for name, value in own.items() if name not in _CONTAINERS and value is not members.get(name, _ABSENT)
                      and (name in members or isinstance(value, Registry) or (isinstance(value, Tensor) and value._is_parameter))]:
             self._store_attribute(name, own[name])
-        modules.checked_ids = tuple(map(id, own.values()))
+        modules.checked = (*own, *map(id, own.values()))
 
     def __reduce_ex__(self, protocol: typing.SupportsIndex) -> typing.Any:
         """Apply what a subclass's ``__getstate__`` did to one copy of a member, in ``__dict__`` or in its dict, to the other copy too."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections.abc
 import itertools
 import operator
+import re
 import typing
 import warnings
 
@@ -36,6 +37,10 @@ class _Function(Module):
         return getattr(self.function, "__name__", repr(self.function))
 
 
+def _is_function(entry: typing.Any) -> bool:
+    return type(entry) is _Function
+
+
 def _checked(module: typing.Any) -> typing.Any:
     """Return an entry of a list as a module or None."""
     if module is None or isinstance(module, Module):
@@ -51,6 +56,7 @@ def _checked(module: typing.Any) -> typing.Any:
 
 def _entries(container: Module) -> typing.Dict[str, typing.Any]:
     """Return the entries of a container by name. None counts as an entry only after ``as_torch()``."""
+    container._adopt_edits()
     modules = container._modules
     return modules if torch_mode.torch_meaning else {name: module for name, module in modules.items() if module is not None}
 
@@ -90,13 +96,14 @@ class ModuleList(Module):
                           stacklevel=2)
             setattr(self, str(len(self)), module)
             return self
-        entry, modules = _checked(module), self._modules
+        entry, entries = _checked(module), _entries(self)
         if entry is not None or torch_mode.torch_meaning:
             # Functions are numbered separately: checkpoints of earlier releases, which dropped them, count only the modules.
-            prefix = "function" if type(entry) is _Function else ""
-            count = sum(type(other) is _Function for other in modules.values()) if prefix or "function0" in modules else 0
-            names = (f"{prefix}{number}" for number in itertools.count(count if prefix else len(modules) - count))
-            self.add_module(next(name for name in names if name not in modules), entry)
+            prefix = "function" if _is_function(entry) else ""
+            count = sum(_is_function(other) == _is_function(entry) for other in entries.values())
+            name = next(free for number in itertools.count(count) if (free := f"{prefix}{number}") not in entries)
+            self._modules.pop(name, None)  # a None of that name would keep its position
+            self.add_module(name, entry)
         return self
 
     def extend(self: _List, modules: typing.Iterable[Module]) -> _List:
@@ -112,8 +119,11 @@ class ModuleList(Module):
         modules, entry = list(_entries(self).values()), _checked(module)
         modules.insert(index, entry)
         self.append(entry)
-        if len(modules) == len(_entries(self)):
-            self._modules.update(zip(list(_entries(self)), modules, strict=True))
+        entries = _entries(self)
+        if len(modules) == len(entries):  # the names keep their order, among the modules and among the functions
+            names = {kind: iter([name for name, other in entries.items() if _is_function(other) == kind]) for kind in (False, True)}
+            absent = {name: None for name in self._modules if name not in entries}
+            self._modules = {**{next(names[_is_function(other)]): other for other in modules}, **absent}
         return self
 
     def pop(self, key: typing.Any) -> typing.Any:
@@ -137,13 +147,20 @@ class ModuleList(Module):
         return self._like(modules[index]) if isinstance(index, slice) else modules[_position(index, len(modules))]
 
     def __setitem__(self, index: int, module: Module) -> None:
-        names = list(_entries(self))
-        self.add_module(names[_position(index, len(names))], _checked(module))
+        names, entry = list(_entries(self)), _checked(module)
+        position = _position(index, len(names))
+        if re.fullmatch(r"function\d+", names[position]) and _is_function(self[position]) and not _is_function(entry):
+            del self._modules[names[position]]
+            self.insert(position, entry)
+        else:
+            self.add_module(names[position], entry)
 
     def __delitem__(self, index: typing.Any) -> None:
         modules = list(_entries(self).values())
         del modules[index]
-        self._modules = {str(position): module for position, module in enumerate(modules)}
+        self._modules = {}
+        for module in modules:
+            ModuleList.append(self, module)
 
     def __add__(self, other: typing.Iterable[Module]) -> typing.Any:
         return (Sequential() if isinstance(self, Sequential) else ModuleList()).extend([*self, *other])
@@ -221,8 +238,7 @@ class ModuleDict(Module):
         self.add_module(name, module)
 
     def __getitem__(self, name: str) -> typing.Any:
-        module = self._modules[name]
-        return _entries(self)[name] if module is None else module
+        return _entries(self)[name]
 
     def __delitem__(self, name: str) -> None:
         self.pop(name)
