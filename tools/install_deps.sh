@@ -19,7 +19,7 @@ for part in "$@"; do
     peers) more="dataset-fashion-mnist libhwy-dev liburing-dev libpng-dev libfreetype-dev fonts-dejavu-core wordnet-base libzmq3-dev" ;;
     oldest | asan) more="python3-torch python3-scipy python3-matplotlib python3-dask python3-distributed python3-pandas python3-xarray
         python3-zmq" ;;
-    cli) more="valgrind zstd" ;;
+    cli) more="valgrind xz-utils zstd" ;;
     mpi) more="mpich libmpich-dev" ;;
     lint) more="clang-format-14 clang-tidy-14 shellcheck" ;;
     web | firefox)

@@ -4,6 +4,7 @@ import gzip
 import io
 import lzma
 import os
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -42,7 +43,8 @@ def from_pandas(writer, module):
 
 @pytest.mark.parametrize(("extension", "content"), [
     ("jsonl", lambda: JSON_LINES), ("jsonl.gz", lambda: gzip.compress(JSON_LINES)), ("log", lambda: LOGFMT), ("tar.gz", archive),
-    ("xz", lambda: lzma.compress(CSV)), ("parquet", from_pandas("to_parquet", "pyarrow")), ("xlsx", from_pandas("to_excel", "openpyxl"))])
+    pytest.param("xz", lambda: lzma.compress(CSV), marks=pytest.mark.skipif(not shutil.which("xz"), reason="xz is not installed")),
+    ("parquet", from_pandas("to_parquet", "pyarrow")), ("xlsx", from_pandas("to_excel", "openpyxl"))])
 def test_the_pipeline_can_be_pasted(tmp_path, extension, content):
     name, column = f"host:a 'b' $(touch x).{extension}", "it's" if extension == "log" else "it's $x"
     (tmp_path / name).write_bytes(content())
