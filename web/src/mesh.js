@@ -12,7 +12,9 @@ const UNEQUAL_PACES = 3; // the ratio from which agents without a share warn
 const OPTIONS = ['id', 'neighbours', 'token', 'run', 'share', 'joins', 'damping', 'patience', 'onWarning', 'wasm'];
 
 const now = () => performance.now() / 1000;
-const random = () => crypto.getRandomValues(new BigUint64Array(1))[0];
+// Returns 64 bits for an identifier, which need not be secret. Node 18 has no global crypto.
+const random = () => globalThis.crypto?.getRandomValues(new BigUint64Array(1))[0]
+    ?? new BigUint64Array(Uint32Array.from({ length: 2 }, () => Math.random() * 2 ** 32).buffer)[0];
 const bytesOf = (text) => new TextEncoder().encode(text);
 
 function identifier(value, argument) {
