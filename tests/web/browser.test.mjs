@@ -33,7 +33,7 @@ function checkTable(table) {
 
 function checkPages({ failures, answer, features, rate, moving, still, name, alike, note, table }, gpu) {
     assert.deepEqual(failures, []);
-    assert.match(answer, /^0\.99\d* to 0\.99\d*, in [\d.]+ ms$/);
+    assert.match(answer, /^(0\.99\d*|1\.0+) to 0\.99\d*, in [\d.]+ ms$/); // the largest of a million can round to 1
     assert.match(features, new RegExp(`simd: on .*gpu: ${gpu}`));
     assert.match(rate, /^\d+ frames a second$/);
     assert.deepEqual([moving, still], [true, true]);
