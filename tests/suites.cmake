@@ -118,7 +118,7 @@ if(TARGET spiraltorch_python)
         st_add_pytest(wgpu/opinfo_sample ARGS tests/opinfo/test_on_gpus.py -k sample SIZE ci COST 40 ${tensors_on_wgpu})
         st_add_pytest(wgpu/opinfo ARGS tests/opinfo/test_on_gpus.py -k every COST 600 ${tensors_on_wgpu})
         st_add_pytest(wgpu/pretrained ARGS tests/python/pretrained/test_pretrained_on_gpus.py COST 90 ${tensors_on_wgpu}
-            "HF_HOME=${test_cache}/huggingface")
+            "HF_HOME=${test_cache}/huggingface" ST_TEST_LARGE_MODELS=1)
         st_add_pytest(wgpu/transformers ARGS tests/huggingface/test_against_pytorch.py -k gpu COST 200 ${tensors_on_wgpu}
             "HF_HOME=${test_cache}/huggingface")
     endif()
@@ -132,8 +132,8 @@ if(TARGET spiraltorch_python)
     st_add_pytest(oldest/dask ARGS tests/python/clusters PYTHON system COST 20)
     st_add_pytest(dask/clusters ARGS tests/python/clusters SIZE ci COST 30)
     st_add_pytest(models/pretrained ARGS tests/python/pretrained SIZE ci COST 30 ENV "HF_HOME=${test_cache}/huggingface")
-    st_add_pytest(models/served ARGS tests/python/pretrained/test_served_models.py COST 90
-        ENV "HF_HOME=${test_cache}/huggingface" ST_TEST_LARGE_MODELS=1)
+    st_add_pytest(models/served ARGS tests/python/pretrained/test_served_models.py
+        tests/python/pretrained/test_pretrained.py::test_distilgpt2 COST 90 ENV "HF_HOME=${test_cache}/huggingface" ST_TEST_LARGE_MODELS=1)
     set(hub "HF_HOME=${test_cache}/huggingface")
     st_add_pytest(models/transformers ARGS tests/huggingface/test_without_pytorch.py SIZE ci COST 15 ENV ${hub})
     st_add_pytest(models/transformers_against_pytorch ARGS tests/huggingface/test_against_pytorch.py -k cpu COST 600 ENV ${hub})

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Real models by their names, against numbers that transformers 5.27 and timm 1.0.32 gave with PyTorch 2.16.
 
-They need huggingface_hub and tokenizers, and a network the first time. distilgpt2 has 353 MB, and is left out unless ST_TEST_GPT2 is set.
+They need huggingface_hub and tokenizers, and a network the first time. distilgpt2 (353 MB) is skipped unless ST_TEST_LARGE_MODELS is set.
 """
 import json
 import os
@@ -56,7 +56,7 @@ def test_resnet18():
         assert "% on 32 test images" in example("finetune_resnet.py", "--pictures", "32", "--test-pictures", "32", "--size", "28")
 
 
-@pytest.mark.skipif(not os.environ.get("ST_TEST_GPT2"), reason="set ST_TEST_GPT2=1 to download 353 MB")
+@pytest.mark.skipif(not os.environ.get("ST_TEST_LARGE_MODELS"), reason="set ST_TEST_LARGE_MODELS=1 to download 353 MB")
 def test_distilgpt2():
     model = load("distilbert/distilgpt2")
     logits = model([model.tokenizer.encode(SENTENCES[0]).ids]).numpy()[0]

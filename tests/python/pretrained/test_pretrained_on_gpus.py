@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Real models on the GPU that ST_TEST_DEVICE names, against the CPU. distilgpt2 is left out unless ST_TEST_GPT2 is set."""
+"""Real models on the GPU that ST_TEST_DEVICE names, against the CPU. distilgpt2 is left out unless ST_TEST_LARGE_MODELS is set."""
 import os
 
 import numpy
@@ -34,7 +34,7 @@ def test_resnet18():
     assert abs(found - expected).max() < 1e-4 * abs(expected).max()
 
 
-@pytest.mark.skipif(not os.environ.get("ST_TEST_GPT2"), reason="set ST_TEST_GPT2=1 to download 353 MB")
+@pytest.mark.skipif(not os.environ.get("ST_TEST_LARGE_MODELS"), reason="set ST_TEST_LARGE_MODELS=1 to download 353 MB")
 def test_distilgpt2():
     def compute(model):
         return model([[464, 5417, 50000]]).numpy(force=True), model.generate("The sea at night", 4, top_k=50, seed=1)
