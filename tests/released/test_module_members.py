@@ -118,9 +118,10 @@ def test_none_is_not_an_entry():
     assert len(container) == 1 and container[0] is last and names(container) == ["1.weight"]
 
 
-def test_false_is_not_an_entry():
-    first, last, use_dropout = nn.Linear(2, 2), nn.Linear(2, 1), False
-    model = nn.Sequential(first, use_dropout and nn.Dropout(), last)
+@pytest.mark.parametrize("dropout", [False, 0, 0.0])
+def test_a_disabled_layer_is_not_an_entry(dropout):
+    first, last = nn.Linear(2, 2), nn.Linear(2, 1)
+    model = nn.Sequential(first, dropout and nn.Dropout(dropout), last)
     assert list(model) == [first, last] and names(model) == ["0.weight", "0.bias", "1.weight", "1.bias"]
 
 

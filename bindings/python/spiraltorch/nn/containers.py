@@ -45,7 +45,7 @@ def _checked(module: typing.Any) -> typing.Any:
     """Return an entry of a list as a module or None."""
     if module is None or isinstance(module, Module):
         return module
-    if module is False and not torch_mode.torch_meaning:  # from `use_dropout and nn.Dropout()`
+    if isinstance(module, (int, float)) and not module and not torch_mode.torch_meaning:  # from `p and nn.Dropout(p)`
         return None
     if isinstance(module, type):
         raise TypeError(f"module: expected an nn.Module, but got the class {module.__name__}; write {module.__name__}(...)")
@@ -81,7 +81,7 @@ def _check_key(container: typing.Any, name: typing.Any) -> None:
 class ModuleList(Module):
     """A list of submodules, with indexing, slicing and iteration.
 
-    A plain function is wrapped in a module. None and False are left out, except after ``as_torch()``.
+    A plain function is wrapped in a module. None, False and 0 are left out, except after ``as_torch()``.
     """
 
     def __init__(self, modules: typing.Optional[typing.Iterable[Module]] = None) -> None:
