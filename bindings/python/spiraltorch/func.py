@@ -13,6 +13,7 @@ import typing
 import warnings
 
 from ._tensor.tensor import Tensor
+from .nn._registry import holder_of, store_member
 from .nn.module import Module
 
 __all__ = ["functional_call"]
@@ -30,11 +31,11 @@ class _Slot(typing.NamedTuple):
 
     def store(self, tensor: typing.Optional[Tensor]) -> None:
         """Set the attribute. A parameter stays registered, although `tensor` is no ``Parameter``."""
-        holder = None if self.is_plain else self.owner._holder_of(self.attribute)
+        holder = None if self.is_plain else holder_of(self.owner, self.attribute)
         if holder is None:
             vars(self.owner)[self.attribute] = tensor
         else:
-            self.owner._store_member(holder, self.attribute, tensor)
+            store_member(self.owner, holder, self.attribute, tensor)
 
 
 def _slots(module: Module) -> typing.Dict[str, _Slot]:

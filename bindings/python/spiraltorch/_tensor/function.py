@@ -27,39 +27,39 @@ class FunctionCtx:
     """
 
     needs_input_grad: typing.Tuple[bool, ...] = ()
-    _to_save: typing.Tuple[typing.Optional[Tensor], ...] = ()
-    _dirty: typing.Tuple[Tensor, ...] = ()
-    _non_differentiable: typing.Tuple[Tensor, ...] = ()
-    _materializes_grads = True
+    _st_to_save: typing.Tuple[typing.Optional[Tensor], ...] = ()
+    _st_dirty: typing.Tuple[Tensor, ...] = ()
+    _st_non_differentiable: typing.Tuple[Tensor, ...] = ()
+    _st_materializes_grads = True
     # Each saved tensor with its output number, or -1. An output is saved without its graph, which would refer back to this context.
-    _saved: typing.Tuple[typing.Tuple[typing.Optional[SavedTensor], int], ...] = ()
-    _node: typing.Optional[_engine.Value] = None  # only during the backward pass
+    _st_saved: typing.Tuple[typing.Tuple[typing.Optional[SavedTensor], int], ...] = ()
+    _st_node: typing.Optional[_engine.Value] = None  # only during the backward pass
 
     def save_for_backward(self, *tensors: typing.Optional[Tensor]) -> None:
         """Save tensors, or None, for ``saved_tensors``. A second call replaces those of the first."""
         for number, each in enumerate(tensors):
             if each is not None and not isinstance(each, Tensor):
                 raise TypeError(f"save_for_backward: argument {number} is {type(each).__name__}; store other objects as attributes of ctx")
-        self._to_save = tensors
+        self._st_to_save = tensors
 
     @property
     def saved_tensors(self) -> typing.Tuple[typing.Any, ...]:
         """The tensors from ``save_for_backward``. Raises RuntimeError if one has been modified in place since."""
-        node = self._node if is_grad_enabled() else None
-        found = [(None if saved is None else saved.unpack(), number) for saved, number in self._saved]
+        node = self._st_node if is_grad_enabled() else None
+        found = [(None if saved is None else saved.unpack(), number) for saved, number in self._st_saved]
         return tuple(each if node is None or each is None or number < 0 else node._output(number, each) for each, number in found)
 
     def mark_dirty(self, *tensors: Tensor) -> None:
         """Declare the inputs that ``forward`` modifies in place. It must also return them."""
-        self._dirty = tensors
+        self._st_dirty = tensors
 
     def mark_non_differentiable(self, *tensors: Tensor) -> None:
         """Declare the outputs that have no gradient. ``backward`` still takes an argument for each."""
-        self._non_differentiable = tensors
+        self._st_non_differentiable = tensors
 
     def set_materialize_grads(self, value: bool) -> None:
         """Set whether ``backward`` receives zeros (the default) or None for the outputs that got no gradient."""
-        self._materializes_grads = value
+        self._st_materializes_grads = value
 
 
 def _is_among(x: object, others: typing.Iterable[object]) -> bool:
@@ -78,14 +78,14 @@ class _Backpropagation:
     def __call__(self, node: _engine.Value, given: typing.Tuple[typing.Optional[Tensor], ...],
                  needed: bytes) -> typing.Tuple[typing.Any, ...]:
         ctx, function = self.ctx, self.function
-        if ctx._materializes_grads:
+        if ctx._st_materializes_grads:
             given = tuple(_engine.full(*like) if each is None and like is not None else each
                           for each, like in zip(given, self.outputs, strict=True))
-        outer, ctx._node = ctx._node, node
+        outer, ctx._st_node = ctx._st_node, node
         try:
             found = (function.backward if function.vjp is Function.vjp else function.vjp)(ctx, *given)
         finally:
-            ctx._node = outer
+            ctx._st_node = outer
         gradients, count = tuple(found) if isinstance(found, (tuple, list)) else (found,), len(self.inputs)
         if len(gradients) < count or any(each is not None for each in gradients[count:]):
             raise RuntimeError(f"{function.__name__}.backward returned an incorrect number of gradients (expected {count}, got "
@@ -110,23 +110,23 @@ class _Backpropagation:
 def _record(function: typing.Type[Function], ctx: FunctionCtx, inputs: typing.Tuple[typing.Any, ...],
             results: typing.Tuple[typing.Any, ...]) -> typing.Tuple[typing.Any, ...]:
     """Connect the results of ``forward`` to its inputs in the computation graph, and return them."""
-    if not all(_is_among(each, results) and _is_among(each, inputs) for each in ctx._dirty):
+    if not all(_is_among(each, results) and _is_among(each, inputs) for each in ctx._st_dirty):
         raise RuntimeError(f"{function.__name__}.forward: each tensor given to mark_dirty must be an input, and must be returned")
     node = _engine.callback(_Backpropagation(function, ctx, inputs, results), inputs, len(results))
     outputs, numbers = list(results), {}
     for number, result in enumerate(results):
         if not isinstance(result, Tensor):
             continue
-        if _is_among(result, ctx._non_differentiable) or not (output := node._output(number, result)).requires_grad:
+        if _is_among(result, ctx._st_non_differentiable) or not (output := node._output(number, result)).requires_grad:
             outputs[number] = result.data if result.requires_grad else result
             continue
-        is_dirty = _is_among(result, ctx._dirty)
+        is_dirty = _is_among(result, ctx._st_dirty)
         outputs[number] = result._store_result(output) if is_dirty else output
         if is_dirty or not _is_among(result, inputs):
             numbers[id(result)] = number
-    ctx._saved = tuple((None if each is None else SavedTensor(each.data if id(each) in numbers else each), numbers.get(id(each), -1))
-                       for each in ctx._to_save)
-    ctx._to_save = ctx._dirty = ctx._non_differentiable = ()
+    ctx._st_saved = tuple((None if each is None else SavedTensor(each.data if id(each) in numbers else each), numbers.get(id(each), -1))
+                       for each in ctx._st_to_save)
+    ctx._st_to_save = ctx._st_dirty = ctx._st_non_differentiable = ()
     return tuple(outputs)
 
 
@@ -173,7 +173,7 @@ class Function(FunctionCtx):
                 cls.setup_context(ctx, args, found)
         results = found if isinstance(found, tuple) else (found,)
         if not (results and is_grad_enabled() and any(ctx.needs_input_grad)):
-            outputs = tuple(x.data if isinstance(x, Tensor) and x.requires_grad and not _is_among(x, ctx._dirty) else x for x in results)
+            outputs = tuple(x.data if isinstance(x, Tensor) and x.requires_grad and not _is_among(x, ctx._st_dirty) else x for x in results)
         else:
             outputs = _record(cls, ctx, args, results)
         return outputs if isinstance(found, tuple) else outputs[0]

@@ -56,17 +56,17 @@ class _Classes(Distribution):
     def _num_events(self) -> int:
         return self.probs.shape[-1]
 
-    def _draw_classes(self, sample_shape: Shape) -> Tensor:
+    def _st_draw_classes(self, sample_shape: Shape) -> Tensor:
         shape = self._extended_shape(sample_shape)[:len(sample_shape) + len(self.batch_shape)]
         drawn = multinomial(self.probs.detach().reshape(-1, self._num_events), math.prod(sample_shape), replacement=True)
         return drawn.t().reshape(shape)
 
-    def _log_prob_of_classes(self, classes: Tensor) -> Tensor:
+    def _st_log_prob_of_classes(self, classes: Tensor) -> Tensor:
         shape = tuple(broadcast_shapes(classes.shape, self.batch_shape))
         logits = self.logits if shape == self.batch_shape else self.logits.expand(*shape, self._num_events)
         return logits.gather(-1, classes.to(int64).expand(shape).unsqueeze(-1)).squeeze(-1)
 
-    def _entropy_of_classes(self) -> Tensor:
+    def _st_entropy_of_classes(self) -> Tensor:
         return -(self.logits.clamp(min=finfo(self.logits.dtype).min) * self.probs).sum(-1)
 
 
@@ -93,19 +93,19 @@ class Categorical(_Classes):
         return self.mean
 
     def sample(self, sample_shape: Shape = ()) -> Tensor:
-        return self._draw_classes(sample_shape)
+        return self._st_draw_classes(sample_shape)
 
     def log_prob(self, value: Tensor) -> Tensor:
         value = as_tensor(value)
         if self._validate_args and not self.support.check(value).all():
             raise ValueError(f"value: has an invalid class; expected integers from 0 to {self._num_events - 1}")
-        return self._log_prob_of_classes(value)
+        return self._st_log_prob_of_classes(value)
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
-        return self._enumerated(arange(self._num_events, device=self.probs.device), expand)
+        return self._st_enumerated(arange(self._num_events, device=self.probs.device), expand)
 
     def entropy(self) -> Tensor:
-        return self._entropy_of_classes()
+        return self._st_entropy_of_classes()
 
 
 class OneHotCategorical(_Classes):
@@ -129,16 +129,16 @@ class OneHotCategorical(_Classes):
         return self.probs * (1 - self.probs)
 
     def sample(self, sample_shape: Shape = ()) -> Tensor:
-        return self._one_hot(self._draw_classes(sample_shape))
+        return self._one_hot(self._st_draw_classes(sample_shape))
 
     def log_prob(self, value: Tensor) -> Tensor:
-        return self._log_prob_of_classes(self._checked(value).argmax(-1))
+        return self._st_log_prob_of_classes(self._st_checked(value).argmax(-1))
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
-        return self._enumerated(eye(self._num_events).to(self.probs), expand)
+        return self._st_enumerated(eye(self._num_events).to(self.probs), expand)
 
     def entropy(self) -> Tensor:
-        return self._entropy_of_classes()
+        return self._st_entropy_of_classes()
 
 
 class OneHotCategoricalStraightThrough(OneHotCategorical):
@@ -171,7 +171,7 @@ class Multinomial(_Classes):
         return draw("multinomial", self.probs, counts, probs / probs.sum(-1, keepdim=True))
 
     def log_prob(self, value: Tensor) -> Tensor:
-        value = self._checked(value).to(self.logits.dtype)
+        value = self._st_checked(value).to(self.logits.dtype)
         orders = (value.sum(-1) + 1).lgamma() - (value + 1).lgamma().sum(-1)
         return orders + (value * self.logits.where((value != 0) | self.logits.isfinite(), 0)).sum(-1)
 
@@ -190,6 +190,6 @@ class RelaxedOneHotCategorical(_Classes):
         return ((self.logits + noise) / self.temperature).softmax(-1).clamp(min=finfo(noise.dtype).tiny)
 
     def log_prob(self, value: Tensor) -> Tensor:
-        count, logarithm = self._num_events, self._checked(value).log()
+        count, logarithm = self._num_events, self._st_checked(value).log()
         scores = (self.logits - self.temperature * logarithm).log_softmax(-1)
         return (scores - logarithm).sum(-1) + (count - 1) * self.temperature.log() + math.lgamma(count)

@@ -29,7 +29,7 @@ class Independent(Distribution):
     def __repr__(self) -> str:
         return f"{type(self).__name__}({self.base_dist}, {self.reinterpreted_batch_ndims})"
 
-    def _expanded(self, batch_shape: typing.Tuple[int, ...]) -> typing.Dict[str, typing.Any]:
+    def _st_expanded(self, batch_shape: typing.Tuple[int, ...]) -> typing.Dict[str, typing.Any]:
         return {"base_dist": self.base_dist.expand(batch_shape + self.event_shape[:self.reinterpreted_batch_ndims])}
 
     @property
@@ -70,7 +70,7 @@ class MixtureSameFamily(Distribution):
         super().__init__(component_distribution.batch_shape[:-1], component_distribution.event_shape, validate_args)
         self._axis = -1 - len(self.event_shape)  # of the components
 
-    def _expanded(self, batch_shape: typing.Tuple[int, ...]) -> typing.Dict[str, typing.Any]:
+    def _st_expanded(self, batch_shape: typing.Tuple[int, ...]) -> typing.Dict[str, typing.Any]:
         components = self.component_distribution
         return {"mixture_distribution": self.mixture_distribution.expand(batch_shape),
                 "component_distribution": components.expand(batch_shape + components.batch_shape[-1:])}
@@ -94,7 +94,7 @@ class MixtureSameFamily(Distribution):
         return values.take_along_dim(chosen.reshape(*chosen.shape, *[1] * -self._axis), self._axis).squeeze(self._axis)
 
     def log_prob(self, value: Tensor) -> Tensor:
-        components, value = copy.copy(self.component_distribution), self._checked(value).unsqueeze(self._axis)
+        components, value = copy.copy(self.component_distribution), self._st_checked(value).unsqueeze(self._axis)
         if self._validate_args and components.support is not None and not components.support.check(value).any(-1).all():
             raise ValueError(f"value: is outside the support of all components, which is {components.support!r}")
         components._validate_args = False  # the value may be outside the support of some

@@ -38,10 +38,10 @@ class _LocationScale(Distribution):
     scale: Tensor
 
     def __init__(self, loc: Operand, scale: Operand, validate_args: Validate = None) -> None:
-        self._set_parameters(validate_args, loc=loc, scale=scale)
+        self._st_set_parameters(validate_args, loc=loc, scale=scale)
 
     def _standardized(self, value: Tensor) -> Tensor:
-        return (self._checked(value) - self.loc) / self.scale
+        return (self._st_checked(value) - self.loc) / self.scale
 
     @property
     def mean(self) -> Tensor:
@@ -159,7 +159,7 @@ class StudentT(_LocationScale):
     df: Tensor
 
     def __init__(self, df: Operand, loc: Operand = 0.0, scale: Operand = 1.0, validate_args: Validate = None) -> None:
-        self._set_parameters(validate_args, df=df, loc=loc, scale=scale)
+        self._st_set_parameters(validate_args, df=df, loc=loc, scale=scale)
 
     def _log_normalizer(self) -> Tensor:
         return self.scale.log() + self.df.log() / 2 + log_beta(self.df / 2, self.df.new_full((), 0.5))
@@ -194,7 +194,7 @@ class Uniform(Distribution):
     high: Tensor
 
     def __init__(self, low: Operand, high: Operand, validate_args: Validate = None) -> None:
-        self._set_parameters(validate_args, low=low, high=high)
+        self._st_set_parameters(validate_args, low=low, high=high)
         if self._validate_args and not (self.low < self.high).all():
             raise ValueError(f"low: must be less than high, but got {self.low} and {self.high}")
 
@@ -219,10 +219,10 @@ class Uniform(Distribution):
         return self.icdf(rand(self._extended_shape(sample_shape), dtype=self.low.dtype, device=self.low.device))
 
     def log_prob(self, value: Tensor) -> Tensor:
-        return ((self._checked(value) >= self.low) & (value < self.high)).to(self.low.dtype).log() - self.entropy()
+        return ((self._st_checked(value) >= self.low) & (value < self.high)).to(self.low.dtype).log() - self.entropy()
 
     def cdf(self, value: Tensor) -> Tensor:
-        return ((self._checked(value) - self.low) / (self.high - self.low)).clamp(0, 1)
+        return ((self._st_checked(value) - self.low) / (self.high - self.low)).clamp(0, 1)
 
     def icdf(self, value: Tensor) -> Tensor:
         return self.low + value * (self.high - self.low)
@@ -239,7 +239,7 @@ class Exponential(Distribution):
     rate: Tensor
 
     def __init__(self, rate: Operand, validate_args: Validate = None) -> None:
-        self._set_parameters(validate_args, rate=rate)
+        self._st_set_parameters(validate_args, rate=rate)
 
     @property
     def mean(self) -> Tensor:
@@ -257,10 +257,10 @@ class Exponential(Distribution):
         return self.icdf(open_uniform(self._extended_shape(sample_shape), self.rate))
 
     def log_prob(self, value: Tensor) -> Tensor:
-        return self.rate.log() - self.rate * self._checked(value)
+        return self.rate.log() - self.rate * self._st_checked(value)
 
     def cdf(self, value: Tensor) -> Tensor:
-        return -(-self.rate * self._checked(value)).expm1()
+        return -(-self.rate * self._st_checked(value)).expm1()
 
     def icdf(self, value: Tensor) -> Tensor:
         return -(-value).log1p() / self.rate
@@ -278,7 +278,7 @@ class Gamma(Distribution):
     rate: Tensor
 
     def __init__(self, concentration: Operand, rate: Operand, validate_args: Validate = None) -> None:
-        self._set_parameters(validate_args, concentration=concentration, rate=rate)
+        self._st_set_parameters(validate_args, concentration=concentration, rate=rate)
 
     @property
     def mean(self) -> Tensor:
@@ -297,11 +297,11 @@ class Gamma(Distribution):
         return (standard / self.rate).clamp(min=finfo(self.rate.dtype).tiny)
 
     def log_prob(self, value: Tensor) -> Tensor:
-        a, value = self.concentration, self._checked(value)
+        a, value = self.concentration, self._st_checked(value)
         return a.xlogy(self.rate) + (a - 1).xlogy(value) - self.rate * value - a.lgamma()
 
     def cdf(self, value: Tensor) -> Tensor:
-        a, x = self.concentration.cpu().double(), (self.rate * self._checked(value)).cpu().double()
+        a, x = self.concentration.cpu().double(), (self.rate * self._st_checked(value)).cpu().double()
         tail = gamma_tail(a, x.clamp(finfo(x.dtype).tiny, 1e300), x < a + 1)
         return tail.where(x < a + 1, 1 - tail).masked_fill(x <= 0, 0).to(self.rate)
 
@@ -331,7 +331,7 @@ class Beta(Distribution):
     concentration0: Tensor
 
     def __init__(self, concentration1: Operand, concentration0: Operand, validate_args: Validate = None) -> None:
-        self._set_parameters(validate_args, concentration1=concentration1, concentration0=concentration0)
+        self._st_set_parameters(validate_args, concentration1=concentration1, concentration0=concentration0)
 
     @property
     def mean(self) -> Tensor:
@@ -351,7 +351,7 @@ class Beta(Distribution):
         return sample_dirichlet(both.expand(*self._extended_shape(sample_shape), 2))[..., 0]
 
     def log_prob(self, value: Tensor) -> Tensor:
-        a, b, value = broadcast_all(self.concentration1, self.concentration0, self._checked(value))
+        a, b, value = broadcast_all(self.concentration1, self.concentration0, self._st_checked(value))
         return (a - 1).xlogy(value) + (b - 1).xlogy(1 - value) - log_beta(self.concentration1, self.concentration0)
 
     def entropy(self) -> Tensor:

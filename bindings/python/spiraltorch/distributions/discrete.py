@@ -34,7 +34,7 @@ class _Trials(Distribution):
     def _set_trials(self, probs: typing.Any, logits: typing.Any, validate_args: Validate, **others: Operand) -> None:
         if (probs is None) == (logits is None):
             raise ValueError(f"{type(self).__name__}: give either probs or logits")
-        self._set_parameters(validate_args, **{"logits": logits} if probs is None else {"probs": probs}, **others)
+        self._st_set_parameters(validate_args, **{"logits": logits} if probs is None else {"probs": probs}, **others)
 
     @lazy_property
     def probs(self) -> Tensor:
@@ -77,11 +77,11 @@ class Bernoulli(_Trials):
         return self.probs.data.expand(self._extended_shape(sample_shape)).bernoulli()
 
     def log_prob(self, value: Tensor) -> Tensor:
-        value = self._checked(value).to(self.logits.dtype)
+        value = self._st_checked(value).to(self.logits.dtype)
         return self._log_sequence(value, 1 - value)
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
-        return self._enumerated(self.probs.new_tensor([0, 1]), expand)
+        return self._st_enumerated(self.probs.new_tensor([0, 1]), expand)
 
     def entropy(self) -> Tensor:
         return -self._log_sequence(self.probs, 1 - self.probs)
@@ -120,13 +120,13 @@ class Binomial(_Trials):
         return draw("binomial", self.probs, self.total_count.long().expand(shape), self.probs.expand(shape))
 
     def log_prob(self, value: Tensor) -> Tensor:
-        failures = self.total_count - self._checked(value)
+        failures = self.total_count - self._st_checked(value)
         return (self.total_count + 1).lgamma() - (value + 1).lgamma() - (failures + 1).lgamma() + self._log_sequence(value, failures)
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
         if self.total_count.min() != self.total_count.max():
             raise NotImplementedError("total_count: must be the same throughout the batch to enumerate the support")
-        return self._enumerated(arange(int(self.total_count.max()) + 1).to(self.probs), expand)
+        return self._st_enumerated(arange(int(self.total_count.max()) + 1).to(self.probs), expand)
 
     def entropy(self) -> Tensor:
         log_probs = self.log_prob(self.enumerate_support(False))
@@ -157,7 +157,7 @@ class Geometric(_Trials):
         return (open_uniform(self._extended_shape(sample_shape), self.probs).log() / (-self.probs.data).log1p()).floor()
 
     def log_prob(self, value: Tensor) -> Tensor:
-        return self._log_sequence(self.probs.new_ones(()), self._checked(value))
+        return self._log_sequence(self.probs.new_ones(()), self._st_checked(value))
 
     def entropy(self) -> Tensor:
         return -self._log_sequence(self.probs, 1 - self.probs) / self.probs
@@ -192,7 +192,7 @@ class NegativeBinomial(_Trials):
         return draw("poisson", rate, rate)
 
     def log_prob(self, value: Tensor) -> Tensor:
-        count, value = self.total_count, self._checked(value)
+        count, value = self.total_count, self._st_checked(value)
         orders = (count + value).lgamma() - (value + 1).lgamma() - count.lgamma()
         return orders.masked_fill(count + value == 0, 0) + self._log_sequence(value, count)
 
@@ -205,7 +205,7 @@ class Poisson(Distribution):
     rate: Tensor
 
     def __init__(self, rate: Operand, validate_args: Validate = None) -> None:
-        self._set_parameters(validate_args, rate=rate)
+        self._st_set_parameters(validate_args, rate=rate)
 
     @property
     def mean(self) -> Tensor:
@@ -223,7 +223,7 @@ class Poisson(Distribution):
         return draw("poisson", self.rate, self.rate.expand(self._extended_shape(sample_shape)))
 
     def log_prob(self, value: Tensor) -> Tensor:
-        return self._checked(value).xlogy(self.rate) - self.rate - (value + 1).lgamma()
+        return self._st_checked(value).xlogy(self.rate) - self.rate - (value + 1).lgamma()
 
 
 class RelaxedBernoulli(_Trials):
@@ -240,6 +240,6 @@ class RelaxedBernoulli(_Trials):
         return clamp_probs(((self.logits + noise) / self.temperature).sigmoid())
 
     def log_prob(self, value: Tensor) -> Tensor:
-        value = clamp_probs(self._checked(value))
+        value = clamp_probs(self._st_checked(value))
         noise = self.temperature * value.logit() - self.logits
         return self.temperature.log() - softplus(noise) - softplus(-noise) - value.log() - (-value).log1p()

@@ -44,7 +44,7 @@ class Distribution:
             if not (is_lazy or constraints.is_dependent(constraint) or constraint.check(as_tensor(getattr(self, name))).all()):
                 raise ValueError(f"{name}: {type(self).__name__} requires {constraint!r}, but got {getattr(self, name)}")
 
-    def _set_parameters(self, validate_args: Validate, **parameters: Operand) -> None:
+    def _st_set_parameters(self, validate_args: Validate, **parameters: Operand) -> None:
         """Initialize a distribution over scalars, whose parameters broadcast to the batch shape."""
         values = [x.to(float_dtype(x)) for x in broadcast_all(*parameters.values())]
         vars(self).update(zip(parameters, values, strict=True))
@@ -59,7 +59,7 @@ class Distribution:
         given = {name: vars(self)[name] for name in self.arg_constraints if name in vars(self)}
         return f"{type(self).__name__}({', '.join(f'{name}: {x if x.numel() == 1 else x.shape}' for name, x in given.items())})"
 
-    def _undefined(self, name: str) -> NotImplementedError:
+    def _st_undefined(self, name: str) -> NotImplementedError:
         return NotImplementedError(f"{type(self).__name__} has no {name}")
 
     @property
@@ -75,17 +75,17 @@ class Distribution:
     @property
     def mean(self) -> Tensor:
         """The expected value."""
-        raise self._undefined("mean")
+        raise self._st_undefined("mean")
 
     @property
     def mode(self) -> Tensor:
         """The most probable value."""
-        raise self._undefined("mode")
+        raise self._st_undefined("mode")
 
     @property
     def variance(self) -> Tensor:
         """The variance of each element."""
-        raise self._undefined("variance")
+        raise self._st_undefined("variance")
 
     @property
     def stddev(self) -> Tensor:
@@ -95,10 +95,10 @@ class Distribution:
     def expand(self, batch_shape: Shape, _instance: typing.Any = None) -> typing.Any:
         """Return this distribution with its parameters broadcast to `batch_shape`."""
         result = copy.copy(self) if _instance is None else _instance
-        vars(result).update({**vars(self), **vars(result), **self._expanded(tuple(batch_shape)), "_batch_shape": Size(batch_shape)})
+        vars(result).update({**vars(self), **vars(result), **self._st_expanded(tuple(batch_shape)), "_batch_shape": Size(batch_shape)})
         return result
 
-    def _expanded(self, batch_shape: typing.Tuple[int, ...]) -> typing.Dict[str, typing.Any]:
+    def _st_expanded(self, batch_shape: typing.Tuple[int, ...]) -> typing.Dict[str, typing.Any]:
         """Return the attributes that ``expand`` changes."""
         return {name: x.expand(batch_shape + x.shape[x.ndim - constraint.event_dim:])
                 for name, constraint in self.arg_constraints.items() if (x := vars(self).get(name)) is not None}
@@ -121,7 +121,7 @@ class Distribution:
         if self.support is not None and not self.support.check(value).all():
             raise ValueError(f"value: {type(self).__name__} has the support {self.support!r}, but got {value}")
 
-    def _checked(self, value: Tensor) -> Tensor:
+    def _st_checked(self, value: Tensor) -> Tensor:
         if self._validate_args:
             self._validate_sample(value)
         return value
@@ -133,7 +133,7 @@ class Distribution:
 
     def rsample(self, sample_shape: Shape = ()) -> Tensor:
         """Return random values that are differentiable with respect to the parameters. ``has_rsample`` says whether this exists."""
-        raise self._undefined("rsample")
+        raise self._st_undefined("rsample")
 
     def sample_n(self, n: int) -> Tensor:
         """Return ``sample((n,))``."""
@@ -141,27 +141,27 @@ class Distribution:
 
     def log_prob(self, value: Tensor) -> Tensor:
         """Return the logarithm of the density or probability of `value`, which is broadcast against ``batch_shape``."""
-        raise self._undefined("log_prob")
+        raise self._st_undefined("log_prob")
 
     def cdf(self, value: Tensor) -> Tensor:
         """Return the probability of values up to `value`."""
-        raise self._undefined("cdf")
+        raise self._st_undefined("cdf")
 
     def icdf(self, value: Tensor) -> Tensor:
         """Return the quantile for the probability `value`."""
-        raise self._undefined("icdf")
+        raise self._st_undefined("icdf")
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
         """Return all possible values along a new first axis. Without `expand`, the batch axes have size 1."""
-        raise self._undefined("enumerate_support")
+        raise self._st_undefined("enumerate_support")
 
-    def _enumerated(self, values: Tensor, expand: bool) -> Tensor:
+    def _st_enumerated(self, values: Tensor, expand: bool) -> Tensor:
         values = values.reshape(-1, *[1] * len(self.batch_shape), *self.event_shape)
         return values.expand(self._extended_shape([len(values)])) if expand else values
 
     def entropy(self) -> Tensor:
         """Return the entropy in nats, with the shape ``batch_shape``."""
-        raise self._undefined("entropy")
+        raise self._st_undefined("entropy")
 
     def perplexity(self) -> Tensor:
         """Return the exponential of the entropy."""

@@ -59,7 +59,7 @@ class Dirichlet(Distribution):
         return sample_dirichlet(self.concentration.expand(self._extended_shape(sample_shape)))
 
     def log_prob(self, value: Tensor) -> Tensor:
-        return (self.concentration - 1).xlogy(self._checked(value)).sum(-1) - self._log_normalizer()
+        return (self.concentration - 1).xlogy(self._st_checked(value)).sum(-1) - self._log_normalizer()
 
     def entropy(self) -> Tensor:
         return self._log_normalizer() - ((self.concentration - 1) * self._mean_logarithm()).sum(-1)
@@ -119,7 +119,7 @@ class _Gaussian(Distribution):
         return self.loc
 
     def log_prob(self, value: Tensor) -> Tensor:
-        distance = self._squared_distance(self._checked(value) - self.loc)
+        distance = self._squared_distance(self._st_checked(value) - self.loc)
         return -(distance + int(self.event_shape[0]) * math.log(math.tau)) / 2 - self._log_volume()
 
     def entropy(self) -> Tensor:

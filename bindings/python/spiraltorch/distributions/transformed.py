@@ -50,7 +50,7 @@ class TransformedDistribution(Distribution):
             return self.base_dist.support
         return _widened(self.transforms[-1].codomain, len(self.event_shape) - self.transforms[-1].codomain.event_dim)
 
-    def _expanded(self, batch_shape: typing.Tuple[int, ...]) -> typing.Dict[str, typing.Any]:
+    def _st_expanded(self, batch_shape: typing.Tuple[int, ...]) -> typing.Dict[str, typing.Any]:
         return {"base_dist": self.base_dist.expand(batch_shape)}
 
     def sample(self, sample_shape: Shape = ()) -> Tensor:
@@ -61,7 +61,7 @@ class TransformedDistribution(Distribution):
         return ComposeTransform(self.transforms)(self.base_dist.rsample(sample_shape))
 
     def log_prob(self, value: Tensor) -> Tensor:
-        y, axes, terms = self._checked(value), len(self.event_shape), []
+        y, axes, terms = self._st_checked(value), len(self.event_shape), []
         for transform in reversed(self.transforms):
             x, axes = transform.inv(y), axes + transform.domain.event_dim - transform.codomain.event_dim
             terms.append(_sum_rightmost(transform.log_abs_det_jacobian(x, y), axes - transform.domain.event_dim))
@@ -72,7 +72,7 @@ class TransformedDistribution(Distribution):
         """Exchange the tails where the transforms decrease."""
         sign = ComposeTransform(self.transforms).sign
         if sign is None:
-            raise self._undefined("distribution function, because a transform has no sign")
+            raise self._st_undefined("distribution function, because a transform has no sign")
         return probability if isinstance(sign, (int, float)) and sign == 1 else 0.5 + (probability - 0.5) * sign
 
     def cdf(self, value: Tensor) -> Tensor:
@@ -134,10 +134,10 @@ class _Folded(TransformedDistribution):
         return self.scale.new_zeros(self.batch_shape)
 
     def log_prob(self, value: Tensor) -> Tensor:
-        return (self.base_dist.log_prob(self._checked(value)) + math.log(2)).masked_fill(value < 0, -math.inf)
+        return (self.base_dist.log_prob(self._st_checked(value)) + math.log(2)).masked_fill(value < 0, -math.inf)
 
     def cdf(self, value: Tensor) -> Tensor:
-        return 2 * self.base_dist.cdf(self._checked(value)) - 1
+        return 2 * self.base_dist.cdf(self._st_checked(value)) - 1
 
     def icdf(self, value: Tensor) -> Tensor:
         return self.base_dist.icdf((1 + value) / 2)

@@ -37,7 +37,7 @@ class VonMises(Distribution):
     concentration: Tensor
 
     def __init__(self, loc: Operand, concentration: Operand, validate_args: Validate = None) -> None:
-        self._set_parameters(validate_args, loc=loc, concentration=concentration)
+        self._st_set_parameters(validate_args, loc=loc, concentration=concentration)
 
     @property
     def mean(self) -> Tensor:
@@ -58,4 +58,4 @@ class VonMises(Distribution):
 
     def log_prob(self, value: Tensor) -> Tensor:
         normalizer = (math.tau * _scaled_bessel(0, self.concentration)).log().to(self.loc.dtype)
-        return -2 * self.concentration * ((self._checked(value) - self.loc) / 2).sin().square() - normalizer
+        return -2 * self.concentration * ((self._st_checked(value) - self.loc) / 2).sin().square() - normalizer

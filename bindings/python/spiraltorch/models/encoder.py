@@ -13,7 +13,7 @@ from .._core.grad_mode import no_grad
 from .._tensor.functions import cat
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
-from ..nn._state_dict import MissingAndUnexpected
+from ..nn._state_dict import MissingAndUnexpected, WithOptionalChildren
 from ..nn.activations import Dropout
 from ._sentence_settings import SentenceSettings
 from ._source import Source
@@ -75,7 +75,7 @@ def _listed(name: str, items: Any, allows_mapping: bool = False) -> list[Any]:
     return list(items)
 
 
-class Encoder(TextModel):
+class Encoder(WithOptionalChildren, TextModel):
     """A bidirectional transformer, which computes one vector per token. Threads may share one.
 
     These attributes control embed. spiraltorch.models.load sets them from the model's sentence-transformers files.

@@ -11,7 +11,7 @@ from .._core.grad_mode import is_grad_enabled
 from .._tensor.function import Function
 from .._tensor.hooks import RemovableHandle, add_hook
 from .._tensor.tensor import Tensor
-from ._registry import Registry
+from ._registry import Registry, create_containers
 
 Hook = typing.Callable[..., typing.Any]
 HookTable = typing.OrderedDict[int, Hook]
@@ -129,7 +129,7 @@ def _has_hooks(module: Callable) -> object:
         if own["_forward_hooks"] or own["_forward_pre_hooks"] or own["_backward_hooks"] or own["_backward_pre_hooks"]:
             return True
     except KeyError:
-        module._create_containers()
+        create_containers(module)
     return _global_forward_hooks or _global_forward_pre_hooks or _global_backward_hooks or _global_backward_pre_hooks
 
 
@@ -182,40 +182,41 @@ class Callable(Registry):
         if words and "input" in words and not arguments and getattr(self.forward, "__module__", "").startswith("spiraltorch.nn."):
             arguments = (words.pop("input"),)  # PyTorch's name for the first argument of its layers
         if _has_hooks(self):
-            return self._call_with_hooks(arguments, words)
+            return _call_with_hooks(self, arguments, words)
         return self.forward(*arguments, **words) if words else self.forward(*arguments)
 
     _call_impl = __call__
 
-    def _call_with_hooks(self, args: _Values, kwargs: typing.Dict[str, typing.Any]) -> typing.Any:
-        result, called = None, set()
 
-        def call_after(key: int, hook: Hook) -> typing.Any:
-            called.add(key)
-            has_kwargs = key in self._forward_hooks_with_kwargs or key in _global_forward_hooks_with_kwargs
-            replaced = hook(self, args, kwargs, result) if has_kwargs else hook(self, args, result)
-            return result if replaced is None else replaced
+def _call_with_hooks(module: Callable, args: _Values, kwargs: typing.Dict[str, typing.Any]) -> typing.Any:
+    result, called = None, set()
 
-        try:
-            for key, hook in (*_global_forward_pre_hooks.items(), *self._forward_pre_hooks.items()):
-                if key in self._forward_pre_hooks_with_kwargs:
-                    args, kwargs = hook(self, args, kwargs) or (args, kwargs)
-                elif (replaced := hook(self, args)) is not None:
-                    args = replaced if isinstance(replaced, tuple) else (replaced,)
-            backward_hooks = _BackwardHooks(self)
-            args = backward_hooks.inputs(args)
-            result = self.forward(*args, **kwargs)
-            for key, hook in (*_global_forward_hooks.items(), *self._forward_hooks.items()):
-                result = call_after(key, hook)
-        except Exception:
-            for key, hook in (*_global_forward_hooks.items(), *self._forward_hooks.items()):
-                if key not in called and (key in self._forward_hooks_always_called or key in _global_forward_hooks_always_called):
-                    try:
-                        result = call_after(key, hook)
-                    except Exception as error:
-                        warnings.warn(f"a forward hook raised {error!r} while another exception was being handled", stacklevel=3)
-            raise
-        return backward_hooks.outputs(result)
+    def call_after(key: int, hook: Hook) -> typing.Any:
+        called.add(key)
+        has_kwargs = key in module._forward_hooks_with_kwargs or key in _global_forward_hooks_with_kwargs
+        replaced = hook(module, args, kwargs, result) if has_kwargs else hook(module, args, result)
+        return result if replaced is None else replaced
+
+    try:
+        for key, hook in (*_global_forward_pre_hooks.items(), *module._forward_pre_hooks.items()):
+            if key in module._forward_pre_hooks_with_kwargs:
+                args, kwargs = hook(module, args, kwargs) or (args, kwargs)
+            elif (replaced := hook(module, args)) is not None:
+                args = replaced if isinstance(replaced, tuple) else (replaced,)
+        backward_hooks = _BackwardHooks(module)
+        args = backward_hooks.inputs(args)
+        result = module.forward(*args, **kwargs)
+        for key, hook in (*_global_forward_hooks.items(), *module._forward_hooks.items()):
+            result = call_after(key, hook)
+    except Exception:
+        for key, hook in (*_global_forward_hooks.items(), *module._forward_hooks.items()):
+            if key not in called and (key in module._forward_hooks_always_called or key in _global_forward_hooks_always_called):
+                try:
+                    result = call_after(key, hook)
+                except Exception as error:
+                    warnings.warn(f"a forward hook raised {error!r} while another exception was being handled", stacklevel=3)
+        raise
+    return backward_hooks.outputs(result)
 
 
 set_module("spiraltorch.nn.module", register_module_forward_hook, register_module_forward_pre_hook, register_module_full_backward_hook,

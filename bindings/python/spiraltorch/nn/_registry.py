@@ -32,6 +32,8 @@ _HOOK_TABLES = ("_forward_pre_hooks", "_forward_pre_hooks_with_kwargs", "_forwar
 _CONTAINERS: typing.Dict[str, type] = {**dict.fromkeys(_REGISTRIES, dict), "_non_persistent_buffers_set": set,
                                        **dict.fromkeys(_HOOK_TABLES, collections.OrderedDict)}
 _ABSENT: typing.Any = object()
+_Class = typing.TypeVar("_Class", bound=type)
+_former_names: typing.Dict[type, typing.Dict[str, str]] = {}
 
 
 class _Members(typing.Dict[str, typing.Any]):
@@ -42,7 +44,7 @@ class _Members(typing.Dict[str, typing.Any]):
     def __init__(self, module: Registry, members: typing.Mapping[str, typing.Any]) -> None:
         super().__init__(members)
         self.owner = weakref.ref(module)  # a reference cycle would delay freeing the weights
-        self.checked: typing.Tuple[object, ...] = ()  # the keys of __dict__ and the ids of its values, at the last _adopt_edits
+        self.checked: typing.Tuple[object, ...] = ()  # the keys of __dict__ and the ids of its values, at the last adopt_edits
         for name, value in members.items():
             vars(module).setdefault(name, value)
 
@@ -84,7 +86,7 @@ def _registry(holder: str) -> typing.Any:
     def read(module: Registry) -> _Members:
         own = module.__dict__
         if holder not in own:
-            module._create_containers()
+            create_containers(module)
         members = own[holder]
         # Unpickling, or copying __dict__, leaves a plain dict or that of another module.
         if type(members) is not _Members or (members.owner() is not module and members._attributes() is not own):
@@ -113,52 +115,31 @@ def _former_name(old: str, new: str) -> property:
     return _FormerName(read, write, doc=f"The former name of ``{new}``.")
 
 
+def former_names(**renamed: str) -> typing.Callable[[_Class], _Class]:
+    """Return a class decorator that keeps renamed attributes working in code and in pickles. Each keyword is ``old="new"``."""
+    def decorate(cls: _Class) -> _Class:
+        _former_names[cls] = renamed
+        for old, new in renamed.items():
+            setattr(cls, old, _former_name(old, new))
+        return cls
+
+    return decorate
+
+
 class Registry:
-    """The lowest base class of Module."""
+    """The lowest base class of Module.
+
+    Module may have only those private attributes that PyTorch's has, because subclasses use any other name. So its helpers are functions.
+    """
 
     _parameters: typing.Dict[str, typing.Optional[Tensor]] = _registry("_parameters")
     _buffers: typing.Dict[str, typing.Optional[Tensor]] = _registry("_buffers")
     _modules: typing.Dict[str, typing.Any] = _registry("_modules")
     _non_persistent_buffers_set: typing.Set[str]
-    _renamed: typing.Dict[str, str] = {}  # former names of attributes, which code and pickles may still use
-
-    def __init_subclass__(cls, **options: typing.Any) -> None:
-        super().__init_subclass__(**options)
-        for old, new in vars(cls).get("_renamed", {}).items():
-            setattr(cls, old, _former_name(old, new))
-
-    def _create_containers(self) -> None:
-        """Create the containers that are missing. The first time, register the members that are in ``__dict__``."""
-        own = vars(self)
-        is_new = "_parameters" not in own
-        is_saved = own.pop("_buffers", {}) if is_new else {}  # earlier releases mapped a buffer's name to this flag
-        attributes = list(own.items()) if is_new else []
-        own.update({name: _Members(self, {}) if name in _REGISTRIES else container()
-                    for name, container in _CONTAINERS.items() if name not in own})
-        for name, value in attributes:
-            if isinstance(value, (Parameter, Registry)):
-                self._store_member("_modules" if isinstance(value, Registry) else "_parameters", name, value)
-            elif name in is_saved:
-                Registry.register_buffer(self, name, value, is_saved[name] is not False)
-
-    def _adopt_edits(self) -> None:
-        """Update the three dicts after direct edits of ``__dict__``. Everything that enumerates members calls this first."""
-        if torch_mode.torch_meaning:
-            return
-        modules, own = typing.cast(_Members, self._modules), self.__dict__
-        if modules.checked == (*own, *map(id, own.values())):
-            return
-        members = {**self._parameters, **self._buffers, **modules}
-        for name in members.keys() - own.keys():
-            Registry.__delattr__(self, name)
-        for name in [name for name, value in own.items() if name not in _CONTAINERS and value is not members.get(name, _ABSENT)
-                     and (name in members or isinstance(value, Registry) or (isinstance(value, Tensor) and value._is_parameter))]:
-            self._store_attribute(name, own[name])
-        modules.checked = (*own, *map(id, own.values()))
 
     def __reduce_ex__(self, protocol: typing.SupportsIndex) -> typing.Any:
         """Apply what a subclass's ``__getstate__`` did to one copy of a member, in ``__dict__`` or in its dict, to the other copy too."""
-        self._adopt_edits()
+        adopt_edits(self)
         registries, reduced = {holder: getattr(self, holder) for holder in _REGISTRIES}, super().__reduce_ex__(protocol)
         if isinstance(reduced, str) or len(reduced) < 3 or not isinstance(reduced[2], dict):
             return reduced
@@ -174,7 +155,8 @@ class Registry:
         return (*reduced[:2], state, *reduced[3:])
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
-        own, renamed = vars(self), {old: new for old, new in self._renamed.items() if new not in state}
+        own = vars(self)
+        renamed = {old: new for cls in type(self).__mro__ for old, new in _former_names.get(cls, {}).items() if new not in state}
         if "_parameters" not in state:
             own.pop("_parameters", None)
         else:
@@ -182,11 +164,11 @@ class Registry:
                 own.update(state.get(holder, ()))
         # Without copies of the containers, assigning to the result of copy.copy would change the original.
         own.update({renamed.get(name, name): value.copy() if name in _CONTAINERS else value for name, value in state.items()})
-        self._create_containers()
+        create_containers(self)
 
     def __getattr__(self, name: str) -> typing.Any:
         if name in _CONTAINERS:
-            self._create_containers()
+            create_containers(self)
             return vars(self)[name]
         if name in (modules := self._modules):
             return modules[name]
@@ -198,34 +180,15 @@ class Registry:
     def __setattr__(self, name: str, value: typing.Any) -> None:
         declared = getattr(type(self), name, None)
         if name in _CONTAINERS:
-            self._create_containers()
+            create_containers(self)
             object.__setattr__(self, name, value)
         elif type(declared) is not _FormerName and hasattr(declared, "__set__") and getattr(declared, "fset", True):
             object.__setattr__(self, name, value)
         else:
-            self._store_attribute(name, value)
-
-    def _store_attribute(self, name: str, value: typing.Any) -> None:
-        """Store an attribute, and register it if it is a member."""
-        if isinstance(value, Parameter):
-            self.register_parameter(name, value)
-        elif isinstance(value, Registry):
-            self._store_member("_modules", name, value)
-        elif isinstance(value, Buffer):
-            self.register_buffer(name, typing.cast(Tensor, value), vars(value)["persistent"])
-        elif name in self._buffers and isinstance(value, SparseTensor):
-            self.register_buffer(name, typing.cast(Tensor, value))
-        elif name in self._buffers and isinstance(value, Tensor):
-            self._store_member("_buffers", name, value)
-        else:
-            holder = self._holder_of(name)
-            if holder is not None:
-                self._store_member(holder, name, None)
-            if holder is None or value is not None:
-                object.__setattr__(self, name, value)
+            _store_attribute(self, name, value)
 
     def __delattr__(self, name: str) -> None:
-        holder = self._holder_of(name)
+        holder = holder_of(self, name)
         if holder is None:
             object.__delattr__(self, name)
             return
@@ -237,31 +200,17 @@ class Registry:
         names = {*super().__dir__(), *self._parameters, *self._buffers, *self._modules}
         return sorted(name for name in names if not name[:1].isdigit())
 
-    def _holder_of(self, name: str) -> typing.Optional[str]:
-        """Return the name of the dict that has a member."""
-        if name in self._parameters:
-            return "_parameters"
-        return "_buffers" if name in self._buffers else "_modules" if name in self._modules else None
-
-    def _store_member(self, holder: str, name: str, value: typing.Any) -> None:
-        """Store a member in the dict called `holder`, in place of any other attribute of that name."""
-        if not isinstance(name, str):
-            raise TypeError(f"name: expected a string, but got {type(name).__name__}")
-        if self._holder_of(name) not in (None, holder):
-            Registry.__delattr__(self, name)
-        getattr(self, holder)[name] = value
-
     def register_parameter(self, name: str, param: typing.Optional[Tensor]) -> None:
         """Add a ``Parameter``, or None, as the attribute `name`."""
         if param is None or isinstance(param, Parameter):
-            self._store_member("_parameters", name, param)
+            store_member(self, "_parameters", name, param)
         else:
             setattr(self, name, param)
 
     def register_buffer(self, name: str, tensor: typing.Optional[Tensor], persistent: bool = True) -> None:
         """Add a tensor attribute that is not trained. It is part of ``state_dict`` unless it is sparse or `persistent` is False."""
         is_tensor, persistent = isinstance(tensor, (Tensor, SparseTensor)), persistent and not isinstance(tensor, SparseTensor)
-        self._store_member("_buffers", name, tensor if is_tensor else None)
+        store_member(self, "_buffers", name, tensor if is_tensor else None)
         (self._non_persistent_buffers_set.discard if persistent else self._non_persistent_buffers_set.add)(name)
         if not is_tensor:
             setattr(self, name, tensor)
@@ -269,7 +218,7 @@ class Registry:
     def add_module(self, name: str, module: typing.Optional[Module]) -> None:
         """Add a submodule, or None, as the attribute `name`."""
         if module is None or isinstance(module, Registry):
-            self._store_member("_modules", name, module)
+            store_member(self, "_modules", name, module)
         else:
             setattr(self, name, module)
 
@@ -277,7 +226,75 @@ class Registry:
         """An alias of ``add_module``."""
         self.add_module(name, module)
 
-    def _submodules(self) -> typing.List[typing.Tuple[str, Module]]:
-        """Return the direct submodules under all of their names."""
-        self._adopt_edits()
-        return [(name, module) for name, module in self._modules.items() if module is not None]
+
+def create_containers(module: Registry) -> None:
+    """Create the containers that are missing. The first time, register the members that are in ``__dict__``."""
+    own = vars(module)
+    is_new = "_parameters" not in own
+    is_saved = own.pop("_buffers", {}) if is_new else {}  # earlier releases mapped a buffer's name to this flag
+    attributes = list(own.items()) if is_new else []
+    own.update({name: _Members(module, {}) if name in _REGISTRIES else container()
+                for name, container in _CONTAINERS.items() if name not in own})
+    for name, value in attributes:
+        if isinstance(value, (Parameter, Registry)):
+            store_member(module, "_modules" if isinstance(value, Registry) else "_parameters", name, value)
+        elif name in is_saved:
+            Registry.register_buffer(module, name, value, is_saved[name] is not False)
+
+
+def adopt_edits(module: Registry) -> None:
+    """Update the three dicts after direct edits of ``__dict__``. Everything that enumerates members calls this first."""
+    if torch_mode.torch_meaning:
+        return
+    modules, own = typing.cast(_Members, module._modules), module.__dict__
+    if modules.checked == (*own, *map(id, own.values())):
+        return
+    members = {**module._parameters, **module._buffers, **modules}
+    for name in members.keys() - own.keys():
+        Registry.__delattr__(module, name)
+    for name in [name for name, value in own.items() if name not in _CONTAINERS and value is not members.get(name, _ABSENT)
+                 and (name in members or isinstance(value, Registry) or (isinstance(value, Tensor) and value._is_parameter))]:
+        _store_attribute(module, name, own[name])
+    modules.checked = (*own, *map(id, own.values()))
+
+
+def _store_attribute(module: Registry, name: str, value: typing.Any) -> None:
+    """Store an attribute, and register it if it is a member."""
+    if isinstance(value, Parameter):
+        module.register_parameter(name, value)
+    elif isinstance(value, Registry):
+        store_member(module, "_modules", name, value)
+    elif isinstance(value, Buffer):
+        module.register_buffer(name, typing.cast(Tensor, value), vars(value)["persistent"])
+    elif name in module._buffers and isinstance(value, SparseTensor):
+        module.register_buffer(name, typing.cast(Tensor, value))
+    elif name in module._buffers and isinstance(value, Tensor):
+        store_member(module, "_buffers", name, value)
+    else:
+        holder = holder_of(module, name)
+        if holder is not None:
+            store_member(module, holder, name, None)
+        if holder is None or value is not None:
+            object.__setattr__(module, name, value)
+
+
+def holder_of(module: Registry, name: str) -> typing.Optional[str]:
+    """Return the name of the dict that has a member."""
+    if name in module._parameters:
+        return "_parameters"
+    return "_buffers" if name in module._buffers else "_modules" if name in module._modules else None
+
+
+def store_member(module: Registry, holder: str, name: str, value: typing.Any) -> None:
+    """Store a member in the dict called `holder`, in place of any other attribute of that name."""
+    if not isinstance(name, str):
+        raise TypeError(f"name: expected a string, but got {type(name).__name__}")
+    if holder_of(module, name) not in (None, holder):
+        Registry.__delattr__(module, name)
+    getattr(module, holder)[name] = value
+
+
+def submodules(module: Registry) -> typing.List[typing.Tuple[str, Module]]:
+    """Return the direct submodules under all of their names."""
+    adopt_edits(module)
+    return [(name, child) for name, child in module._modules.items() if child is not None]

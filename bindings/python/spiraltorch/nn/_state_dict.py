@@ -17,6 +17,7 @@ from .._tensor.hooks import RemovableHandle, add_hook
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from ._hooks import Callable, Hook, HookTable
+from ._registry import adopt_edits, holder_of, store_member, submodules
 from .parameter import is_lazy
 
 _State = typing.Mapping[str, typing.Any]
@@ -51,11 +52,16 @@ class _WithModule:
         return _WithModule, (self.hook, self.module())
 
 
+class WithOptionalChildren:
+    """A mixin for a module with submodules that earlier releases did not have. A state may lack all of them together."""
+
+    _optional_children: typing.Sequence[str] = ()
+
+
 class Serializable(Callable):
     """The base class of Module with ``state_dict`` and ``load_state_dict``."""
 
     _version = 1  # a subclass that changes its entries counts this up, and finds the saved one in `local_metadata`
-    _optional_children: typing.Sequence[str] = ()  # a state may lack all of these together, because earlier releases did not have them
     _state_dict_pre_hooks: HookTable
     _state_dict_hooks: HookTable
     _load_state_dict_pre_hooks: HookTable
@@ -90,15 +96,9 @@ class Serializable(Callable):
         """Call ``hook(module, incompatible_keys)`` after the module and its descendants have loaded. It may edit the two lists of keys."""
         return add_hook(self._load_state_dict_post_hooks, hook)
 
-    def _saved_tensors(self) -> typing.Dict[str, Tensor]:
-        """Return this module's own parameters and persistent buffers."""
-        self._adopt_edits()
-        return {name: tensor for name, tensor in (*self._parameters.items(), *self._buffers.items())
-                if tensor is not None and name not in self._non_persistent_buffers_set}
-
     def _save_to_state_dict(self, destination: _Entries, prefix: str, keep_vars: bool) -> None:
         """Add this module's own entries to `destination`. A subclass can override this."""
-        for name, tensor in self._saved_tensors().items():
+        for name, tensor in saved_tensors(self).items():
             destination[prefix + name] = tensor.data if torch_mode.torch_meaning and not keep_vars and not is_lazy(tensor) else tensor
         if _overrides(self, "get_extra_state"):
             destination[prefix + _EXTRA_STATE_KEY_SUFFIX] = self.get_extra_state()
@@ -118,7 +118,7 @@ class Serializable(Callable):
         for hook in list(self._state_dict_pre_hooks.values()):
             hook(self, prefix, keep_vars)
         self._save_to_state_dict(state, prefix, keep_vars)
-        for name, child in self._submodules():
+        for name, child in submodules(self):
             _add_child_state(child, state, f"{prefix}{name}.", keep_vars)
         for hook in list(self._state_dict_hooks.values()):
             replaced = hook(self, state, prefix, metadata)
@@ -133,7 +133,7 @@ class Serializable(Callable):
         fitting = _check_entries(self, state_dict, prefix, missing_keys if strict else [], unexpected_keys if strict else [], error_msgs)
         for name, (tensor, source) in fitting.items():
             if local_metadata.get("assign_to_params_buffers"):
-                self._store_member(typing.cast(str, self._holder_of(name)), name, in_place_of(tensor, source))
+                store_member(self, typing.cast(str, holder_of(self, name)), name, in_place_of(tensor, source))
             else:
                 _copy(tensor, source)
         if _overrides(self, "set_extra_state") and prefix + _EXTRA_STATE_KEY_SUFFIX in state_dict:
@@ -211,8 +211,9 @@ class _Loader:
         by_child: typing.Dict[typing.Optional[str], _Entries] = collections.defaultdict(dict)
         for key, value in entries.items():
             by_child[_child_of(module, key[len(prefix):]) if key.startswith(prefix) else None][key] = value
-        skipped = () if any(name in by_child for name in module._optional_children) else module._optional_children
-        for name, child in module._submodules():
+        optional = module._optional_children if isinstance(module, WithOptionalChildren) else ()
+        skipped = () if any(name in by_child for name in optional) else optional
+        for name, child in submodules(module):
             if f"{prefix}{name}." not in self.delegated and name not in skipped:
                 self._visit(child, by_child[name], f"{prefix}{name}.", keys, errors, writes)
         for hook in list(module._load_state_dict_post_hooks.values()):
@@ -234,7 +235,14 @@ class _Loader:
         for prefix, module in self.modules.items():
             for name, tensor in (*module._parameters.items(), *module._buffers.items()):
                 if id(old := self.tensors.get(prefix + name, tensor)) in new:
-                    module._store_member(typing.cast(str, module._holder_of(name)), name, new[id(old)])
+                    store_member(module, typing.cast(str, holder_of(module, name)), name, new[id(old)])
+
+
+def saved_tensors(module: Serializable) -> typing.Dict[str, Tensor]:
+    """Return this module's own parameters and persistent buffers."""
+    adopt_edits(module)
+    return {name: tensor for name, tensor in (*module._parameters.items(), *module._buffers.items())
+            if tensor is not None and name not in module._non_persistent_buffers_set}
 
 
 def _overrides(module: Serializable, method: str) -> bool:
@@ -274,7 +282,7 @@ def _fits(key: str, tensor: Tensor, source: typing.Any, errors: typing.List[str]
 def _check_entries(module: Serializable, entries: _State, prefix: str, missing: typing.List[str], unexpected: typing.List[str],
                    errors: typing.List[str]) -> typing.Dict[str, typing.Tuple[Tensor, typing.Any]]:
     """Compare a module's own tensors with `entries`. Returns the tensor and the entry of each name that can be loaded."""
-    tensors, extra = module._saved_tensors(), prefix + _EXTRA_STATE_KEY_SUFFIX
+    tensors, extra = saved_tensors(module), prefix + _EXTRA_STATE_KEY_SUFFIX
     missing.extend(prefix + name for name in tensors if prefix + name not in entries and not _is_optional(name))
     if _overrides(module, "set_extra_state") and extra not in entries:
         missing.append(extra)
@@ -303,12 +311,12 @@ def in_place_of(old: Tensor, given: typing.Any) -> Tensor:
 def _prefixed_modules(module: Serializable, prefix: str) -> typing.Iterator[typing.Tuple[str, Serializable]]:
     """Yield a module and its descendants with every prefix that they have in a state_dict."""
     yield prefix, module
-    for name, child in module._submodules():
+    for name, child in submodules(module):
         yield from _prefixed_modules(child, f"{prefix}{name}.")
 
 
 def _tensors_of(modules: typing.Mapping[str, Serializable]) -> typing.Dict[str, Tensor]:
-    return {prefix + name: tensor for prefix, module in modules.items() for name, tensor in module._saved_tensors().items()}
+    return {prefix + name: tensor for prefix, module in modules.items() for name, tensor in saved_tensors(module).items()}
 
 
 def _accepted(method: typing.Callable[..., typing.Any], **keywords: typing.Any) -> _Entries:
@@ -333,7 +341,7 @@ def _add_child_state(child: Serializable, state: _Entries, prefix: str, keep_var
 def _self_loading_children(module: Serializable, state: _State,
                            prefix: str) -> typing.Iterator[typing.Tuple[str, typing.Tuple[Serializable, _State]]]:
     """Yield the prefix, the module and the entries of each outermost descendant that has a checkpoint format of its own."""
-    for name, child in module._submodules():
+    for name, child in submodules(module):
         path = f"{prefix}{name}."
         if not (_overrides(child, "state_dict") and _overrides(child, "load_state_dict")):
             yield from _self_loading_children(child, state, path)

@@ -11,7 +11,7 @@ from ._operators.arguments import check_axes
 from ._operators.dropout import dropout, dropout2d
 from ._options import WithOptions
 from .linear import Identity
-from .module import Module
+from .module import Module, initialize_as
 from .multihead import MultiheadAttention
 from .parameter import empty
 
@@ -254,7 +254,7 @@ class PReLU(Module):
         super().__init__()
         self.num_parameters, self.init = num_parameters, init
         self.weight = empty((num_parameters,), device, dtype)
-        self._initialize_as(PReLU)
+        initialize_as(self, PReLU)
 
     def reset_parameters(self) -> None:
         """Set the slopes to `init`."""

@@ -12,6 +12,7 @@ import warnings
 from .._core import torch_mode
 from .._tensor.tensor import Tensor
 from ._hooks import _has_hooks
+from ._registry import _Members, adopt_edits
 from .activations import ReLU
 from .module import Module
 from .parameter import Parameter
@@ -56,7 +57,7 @@ def _checked(module: typing.Any) -> typing.Any:
 
 def _entries(container: Module) -> typing.Dict[str, typing.Any]:
     """Return the entries of a container by name. None counts as an entry only after ``as_torch()``."""
-    container._adopt_edits()
+    adopt_edits(container)
     modules = container._modules
     return modules if torch_mode.torch_meaning else {name: module for name, module in modules.items() if module is not None}
 
@@ -132,7 +133,7 @@ class ModuleList(Module):
         del self[key]
         return found
 
-    def _like(self, modules: typing.Iterable[Module]) -> typing.Any:
+    def _st_like(self, modules: typing.Iterable[Module]) -> typing.Any:
         return type(self)(modules)
 
     def __len__(self) -> int:
@@ -144,7 +145,7 @@ class ModuleList(Module):
     def __getitem__(self, index: typing.Any) -> typing.Any:
         """Return one module, or a container of the same class for a slice."""
         modules = list(_entries(self).values())
-        return self._like(modules[index]) if isinstance(index, slice) else modules[_position(index, len(modules))]
+        return self._st_like(modules[index]) if isinstance(index, slice) else modules[_position(index, len(modules))]
 
     def __setitem__(self, index: int, module: Module) -> None:
         names, entry = list(_entries(self)), _checked(module)
@@ -183,7 +184,7 @@ class Sequential(ModuleList):
         else:
             self.extend(modules)
 
-    def _like(self, modules: typing.Iterable[Module]) -> typing.Any:
+    def _st_like(self, modules: typing.Iterable[Module]) -> typing.Any:
         return type(self)(*modules)
 
     def __getitem__(self, index: typing.Any) -> typing.Any:

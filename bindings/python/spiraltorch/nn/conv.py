@@ -55,9 +55,9 @@ class _ConvNd(Affine):
         self.in_channels, self.out_channels, self.kernel_size, self.transposed = in_channels, out_channels, kernel_size, transposed
         self.stride, self.padding, self.dilation, self.output_padding = stride, padding, dilation, output_padding
         self.groups, self.padding_mode = groups, padding_mode
-        self._create_weight_and_bias(self._weight_shape(), (out_channels,) if bias else None, device, dtype)
+        self._st_create_weight_and_bias(self._st_weight_shape(), (out_channels,) if bias else None, device, dtype)
 
-    def _weight_shape(self) -> typing.Tuple[int, ...]:
+    def _st_weight_shape(self) -> typing.Tuple[int, ...]:
         first, second = (self.in_channels, self.out_channels) if self.transposed else (self.out_channels, self.in_channels)
         return first, second // self.groups, *self.kernel_size
 
@@ -92,17 +92,17 @@ def _stored(dims: int, **sizes: typing.Any) -> typing.List[typing.Any]:
 
 
 class _Convolution(_ConvNd):
-    _dims: int
+    _st_dims: int
 
     def __init__(self, in_channels: int, out_channels: int, kernel_size: Sizes, stride: Sizes = 1, padding: typing.Any = 0,
                  dilation: Sizes = 1, groups: int = 1, bias: bool = True, padding_mode: str = "zeros", device: typing.Any = None,
                  dtype: typing.Any = None) -> None:
-        if self._dims == 2 and (isinstance(dilation, bool) or dilation == 0):
+        if self._st_dims == 2 and (isinstance(dilation, bool) or dilation == 0):
             dilation, bias = 1, bool(dilation)
         if isinstance(padding, str):
             one_of("padding", padding, "valid", "same")
-        stride, padding, dilation, extra = _stored(self._dims, stride=stride, padding=padding, dilation=dilation, output_padding=0)
-        super().__init__(in_channels, out_channels, per_axis("kernel_size", kernel_size, self._dims), stride, padding, dilation, False,
+        stride, padding, dilation, extra = _stored(self._st_dims, stride=stride, padding=padding, dilation=dilation, output_padding=0)
+        super().__init__(in_channels, out_channels, per_axis("kernel_size", kernel_size, self._st_dims), stride, padding, dilation, False,
                          extra, groups, bias, padding_mode, device, dtype)
 
     def _conv_forward(self, x: Tensor, weight: Tensor, bias: OptionalTensor) -> Tensor:
@@ -121,7 +121,7 @@ class _Convolution(_ConvNd):
 class Conv1d(_Convolution):
     """A 1-D convolution over inputs of shape (batch, in_channels, length). See ``Conv2d``."""
 
-    _dims = 1
+    _st_dims = 1
 
 
 class Conv2d(_Convolution):
@@ -131,25 +131,25 @@ class Conv2d(_Convolution):
     means `bias`.
     """
 
-    _dims = 2
+    _st_dims = 2
 
 
 class Conv3d(_Convolution):
     """A 3-D convolution over inputs of shape (batch, in_channels, depth, height, width). See ``Conv2d``."""
 
-    _dims = 3
+    _st_dims = 3
 
 
 class _ConvTransposeNd(_ConvNd):
-    _dims: int
+    _st_dims: int
     transposed = True
 
     def __init__(self, in_channels: int, out_channels: int, kernel_size: Sizes, stride: Sizes = 1, padding: Sizes = 0,
                  output_padding: Sizes = 0, groups: int = 1, bias: bool = True, dilation: Sizes = 1, padding_mode: str = "zeros",
                  device: typing.Any = None, dtype: typing.Any = None) -> None:
-        stride, padding, dilation, extra = _stored(self._dims, stride=stride, padding=padding, dilation=dilation,
+        stride, padding, dilation, extra = _stored(self._st_dims, stride=stride, padding=padding, dilation=dilation,
                                                    output_padding=output_padding)
-        super().__init__(in_channels, out_channels, per_axis("kernel_size", kernel_size, self._dims), stride, padding, dilation, True,
+        super().__init__(in_channels, out_channels, per_axis("kernel_size", kernel_size, self._st_dims), stride, padding, dilation, True,
                          extra, groups, bias, padding_mode, device, dtype)
 
     def _output_padding(self, x: Tensor, output_size: typing.Any, stride: Sizes, padding: Sizes, kernel_size: Sizes, num_spatial_dims: int,
@@ -170,25 +170,25 @@ class _ConvTransposeNd(_ConvNd):
     def forward(self, x: Tensor, output_size: typing.Optional[typing.Sequence[int]] = None) -> Tensor:
         """Apply the layer. With a stride above 1, several output sizes fit one input size, and `output_size` selects among them."""
         one_of("padding_mode", self.padding_mode, "zeros")
-        extra = self._output_padding(x, output_size, self.stride, self.padding, self.kernel_size, self._dims, self.dilation)
+        extra = self._output_padding(x, output_size, self.stride, self.padding, self.kernel_size, self._st_dims, self.dilation)
         stride, padding, extra, dilation = map(_collapsed, (self.stride, self.padding, extra, self.dilation))
-        return (conv_transpose1d, conv_transpose2d, conv_transpose3d)[self._dims - 1](x, self.weight, self.bias, stride, padding, extra,
-                                                                                      self.groups, dilation)
+        return (conv_transpose1d, conv_transpose2d, conv_transpose3d)[self._st_dims - 1](x, self.weight, self.bias, stride, padding, extra,
+                                                                                         self.groups, dilation)
 
 
 class ConvTranspose1d(_ConvTransposeNd):
     """A transposed 1-D convolution over inputs of shape (batch, in_channels, length). See ``functional.conv_transpose1d``."""
 
-    _dims = 1
+    _st_dims = 1
 
 
 class ConvTranspose2d(_ConvTransposeNd):
     """A transposed 2-D convolution over inputs of shape (batch, in_channels, height, width). See ``functional.conv_transpose2d``."""
 
-    _dims = 2
+    _st_dims = 2
 
 
 class ConvTranspose3d(_ConvTransposeNd):
     """A transposed 3-D convolution over inputs of shape (batch, in_channels, depth, height, width). See ``functional.conv_transpose3d``."""
 
-    _dims = 3
+    _st_dims = 3

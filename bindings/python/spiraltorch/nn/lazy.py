@@ -7,6 +7,7 @@ import typing
 from .._core.grad_mode import no_grad
 from .._tensor.tensor import Tensor
 from ._operators.arguments import Sizes, check_axes
+from ._state_dict import saved_tensors
 from .conv import Conv1d, Conv2d, Conv3d, ConvTranspose1d, ConvTranspose2d, ConvTranspose3d, _ConvNd
 from .linear import Linear
 from .module import Module
@@ -53,7 +54,7 @@ def _infer_parameters(module: LazyModuleMixin, args: typing.Any, kwargs: typing.
 
 
 def _take_shapes(module: Module, state_dict: typing.Mapping[str, typing.Any], prefix: str, *_: typing.Any) -> None:
-    for name, tensor in module._saved_tensors().items():
+    for name, tensor in saved_tensors(module).items():
         source = state_dict.get(prefix + name)
         if is_lazy(tensor) and source is not None and not is_lazy(source):
             typing.cast(UninitializedParameter, tensor).materialize(tuple(source.shape))
@@ -64,7 +65,7 @@ class _LazyLayer(LazyModuleMixin):
 
     def __init__(self, *args: typing.Any, **kwargs: typing.Any) -> None:
         super().__init__(*args, **kwargs)
-        for name, tensor in self._saved_tensors().items():
+        for name, tensor in saved_tensors(self).items():
             if tensor.ndim:
                 kind = UninitializedParameter if name in self._parameters else UninitializedBuffer
                 setattr(self, name, kind(device=tensor.device, dtype=tensor.dtype))
@@ -72,7 +73,7 @@ class _LazyLayer(LazyModuleMixin):
     def _materialize(self, weight_shape: typing.Tuple[int, ...], features: int) -> None:
         """Initialize the tensors, unless a state was loaded. All but the weight are vectors of `features` elements."""
         if self.has_uninitialized_params():
-            for name, tensor in self._saved_tensors().items():
+            for name, tensor in saved_tensors(self).items():
                 if is_lazy(tensor):
                     typing.cast(UninitializedParameter, tensor).materialize(weight_shape if name == "weight" else (features,))
             self.reset_parameters()
@@ -103,7 +104,7 @@ class _LazyConvNd(_LazyLayer, _ConvNd):
         if x.shape[-dims - 1] % self.groups:
             raise ValueError(f"x: has {x.shape[-dims - 1]} channels, which is not a multiple of groups={self.groups}")
         self.in_channels = x.shape[-dims - 1]
-        self._materialize(self._weight_shape(), self.out_channels)
+        self._materialize(self._st_weight_shape(), self.out_channels)
 
 
 class _LazyConvolution(_LazyConvNd):

@@ -9,7 +9,7 @@ from .._tensor.tensor import Tensor
 from . import init
 from ._operators.arguments import OptionalTensor
 from ._operators.linear import bilinear, embedding, embedding_bag, expert_linear, linear
-from .module import Module
+from .module import Module, initialize_as
 from .parameter import Parameter, empty
 
 __all__ = ["Bilinear", "Embedding", "EmbeddingBag", "Experts", "Identity", "Linear", "embedding", "embedding_bag", "expert_linear",
@@ -32,18 +32,18 @@ class Affine(Module):
     weight: Tensor
     bias: OptionalTensor
 
-    def _create_weight_and_bias(self, weight_shape: typing.Sequence[int], bias_shape: typing.Optional[typing.Sequence[int]],
-                                device: typing.Any, dtype: typing.Any) -> None:
+    def _st_create_weight_and_bias(self, weight_shape: typing.Sequence[int], bias_shape: typing.Optional[typing.Sequence[int]],
+                                   device: typing.Any, dtype: typing.Any) -> None:
         self.weight = empty(weight_shape, device, dtype)
         self.register_parameter("bias", None if bias_shape is None else empty(bias_shape, device, dtype))
-        self._initialize_as(Affine)
+        initialize_as(self, Affine)
 
-    def _fan_in(self) -> int:
+    def _st_fan_in(self) -> int:
         return math.prod(self.weight.shape[1:])
 
     def reset_parameters(self) -> None:
         """Draw new initial values of the parameters."""
-        bound = 1 / math.sqrt(max(self._fan_in(), 1))
+        bound = 1 / math.sqrt(max(self._st_fan_in(), 1))
         for parameter in self.weight, self.bias:
             if parameter is not None:
                 init.uniform_(parameter, -bound, bound)
@@ -55,7 +55,7 @@ class Linear(Affine):
     def __init__(self, in_features: int, out_features: int, bias: bool = True, device: typing.Any = None, dtype: typing.Any = None) -> None:
         super().__init__()
         self.in_features, self.out_features = in_features, out_features
-        self._create_weight_and_bias((out_features, in_features), (out_features,) if bias else None, device, dtype)
+        self._st_create_weight_and_bias((out_features, in_features), (out_features,) if bias else None, device, dtype)
 
     def forward(self, x: Tensor) -> Tensor:
         return linear(x, self.weight, self.bias)
@@ -75,9 +75,9 @@ class Bilinear(Affine):
                  dtype: typing.Any = None) -> None:
         super().__init__()
         self.in1_features, self.in2_features, self.out_features = in1_features, in2_features, out_features
-        self._create_weight_and_bias((out_features, in1_features, in2_features), (out_features,) if bias else None, device, dtype)
+        self._st_create_weight_and_bias((out_features, in1_features, in2_features), (out_features,) if bias else None, device, dtype)
 
-    def _fan_in(self) -> int:
+    def _st_fan_in(self) -> int:
         return self.weight.shape[1]
 
     def forward(self, input1: Tensor, input2: Tensor) -> Tensor:
@@ -96,8 +96,8 @@ class _Table(Module):
     max_norm: typing.Optional[float] = None
     norm_type, scale_grad_by_freq, sparse = 2.0, False, False
 
-    def _create_weight_and_bias(self, rows: int, columns: int, padding_idx: typing.Optional[int], weight: OptionalTensor,
-                                device: typing.Any, dtype: typing.Any) -> None:
+    def _st_create_weight_and_bias(self, rows: int, columns: int, padding_idx: typing.Optional[int], weight: OptionalTensor,
+                                   device: typing.Any, dtype: typing.Any) -> None:
         if padding_idx is not None and not -rows <= padding_idx < rows:
             raise ValueError(f"padding_idx: {padding_idx}; there are {rows} rows")
         if weight is not None and tuple(weight.shape) != (rows, columns):
@@ -105,7 +105,7 @@ class _Table(Module):
         self.num_embeddings, self.embedding_dim, self.padding_idx = rows, columns, None if padding_idx is None else padding_idx % rows
         self.weight = empty((rows, columns), device, dtype) if weight is None else Parameter(weight)
         if weight is None:
-            self._initialize_as(_Table)
+            initialize_as(self, _Table)
 
     def reset_parameters(self) -> None:
         """Draw the rows from the standard normal distribution. Row `padding_idx` becomes zeros."""
@@ -116,7 +116,7 @@ class _Table(Module):
         if self.padding_idx is not None and not self.weight.is_meta:
             self.weight._write(self.padding_idx, 0.0)
 
-    def _shown(self, *others: str) -> str:
+    def _st_shown(self, *others: str) -> str:
         changed = [f"{name}={getattr(self, name)}" for name in ("padding_idx", "max_norm", "norm_type", "scale_grad_by_freq", "sparse")
                    if getattr(self, name) != getattr(_Table, name)]
         return ", ".join([*map(str, self.weight.shape), *others, *changed])
@@ -144,7 +144,7 @@ class Embedding(_Table):
         if isinstance(device, Tensor):  # PyTorch has _weight and _freeze in these positions
             _weight, _freeze, device, dtype = device, bool(dtype or _freeze), None, None
         self.max_norm, self.norm_type, self.scale_grad_by_freq, self.sparse = max_norm, norm_type, scale_grad_by_freq, sparse
-        self._create_weight_and_bias(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
+        self._st_create_weight_and_bias(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
         self.weight.requires_grad_(not _freeze)
 
     @classmethod
@@ -159,7 +159,7 @@ class Embedding(_Table):
         return embedding(indices, self.weight, self.padding_idx, self.max_norm, self.norm_type, self.scale_grad_by_freq)
 
     def extra_repr(self) -> str:
-        return self._shown()
+        return self._st_shown()
 
 
 class EmbeddingBag(_Table):
@@ -172,7 +172,7 @@ class EmbeddingBag(_Table):
         super().__init__()
         self.max_norm, self.norm_type, self.scale_grad_by_freq, self.sparse = max_norm, norm_type, scale_grad_by_freq, sparse
         self.mode, self.include_last_offset = mode, include_last_offset
-        self._create_weight_and_bias(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
+        self._st_create_weight_and_bias(num_embeddings, embedding_dim, padding_idx, _weight, device, dtype)
 
     @classmethod
     def from_pretrained(cls, embeddings: Tensor, freeze: bool = True, max_norm: typing.Optional[float] = None, norm_type: float = 2.0,
@@ -187,7 +187,7 @@ class EmbeddingBag(_Table):
                              per_sample_weights, self.include_last_offset, self.padding_idx)
 
     def extra_repr(self) -> str:
-        return self._shown(f"mode={self.mode!r}")
+        return self._st_shown(f"mode={self.mode!r}")
 
 
 class Experts(Affine):
@@ -199,9 +199,10 @@ class Experts(Affine):
     def __init__(self, num_experts: int, in_features: int, out_features: int, bias: bool = True, device: typing.Any = None,
                  dtype: typing.Any = None) -> None:
         super().__init__()
-        self._create_weight_and_bias((num_experts, out_features, in_features), (num_experts, out_features) if bias else None, device, dtype)
+        bias_shape = (num_experts, out_features) if bias else None
+        self._st_create_weight_and_bias((num_experts, out_features, in_features), bias_shape, device, dtype)
 
-    def _fan_in(self) -> int:
+    def _st_fan_in(self) -> int:
         return self.weight.shape[2]
 
     def forward(self, x: Tensor, experts: Tensor) -> Tensor:

@@ -26,12 +26,12 @@ __all__ = [
 
 class _Loss(Module):
     reduction = "mean"
-    _other_reductions: typing.Tuple[str, ...] = ()
+    _st_other_reductions: typing.Tuple[str, ...] = ()
 
     def __init__(self, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean") -> None:
         super().__init__()
         is_custom = type(self).forward.__module__ != __name__  # its forward pass may know more reductions
-        self.reduction = reduction_of(reduction, size_average, reduce, *((reduction,) if is_custom else self._other_reductions))
+        self.reduction = reduction_of(reduction, size_average, reduce, *((reduction,) if is_custom else self._st_other_reductions))
 
 
 class _WeightedLoss(_Loss):
@@ -131,7 +131,7 @@ class HuberLoss(_Loss):
 class KLDivLoss(_Loss):
     """The Kullback-Leibler divergence, for log-probabilities. See ``functional.kl_div``."""
 
-    _other_reductions = ("batchmean",)
+    _st_other_reductions = ("batchmean",)
 
     def __init__(self, size_average: typing.Any = None, reduce: typing.Any = None, reduction: str = "mean",
                  log_target: bool = False) -> None:

@@ -13,6 +13,7 @@ from ._hooks import (
     register_module_forward_hook, register_module_forward_pre_hook, register_module_full_backward_hook,
     register_module_full_backward_pre_hook,
 )
+from ._registry import adopt_edits, create_containers, store_member, submodules
 from ._state_dict import _EXTRA_STATE_KEY_SUFFIX as _EXTRA_STATE_KEY_SUFFIX, MissingAndUnexpected, Serializable, in_place_of
 from .parameter import _Uninitialized, are_parameters_unset
 
@@ -52,15 +53,9 @@ class Module(Serializable):
     def __init__(self, *args: typing.Any, **kwargs: typing.Any) -> None:
         if (args or kwargs) and not self.call_super_init:
             raise TypeError(f"Module.__init__ takes no arguments, but {type(self).__name__} passed {[*args, *kwargs]}")
-        self._create_containers()
+        create_containers(self)
         if self.call_super_init:
             super().__init__(*args, **kwargs)
-
-    def _initialize_as(self, layer: typing.Any) -> None:
-        """End the constructor of the class `layer`. As in earlier releases, an override is called only after ``as_torch()``."""
-        initializing: typing.Any = type(self) if torch_mode.torch_meaning else layer
-        if not are_parameters_unset():
-            initializing.reset_parameters(self)
 
     def forward(self, *arguments: typing.Any, **words: typing.Any) -> typing.Any:
         """Run the forward pass. Each subclass defines this method, and calling the module calls it."""
@@ -101,25 +96,18 @@ class Module(Serializable):
             parent.get_submodule(name)
         setattr(parent, name, module)
 
-    def _get_member(self, target: str, holder: str) -> Tensor:
-        path, _, name = target.rpartition(".")
-        owner = self.get_submodule(path)
-        if getattr(owner, holder).get(name) is None and not (holder == "_buffers" and name in owner._buffers):
-            raise AttributeError(f"target: {target!r} is not a {holder[1:-1]} of {self._get_name()}")
-        return typing.cast(Tensor, getattr(owner, name))
-
     def get_parameter(self, target: str) -> Tensor:
         """Return the parameter with a dotted name. Raises AttributeError if there is none."""
-        return self._get_member(target, "_parameters")
+        return _get_member(self, target, "_parameters")
 
     def get_buffer(self, target: str) -> Tensor:
         """Return the buffer with a dotted name. Raises AttributeError if there is none."""
-        return self._get_member(target, "_buffers")
+        return _get_member(self, target, "_buffers")
 
     def named_children(self) -> typing.Iterator[typing.Tuple[str, Module]]:
         """Yield (name, module) for the direct submodules. A module with several names is yielded once."""
         seen = set()
-        for name, child in self._submodules():
+        for name, child in submodules(self):
             if id(child) not in seen:
                 seen.add(id(child))
                 yield name, child
@@ -139,7 +127,7 @@ class Module(Serializable):
             return
         if remove_duplicate:
             seen.add(self)
-        self._adopt_edits()
+        adopt_edits(self)
         yield prefix, self
         for name, child in list(self._modules.items()):
             if child is not None:
@@ -154,7 +142,7 @@ class Module(Serializable):
         seen = set()
         for path, module in Module.named_modules(self, None, prefix, remove_duplicate) if recurse else [(prefix, self)]:
             if not recurse:  # otherwise named_modules has done it
-                module._adopt_edits()
+                adopt_edits(module)
             for name, tensor in list(get_members_fn(module)):
                 if tensor is not None and not (remove_duplicate and id(tensor) in seen):
                     seen.add(id(tensor))
@@ -220,7 +208,7 @@ class Module(Serializable):
                     if old is not None:
                         if id(old) not in converted:
                             converted[id(old)] = old, _convert(old, fn)
-                        self._store_member(holder, name, converted[id(old)][1])
+                        store_member(self, holder, name, converted[id(old)][1])
         finally:
             _converted.reset(outer)
         return self
@@ -290,6 +278,21 @@ class Module(Serializable):
 
     def compile(self, *args: typing.Any, **kwargs: typing.Any) -> None:
         """Do nothing, like ``spiraltorch.compile``: modules always run eagerly."""
+
+
+def initialize_as(module: Module, layer: typing.Any) -> None:
+    """End the constructor of the class `layer`. As in earlier releases, an override is called only after ``as_torch()``."""
+    initializing: typing.Any = type(module) if torch_mode.torch_meaning else layer
+    if not are_parameters_unset():
+        initializing.reset_parameters(module)
+
+
+def _get_member(module: Module, target: str, holder: str) -> Tensor:
+    path, _, name = target.rpartition(".")
+    owner = module.get_submodule(path)
+    if getattr(owner, holder).get(name) is None and not (holder == "_buffers" and name in owner._buffers):
+        raise AttributeError(f"target: {target!r} is not a {holder[1:-1]} of {module._get_name()}")
+    return typing.cast(Tensor, getattr(owner, name))
 
 
 def _convert(tensor: Tensor, fn: _Conversion) -> Tensor:

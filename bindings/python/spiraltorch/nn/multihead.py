@@ -13,6 +13,7 @@ from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
 from . import init
 from ._operators.attention import attend, causal_mask, multi_head_attention_forward, scaled_dot_product_attention, score_mask, split_heads
+from ._registry import former_names
 from .linear import Linear, linear
 from .module import Module
 from .parameter import are_parameters_unset, empty
@@ -20,6 +21,7 @@ from .parameter import are_parameters_unset, empty
 __all__ = ["MultiheadAttention"]
 
 
+@former_names(heads="num_heads", width="embed_dim")
 class MultiheadAttention(Module):
     """Multi-head attention with input and output projections. `embed_dim` must be divisible by `num_heads`.
 
@@ -27,7 +29,6 @@ class MultiheadAttention(Module):
     `add_zero_attn` appends zeros. Without ``as_torch()``, a call with exactly four positional arguments takes the last as `batch_first`.
     """
 
-    _renamed = {"heads": "num_heads", "width": "embed_dim"}
     heads: int
     width: int
     dropout, batch_first, add_zero_attn, _qkv_same_embed_dim = 0.0, True, False, True  # defaults for pickles of earlier releases
@@ -55,12 +56,12 @@ class MultiheadAttention(Module):
             self.register_parameter(name, None if is_packed else empty((embed_dim, features), device, dtype))
         self.register_parameter("in_proj_bias", empty((3 * embed_dim,), device, dtype) if bias else None)
         self.bias_k, self.bias_v = (empty((1, 1, embed_dim), device, dtype) if add_bias_kv else None for _ in range(2))
-        self._reset_inputs()
+        self._st_reset_inputs()
         self.out_proj = Linear(embed_dim, embed_dim, bias, device, dtype)
         if self.out_proj.bias is not None:
             init.zeros_(self.out_proj.bias)
 
-    def _reset_inputs(self) -> None:
+    def _st_reset_inputs(self) -> None:
         for fill, parameters in ((init.xavier_uniform_, (self.in_proj_weight, self.q_proj_weight, self.k_proj_weight, self.v_proj_weight)),
                                  (init.xavier_normal_, (self.bias_k, self.bias_v)), (init.zeros_, (self.in_proj_bias,))):
             for parameter in () if are_parameters_unset() else parameters:
@@ -69,7 +70,7 @@ class MultiheadAttention(Module):
 
     def _reset_parameters(self) -> None:
         """Initialize all parameters again but the output projection's weight, as PyTorch does under this name."""
-        self._reset_inputs()
+        self._st_reset_inputs()
         if self.out_proj.bias is not None:
             init.zeros_(self.out_proj.bias)
 

@@ -16,7 +16,8 @@ from ._operators.arguments import OptionalTensor, Sizes, check_axes
 from ._operators.normalization import (
     OWN_EPSILON, batch_norm, group_norm, instance_norm, layer_norm, local_response_norm, rms_norm, shape_of,
 )
-from .module import Module
+from ._registry import former_names, submodules
+from .module import Module, initialize_as
 from .parameter import empty
 
 __all__ = ["BatchNorm1d", "BatchNorm2d", "BatchNorm3d", "GroupNorm", "InstanceNorm1d", "InstanceNorm2d", "InstanceNorm3d", "LayerNorm",
@@ -28,7 +29,7 @@ class _Scaled(Module):
 
     weight: OptionalTensor
 
-    def _create_weight_and_bias(self, shape: typing.Sequence[int], device: typing.Any, dtype: typing.Any, **wanted: bool) -> None:
+    def _st_create_weight_and_bias(self, shape: typing.Sequence[int], device: typing.Any, dtype: typing.Any, **wanted: bool) -> None:
         for name, is_wanted in wanted.items():
             self.register_parameter(name, empty(shape, device, dtype) if is_wanted else None)
         _Scaled.reset_parameters(self)
@@ -41,10 +42,10 @@ class _Scaled(Module):
             init.zeros_(bias)
 
 
+@former_names(shape="normalized_shape")
 class LayerNorm(_Scaled):
     """Layer normalization over the last axes, with a learned scale and bias by default. See ``functional.layer_norm``."""
 
-    _renamed = {"shape": "normalized_shape"}
     shape: typing.Tuple[int, ...]
     bias: OptionalTensor
 
@@ -52,8 +53,8 @@ class LayerNorm(_Scaled):
                  device: typing.Any = None, dtype: typing.Any = None) -> None:
         super().__init__()
         self.normalized_shape, self.eps, self.elementwise_affine = shape_of(normalized_shape), eps, elementwise_affine
-        self._create_weight_and_bias(self.normalized_shape, device, dtype, weight=elementwise_affine, bias=elementwise_affine and bias)
-        self._initialize_as(LayerNorm)
+        self._st_create_weight_and_bias(self.normalized_shape, device, dtype, weight=elementwise_affine, bias=elementwise_affine and bias)
+        initialize_as(self, LayerNorm)
 
     def forward(self, x: Tensor) -> Tensor:
         return layer_norm(x, self.normalized_shape, self.weight, self.bias, self.eps)
@@ -73,8 +74,8 @@ class RMSNorm(_Scaled):
         super().__init__()
         self.normalized_shape, self.elementwise_affine = shape_of(normalized_shape), elementwise_affine
         self.eps = None if eps is OWN_EPSILON and torch_mode.torch_meaning else eps
-        self._create_weight_and_bias(self.normalized_shape, device, dtype, weight=elementwise_affine)
-        self._initialize_as(RMSNorm)
+        self._st_create_weight_and_bias(self.normalized_shape, device, dtype, weight=elementwise_affine)
+        initialize_as(self, RMSNorm)
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         super().__setstate__(state)
@@ -102,8 +103,8 @@ class GroupNorm(_Scaled):
         if num_groups < 1 or num_channels % num_groups:
             raise ValueError(f"num_groups: {num_groups}; it must divide num_channels, which is {num_channels}")
         self.num_groups, self.num_channels, self.eps, self.affine = num_groups, num_channels, eps, affine
-        self._create_weight_and_bias((num_channels,), device, dtype, weight=affine, bias=affine and bias)
-        self._initialize_as(GroupNorm)
+        self._st_create_weight_and_bias((num_channels,), device, dtype, weight=affine, bias=affine and bias)
+        initialize_as(self, GroupNorm)
 
     def forward(self, x: Tensor) -> Tensor:
         return group_norm(x, self.num_groups, self.weight, self.bias, self.eps)
@@ -142,11 +143,11 @@ class _NormBase(_Scaled):
         self.num_features, self.eps, self.momentum = num_features, eps, momentum
         self.affine, self.track_running_stats, device = affine, track_running_stats, or_default(device)
         sizes = tuple(num_features) if isinstance(num_features, (tuple, list)) else (num_features,)
-        self._create_weight_and_bias(sizes, device, dtype, weight=affine, bias=affine and bias)
+        self._st_create_weight_and_bias(sizes, device, dtype, weight=affine, bias=affine and bias)
         self.register_buffer("running_mean", zeros(num_features, dtype=dtype, device=device) if track_running_stats else None)
         self.register_buffer("running_var", ones(num_features, dtype=dtype, device=device) if track_running_stats else None)
         self.register_buffer("num_batches_tracked", zeros((), dtype=int64, device=device) if track_running_stats else None)
-        self._initialize_as(_NormBase)
+        initialize_as(self, _NormBase)
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         super().__setstate__(state)
@@ -227,7 +228,7 @@ class SyncBatchNorm(_BatchNorm):
             converted = cls.__new__(cls)
             converted.__setstate__({**vars(module), "process_group": process_group})
             return converted
-        for name, child in module._submodules():
+        for name, child in submodules(module):
             module.add_module(name, cls.convert_sync_batchnorm(child, process_group))
         return module
 

@@ -10,6 +10,7 @@ from . import functional as F
 from ._operators.arguments import OptionalTensor, Sizes
 from ._options import WithOptions
 from ._sizes import _single
+from ._registry import former_names
 from .module import Module
 
 __all__ = [
@@ -23,21 +24,26 @@ class _MaxPoolNd(Module):
     padding: Sizes = 0
     dilation: Sizes = 1
     ceil_mode = return_indices = False
-    _is_stride_assigned = False
+    _st_is_stride_assigned = False
 
     def __init__(self, kernel_size: Sizes, stride: typing.Optional[Sizes] = None, padding: Sizes = 0, dilation: Sizes = 1,
                  return_indices: bool = False, ceil_mode: bool = False) -> None:
         super().__init__()
         stride = kernel_size if stride is None and torch_mode.torch_meaning else stride
         self.kernel_size, self.stride, self.padding, self.dilation, self.ceil_mode = kernel_size, stride, padding, dilation, ceil_mode
-        self.return_indices, self._is_stride_assigned = return_indices, False
+        self.return_indices, self._st_is_stride_assigned = return_indices, False
+
+    def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
+        super().__setstate__(state)
+        if "_is_stride_assigned" in state and "_st_is_stride_assigned" not in state:  # 0.3.0 used this name without the prefix
+            self._st_is_stride_assigned = vars(self).pop("_is_stride_assigned")
 
     def __setattr__(self, name: str, value: typing.Any) -> None:
         """As in PyTorch, the default stride stays when ``kernel_size`` is assigned. It still follows the former name, ``size``."""
-        if name == "kernel_size" and getattr(self, "stride", 0) is None and not self._is_stride_assigned:
+        if name == "kernel_size" and getattr(self, "stride", 0) is None and not self._st_is_stride_assigned:
             self.stride = self.kernel_size
         elif name == "stride":
-            self._is_stride_assigned = True
+            self._st_is_stride_assigned = True
         super().__setattr__(name, value)
 
     def extra_repr(self) -> str:
@@ -52,10 +58,10 @@ class MaxPool1d(_MaxPoolNd):
         return F.max_pool1d(x, self.kernel_size, self.stride, self.padding, self.dilation, self.ceil_mode, self.return_indices)
 
 
+@former_names(size="kernel_size")
 class MaxPool2d(_MaxPoolNd):
     """Max-pool the last two axes. See ``functional.max_pool2d``."""
 
-    _renamed = {"size": "kernel_size"}
     size: typing.Any
 
     def forward(self, x: Tensor) -> typing.Any:

@@ -13,7 +13,7 @@ from . import init
 from ._operators.arguments import OptionalTensor, check_axes, one_of
 from ._operators.dropout import dropout as drop
 from ._operators.linear import linear
-from .module import Module
+from .module import Module, initialize_as
 from .parameter import empty
 from .utils.rnn import PackedSequence, _Layout
 
@@ -63,7 +63,7 @@ class RNNBase(_Recurrent):
             shapes = {"weight_ih": (gates, inputs), "weight_hh": (gates, outputs), "weight_hr": (proj_size, hidden_size)}
             for name in names:
                 setattr(self, name, empty(shapes.get(name.partition("_l")[0], (gates,)), device, dtype))
-        self._initialize_as(RNNBase)
+        initialize_as(self, RNNBase)
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         super().__setstate__({"kind": _MODES.index(state["mode"]), **state} if "mode" in state else state)  # PyTorch stores the mode
@@ -110,20 +110,20 @@ class RNNBase(_Recurrent):
         if isinstance(x, PackedSequence):
             layout = _Layout(x.batch_sizes, x.data.device)
             given = [part if x.sorted_indices is None else part.index_select(1, x.sorted_indices) for part in given]
-            steps, last = self._layers(layout.padded(x.data), given, layout)
+            steps, last = self._st_layers(layout.padded(x.data), given, layout)
             output = x._replace(data=layout.packed(steps))
             last = [part if x.unsorted_indices is None else part.index_select(1, x.unsorted_indices) for part in last]
         elif x.ndim == 3:
-            steps, last = self._layers(x.transpose(0, 1) if self.batch_first else x, given, None)
+            steps, last = self._st_layers(x.transpose(0, 1) if self.batch_first else x, given, None)
             output = steps.transpose(0, 1) if self.batch_first else steps
         else:
             check_axes("x", x, 2, 3)
-            steps, last = self._layers(x.unsqueeze(1), [part.unsqueeze(1) for part in given], None)
+            steps, last = self._st_layers(x.unsqueeze(1), [part.unsqueeze(1) for part in given], None)
             output, last = steps.squeeze(1), [part.squeeze(1) for part in last]
         return output, tuple(last) if self.kind == _LSTM else last[0]
 
-    def _layers(self, steps: Tensor, given: typing.Sequence[Tensor],
-                layout: typing.Optional[_Layout]) -> typing.Tuple[Tensor, typing.List[Tensor]]:
+    def _st_layers(self, steps: Tensor, given: typing.Sequence[Tensor],
+                   layout: typing.Optional[_Layout]) -> typing.Tuple[Tensor, typing.List[Tensor]]:
         """Run all layers over (sequence, batch, features). With a `layout`, each sequence is followed by padding."""
         size, runs = self.proj_size or self.hidden_size, self._runs()
         if given and len(given) != 1 + (self.kind == _LSTM):
@@ -226,12 +226,12 @@ class RNNCellBase(_Recurrent):
         self.weight_ih, self.weight_hh = (empty((num_chunks * hidden_size, size), device, dtype) for size in (input_size, hidden_size))
         for name in "bias_ih", "bias_hh":
             self.register_parameter(name, empty((num_chunks * hidden_size,), device, dtype) if bias else None)
-        self._initialize_as(RNNCellBase)
+        initialize_as(self, RNNCellBase)
 
-    def _step(self, kind: int, x: Tensor, state: OptionalTensor) -> Tensor:
+    def _st_step(self, kind: int, x: Tensor, state: OptionalTensor) -> Tensor:
         check_axes("x", x, 1, 2)
         if x.ndim == 1:
-            return self._step(kind, x.unsqueeze(0), None if state is None else state.unsqueeze(0)).squeeze(0)
+            return self._st_step(kind, x.unsqueeze(0), None if state is None else state.unsqueeze(0)).squeeze(0)
         return run(self, kind, x.unsqueeze(0), state, "", False).squeeze(0)
 
     def extra_repr(self) -> str:
@@ -246,7 +246,7 @@ class LSTMCell(RNNCellBase):
 
     def forward(self, x: Tensor, hx: typing.Optional[typing.Tuple[Tensor, Tensor]] = None) -> typing.Tuple[Tensor, Tensor]:
         """Return the next (hidden, cell) state. `x` is (batch, input_size) or (input_size,), and `hx` defaults to zeros."""
-        after = self._step(_LSTM, x, None if hx is None else cat(list(hx), -1))
+        after = self._st_step(_LSTM, x, None if hx is None else cat(list(hx), -1))
         return after[..., :self.hidden_size].contiguous(), after[..., self.hidden_size:].contiguous()
 
 
@@ -258,7 +258,7 @@ class GRUCell(RNNCellBase):
 
     def forward(self, x: Tensor, hx: OptionalTensor = None) -> Tensor:
         """Return the next state. `x` is (batch, input_size) or (input_size,), and `hx` defaults to zeros."""
-        return self._step(_GRU, x, hx)
+        return self._st_step(_GRU, x, hx)
 
 
 class RNNCell(RNNCellBase):
@@ -272,4 +272,4 @@ class RNNCell(RNNCellBase):
 
     def forward(self, x: Tensor, hx: OptionalTensor = None) -> Tensor:
         """Return the next state. `x` is (batch, input_size) or (input_size,), and `hx` defaults to zeros."""
-        return self._step(_TANH if self.nonlinearity == "tanh" else _RELU, x, hx)
+        return self._st_step(_TANH if self.nonlinearity == "tanh" else _RELU, x, hx)

@@ -8,6 +8,7 @@ from .._tensor.tensor import Tensor
 from . import functional as F
 from ._operators.arguments import Sizes
 from ._options import WithOptions
+from ._registry import former_names
 from .module import Module
 
 __all__ = [
@@ -16,10 +17,10 @@ __all__ = [
 ]
 
 
+@former_names(first="start_dim", last="end_dim")
 class Flatten(Module):
     """Merge the axes from `start_dim` through `end_dim` into one. By default, only the batch axis is kept separate."""
 
-    _renamed = {"first": "start_dim", "last": "end_dim"}
     first: int
     last: int
 

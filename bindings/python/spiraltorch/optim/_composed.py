@@ -49,7 +49,7 @@ def with_decay(grad: Tensor, x: Tensor, group: Group) -> Tensor:
 class BuiltinOptimizer(Optimizer):
     """The base class of this package's optimizers, which validate their options and the states that they load."""
 
-    _ranges: typing.ClassVar[typing.Dict[str, Range]] = {}  # in addition to, or in place of, _RANGES
+    _st_ranges: typing.ClassVar[typing.Dict[str, Range]] = {}  # in addition to, or in place of, _RANGES
 
     def __init__(self, params: Params, *, differentiable: bool = False, **defaults: typing.Any) -> None:
         if differentiable:
@@ -57,54 +57,54 @@ class BuiltinOptimizer(Optimizer):
                           stacklevel=3)
         super().__init__(params, defaults)
 
-    def _check_group(self, group: Group) -> None:
-        super()._check_group(group)
+    def _st_check_group(self, group: Group) -> None:
+        super()._st_check_group(group)
         for name in self.defaults:
             value = group[name]
             if isinstance(value, Tensor) and value.numel() != 1:
                 raise ValueError(f"{name}: has shape {value.shape}; a tensor must have one element")
-            is_valid, requirement = self._ranges.get(name) or _RANGES.get(name) or (None, "")
+            is_valid, requirement = self._st_ranges.get(name) or _RANGES.get(name) or (None, "")
             try:
                 if is_valid is not None and not is_valid(value):
                     raise ValueError(f"{name}: {value!r}; it must be {requirement}")
             except TypeError:
                 raise TypeError(f"{name}: {value!r}; it must be {requirement}") from None
 
-    def _loaded_group(self, group: Group, loaded: Group) -> Group:
+    def _st_loaded_group(self, group: Group, loaded: Group) -> Group:
         """Raise ValueError if a loaded group belongs to another algorithm, whose options would be ignored."""
         foreign = sorted(_RULE_OPTIONS.intersection(loaded).difference(group))
         if foreign and not set(self.defaults) <= {*loaded, "decoupled_weight_decay", "maximize"}:
             raise ValueError(f"state_dict: has the option {foreign[0]!r}, which {type(self).__name__} lacks; load it into the optimizer "
                              "that saved it")
-        merged = super()._loaded_group(group, loaded)
+        merged = super()._st_loaded_group(group, loaded)
         if "maximize" in merged and "maximize" not in loaded:  # the state is older than that option
             merged["maximize"] = False
-        self._check_group(merged)
+        self._st_check_group(merged)
         return merged
 
 
 class ComposedOptimizer(BuiltinOptimizer):
-    """An optimizer that updates each parameter on its own. A subclass defines ``_buffer_names`` and ``_apply_rule``.
+    """An optimizer that updates each parameter on its own. A subclass defines ``_st_buffer_names`` and ``_st_apply_rule``.
 
     This class does the rest: `maximize`, counting steps, and creating the state. It computes halves in float32, and treats a complex
     number as two real ones.
     """
 
-    _counts_steps = True
-    _scalars: typing.Tuple[str, ...] = ()  # the other items of the state that do not have the parameter's shape
+    _st_counts_steps = True
+    _st_scalars: typing.Tuple[str, ...] = ()  # the other items of the state that do not have the parameter's shape
 
-    def _buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
+    def _st_buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
         """Return the names of the state tensors with the parameter's shape."""
         raise NotImplementedError
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         """Update the real tensor `x` and the tensors in `state` in place, but not `grad`. `step` counts from 1."""
         raise NotImplementedError
 
-    def _initial_value(self, name: str, group: Group) -> float:
+    def _st_initial_value(self, name: str, group: Group) -> float:
         return 0
 
-    def _state_dtype(self, param: Tensor) -> dtype:
+    def _st_state_dtype(self, param: Tensor) -> dtype:
         return computing_dtype(param.dtype)
 
     def step(self, closure: Closure = None) -> typing.Any:
@@ -117,64 +117,64 @@ class ComposedOptimizer(BuiltinOptimizer):
             with enable_grad():
                 loss = closure()
         self._follow()
-        self._step_groups()
+        self._st_step_groups()
         return loss
 
     @no_grad()
-    def _step_groups(self) -> None:
-        state = self._own_state()
+    def _st_step_groups(self) -> None:
+        state = self._st_own_state()
         for group in self.param_groups:
             options = {**group, "lr": float(group["lr"])}
             if "betas" in self.defaults:
                 options["betas"] = tuple(map(float, group["betas"]))
             for param in group["params"]:
                 if (grad := param.grad) is not None:
-                    self._step_parameter(param, -grad if group.get("maximize") else grad, state.setdefault(param, {}), options)
+                    self._st_step_parameter(param, -grad if group.get("maximize") else grad, state.setdefault(param, {}), options)
 
-    def _prepare_entry(self, param: Tensor, entry: Entry, group: Group) -> None:
+    def _st_prepare_entry(self, param: Tensor, entry: Entry, group: Group) -> None:
         """Create the missing items of a parameter's state, and convert the others if the parameter has changed its device or dtype."""
-        kind = self._state_dtype(param)
-        if self._counts_steps and not isinstance(entry.get("step"), Tensor):
+        kind = self._st_state_dtype(param)
+        if self._st_counts_steps and not isinstance(entry.get("step"), Tensor):
             entry["step"] = scalar(entry.get("step", 0))
-        for name in self._scalars:
+        for name in self._st_scalars:
             if not isinstance(entry.get(name), Tensor):
-                entry[name] = scalar(entry.get(name, self._initial_value(name, group)))
-        for name in self._buffer_names(group):
+                entry[name] = scalar(entry.get(name, self._st_initial_value(name, group)))
+        for name in self._st_buffer_names(group):
             buffer = entry.get(name)
             if buffer is None:
                 entry[name] = zeros_like(param, dtype=kind)
-                if value := self._initial_value(name, group):
+                if value := self._st_initial_value(name, group):
                     entry[name].fill_(complex(value, value) if kind.is_complex else value)
             elif not isinstance(buffer, Tensor) or buffer.dtype is not kind or buffer._device != param._device:
                 entry[name] = as_tensor_(buffer, kind, param.device)
 
-    def _step_parameter(self, param: Tensor, grad: Tensor, entry: Entry, group: Group) -> None:
-        is_new = not any(entry.get(name) is not None for name in self._buffer_names(group))
-        self._prepare_entry(param, entry, group)
-        step = int(entry["step"].add_(1)) if self._counts_steps else 1 if is_new else 2
+    def _st_step_parameter(self, param: Tensor, grad: Tensor, entry: Entry, group: Group) -> None:
+        is_new = not any(entry.get(name) is not None for name in self._st_buffer_names(group))
+        self._st_prepare_entry(param, entry, group)
+        step = int(entry["step"].add_(1)) if self._st_counts_steps else 1 if is_new else 2
         if param.is_complex():
-            parts = {**entry, **{name: view_as_real(entry[name]) for name in self._buffer_names(group)}}
-            self._apply_rule(view_as_real(param), view_as_real(grad), parts, step, group)
-        elif (kind := self._state_dtype(param)) is param.dtype:
-            self._apply_rule(param, grad, entry, step, group)
+            parts = {**entry, **{name: view_as_real(entry[name]) for name in self._st_buffer_names(group)}}
+            self._st_apply_rule(view_as_real(param), view_as_real(grad), parts, step, group)
+        elif (kind := self._st_state_dtype(param)) is param.dtype:
+            self._st_apply_rule(param, grad, entry, step, group)
         else:
             wide = param.to(kind)
-            self._apply_rule(wide, grad.to(kind), entry, step, group)
+            self._st_apply_rule(wide, grad.to(kind), entry, step, group)
             param.copy_(wide)
 
-    def _loaded_entry(self, entry: Entry, param: Tensor, group: Group) -> Entry:
-        entry = super()._loaded_entry(entry, param, group)
-        self._check_entry("state_dict", entry, group)
-        for name in self._buffer_names(group):
+    def _st_loaded_entry(self, entry: Entry, param: Tensor, group: Group) -> Entry:
+        entry = super()._st_loaded_entry(entry, param, group)
+        self._st_check_entry("state_dict", entry, group)
+        for name in self._st_buffer_names(group):
             if entry.get(name) is not None and (shape := tuple(numpy.shape(entry[name]))) != param._shape:
                 raise ValueError(f"state_dict: {name} has shape {shape}, but its parameter has {param._shape}")
         return entry
 
-    def _check_entry(self, argument: str, entry: Entry, group: Group) -> None:
+    def _st_check_entry(self, argument: str, entry: Entry, group: Group) -> None:
         """Raise ValueError, naming `argument`, if a parameter has only a part of its state."""
-        needed = {*self._buffer_names(group), *self._scalars}
+        needed = {*self._st_buffer_names(group), *self._st_scalars}
         names = {name for name, value in entry.items() if value is not None}
-        has_step = "step" in names or not self._counts_steps
+        has_step = "step" in names or not self._st_counts_steps
         if names & needed and not (needed <= names and has_step):
             raise ValueError(f"{argument}: has {sorted(names)} for a parameter, and {type(self).__name__} keeps "
-                             f"{sorted(needed | ({'step'} if self._counts_steps else set()))}; give all of these, or none")
+                             f"{sorted(needed | ({'step'} if self._st_counts_steps else set()))}; give all of these, or none")

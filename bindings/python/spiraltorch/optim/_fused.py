@@ -35,12 +35,12 @@ def _store(entry: Entry, name: str, new: Tensor) -> None:
 class FusedOptimizer(ComposedOptimizer):
     """A composed optimizer whose subclass also defines ``_options``, which selects a kernel."""
 
-    _kernel_buffers: typing.Tuple[str, ...] = ()  # PyTorch's names of the kernel's state tensors
-    _kernels: typing.Optional[typing.List[typing.Optional[_engine.Optimiser]]] = None  # one for each group; None: it has no parameters
+    _st_kernel_buffers: typing.Tuple[str, ...] = ()  # PyTorch's names of the kernel's state tensors
+    _st_kernels: typing.Optional[typing.List[typing.Optional[_engine.Optimiser]]] = None  # one per group; None if it is empty
     _opened: typing.Sequence[typing.Tuple[Tensor, ...]] = ()  # the parameters that each of these has
-    _rebindings = 0  # Tensor._rebindings when they were opened
-    _entries: typing.Optional[State] = None
-    _is_exposed = False  # whether the program may have a reference to _entries
+    _st_rebindings = 0  # Tensor._rebindings when they were opened
+    _st_entries: typing.Optional[State] = None
+    _st_is_exposed = False  # whether the program may have a reference to _st_entries
 
     def _options(self, group: Group) -> typing.Optional[Options]:
         """Return (kind, learning rate, momentum or beta1, beta2 or rho, epsilon, weight decay, nesterov), or None if no kernel fits."""
@@ -56,8 +56,8 @@ class FusedOptimizer(ComposedOptimizer):
         if "state" in vars(self):
             return typing.cast(State, vars(self)["state"])
         self._follow()
-        self._is_exposed = True
-        return self._own_state()
+        self._st_is_exposed = True
+        return self._st_own_state()
 
     @state.setter
     def state(self, state: State) -> None:
@@ -66,48 +66,52 @@ class FusedOptimizer(ComposedOptimizer):
             return
         if not torch_mode.torch_meaning:
             groups = {id(param): group for group in self.param_groups for param in group["params"]}
-            state = collections.defaultdict(dict, {key: self._loaded_entry(entry, key, groups[id(key)]) if id(key) in groups else entry
+            state = collections.defaultdict(dict, {key: self._st_loaded_entry(entry, key, groups[id(key)]) if id(key) in groups else entry
                                                    for key, entry in state.items()})
-        self._entries, self._is_exposed = state, True
+        self._st_entries, self._st_is_exposed = state, True
 
-    def _own_state(self) -> State:
-        if self._entries is None:
-            self._entries = collections.defaultdict(dict)
-            self._update_entries(self._entries)
-        return self._entries
+    def _st_own_state(self) -> State:
+        if self._st_entries is None:
+            self._st_entries = collections.defaultdict(dict)
+            self._st_update_entries(self._st_entries)
+        return self._st_entries
 
-    def _copy_state(self) -> State:
-        if self._entries is not None:
-            return super()._copy_state()
-        return {param: self._read_kernel(kernel, place) for kernel, place, param, _ in self._slots()}
+    def _st_copy_state(self) -> State:
+        if self._st_entries is not None:
+            return super()._st_copy_state()
+        return {param: self._st_read_kernel(kernel, place) for kernel, place, param, _ in self._st_slots()}
 
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
-        kept = {name: value for name, value in super().__getstate__().items() if name not in ("_kernels", "_opened", "_is_exposed")}
-        return {**kept, "_entries": self._entries if self._has_shared_state() else collections.defaultdict(dict, self._copy_state())}
+        kept = {name: value for name, value in super().__getstate__().items() if name not in ("_st_kernels", "_opened", "_st_is_exposed")}
+        entries = self._st_entries if self._st_has_shared_state() else collections.defaultdict(dict, self._st_copy_state())
+        return {**kept, "_st_entries": entries}
 
     def __setstate__(self, state: typing.Dict[str, typing.Any]) -> None:
-        """Restore a pickle, or the result of ``load_state_dict``. Older pickles have a state dict under "_moving"."""
-        state = {**state, "_kernels": None, "_opened": (), "_is_exposed": False}
+        """Restore a pickle, or the result of ``load_state_dict``. Older pickles have "_entries", or a state dict under "_moving"."""
+        state = {**state, "_st_kernels": None, "_opened": (), "_st_is_exposed": False}
         older = state.pop("_moving", None)
-        if older is None and "_entries" not in state and "state" in state:
-            state["_entries"] = state.pop("state")
+        if older is None and "_st_entries" not in state:
+            if "_entries" in state:
+                state["_st_entries"] = state.pop("_entries")
+            elif "state" in state:
+                state["_st_entries"] = state.pop("state")
         super().__setstate__(state)
         if older is not None:
             self.load_state_dict(older)
 
-    def _slots(self) -> typing.Iterator[typing.Tuple[_engine.Optimiser, int, Tensor, int]]:
+    def _st_slots(self) -> typing.Iterator[typing.Tuple[_engine.Optimiser, int, Tensor, int]]:
         """Yield the kernel of each parameter, its position there, the parameter, and the number of its group."""
-        for number, (kernel, params) in enumerate(zip(self._kernels or (), self._opened, strict=True)):
+        for number, (kernel, params) in enumerate(zip(self._st_kernels or (), self._opened, strict=True)):
             for place, param in enumerate(params):
                 yield typing.cast(_engine.Optimiser, kernel), place, param, number
 
-    def _close_kernels(self) -> None:
-        self._own_state()
-        self._kernels, self._opened = None, ()
+    def _st_close_kernels(self) -> None:
+        self._st_own_state()
+        self._st_kernels, self._opened = None, ()
 
     def _follow(self) -> None:
-        if self._kernels is not None:
-            if len(self._opened) == len(self.param_groups) and self._rebindings == Tensor._rebindings:
+        if self._st_kernels is not None:
+            if len(self._opened) == len(self.param_groups) and self._st_rebindings == Tensor._rebindings:
                 for group, opened in zip(self.param_groups, self._opened, strict=True):
                     params = group["params"]
                     if len(params) != len(opened) or not all(now is then and now._successor is None
@@ -115,75 +119,75 @@ class FusedOptimizer(ComposedOptimizer):
                         break
                 else:
                     return
-            self._close_kernels()
+            self._st_close_kernels()
         super()._follow()
 
-    def _step_groups(self) -> None:
+    def _st_step_groups(self) -> None:
         options: typing.List[typing.Any] = [self._options(group) for group in self.param_groups]
-        if None in options or (self._kernels is None and any(x.is_complex() for group in self.param_groups for x in group["params"])) \
-                or (self._entries is not None and self._has_shared_state()):
-            self._close_kernels()
-            super()._step_groups()
+        if None in options or (self._st_kernels is None and any(x.is_complex() for group in self.param_groups for x in group["params"])) \
+                or (self._st_entries is not None and self._st_has_shared_state()):
+            self._st_close_kernels()
+            super()._st_step_groups()
             return
-        if self._kernels is None:
+        if self._st_kernels is None:
             opened = [tuple(group["params"]) for group in self.param_groups]
-            self._kernels = [open_optimizer(params, chosen) if params else None for params, chosen in zip(opened, options, strict=True)]
-            self._opened, self._rebindings = opened, Tensor._rebindings
-        state = self._entries
-        stays = state is not None and ((self._is_exposed and torch_mode.torch_meaning) or self._has_other_items(state))
+            self._st_kernels = [open_optimizer(params, chosen) if params else None for params, chosen in zip(opened, options, strict=True)]
+            self._opened, self._st_rebindings = opened, Tensor._rebindings
+        state = self._st_entries
+        stays = state is not None and ((self._st_is_exposed and torch_mode.torch_meaning) or self._st_has_other_items(state))
         if state is not None:
-            self._write_kernels(state, is_shared=stays)
-        for kernel, chosen in zip(self._kernels, options, strict=True):
+            self._st_write_kernels(state, is_shared=stays)
+        for kernel, chosen in zip(self._st_kernels, options, strict=True):
             if kernel is not None:
                 kernel.step(chosen)
         if state is not None and stays:
-            self._update_entries(state)
+            self._st_update_entries(state)
         else:
-            self._entries, self._is_exposed = None, False
+            self._st_entries, self._st_is_exposed = None, False
 
-    def _has_shared_state(self) -> bool:
+    def _st_has_shared_state(self) -> bool:
         """Return whether the state has a tensor in shared memory. Other processes may change it at any time, so no kernel can keep it."""
-        return has_segments() and any(isinstance(item, Tensor) and item.is_shared() for entry in (self._entries or {}).values()
+        return has_segments() and any(isinstance(item, Tensor) and item.is_shared() for entry in (self._st_entries or {}).values()
                                       if isinstance(entry, dict) for item in entry.values())
 
-    def _has_other_items(self, state: State) -> bool:
+    def _st_has_other_items(self, state: State) -> bool:
         """Return whether the state has something that the kernels do not keep."""
-        known, opened = {"step", *self._kernel_buffers}, {id(param) for params in self._opened for param in params}
+        known, opened = {"step", *self._st_kernel_buffers}, {id(param) for params in self._opened for param in params}
         return any(id(key) not in opened or not known.issuperset(entry) for key, entry in state.items())
 
-    def _read_kernel(self, kernel: _engine.Optimiser, place: int) -> Entry:
+    def _st_read_kernel(self, kernel: _engine.Optimiser, place: int) -> Entry:
         """Return a copy of one parameter's state in the C library, on the CPU."""
         steps, *tensors = kernel.get_state(place)
         if tensors[0] is None:
             return {}
-        return {**({"step": scalar(steps)} if self._counts_steps else {}), **dict(zip(self._kernel_buffers, tensors, strict=False))}
+        return {**({"step": scalar(steps)} if self._st_counts_steps else {}), **dict(zip(self._st_kernel_buffers, tensors, strict=False))}
 
-    def _write_kernels(self, state: State, is_shared: bool) -> None:
+    def _st_write_kernels(self, state: State, is_shared: bool) -> None:
         """Give the state to the C library, which copies the tensors unless they are shared. Raises ValueError if it does not fit."""
-        for kernel, place, param, number in self._slots():
+        for kernel, place, param, number in self._st_slots():
             entry = state.get(param, {})
-            self._check_entry("state", entry, self.param_groups[number])
+            self._st_check_entry("state", entry, self.param_groups[number])
             tensors: typing.List[typing.Optional[Tensor]] = [None, None]
-            for index, name in enumerate(self._kernel_buffers):
+            for index, name in enumerate(self._st_kernel_buffers):
                 if entry.get(name) is not None:
-                    tensors[index] = as_tensor_(entry[name], self._state_dtype(param), param.device if is_shared else "cpu").contiguous()
+                    tensors[index] = as_tensor_(entry[name], self._st_state_dtype(param), param.device if is_shared else "cpu").contiguous()
                     if is_shared:
                         entry[name] = tensors[index]
             steps = 0 if tensors[0] is None else int(entry.get("step", 1))
             (kernel.share_state if is_shared else kernel.set_state)(place, steps, *tensors)
 
-    def _update_entries(self, state: State) -> None:
+    def _st_update_entries(self, state: State) -> None:
         """Add the C library's state to the entries that have no tensors yet, and update the step counts of the others."""
-        for kernel, place, param, _ in self._slots():
+        for kernel, place, param, _ in self._st_slots():
             entry = state.get(param, {})
-            if entry.get(self._kernel_buffers[0]) is None or int(entry.get("step", 1)) == 0:
-                for name, new in self._read_kernel(kernel, place).items():
+            if entry.get(self._st_kernel_buffers[0]) is None or int(entry.get("step", 1)) == 0:
+                for name, new in self._st_read_kernel(kernel, place).items():
                     _store(state.setdefault(param, entry), name, new if name == "step" else new.to(param.device))
             elif "step" in entry:
                 _store(entry, "step", scalar(kernel.get_steps(place)))
 
-    def _check_entry(self, argument: str, entry: Entry, group: Group) -> None:
-        super()._check_entry(argument, entry, group)
-        buffers = [entry[name] for name in self._kernel_buffers if entry.get(name) is not None]
+    def _st_check_entry(self, argument: str, entry: Entry, group: Group) -> None:
+        super()._st_check_entry(argument, entry, group)
+        buffers = [entry[name] for name in self._st_kernel_buffers if entry.get(name) is not None]
         if buffers and int(entry.get("step", 1)) == 0 and any(as_tensor_(buffer).any() for buffer in buffers):
             raise ValueError(f"{argument}: has step 0 with nonzero averages, which is not supported; zero them too, or keep the step")

@@ -43,10 +43,10 @@ class RMSprop(ComposedOptimizer):
         super().__init__(params, lr=lr, momentum=momentum, alpha=alpha, eps=eps, centered=centered, weight_decay=weight_decay,
                          maximize=maximize, differentiable=differentiable)
 
-    def _buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> _Names:
         return ("square_avg", *["momentum_buffer"] * (group["momentum"] > 0), *["grad_avg"] * bool(group["centered"]))
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, alpha = with_decay(grad, x, group), group["alpha"]
         square = state["square_avg"].mul_(alpha).addcmul_(grad, grad, value=1 - alpha)
         if group["centered"]:
@@ -69,15 +69,15 @@ class Adagrad(ComposedOptimizer):
                          initial_accumulator_value=initial_accumulator_value, maximize=maximize, differentiable=differentiable)
         for group in self.param_groups:  # as in PyTorch, the state exists before the first step
             for param in group["params"]:
-                self._prepare_entry(param, self.state[param], group)
+                self._st_prepare_entry(param, self.state[param], group)
 
-    def _buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> _Names:
         return ("sum",)
 
-    def _initial_value(self, name: str, group: Group) -> float:
+    def _st_initial_value(self, name: str, group: Group) -> float:
         return float(group["initial_accumulator_value"])
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad = with_decay(grad, x, group)
         scale = state["sum"].addcmul_(grad, grad).sqrt().add_(group["eps"])
         x.addcdiv_(grad, scale, value=-group["lr"] / (1 + (step - 1) * group["lr_decay"]))
@@ -91,10 +91,10 @@ class Adamax(ComposedOptimizer):
                  capturable: bool = False) -> None:
         super().__init__(params, lr=lr, betas=betas, eps=eps, weight_decay=weight_decay, maximize=maximize, differentiable=differentiable)
 
-    def _buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> _Names:
         return "exp_avg", "exp_inf"
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, (beta1, beta2) = with_decay(grad, x, group), group["betas"]
         largest = state["exp_inf"].mul_(beta2).clamp_(min=grad.abs().add_(group["eps"]))
         x.addcdiv_(state["exp_avg"].lerp_(grad, 1 - beta1), largest, value=-group["lr"] / (1 - beta1**step))
@@ -103,7 +103,7 @@ class Adamax(ComposedOptimizer):
 class NAdam(ComposedOptimizer):
     """Adam with Nesterov momentum (Dozat, 2016). `momentum_decay` sets how fast the momentum rises from half of ``betas[0]``."""
 
-    _scalars = ("mu_product",)
+    _st_scalars = ("mu_product",)
 
     def __init__(self, params: Params, lr: float = 2e-3, betas: _Pair = (0.9, 0.999), eps: float = 1e-8, weight_decay: float = 0,
                  momentum_decay: float = 4e-3, decoupled_weight_decay: bool = False, *, foreach: typing.Optional[bool] = None,
@@ -111,13 +111,13 @@ class NAdam(ComposedOptimizer):
         super().__init__(params, lr=lr, betas=betas, eps=eps, weight_decay=weight_decay, momentum_decay=momentum_decay,
                          decoupled_weight_decay=decoupled_weight_decay, maximize=maximize, differentiable=differentiable)
 
-    def _buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> _Names:
         return "exp_avg", "exp_avg_sq"
 
-    def _initial_value(self, name: str, group: Group) -> float:
+    def _st_initial_value(self, name: str, group: Group) -> float:
         return name == "mu_product"
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, (beta1, beta2) = with_decay(grad, x, group), group["betas"]
         mean, square = _update_moments(grad, state, group)
         now, following = (beta1 * (1 - 0.96**(t * group["momentum_decay"]) / 2) for t in (step, step + 1))
@@ -136,15 +136,15 @@ class RAdam(ComposedOptimizer):
         super().__init__(params, lr=lr, betas=betas, eps=eps, weight_decay=weight_decay, maximize=maximize,
                          decoupled_weight_decay=decoupled_weight_decay, differentiable=differentiable)
 
-    def _buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> _Names:
         return "exp_avg", "exp_avg_sq"
 
-    def _loaded_group(self, group: Group, loaded: Group) -> Group:
+    def _st_loaded_group(self, group: Group, loaded: Group) -> Group:
         for name in {"amsgrad", "momentum_decay"}.intersection(loaded):  # Adam and NAdam have all options of RAdam, too
             raise ValueError(f"state_dict: has the option {name!r}, which RAdam lacks; load it into the optimizer that saved it")
-        return super()._loaded_group(group, loaded)
+        return super()._st_loaded_group(group, loaded)
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         beta1, beta2 = group["betas"]
         mean, square = _update_moments(with_decay(grad, x, group), state, group)
         size, correction = group["lr"] / (1 - beta1**step), 1 - beta2**step
@@ -160,8 +160,8 @@ class RAdam(ComposedOptimizer):
 class ASGD(ComposedOptimizer):
     """Averaged SGD (Polyak and Juditsky, 1992). ``state[parameter]["ax"]`` is the mean of the parameter over the steps after `t0`."""
 
-    _scalars = ("eta", "mu")
-    _ranges: typing.ClassVar[_Ranges] = {"alpha": NOT_NEGATIVE}
+    _st_scalars = ("eta", "mu")
+    _st_ranges: typing.ClassVar[_Ranges] = {"alpha": NOT_NEGATIVE}
 
     def __init__(self, params: Params, lr: float = 1e-2, lambd: float = 1e-4, alpha: float = 0.75, t0: float = 1e6, weight_decay: float = 0,
                  foreach: typing.Optional[bool] = None, maximize: bool = False, differentiable: bool = False,
@@ -169,13 +169,13 @@ class ASGD(ComposedOptimizer):
         super().__init__(params, lr=lr, lambd=lambd, alpha=alpha, t0=t0, weight_decay=weight_decay, maximize=maximize,
                          differentiable=differentiable)
 
-    def _buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> _Names:
         return ("ax",)
 
-    def _initial_value(self, name: str, group: Group) -> float:
+    def _st_initial_value(self, name: str, group: Group) -> float:
         return float({"eta": group["lr"], "mu": 1}.get(name, 0))
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, size = with_decay(grad, x, group), float(state["eta"])
         state["ax"].lerp_(x.mul_(1 - group["lambd"] * size).add_(grad, alpha=-size), float(state["mu"]))
         state["eta"].fill_(group["lr"] / (1 + group["lambd"] * group["lr"] * step)**group["alpha"])
@@ -188,21 +188,21 @@ class Rprop(ComposedOptimizer):
     Each element has a step size within `step_sizes`. It is multiplied by ``etas[0]`` when the sign changes, and else by ``etas[1]``.
     """
 
-    _ranges: typing.ClassVar[_Ranges] = {"etas": (lambda pair: 0 < pair[0] < 1 < pair[1], "a number in (0, 1) and one above 1"),
-                                         "step_sizes": (lambda pair: 0 <= pair[0] <= pair[1], "two ascending numbers, at least 0")}
+    _st_ranges: typing.ClassVar[_Ranges] = {"etas": (lambda pair: 0 < pair[0] < 1 < pair[1], "a number in (0, 1) and one above 1"),
+                                            "step_sizes": (lambda pair: 0 <= pair[0] <= pair[1], "two ascending numbers, at least 0")}
 
     def __init__(self, params: Params, lr: float = 1e-2, etas: _Pair = (0.5, 1.2), step_sizes: _Pair = (1e-6, 50), *,
                  capturable: bool = False, foreach: typing.Optional[bool] = None, maximize: bool = False,
                  differentiable: bool = False) -> None:
         super().__init__(params, lr=lr, etas=etas, step_sizes=step_sizes, maximize=maximize, differentiable=differentiable)
 
-    def _buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> _Names:
         return "prev", "step_size"
 
-    def _initial_value(self, name: str, group: Group) -> float:
+    def _st_initial_value(self, name: str, group: Group) -> float:
         return group["lr"] if name == "step_size" else 0
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         agreement, (shrink, grow) = grad * state["prev"], group["etas"]
         has_flipped = agreement < 0
         factor = agreement.new_ones(agreement.shape).masked_fill_(has_flipped, shrink).masked_fill_(agreement > 0, grow)
@@ -216,7 +216,7 @@ class Adafactor(ComposedOptimizer):
     `lr` bounds the step relative to the RMS of the parameter, which counts as at least ``eps[1]``. `d` bounds the RMS of the update.
     """
 
-    _ranges: typing.ClassVar[_Ranges] = {
+    _st_ranges: typing.ClassVar[_Ranges] = {
         "eps": (lambda pair: (pair[0] is None or pair[0] >= 0) and pair[1] >= 0, "two numbers that are at least 0; the first may be None"),
         "beta2_decay": (lambda x: x <= 0, "at most 0"), "d": (lambda x: x >= 1, "at least 1")}
 
@@ -225,14 +225,14 @@ class Adafactor(ComposedOptimizer):
                  foreach: typing.Optional[bool] = None, maximize: bool = False) -> None:
         super().__init__(params, lr=lr, beta2_decay=beta2_decay, eps=eps, d=d, weight_decay=weight_decay, maximize=maximize)
 
-    def _check_group(self, group: Group) -> None:
-        super()._check_group(group)
+    def _st_check_group(self, group: Group) -> None:
+        super()._st_check_group(group)
         _check_real(self, group)
 
-    def _buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> _Names:
         return ()
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         def average(name: str, new: Tensor) -> Tensor:
             state[name] = state[name].to(new).lerp_(new, step**group["beta2_decay"]) if name in state else new
             return typing.cast(Tensor, state[name])
@@ -266,9 +266,9 @@ class Muon(ComposedOptimizer):
     "match_rms_adamw" or "spectral_unclamped". PyTorch iterates in bfloat16, so its updates differ from these by a few percent.
     """
 
-    _counts_steps = False
-    _ranges: typing.ClassVar[_Ranges] = {"adjust_lr_fn": (_MUON_SCALES.__contains__, f"one of {list(_MUON_SCALES)}"),
-                                         "ns_coefficients": (lambda x: len(x) == 3, "three numbers"), "ns_steps": NOT_NEGATIVE}
+    _st_counts_steps = False
+    _st_ranges: typing.ClassVar[_Ranges] = {"adjust_lr_fn": (_MUON_SCALES.__contains__, f"one of {list(_MUON_SCALES)}"),
+                                            "ns_coefficients": (lambda x: len(x) == 3, "three numbers"), "ns_steps": NOT_NEGATIVE}
 
     def __init__(self, params: Params, lr: float = 1e-3, weight_decay: float = 0.1, momentum: float = 0.95, nesterov: bool = True,
                  ns_coefficients: typing.Tuple[float, float, float] = (3.4445, -4.775, 2.0315), eps: float = 1e-7, ns_steps: int = 5,
@@ -276,17 +276,17 @@ class Muon(ComposedOptimizer):
         super().__init__(params, lr=lr, weight_decay=weight_decay, momentum=momentum, nesterov=nesterov, ns_coefficients=ns_coefficients,
                          eps=eps, ns_steps=ns_steps, adjust_lr_fn=adjust_lr_fn)
 
-    def _check_group(self, group: Group) -> None:
-        super()._check_group(group)
+    def _st_check_group(self, group: Group) -> None:
+        super()._st_check_group(group)
         _check_real(self, group)
         for param in group["params"]:
             if param.ndim != 2:
                 raise ValueError(f"params: one has shape {param.shape}, but Muon updates only matrices; use AdamW for the others")
 
-    def _buffer_names(self, group: Group) -> _Names:
+    def _st_buffer_names(self, group: Group) -> _Names:
         return ("momentum_buffer",)
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         (rows, columns), (a, b, c) = x.shape, group["ns_coefficients"]
         update = state["momentum_buffer"].lerp_(grad, 1 - group["momentum"])
         update = grad.lerp(update, group["momentum"]) if group["nesterov"] else update

@@ -116,7 +116,7 @@ class LBFGS(BuiltinOptimizer):
     length `lr`, or "strong_wolfe". The history takes ``2 * history_size`` copies of the parameters.
     """
 
-    _ranges: typing.ClassVar[typing.Dict[str, Range]] = {
+    _st_ranges: typing.ClassVar[typing.Dict[str, Range]] = {
         "line_search_fn": (lambda name: name in (None, "strong_wolfe"), "None or 'strong_wolfe'"),
         "history_size": (lambda size: size >= 1, "at least 1")}
 

@@ -40,7 +40,7 @@ class LRScheduler:
     To resume, load the states of the optimizer and of the scheduler. Alternatively, load the optimizer's state, then pass `last_epoch`.
     """
 
-    _state_key: typing.Optional[str] = None  # an attribute by which the saved state of this kind of scheduler is recognized
+    _st_state_key: typing.Optional[str] = None  # an attribute by which the saved state of this kind of scheduler is recognized
     _step_count = 0
     _is_initial = False  # whether the constructor is taking the first step
     _get_lr_called_within_step = False
@@ -60,13 +60,13 @@ class LRScheduler:
         self.step()
         self._is_initial = False
 
-    def _current_lrs(self) -> _Rates:
+    def _st_current_lrs(self) -> _Rates:
         return [group["lr"] for group in self.optimizer.param_groups]
 
-    def _set_rates(self, rates: typing.Iterable[float]) -> None:
+    def _st_set_rates(self, rates: typing.Iterable[float]) -> None:
         for group, rate in zip(self.optimizer.param_groups, rates, strict=True):
             group["lr"] = rate
-        self._last_lr = self._current_lrs()
+        self._last_lr = self._st_current_lrs()
 
     def get_lr(self) -> _Rates:
         """Compute the learning rate of each parameter group for epoch ``last_epoch``. ``step`` calls this method."""
@@ -86,7 +86,7 @@ class LRScheduler:
         self.last_epoch = self.last_epoch + 1 if epoch is None else epoch
         self._get_lr_called_within_step = True
         try:
-            self._set_rates(self.get_lr() if epoch is None else self._get_closed_form_lr())
+            self._st_set_rates(self.get_lr() if epoch is None else self._get_closed_form_lr())
         finally:
             self._get_lr_called_within_step = False
 
@@ -96,12 +96,12 @@ class LRScheduler:
 
     def load_state_dict(self, state_dict: _Saved) -> None:
         """Restore a saved state. Raises ValueError, and changes nothing, if it belongs to another kind of scheduler."""
-        key = self._state_key
+        key = self._st_state_key
         if key is not None and key not in state_dict and ("base_lrs" in state_dict or not set(state_dict) <= set(vars(self))):
             raise ValueError(f"state_dict: has {sorted(state_dict)} but no {key}; load it into the scheduler that saved it")
-        vars(self).update(self._loaded(state_dict))
+        vars(self).update(self._st_loaded(state_dict))
 
-    def _loaded(self, state_dict: _Saved) -> _Saved:
+    def _st_loaded(self, state_dict: _Saved) -> _Saved:
         """Return the attributes for a saved state."""
         return state_dict
 
@@ -113,52 +113,52 @@ _LRScheduler = LRScheduler  # its name before PyTorch 2.0
 
 
 class _FactorScheduler(LRScheduler):
-    """A schedule ``base_lr * _factor_at(epoch)``, applied as a ratio to the current learning rate."""
+    """A schedule ``base_lr * _st_factor_at(epoch)``, applied as a ratio to the current learning rate."""
 
-    def _factor_at(self, epoch: int) -> float:
+    def _st_factor_at(self, epoch: int) -> float:
         raise NotImplementedError
 
-    def _ratio_at(self, epoch: int) -> typing.Optional[float]:
+    def _st_ratio_at(self, epoch: int) -> typing.Optional[float]:
         """Return the factor of `epoch` over that of the epoch before, or None if that was 0."""
         if epoch == 0 or self._is_initial:
-            return self._factor_at(0) if epoch == 0 else 1
-        now, before = self._factor_at(epoch), self._factor_at(epoch - 1)
+            return self._st_factor_at(0) if epoch == 0 else 1
+        now, before = self._st_factor_at(epoch), self._st_factor_at(epoch - 1)
         return 1 if now == before else now / before if before else None
 
     def get_lr(self) -> _Rates:
         """Return the current learning rates, times the change of the schedule in epoch ``last_epoch``."""
-        ratio = self._ratio_at(self.last_epoch)
-        return self._get_closed_form_lr() if ratio is None else [rate * ratio for rate in self._current_lrs()]
+        ratio = self._st_ratio_at(self.last_epoch)
+        return self._get_closed_form_lr() if ratio is None else [rate * ratio for rate in self._st_current_lrs()]
 
     def _get_closed_form_lr(self) -> _Rates:
-        return [rate * self._factor_at(self.last_epoch) for rate in self.base_lrs]
+        return [rate * self._st_factor_at(self.last_epoch) for rate in self.base_lrs]
 
 
 class StepLR(_FactorScheduler):
     """Multiply the learning rates by `gamma` every `step_size` epochs."""
 
-    _state_key = "step_size"
+    _st_state_key = "step_size"
 
     def __init__(self, optimizer: Optimizer, step_size: int, gamma: float = 0.1, last_epoch: int = -1) -> None:
         require(step_size >= 1, "step_size", step_size, "at least 1")
         self.step_size, self.gamma = step_size, gamma
         super().__init__(optimizer, last_epoch)
 
-    def _loaded(self, state_dict: _Saved) -> _Saved:
+    def _st_loaded(self, state_dict: _Saved) -> _Saved:
         require(state_dict.get("step_size", 1) >= 1, "state_dict: step_size", state_dict.get("step_size"), "at least 1")
         return state_dict
 
-    def _factor_at(self, epoch: int) -> float:
+    def _st_factor_at(self, epoch: int) -> float:
         return self.gamma**(epoch // self.step_size)
 
-    def _ratio_at(self, epoch: int) -> float:
+    def _st_ratio_at(self, epoch: int) -> float:
         return self.gamma if epoch > 0 and epoch % self.step_size == 0 else 1
 
 
 class MultiStepLR(_FactorScheduler):
     """Multiply the learning rates by `gamma` at each of the epochs in `milestones`."""
 
-    _state_key = "milestones"
+    _st_state_key = "milestones"
 
     def __init__(self, optimizer: Optimizer, milestones: typing.Iterable[int], gamma: float = 0.1, last_epoch: int = -1) -> None:
         self.milestones, self.gamma = collections.Counter(milestones), gamma
@@ -168,53 +168,53 @@ class MultiStepLR(_FactorScheduler):
         """Return the scheduler's attributes, with the milestones as a plain dict."""
         return {**super().state_dict(), "milestones": dict(self.milestones)}
 
-    def _loaded(self, state_dict: _Saved) -> _Saved:
+    def _st_loaded(self, state_dict: _Saved) -> _Saved:
         return {**state_dict, "milestones": collections.Counter(state_dict.get("milestones", self.milestones))}
 
-    def _factor_at(self, epoch: int) -> float:
+    def _st_factor_at(self, epoch: int) -> float:
         return self.gamma**sum(count for milestone, count in self.milestones.items() if milestone <= epoch)
 
-    def _ratio_at(self, epoch: int) -> float:
+    def _st_ratio_at(self, epoch: int) -> float:
         return self.gamma**self.milestones[epoch]
 
 
 class ExponentialLR(_FactorScheduler):
     """Multiply the learning rates by `gamma` in every epoch."""
 
-    _state_key = "gamma"
+    _st_state_key = "gamma"
 
     def __init__(self, optimizer: Optimizer, gamma: float, last_epoch: int = -1) -> None:
         self.gamma = gamma
         super().__init__(optimizer, last_epoch)
 
-    def _factor_at(self, epoch: int) -> float:
+    def _st_factor_at(self, epoch: int) -> float:
         return self.gamma**epoch
 
-    def _ratio_at(self, epoch: int) -> float:
+    def _st_ratio_at(self, epoch: int) -> float:
         return 1 if self._is_initial else self.gamma
 
 
 class ConstantLR(_FactorScheduler):
     """Scale the learning rates by `factor` during the first `total_iters` epochs."""
 
-    _state_key = "factor"
+    _st_state_key = "factor"
 
     def __init__(self, optimizer: Optimizer, factor: float = 1 / 3, total_iters: int = 5, last_epoch: int = -1) -> None:
         require(0 <= factor <= 1, "factor", factor, "in [0, 1]")
         self.factor, self.total_iters = factor, total_iters
         super().__init__(optimizer, last_epoch)
 
-    def _factor_at(self, epoch: int) -> float:
+    def _st_factor_at(self, epoch: int) -> float:
         return self.factor if epoch < self.total_iters else 1
 
-    def _ratio_at(self, epoch: int) -> typing.Optional[float]:
-        return (1 / self.factor if self.factor else None) if epoch == self.total_iters > 0 else super()._ratio_at(epoch)
+    def _st_ratio_at(self, epoch: int) -> typing.Optional[float]:
+        return (1 / self.factor if self.factor else None) if epoch == self.total_iters > 0 else super()._st_ratio_at(epoch)
 
 
 class LinearLR(_FactorScheduler):
     """Scale the learning rates by a factor that goes linearly from `start_factor` to `end_factor` in `total_iters` epochs."""
 
-    _state_key = "start_factor"
+    _st_state_key = "start_factor"
 
     def __init__(self, optimizer: Optimizer, start_factor: float = 1 / 3, end_factor: float = 1.0, total_iters: int = 5,
                  last_epoch: int = -1) -> None:
@@ -223,27 +223,27 @@ class LinearLR(_FactorScheduler):
         self.start_factor, self.end_factor, self.total_iters = start_factor, end_factor, total_iters
         super().__init__(optimizer, last_epoch)
 
-    def _factor_at(self, epoch: int) -> float:
+    def _st_factor_at(self, epoch: int) -> float:
         return self.start_factor + (self.end_factor - self.start_factor) * min(epoch, self.total_iters) / (self.total_iters or 1)
 
 
 class PolynomialLR(_FactorScheduler):
     """Scale the learning rates by ``(1 - epoch / total_iters) ** power``, down to 0."""
 
-    _state_key = "power"
+    _st_state_key = "power"
 
     def __init__(self, optimizer: Optimizer, total_iters: int = 5, power: float = 1.0, last_epoch: int = -1) -> None:
         self.total_iters, self.power = total_iters, power
         super().__init__(optimizer, last_epoch)
 
-    def _factor_at(self, epoch: int) -> float:
+    def _st_factor_at(self, epoch: int) -> float:
         return float((1 - min(epoch, self.total_iters) / (self.total_iters or 1))**self.power)
 
 
 class CosineAnnealingLR(LRScheduler):
     """Lower the learning rates to `eta_min` along half a cosine in `T_max` epochs (Loshchilov and Hutter, 2017). Then they rise again."""
 
-    _state_key = "T_max"
+    _st_state_key = "T_max"
 
     def __init__(self, optimizer: Optimizer, T_max: int, eta_min: float = 0.0, last_epoch: int = -1) -> None:
         require(T_max > 0, "T_max", T_max, "positive")
@@ -253,11 +253,11 @@ class CosineAnnealingLR(LRScheduler):
     def get_lr(self) -> _Rates:
         """Return the current learning rates, with their distance from ``eta_min`` scaled by the change of the cosine."""
         if self._is_initial:
-            return self._current_lrs()
+            return self._st_current_lrs()
         now, before = (_cosine(1, 0, epoch / self.T_max) for epoch in (self.last_epoch, self.last_epoch - 1))
         if before == 0:
-            return [rate + (base - self.eta_min) * now for rate, base in zip(self._current_lrs(), self.base_lrs, strict=True)]
-        return [self.eta_min + (rate - self.eta_min) * now / before for rate in self._current_lrs()]
+            return [rate + (base - self.eta_min) * now for rate, base in zip(self._st_current_lrs(), self.base_lrs, strict=True)]
+        return [self.eta_min + (rate - self.eta_min) * now / before for rate in self._st_current_lrs()]
 
     def _get_closed_form_lr(self) -> _Rates:
         return [_cosine(rate, self.eta_min, self.last_epoch / self.T_max) for rate in self.base_lrs]
@@ -269,7 +269,7 @@ class CosineAnnealingLR(LRScheduler):
 class _FunctionScheduler(LRScheduler):
     """A scheduler with a function for each parameter group."""
 
-    _state_key = "lr_lambdas"
+    _st_state_key = "lr_lambdas"
 
     def __init__(self, optimizer: Optimizer, lr_lambda: typing.Union[_Function, typing.Sequence[_Function]], last_epoch: int = -1) -> None:
         self.lr_lambdas = per_group("lr_lambda", lr_lambda, optimizer)
@@ -281,7 +281,7 @@ class _FunctionScheduler(LRScheduler):
         """Return the scheduler's attributes. Functions are not saved, but the attributes of callable objects are."""
         return {**super().state_dict(), "lr_lambdas": list(map(_attributes, self.lr_lambdas))}
 
-    def _loaded(self, state_dict: _Saved) -> _Saved:
+    def _st_loaded(self, state_dict: _Saved) -> _Saved:
         for function, attributes in zip(self.lr_lambdas, state_dict.get("lr_lambdas", ()), strict=False):
             if attributes:
                 vars(function).update(attributes)
@@ -301,7 +301,7 @@ class MultiplicativeLR(_FunctionScheduler):
 
     def get_lr(self) -> _Rates:
         """Return the current learning rates, scaled for epoch ``last_epoch``."""
-        pairs = zip(self._current_lrs(), self.lr_lambdas, strict=True)
+        pairs = zip(self._st_current_lrs(), self.lr_lambdas, strict=True)
         return [rate if self._is_initial else rate * function(self.last_epoch) for rate, function in pairs]
 
 
@@ -311,7 +311,7 @@ class MultiplicativeLR(_FunctionScheduler):
 class CosineAnnealingWarmRestarts(LRScheduler):
     """Cosine annealing to `eta_min` that restarts after `T_0` epochs. Each period is `T_mult` times as long as the one before."""
 
-    _state_key = "T_0"
+    _st_state_key = "T_0"
 
     def __init__(self, optimizer: Optimizer, T_0: int, T_mult: int = 1, eta_min: float = 0.0, last_epoch: int = -1) -> None:
         require(T_0 >= 1 and T_0 == int(T_0), "T_0", T_0, "a positive integer")
@@ -335,7 +335,7 @@ class CosineAnnealingWarmRestarts(LRScheduler):
             self.T_cur %= self.T_i
         while self.T_cur >= self.T_i:
             self.T_cur, self.T_i = self.T_cur - self.T_i, self.T_i * self.T_mult
-        self._set_rates(self.get_lr())
+        self._st_set_rates(self.get_lr())
 
 
 class _MomentumScheduler(LRScheduler):
@@ -365,7 +365,7 @@ class CyclicLR(_MomentumScheduler):
     "exp_range". Alternatively, `scale_fn` computes the scale from the number of the cycle, or of the step if `scale_mode` is "iterations".
     """
 
-    _state_key = "step_ratio"
+    _st_state_key = "step_ratio"
 
     def __init__(self, optimizer: Optimizer, base_lr: _PerGroup, max_lr: _PerGroup, step_size_up: int = 2000,
                  step_size_down: typing.Optional[int] = None, mode: str = "triangular", gamma: float = 1.0,
@@ -405,7 +405,7 @@ class CyclicLR(_MomentumScheduler):
         """Return the scheduler's attributes. A function `scale_fn` is not saved, but the attributes of a callable object are."""
         return {**super().state_dict(), "_scale_fn_custom": _attributes(self._scale_fn_custom)}
 
-    def _loaded(self, state_dict: _Saved) -> _Saved:
+    def _st_loaded(self, state_dict: _Saved) -> _Saved:
         if state_dict.get("_scale_fn_custom"):
             vars(self._scale_fn_custom).update(state_dict["_scale_fn_custom"])
         return {**state_dict, "_scale_fn_custom": self._scale_fn_custom}
@@ -418,7 +418,7 @@ class OneCycleLR(_MomentumScheduler):
     first value over `final_div_factor`; with `three_phase`, by way of the first value. `anneal_strategy` is "cos" or "linear".
     """
 
-    _state_key = "total_steps"
+    _st_state_key = "total_steps"
 
     def __init__(self, optimizer: Optimizer, max_lr: _PerGroup, total_steps: typing.Optional[int] = None,
                  epochs: typing.Optional[int] = None, steps_per_epoch: typing.Optional[int] = None, pct_start: float = 0.3,
@@ -469,7 +469,7 @@ class ReduceLROnPlateau(LRScheduler):
     is "abs". After a reduction, `cooldown` epochs do not count. No rate falls below `min_lr`, and reductions of at most `eps` are skipped.
     """
 
-    _state_key = "patience"
+    _st_state_key = "patience"
 
     def __init__(self, optimizer: Optimizer, mode: str = "min", factor: float = 0.1, patience: int = 10, threshold: float = 1e-4,
                  threshold_mode: str = "rel", cooldown: int = 0, min_lr: _PerGroup = 0, eps: float = 1e-8) -> None:
@@ -479,7 +479,7 @@ class ReduceLROnPlateau(LRScheduler):
         self.optimizer, self.mode, self.factor, self.patience, self.cooldown, self.eps = optimizer, mode, factor, patience, cooldown, eps
         self.threshold, self.threshold_mode, self.min_lrs = threshold, threshold_mode, per_group("min_lr", min_lr, optimizer)
         self.default_min_lr = None if isinstance(min_lr, (list, tuple)) else min_lr
-        self.last_epoch, self._last_lr, self.mode_worse = 0, self._current_lrs(), math.inf if mode == "min" else -math.inf
+        self.last_epoch, self._last_lr, self.mode_worse = 0, self._st_current_lrs(), math.inf if mode == "min" else -math.inf
         self._reset()
 
     def _reset(self) -> None:
@@ -498,7 +498,7 @@ class ReduceLROnPlateau(LRScheduler):
 
     def step(self, metrics: typing.SupportsFloat, epoch: typing.Optional[int] = None) -> None:  # type: ignore[override]
         """Record this epoch's metric, such as the validation loss, and reduce the learning rates if it has stopped improving."""
-        value, rates = float(metrics), self._current_lrs()
+        value, rates = float(metrics), self._st_current_lrs()
         self.last_epoch = self.last_epoch + 1 if epoch is None else epoch
         self.best, self.num_bad_epochs = (value, 0) if self.is_better(value, self.best) else (self.best, self.num_bad_epochs + 1)
         if self.in_cooldown:
@@ -509,7 +509,7 @@ class ReduceLROnPlateau(LRScheduler):
             lowered = [max(rate * self.factor, least) for rate, least in zip(rates, self.min_lrs, strict=True)]
             rates = [new if old - new > self.eps else old for old, new in zip(rates, lowered, strict=True)]
             self.cooldown_counter, self.num_bad_epochs = self.cooldown, 0
-        self._set_rates(rates)
+        self._st_set_rates(rates)
 
 
 # ---- combinations -------------------------------------------------------------------------------------------------------
@@ -518,7 +518,7 @@ class ReduceLROnPlateau(LRScheduler):
 class _CombinedScheduler(LRScheduler):
     """A scheduler that delegates to others."""
 
-    _state_key = "_schedulers"
+    _st_state_key = "_schedulers"
 
     def __init__(self, optimizer: typing.Optional[Optimizer], schedulers: typing.Sequence[LRScheduler]) -> None:
         if not schedulers:
@@ -528,13 +528,13 @@ class _CombinedScheduler(LRScheduler):
             raise ValueError("schedulers: ReduceLROnPlateau needs a metric; call its step separately")
         if any(scheduler.optimizer is not self.optimizer for scheduler in schedulers):
             raise ValueError("schedulers: must all belong to the same optimizer")
-        self._last_lr = self._current_lrs()
+        self._last_lr = self._st_current_lrs()
 
     def state_dict(self) -> StateDict:
         """Return the scheduler's attributes, with the states of its parts."""
         return {**super().state_dict(), "_schedulers": [scheduler.state_dict() for scheduler in self._schedulers]}
 
-    def _loaded(self, state_dict: _Saved) -> _Saved:
+    def _st_loaded(self, state_dict: _Saved) -> _Saved:
         if len(state_dict["_schedulers"]) != len(self._schedulers):
             raise ValueError(f"state_dict: has {len(state_dict['_schedulers'])} schedulers; expected {len(self._schedulers)}")
         for scheduler, state in zip(self._schedulers, state_dict["_schedulers"], strict=True):
@@ -552,7 +552,7 @@ class ChainedScheduler(_CombinedScheduler):
         """Advance each scheduler by one epoch, or move it to `epoch`."""
         for scheduler in self._schedulers:
             scheduler.step(*() if epoch is None else (epoch,))
-        self._last_lr = self._current_lrs()
+        self._last_lr = self._st_current_lrs()
 
 
 class SequentialLR(_CombinedScheduler):
@@ -563,7 +563,7 @@ class SequentialLR(_CombinedScheduler):
         super().__init__(optimizer, schedulers)
         require(len(milestones) == len(schedulers) - 1, "milestones", milestones, "one epoch for each scheduler after the first")
         self._milestones, self.last_epoch = list(milestones), last_epoch + 1
-        self._set_rates([group["initial_lr"] for group in optimizer.param_groups])  # each constructor has taken a step
+        self._st_set_rates([group["initial_lr"] for group in optimizer.param_groups])  # each constructor has taken a step
         self._rewind(self._schedulers)
         self._initial_step()
 
@@ -576,7 +576,7 @@ class SequentialLR(_CombinedScheduler):
 
     def _initial_step(self) -> None:
         self._schedulers[bisect.bisect_right(self._milestones, 0)]._initial_step()
-        self._last_lr = self._current_lrs()
+        self._last_lr = self._st_current_lrs()
 
     def step(self, epoch: typing.Optional[int] = None) -> None:
         """Advance by one epoch, or go to `epoch`."""
@@ -584,4 +584,4 @@ class SequentialLR(_CombinedScheduler):
         index = bisect.bisect_right(self._milestones, self.last_epoch)
         own_epoch = self.last_epoch - (self._milestones[index - 1] if index else 0)
         self._schedulers[index].step(*() if epoch is None and own_epoch else (own_epoch,))
-        self._last_lr = self._current_lrs()
+        self._last_lr = self._st_current_lrs()

@@ -64,13 +64,13 @@ def _with_hooks(step: _Hook) -> _Hook:
     """Wrap a class's ``step``. If it calls that of a base class, the hooks still run only once."""
     @functools.wraps(step)
     def call(self: Optimizer, /, *args: typing.Any, **kwargs: typing.Any) -> typing.Any:
-        if self._hook_tables is None or type(self).step is not call:
+        if self._st_hook_tables is None or type(self).step is not call:
             return step(self, *args, **kwargs)
         args = (self, *args)
-        for hook in self._hooks_of("before step"):
+        for hook in self._st_hooks_of("before step"):
             args, kwargs = hook(self, args, kwargs) or (args, kwargs)
         result = step(*args, **kwargs)
-        for hook in self._hooks_of("after step"):
+        for hook in self._st_hooks_of("after step"):
             hook(self, args, kwargs)
         return result
 
@@ -87,8 +87,8 @@ class Optimizer:
     parameter in ``state[parameter]``. ``state_dict`` and pickling then work without further code.
     """
 
-    _hook_tables: typing.Optional[typing.Dict[str, typing.OrderedDict[typing.Any, _Hook]]] = None
-    _indexed: typing.Optional[typing.Tuple[int, typing.Set[int]]] = None  # a number of groups, and the ids of their parameters
+    _st_hook_tables: typing.Optional[typing.Dict[str, typing.OrderedDict[typing.Any, _Hook]]] = None
+    _st_indexed: typing.Optional[typing.Tuple[int, typing.Set[int]]] = None  # a number of groups, and the ids of their parameters
 
     def __init_subclass__(cls, **options: typing.Any) -> None:
         super().__init_subclass__(**options)
@@ -118,7 +118,7 @@ class Optimizer:
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
         """Return the attributes for copy and pickle. As in PyTorch, hooks are left out."""
         self._follow()
-        return {name: value for name, value in vars(self).items() if name not in ("_hook_tables", "_indexed")}
+        return {name: value for name, value in vars(self).items() if name not in ("_st_hook_tables", "_st_indexed")}
 
     def __setstate__(self, state: typing.Dict[str, typing.Any]) -> None:
         vars(self).update(state)
@@ -138,11 +138,11 @@ class Optimizer:
             group["param_names"], group["params"] = map(list, zip(*params, strict=True))
         if self.param_groups and ("param_names" in group) != ("param_names" in self.param_groups[0]):
             raise ValueError("params: only some groups have named parameters; name all of them, or none")
-        self._check_group(group)
-        self._index_params(group["params"])
+        self._st_check_group(group)
+        self._st_index_params(group["params"])
         self.param_groups.append(group)
 
-    def _check_group(self, group: Group) -> None:
+    def _st_check_group(self, group: Group) -> None:
         """Raise an error if a new group has invalid parameters or options."""
         for param in group["params"]:
             if not isinstance(param, Tensor):
@@ -153,9 +153,9 @@ class Optimizer:
             if value is required:
                 raise ValueError(f"{name}: is required; pass it to {type(self).__name__}, or set it in each parameter group")
 
-    def _index_params(self, params: typing.List[Tensor]) -> None:
+    def _st_index_params(self, params: typing.List[Tensor]) -> None:
         """Raise ValueError if another group has one of these parameters. The ids are cached, so that n groups take O(n) time."""
-        new, (count, known) = set(map(id, params)), self._indexed or (-1, set())
+        new, (count, known) = set(map(id, params)), self._st_indexed or (-1, set())
         if count != len(self.param_groups) or not known.isdisjoint(new):  # the groups may have been edited
             known = {id(param) for group in self.param_groups for param in group["params"]}
         if not known.isdisjoint(new):
@@ -163,18 +163,18 @@ class Optimizer:
         if len(new) < len(params):
             warnings.warn("params: a parameter occurs twice in a group, so each step updates it twice", stacklevel=4)
         known |= new
-        self._indexed = len(self.param_groups) + 1, known
+        self._st_indexed = len(self.param_groups) + 1, known
 
     def _follow(self) -> None:
         """Switch to the parameters that ``Module.to`` has put in place of the given ones."""
         for group in self.param_groups:
             for place, param in enumerate(group["params"]):
                 if param._successor is not None:
-                    group["params"][place], state = _latest(param), self._own_state()
+                    group["params"][place], state = _latest(param), self._st_own_state()
                     if param in state:
                         state[_latest(param)] = state.pop(param)
 
-    def _own_state(self) -> State:
+    def _st_own_state(self) -> State:
         """Return ``state`` for this package's use."""
         return self.state
 
@@ -199,7 +199,7 @@ class Optimizer:
 
     def state_dict(self) -> StateDict:
         """Return a copy of the optimizer state and options, in PyTorch's format. Parameters are identified by index."""
-        for hook in self._hooks_of("before state_dict"):
+        for hook in self._st_hooks_of("before state_dict"):
             hook(self)
         self._follow()
         numbers: typing.Dict[int, int] = {}
@@ -208,22 +208,22 @@ class Optimizer:
             places = [numbers.setdefault(id(param), place) for place, param in enumerate(group["params"], first)]
             groups.append({**group, "params": places})
             first += len(places)
-        state = {numbers[id(key)] if isinstance(key, Tensor) else key: entry for key, entry in self._copy_state().items()
+        state = {numbers[id(key)] if isinstance(key, Tensor) else key: entry for key, entry in self._st_copy_state().items()
                  if not isinstance(key, Tensor) or (entry and id(key) in numbers)}
         result = {"state": state, "param_groups": groups}
-        for hook in self._hooks_of("after state_dict"):
+        for hook in self._st_hooks_of("after state_dict"):
             result = hook(self, result) or result
         return result
 
-    def _copy_state(self) -> State:
-        return {key: _map_tensors(lambda x: x.data.clone(), entry) for key, entry in self._own_state().items()}
+    def _st_copy_state(self) -> State:
+        return {key: _map_tensors(lambda x: x.data.clone(), entry) for key, entry in self._st_own_state().items()}
 
     def load_state_dict(self, state_dict: typing.Mapping[str, typing.Any]) -> None:
         """Restore a state that ``state_dict`` returned, in SpiralTorch or in PyTorch. Its tensors are copied to the parameters' devices.
 
         Raises ValueError, and changes nothing, if the state does not match this optimizer.
         """
-        for hook in self._hooks_of("before load"):
+        for hook in self._st_hooks_of("before load"):
             state_dict = dict(state_dict)
             state_dict = hook(self, state_dict) or state_dict
         try:
@@ -238,32 +238,32 @@ class Optimizer:
             covered = [[param for param in params if not getattr(param, "_is_optional", False)] for params in covered]
         if counts != list(map(len, covered)):
             raise ValueError(f"state_dict: has groups with {counts} parameters, but this optimizer's groups have {own}")
-        groups = list(map(self._loaded_group, self.param_groups, saved))
+        groups = list(map(self._st_loaded_group, self.param_groups, saved))
         owners = {str(number): (param, group) for loaded, group, params in zip(saved, groups, covered, strict=True)
                   for number, param in zip(loaded["params"], params, strict=True)}  # some formats store keys as strings
         state: State = collections.defaultdict(dict)
         for key, entry in entries.items():
             if str(key) in owners:
                 param, group = owners[str(key)]
-                state[param] = self._loaded_entry(entry, param, group)
+                state[param] = self._st_loaded_entry(entry, param, group)
             else:
                 state[key] = entry
         self.__setstate__({"state": state, "param_groups": groups})  # subclasses override it to upgrade old states
-        for hook in self._hooks_of("after load"):
+        for hook in self._st_hooks_of("after load"):
             hook(self)
 
-    def _loaded_group(self, group: Group, loaded: Group) -> Group:
+    def _st_loaded_group(self, group: Group, loaded: Group) -> Group:
         """Return a copy of `group` with the options of a loaded one."""
         return {**group, **loaded, "params": group["params"]}
 
-    def _state_dtype(self, param: Tensor) -> dtype:
+    def _st_state_dtype(self, param: Tensor) -> dtype:
         return param.dtype
 
-    def _loaded_entry(self, entry: Entry, param: Tensor, group: Group) -> Entry:
+    def _st_loaded_entry(self, entry: Entry, param: Tensor, group: Group) -> Entry:
         """Return a copy of a loaded parameter state, with the parameter's device and floating-point type."""
         def convert(x: Tensor) -> Tensor:
             is_converted = x.is_floating_point() and param.is_floating_point()
-            return x.data.to(param.device, self._state_dtype(param) if is_converted else x.dtype, copy=True)
+            return x.data.to(param.device, self._st_state_dtype(param) if is_converted else x.dtype, copy=True)
 
         if not isinstance(entry, typing.Mapping):
             raise ValueError(f"state_dict: has {type(entry).__name__} as the state of a parameter; expected a dict")
@@ -272,34 +272,34 @@ class Optimizer:
 
     # ---- hooks ----------------------------------------------------------------------------------------------------------
 
-    def _hooks_of(self, event: str) -> typing.List[_Hook]:
-        return [] if self._hook_tables is None else list(self._hook_tables[event].values())
+    def _st_hooks_of(self, event: str) -> typing.List[_Hook]:
+        return [] if self._st_hook_tables is None else list(self._st_hook_tables[event].values())
 
-    def _register_hook(self, event: str, hook: _Hook, prepend: bool = False) -> RemovableHandle:
-        if self._hook_tables is None:
-            self._hook_tables = collections.defaultdict(collections.OrderedDict)
-        return add_hook(self._hook_tables[event], hook, prepend)
+    def _st_register_hook(self, event: str, hook: _Hook, prepend: bool = False) -> RemovableHandle:
+        if self._st_hook_tables is None:
+            self._st_hook_tables = collections.defaultdict(collections.OrderedDict)
+        return add_hook(self._st_hook_tables[event], hook, prepend)
 
     def register_step_pre_hook(self, hook: _Hook) -> RemovableHandle:
         """Call ``hook(optimizer, args, kwargs)`` before each step. It may return new ``(args, kwargs)``. Returns a handle to remove it."""
-        return self._register_hook("before step", hook)
+        return self._st_register_hook("before step", hook)
 
     def register_step_post_hook(self, hook: _Hook) -> RemovableHandle:
         """Call ``hook(optimizer, args, kwargs)`` after each step. Returns a handle to remove it."""
-        return self._register_hook("after step", hook)
+        return self._st_register_hook("after step", hook)
 
     def register_state_dict_pre_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
         """Call ``hook(optimizer)`` before ``state_dict``; with `prepend`, ahead of the other hooks."""
-        return self._register_hook("before state_dict", hook, prepend)
+        return self._st_register_hook("before state_dict", hook, prepend)
 
     def register_state_dict_post_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
         """Call ``hook(optimizer, state_dict)`` with the result of ``state_dict``. It may return a replacement."""
-        return self._register_hook("after state_dict", hook, prepend)
+        return self._st_register_hook("after state_dict", hook, prepend)
 
     def register_load_state_dict_pre_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
         """Call ``hook(optimizer, state_dict)`` with a shallow copy of the argument of ``load_state_dict``. It may return a replacement."""
-        return self._register_hook("before load", hook, prepend)
+        return self._st_register_hook("before load", hook, prepend)
 
     def register_load_state_dict_post_hook(self, hook: _Hook, prepend: bool = False) -> RemovableHandle:
         """Call ``hook(optimizer)`` after ``load_state_dict``."""
-        return self._register_hook("after load", hook, prepend)
+        return self._st_register_hook("after load", hook, prepend)

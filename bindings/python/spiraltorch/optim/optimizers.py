@@ -29,7 +29,7 @@ class SGD(FusedOptimizer):
     was called. Pass `weight_decay` and `nesterov` by keyword.
     """
 
-    _counts_steps, _kernel_buffers = False, ("momentum_buffer",)
+    _st_counts_steps, _st_kernel_buffers = False, ("momentum_buffer",)
 
     @legacy_order(4, "weight_decay nesterov", lambda given: not isinstance(given[-1], float) or len(given) == 1)
     def __init__(self, params: Params, lr: float = 1e-3, momentum: float = 0, dampening: float = 0, weight_decay: float = 0,
@@ -46,10 +46,10 @@ class SGD(FusedOptimizer):
             return None
         return _MOMENTUM if momentum else _PLAIN, group["lr"], momentum, 0, 0, group["weight_decay"], group["nesterov"]
 
-    def _buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
-        return self._kernel_buffers if group["momentum"] else ()
+    def _st_buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
+        return self._st_kernel_buffers if group["momentum"] else ()
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad = with_decay(grad, x, group)
         if momentum := group["momentum"]:
             velocity = state["momentum_buffer"].mul_(momentum).add_(grad, alpha=1 if step == 1 else 1 - group["dampening"])
@@ -64,7 +64,7 @@ class Adam(FusedOptimizer):
     `amsgrad` divides by the largest second moment so far (Reddi and others, 2018).
     """
 
-    _kind, _kernel_buffers = _ADAM, ("exp_avg", "exp_avg_sq")
+    _kind, _st_kernel_buffers = _ADAM, ("exp_avg", "exp_avg_sq")
 
     def __init__(self, params: Params, lr: float = 1e-3, betas: _Betas = (0.9, 0.999), eps: float = 1e-8, weight_decay: float = 0,
                  amsgrad: bool = False, *, foreach: typing.Optional[bool] = None, maximize: bool = False, capturable: bool = False,
@@ -81,10 +81,10 @@ class Adam(FusedOptimizer):
             return None
         return _ADAMW if is_decoupled and self._kind == _ADAM else self._kind, group["lr"], beta1, beta2, group["eps"], decay, False
 
-    def _buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
-        return (*self._kernel_buffers, "max_exp_avg_sq") if group.get("amsgrad") else self._kernel_buffers
+    def _st_buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
+        return (*self._st_kernel_buffers, "max_exp_avg_sq") if group.get("amsgrad") else self._st_kernel_buffers
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, (beta1, beta2) = with_decay(grad, x, group), group["betas"]
         mean = state["exp_avg"].lerp_(grad, 1 - beta1)
         square = state["exp_avg_sq"].mul_(beta2).addcmul_(grad, grad, value=1 - beta2)
@@ -92,9 +92,9 @@ class Adam(FusedOptimizer):
             square = state["max_exp_avg_sq"].clamp_(min=square)
         x.addcdiv_(mean, square.sqrt().div_(math.sqrt(1 - beta2**step)).add_(group["eps"]), value=-group["lr"] / (1 - beta1**step))
 
-    def _loaded_group(self, group: Group, loaded: Group) -> Group:
+    def _st_loaded_group(self, group: Group, loaded: Group) -> Group:
         """RAdam and AdamW keep the same tensors as Adam, so only their options can identify them."""
-        merged = super()._loaded_group(group, loaded)
+        merged = super()._st_loaded_group(group, loaded)
         if "weight_decay" in loaded and "amsgrad" not in loaded and ("foreach" in loaded or "maximize" in loaded):
             raise ValueError("state_dict: lacks the option 'amsgrad', so it is from an optimizer such as RAdam; load it into the "
                              "optimizer that saved it")
@@ -117,9 +117,9 @@ class AdamW(Adam):
         super().__init__(params, lr, betas, eps, weight_decay, amsgrad, maximize=maximize, differentiable=differentiable,
                          decoupled_weight_decay=True)
 
-    def _loaded_group(self, group: Group, loaded: Group) -> Group:
+    def _st_loaded_group(self, group: Group, loaded: Group) -> Group:
         """As in PyTorch, the weight decay stays decoupled. Warns if the state is that of an Adam with an L2 term."""
-        merged = super()._loaded_group(group, loaded)
+        merged = super()._st_loaded_group(group, loaded)
         if loaded.get("weight_decay") and not loaded.get("decoupled_weight_decay", True):
             warnings.warn("state_dict: has decoupled_weight_decay=False, but AdamW decouples the weight decay; load it into Adam to "
                           "continue with the same algorithm", stacklevel=3)
@@ -137,13 +137,13 @@ class SparseAdam(Adam):
     def __init__(self, params: Params, lr: float = 1e-3, betas: _Betas = (0.9, 0.999), eps: float = 1e-8, maximize: bool = False) -> None:
         super().__init__(params, lr, betas, eps, maximize=maximize)
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         if x.ndim < 2:
-            super()._apply_rule(x, grad, state, step, group)
+            super()._st_apply_rule(x, grad, state, step, group)
             return
         rows = grad.flatten(1).any(1).nonzero().flatten()
-        part, moments = x[rows], {name: state[name][rows] for name in self._buffer_names(group)}
-        super()._apply_rule(part, grad[rows], moments, step, group)
+        part, moments = x[rows], {name: state[name][rows] for name in self._st_buffer_names(group)}
+        super()._st_apply_rule(part, grad[rows], moments, step, group)
         x[rows] = part
         for name, moment in moments.items():
             state[name][rows] = moment
@@ -155,7 +155,7 @@ class Adadelta(FusedOptimizer):
     It scales each gradient by the ratio of the RMS of recent updates to the RMS of recent gradients.
     """
 
-    _kernel_buffers = ("square_avg", "acc_delta")
+    _st_kernel_buffers = ("square_avg", "acc_delta")
 
     def __init__(self, params: Params, lr: float = 1.0, rho: float = 0.9, eps: float = 1e-6, weight_decay: float = 0,
                  foreach: typing.Optional[bool] = None, *, capturable: bool = False, maximize: bool = False,
@@ -167,10 +167,10 @@ class Adadelta(FusedOptimizer):
             return None
         return _ADADELTA, group["lr"], 0, group["rho"], group["eps"], group["weight_decay"], False
 
-    def _buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
-        return self._kernel_buffers
+    def _st_buffer_names(self, group: Group) -> typing.Tuple[str, ...]:
+        return self._st_kernel_buffers
 
-    def _apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
+    def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, rho, eps = with_decay(grad, x, group), group["rho"], group["eps"]
         square = state["square_avg"].mul_(rho).addcmul_(grad, grad, value=1 - rho)
         delta = (state["acc_delta"] + eps).div_(square + eps).sqrt_().mul_(grad)

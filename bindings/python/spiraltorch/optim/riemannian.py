@@ -62,15 +62,15 @@ class Hypergrad(Optimizer):
         given: typing.Any = params if isinstance(params, Tensor) else list(params) or [{"params": []}]  # it may have no parameters
         super().__init__(given, lr=lr, curvature=curvature, optimiser=optimiser, momentum=momentum, memory=memory)
 
-    def _own_state(self) -> State:
+    def _st_own_state(self) -> State:
         return self._tapes
 
-    def _check_group(self, group: Group) -> None:
-        super()._check_group(group)
+    def _st_check_group(self, group: Group) -> None:
+        super()._st_check_group(group)
         for param in group["params"]:
-            self._tape(param, group)
+            self._st_tape(param, group)
 
-    def _tape(self, param: Tensor, group: Group) -> Tape:
+    def _st_tape(self, param: Tensor, group: Group) -> Tape:
         """Return the tape of a parameter. If the options have changed, the state moves to a new one."""
         options, known = {name: {**self.defaults, **group}[name] for name in _FIXED}, self._tapes.get(param)
         if known is None or known["options"] != options:
@@ -88,7 +88,7 @@ class Hypergrad(Optimizer):
         for param, group in pairs:
             if (gradient := param.grad) is None:
                 continue
-            tape, numbers = self._tape(param, group), on_host("Hypergrad", gradient).float().numpy()
+            tape, numbers = self._st_tape(param, group), on_host("Hypergrad", gradient).float().numpy()
             rows = numbers.any(1).nonzero()[0]
             tape.set_lr(float(group["lr"]))
             tape.reset()
@@ -99,23 +99,23 @@ class Hypergrad(Optimizer):
                 param._write(rows, tape.apply(param.data.cpu().float().contiguous()).numpy()[rows])
         return loss
 
-    def _copy_state(self) -> State:
+    def _st_copy_state(self) -> State:
         return {param: _read(known["tape"], param, known["options"]["optimiser"]) for param, known in self._tapes.items()}
 
-    def _loaded_group(self, group: Group, loaded: Group) -> Group:
+    def _st_loaded_group(self, group: Group, loaded: Group) -> Group:
         if loaded.get("optimiser") not in _PARTS:
             raise ValueError("state_dict: lacks the options of Hypergrad; load it into the optimizer that saved it")
-        return super()._loaded_group(group, loaded)
+        return super()._st_loaded_group(group, loaded)
 
-    def _loaded_entry(self, entry: Entry, param: Tensor, group: Group) -> Entry:
-        entry = super()._loaded_entry(entry, param, group)
+    def _st_loaded_entry(self, entry: Entry, param: Tensor, group: Group) -> Entry:
+        entry = super()._st_loaded_entry(entry, param, group)
         expected = {name: _shape(name, param) for name in _PARTS[group["optimiser"]]}
         if (found := {name: getattr(value, "shape", None) for name, value in entry.items()}) != expected:
             raise ValueError(f"state_dict: has the shapes {found} for a parameter; expected {expected}")
         return entry
 
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
-        return {**super().__getstate__(), "_tapes": None, "state": self._copy_state()}
+        return {**super().__getstate__(), "_tapes": None, "state": self._st_copy_state()}
 
     def __setstate__(self, state: typing.Dict[str, typing.Any]) -> None:
         tapes = {param: {"tape": _open(param, group, state["state"].get(param, {})), "options": {name: group[name] for name in _FIXED}}

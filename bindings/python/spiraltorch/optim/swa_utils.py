@@ -109,7 +109,7 @@ def update_bn(loader: typing.Iterable[typing.Any], model: Module, device: typing
 class SWALR(LRScheduler):
     """Move the learning rates to `swa_lr` in `anneal_epochs` epochs, and keep them there. `anneal_strategy` is "cos" or "linear"."""
 
-    _state_key = "anneal_epochs"
+    _st_state_key = "anneal_epochs"
 
     def __init__(self, optimizer: Optimizer, swa_lr: typing.Union[float, typing.Sequence[float]], anneal_epochs: int = 10,
                  anneal_strategy: str = "cos", last_epoch: int = -1) -> None:

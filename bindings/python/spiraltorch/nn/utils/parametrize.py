@@ -13,6 +13,7 @@ import typing
 
 from ..._core.grad_mode import no_grad
 from ..._tensor.tensor import Tensor
+from .._registry import holder_of, store_member
 from ..containers import ModuleDict, ModuleList
 from ..module import Module
 from ..parameter import Parameter
@@ -63,7 +64,7 @@ class ParametrizationList(ModuleList):
                 _check_alike(self(), value)
             if is_same:  # existing optimizers keep working
                 original._write(Ellipsis, self.original.data.clone())
-                self._store_member(typing.cast(str, self._holder_of("original")), "original", original)
+                store_member(self, typing.cast(str, holder_of(self, "original")), "original", original)
 
     def _names(self) -> typing.List[str]:
         return ["original"] if self.is_tensor else [f"original{number}" for number in range(self.ntensors)]
@@ -136,7 +137,7 @@ def register_parametrization(module: _Layer, tensor_name: str, parametrization: 
             _check_alike(parametrization(value := getattr(module, tensor_name)), value)
         module.parametrizations[tensor_name].append(parametrization)
         return module
-    if module._holder_of(tensor_name) not in ("_parameters", "_buffers") or getattr(module, tensor_name) is None:
+    if holder_of(module, tensor_name) not in ("_parameters", "_buffers") or getattr(module, tensor_name) is None:
         raise ValueError(f"tensor_name: {type(module).__name__} has no parameter or buffer {tensor_name!r}")
     chain = ParametrizationList([parametrization], getattr(module, tensor_name), unsafe)
     delattr(module, tensor_name)

@@ -54,8 +54,8 @@ class DataLoader(typing.Generic[_Sample]):
     pin_memory, timeout, worker_init_fn, multiprocessing_context, prefetch_factor, persistent_workers = False, 0.0, None, None, None, False
     pin_memory_device, in_order = "", True
     generator: typing.Any = None
-    _given_sampler: typing.Any = None
-    _default_sampler: typing.Optional[typing.Tuple[typing.Any, bool, Sampler]] = None  # with the dataset and shuffle that it is for
+    _st_given_sampler: typing.Any = None
+    _st_default_sampler: typing.Optional[typing.Tuple[typing.Any, bool, Sampler]] = None  # with the dataset and shuffle that it is for
 
     def __init__(self, dataset: typing.Any, batch_size: typing.Optional[int] = 1, shuffle: typing.Optional[bool] = False,
                  sampler: typing.Any = None, batch_sampler: typing.Any = None, num_workers: int = 0,
@@ -82,21 +82,24 @@ class DataLoader(typing.Generic[_Sample]):
     @property
     def sampler(self) -> typing.Any:
         """The sampler that was given, or else one that follows ``dataset`` and ``shuffle``."""
-        if self._given_sampler is not None:
-            return self._given_sampler
-        dataset, shuffle, default = self.dataset, bool(self.shuffle), self._default_sampler
+        if self._st_given_sampler is not None:
+            return self._st_given_sampler
+        dataset, shuffle, default = self.dataset, bool(self.shuffle), self._st_default_sampler
         if default is None or default[0] is not dataset or default[1] != shuffle:
             made = RandomSampler(dataset, generator=self.generator) if shuffle else SequentialSampler(dataset)
-            default = self._default_sampler = (dataset, shuffle, made)
+            default = self._st_default_sampler = (dataset, shuffle, made)
         return default[2]
 
     @sampler.setter
     def sampler(self, sampler: typing.Any) -> None:
-        self._given_sampler = sampler
+        self._st_given_sampler = sampler
 
     def __setstate__(self, state: typing.Mapping[str, typing.Any]) -> None:
         vars(self).update(state)
         if "sampler" not in state:
+            if "_given_sampler" in state and "_st_given_sampler" not in state:  # 0.3.0 used these names without the prefix
+                self._st_given_sampler = vars(self).pop("_given_sampler")
+                self._st_default_sampler = vars(self).pop("_default_sampler", None)
             return
         # Older pickles have a sampler but no shuffle, and do not say whether the sampler was given.
         sampler = vars(self).pop("sampler")
@@ -112,7 +115,7 @@ class DataLoader(typing.Generic[_Sample]):
         count = len(self.dataset if isinstance(self.dataset, IterableDataset) else self.sampler)
         return count if self.batch_size is None else _count_batches(count, self.batch_size, self.drop_last)
 
-    def _load_batch(self, indices: typing.List[typing.Any]) -> typing.Any:
+    def _st_load_batch(self, indices: typing.List[typing.Any]) -> typing.Any:
         dataset = self.dataset
         while type(dataset) is Subset:
             dataset, indices = dataset.dataset, [dataset.indices[index] for index in indices]
@@ -127,10 +130,10 @@ class DataLoader(typing.Generic[_Sample]):
     def _batches(self) -> typing.Generator[typing.Any, None, None]:
         is_stream = isinstance(self.dataset, IterableDataset)
         if self.batch_sampler is not None:
-            yield from map(self._load_batch, self.batch_sampler)
+            yield from map(self._st_load_batch, self.batch_sampler)
         elif self.batch_size is None:
             yield from map(self.collate_fn or default_convert, self.dataset if is_stream else map(self.dataset.__getitem__, self.sampler))
         elif is_stream:
             yield from map(self.collate_fn or default_collate, _batched(self.dataset, self.batch_size, self.drop_last))
         else:
-            yield from map(self._load_batch, _batched(self.sampler, self.batch_size, self.drop_last))
+            yield from map(self._st_load_batch, _batched(self.sampler, self.batch_size, self.drop_last))
