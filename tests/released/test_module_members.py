@@ -3,6 +3,7 @@
 import copy
 import gc
 import pickle
+import sys
 import weakref
 
 import pytest
@@ -130,6 +131,46 @@ def test_a_parameter_at_the_end_of_a_list_is_trained():
     with pytest.warns(UserWarning, match="use nn.ParameterList"):
         container = nn.ModuleList([layer, scale])
     assert list(container) == [layer] and sorted(names(container)) == ["0.weight", "1"] and getattr(container, "1") is scale
+
+
+@pytest.mark.parametrize("kind", [nn.ModuleList, lambda layers: nn.Sequential(*layers)])
+@pytest.mark.parametrize(("edit", "name", "keys"), [
+    ("container.insert(0, scale)", "0", "1 2"), ("container.insert(-1, scale)", "1", "0 2"), ("container.insert(9, scale)", "2", "0 1"),
+    ("container[0] = scale", "0", "1"), ("container[-1] = scale", "1", "0"),
+])
+def test_a_parameter_anywhere_in_a_list_is_trained(kind, edit, name, keys):
+    layers, scale = [nn.Linear(1, 1, bias=False) for _ in range(2)], nn.Parameter(st.ones(1))
+    container = kind(layers)
+    with pytest.warns(UserWarning, match="use nn.ParameterList"):
+        exec(edit, {"container": container, "scale": scale})
+    assert list(container) == (layers if "insert" in edit else [layers[int(keys)]])
+    assert names(container) == [name, *(f"{key}.weight" for key in keys.split())] and getattr(container, name) is scale
+    assert_consistent(container)
+
+
+@pytest.mark.parametrize("entry", [nn.Identity(), st.sin])
+def test_building_a_list_takes_linear_time(entry):
+    def count_calls(length):
+        events = []
+        sys.setprofile(lambda *_: events.append(None))
+        try:
+            nn.ModuleList([entry] * length).extend([entry] * length)
+        finally:
+            sys.setprofile(None)
+        return len(events)
+
+    assert count_calls(200) < 2.1 * count_calls(100)
+
+
+@pytest.mark.parametrize(("edit", "keys"), [
+    ("del container[0]", "0 1 2"), ("delattr(container, '2')", "0 1 2"), ("del vars(container)['2']", "0 1 2"),
+    ("container[2] = None", "0 1 2"), ("container.head = layer", "0 1 2 head 4"), ("vars(container)['3'] = layer", "0 1 2 3 4"),
+    ("container.append(abs)", "0 1 2 function0 3"), ("container.width = 4", "0 1 2 3"),
+])
+def test_append_follows_edits(edit, keys):
+    container = nn.ModuleList(nn.Identity() for _ in range(3))
+    exec(edit, {"container": container, "layer": nn.Identity()})
+    assert [name for name, _ in container.append(nn.ReLU()).named_children()] == keys.split()
 
 
 def test_a_function_is_applied_and_changes_no_key():

@@ -39,12 +39,14 @@ _former_names: typing.Dict[type, typing.Dict[str, str]] = {}
 class _Members(typing.Dict[str, typing.Any]):
     """A dict of members that repeats every edit in its module's ``__dict__``. Copies and pickles of it are plain dicts."""
 
-    __slots__ = ("checked", "owner")
+    __slots__ = ("checked", "counts", "owner")
 
     def __init__(self, module: Registry, members: typing.Mapping[str, typing.Any]) -> None:
         super().__init__(members)
         self.owner = weakref.ref(module)  # a reference cycle would delay freeing the weights
-        self.checked: typing.Tuple[object, ...] = ()  # the keys of __dict__ and the ids of its values, at the last adopt_edits
+        # The keys of __dict__ and the ids of its values, without the direct edits since the last adopt_edits.
+        self.checked: typing.Optional[typing.Tuple[typing.List[str], typing.List[int]]] = None
+        self.counts: typing.Optional[typing.Tuple[int, int, int]] = None  # the cache of ModuleList.append; every edit clears it
         for name, value in members.items():
             vars(module).setdefault(name, value)
 
@@ -53,9 +55,14 @@ class _Members(typing.Dict[str, typing.Any]):
 
     def __setitem__(self, name: str, value: typing.Any) -> None:
         super().__setitem__(name, value)
-        self._attributes()[name] = value
+        attributes, self.counts = self._attributes(), None
+        if self.checked is not None and name not in attributes:
+            self.checked[0].append(name)
+            self.checked[1].append(id(value))
+        attributes[name] = value
 
     def __delitem__(self, name: str) -> None:
+        self.counts = None
         if super().pop(name) is self._attributes().get(name, _ABSENT):
             del self._attributes()[name]
 
@@ -247,7 +254,7 @@ def adopt_edits(module: Registry) -> None:
     if torch_mode.torch_meaning:
         return
     modules, own = typing.cast(_Members, module._modules), module.__dict__
-    if modules.checked == (*own, *map(id, own.values())):
+    if modules.checked == ([*own], [*map(id, own.values())]):
         return
     members = {**module._parameters, **module._buffers, **modules}
     for name in members.keys() - own.keys():
@@ -255,7 +262,7 @@ def adopt_edits(module: Registry) -> None:
     for name in [name for name, value in own.items() if name not in _CONTAINERS and value is not members.get(name, _ABSENT)
                  and (name in members or isinstance(value, Registry) or (isinstance(value, Tensor) and value._is_parameter))]:
         _store_attribute(module, name, own[name])
-    modules.checked = (*own, *map(id, own.values()))
+    modules.checked = ([*own], [*map(id, own.values())])
 
 
 def _store_attribute(module: Registry, name: str, value: typing.Any) -> None:

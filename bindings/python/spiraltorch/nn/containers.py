@@ -62,6 +62,38 @@ def _entries(container: Module) -> typing.Dict[str, typing.Any]:
     return modules if torch_mode.torch_meaning else {name: module for name, module in modules.items() if module is not None}
 
 
+def _accepts_parameter(value: typing.Any) -> bool:
+    """Whether a list keeps `value` as a parameter, with a warning. 0.2.0 allowed that, and had no ParameterList."""
+    if not isinstance(value, Parameter) or torch_mode.torch_meaning:
+        return False
+    warnings.warn("module: is a Parameter, which is not an entry of the list, and a later entry may replace it; use nn.ParameterList",
+                  stacklevel=3)
+    return True
+
+
+def _append(container: Module, entry: typing.Any) -> None:
+    """Add an entry under the next free number. This takes constant time if the list has not been edited since the last call.
+
+    Functions are numbered separately: checkpoints of earlier releases, which dropped them, count only the modules.
+    """
+    members = typing.cast(_Members, container._modules)
+    attribute_count, module_count, function_count = members.counts or (0, 0, 0)
+    if attribute_count != len(vars(container)):
+        entries = _entries(container)
+        function_count = sum(map(_is_function, entries.values()))
+        module_count = len(entries) - function_count
+    is_function = _is_function(entry)
+    for number in itertools.count(function_count if is_function else module_count):
+        name = f"function{number}" if is_function else str(number)
+        if name not in members or (members[name] is None and not torch_mode.torch_meaning):
+            break
+    members.pop(name, None)  # a None of that name would keep its position
+    count = len(members)
+    container.add_module(name, entry)
+    if len(members) == count + 1:  # an override of add_module may do something else
+        members.counts = len(vars(container)), module_count + (not is_function), function_count + is_function
+
+
 def _position(index: typing.Any, count: int) -> int:
     position = operator.index(index)
     if not -count <= position < count:
@@ -92,19 +124,10 @@ class ModuleList(Module):
 
     def append(self: _List, module: Module) -> _List:
         """Add a module at the end, and return this list."""
-        if isinstance(module, Parameter) and not torch_mode.torch_meaning:  # as in 0.2.0, which had no ParameterList
-            warnings.warn("module: is a Parameter, which is not an entry of the list, and the next one replaces it; use nn.ParameterList",
-                          stacklevel=2)
+        if _accepts_parameter(module):
             setattr(self, str(len(self)), module)
-            return self
-        entry, entries = _checked(module), _entries(self)
-        if entry is not None or torch_mode.torch_meaning:
-            # Functions are numbered separately: checkpoints of earlier releases, which dropped them, count only the modules.
-            prefix = "function" if _is_function(entry) else ""
-            count = sum(_is_function(other) == _is_function(entry) for other in entries.values())
-            name = next(free for number in itertools.count(count) if (free := f"{prefix}{number}") not in entries)
-            self._modules.pop(name, None)  # a None of that name would keep its position
-            self.add_module(name, entry)
+        elif (entry := _checked(module)) is not None or torch_mode.torch_meaning:
+            _append(self, entry)
         return self
 
     def extend(self: _List, modules: typing.Iterable[Module]) -> _List:
@@ -117,6 +140,10 @@ class ModuleList(Module):
 
     def insert(self: _List, index: int, module: Module) -> _List:
         """Insert a module before position `index`, and return this list."""
+        if _accepts_parameter(module):  # it takes the name that a module would get
+            ModuleList.insert(self, index, placeholder := Module())
+            setattr(self, next(name for name, other in self._modules.items() if other is placeholder), module)
+            return self
         modules, entry = list(_entries(self).values()), _checked(module)
         modules.insert(index, entry)
         self.append(entry)
@@ -148,8 +175,12 @@ class ModuleList(Module):
         return self._st_like(modules[index]) if isinstance(index, slice) else modules[_position(index, len(modules))]
 
     def __setitem__(self, index: int, module: Module) -> None:
-        names, entry = list(_entries(self)), _checked(module)
+        names = list(_entries(self))
         position = _position(index, len(names))
+        if _accepts_parameter(module):
+            setattr(self, names[position], module)
+            return
+        entry = _checked(module)
         if re.fullmatch(r"function\d+", names[position]) and _is_function(self[position]) and not _is_function(entry):
             del self._modules[names[position]]
             self.insert(position, entry)
