@@ -59,3 +59,25 @@ def test_attention_on_the_filled_part_of_a_cache(queries):
     views = [st.from_numpy(array[:, :9]) for array in (key, value)]
     copies = [st.tensor(array[:, :9]) for array in (key, value)]
     assert st.equal(*(F.scaled_dot_product_attention(query, *pair, is_causal=True) for pair in (views, copies)))
+
+
+@pytest.mark.parametrize(("name", "first", "second"), [
+    ("addmm", (1, 1), (1, 1)), ("addmv", (1, 1), (1,)), ("addr", (1,), (1,)), ("baddbmm", (1, 1, 1), (1, 1, 1)),
+    ("addbmm", (1, 1, 1), (1, 1, 1)),
+])
+def test_a_scaled_product_is_rounded_once(name, first, second):
+    def call(x, factor, dtype, **factors):
+        a, b = (st.full(shape, factor, dtype=dtype, requires_grad=True) for shape in (first, second))
+        result = getattr(st, name)(st.tensor([x], dtype=dtype), a, b, **factors)
+        result.sum().backward()
+        assert result.dtype is a.grad.dtype is b.grad.dtype is dtype
+        return result.item(), a.grad.item(), b.grad.item()
+
+    assert call(0, 512, st.float16, alpha=1 / 64) == call(1, 512, st.float16, beta=0, alpha=1 / 64) == (4096, 8, 8)
+    assert call(-288, 17, st.bfloat16) == (1, 17, 17)
+
+
+def test_central_differences_are_rounded_once():
+    for spacing in 1, st.arange(3).bfloat16():
+        derivative, = st.gradient(st.tensor([1, 1024, 2], dtype=st.bfloat16), spacing=[spacing])
+        assert derivative.dtype is st.bfloat16 and derivative[1].item() == 0.5

@@ -23,6 +23,7 @@ Tensors = typing.Tuple[Tensor, ...]
 SET, SUM, MEAN, PROD, MAX, MIN, ARGMAX, ARGMIN, ANY, ALL, LOGSUMEXP = (
     _engine.REDUCTIONS[name] for name in "set sum mean prod max min argmax argmin any all logsumexp".split())
 COMPLEX = ("complex64", "complex128")
+HALVES = ("float16", "bfloat16")
 NARROW_RANGES = {name: (iinfo(name).min, iinfo(name).max) for name in ("int8", "uint8", "int16", "int32")}
 _INTEGER_DIVISIONS = ("floor_divide", "trunc_divide", "remainder", "fmod")
 _LISTS_ARE_FLOATS = ("add", "sub", "mul", "pow", "maximum", "minimum")  # as in 0.2.0; PyTorch rejects lists

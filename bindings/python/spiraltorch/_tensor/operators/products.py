@@ -12,7 +12,7 @@ from ..ops import Tensor
 from .complex_numbers import complex_
 from .einsum import tensordot
 from .joining import stack
-from .primitives import COMPLEX, Number, computing_dtype, elementwise, promoted
+from .primitives import COMPLEX, HALVES, Number, computing_dtype, elementwise, promoted
 from .shapes import broadcast_shapes, broadcast_tensors
 from .table import op
 
@@ -115,8 +115,13 @@ def inner(x: Tensor, other: Tensor) -> Tensor:
     return tensordot(x, other, ([-1], [-1])) if x._shape and other._shape else x * other
 
 
-def _accumulated(x: Tensor, product: Tensor, beta: Number, alpha: Number) -> Tensor:
-    """Return ``beta * x + alpha * product``. If `beta` is 0, not even a NaN in x has an effect."""
+def _accumulated(x: Tensor, multiply: typing.Callable[[Tensor, Tensor], Tensor], a: Tensor, b: Tensor, beta: Number,
+                 alpha: Number) -> Tensor:
+    """Return ``beta * x + alpha * multiply(a, b)``. If `beta` is 0, not even a NaN in x has an effect."""
+    if a._kind in HALVES and b._kind == a._kind:  # round only once: the product may overflow 16 bits, or nearly cancel x
+        result = _accumulated(x.to(computing_dtype(x.dtype)), multiply, a.float(), b, beta, alpha)
+        return result.to(a.dtype if beta == 0 else promoted(x, a))
+    product = multiply(a, b)
     if broadcast_shapes(x._shape, product._shape) != product._shape:
         raise ValueError(f"input: has shape {x._shape}, which does not broadcast to the product's shape {product._shape}")
     category = promoted(x, product)._category
@@ -143,33 +148,33 @@ def _with_leading_factors(function: _Function) -> _Function:
 def addmm(x: Tensor, mat1: Tensor, mat2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
     """Return ``beta * x + alpha * (mat1 @ mat2)``."""
     _check_axes("addmm", (mat1, 2), (mat2, 2))
-    return _accumulated(x, _matrix_product(mat1, mat2), beta, alpha)
+    return _accumulated(x, _matrix_product, mat1, mat2, beta, alpha)
 
 
 @op(inplace=True)
 def addmv(x: Tensor, mat: Tensor, vec: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
     """Return ``beta * x + alpha * (mat @ vec)``."""
-    return _accumulated(x, mat.mv(vec), beta, alpha)
+    return _accumulated(x, lambda a, b: a.mv(b), mat, vec, beta, alpha)
 
 
 @op(inplace=True)
 def addr(x: Tensor, vec1: Tensor, vec2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
     """Return ``beta * x + alpha * outer(vec1, vec2)``."""
-    return _accumulated(x, vec1.outer(vec2), beta, alpha)
+    return _accumulated(x, lambda a, b: a.outer(b), vec1, vec2, beta, alpha)
 
 
 @op(inplace=True)
 def baddbmm(x: Tensor, batch1: Tensor, batch2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
     """Return ``beta * x + alpha * (batch1 @ batch2)`` for stacks of matrices."""
     _check_axes("baddbmm", (batch1, 3), (batch2, 3))
-    return _accumulated(x, matmul(batch1, batch2), beta, alpha)
+    return _accumulated(x, matmul, batch1, batch2, beta, alpha)
 
 
 @op(inplace=True)
 def addbmm(x: Tensor, batch1: Tensor, batch2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
     """Return ``beta * x + alpha * (batch1 @ batch2).sum(0)`` for stacks of matrices."""
     _check_axes("addbmm", (batch1, 3), (batch2, 3))
-    return _accumulated(x, tensordot(batch1, batch2, ([0, 2], [0, 1])), beta, alpha)
+    return _accumulated(x, lambda a, b: tensordot(a, b, ([0, 2], [0, 1])), batch1, batch2, beta, alpha)
 
 
 @op()

@@ -8,7 +8,7 @@ from ... import _engine
 from ..._engine import TopK
 from ..ops import Tensor
 from .joining import cat
-from .primitives import ARGMAX, ARGMIN, LOGSUMEXP, PROD, SUM, Dims, Number, Tensors, along, integers
+from .primitives import ARGMAX, ARGMIN, HALVES, LOGSUMEXP, PROD, SUM, Dims, Number, Tensors, along, computing_dtype, integers, promoted
 from .table import op
 
 
@@ -106,6 +106,10 @@ def _derivative(y: Tensor, axis: int, spacing: typing.Any, edge_order: int) -> T
     if count <= edge_order:
         raise ValueError(f"gradient: axis {axis} has {count} elements, but edge_order={edge_order} needs at least {edge_order + 1}")
     y = y * 1.0
+    if y._kind in HALVES:  # round only once, because the slopes nearly cancel
+        if not isinstance(spacing, Tensor):
+            return _derivative(y.float(), axis, spacing, edge_order).to(y.dtype)
+        return _derivative(y.float(), axis, spacing.to(computing_dtype(spacing.dtype)), edge_order).to(promoted(y, spacing))
     steps = spacing.diff() if isinstance(spacing, Tensor) and spacing.ndim else y.real.new_ones(count - 1) * spacing
     steps = steps.reshape([count - 1 if each == axis else 1 for each in range(y.ndim)])
     slopes = y.diff(dim=axis) / steps

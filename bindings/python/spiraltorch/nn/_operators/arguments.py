@@ -6,6 +6,7 @@ import functools
 import operator
 import typing
 
+from ..._tensor.operators.primitives import HALVES as HALVES
 from ..._tensor.operators.table import op
 from ..._tensor.tensor import Tensor
 
@@ -14,7 +15,6 @@ Shape = typing.Tuple[int, ...]
 OptionalTensor = typing.Optional[Tensor]
 _Function = typing.TypeVar("_Function", bound=typing.Callable[..., typing.Any])
 
-HALVES = ("float16", "bfloat16")
 FUSED = ("float32", "float64", *HALVES)  # the dtypes that the fused kernels accept
 
 functional = op(module="nn.functional")
