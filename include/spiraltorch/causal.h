@@ -41,7 +41,7 @@ typedef struct st_causal_stage {
     const char *name;      /* up to 127 bytes; copied */
     double effect;         /* the quality lost by skipping the stage, in any additive unit; at least 0 */
     int64_t expected_ns;   /* estimated latency for the first run; 0: unknown */
-    int64_t output_bytes;  /* size of the output buffer, which is zeroed and aligned for any type */
+    int64_t output_bytes;  /* size of the output buffer, which is zeroed and aligned for any type. With 0, writing to it fails the stage */
     int32_t needed;        /* the stage is skipped unless its first `needed` inputs are available */
     int32_t input_count;   /* up to ST_CAUSAL_STAGES */
     const int32_t *inputs; /* earlier stages, or ST_CAUSAL_INPUT; copied */
@@ -112,7 +112,8 @@ typedef struct st_causal_report {
 /*
  * Runs the graph with a deadline of ceiling_ns from now. The last stage must be required. Its output is copied to `output`, and the caller
  * owns anything that it points to. report may be NULL. With a ceiling of 0 or less, only the required stages run, and the run is late.
- * Errors: ST_E_ARGUMENT, ST_E_MEMORY, or the status and message of a required stage that failed.
+ * Errors: ST_E_ARGUMENT, ST_E_MEMORY, or the status and message of a required stage that failed. If a stage has ST_CAUSAL_INPUT among its
+ * inputs and options.input_bytes is 0, an input other than NULL is an ST_E_ARGUMENT.
  */
 ST_API st_status st_causal_run(st_causal *causal, int64_t ceiling_ns, const void *input, void *output, st_causal_report *report);
 

@@ -27,6 +27,8 @@ static size_t stage_bytes(int32_t must) {
     return sizeof(st_stage) + 2 * sizeof(float) * (must ? ST_OWN_TIMES : ST_OWN_TIMES + ST_REST_TIMES);
 }
 
+static size_t buffer_bytes(size_t bytes) { return bytes > 0 ? st_run_aligned(bytes) : ST_GUARD_BYTES; }
+
 static st_status create(st_context *context, const st_causal_options *options, int is_parallel, st_causal **causal) {
     ST_PLAIN_FLOATS;
     st_causal_options own;
@@ -47,7 +49,7 @@ static st_status create(st_context *context, const st_causal_options *options, i
     made->resources = resources;
     made->options = own;
     made->is_parallel = is_parallel;
-    made->run_bytes = st_run_aligned(sizeof(st_run)) + st_run_aligned((size_t)own.input_bytes);
+    made->run_bytes = st_run_aligned(sizeof(st_run)) + buffer_bytes((size_t)own.input_bytes);
     atomic_init(&made->process, 2 * st_forks());
     pthread_mutex_init(&made->mutex, NULL);
     *causal = made;
@@ -142,7 +144,10 @@ static st_status check_stage(const st_causal *causal, const st_causal_stage *sta
 static void connect_stage(st_causal *causal, st_stage *stage) {
     for (int32_t i = 0; i < stage->given.input_count; i++) {
         const int32_t input = stage->inputs[i];
-        if (input == ST_CAUSAL_INPUT) continue;
+        if (input == ST_CAUSAL_INPUT) {
+            causal->input_readers |= st_bit(causal->count);
+            continue;
+        }
         stage->waits |= st_bit(input);
         if (i < stage->given.needed && !causal->stages[input]->given.must) stage->needs |= st_bit(input);
     }
@@ -165,8 +170,8 @@ static st_status append(st_causal *causal, const st_causal_stage *given) {
     if (!given->must) stage->rest = (st_times){.sorted = stage->numbers + (size_t)2 * ST_OWN_TIMES, .room = ST_REST_TIMES};
     stage->call_at = causal->run_bytes;
     stage->output_at = stage->call_at + st_run_aligned(sizeof(st_causal_call));
-    stage->inputs_at = stage->output_at + st_run_aligned((size_t)given->output_bytes);
-    causal->run_bytes = stage->inputs_at + st_run_aligned((size_t)given->input_count * sizeof(void *));
+    stage->inputs_at = stage->output_at + buffer_bytes((size_t)given->output_bytes);
+    causal->run_bytes = stage->inputs_at + buffer_bytes((size_t)given->input_count * sizeof(void *));
     if (!given->must) causal->optional |= st_bit(causal->count);
     causal->lacks_a_function |= given->run == NULL;
     causal->stages[causal->count++] = stage;

@@ -18,6 +18,9 @@
 
 enum { ST_STAGE_NAME_BYTES = 128 };
 
+/* What a run allocates for a buffer whose size was left at 0, so that a stage that uses it anyway does not touch its neighbors. */
+enum { ST_GUARD_BYTES = 64 };
+
 typedef struct st_stage {
     st_causal_stage given; /* points to the next two fields */
     char name[ST_STAGE_NAME_BYTES];
@@ -76,6 +79,7 @@ struct st_causal {
     st_stage *stages[ST_CAUSAL_STAGES];
     int32_t count, is_parallel, lacks_a_function;
     uint64_t optional, blocked; /* blocked: stages that have reached max_abandoned */
+    uint64_t input_readers;     /* the stages that have ST_CAUSAL_INPUT among their inputs */
     size_t run_bytes;
     _Atomic uint32_t process; /* 2 * st_forks() of the process that owns the threads; odd while a child takes over */
     pthread_mutex_t mutex;

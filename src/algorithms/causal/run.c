@@ -22,13 +22,25 @@ typedef struct driver {
 static void *input_of(st_run *run) { return st_run_at(run, st_run_aligned(sizeof *run)); }
 static st_causal_call *call_of(st_run *run, int32_t number) { return st_run_at(run, run->causal->stages[number]->call_at); }
 
+/* Calls the stage's function. An output without a size is filled with a canary, which shows whether the stage wrote to it. */
+static st_status call_function(const st_stage *stage, st_causal_call *call) {
+    const uint64_t canary = UINT64_C(0xa5a5a5a5a5a5a5a5);
+    const void *const *inputs = st_run_at(call->run, stage->inputs_at);
+    uint64_t *output = st_run_at(call->run, stage->output_at), changed = 0;
+    if (stage->given.output_bytes > 0) return stage->given.run(stage->given.user, call, inputs, output);
+    for (size_t i = 0; i < ST_GUARD_BYTES / sizeof canary; i++) output[i] = canary;
+    const st_status status = stage->given.run(stage->given.user, call, inputs, output);
+    for (size_t i = 0; i < ST_GUARD_BYTES / sizeof canary; i++) changed |= output[i] ^ canary;
+    if (status != ST_OK || changed == 0) return status;
+    return st_fail(ST_E_ARGUMENT, "%s: wrote an output, but its output_bytes is 0; set that to the size of the output", stage->name);
+}
+
 st_status st_run_stage(st_causal_call *call) {
     const st_stage *stage = call->run->causal->stages[call->number];
     char before[ST_MESSAGE_BYTES];
     const int had_message = st_last_message()[0] != '\0'; /* which says nothing of this stage */
     if (had_message) st_message_copy(before), st_message_set(ST_OK, "");
-    const st_status status =
-        stage->given.run(stage->given.user, call, st_run_at(call->run, stage->inputs_at), st_run_at(call->run, stage->output_at));
+    const st_status status = call_function(stage, call);
     if (status == ST_OK) return had_message ? st_message_set(ST_OK, before) : ST_OK;
     return st_last_message()[0] != '\0' ? status : st_fail(status, "%s: failed with %s", stage->name, st_status_name(status));
 }
@@ -189,6 +201,9 @@ static st_status check_run(const st_causal *causal, const void *input, const voi
     for (int32_t i = 0; i < causal->count && causal->lacks_a_function; i++)
         if (causal->stages[i]->given.run == NULL) return st_fail(ST_E_ARGUMENT, "%s: its `run` is NULL", causal->stages[i]->name);
     if (input == NULL && causal->options.input_bytes > 0) return st_fail(ST_E_ARGUMENT, "input is NULL, and input_bytes is not 0");
+    if (input != NULL && causal->options.input_bytes == 0 && causal->input_readers != 0)
+        return st_fail(ST_E_ARGUMENT, "%s: reads the input, but options.input_bytes is 0; set that to the size of the input",
+                       causal->stages[st_lowest(causal->input_readers)]->name);
     if (output == NULL && causal->stages[causal->count - 1]->given.output_bytes > 0) return st_fail(ST_E_ARGUMENT, "output is NULL");
     return report != NULL ? ST_SIZED_CHECK(st_causal_report, report, "report") : ST_OK;
 }

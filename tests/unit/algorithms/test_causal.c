@@ -352,12 +352,72 @@ static void test_an_old_message_is_not_a_stage_s(void **state) {
     st_causal_destroy(graph);
 }
 
+/* ---- sizes that were left at 0 ---- */
+
+static st_status twice(void *user, st_causal_call *call, const void *const *inputs, void *output) {
+    (void)user, (void)call;
+    *(double *)output = inputs[0] != NULL ? 2 * *(const double *)inputs[0] : -1;
+    return ST_OK;
+}
+
+static st_status do_nothing(void *user, st_causal_call *call, const void *const *inputs, void *output) {
+    (void)user, (void)call, (void)inputs, (void)output;
+    return ST_OK;
+}
+
+/* Runs `first` and then a required stage that does nothing, or `first` alone if it is required. The variant picks graph and entry point. */
+static st_status run_variant(int variant, int64_t input_bytes, const st_causal_stage *first, const double *input, double *output) {
+    const st_causal_options options = {.struct_size = sizeof options, .threads = 2, .input_bytes = input_bytes};
+    const st_causal_stage last = {.struct_size = sizeof last, .must = 1, .name = "last", .run = do_nothing};
+    st_causal_report report = {.struct_size = sizeof report};
+    st_causal *graph;
+    st_causal_plan *plan;
+    CHECK(variant & 1 ? st_causal_create_parallel(NULL, &options, &graph) : st_causal_create(NULL, &options, &graph));
+    CHECK(st_causal_add(graph, first, NULL));
+    if (!first->must) CHECK(st_causal_add(graph, &last, NULL));
+    CHECK(st_causal_compile(graph, for_ever, &plan));
+    const st_status status =
+        variant & 2 ? st_causal_plan_run(plan, input, output, &report) : st_causal_run(graph, for_ever, input, output, &report);
+    st_causal_plan_destroy(plan);
+    st_causal_destroy(graph);
+    return status == ST_OK && report.failed != 0 ? ST_E_STATE : status;
+}
+
+static void test_an_input_without_a_size(void **state) {
+    (void)state;
+    for (int variant = 0; variant < 4; variant++) {
+        st_causal_stage stage = {sizeof stage, 1, "twice", 0, 0, sizeof(double), 0, 1, (int32_t[]){ST_CAUSAL_INPUT}, .run = twice};
+        double x = 21, y = 0;
+        assert_true(run_variant(variant, sizeof x, &stage, &x, &y) == ST_OK && y == 42);
+        for (stage.must = 0; stage.must < 2; stage.must++)
+            assert_refused(run_variant(variant, 0, &stage, &x, &y), ST_E_ARGUMENT, "twice: reads the input, but options.input_bytes is 0");
+        stage.must = 1;
+        assert_true(run_variant(variant, 0, &stage, NULL, &y) == ST_OK && y == 0);
+        stage.input_count = 0;
+        assert_true(run_variant(variant, 0, &stage, &x, &y) == ST_OK && y == -1);
+    }
+}
+
+static void test_an_output_without_a_size(void **state) {
+    (void)state;
+    for (int variant = 0; variant < 8; variant++) {
+        st_causal_stage stage = {sizeof stage, 1, "twice", .input_count = 1, .inputs = (int32_t[]){ST_CAUSAL_INPUT}, .run = twice};
+        double x = variant & 4 ? 0 : 21, y = 7;
+        assert_refused(run_variant(variant, sizeof x, &stage, &x, &y), ST_E_ARGUMENT, "twice: wrote an output, but its output_bytes is 0");
+        stage.must = 0;
+        assert_int_equal(run_variant(variant, sizeof x, &stage, &x, &y), ST_E_STATE);
+        stage.run = do_nothing;
+        assert_true(run_variant(variant, sizeof x, &stage, &x, &y) == ST_OK && y == 7);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_service_in_simulated_time),    cmocka_unit_test(test_the_chosen_set_is_the_best),
         cmocka_unit_test(test_what_comes_of_a_stage),          cmocka_unit_test(test_many_runs_with_stages_left_behind),
         cmocka_unit_test(test_no_memory_and_no_threads),       cmocka_unit_test(test_what_is_refused),
         cmocka_unit_test(test_a_stage_that_fails_counts_less), cmocka_unit_test(test_an_old_message_is_not_a_stage_s),
+        cmocka_unit_test(test_an_input_without_a_size),        cmocka_unit_test(test_an_output_without_a_size),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
