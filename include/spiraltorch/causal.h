@@ -10,7 +10,11 @@
  * parallel graph, and their sum in a serial one. Latencies are learned from earlier runs. This is imprecise computation (Liu et al. 1991).
  *
  * A stage's influence is its effect plus the effects of the optional stages that need it, each weighted by its recent success rate. A stage
- * whose influence is below skip_threshold is skipped. If failures are the cause, it is still probed at least once in 32 runs.
+ * whose influence is below skip_threshold is skipped. If failures are the cause, it is still probed at least once in 32 runs or 2.5
+ * seconds.
+ *
+ * A stage that seems too slow still starts, speculatively, with the time and threads that no other stage needs. If it needs more than that,
+ * it is probed every 2.5 seconds: one run plans with the latency that the stage had when it was healthy.
  *
  * Add all stages from one thread before the first run. After that, any number of threads may run the graph, also in a forked child.
  */
@@ -40,7 +44,7 @@ typedef struct st_causal_stage {
     int32_t must;          /* 1: the stage is required, and runs even if the deadline has passed */
     const char *name;      /* up to 127 bytes; copied */
     double effect;         /* the quality lost by skipping the stage, in any additive unit; at least 0 */
-    int64_t expected_ns;   /* estimated latency for the first run; 0: unknown */
+    int64_t expected_ns;   /* estimated latency until it has been timed; 0: unknown */
     int64_t output_bytes;  /* size of the output buffer, which is zeroed and aligned for any type. With 0, writing to it fails the stage */
     int32_t needed;        /* the stage is skipped unless its first `needed` inputs are available */
     int32_t input_count;   /* up to ST_CAUSAL_STAGES */
@@ -255,6 +259,9 @@ typedef struct st_causal_ending {
     int64_t start_ns, ns; /* when it started, after any wait for a thread, and how long it ran */
     const char *message;  /* describes a failure, or is NULL */
 } st_causal_ending;
+
+/* The min_budget_ns of a speculative call. Start it only on a thread that other stages can spare, or else report ST_CAUSAL_NO_THREAD. */
+#define ST_CAUSAL_NEVER_WAIT (INT64_C(1) << 61)
 
 /* What to do next. The arrays are set only for the stages in `start`, and are 0 for required ones. */
 typedef struct st_causal_actions {

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* graph.c - creates and inspects a graph and its stages, and resets the graph in a forked child. */
+#define _GNU_SOURCE /* clock.h */
 #include "causal/graph.h"
 
 #include <sched.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/fork_detection.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
@@ -49,6 +51,7 @@ static st_status create(st_context *context, const st_causal_options *options, i
     made->resources = resources;
     made->options = own;
     made->is_parallel = is_parallel;
+    made->clock = st_clock_coarse_ns;
     made->run_bytes = st_run_aligned(sizeof(st_run)) + buffer_bytes((size_t)own.input_bytes);
     atomic_init(&made->process, 2 * st_forks());
     pthread_mutex_init(&made->mutex, NULL);
@@ -165,6 +168,8 @@ static st_status append(st_causal *causal, const st_causal_stage *given) {
     for (int32_t i = 0; i < given->input_count; i++) stage->inputs[i] = given->inputs[i];
     connect_stage(causal, stage);
     stage->seen.effect = given->effect;
+    stage->recovery.fastest = ST_LONGEST_STAGE_NS;
+    stage->decided = (st_admission){ST_CALL_REGULAR, ST_LONGEST_NS, ST_LONGEST_NS, 0};
     stage->max_abandoned = !causal->is_parallel ? 1 : causal->options.threads < 4 ? 2 : causal->options.threads / 2;
     stage->own = (st_times){.sorted = stage->numbers, .room = ST_OWN_TIMES};
     if (!given->must) stage->rest = (st_times){.sorted = stage->numbers + (size_t)2 * ST_OWN_TIMES, .room = ST_REST_TIMES};

@@ -2,8 +2,8 @@
 /*
  * graph.h - internal state of a causal graph and of its runs. One mutex guards everything that changes after the first run.
  *
- * graph.c builds the graph, and learning.c keeps its statistics. A plan (plan.h) turns them into a schedule (schedule.h), which makes all
- * decisions. run.c carries them out with the threads of workers.c; only these two read a clock.
+ * graph.c builds the graph, learning.c keeps its statistics, and recovery.c notices when they are outdated. A plan (plan.h) turns them into
+ * a schedule (schedule.h), which makes all decisions without a clock. run.c carries them out with the threads of workers.c.
  */
 #ifndef ST_CAUSAL_GRAPH_H
 #define ST_CAUSAL_GRAPH_H
@@ -19,7 +19,30 @@
 enum { ST_STAGE_NAME_BYTES = 128 };
 
 /* What a run allocates for a buffer whose size was left at 0, so that a stage that uses it anyway does not touch its neighbors. */
-enum { ST_GUARD_BYTES = 64 };
+enum { ST_GUARD_BYTES = 32 };
+
+typedef enum st_call_kind { ST_CALL_REGULAR, ST_CALL_SPECULATIVE, ST_CALL_PROBE } st_call_kind;
+
+/* How a call of an optional stage was started. */
+typedef struct st_admission {
+    st_call_kind kind;
+    int64_t budget, left; /* the times from its start until it is abandoned, and until the deadline */
+    int64_t run;          /* how many runs had ended when its own began */
+} st_admission;
+
+/* What recovery.c knows about an optional stage. Times are by the graph's clock. */
+typedef struct st_recovery {
+    int64_t checked_at;       /* when a probe last began, or a regular call finished */
+    int64_t admitted_run;     /* the run of the last call that was not speculative */
+    int64_t served_at;        /* when that call ended, if its output was used; otherwise 0 */
+    int64_t served_budget;    /* its budget */
+    double healthy_latency;   /* the lowest median so far, or 0 */
+    int64_t fastest;          /* the lowest latency of a call that ran to its end, or ST_LONGEST_STAGE_NS */
+    int is_retried;           /* a call has started because the latency estimate aged, and counts as a probe */
+    int32_t confirmations;    /* consecutive probes that did better than the statistics */
+    int32_t overruns;         /* calls that made their run late since one was last abandoned in time */
+    int64_t next_overrun_run; /* runs that began before this one met the same stall as the last overrun */
+} st_recovery;
 
 typedef struct st_stage {
     st_causal_stage given; /* points to the next two fields */
@@ -34,8 +57,10 @@ typedef struct st_stage {
     int32_t outputs;               /* how many of these bits are valid */
     int32_t behind, max_abandoned; /* abandoned calls that are still running, and their limit */
     int32_t threads;               /* how many worker threads run it now */
-    int64_t last_run;              /* the last run that timed it */
-    float numbers[];               /* storage for own and rest */
+    int64_t last_run;              /* the last run in which it finished, or began a regular call */
+    st_recovery recovery;
+    st_admission decided; /* by the last st_causal_decide that started it */
+    float numbers[];      /* storage for own and rest */
 } st_stage;
 
 typedef struct st_run st_run;
@@ -46,6 +71,7 @@ struct st_causal_call {
     int64_t began, ended; /* by the clock */
     int64_t reserve;      /* it is abandoned this long before the deadline */
     int32_t number;
+    int is_speculative;
     _Atomic int is_left, has_asked;
     st_status status;
 };
@@ -83,7 +109,12 @@ struct st_causal {
     size_t run_bytes;
     _Atomic uint32_t process; /* 2 * st_forks() of the process that owns the threads; odd while a child takes over */
     pthread_mutex_t mutex;
-    int64_t runs, revision; /* revision counts the calls of st_causal_adapt */
+    int64_t runs, revision;            /* revision counts the calls of st_causal_adapt */
+    int64_t (*clock)(void);            /* in nanoseconds; tests replace it */
+    int64_t now;                       /* its reading for the latest schedule */
+    uint64_t reached;                  /* optional stages that some run has decided */
+    uint64_t passed_over;              /* those that were skipped or speculative the last time */
+    int64_t reviewed_at, reviewed_run; /* the last search for outages of the required work */
     int has_run, is_ending;
     st_causal_call *queue, **queue_end; /* first in, first out; queue_end is valid only if the queue is not empty */
     int32_t started;
@@ -110,16 +141,54 @@ void st_graph_weigh(const st_causal *causal, st_schedule *schedule);
 
 double st_graph_influence(const st_causal *causal, int32_t number);
 
-/* The least budget for which a stage keeps waiting for a thread. */
-int64_t st_graph_min_budget(const st_causal *causal, int32_t number);
+/* The least budget for which a stage that the schedule has started keeps waiting for a thread. */
+int64_t st_graph_min_budget(const st_causal *causal, const st_schedule *schedule, int32_t number);
 
 void st_graph_update_blocked(st_causal *causal, int32_t number);
 
-/* st_causal_record without checks. A NULL message keeps the stage's last one. */
-void st_graph_record(st_causal *causal, int32_t number, st_causal_outcome outcome, int64_t ns, const char *message);
+/*
+ * st_causal_record without checks. A NULL message keeps the stage's last one. admission is NULL for a required stage, and for the late end
+ * of an abandoned call.
+ */
+void st_graph_record(st_causal *causal, int32_t number, const st_admission *admission, st_causal_outcome outcome, int64_t ns,
+                     const char *message);
 
 /* Learns the duration of the required work from a schedule that has ended without error. */
 void st_graph_finish(st_causal *causal, const st_schedule *schedule);
+
+/* Counts such a run without learning from it. */
+void st_graph_count_run(st_causal *causal);
+
+/* ---- recovery.c. The caller holds the lock. ---- */
+
+/* The time after which a stage that is left out is probed. */
+#define ST_PROBE_INTERVAL_NS INT64_C(2500000000)
+
+/* For how many runs a stage's latencies are trusted without a new one. One slow first call must not keep it out for long. */
+static inline int64_t st_trusted_runs(const st_stage *stage) { return stage->own.count < 50 ? 4 * (int64_t)stage->own.count + 4 : 200; }
+
+/* Sets which stages of a new schedule may speculate and which are probed, and changes the estimates of the latter. */
+void st_recovery_prepare(const st_causal *causal, st_schedule *schedule);
+
+/* Notes that a schedule has just decided these optional stages, and has started those of them that are in `started`. */
+void st_recovery_note_decisions(st_causal *causal, const st_schedule *schedule, uint64_t decided, uint64_t started);
+
+/* Whether a call that ended after ns was abandoned too late for its run to meet the deadline, or not at all. */
+static inline int st_is_overrun(const st_causal *causal, int32_t number, const st_admission *admission, int64_t ns) {
+    return ns > admission->budget && ns - admission->budget > causal->options.waking_ns &&
+           (double)ns + st_times_median(&causal->stages[number]->rest, 0) > (double)admission->left;
+}
+
+/* Notes the outcome of a call, before the statistics learn from it. */
+void st_recovery_note_outcome(st_causal *causal, int32_t number, const st_admission *admission, st_causal_outcome outcome, int64_t ns);
+
+/* Call after each run. Stops reserving time for an outage of the required work that is over. */
+void st_recovery_review_reserves(st_causal *causal);
+
+static inline st_call_kind st_kind_of_call(const st_schedule *schedule, int32_t number) {
+    if (schedule->speculative & st_bit(number)) return ST_CALL_SPECULATIVE;
+    return schedule->probed & st_bit(number) ? ST_CALL_PROBE : ST_CALL_REGULAR;
+}
 
 /* ---- workers.c. The caller holds the lock, except for st_workers_end. ---- */
 

@@ -18,6 +18,12 @@ void st_times_add(st_times *times, int64_t ns);
 /* Returns how many latencies are at most ns. */
 int32_t st_times_within(const st_times *times, double ns);
 
+/* Returns the greatest of the newest `count` latencies. */
+double st_times_recent_max(const st_times *times, int32_t count);
+
+/* Removes each streak of at least min_length consecutive latencies above ns. */
+void st_times_remove_streaks(st_times *times, double ns, int32_t min_length);
+
 static inline void st_times_forget(st_times *times) { times->count = times->next = 0; }
 
 /* Returns the lower median, or if_none for an empty window. */

@@ -1,25 +1,22 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* learning.c - learns latencies and success rates from runs, and turns them into the estimates of a schedule. Callers supply all times. */
+/* learning.c - learns latencies and success rates from runs, and turns them into the estimates of a schedule. */
 #include <math.h>
 #include <stdio.h>
 
 #include "base/fp_env.h"
 #include "causal/graph.h"
 
-/* A failing stage is probed at least once in 2^5 runs, and is fully restored by 8 successes in a row. */
+/* A failing stage is probed at least once in 2^5 runs or ST_PROBE_INTERVAL_NS, and is fully restored by 8 successes in a row. */
 enum { LONGEST_PROBE_INTERVAL_LOG2 = 5, RESTORING_SUCCESSES = 8 };
 
 static int64_t bounded(int64_t ns) { return st_ns_between(ns, 0, ST_LONGEST_STAGE_NS); }
 
 /* ---- latency ---- */
 
-/* For how many runs a stage's latencies are trusted without a new one. One slow first call must not keep it out for long. */
-static int64_t trusted_runs(const st_stage *stage) { return stage->own.count < 50 ? 4 * (int64_t)stage->own.count + 4 : 200; }
-
 /* The median. Beyond the trusted runs it halves repeatedly, so that a stage that was slow is tried again. */
 static double estimated_latency(const st_causal *causal, const st_stage *stage) {
     const double median = st_times_median(&stage->own, (double)bounded(stage->given.expected_ns));
-    const int64_t age = causal->runs - stage->last_run, trusted = trusted_runs(stage);
+    const int64_t age = causal->runs - stage->last_run, trusted = st_trusted_runs(stage);
     return age > trusted ? median * exp2(1 - (double)age / (double)trusted) : median;
 }
 
@@ -27,8 +24,10 @@ static double estimated_latency(const st_causal *causal, const st_stage *stage) 
  * The 90th percentile, up to twice the estimate. Under sustained overload every call leaves the queue at the last moment, so a smaller
  * budget would spend the threads on calls that end up abandoned.
  */
-int64_t st_graph_min_budget(const st_causal *causal, int32_t number) {
+int64_t st_graph_min_budget(const st_causal *causal, const st_schedule *schedule, int32_t number) {
     const st_stage *stage = causal->stages[number];
+    if (schedule->speculative & st_bit(number)) return ST_CAUSAL_NEVER_WAIT;
+    if (schedule->probed & st_bit(number)) return (int64_t)schedule->steps[number].latency;
     const double latency = estimated_latency(causal, stage);
     return (int64_t)(stage->own.count > 0 ? fmin(stage->own.sorted[stage->own.count * 9 / 10], 2 * latency) : latency);
 }
@@ -43,6 +42,7 @@ static double success_rate(const st_stage *stage) {
 /* The interval between probes doubles with each recent failure. A successful probe is repeated at once. */
 static int is_probe_due(const st_causal *causal, const st_stage *stage) {
     if (!(stage->failures & 1)) return stage->failures != 0;
+    if (causal->now - stage->recovery.checked_at >= ST_PROBE_INTERVAL_NS) return 1;
     const int doublings = __builtin_popcountll(stage->failures) - 1;
     return causal->runs - stage->last_run >= INT64_C(1)
                                                  << (doublings < LONGEST_PROBE_INTERVAL_LOG2 ? doublings : LONGEST_PROBE_INTERVAL_LOG2);
@@ -119,9 +119,12 @@ st_schedule st_graph_schedule(st_causal *causal, int64_t ceiling_ns, st_step *st
         step->latency = estimated_latency(causal, stage);
         step->rest = &stage->rest;
         step->effect = step->success_rate = step->influence = step->rest_guess = step->rest_delay = 0;
+        step->fastest = step->slowest = 0;
     }
     if (causal->optional == 0) return schedule;
+    causal->now = causal->clock();
     st_graph_weigh(causal, &schedule);
+    st_recovery_prepare(causal, &schedule);
     if (steps[st_lowest(causal->optional)].rest->count == 0) guess_required_work(causal, &schedule);
     return schedule;
 }
@@ -133,10 +136,16 @@ void st_graph_update_blocked(st_causal *causal, int32_t number) {
     causal->blocked = stage->behind >= stage->max_abandoned ? causal->blocked | st_bit(number) : causal->blocked & ~st_bit(number);
 }
 
+/* A call that gave up counts as twice its duration. If it had too little time to finish anyway, it must not lower the median. */
+static void learn_cut_short(st_stage *stage, int64_t ns) {
+    const double median = st_times_median(&stage->own, 0);
+    st_times_add(&stage->own, (double)ns < ST_LEAST_SHARE * median ? (int64_t)median : bounded(2 * ns));
+}
+
 static void learn_time(const st_causal *causal, st_stage *stage, int64_t ns) {
-    const int was_away = causal->runs - stage->last_run > trusted_runs(stage);
+    const int was_away = causal->runs - stage->last_run > st_trusted_runs(stage);
     if (was_away && (double)ns < ST_LEAST_SHARE * st_times_median(&stage->own, 0)) st_times_forget(&stage->own); /* it is fast again */
-    st_times_add(&stage->own, bounded(ns));
+    st_times_add(&stage->own, ns);
     stage->last_run = causal->runs;
 }
 
@@ -151,10 +160,16 @@ static void learn_success(st_causal *causal, int32_t number, int has_failed) {
     }
 }
 
-void st_graph_record(st_causal *causal, int32_t number, st_causal_outcome outcome, int64_t ns, const char *message) {
+void st_graph_record(st_causal *causal, int32_t number, const st_admission *admission, st_causal_outcome outcome, int64_t ns,
+                     const char *message) {
     st_stage *stage = causal->stages[number];
     causal->has_run = 1;
-    if (outcome != ST_CAUSAL_LEFT_BEHIND) learn_time(causal, stage, bounded(ns) * (outcome == ST_CAUSAL_GAVE_UP ? 2 : 1));
+    ns = bounded(ns);
+    if (admission != NULL) st_recovery_note_outcome(causal, number, admission, outcome, ns);
+    if (outcome < ST_CAUSAL_LEFT_BEHIND) learn_time(causal, stage, ns);
+    if (outcome == ST_CAUSAL_RETURNED) st_times_add(&stage->own, ns);
+    if (outcome == ST_CAUSAL_GAVE_UP) learn_cut_short(stage, ns);
+    if (outcome != ST_CAUSAL_LEFT_BEHIND && outcome != ST_CAUSAL_GAVE_UP && ns < stage->recovery.fastest) stage->recovery.fastest = ns;
     if (outcome >= ST_CAUSAL_LEFT_BEHIND) {
         stage->seen.left_behind += outcome == ST_CAUSAL_LEFT_BEHIND;
         stage->behind += outcome == ST_CAUSAL_LEFT_BEHIND ? 1 : -(stage->behind > 0);
@@ -169,13 +184,18 @@ void st_graph_record(st_causal *causal, int32_t number, st_causal_outcome outcom
     if (has_failed && message != NULL) snprintf(stage->seen.message, sizeof stage->seen.message, "%s", message);
 }
 
+void st_graph_count_run(st_causal *causal) {
+    causal->runs++;
+    st_recovery_review_reserves(causal);
+}
+
 /* Required stage i took ns[i], and `extra` passed after the last stage was due. */
 static void learn_required_work(st_causal *causal, const st_schedule *schedule, const double *ns, int64_t extra) {
     double after[ST_CAUSAL_STAGES];
     st_schedule_required_paths(schedule, ns, after);
     for (uint64_t rest = causal->optional; rest != 0; rest &= rest - 1)
         st_times_add(&causal->stages[st_lowest(rest)]->rest, (int64_t)after[st_lowest(rest)] + extra);
-    causal->runs++;
+    st_graph_count_run(causal);
 }
 
 void st_graph_finish(st_causal *causal, const st_schedule *schedule) {
@@ -204,7 +224,10 @@ st_status st_causal_decide(st_causal *causal, int32_t number, uint64_t used, int
     st_schedule schedule = st_graph_schedule(causal, left_ns, steps);
     schedule.decided = st_bit(number) - 1;
     schedule.used = used;
-    if (st_admit_serial(&schedule, number, allowed_ns) != ST_CAUSAL_FATE_USED) *allowed_ns = 0;
+    if (st_admit(&schedule, number, &(uint64_t){ST_NOT_SEARCHED}, allowed_ns) != ST_CAUSAL_FATE_USED) *allowed_ns = 0;
+    if (*allowed_ns > 0)
+        causal->stages[number]->decided = (st_admission){st_kind_of_call(&schedule, number), *allowed_ns, schedule.deadline, causal->runs};
+    st_recovery_note_decisions(causal, &schedule, st_bit(number), *allowed_ns > 0 ? st_bit(number) : 0);
     causal->stages[number]->seen.runs++;
     st_graph_unlock(causal);
     return ST_OK;
@@ -217,7 +240,10 @@ st_status st_causal_record(st_causal *causal, int32_t number, st_causal_outcome 
     if ((unsigned)outcome > ST_CAUSAL_GAVE_UP)
         return st_fail(ST_E_ARGUMENT, "outcome: %d; give ST_CAUSAL_USED to ST_CAUSAL_GAVE_UP", (int)outcome);
     st_graph_lock(causal);
-    st_graph_record(causal, number, outcome, ns, message != NULL ? message : "");
+    st_stage *stage = causal->stages[number];
+    const int is_late_end = outcome > ST_CAUSAL_LEFT_BEHIND && stage->behind > 0;
+    st_graph_record(causal, number, stage->given.must || is_late_end ? NULL : &stage->decided, outcome,
+                    outcome == ST_CAUSAL_LEFT_BEHIND ? 0 : ns, message != NULL ? message : "");
     st_graph_unlock(causal);
     return ST_OK;
 }

@@ -160,11 +160,26 @@ st_status st_graph_plan_apply(st_causal_plan *plan, const st_event *event) {
     return ST_OK;
 }
 
+static void learn_from_end(st_causal_plan *plan, const st_event *event, const char *message) {
+    st_causal *causal = plan->causal;
+    const st_schedule *schedule = &plan->schedule;
+    const int32_t number = event->number;
+    if (!(schedule->optional & st_bit(number))) {
+        st_graph_record(causal, number, NULL, (st_causal_outcome)event->outcome, event->ns, message);
+        return;
+    }
+    const int64_t left = schedule->deadline - event->start;
+    const st_admission admission = {st_kind_of_call(schedule, number), left - schedule->steps[number].reserve, left, plan->first_run};
+    if (st_is_overrun(causal, number, &admission, event->ns))
+        plan->is_distorted |= st_times_median(&causal->stages[number]->own, 0) > (double)admission.budget;
+    st_graph_record(causal, number, &admission, (st_causal_outcome)event->outcome, event->ns, message);
+}
+
 uint64_t st_graph_plan_step(st_causal_plan *plan, st_event *event, const char *message) {
     st_causal *causal = plan->causal;
     st_schedule *schedule = &plan->schedule;
-    if (event->kind == ST_EVENT_END && event->outcome != ST_CAUSAL_NO_THREAD)
-        st_graph_record(causal, event->number, (st_causal_outcome)event->outcome, event->ns, message);
+    if (event->kind == ST_EVENT_END && event->outcome != ST_CAUSAL_NO_THREAD) learn_from_end(plan, event, message);
+    if (event->kind == ST_EVENT_BEGIN) plan->first_run = causal->runs;
     event->blocked = causal->blocked;
     if (plan->record != NULL) {
         st_record_append(plan->record, event);
@@ -174,9 +189,11 @@ uint64_t st_graph_plan_step(st_causal_plan *plan, st_event *event, const char *m
     }
     const uint64_t before = schedule->decided, started = apply_run_event(plan, event);
     if (st_schedule_has_failed(schedule)) return 0;
-    for (uint64_t reached = schedule->decided & ~before & schedule->optional; reached != 0; reached &= reached - 1)
-        causal->stages[st_lowest(reached)]->seen.runs++;
-    if (schedule->running == 0) st_graph_finish(causal, schedule);
+    const uint64_t reached = schedule->decided & ~before & schedule->optional;
+    for (uint64_t rest = reached; rest != 0; rest &= rest - 1) causal->stages[st_lowest(rest)]->seen.runs++;
+    if (reached != 0) st_recovery_note_decisions(causal, schedule, reached, started);
+    if (schedule->running == 0 && plan->is_distorted) st_graph_count_run(causal);
+    if (schedule->running == 0 && !plan->is_distorted) st_graph_finish(causal, schedule);
     return started;
 }
 
@@ -217,7 +234,8 @@ static void write_actions(const st_causal_plan *plan, uint64_t started, st_causa
     for (uint64_t rest = started; rest != 0; rest &= rest - 1) {
         const int32_t number = st_lowest(rest);
         actions->reserve_ns[number] = plan->schedule.steps[number].reserve;
-        actions->min_budget_ns[number] = plan->schedule.optional & st_bit(number) ? st_graph_min_budget(plan->causal, number) : 0;
+        actions->min_budget_ns[number] =
+            plan->schedule.optional & st_bit(number) ? st_graph_min_budget(plan->causal, &plan->schedule, number) : 0;
     }
 }
 

@@ -31,7 +31,9 @@ struct st_causal_plan {
     st_run *run;       /* set while st_causal_plan_run or st_causal_run executes the plan */
     st_record *record; /* NULL if it has none */
     int64_t revision;  /* the graph's, when the effects were read */
+    int64_t first_run; /* how many runs of the graph had ended when this one began */
     int has_begun;
+    int is_distorted; /* a call that was known to be too slow overran, and reserving time for that would only keep the stage out */
 };
 
 /* ---- plan.c. The caller holds the lock. ---- */

@@ -3,12 +3,13 @@
  * replay.c - the record of a plan, and its replay. A record is little-endian and has no padding:
  *
  *     record_header
- *     record_stage[stages]   the structure of the graph, and its estimates when the plan was compiled
- *     float[...]             for each optional stage, the sorted durations of the required work after it
- *     st_event[...]          the observations in order, each with the stages that other runs blocked at that time
- *     uint64_t               XXH64 of all the above
+ *     record_stage[stages]      the structure of the graph, and its estimates when the plan was compiled
+ *     record_recovery[stages]   what speculative calls and probes need. Version 1 lacks this part, and so replays without them
+ *     float[...]                for each optional stage, the sorted durations of the required work after it
+ *     st_event[...]             the observations in order, each with the stages that other runs blocked at that time
+ *     uint64_t                  XXH64 of all the above
  *
- * The first three parts are the snapshot. A compiled plan reads its state from the snapshot just as a replayed plan does, so the two cannot
+ * The first four parts are the snapshot. A compiled plan reads its state from the snapshot just as a replayed plan does, so the two cannot
  * differ. Decisions are not stored; a replay makes them again.
  */
 #include <string.h>
@@ -18,7 +19,7 @@
 #include "base/memory.h"
 #include "causal/plan.h"
 
-enum { VERSION = 1 };
+enum { VERSION = 2 };
 static const char magic[4] = {'\x89', 'S', 'T', 'C'};
 
 typedef struct record_header {
@@ -37,11 +38,23 @@ typedef struct record_stage {
     int64_t rest_count;
 } record_stage;
 
-_Static_assert(sizeof(record_header) == 64 && sizeof(record_stage) == 192 && sizeof(st_event) == 40, "records have no padding");
+typedef struct record_recovery {
+    double fastest, slowest;
+    int32_t may_speculate, is_probed;
+} record_recovery;
+
+_Static_assert(sizeof(record_header) == 64 && sizeof(record_stage) == 192 && sizeof(record_recovery) == 24 && sizeof(st_event) == 40,
+               "records have no padding");
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "records are copied to and from memory");
 
 static record_stage *stages_of(record_header *header) { return (record_stage *)(header + 1); }
-static float *times_of(record_header *header) { return (float *)(stages_of(header) + header->stages); }
+static record_recovery *recoveries_of(record_header *header) { return (record_recovery *)(stages_of(header) + header->stages); }
+static int32_t recovery_count(const record_header *header) { return header->version >= 2 ? header->stages : 0; }
+static float *times_of(record_header *header) { return (float *)(recoveries_of(header) + recovery_count(header)); }
+
+static size_t times_offset(const record_header *header) {
+    return sizeof *header + (size_t)header->stages * sizeof(record_stage) + (size_t)recovery_count(header) * sizeof(record_recovery);
+}
 
 /* Sets the plan's schedule to its snapshot, which must be valid. */
 static void open_snapshot(st_causal_plan *plan) {
@@ -66,6 +79,13 @@ static void open_snapshot(st_causal_plan *plan) {
         step->rest = window++;
         times += stage->rest_count;
     }
+    for (int32_t i = 0; i < recovery_count(header); i++) {
+        const record_recovery *recovery = &recoveries_of(header)[i];
+        plan->schedule.steps[i].fastest = recovery->fastest;
+        plan->schedule.steps[i].slowest = recovery->slowest;
+        if (recovery->may_speculate) plan->schedule.may_speculate |= st_bit(i);
+        if (recovery->is_probed) plan->schedule.probed |= st_bit(i);
+    }
 }
 
 st_status st_record_reserve(st_causal_plan *plan) {
@@ -83,8 +103,8 @@ static st_status allocate_snapshot(st_causal_plan *plan, size_t bytes) {
 
 st_status st_record_snapshot(st_causal_plan *plan) {
     const st_schedule *schedule = &plan->schedule;
-    size_t bytes = sizeof(record_header);
-    for (int32_t i = 0; i < schedule->count; i++) bytes += sizeof(record_stage) + (size_t)schedule->steps[i].rest->count * sizeof(float);
+    size_t bytes = times_offset(&(record_header){.version = VERSION, .stages = schedule->count});
+    for (int32_t i = 0; i < schedule->count; i++) bytes += (size_t)schedule->steps[i].rest->count * sizeof(float);
     const st_status status = allocate_snapshot(plan, bytes);
     if (status != ST_OK) return status;
     record_header *header = plan->record->snapshot;
@@ -112,6 +132,8 @@ st_status st_record_snapshot(st_causal_plan *plan) {
                                 step->rest_guess,
                                 step->rest->count};
         memcpy(stage->name, step->name, sizeof stage->name);
+        recoveries_of(header)[i] = (record_recovery){step->fastest, step->slowest, (schedule->may_speculate & st_bit(i)) != 0,
+                                                     (schedule->probed & st_bit(i)) != 0};
         if (stage->rest_count > 0) memcpy(times, step->rest->sorted, (size_t)stage->rest_count * sizeof *times);
         times += stage->rest_count;
     }
@@ -149,13 +171,13 @@ static st_status read_header(const char *bytes, uint64_t length, record_header *
     if (length < sizeof magic || memcmp(bytes, magic, sizeof magic) != 0) return st_fail(ST_E_FORMAT, "this is not the record of a plan");
     if (length < sizeof *header + sizeof checksum || length > SIZE_MAX / 2) return damaged();
     memcpy(header, bytes, sizeof *header);
-    if (header->version != VERSION)
+    if (header->version < 1 || header->version > VERSION)
         return st_fail(ST_E_FORMAT, "the record has version %u; update SpiralTorch to read it", header->version);
     const size_t body = (size_t)length - sizeof checksum;
     memcpy(&checksum, bytes + body, sizeof checksum);
     if (checksum != st_hash64_of(bytes, body, 0) || header->stages < 1 || header->stages > ST_CAUSAL_STAGES) return damaged();
-    const int has_valid_sizes = header->snapshot_bytes >= sizeof *header + (size_t)header->stages * sizeof(record_stage) &&
-                                header->snapshot_bytes <= body && (body - header->snapshot_bytes) % sizeof(st_event) == 0;
+    const int has_valid_sizes = header->snapshot_bytes >= times_offset(header) && header->snapshot_bytes <= body &&
+                                (body - header->snapshot_bytes) % sizeof(st_event) == 0;
     const int has_valid_times = header->waking >= 0 && header->deadline >= -ST_LONGEST_NS && header->deadline <= ST_LONGEST_NS;
     const int has_valid_stages =
         header->optional >> (header->stages - 1) <= 1 && __builtin_popcountll(header->optional) <= ST_CAUSAL_OPTIONAL;
@@ -175,12 +197,17 @@ static int is_valid_stage(const record_header *header, const record_stage *stage
 }
 
 static int is_valid_snapshot(record_header *header) {
+    const double max_latency = 2 * (double)ST_LONGEST_STAGE_NS;
     size_t count = 0;
     for (int32_t i = 0; i < header->stages; i++) {
         if (!is_valid_stage(header, &stages_of(header)[i], i)) return 0;
         count += (size_t)stages_of(header)[i].rest_count;
     }
-    if (header->snapshot_bytes != sizeof *header + (size_t)header->stages * sizeof(record_stage) + count * sizeof(float)) return 0;
+    for (int32_t i = 0; i < recovery_count(header); i++) {
+        const record_recovery *recovery = &recoveries_of(header)[i];
+        if (!is_between_0_and(recovery->slowest, max_latency) || !is_between_0_and(recovery->fastest, max_latency)) return 0;
+    }
+    if (header->snapshot_bytes != times_offset(header) + count * sizeof(float)) return 0;
     for (size_t i = 0; i < count; i++)
         if (!is_between_0_and(times_of(header)[i], 2 * (double)ST_LONGEST_NS)) return 0;
     return 1;

@@ -107,9 +107,11 @@ static void start_stage(driver *self, int32_t number) {
     call->number = number;
     call->began = self->now;
     call->reserve = self->schedule->steps[number].reserve;
+    call->is_speculative = (self->schedule->speculative & st_bit(number)) != 0;
     point_to_inputs(run, causal->stages[number], self->schedule->used);
     if (causal->optional & st_bit(number)) {
-        if (!st_workers_submit(causal, call, causal->is_parallel)) report_end(self, call, ST_CAUSAL_NO_THREAD, self->now);
+        const int may_wait = causal->is_parallel && !call->is_speculative;
+        if (!st_workers_submit(causal, call, may_wait)) report_end(self, call, ST_CAUSAL_NO_THREAD, self->now);
     } else if (self->schedule->running == st_bit(number) || !st_workers_submit(causal, call, 0)) {
         self->own |= st_bit(number);
     }
@@ -140,7 +142,7 @@ static void run_own_stage(driver *self, int32_t number) {
 static int64_t give_up_time(const driver *self, int32_t number) {
     st_run *run = self->run;
     if (run->status != ST_OK) return self->now;
-    return due_time(call_of(run, number)) - (run->queued & st_bit(number) ? st_graph_min_budget(run->causal, number) : 0);
+    return due_time(call_of(run, number)) - (run->queued & st_bit(number) ? st_graph_min_budget(run->causal, self->schedule, number) : 0);
 }
 
 static void give_up(driver *self, int32_t number) {

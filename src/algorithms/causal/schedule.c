@@ -32,8 +32,7 @@ uint64_t st_schedule_decide(st_schedule *schedule) {
         else if (!(schedule->optional & st_bit(number)))
             step->fate = ST_CAUSAL_FATE_USED;
         else
-            step->fate =
-                schedule->is_parallel ? st_admit_parallel(schedule, number, &best, &budget) : st_admit_serial(schedule, number, &budget);
+            step->fate = st_admit(schedule, number, &best, &budget);
         step->reserve = schedule->deadline - schedule->now - budget;
         step->ready = step->released = inputs_released(schedule, step);
         step->admitted = step->start = step->end = schedule->now;
@@ -81,7 +80,9 @@ void st_schedule_set_latency(st_schedule *schedule, int32_t number, int64_t ns) 
     double latencies[ST_CAUSAL_STAGES] = {0}, before[ST_CAUSAL_STAGES], after[ST_CAUSAL_STAGES];
     for (int32_t i = 0; i < schedule->count; i++) latencies[i] = schedule->steps[i].latency;
     st_schedule_required_paths(schedule, latencies, before);
-    latencies[number] = schedule->steps[number].latency = (double)ns;
+    latencies[number] = schedule->steps[number].latency = schedule->steps[number].slowest = (double)ns;
+    schedule->may_speculate &= ~st_bit(number); /* the latency is no longer an estimate */
+    if (!(schedule->decided & st_bit(number))) schedule->probed &= ~st_bit(number);
     st_schedule_required_paths(schedule, latencies, after);
     for (int32_t i = 0; i < schedule->count; i++) schedule->steps[i].rest_delay += after[i] - before[i];
 }

@@ -21,9 +21,10 @@ typedef struct st_step {
     uint64_t waits, needs; /* the stages that must end before it starts, and the optional ones without which it is skipped */
     double latency, effect, success_rate, influence;
     /* These three describe the required work after an optional stage. */
-    const st_times *rest; /* its recent durations */
-    double rest_guess;    /* its expected duration, while there are none */
-    double rest_delay;    /* what observed latencies add to it in this run */
+    const st_times *rest;    /* its recent durations */
+    double rest_guess;       /* its expected duration, while there are none */
+    double rest_delay;       /* what observed latencies add to it in this run */
+    double fastest, slowest; /* its lowest latency so far, and its highest recent one that fits the deadline */
     /* The rest is set once the stage is decided. */
     int64_t reserve;         /* it is abandoned this long before the deadline */
     int64_t ready, released; /* when its inputs were due, and when its own output was */
@@ -37,6 +38,9 @@ typedef struct st_schedule {
     int64_t waking, now, deadline;
     uint64_t optional, below_threshold;
     uint64_t blocked, rejected; /* by abandoned calls of other runs, and by an observation */
+    uint64_t may_speculate;     /* stages that may start in spare time, although their latency says to skip them */
+    uint64_t probed;            /* stages whose estimates assume that they have recovered; see recovery.c */
+    uint64_t speculative;       /* stages that have started in spare time */
     uint64_t decided, running;  /* decided: started or skipped */
     uint64_t used, abandoned, failed;
 } st_schedule;
@@ -69,11 +73,11 @@ void st_schedule_complete(st_schedule *schedule);
 /* Writes to after[i] the longest path through the required stages that wait for stage i, where required stage j takes ns[j]. */
 void st_schedule_required_paths(const st_schedule *schedule, const double *ns, double *after);
 
-/* admission.c. Both write the budget of an optional stage whose inputs have ended, and return ST_CAUSAL_FATE_USED or why it is skipped. */
-st_causal_fate st_admit_serial(const st_schedule *schedule, int32_t number, int64_t *budget);
-
-/* *best caches the best set of stages while the clock stands still. Initialize it to ST_NOT_SEARCHED. */
+/*
+ * admission.c. Decides an optional stage whose inputs have ended. Returns ST_CAUSAL_FATE_USED and writes its budget, or returns why it is
+ * skipped. *best caches a parallel graph's best set of stages while the clock stands still. Initialize it to ST_NOT_SEARCHED.
+ */
 #define ST_NOT_SEARCHED UINT64_MAX
-st_causal_fate st_admit_parallel(const st_schedule *schedule, int32_t number, uint64_t *best, int64_t *budget);
+st_causal_fate st_admit(st_schedule *schedule, int32_t number, uint64_t *best, int64_t *budget);
 
 #endif

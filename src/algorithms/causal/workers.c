@@ -40,7 +40,8 @@ static void serve(st_causal *causal, st_causal_call *call) {
         pthread_cond_signal(&run->changed);
         return;
     }
-    st_graph_record(causal, call->number, atomic_load(&call->has_asked) ? ST_CAUSAL_GAVE_UP : ST_CAUSAL_RETURNED, now - call->began, NULL);
+    const st_causal_outcome outcome = atomic_load(&call->has_asked) ? ST_CAUSAL_GAVE_UP : ST_CAUSAL_RETURNED;
+    st_graph_record(causal, call->number, NULL, outcome, now - call->began, NULL);
     st_graph_unlock(causal);
     st_run_let_go(run);
     st_graph_lock(causal);
@@ -61,6 +62,14 @@ void st_workers_withdraw(st_causal *causal, st_causal_call *call) {
 static int has_its_share(const st_causal *causal, int32_t number) {
     const int has_rivals = causal->optional & st_bit(number) && causal->optional != st_bit(number);
     return causal->is_parallel && has_rivals && causal->stages[number]->threads >= causal->options.threads - causal->options.threads / 4;
+}
+
+/* A speculative call may hold its thread for long, so it must leave half of the threads idle if other stages use them too. */
+static int has_spare_thread(const st_causal *causal, int32_t number) {
+    const int has_rivals = causal->optional != st_bit(number) || (causal->is_parallel && causal->count > 2);
+    int32_t busy = 0;
+    for (int32_t i = 0; i < causal->count; i++) busy += causal->stages[i]->threads;
+    return !has_rivals || busy < causal->options.threads / 2;
 }
 
 static void assign(st_worker *worker, st_causal_call *call) {
@@ -112,6 +121,7 @@ static st_worker *find_worker(st_causal *causal) {
 
 int st_workers_submit(st_causal *causal, st_causal_call *call, int may_wait) {
     st_run *run = call->run;
+    if (call->is_speculative && !has_spare_thread(causal, call->number)) return 0;
     st_worker *worker = has_its_share(causal, call->number) ? NULL : find_worker(causal);
     if (worker == NULL && (!may_wait || causal->started == 0)) return 0;
     if (!run->has_condition) open_condition(&run->changed);

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "../../../bench/staged_load.h"
+#include "causal/graph.h"
 #include "failing_host.h"
 #include "sanitized.h"
 #include "spiraltorch/spiraltorch.h"
@@ -22,6 +23,9 @@
 
 static const int64_t ms = 1000000, for_ever = INT64_MAX;
 
+/* Keeps real time, and the probes that it brings, out of simulations. */
+static int64_t stopped_clock(void) { return 1; }
+
 static st_causal *without_waking(double skip_threshold) {
     st_causal_options options;
     st_causal *graph;
@@ -29,6 +33,7 @@ static st_causal *without_waking(double skip_threshold) {
     options.waking_ns = 0;
     options.skip_threshold = skip_threshold;
     CHECK(st_causal_create(NULL, &options, &graph));
+    graph->clock = stopped_clock;
     return graph;
 }
 

@@ -164,6 +164,38 @@ static void test_a_burst_of_stuck_calls_leaves_threads_to_other_stages(void **st
     destroy(graph);
 }
 
+static void *answer_speculatively(void *graph) {
+    int answer = 0;
+    if (st_causal_run(graph, 1000000 * ms, NULL, &answer, NULL) != ST_OK || answer != 3) wrong_answers++;
+    return NULL;
+}
+
+static void test_speculative_calls_leave_half_of_the_threads(void **state) {
+    enum { THREADS = 4 };
+    st_causal *graph = fan_in(THREADS, 0, hang, at_once, at_once);
+    pthread_t callers[THREADS / 2];
+    st_causal_forecast run;
+    (void)state;
+    CHECK(st_causal_record(graph, 0, ST_CAUSAL_RETURNED, 100000000 * ms, NULL));
+    is_held = 1;
+    for (int i = 0; i < THREADS / 2; i++) {
+        st_causal_seen b = {.struct_size = sizeof b}, c = b;
+        assert_int_equal(pthread_create(&callers[i], NULL, answer_speculatively, graph), 0);
+        for (int waits = 0; (b.used <= i || c.used <= i || arrived <= i) && waits < 60000; waits++) {
+            usleep(1000);
+            CHECK(st_causal_look(graph, 1, &b));
+            CHECK(st_causal_look(graph, 2, &c));
+        }
+    }
+    assert_int_equal(arrived, THREADS / 2);
+    assert_int_equal(answer_of(graph, 1000000 * ms, &run), 2);
+    assert_int_equal(run.steps[0].fate, ST_CAUSAL_SKIP_THREAD);
+    is_held = 0;
+    for (int i = 0; i < THREADS / 2; i++) pthread_join(callers[i], NULL);
+    assert_int_equal(wrong_answers, 0);
+    destroy(graph);
+}
+
 static void test_a_required_failure_ends_the_run(void **state) {
     st_causal *graph = fan_in(3, 2, hang, fail_after_another, hang);
     st_causal_forecast run;
@@ -257,6 +289,7 @@ int main(void) {
         cmocka_unit_test(test_the_wait_for_a_thread_is_not_learned),
         cmocka_unit_test(test_a_stuck_thread_starves_only_optional_stages),
         cmocka_unit_test(test_a_burst_of_stuck_calls_leaves_threads_to_other_stages),
+        cmocka_unit_test(test_speculative_calls_leave_half_of_the_threads),
         cmocka_unit_test(test_a_required_failure_ends_the_run),
         cmocka_unit_test(test_a_stage_rejects_the_output_of_another),
         cmocka_unit_test(test_many_callers),

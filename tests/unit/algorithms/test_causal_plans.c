@@ -11,6 +11,7 @@
 
 #include "../../../bench/staged_load.h"
 #include "base/hash64.h"
+#include "causal/graph.h"
 #include "failing_host.h"
 #include "sanitized.h"
 #include "spiraltorch/causal.h"
@@ -20,10 +21,14 @@
 static const int64_t ms = 1000000;
 static const double required = -1; /* in place of an effect */
 
+/* Keeps real time, and the probes that it brings, out of simulations. */
+static int64_t stopped_clock(void) { return 1; }
+
 static st_causal *new_graph(int is_parallel, double skip_threshold) {
     const st_causal_options options = {.struct_size = sizeof options, .threads = 8, .skip_threshold = skip_threshold};
     st_causal *graph;
     CHECK(is_parallel ? st_causal_create_parallel(NULL, &options, &graph) : st_causal_create(NULL, &options, &graph));
+    graph->clock = stopped_clock;
     return graph;
 }
 

@@ -92,15 +92,23 @@ class Executor:
         return answer
 
     @functools.cached_property
+    def _has_rivals(self) -> bool:
+        """Whether several optional stages use the threads."""
+        return sum(not (stage.must or stage.is_async) for stage in self.pipeline.stages) > 1
+
+    @functools.cached_property
     def _share(self) -> typing.Optional[int]:
         """The most threads that one optional stage may hold, if other stages need them too. The rule is that of workers.c."""
-        rivals = sum(not (stage.must or stage.is_async) for stage in self.pipeline.stages)
-        return self._threads - self._threads // 4 if self.pipeline.parallel and rivals > 1 else None
+        return self._threads - self._threads // 4 if self.pipeline.parallel and self._has_rivals else None
 
     def _begin_on_thread(self, run: Run, call: Call, required_may_wait: bool) -> typing.Optional[Future]:
         """Without a thread, an optional stage is skipped and a required one is left to the caller."""
         if not call.stage.must:
-            if (future := self.workers.begin(call, self.pipeline.parallel, self._share)) is None:
+            if call.is_speculative:  # it may hold its thread for long, so it leaves half of them to other stages, as in workers.c
+                future = self.workers.begin_speculative(call, self._threads // 2 if self._has_rivals else self._threads)
+            else:
+                future = self.workers.begin(call, self.pipeline.parallel, self._share)
+            if future is None:
                 run.skip(call)
         elif (future := self._required_workers.begin(call, required_may_wait)) is None:
             run.own.append(Call(call.plan, call.stage, call.arguments))

@@ -134,13 +134,26 @@ class Workers:
         """Executors reject work after the main thread exits, so each call then gets its own thread."""
         threading.Thread(target=self._serve_into, args=(future, context, call), name="spiraltorch.causal").start()
 
-    def _submit(self, context: contextvars.Context, call: Call) -> Future:
-        if threading.main_thread().is_alive():
-            future = self.pool.submit(self._serve, context, call)
-            future.add_done_callback(functools.partial(self._release_if_never_begun, call.stage.number))
-        else:
-            self._serve_on_new_thread(future := Future(), context, call)
+    def _submit(self, context: contextvars.Context, call: Call) -> typing.Optional[Future]:
+        try:
+            if threading.main_thread().is_alive():
+                future = self.pool.submit(self._serve, context, call)
+                future.add_done_callback(functools.partial(self._release_if_never_begun, call.stage.number))
+            else:
+                self._serve_on_new_thread(future := Future(), context, call)
+        except RuntimeError:  # the system has no more threads. The call stays in the pool's queue, and ends at once when its turn comes
+            call.is_left = True
+            return None
         return future
+
+    def begin_speculative(self, call: Call, max_calls: int) -> typing.Optional[Future]:
+        """Start a call if fewer than `max_calls` are in the pool. Return its future, or None if it got no thread."""
+        with self._lock:
+            if self.calls >= max_calls:
+                return None
+            self.calls += 1
+            self._calls_of[call.stage.number] += 1
+        return self._submit(contextvars.copy_context(), call)
 
     def begin(self, call: Call, may_wait: bool = False, share: typing.Optional[int] = None) -> typing.Optional[Future]:
         """Start a call, or queue it if all threads are busy and it may wait. Return its future, or None if it got no thread.
@@ -159,8 +172,4 @@ class Workers:
             call.is_queued = self.calls >= self.threads
             self.calls += 1
             self._calls_of[number] += 1
-        try:
-            return self._submit(context, call)
-        except RuntimeError:  # the system has no more threads. The call stays in the pool's queue, and ends at once when its turn comes
-            call.is_left = True
-            return None
+        return self._submit(context, call)

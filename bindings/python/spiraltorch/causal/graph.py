@@ -75,7 +75,7 @@ class Graph:
         must: the stage is required, and runs even after the deadline. In a serial graph it runs on the caller's thread.
         effect: how much the answer loses without the stage, in any additive unit.
         otherwise: the input or earlier stage whose value is used if this stage is skipped.
-        expected: the estimated latency in seconds, used for the first run.
+        expected: the estimated latency in seconds, used until the stage has been timed.
         name: the stage's name; by default, the function's.
         stops: raise LeftBehind in a synchronous stage when it is abandoned. If False, it runs to completion.
         max_abandoned: skip the stage while this many abandoned calls of it are still running. The default is 64 for an `async def` stage.

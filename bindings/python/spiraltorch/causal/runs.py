@@ -17,6 +17,7 @@ __all__ = ["Answer", "extend", "time_left"]
 
 _USED, _FAILED, _LEFT_BEHIND, _RETURNED, _GAVE_UP, _NO_THREAD = range(6)  # st_causal_outcome
 _EXTENSION = 5  # st_causal_observation
+_NEVER_WAIT = 1 << 61  # ST_CAUSAL_NEVER_WAIT
 _DAY = 86400.0
 _LONGEST = 1e6  # seconds
 _present: contextvars.ContextVar[Call] = contextvars.ContextVar("spiraltorch.causal")
@@ -111,6 +112,10 @@ class Call:
     @property
     def due(self) -> int:
         return self.plan.start + self.plan.ceiling - self.reserve
+
+    @property
+    def is_speculative(self) -> bool:
+        return self.min_budget == _NEVER_WAIT
 
     def seconds_left(self) -> float:
         return 0.0 if self.is_left else max(self.due - time.monotonic_ns(), 0) / 1e9
