@@ -23,12 +23,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     st_failing_host_open(&failing, 0);
     const st_host *host = &failing.host;
     if (st_safetensors_parse(host, (const char *)data + 1, size - 1, behind, &tensors, &count, &bytes) == ST_OK) {
-        uint64_t at = 0;
+        uint64_t total = 0;
         for (size_t i = 0; i < count; i++) {
-            require(tensors[i].begin == at && tensors[i].axes <= ST_TENSOR_AXES && strlen(tensors[i].name) < sizeof tensors[i].name);
-            at = tensors[i].end;
+            require(tensors[i].end <= behind && tensors[i].axes <= ST_TENSOR_AXES && strlen(tensors[i].name) < sizeof tensors[i].name);
+            for (size_t j = 0; j < i; j++) require(tensors[j].end <= tensors[i].begin || tensors[i].end <= tensors[j].begin);
+            total += tensors[i].end - tensors[i].begin;
         }
-        require(at == behind);
+        require(total == behind);
         require(st_safetensors_print(host, tensors, count, &text, &length, &text_bytes) == ST_OK && length % 8 == 0);
         require(st_safetensors_parse(host, text + 8, length - 8, behind, &again, &again_count, &again_bytes) == ST_OK);
         require(count == again_count);

@@ -84,24 +84,31 @@ static st_status read_tensor(const st_json_parser *parser, const st_json_value *
     return ST_OK;
 }
 
-/* Tensors without elements may share a place; names, which differ, keep their order the same with every qsort. */
-static int by_place(const void *left, const void *right) {
-    const st_stored_tensor *a = left, *b = right;
+/* Compares pointers to tensors. Those without elements may share an offset; their names make the order the same with every qsort. */
+static int by_offset(const void *left, const void *right) {
+    const st_stored_tensor *a = *(const st_stored_tensor *const *)left, *b = *(const st_stored_tensor *const *)right;
     if (a->begin != b->begin) return a->begin < b->begin ? -1 : 1;
     if (a->end != b->end) return a->end < b->end ? -1 : 1;
     return strcmp(a->name, b->name);
 }
 
-/* Every byte behind the header belongs to one tensor. */
-static st_status check_places(st_stored_tensor *tensors, size_t count, uint64_t behind) {
+/* Every byte after the header must belong to one tensor. The tensors keep the order of the header. */
+static st_status check_ranges(const st_host *host, const st_stored_tensor *tensors, size_t count, uint64_t behind) {
+    const size_t bytes = (count + 1) * sizeof(const st_stored_tensor *);
+    const st_stored_tensor **sorted = st_allocate(host, bytes);
+    st_status status = ST_OK;
     uint64_t at = 0;
-    qsort(tensors, count, sizeof *tensors, by_place);
-    for (size_t i = 0; i < count; i++) {
-        if (tensors[i].begin != at)
-            return refuse(&tensors[i], tensors[i].begin > at ? "there is a gap before it" : "it overlaps the one before");
-        at = tensors[i].end;
+    if (sorted == NULL) return st_fail(ST_E_MEMORY, "no memory for a list of %zu tensors", count);
+    for (size_t i = 0; i < count; i++) sorted[i] = &tensors[i];
+    qsort(sorted, count, sizeof(const st_stored_tensor *), by_offset);
+    for (size_t i = 0; i < count && status == ST_OK; i++) {
+        if (sorted[i]->begin != at)
+            status = refuse(sorted[i], sorted[i]->begin > at ? "there is a gap before it" : "it overlaps the one before");
+        at = sorted[i]->end;
     }
-    return at == behind ? ST_OK : st_fail(ST_E_FORMAT, "%llu bytes at the end belong to no tensor", (unsigned long long)(behind - at));
+    st_release(host, sorted, bytes);
+    if (status != ST_OK || at == behind) return status;
+    return st_fail(ST_E_FORMAT, "%llu bytes at the end belong to no tensor", (unsigned long long)(behind - at));
 }
 
 static st_status read_all(const st_json_parser *parser, const st_json_value *root, uint64_t behind, st_stored_tensor *tensors,
@@ -112,7 +119,7 @@ static st_status read_all(const st_json_parser *parser, const st_json_value *roo
         status = parser->next(parser->user, root, &item);
         if (status == ST_OK && strcmp(item.key, "__metadata__") != 0) status = read_tensor(parser, &item, behind, &tensors[(*count)++]);
     }
-    return status == ST_OK ? check_places(tensors, *count, behind) : status;
+    return status;
 }
 
 st_status st_safetensors_parse(const st_host *host, const char *text, size_t length, uint64_t behind, st_stored_tensor **tensors,
@@ -134,6 +141,7 @@ st_status st_safetensors_parse(const st_host *host, const char *text, size_t len
     status = *tensors == NULL ? st_fail(ST_E_MEMORY, "no memory for a list of %lld tensors", (long long)root.integer)
                               : read_all(parser, &root, behind, *tensors, count);
     parser->release(parser->user, &root);
+    if (status == ST_OK) status = check_ranges(host, *tensors, *count, behind);
     *bytes = size;
     if (status == ST_OK || *tensors == NULL) return status;
     st_release(host, *tensors, size);

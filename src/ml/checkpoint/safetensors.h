@@ -17,7 +17,8 @@
 #include "spiraltorch/host.h"
 
 /*
- * Parses a header's JSON. `behind` is the number of file bytes after it. *tensors receives *count entries; pass *bytes to st_release.
+ * Parses a header's JSON. `behind` is the number of file bytes after it. *tensors receives *count entries, in the header's order;
+ * pass *bytes to st_release.
  * Errors: ST_E_FORMAT (gaps, overlaps, wrong sizes or a duplicate name), ST_E_UNSUPPORTED (no JSON parser), ST_E_MEMORY.
  */
 st_status st_safetensors_parse(const st_host *host, const char *text, size_t length, uint64_t behind, st_stored_tensor **tensors,

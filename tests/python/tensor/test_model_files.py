@@ -165,6 +165,20 @@ def test_unusual_safetensors_files(library, case, tmp_path):
     assert python == c and python["a"][1] == bytes(range(4))
 
 
+def test_both_writers_align_tensors_and_both_readers_keep_their_order(library, tmp_path):
+    kinds = [st.bool, st.float32, st.int16, st.float64, st.uint8, st.complex64, st.bfloat16, st.int64, st.int32]
+    saved = {name: st.arange(3).to(kind) for name, kind in zip("zaybxcwdv", kinds, strict=True)}
+    st.save(saved, tmp_path / "python.safetensors")
+    assert through(library, tmp_path / "python.safetensors", tmp_path / "c.safetensors") is None
+    parameters = [name for name, x in saved.items() if x.is_floating_point()]  # C saves these before the other tensors
+    for file, order in [("python", list(saved)), ("c", parameters + [name for name in saved if name not in parameters])]:
+        content, loaded = (tmp_path / f"{file}.safetensors").read_bytes(), st.load(tmp_path / f"{file}.safetensors")
+        assert [(name, x.tolist()) for name, x in loaded.items()] == [(name, saved[name].tolist()) for name in order]
+        start = 8 + int.from_bytes(content[:8], "little")
+        for begin, end in (entry["data_offsets"] for name, entry in json.loads(content[8:start]).items() if name in saved):
+            assert (start + begin) % ((end - begin) // 3) == 0
+
+
 def test_the_reference_library_agrees():
     reference = pytest.importorskip("safetensors", reason="safetensors is not installed")
     for content in VALID.values():

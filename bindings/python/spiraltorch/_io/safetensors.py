@@ -23,9 +23,12 @@ def is_valid_name(name: str) -> bool:
 
 def content(tensors: typing.Mapping[str, Tensor],
             metadata: typing.Optional[typing.Mapping[str, str]] = None) -> typing.Iterator[typing.Union[bytes, memoryview]]:
-    """Yield the bytes of a file with these tensors."""
-    header: typing.Dict[str, typing.Any] = {"__metadata__": {"format": "pt", **(metadata or {})}}
-    ordered, at = list(tensors.items()), 0
+    """Yield the bytes of a file with these tensors.
+
+    The header has them in the given order. The data has wider dtypes first, so each tensor is aligned to its element size without padding.
+    """
+    header: typing.Dict[str, typing.Any] = {"__metadata__": {"format": "pt", **(metadata or {})}, **dict.fromkeys(tensors)}
+    ordered, at = sorted(tensors.items(), key=lambda item: -item[1].itemsize), 0
     for name, tensor in ordered:
         header[name] = {"dtype": stored_dtypes.WRITTEN[tensor.dtype], "shape": list(tensor.shape), "data_offsets": [at, at + tensor.nbytes]}
         at += tensor.nbytes
