@@ -9,10 +9,14 @@ file requests.
 from __future__ import annotations
 
 import collections
+import contextlib
 import pickle
 import pickletools
+import sys
 import typing
+from _compat_pickle import IMPORT_MAPPING, NAME_MAPPING
 
+from .. import _moved
 from .._core import torch_mode
 
 _VALUES = frozenset("INT BININT BININT1 BININT2 LONG LONG1 LONG4 FLOAT BINFLOAT STRING BINSTRING SHORT_BINSTRING UNICODE BINUNICODE "
@@ -75,20 +79,58 @@ def _key(given: typing.Any) -> typing.Any:
 
 def _bytes(text: str = "", encoding: str = "latin1") -> bytes:
     """Decode bytes, which pickle protocol 2 stores as a Latin-1 string."""
-    if encoding != "latin1":
+    if type(encoding) is not str or encoding != "latin1":
         raise ValueError("has bytes in another encoding than latin1")
     return str.encode(text, "latin1")
 
 
+def _plain(given: typing.Any) -> typing.Any:
+    """Only built-in containers are iterated: a view of a few bytes can be a tensor with any number of elements."""
+    if not isinstance(given, _SIZED):
+        raise ValueError(f"builds a container from a {type(given).__name__}")
+    return given
+
+
 _STANDARD: typing.Dict[str, typing.Callable[..., typing.Any]] = {
-    "collections.OrderedDict": lambda pairs=(): collections.OrderedDict((_key(key), each) for key, each in pairs),
+    "collections.OrderedDict": lambda pairs=(): collections.OrderedDict((_key(key), each) for key, each in map(_plain, _plain(pairs))),
     "collections.Counter": lambda counts: collections.Counter({_key(key): each for key, each in dict.items(counts)}),
-    "builtins.set": lambda items=(): {_key(each) for each in items},
-    "builtins.frozenset": lambda items=(): frozenset(_key(each) for each in items),
+    "builtins.set": lambda items=(): {_key(each) for each in _plain(items)},
+    "builtins.frozenset": lambda items=(): frozenset(_key(each) for each in _plain(items)),
     "builtins.complex": lambda real, imaginary: complex(float(real), float(imaginary)),
     "builtins.bytes": _bytes,
-    "builtins.bytearray": lambda content=b"": bytearray(memoryview(content)),  # an integer would be a size
+    "builtins.bytearray": lambda content=b"": bytearray(memoryview(_plain(content))),  # an integer would be a size
     "_codecs.encode": _bytes}
+
+
+def _own_object(module: str, name: str) -> typing.Any:
+    """Return what an imported module of this package has under PyTorch's name or that of an earlier release, or None."""
+    package, _, path = module.partition(".")
+    if package not in ("torch", "spiraltorch"):
+        return None
+    path = "nn.functional" if path == "_C._nn" else _moved.MODULES.get(path, path)  # PyTorch defines gelu and others there
+    found = sys.modules.get(f"spiraltorch.{path}".removesuffix("."))
+    return None if found is None else vars(found).get(name)
+
+
+@contextlib.contextmanager
+def _running(safe: typing.Any) -> typing.Iterator[None]:
+    """Report that a safe class or function rejects what the file gives it. The file need not be damaged: the class may have changed."""
+    try:
+        yield
+    except (AttributeError, LookupError, OverflowError, TypeError) as error:
+        raise ValueError(f"has data that {getattr(safe, '__qualname__', safe)} does not accept: {error!r:.200}") from error
+
+
+def _restore(instance: typing.Any, state: typing.Any) -> None:
+    """Set an object's state as pickle does. Without __setstate__, it is the __dict__, or a pair of that and the values of the __slots__."""
+    if hasattr(type(instance), "__setstate__"):
+        instance.__setstate__(state)
+        return
+    attributes, slots = state if type(state) is tuple and len(state) == 2 else (state, None)
+    if attributes is not None and dict.items(attributes):
+        vars(instance).update(attributes)
+    for name, value in () if slots is None else dict.items(slots):
+        setattr(instance, name, value)
 
 
 class _Bounded:
@@ -120,18 +162,23 @@ class _Machine:
         return [self.stack.pop() for _ in range(count)][::-1]
 
     def find(self, module: str, name: str) -> typing.Any:
-        whole = ".".join(["builtins" if module == "__builtin__" else module, name])
-        if whole not in self.names:
-            reject_other_tensors(whole)
-            raise NotAllowedError(f"names {whole!r:.100}, but only tensors, numbers, strings and containers of them are loaded: nothing in "
-                                  "a file is run. Save only these types, such as model.state_dict() instead of a model" +
-                                  _HINT * torch_mode.torch_meaning)
-        return self.names[whole]
+        stored = ".".join([module, name])
+        whole = ".".join(NAME_MAPPING.get((module, name), (IMPORT_MAPPING.get(module, module), name)))  # protocol 2 has Python 2's names
+        for known in (stored, whole):
+            if known in self.names:
+                return self.names[known]
+        if (own := _own_object(module, name)) is not None and id(own) in self.safe:
+            return own
+        reject_other_tensors(whole)
+        raise NotAllowedError(f"names {whole!r:.100}, but only tensors, numbers, strings and containers of them are loaded: nothing in "
+                              "a file is run. Save only these types, such as model.state_dict() instead of a model, or allow the name "
+                              "with serialization.safe_globals" + _HINT * torch_mode.torch_meaning)
 
     def call(self, maker: typing.Any, arguments: typing.Any, only_allocates: bool) -> typing.Any:
         if id(maker) in self.safe and type(arguments) is tuple:
             reject_parts(arguments)
-            return maker.__new__(maker, *arguments) if only_allocates else maker(*arguments)
+            with _running(maker):
+                return maker.__new__(maker, *arguments) if only_allocates else maker(*arguments)
         if not isinstance(maker, Maker) or type(arguments) is not tuple:
             raise ValueError("calls an object that is not an allowed constructor")
         self.given += len(arguments) + sum(len(each) for each in arguments if isinstance(each, _SIZED))
@@ -140,6 +187,11 @@ class _Machine:
     def put(self, items: typing.List[typing.Any], kind: type) -> None:
         """Add items to the container at the top of the stack."""
         to = self.stack[-1]
+        if kind is list and id(type(to)) in self.safe:  # such as a deque
+            reject_parts(items)
+            with _running(type(to)):
+                to.extend(items)
+            return
         if not isinstance(to, kind):
             raise ValueError(f"fills a {type(to).__name__} as a {kind.__name__}")
         if isinstance(to, dict):
@@ -157,7 +209,8 @@ class _Machine:
             to.set_state(state)
         elif id(type(to)) in self.safe:
             reject_parts(state)
-            (to.__setstate__ if hasattr(to, "__setstate__") else vars(to).update)(state)
+            with _running(type(to)):
+                _restore(to, state)
         elif not isinstance(to, dict):
             raise ValueError(f"changes a {type(to).__name__}")
         elif isinstance(to, collections.OrderedDict) and isinstance(state, dict) and isinstance(state.get("_metadata"), dict):

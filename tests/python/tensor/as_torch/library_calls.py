@@ -72,7 +72,12 @@ def test_requires_grad_of_a_result_can_be_confirmed():
 def test_the_safetensors_package(tmp_path):
     safetensors = pytest.importorskip("safetensors.torch")
     saved = {"odd": torch.arange(3, dtype=torch.uint8), "half": torch.arange(3).bfloat16(), "empty": torch.zeros(0), "w": torch.eye(2)}
-    torch.save(saved, tmp_path / "own.safetensors")  # in this order, so all but the first are unaligned
+    torch.save(saved, tmp_path / "own.safetensors")
+    header = (b'{"odd": {"dtype": "U8", "shape": [1], "data_offsets": [0, 1]}, '
+              b'"w": {"dtype": "F32", "shape": [1], "data_offsets": [1, 5]}}').ljust(128)
+    (tmp_path / "unaligned.safetensors").write_bytes(len(header).to_bytes(8, "little") + header + b"\7\0\0\x80\x3f")
+    for load in (safetensors.load_file, torch.load):
+        assert {name: x.tolist() for name, x in load(tmp_path / "unaligned.safetensors").items()} == {"odd": [7], "w": [1]}
     safetensors.save_file(saved, tmp_path / "x.safetensors")
     for found in (safetensors.load_file(tmp_path / "own.safetensors"), safetensors.load(safetensors.save(saved)),
                   torch.load(tmp_path / "x.safetensors")):
@@ -96,6 +101,12 @@ def test_classes_that_are_declared_safe(tmp_path):
     for allowed in ([Summed], of_arrays, [Summed, *of_arrays[:3]]):
         with torch.serialization.safe_globals(allowed), pytest.raises(ValueError, match="nothing in a file is run|changes a"):
             torch.load(tmp_path / "x.pt")
+
+
+def test_safe_globals_with_other_names_are_listed_as_pairs():
+    allowed = [Summed, (argparse.Namespace, "old.Options")]
+    with torch.serialization.safe_globals(allowed):
+        assert torch.serialization.get_safe_globals() == allowed
 
 
 def reloaded(saved, **options):
