@@ -113,11 +113,38 @@ static st_status check_names(const st_npz *archive) {
     return status;
 }
 
-st_status st_npz_open(st_npz *archive) {
+static int by_offset(const void *left, const void *right) {
+    const int64_t a = (*(const st_zip_member *const *)left)->offset, b = (*(const st_zip_member *const *)right)->offset;
+    return (a > b) - (a < b);
+}
+
+/* Members that shared their compressed bytes would multiply what the archive expands to. `end` is the offset of the central directory. */
+static st_status check_overlaps(const st_npz *archive, int64_t end) {
+    enum { LOCAL_HEADER_BYTES = 30 };
+    const size_t bytes = (archive->count + 1) * sizeof(const st_zip_member *);
+    const st_zip_member **sorted = st_allocate(archive->host, bytes);
+    char name[ST_SHOWN_PATH_BYTES];
+    st_status status = ST_OK;
+    if (sorted == NULL) return st_fail(ST_E_MEMORY, "no memory for a list of %zu tensors", archive->count);
+    for (size_t i = 0; i < archive->count; i++) sorted[i] = &archive->members[i];
+    qsort(sorted, archive->count, sizeof(const st_zip_member *), by_offset);
+    for (size_t i = archive->count; i-- > 0 && status == ST_OK;) {
+        if (sorted[i]->offset > end - LOCAL_HEADER_BYTES || sorted[i]->packed_bytes > end - LOCAL_HEADER_BYTES - sorted[i]->offset)
+            status = st_fail(ST_E_FORMAT, "%s: %s overlaps what follows it in the archive", archive->source->name,
+                             st_show_path(name, sorted[i]->name));
+        end = sorted[i]->offset;
+    }
+    st_release(archive->host, sorted, bytes);
+    return status;
+}
+
+static st_status list_members(st_npz *archive) {
     st_zip_list list;
     st_zip_member member;
     int has_one = 1;
     st_status status = st_zip_open(archive->source, &list);
+    if (status != ST_OK) return status;
+    const int64_t directory = list.at;
     while (status == ST_OK) {
         status = st_zip_next(&list, &member, &has_one);
         if (status != ST_OK || !has_one) break;
@@ -128,9 +155,14 @@ st_status st_npz_open(st_npz *archive) {
         if (status == ST_OK)
             status = st_grow(archive->host, &members, &archive->member_bytes, (archive->count + 1) * sizeof *archive->members);
         archive->members = members;
-        if (status == ST_OK) status = describe(archive, &member, &archive->tensors[archive->count]);
         if (status == ST_OK) archive->members[archive->count++] = member;
     }
+    return status == ST_OK ? check_overlaps(archive, directory) : status;
+}
+
+st_status st_npz_open(st_npz *archive) {
+    st_status status = list_members(archive);
+    for (size_t i = 0; i < archive->count && status == ST_OK; i++) status = describe(archive, &archive->members[i], &archive->tensors[i]);
     return status == ST_OK ? check_names(archive) : status;
 }
 

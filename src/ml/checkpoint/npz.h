@@ -23,7 +23,8 @@ typedef struct st_npz {
 
 /*
  * Lists the arrays of an archive whose host and source are set. Call st_npz_close even after a failure. Errors: ST_E_FORMAT (not an
- * archive, corrupt, a member that is not an array, or a duplicate name), ST_E_UNSUPPORTED (complex128, or zlib is missing), ST_E_MEMORY.
+ * archive, corrupt, overlapping members, a member that is not an array, or a duplicate name), ST_E_UNSUPPORTED (complex128, or zlib is
+ * missing), ST_E_MEMORY.
  */
 st_status st_npz_open(st_npz *archive);
 

@@ -133,6 +133,13 @@ def test_optimizer_state_is_tensors_on_the_device(device, monkeypatch):
     assert optimizer.state_dict()["state"][0]["exp_avg"].tolist() == [5, 5, 5]
 
 
+def test_an_expanded_tensor_loads_as_a_view(device, tmp_path):
+    torch = pytest.importorskip("torch")
+    torch.save(torch.arange(5.0)[2:].expand(1 << 24, 3), tmp_path / "view.pt")
+    view = st.load(tmp_path / "view.pt", map_location=device)
+    assert view.device == device and view.stride() == (0, 1) and view[-1].tolist() == [2, 3, 4]
+
+
 def test_tied_weights_load_tied(device, tmp_path):
     weight = nn.Parameter(st.ones(2))
     st.save([weight, weight.data], tmp_path / "tied.pt")

@@ -2,7 +2,6 @@
 """Saving and loading tensors and checkpoints: safetensors, PyTorch's .pt and .pth, and NumPy's .npz."""
 from __future__ import annotations
 
-import collections
 import contextlib
 import errno
 import functools
@@ -18,7 +17,8 @@ from .._core import placement, torch_mode
 from .._core.exports import set_module
 from .._tensor.fallback import to_device
 from .._tensor.tensor import Tensor
-from . import npz, safetensors, shards, torch_load, torch_save
+from . import npz, safetensors, shards, torch_load, torch_save, zip_reader
+from .expansion import Budget
 from .restricted_pickle import NotAllowedError
 from .torch_load import Options
 
@@ -147,11 +147,11 @@ def _read_zip(file: typing.BinaryIO, size: int, options: Options) -> typing.Any:
     try:
         archive, end = _first_archive(file, size)
         with archive:
-            for name, count in collections.Counter(archive.namelist()).items():
-                if count > 1:
-                    raise ValueError(f"it has the name {name!r:.100} twice")
-            is_npz = torch_load.pickle_of(archive) is None
-            result = _moved(npz.read(archive), options.device) if is_npz else torch_load.read_archive(archive, size, options)
+            zip_reader.check_layout(archive)
+            if torch_load.pickle_of(archive) is None:
+                result = _moved(npz.read(archive, options.budget), options.device)
+            else:
+                result = torch_load.read_archive(archive, size, options)
         file.seek(end)
         return result
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, OverflowError) as mistake:
@@ -183,6 +183,7 @@ def _read(file: typing.BinaryIO, name: str, options: Options, metadata: typing.D
     file.seek(first)
     if size <= 0:
         raise ValueError(f"{name}: " + ("is at its end; call seek(0) before loading it" if first else "is empty"))
+    options.budget.add_file(size)
 
     def read_safetensors(file: typing.BinaryIO, size: int) -> typing.Any:
         return _moved(safetensors.read(file, size, metadata), options.device)
@@ -233,8 +234,8 @@ def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, pickle_
     Files do not record devices, so tensors are loaded on the CPU. `map_location` moves them: it is a device, or a dict whose entry for
     "cpu" is one. A function in its place is not called.
 
-    Raises ValueError if the file is invalid, or if `map_location` names an unknown device. The error for a class that is not allowed is
-    also a ``pickle.UnpicklingError``.
+    Raises ValueError if the file is invalid or expands too far (see docs/ml/checkpoints.md), or if `map_location` names an unknown device.
+    The error for a class that is not allowed is also a ``pickle.UnpicklingError``.
     """
     _check_pickle_module(pickle_module)
     path = _either("path", path, "f", f)
@@ -246,7 +247,7 @@ def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, pickle_
     metadata: typing.Dict[str, typing.Any] = {}
     with contextlib.nullcontext(path) if is_open else open(os.fspath(path), "rb") as file:
         name = str(getattr(path, "name", "the open file")) if is_open else os.fsdecode(path)
-        loaded = _read(file, name, Options(weights_only is False and torch_mode.torch_meaning, encoding, gpu), metadata)
+        loaded = _read(file, name, Options(Budget(is_trusted=weights_only is False and torch_mode.torch_meaning), encoding, gpu), metadata)
     return (loaded, metadata) if return_metadata else loaded
 
 

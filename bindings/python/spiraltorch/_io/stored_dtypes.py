@@ -45,7 +45,8 @@ def allocate(kind: str, shape: typing.Tuple[int, ...]) -> Tensor:
     return _empty(shape, _EXACT[kind] if torch_mode.torch_meaning and kind in _EXACT else KINDS[kind][1])
 
 
-def _read_exactly(file: typing.Any, array: typing.Any) -> None:
+def read_exactly(file: typing.Any, array: typing.Any) -> None:
+    """Fill a contiguous array with the next bytes of a file."""
     left = memoryview(array.reshape(-1).view("u1"))
     while len(left):
         count = file.readinto(left[:_PIECE])
@@ -57,7 +58,7 @@ def _read_exactly(file: typing.Any, array: typing.Any) -> None:
 def read_array(file: typing.Any, kind: str, count: int, order: str = "<") -> typing.Any:
     """Read `count` elements in their stored type. `order` is the byte order, "<" or ">"."""
     numbers = numpy.empty(count, order + KINDS[kind][0])
-    _read_exactly(file, numbers)
+    read_exactly(file, numbers)
     return numbers
 
 
@@ -98,7 +99,7 @@ def read_into(file: typing.Any, kind: str, tensor: Tensor, order: str = "<") -> 
     """Fill a tensor from a file. Elements that need no conversion are read directly into its memory."""
     elements = tensor._stored().reshape(-1)
     if elements.dtype == numpy.dtype(order + KINDS[kind][0]):
-        _read_exactly(file, elements)
+        read_exactly(file, elements)
         return
     for first in range(0, len(elements), _PIECE):
         part = elements[first:first + _PIECE]

@@ -13,19 +13,18 @@ from __future__ import annotations
 import contextlib
 import functools
 import io
-import math
 import pickle
 import typing
 import zipfile
-import zlib
 
 from .._core import devices, torch_mode
-from .._core.dtypes import DTYPES, NAME_ONLY, bfloat16, dtype, numpy
+from .._core.dtypes import DTYPES, NAME_ONLY, dtype, numpy
 from .._tensor.base import Size
-from .._tensor.fallback import to_device
 from .._tensor.tensor import Tensor
-from . import restricted_pickle, stored_dtypes
+from . import restricted_pickle, stored_dtypes, zip_reader
+from .expansion import MAX_PER_BYTE, Budget
 from .restricted_pickle import Maker, Part
+from .torch_storage import Storage, View
 
 STORAGES = {"F32": "FloatStorage", "F64": "DoubleStorage", "F16": "HalfStorage", "BF16": "BFloat16Storage", "BOOL": "BoolStorage",
             "I64": "LongStorage", "I32": "IntStorage", "I16": "ShortStorage", "I8": "CharStorage", "U8": "ByteStorage",
@@ -34,76 +33,20 @@ _LATER_DTYPES = {  # in storages of bytes
     "uint16": "U16", "uint32": "U32", "uint64": "U64", "complex32": "C32", "float8_e4m3fn": "F8_E4M3", "float8_e4m3fnuz": "F8_E4M3FNUZ",
     "float8_e5m2": "F8_E5M2", "float8_e5m2fnuz": "F8_E5M2FNUZ", "float8_e8m0fnu": "F8_E8M0"}
 _MAGIC = 0x1950A86A20F9469CFC6C
-# Broadcast strides and compression let a small file expand. It may yield this many elements per byte, plus a fixed allowance.
-_MAX_A_BYTE, _MAX_BESIDES = 64, 1 << 24
+_PICKLE_ALLOWANCE = 1 << 20  # bytes; far less than for tensors, as each byte of a pickle can create an object
 
 
 class Options(typing.NamedTuple):
     """How to load a file."""
 
-    is_trusted: bool = False  # whether its code may run
+    budget: Budget  # if the file is trusted, its code may run
     encoding: str = "utf-8"  # of the strings that Python 2 wrote into a trusted file
     device: typing.Optional[str] = None  # the id of the device for all tensors, or None for the CPU
-
-
-_DEFAULTS = Options()
 
 
 class _Kind(Part):
     def __init__(self, name: str, kind: str) -> None:
         self.name, self.kind = name, kind
-
-
-class _View(typing.NamedTuple):
-    """A tensor's layout in its storage. The offset and strides are in elements."""
-
-    kind: str
-    offset: int
-    shape: typing.Tuple[int, ...]
-    strides: typing.Tuple[int, ...]
-    is_negated: bool
-    is_conjugated: bool
-
-
-class _Storage(Part):
-    name = "a storage"
-
-    def __init__(self, key: str, kind: str, count: int) -> None:
-        self.key, self.kind, self.size = key, kind, count * stored_dtypes.size_of(kind)
-        self.tensors: typing.Dict[_View, Tensor] = {}
-        self.content: typing.Any = None  # the bytes, while further tensors may need them
-
-    def is_all_of(self, view: _View) -> bool:
-        step = stored_dtypes.size_of(view.kind)
-        for size, stride in zip(view.shape[::-1], view.strides[::-1], strict=True):
-            if size != 1 and stride * stored_dtypes.size_of(view.kind) != step:
-                return False
-            step *= size
-        return step == self.size and not view.is_negated and not view.is_conjugated
-
-    def read(self, file: typing.Any, order: str, may_grow: bool = False) -> None:
-        """Fill the tensors. may_grow: the pickle has not been read to its end."""
-        if len(self.tensors) == 1 and self.is_all_of(view := next(iter(self.tensors))):
-            stored_dtypes.read_into(file, view.kind, self.tensors[view], order)
-            return
-        self.content = stored_dtypes.read_array(file, "U8", self.size)
-        for view in list(self.tensors)[-1 if may_grow else 0:]:
-            self.fill(view, order)
-        self.content = self.content if may_grow else None
-
-    def fill(self, view: _View, order: str) -> None:
-        tensor = self.tensors[view]
-        elements, size = tensor._stored(), stored_dtypes.size_of(view.kind)
-        if elements.size > 0:
-            strides = [stride * size * (count > 1) for count, stride in zip(view.shape, view.strides, strict=True)]
-            numbers = numpy.ndarray(view.shape, order + stored_dtypes.KINDS[view.kind][0], self.content, view.offset * size, strides)
-            stored_dtypes.convert(numbers, view.kind, elements)
-        if view.is_negated and tensor.dtype is bfloat16:
-            elements ^= 0x8000  # the sign bit
-        elif view.is_negated and view.kind != "BOOL":
-            numpy.negative(elements, out=elements)
-        if view.is_conjugated and tensor.dtype.is_complex:
-            numpy.conjugate(elements, out=elements)
 
 
 class _NumPyType(Part):
@@ -112,12 +55,12 @@ class _NumPyType(Part):
     name = "numpy.dtype"
 
     def __init__(self, code: typing.Any, *ignored: typing.Any) -> None:
-        if code not in ("b1", "f2", "f4", "f8", "i1", "i2", "i4", "i8", "u1", "u2", "u4", "u8"):
+        if type(code) is not str or code not in ("b1", "f2", "f4", "f8", "i1", "i2", "i4", "i8", "u1", "u2", "u4", "u8"):
             raise ValueError("has a NumPy dtype that is not a real number type")
         self.code, self.order = code, "<"
 
     def set_state(self, state: typing.Any) -> None:
-        self.order = ">" if type(state) is tuple and state[1] == ">" else "<"
+        self.order = ">" if type(state) is tuple and type(state[1]) is str and state[1] == ">" else "<"
 
     def number(self, content: typing.Any) -> typing.Any:
         if not isinstance(self, (_NumPyType, numpy.dtype)) or type(content) is not bytes:  # the latter if it was declared safe
@@ -167,61 +110,51 @@ class _TrustedUnpickler(pickle.Unpickler):
         return super().find_class(module, name)
 
     def persistent_load(self, given: typing.Any) -> typing.Any:
-        is_class = type(given) is tuple and given[0] == "module"  # the legacy format stores the source of a module's class with it
-        return given[1] if is_class else self.checkpoint.storage(given)
+        return self.checkpoint.storage(given)
 
 
 class _Checkpoint:
-    def __init__(self, size: int, options: Options) -> None:
-        self.options = options
-        self.tied: typing.List[typing.Tuple[Tensor, Tensor]] = []  # a tensor, and the earlier one whose memory it shares
-        self.on_tensor: typing.Callable[[_Storage, _View], None] = lambda storage, view: None
-        self.storages: typing.Dict[str, _Storage] = {}
-        self.most = self.left = _MAX_A_BYTE * size + _MAX_BESIDES
+    def __init__(self, options: Options, max_storage: typing.Callable[[str], int]) -> None:
+        """max_storage: returns the maximum number of bytes that the file can have for the storage with a key."""
+        self.options, self.max_storage = options, max_storage
+        self.fill: typing.Callable[[Storage], None] = lambda storage: None  # called for a storage with new tensors
+        self.storages: typing.Dict[str, Storage] = {}
 
-    def take(self, count: int) -> None:
-        self.left -= count
-        if self.left < 0:
-            raise ValueError(f"would give more than {_MAX_A_BYTE} elements for each of its bytes; save x.contiguous() instead")
-
-    def storage(self, given: typing.Any) -> _Storage:
-        if type(given) is not tuple or len(given) not in (5, 6) or given[0] != "storage" or given[5:] not in ((), (None,)):
-            raise ValueError("has a whole module, or another object that is not a storage; save model.state_dict() instead")
+    def storage(self, given: typing.Any) -> typing.Any:
+        """Return the object for a persistent ID."""
+        tag = given[0] if type(given) is tuple and given and type(given[0]) is str else None
+        if tag == "module" and len(given) == 4:  # the legacy format stores the source of a module's class with it
+            return given[1]
+        if tag != "storage" or len(given) not in (5, 6) or (len(given) == 6 and given[5] is not None):
+            raise ValueError("has a persistent ID that is not a storage")
         _, kind, key, _, count = given[:5]
-        if not isinstance(kind, _Kind) or not kind.kind or type(key) is not str or type(count) is not int or not 0 <= count <= self.most:
+        if not isinstance(kind, _Kind) or not kind.kind or type(key) is not str or type(count) is not int or count < 0:
             raise ValueError("has a storage that is damaged")
-        return self.storages.setdefault(key, _Storage(key, kind.kind, count))
+        if key not in self.storages:
+            storage = self.storages[key] = Storage(key, kind.kind, count)
+            if storage.size > (size := self.max_storage(key)):
+                raise ValueError(f"storage {key!r:.40} has {size} bytes at most, but the pickle says {storage.size}")
+        return self.storages[key]
 
     def tensor(self, storage: typing.Any, offset: typing.Any, shape: typing.Any, strides: typing.Any, requires_grad: typing.Any = False,
                hooks: typing.Any = None, marks: typing.Any = None, kind: typing.Optional[str] = None) -> Tensor:
-        if not isinstance(storage, _Storage):
+        if not isinstance(storage, Storage):
             raise ValueError("has a tensor without a storage")
-        view = _View(kind or storage.kind, stored_dtypes.counts("offset", [offset])[0], stored_dtypes.counts("shape", shape),
-                     stored_dtypes.counts("stride", strides),
-                     *(isinstance(marks, dict) and marks.get(each) is True for each in ("neg", "conj")))
-        last = view.offset + sum((size - 1) * stride for size, stride in zip(view.shape, view.strides, strict=True))
-        if math.prod(view.shape) > 0 and (last + 1) * stored_dtypes.size_of(view.kind) > storage.size:
-            raise ValueError(f"has a tensor of shape {view.shape} that reaches beyond its storage")
-        if view in storage.tensors:  # as weights that are tied
-            made = storage.tensors[view].data
-            self.tied.append((made, storage.tensors[view]))
-        else:
-            self.take(math.prod(view.shape))
-            made = storage.tensors[view] = stored_dtypes.allocate(view.kind, view.shape)
-            self.on_tensor(storage, view)
+        view = View(kind or storage.kind, stored_dtypes.counts("offset", [offset])[0], stored_dtypes.counts("shape", shape),
+                    stored_dtypes.counts("stride", strides),
+                    *(isinstance(marks, dict) and marks.get(each) is True for each in ("neg", "conj")))
+        made = storage.tensor(view, self.options.budget)
+        if storage.unfilled:
+            self.fill(storage)
         if self.options.device == "meta":  # a tensor cannot move there in place
             made = made._to_meta()
         return made.requires_grad_(requires_grad is True and made.dtype._category > 1)
 
     def move_tensors(self) -> None:
-        """Move the filled tensors to the GPU, if one was requested. This is done in place, as any object may hold them by now."""
-        if self.options.device in (None, "meta"):
-            return
-        for storage in self.storages.values():
-            for tensor in storage.tensors.values():
-                tensor.data = to_device(tensor.data, self.options.device)
-        for tensor, earlier in self.tied:
-            tensor.data = earlier.data
+        """Move the filled tensors to the GPU, if one was requested."""
+        if self.options.device is not None and self.options.device != "meta":
+            for storage in self.storages.values():
+                storage.move_to(self.options.device)
 
     def tensor_of_bytes(self, *given: typing.Any) -> Tensor:
         """Implement _rebuild_tensor_v3, whose seventh argument is the dtype."""
@@ -233,7 +166,8 @@ class _Checkpoint:
 
     def tensor_with_attributes(self, maker: typing.Any, kind: typing.Any, arguments: typing.Any, attributes: typing.Any) -> typing.Any:
         """Rebuild a tensor that has Python attributes, as module buffers do. The attributes are dropped."""
-        if not isinstance(maker, Maker) or not maker.name.startswith("torch._utils._rebuild_tensor") or len(arguments) > 8:
+        if not isinstance(maker, Maker) or not maker.name.startswith("torch._utils._rebuild_tensor") or \
+                type(arguments) is not tuple or len(arguments) > 8:
             raise ValueError("has a tensor that is damaged")
         return maker.make(*arguments)
 
@@ -251,7 +185,7 @@ class _Checkpoint:
                  **{f"torch.{name}": _Kind(f"torch.{name}", kind) for name, kind in kinds.items()},
                  "torch.Tensor": _Kind("torch.Tensor", ""),
                  **{f"torch.{each.name}": each for each in (*DTYPES.values(), *NAME_ONLY.values())}}
-        if not self.options.is_trusted:
+        if not self.options.budget.is_trusted:
             return restricted_pickle.read(file, end, names, self.storage)
         try:
             result = _TrustedUnpickler(file, names, self).load()
@@ -266,43 +200,45 @@ def pickle_of(archive: zipfile.ZipFile) -> typing.Optional[str]:
     return next((name for name in archive.namelist() if name.partition("/")[2] == "data.pkl"), None)
 
 
-@contextlib.contextmanager
-def _member(archive: zipfile.ZipFile, name: str, checkpoint: _Checkpoint) -> typing.Iterator[typing.Tuple[typing.IO[bytes], int]]:
-    """Yield an open archive member and its size. The checksum is verified when the member has been read completely."""
+def _entry(archive: zipfile.ZipFile, name: str) -> zipfile.ZipInfo:
     try:
-        entry = archive.getinfo(name)
+        return archive.getinfo(name)
     except KeyError:
         raise ValueError(f"lacks {name!r:.100}") from None
-    if entry.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED) or entry.flag_bits & 1:
-        raise ValueError(f"{name!r:.100} is encrypted, or compressed with a method other than deflate")
-    if entry.CRC == 0:  # PyTorch can be told to write none
+
+
+@contextlib.contextmanager
+def _member(archive: zipfile.ZipFile, name: str) -> typing.Iterator[typing.Tuple[typing.IO[bytes], int]]:
+    """Yield an open archive member and its size."""
+    entry = _entry(archive, name)
+    if getattr(entry, "CRC", None) == 0:  # PyTorch can be told to write none
         del entry.CRC
-    checkpoint.take(entry.file_size)
-    try:
-        with archive.open(entry) as file:
-            yield file, entry.file_size
-    except (zlib.error, EOFError) as mistake:
-        raise ValueError(f"{name!r:.100} is damaged: {mistake}") from None
+    with zip_reader.open_member(archive, entry) as file:
+        yield file, entry.file_size
 
 
-def read_archive(archive: zipfile.ZipFile, size: int, options: Options = _DEFAULTS) -> typing.Any:
-    """Load a zip archive of `size` bytes. Raises ValueError or BadZipFile if it is invalid."""
-    checkpoint, name = _Checkpoint(size, options), typing.cast(str, pickle_of(archive))
-    folder, order, runs_code = name.removesuffix("data.pkl"), "<", options.is_trusted or bool(restricted_pickle.SAFE_GLOBALS)
+def read_archive(archive: zipfile.ZipFile, size: int, options: Options) -> typing.Any:
+    """Load a zip archive of `size` bytes with a checked layout. Raises ValueError or BadZipFile if it is invalid."""
+    name, budget = typing.cast(str, pickle_of(archive)), options.budget
+    folder, order, runs_code = name.removesuffix("data.pkl"), "<", budget.is_trusted or bool(restricted_pickle.SAFE_GLOBALS)
+    budget.take_bytes(sum(entry.file_size for entry in archive.infolist()))
+    if _entry(archive, name).file_size > MAX_PER_BYTE * size + _PICKLE_ALLOWANCE and not budget.is_trusted:
+        raise ValueError(f"its pickle would expand to more than {MAX_PER_BYTE} times the file's size")
+    checkpoint = _Checkpoint(options, lambda key: _entry(archive, f"{folder}data/{key}").file_size)
     if folder + "byteorder" in archive.namelist():
-        with _member(archive, folder + "byteorder", checkpoint) as (file, _):
-            order = ">" if file.read() == b"big" else "<"
+        with _member(archive, folder + "byteorder") as (file, _):
+            order = ">" if file.read(16) == b"big" else "<"
 
-    def read_storage(storage: _Storage) -> None:
-        with _member(archive, f"{folder}data/{storage.key}", checkpoint) as (file, length):
+    def read_storage(storage: Storage) -> None:
+        with _member(archive, f"{folder}data/{storage.key}") as (file, length):
             if length != storage.size:
                 raise ValueError(f"storage {storage.key!r:.40} has {length} bytes, but the pickle says {storage.size}")
             storage.read(file, order, runs_code)
 
     if runs_code:
-        checkpoint.on_tensor = lambda storage, view: read_storage(storage) if storage.content is None else storage.fill(view, order)
-    with _member(archive, name, checkpoint) as (file, length):
-        result = checkpoint.read_pickle(io.BytesIO(file.read()), length)
+        checkpoint.fill = lambda storage: read_storage(storage) if storage.content is None else storage.fill(order)
+    with _member(archive, name) as (file, length):
+        result = checkpoint.read_pickle(io.BytesIO(file.read(length)), length)
     for storage in checkpoint.storages.values():
         if runs_code:
             storage.content = None
@@ -312,9 +248,9 @@ def read_archive(archive: zipfile.ZipFile, size: int, options: Options = _DEFAUL
     return result
 
 
-def read_pickles(file: typing.BinaryIO, size: int, options: Options = _DEFAULTS) -> typing.Any:
+def read_pickles(file: typing.BinaryIO, size: int, options: Options) -> typing.Any:
     """Load the next `size` bytes of a file in the legacy format (before PyTorch 1.6). Raises ValueError if they are invalid."""
-    checkpoint, end = _Checkpoint(size, options), file.tell() + size
+    checkpoint, end = _Checkpoint(options, lambda key: size), file.tell() + size
     magic = checkpoint.read_pickle(file, end)
     if type(magic) is not int or magic != _MAGIC:
         raise ValueError("it is a pickle, but it was not written by torch.save")

@@ -8,6 +8,7 @@ from typing import Any, BinaryIO
 
 from .._core.dtypes import dtype, float32
 from .._io import safetensors, serialization
+from .._io.expansion import max_expansion
 from .._tensor.ops import _empty
 from .._tensor.tensor import Tensor
 
@@ -45,4 +46,6 @@ def read_weights(path: pathlib.Path, matrices: dtype) -> dict[str, Tensor]:
             weights = serialization.load(path, weights_only=True)
     if not isinstance(weights, dict) or not all(isinstance(name, str) and isinstance(item, Tensor) for name, item in weights.items()):
         raise ValueError(f"{path}: is not a dict of tensors by name")
-    return {name: _converted(weights.pop(name), matrices) for name in list(weights)}
+    if sum(tensor.numel() for tensor in weights.values()) > max_expansion(path.stat().st_size):
+        raise ValueError(f"{path}: has views with far more elements than the file has bytes; save x.contiguous() for each weight")
+    return {name: _converted(weights.pop(name), matrices).contiguous() for name in list(weights)}

@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Limits on what a small file may expand to, so that it cannot exhaust memory."""
+from __future__ import annotations
+
+MAX_PER_BYTE = 64
+ALLOWANCE = 1 << 24
+
+
+def max_expansion(size: int) -> int:
+    """Return the number of bytes or elements that a file of `size` bytes may yield."""
+    return MAX_PER_BYTE * size + ALLOWANCE
+
+
+class Budget:
+    """What one call of ``load`` may still decompress or allocate. The shards of a checkpoint share it. A trusted file has no limit."""
+
+    def __init__(self, is_trusted: bool) -> None:
+        self.is_trusted = is_trusted
+        self._bytes = self._elements = self._spare_copies = ALLOWANCE
+
+    def add_file(self, size: int) -> None:
+        """Raise the limits for a file of `size` bytes."""
+        self._bytes += MAX_PER_BYTE * size
+        self._elements += MAX_PER_BYTE * size
+
+    def take_bytes(self, count: int) -> None:
+        """Account for decompressed bytes. Raises ValueError if they exceed the limit."""
+        self._bytes -= count
+        if self._bytes < 0 and not self.is_trusted:
+            raise ValueError(f"it would expand to more than {MAX_PER_BYTE} times its size; if you trust it, unpack it and zip it again "
+                             "without compression")
+
+    def take_elements(self, count: int) -> None:
+        """Account for the elements of a tensor. Raises ValueError if they exceed the limit."""
+        self._elements -= count
+        if self._elements < 0 and not self.is_trusted:
+            raise ValueError(f"it would give more than {MAX_PER_BYTE} elements for each of its bytes")
+
+    def try_copy(self, count: int, excess: int) -> bool:
+        """Account for an optional copy of `count` elements, of which `excess` are out of proportion to their source, if it fits."""
+        if excess > self._spare_copies or (count > self._elements and not self.is_trusted):
+            return False
+        self._spare_copies -= excess
+        self._elements -= count
+        return True
