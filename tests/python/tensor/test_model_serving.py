@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Batches, streams, chat, narrow weights and odd input, with small models that are made here."""
 import concurrent.futures
+import copy
 import json
 import pickle
 import types
@@ -123,6 +124,36 @@ def test_chat():
     for messages, words in [("Hello", "nonempty list"), ([{"content": "a"}], "number 0"), ([{"role": "user", "content": model}], "JSON")]:
         with pytest.raises(TypeError, match=words):
             model.chat(messages)
+
+
+@DECODERS
+def test_finish_reasons(family):
+    model, options = small(family), {"temperature": 0, "logit_bias": {ord("x"): 1000}}
+    for tokens, stop, text, reason in [(0, None, "", "length"), (3, None, "xxx", "length"), (3, "xxx", "", "stop"),
+                                       (2, "xxx", "xx", "length")]:
+        reply, stream = model.generate("a", tokens, stop=stop, **options), model.stream("a", tokens, stop=stop, **options)
+        assert (reply, reply.finish_reason, stream.finish_reason) == ("a" + text, reason, None)
+        assert ("".join(stream), list(stream), stream.finish_reason) == (text, [], reason)
+    assert model.generate("a", 1, stop="\ufffd", temperature=0, logit_bias={0xE6: 1000}).finish_reason == "stop"
+    options = {"seed": [1, 2], "temperature": 20, "logit_bias": {ord(letter): 1000 for letter in "abcdefgh"}}
+    first, second = (text[1:] for text in model.generate(["a", "b"], 4, **options))
+    model.end_tokens = [ord(next(letter for letter in second if letter not in first))]
+    assert [text.finish_reason for text in model.generate(["a", "b"], 4, **options)] == ["length", "stop"]
+    stream = model.stream("a", 9, temperature=0, logit_bias={ord("x"): 1000})
+    next(stream)
+    stream.close()
+    assert list(stream) == [] and stream.finish_reason is None
+
+
+def test_a_reply_is_a_string():
+    pytest.importorskip("jinja2")
+    model = small(Llama)
+    model.chat_template = "{{ messages[0].content }}"
+    reply = model.chat(HELLO, 2, temperature=0, logit_bias={ord("x"): 1000})
+    assert isinstance(reply, str) and json.dumps(reply) == '"xx"' and repr(reply) == "'xx'" and {"xx": 1}[reply] == 1
+    for same in (copy.copy(reply), copy.deepcopy(reply), *(pickle.loads(pickle.dumps(reply, protocol)) for protocol in range(6))):
+        assert (same, same.finish_reason) == ("xx", "length")
+    assert model.chat_prompt([{"role": "assistant", "content": reply}]) == "xx"
 
 
 @pytest.mark.parametrize("template, words", [("{{ messages.__class__.__mro__ }}", "unsafe"), ("{{ messages.append(1) }}", "unsafe"),

@@ -17,6 +17,7 @@ from .. import _moved
 from .._core import devices, placement
 from .._core.dtypes import bfloat16, dtype_of, float16, float32
 from ..nn.parameter import unset_parameters
+from ._reply import Reply, ReplyStream
 from ._source import Source
 from .bert import Bert, Roberta
 from .decoder import Decoder
@@ -28,7 +29,7 @@ from .llama import Llama
 from .mpnet import MPNet
 from .resnet import DEPTHS, ResNet
 
-__all__ = ["GPT2", "Bert", "Decoder", "DistilBert", "Encoder", "Llama", "MPNet", "ResNet", "Roberta", "load"]
+__all__ = ["GPT2", "Bert", "Decoder", "DistilBert", "Encoder", "Llama", "MPNet", "Reply", "ReplyStream", "ResNet", "Roberta", "load"]
 
 _moved.bind_old_submodules(__name__)
 

@@ -9,20 +9,22 @@ import re
 from typing import Any, Mapping, NoReturn
 
 from ._source import Source, package
-from ._tokenization import token_text
 
+_FILES = {"default": "chat_template.jinja", "tool_use": "additional_chat_templates/tool_use.jinja"}
 _GENERATION_TAG = re.compile(r"(\{%[-+]?\s*)(end)?generation(\s*[-+]?%\})")  # only marks the assistant's tokens for training
 
 
-def read_chat_files(source: Source) -> tuple[str | None, dict[str, str]]:
-    """Return a model's template, or None, and the special tokens that templates refer to, such as bos_token."""
-    config = source.json("tokenizer_config.json", is_needed=False, warns=False)
-    path = source.path("chat_template.jinja", is_needed=False, warns=False)
-    template = config.get("chat_template") if path is None else path.read_text(encoding="utf-8", errors="replace")
-    if isinstance(template, list):  # several, by name
-        template = next((entry.get("template") for entry in template if isinstance(entry, dict) and entry.get("name") == "default"), None)
-    tokens = {name: text for name, entry in config.items() if name.endswith("_token") and (text := token_text(entry)) is not None}
-    return template if isinstance(template, str) else None, tokens
+def read_templates(source: Source, config: Mapping[str, Any]) -> dict[str, str]:
+    """Return a model's templates "default" and "tool_use", if it has them. Their files override `config`, its tokenizer_config.json."""
+    paths = {name: source.path(file, is_needed=False, warns=False) for name, file in _FILES.items()}
+    stored = config.get("chat_template") if paths["default"] is None else None
+    if isinstance(stored, list):
+        stored = {str(entry.get("name")): entry.get("template") for entry in stored if isinstance(entry, dict)}
+    elif not isinstance(stored, dict):
+        stored = {"default": stored}
+    templates = {name: stored.get(name) if path is None else path.read_text(encoding="utf-8", errors="replace")
+                 for name, path in paths.items()}
+    return {name: template for name, template in templates.items() if isinstance(template, str)}
 
 
 def _raise_exception(message: str) -> NoReturn:

@@ -41,11 +41,16 @@ def token_text(entry: Any) -> str | None:
 
 
 def read_tokenizer(path: pathlib.Path, options: Mapping[str, Any]) -> Any:
-    """Read a tokenizer.json, or a vocab.txt with the options of tokenizer_config.json. Padding and truncation are disabled."""
+    """Read a tokenizer. Padding and truncation are disabled.
+
+    options: for a vocab.txt, the entries of tokenizer_config.json. For a tokenizer.json, entries that replace its own.
+    """
     tokenizers = package("tokenizers", "tokenizers", "a text")
     try:
         if path.name == "vocab.txt":
             tokenizer = tokenizers.Tokenizer.from_str(json.dumps(_wordpiece(path.read_text(encoding="utf-8"), options)))
+        elif options:
+            tokenizer = tokenizers.Tokenizer.from_str(json.dumps({**json.loads(path.read_bytes()), **options}))
         else:
             tokenizer = tokenizers.Tokenizer.from_file(str(path))
         if hasattr(tokenizer, "compile"):  # from version 1.0 on

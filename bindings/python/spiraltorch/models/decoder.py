@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import operator
-from typing import Any, Iterator, Mapping, Sequence
+from typing import Any, Generator, Iterator, Mapping, Sequence
 
 from .._core.dtypes import numpy
 from .._core.grad_mode import no_grad
@@ -12,7 +12,9 @@ from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from . import _chat_template
 from ._causal_attention import Attention, Batch, Cache, KVCache, Step, cached_length
+from ._reply import Reply, ReplyStream
 from ._source import Source
+from ._special_tokens import SpecialTokens
 from ._text_models import TextModel, tokens_of
 from ._tokenization import Detokenizer, encode_start, tokenize
 
@@ -49,12 +51,14 @@ def _check_options(options: Mapping[str, Any], rows: int, vocabulary: int) -> No
 class Decoder(TextModel):
     """A causal language model. Threads may share one: each call has its own KV cache.
 
-    chat_template: the Jinja template that `chat` uses, or None. You may assign another one.
-    end_tokens: token ids that end a text, besides the eos_token_id of the config.
+    chat_template: the Jinja template that `chat` uses, or None. If you assign another one, it also replaces the model's template for tools.
+    end_tokens: token ids that end a text, besides the eos_token_id of the config. Loading adds the eos_token_id of generation_config.json
+        and the tokenizer's eos_token.
     """
 
     chat_template: str | None = None
     end_tokens: Sequence[int] = ()
+    _named_templates: Mapping[str, str] = {}  # as they were loaded
     _special_tokens: Mapping[str, str] = {}
     _default_marker: int | None = None  # the bos_token_id and eos_token_id of a config that lacks them
 
@@ -75,9 +79,20 @@ class Decoder(TextModel):
         raise NotImplementedError
 
     def take_companions(self, source: Source) -> None:
-        """Locate the tokenizer, and read the chat template."""
+        """Locate the tokenizer, and read the chat templates, the special tokens and the tokens that end a text."""
         super().take_companions(source)
-        self.chat_template, self._special_tokens = _chat_template.read_chat_files(source)
+        config = source.json("tokenizer_config.json", is_needed=False, warns=False)
+        self._named_templates = _chat_template.read_templates(source, config)
+        self.chat_template = self._named_templates.get("default")
+        special = SpecialTokens(source, config, self.config)
+        self._special_tokens = special.named
+        added, is_changed = special.merge(self._tokenizer_file, self._vocabulary)
+        if is_changed:
+            self._tokenizer_options = {"added_tokens": added}
+        ends = source.json("generation_config.json", is_needed=False).get("eos_token_id")
+        ends = ends if isinstance(ends, list) else [ends]
+        ends += [token.get("id") for token in added if token["content"] == special.named.get("eos_token")]
+        self.end_tokens = list(dict.fromkeys(token for token in ends if isinstance(token, int)))
 
     def forward(self, input_ids: Any, cache: Cache | None = None) -> Tensor:
         """Return next-token logits, (batch, sequence, vocabulary), for input_ids of shape (batch, sequence).
@@ -99,6 +114,8 @@ class Decoder(TextModel):
         options: the options of spiraltorch.sample, such as temperature, top_p, repetition_penalty and seed. temperature=0 is greedy
             decoding. For a list of prompts, an option may have one value for each.
 
+        A string in the result is a ``Reply``, whose ``finish_reason`` is "stop" or "length".
+
         Raises ValueError if a prompt and the new tokens exceed the context length.
         """
         if not isinstance(text, str):
@@ -112,15 +129,18 @@ class Decoder(TextModel):
         self._check(prompts, tokens, options)
         decoders = [Detokenizer(self.tokenizer, prompt, stops) if isinstance(item, str) else None
                     for item, prompt in zip(texts, prompts, strict=True)]
-        for row, piece in self._continue(prompts, tokens, decoders, use_cache, options):
+        reasons = ["length"] * len(prompts)
+        for row, piece in self._continue(prompts, tokens, decoders, use_cache, options, reasons):
             texts[row] += piece
+        texts = [Reply(item, reason) if isinstance(item, str) else item for item, reason in zip(texts, reasons, strict=True)]
         return texts if is_batch else texts[0]
 
-    def stream(self, text: Any, tokens: int = 40, *, stop: Any = None, **options: Any) -> Iterator[str]:
+    def stream(self, text: Any, tokens: int = 40, *, stop: Any = None, **options: Any) -> ReplyStream:
         """Return an iterator over the text that `generate` would append to one prompt, in nonempty pieces of complete characters.
 
         Tokens are computed only while the caller iterates, and closing or dropping the iterator frees its KV cache. Invalid arguments raise
-        here, before the first piece. If the token limit falls inside a character, the text ends with U+FFFD.
+        here, before the first piece. If the token limit falls inside a character, the text ends with U+FFFD. Once the iterator is
+        exhausted, its ``finish_reason`` is "stop" or "length".
         """
         return self._stream(self._prompt(text if isinstance(text, str) else _token_ids(text)), tokens, stop, options)
 
@@ -131,22 +151,29 @@ class Decoder(TextModel):
         tokens: the reply's maximum length. The default is 512, or what is left of the context.
         stream: return an iterator over pieces of the reply, as the method `stream` does.
         variables: see `chat_prompt`. `stop` and the sampling options are those of `generate`.
+
+        The result is a ``Reply``: a string whose ``finish_reason`` is "stop", or "length" if the token limit cut it.
         """
         prompt = self._prompt(self.chat_prompt(messages, variables), add_special_tokens=False)
         tokens = max(min(_CHAT_TOKENS, self.context_length - len(prompt)), 1) if tokens is None else tokens
         pieces = self._stream(prompt, tokens, stop, options)
-        return pieces if stream else "".join(pieces)
+        return pieces if stream else Reply("".join(pieces), str(pieces.finish_reason))
 
     def chat_prompt(self, messages: Any, variables: Mapping[str, Any] | None = None) -> str:
         """Return the prompt that the model's chat template makes of a conversation. The template runs in Jinja's sandbox.
 
-        variables: further inputs of the template, such as ``{"enable_thinking": False}``.
+        variables: further inputs of the template, such as ``{"enable_thinking": False}``. With "tools", a list of JSON schemas, the
+            model's template named "tool_use" is used if it has one.
 
         Raises ValueError if the model has no template, or if that rejects the messages.
         """
-        if self.chat_template is None:
-            raise ValueError("chat: the model has no chat template; use generate or stream, or assign to model.chat_template")
-        return _chat_template.render(self.chat_template, messages, {**self._special_tokens, **(variables or {})})
+        template, variables = self.chat_template, variables or {}
+        if variables.get("tools") is not None and template == self._named_templates.get("default"):
+            template = self._named_templates.get("tool_use", template)
+        if template is None:
+            raise ValueError(f"chat: the model has no chat template{' for calls without tools' * ('tool_use' in self._named_templates)}; "
+                             "use generate or stream, or assign to model.chat_template")
+        return _chat_template.render(template, messages, {**self._special_tokens, **variables})
 
     def _prompt(self, text: str | list[int], **options: bool) -> list[int]:
         """The tokens of a prompt. Those of a text that is too long are incomplete, but still exceed the context."""
@@ -169,10 +196,16 @@ class Decoder(TextModel):
             tokens_of("text", [prompt], self._vocabulary, self.context_length)
         _check_options(options, len(prompts), self._vocabulary)
 
-    def _stream(self, prompt: list[int], count: int, stop: Any, options: Mapping[str, Any]) -> Iterator[str]:
+    def _stream(self, prompt: list[int], count: int, stop: Any, options: Mapping[str, Any]) -> ReplyStream:
         self._check([prompt], count, options)
         decoder = Detokenizer(self.tokenizer, prompt, _stop_strings(stop))
-        return (piece for _, piece in self._continue([prompt], count, [decoder], True, options) if piece)
+
+        def pieces() -> Generator[str, None, str]:
+            reasons = ["length"]
+            yield from (piece for _, piece in self._continue([prompt], count, [decoder], True, options, reasons) if piece)
+            return reasons[0]
+
+        return ReplyStream(pieces())
 
     @no_grad()
     def _step(self, caches: Sequence[KVCache], tokens: Sequence[list[int]]) -> Tensor:
@@ -195,8 +228,11 @@ class Decoder(TextModel):
         return numpy.stack(logits)
 
     def _continue(self, prompts: Sequence[list[int]], count: int, decoders: Sequence[Detokenizer | None], use_cache: bool,
-                  options: Mapping[str, Any]) -> Iterator[tuple[int, Any]]:
-        """Yield (row, piece) for each generated token. A piece is text if the row has a decoder, and else a list of the token."""
+                  options: Mapping[str, Any], reasons: list[str]) -> Iterator[tuple[int, Any]]:
+        """Yield (row, piece) for each generated token. A piece is text if the row has a decoder, and else a list of the token.
+
+        reasons: receives "stop" for each row that an end token or a stop string ends.
+        """
         configured = self.config.get("eos_token_id", self._default_marker)
         ends = [*self.end_tokens, *(configured if isinstance(configured, list) else [configured])]
         sequences = [list(prompt) for prompt in prompts]
@@ -224,7 +260,12 @@ class Decoder(TextModel):
                     yield row, [token] if decoder is None else decoder.add(token)
                 if token in ends or (decoder is not None and decoder.is_stopped):
                     del caches[row]
-        yield from ((row, decoder.finish()) for row, decoder in enumerate(decoders) if decoder is not None)
+                    reasons[row] = "stop"
+        for row, decoder in enumerate(decoders):
+            if decoder is not None:
+                yield row, decoder.finish()
+                if decoder.is_stopped:  # the text that was held back may have a stop string
+                    reasons[row] = "stop"
 
 
 def _listed(text: Any) -> list[Any]:

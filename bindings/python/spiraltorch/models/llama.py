@@ -11,7 +11,6 @@ from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from ..nn.linear import linear
 from ._causal_attention import Attention
-from ._source import Source
 from ._text_models import activation_of
 from .decoder import Decoder
 from .family import Config
@@ -137,12 +136,6 @@ class Llama(Decoder):
         dropped = ("rotary_emb.inv_freq", "lm_head.weight") if self.lm_head is None else ("rotary_emb.inv_freq",)
         return {f"model.{name}" if name.startswith(("embed_tokens.", "layers.", "norm.")) else name: weight
                 for name, weight in weights.items() if not name.endswith(dropped)}
-
-    def take_companions(self, source: Source) -> None:
-        """Locate the tokenizer, and read the chat template and the tokens that end a reply."""
-        super().take_companions(source)
-        ends = source.json("generation_config.json", is_needed=False).get("eos_token_id")
-        self.end_tokens = [token for token in (ends if isinstance(ends, list) else [ends]) if isinstance(token, int)]
 
     def _decode(self, tokens: Tensor, attention: Attention) -> Tensor:
         norm = self.model["norm"]
