@@ -162,11 +162,11 @@ class _Machine:
         return [self.stack.pop() for _ in range(count)][::-1]
 
     def find(self, module: str, name: str) -> typing.Any:
-        stored = ".".join([module, name])
+        if (stored := ".".join([module, name])) in self.names:
+            return self.names[stored]
         whole = ".".join(NAME_MAPPING.get((module, name), (IMPORT_MAPPING.get(module, module), name)))  # protocol 2 has Python 2's names
-        for known in (stored, whole):
-            if known in self.names:
-                return self.names[known]
+        if whole in self.names:
+            return self.names[whole]
         if (own := _own_object(module, name)) is not None and id(own) in self.safe:
             return own
         reject_other_tensors(whole)

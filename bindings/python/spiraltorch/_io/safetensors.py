@@ -30,8 +30,9 @@ def content(tensors: typing.Mapping[str, Tensor],
     header: typing.Dict[str, typing.Any] = {"__metadata__": {"format": "pt", **(metadata or {})}, **dict.fromkeys(tensors)}
     ordered, at = sorted(tensors.items(), key=lambda item: -item[1].itemsize), 0
     for name, tensor in ordered:
-        header[name] = {"dtype": stored_dtypes.WRITTEN[tensor.dtype], "shape": list(tensor.shape), "data_offsets": [at, at + tensor.nbytes]}
-        at += tensor.nbytes
+        end = at + tensor.nbytes
+        header[name] = {"dtype": stored_dtypes.WRITTEN[tensor.dtype], "shape": list(tensor.shape), "data_offsets": [at, end]}
+        at = end
     text = json.dumps(header, ensure_ascii=False).encode()
     text += b" " * (-len(text) % 8)
     yield len(text).to_bytes(8, "little") + text

@@ -10,7 +10,6 @@ A trusted file goes through Python's unpickler, which runs the code that it name
 """
 from __future__ import annotations
 
-import contextlib
 import functools
 import io
 import pickle
@@ -207,14 +206,10 @@ def _entry(archive: zipfile.ZipFile, name: str) -> zipfile.ZipInfo:
         raise ValueError(f"lacks {name!r:.100}") from None
 
 
-@contextlib.contextmanager
-def _member(archive: zipfile.ZipFile, name: str) -> typing.Iterator[typing.Tuple[typing.IO[bytes], int]]:
-    """Yield an open archive member and its size."""
-    entry = _entry(archive, name)
+def _open(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> typing.ContextManager[typing.IO[bytes]]:
     if getattr(entry, "CRC", None) == 0:  # PyTorch can be told to write none
         del entry.CRC
-    with zip_reader.open_member(archive, entry) as file:
-        yield file, entry.file_size
+    return zip_reader.open_member(archive, entry)
 
 
 def read_archive(archive: zipfile.ZipFile, size: int, options: Options) -> typing.Any:
@@ -222,23 +217,25 @@ def read_archive(archive: zipfile.ZipFile, size: int, options: Options) -> typin
     name, budget = typing.cast(str, pickle_of(archive)), options.budget
     folder, order, runs_code = name.removesuffix("data.pkl"), "<", budget.is_trusted or bool(restricted_pickle.SAFE_GLOBALS)
     budget.take_bytes(sum(entry.file_size for entry in archive.infolist()))
-    if _entry(archive, name).file_size > MAX_PER_BYTE * size + _PICKLE_ALLOWANCE and not budget.is_trusted:
+    program = _entry(archive, name)
+    if program.file_size > MAX_PER_BYTE * size + _PICKLE_ALLOWANCE and not budget.is_trusted:
         raise ValueError(f"its pickle would expand to more than {MAX_PER_BYTE} times the file's size")
     checkpoint = _Checkpoint(options, lambda key: _entry(archive, f"{folder}data/{key}").file_size)
     if folder + "byteorder" in archive.namelist():
-        with _member(archive, folder + "byteorder") as (file, _):
+        with _open(archive, _entry(archive, folder + "byteorder")) as file:
             order = ">" if file.read(16) == b"big" else "<"
 
     def read_storage(storage: Storage) -> None:
-        with _member(archive, f"{folder}data/{storage.key}") as (file, length):
-            if length != storage.size:
-                raise ValueError(f"storage {storage.key!r:.40} has {length} bytes, but the pickle says {storage.size}")
+        entry = _entry(archive, f"{folder}data/{storage.key}")
+        if entry.file_size != storage.size:
+            raise ValueError(f"storage {storage.key!r:.40} has {entry.file_size} bytes, but the pickle says {storage.size}")
+        with _open(archive, entry) as file:
             storage.read(file, order, runs_code)
 
     if runs_code:
         checkpoint.fill = lambda storage: read_storage(storage) if storage.content is None else storage.fill(order)
-    with _member(archive, name) as (file, length):
-        result = checkpoint.read_pickle(io.BytesIO(file.read(length)), length)
+    with _open(archive, program) as file:
+        result = checkpoint.read_pickle(io.BytesIO(file.read(program.file_size)), program.file_size)
     for storage in checkpoint.storages.values():
         if runs_code:
             storage.content = None

@@ -15,7 +15,7 @@ import typing
 import zipfile
 import zlib
 
-_MAX_DEFLATE_RATIO = 1032  # a match of 258 bytes takes at least 2 bits
+_MAX_RATIOS = {zipfile.ZIP_STORED: 1, zipfile.ZIP_DEFLATED: 1032}  # in deflate, a match of 258 bytes takes at least 2 bits
 _LOCAL_HEADER_BYTES = 30
 _ENCRYPTED = 0x41  # flag bits
 _METHODS = (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA)
@@ -31,7 +31,7 @@ def check_layout(archive: zipfile.ZipFile) -> None:
         if entry.header_offset + _LOCAL_HEADER_BYTES + entry.compress_size > end:
             raise ValueError(f"{entry.filename!r:.100} overlaps what follows it in the archive")
         end = entry.header_offset
-        ratio = {zipfile.ZIP_STORED: 1, zipfile.ZIP_DEFLATED: _MAX_DEFLATE_RATIO}.get(entry.compress_type)
+        ratio = _MAX_RATIOS.get(entry.compress_type)
         if ratio is not None and entry.file_size > ratio * entry.compress_size:
             raise ValueError(f"{entry.filename!r:.100} declares {entry.file_size} bytes, which its {entry.compress_size} cannot hold")
 

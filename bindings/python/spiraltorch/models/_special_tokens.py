@@ -100,7 +100,7 @@ class SpecialTokens:
         if path is None:
             return [], False
         try:
-            return self._merge(path.read_text(encoding="utf-8"), id_count)
+            return self._merge(path.read_bytes().decode(), id_count)
         except (ValueError, LookupError, TypeError, RecursionError):  # the tokenizer reports a damaged file when a text needs it
             return [], False
 
