@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """spiraltorch.distributed and DistributedDataParallel on two processes, which communicate over the loopback interface."""
 import importlib.util
+import json
 import os
 import re
 import sys
@@ -36,6 +37,24 @@ def as_torch(tmp_path, text):
 def test_collectives_and_training(mode, environment):
     names = re.findall(r"^def (check_\w+)", CHECKS.read_text(encoding="utf-8"), re.M)
     assert sorted(launch(2, [sys.executable, *mode, str(CHECKS)], **environment).split()) == sorted(names * 2)
+
+
+@pytest.mark.parametrize("ranks", [2, 3])
+def test_all_ranks_get_the_same_bits(ranks, environment):
+    assert launch(ranks, [sys.executable, str(CHECKS.with_name("reduction_checks.py"))], **environment).split() == ["passed"] * ranks
+
+
+def test_the_same_backward_passes_average_as_in_pytorch(environment, tmp_path):
+    if importlib.util.find_spec("torch") is None:
+        pytest.skip("PyTorch is not installed")
+    gradients = {}
+    for library, options in {"torch": [], "spiraltorch": ["-m", "spiraltorch"]}.items():
+        folder = tmp_path / library
+        folder.mkdir()
+        launch(2, [sys.executable, *options, str(CHECKS.with_name("pass_sequences.py")), str(folder)], GLOO_SOCKET_IFNAME="lo",
+               **environment)
+        gradients[library] = [json.loads((folder / f"{rank}.json").read_text(encoding="utf-8")) for rank in range(2)]
+    assert gradients["spiraltorch"] == gradients["torch"] and gradients["torch"][0]["FNao"] == [[33.5, 3]]
 
 
 def test_the_example_of_the_manual(environment, tmp_path):

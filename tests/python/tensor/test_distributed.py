@@ -26,10 +26,27 @@ def test_the_order_depends_on_the_epoch_alone():
         order(2, 0)
 
 
-def test_collectives_of_one_process():
-    x, parts, objects = st.tensor([1.0, 2.0]), [st.zeros(2)], [None]
-    distributed.all_reduce(x, distributed.ReduceOp.AVG)
+@pytest.mark.parametrize("op", distributed.ReduceOp)
+def test_a_reduction_over_one_process_is_the_identity(op):
+    x = st.tensor([3, -2], dtype=st.int32 if op.name.startswith("B") else st.float32)
+    assert distributed.all_reduce(x, op) is None and x.tolist() == [3, -2]
+    assert distributed.all_reduce(x, op, async_op=True).wait() and x.tolist() == [3, -2]
+
+
+def test_one_process_gathers_copies_of_its_own_values():
+    x, parts, objects, original = st.tensor([1.0, 2.0]), [st.zeros(2)], [None], ["a"]
     assert distributed.broadcast(x, 0, async_op=True).is_completed()
     distributed.all_gather(parts, x)
-    distributed.all_gather_object(objects, "a")
-    assert parts[0].tolist() == [1, 2] and objects == ["a"]
+    distributed.all_gather_object(objects, original)
+    x += 1
+    original.append("b")
+    assert parts[0].tolist() == [1, 2] and objects == [["a"]]
+
+
+@pytest.mark.parametrize("name, arguments", [
+    ("all_reduce", [st.ones(1)]), ("broadcast", [st.ones(1), 0]), ("all_gather", [[st.ones(1)], st.ones(1)]),
+    ("all_gather_object", [[None], 1]), ("barrier", [])])
+def test_one_of_several_processes_is_not_taken_for_the_only_one(name, arguments, monkeypatch):
+    monkeypatch.setenv("WORLD_SIZE", "2")
+    with pytest.raises(RuntimeError, match="one of 2 processes"):
+        getattr(distributed, name)(*arguments)

@@ -16,7 +16,7 @@ import pickle
 import typing
 
 from .._core import launcher
-from .._core.dtypes import numpy
+from .._core.dtypes import bfloat16, float16, int16, numpy
 from .._core.grad_mode import no_grad
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
@@ -137,15 +137,25 @@ def _described(tensor: Tensor, argument: str = "tensor") -> str:
     return f"{tensor.numel()} {tensor.dtype}"
 
 
-def _download(tensor: Tensor) -> typing.Any:
-    """Return a contiguous copy of the elements. MPI has no 16-bit floats, so those become float32."""
-    array = tensor.data.cpu().numpy()
-    return numpy.array(array, "float32" if array.dtype == "float16" else array.dtype, order="C")
+def _download(tensor: Tensor, as_bits: bool = False) -> typing.Any:
+    """Return a contiguous copy of the elements. MPI has no 16-bit floats, so those become float32, or int16 with `as_bits`."""
+    host = tensor.data.cpu()
+    if host.dtype in (float16, bfloat16):
+        host = host.view(int16) if as_bits else host.float()
+    return numpy.array(host.numpy(), order="C")
 
 
 def _upload(tensor: Tensor, array: typing.Any) -> None:
+    """Overwrite the tensor with an array of the dtype that `_download` returned."""
+    array = array.reshape(tensor.shape)
+    if tensor.dtype not in (float16, bfloat16):
+        host = _wrap(array, tensor.dtype)
+    elif array.dtype.kind == "i":
+        host = _wrap(array, int16).view(tensor.dtype)
+    else:
+        host = _wrap(array).to(tensor.dtype)
     with no_grad():
-        tensor.copy_(_wrap(array.reshape(tensor.shape), tensor.dtype).to(tensor.device))
+        tensor.copy_(host.to(tensor.device))
 
 
 def barrier(group: typing.Any = None, async_op: bool = False, device_ids: typing.Any = None) -> typing.Optional[Work]:
@@ -159,8 +169,9 @@ def all_reduce(tensor: Tensor, op: typing.Optional[ReduceOp] = None, group: typi
                async_op: bool = False) -> typing.Optional[Work]:
     """Overwrite `tensor` with the elementwise reduction over all ranks. `op` defaults to ``ReduceOp.SUM``.
 
-    16-bit floats are reduced in float32. Raises TypeError if the dtype does not support `op`. Without ``as_torch()``, slices and ``grad``
-    are copies, so assign them back afterward.
+    The result is bit-identical on all ranks. MIN and MAX give NaN if any rank has one, and order -0 below +0. 16-bit floats are reduced in
+    float32. Raises TypeError if the dtype does not support `op`. Without ``as_torch()``, slices and ``grad`` are copies, so assign them
+    back afterward.
     """
     if (world := _communicator(group)) is not None:
         op = ReduceOp.SUM if op is None else op
@@ -172,7 +183,9 @@ def all_reduce(tensor: Tensor, op: typing.Optional[ReduceOp] = None, group: typi
             raise TypeError(f"op: {tensor.dtype} does not support {op.name}; use one of {', '.join(operations)}, or convert the tensor")
         world.agree(f"all_reduce({description}, {op.name})")
         if op is ReduceOp.AVG:
-            array /= world.size  # before the sum, which could overflow
+            parts = array.reshape(-1).view(array.real.dtype)  # a complex division would turn an infinity into NaN
+            with numpy.errstate(all="ignore"):
+                parts /= world.size  # before the sum, which could overflow
         world.all_reduce(array, operations[op.name])
         _upload(tensor, array)
     return Work() if async_op else None
@@ -184,7 +197,7 @@ def broadcast(tensor: Tensor, src: int, group: typing.Any = None, async_op: bool
     if not 0 <= src < size:
         raise ValueError(f"src: {src}; expected a rank from 0 to {size - 1}")
     if world is not None:
-        array = _download(tensor)
+        array = _download(tensor, as_bits=True)
         world.agree(f"broadcast({description}, src={src})")
         world.broadcast(array, src)
         if world.rank != src:
@@ -198,7 +211,7 @@ def all_gather(tensor_list: typing.Sequence[Tensor], tensor: Tensor, group: typi
     description, world, size = _described(tensor), _communicator(group), get_world_size(group)
     if [_described(each, "tensor_list") for each in tensor_list] != [description] * size:
         raise ValueError(f"tensor_list: expected {size} tensors of {description} each, one for each rank")
-    arrays = _download(tensor)[None]
+    arrays = _download(tensor, as_bits=True)[None]
     if world is not None:
         world.agree(f"all_gather({description})")
         arrays = world.all_gather(arrays)

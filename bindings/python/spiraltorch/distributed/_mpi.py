@@ -29,6 +29,11 @@ def _load(size: int) -> typing.Any:
                            "pip install mpi4py mpich") from error
 
 
+def _flip_negatives(bits: typing.Any) -> None:
+    """Convert in place between the bits of floats and signed integers that are in the same order, with -0 below +0."""
+    bits ^= (bits >> (8 * bits.itemsize - 1)) & numpy.iinfo(bits.dtype).max
+
+
 def _bytes_of(array: typing.Any) -> typing.Any:
     return array.reshape(-1).view(numpy.uint8)
 
@@ -91,8 +96,33 @@ class Communicator:
         self._failure = "the process group has been destroyed"
 
     def all_reduce(self, array: typing.Any, operation: str) -> None:
-        """Reduce in place with the MPI operation of that name, such as "SUM"."""
-        self._comm.Allreduce(self._mpi.IN_PLACE, array.reshape(-1), getattr(self._mpi, operation))
+        """Reduce in place with the MPI operation of that name, such as "SUM". The result is bit-identical on all ranks.
+
+        In MPI_Allreduce, each rank may combine the operands in its own order, so it is used only for integers and bools.
+        """
+        flat, reduction = array.reshape(-1), getattr(self._mpi, operation)
+        if flat.dtype == "uint8" and operation in ("MIN", "MAX"):  # MPICH 4.0 compares unsigned integers as signed ones
+            flat ^= 0x80
+            self._comm.Allreduce(self._mpi.IN_PLACE, flat.view("int8"), reduction)
+            flat ^= 0x80
+        elif flat.dtype.kind not in "fc":
+            self._comm.Allreduce(self._mpi.IN_PLACE, flat, reduction)
+        elif operation in ("MIN", "MAX"):
+            flat[numpy.isnan(flat)] = math.copysign(math.nan, 1 if operation == "MAX" else -1)  # beyond the infinity of that sign
+            keys = flat.view(f"i{flat.itemsize}")
+            _flip_negatives(keys)
+            self._comm.Allreduce(self._mpi.IN_PLACE, keys, reduction)
+            _flip_negatives(keys)
+        else:
+            self._reduce_once(flat, reduction)
+
+    def _reduce_once(self, flat: typing.Any, reduction: typing.Any) -> None:
+        """Reduce each element on one rank, which then sends the result to the others."""
+        quotient, remainder = divmod(len(flat), self.size)
+        counts = [quotient + (rank < remainder) for rank in range(self.size)]
+        own = numpy.empty(counts[self.rank], flat.dtype)
+        self._comm.Reduce_scatter(flat, own, counts, reduction)
+        self._comm.Allgatherv(own, [flat, counts])
 
     def broadcast(self, array: typing.Any, source: int) -> None:
         """Overwrite the array with that of rank `source`."""

@@ -5,9 +5,11 @@ from __future__ import annotations
 import contextlib
 import itertools
 import typing
+import warnings
 import weakref
 
 from .. import distributed
+from .._core.dtypes import uint8
 from .._core.grad_mode import is_grad_enabled, no_grad
 from .._tensor.creation import tensor, zeros_like
 from .._tensor.hooks import RemovableHandle, after_pass
@@ -55,15 +57,20 @@ class DistributedDataParallel(DataParallel):
     The constructor copies the parameters and buffers of rank 0 to the other ranks, unless `init_sync` is False. It raises RuntimeError if
     their names, shapes or dtypes differ. With `device_ids`, input tensors are moved to the module's device.
 
-    Each ``backward`` ends by averaging the gradients over all ranks, in buckets of about `bucket_cap_mb` MiB. With `broadcast_buffers`, it
-    also copies the buffers of rank 0. A parameter may be unused on some ranks; if it is unused on all, its gradient stays None. So
-    `find_unused_parameters` has no effect, and neither have `static_graph` and `gradient_as_bucket_view`.
+    A forward pass outside ``no_sync()`` and ``no_grad()`` makes the next ``backward`` end by averaging the gradients over all ranks, in
+    buckets of about `bucket_cap_mb` MiB. With `broadcast_buffers`, it also copies the buffers of rank 0. As in PyTorch, any further
+    ``backward`` only accumulates locally; that is a RuntimeWarning unless ``no_sync()`` was used for the latest forward pass.
+
+    A parameter may be unused on some ranks; if it is unused on all, its gradient stays None. So `find_unused_parameters` has no effect, and
+    neither have `static_graph` and `gradient_as_bucket_view`.
     """
 
-    require_backward_grad_sync = True  # its value during the latest forward pass decides whether gradients are averaged
+    require_backward_grad_sync = True  # whether a forward pass makes the next backward pass average the gradients
     broadcast_buffers = True
     bucket_bytes_cap = _DEFAULT_BUCKET_MB << 20
     _handles: typing.Sequence[RemovableHandle] = ()
+    _is_average_pending = False
+    _was_synchronized = False  # the latest forward pass with gradients was outside no_sync()
 
     def __init__(self, module: Module, device_ids: typing.Any = None, output_device: typing.Any = None, *, broadcast_buffers: bool = True,
                  init_sync: bool = True, process_group: typing.Any = None, bucket_cap_mb: typing.Optional[float] = None,
@@ -82,11 +89,11 @@ class DistributedDataParallel(DataParallel):
             self._broadcast([each for _, each in shared])
 
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
-        return {name: each for name, each in vars(self).items() if name != "_handles"}
+        return {name: each for name, each in vars(self).items() if name not in ("_handles", "_is_average_pending", "_was_synchronized")}
 
     @contextlib.contextmanager
     def no_sync(self) -> typing.Iterator[None]:
-        """Accumulate gradients locally for the forward passes in this block. The next backward pass outside it averages the sums."""
+        """Run forward passes that request no average, so that gradients accumulate locally. A pending average is not canceled."""
         before, self.require_backward_grad_sync = self.require_backward_grad_sync, False
         try:
             yield
@@ -95,22 +102,35 @@ class DistributedDataParallel(DataParallel):
 
     def forward(self, *arguments: typing.Any, **words: typing.Any) -> typing.Any:
         """Call the module. This does not communicate, so one rank can evaluate alone."""
-        if is_grad_enabled() and distributed.get_world_size() > 1:
+        is_training = is_grad_enabled() and distributed.get_world_size() > 1
+        if is_training:
             self._renew_hooks()
-        return super().forward(*arguments, **words) if self.device_ids else self.module(*arguments, **words)
+        output = super().forward(*arguments, **words) if self.device_ids else self.module(*arguments, **words)
+        if is_training:
+            self._was_synchronized = bool(self.require_backward_grad_sync)
+            self._is_average_pending |= self._was_synchronized
+        return output
 
     def _renew_hooks(self) -> None:
         """Parameters can be frozen or replaced at any time, so each forward pass registers the hooks again."""
         for handle in self._handles:
             handle.remove()
-        synchronize = weakref.WeakMethod(self._synchronize)  # the parameters must not keep this wrapper alive
+        finish = weakref.WeakMethod(self._finish_backward)  # the parameters must not keep this wrapper alive
 
         def hook(_: Tensor) -> None:
-            if (method := synchronize()) is not None:
+            if (method := finish()) is not None:
                 after_pass(method)
 
-        trained = [each for each in self.parameters() if each.requires_grad] if self.require_backward_grad_sync else []
-        self._handles = [each.register_post_accumulate_grad_hook(hook) for each in trained]
+        parameters = self.parameters() if self.require_backward_grad_sync or self._is_average_pending else ()
+        self._handles = [each.register_post_accumulate_grad_hook(hook) for each in parameters if each.requires_grad]
+
+    def _finish_backward(self) -> None:
+        if self._is_average_pending:
+            self._is_average_pending = False
+            self._synchronize()
+        elif self._was_synchronized:
+            warnings.warn("DistributedDataParallel averages the gradients only in the first backward pass after a forward pass, so the "
+                          "ranks now differ; add the losses and call backward once, or use no_sync()", RuntimeWarning, stacklevel=4)
 
     def _synchronize(self) -> None:
         parameters = list(self.parameters())
@@ -133,9 +153,12 @@ class DistributedDataParallel(DataParallel):
         with no_grad():
             for bucket in _buckets(tensors, self.bucket_bytes_cap):
                 flat = _flattened(bucket)
+                before = _bytes_of(flat)
                 distributed.broadcast(flat, 0)
-                for each, source in _parts(flat, bucket):
-                    if not each.equal(source):  # a write would invalidate retained graphs that use a constant buffer
+                after, end = _bytes_of(flat), 0
+                for each, source in _parts(flat, bucket) if after != before else ():
+                    start, end = end, end + each.nbytes
+                    if after[start:end] != before[start:end]:  # a write would invalidate retained graphs that use a constant buffer
                         each.copy_(source)
 
 
@@ -165,6 +188,11 @@ def _buckets(tensors: typing.Iterable[Tensor], capacity: int) -> typing.Iterator
 
 def _flattened(tensors: typing.Sequence[Tensor]) -> Tensor:
     return cat([each.reshape(-1) for each in tensors])
+
+
+def _bytes_of(flat: Tensor) -> bytes:
+    """Return the bytes of a vector. Unlike its values, they tell -0 from +0, and a NaN equals itself."""
+    return bytes(flat.cpu().view(uint8).numpy())
 
 
 def _parts(flat: Tensor, bucket: typing.Sequence[Tensor]) -> typing.Iterator[typing.Tuple[Tensor, Tensor]]:
