@@ -191,7 +191,10 @@ typedef struct st_sharing_options {
     uint32_t struct_size; /* sizeof(st_sharing_options) */
     int32_t piece;        /* elements per message; 0 means ST_AGENT_PIECE */
     int32_t takes_back;   /* 1 allows take_back in st_agent_drop, for 8 more bytes per element and neighbor */
-    /* 1: adopt the values of a neighbor that knew this id before a restart, has trained, and uses neither takes_back nor damping. */
+    /*
+     * 1: adopt the values of a neighbor that has trained, uses neither takes_back nor damping, and either knew this id before a restart or
+     * was restarted itself. If two agents offer their models to each other, the older model wins. `joins` implies this.
+     */
     int32_t rejoins;
     /*
      * This agent's weight in the joint objective, such as its number of examples. Each local change is multiplied by share / pace, divided
@@ -209,7 +212,8 @@ ST_API st_status st_agent_create_shared(st_context *context, int32_t count, cons
 
 /*
  * st_agent_begin_step adds the changes made to the arrays since the last step. `updates` is the number of optimizer updates behind them,
- * and `now` is in seconds on any monotonic clock. st_agent_end_step writes the agent's value to the arrays; leave them alone in between.
+ * and `now` is in seconds on any monotonic clock. It gives paces and the ages of models, so take short steps also while settling.
+ * st_agent_end_step writes the agent's value to the arrays; leave them alone in between.
  * data[i] is NULL for an array that is still frozen. Once its data is given, it is shared like a parameter, by all agents.
  * Errors, after which nothing is modified:
  * - ST_E_RANGE: an element is too large or not finite.

@@ -10,7 +10,7 @@ export interface AgentOptions {
     run?: number | bigint;
     /** This agent's weight in the joint objective, such as its number of examples. Give it to all agents, or to none. */
     share?: number;
-    /** true: start from a neighbor's model. false: never. null, the default: only if a trained neighbor knew this id before a restart. */
+    /** true: start from a neighbor's model. false: never. null, the default: only after a restart of this agent or that neighbor. */
     joins?: boolean | null;
     /** Below 1, each model is only pulled toward nearby models. Must be the same for all agents. */
     damping?: number;

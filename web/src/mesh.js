@@ -208,7 +208,7 @@ export class Agent {
     #review() {
         const { hasRejoined, pace } = this.#status(), links = this.#hasShare ? [] : this.#links();
         for (const { dialer, refusal } of this.#peers) if (refusal) this.#warn(`${dialer.address} ${refusal}`);
-        if (hasRejoined) this.#warn("was restarted, and has adopted a neighbor's model; give joins: false to average its own instead");
+        if (hasRejoined) this.#warn("was restarted, and has adopted a neighbor's model (or it is new, and that neighbor was restarted); give joins: false to average its own instead");
         for (const link of links) {
             const slower = Math.min(pace, link.pace), faster = Math.max(pace, link.pace);
             if (link.hasShare) this.#warn(`has no share, unlike agent ${link.id}, so its changes are not scaled; give one to all agents`, 'share');
@@ -263,7 +263,7 @@ export class Agent {
 
     async #comeToRest(tolerance, deadline) {
         let hasAnnounced = false, farewell = Infinity;
-        for (const patientUntil = now() + this.#patience; ;) {
+        for (const patientUntil = this.isJoining ? now() + this.#patience : Infinity; ;) {
             if (!this.#agent) throw new Error('the agent is closed');
             const missing = this.#peers.filter(({ id }) => id === undefined);
             if (!hasAnnounced && missing.every(({ silence }) => silence >= this.#patience)) {

@@ -69,12 +69,19 @@ typedef struct st_pace {
     st_load_report own, reports[ST_LOAD_REPORTS];
 } st_pace;
 
+/* Where a model comes from (lineage.c). */
+typedef struct st_lineage {
+    uint32_t id; /* 0: unknown, because the model is that of an agent without lineages */
+    double born; /* on this agent's clock */
+} st_lineage;
+
 typedef struct st_link {
     uint64_t id;
     int is_open;                      /* 0: dropped; only the way it was closed is remembered */
     int asks, took_back;              /* flags for this side */
     st_link_name own, other;          /* other.number is 0 until it is known */
-    uint64_t former[ST_FORMER_LIVES]; /* the peer's earlier incarnations, whose late messages are ignored */
+    uint64_t former[ST_FORMER_LIVES]; /* the peer's earlier incarnations, whose late messages are not applied */
+    st_link_name probed;              /* another incarnation that is owed a HELLO, in case it has not ended; or number 0 */
     int other_joins, other_calm;
     uint64_t exchanges; /* completed exchanges; the current request has the next number */
     int awaits;         /* requester: a request is unanswered */
@@ -88,13 +95,18 @@ typedef struct st_link {
     /* Version 2. */
     int is_extended;   /* both sides know it */
     int is_sparse;     /* either side sends sparse messages, so whole vectors are exchanged instead of pieces */
-    int is_returning;  /* the peer had another life before */
+    int has_met;       /* the peer has written to this life of the agent, and not only to an earlier one */
+    int is_returning;  /* the peer had another life before, and this one has not been averaged with */
     int owes_manifest; /* responder */
     uint32_t other_traits, other_revision, other_seen;
     st_manifest manifest;
     st_round round;
     uint64_t heard;                   /* messages received */
     double other_pace, heard_at, gap; /* gap: the seconds between recent messages */
+    st_lineage other_lineage;
+    int has_declined, other_has_declined; /* to adopt the model of the opposite side */
+    int is_source;                        /* the agent has accepted this neighbor's offer */
+    int is_waiting, waits;                /* the latest offer was left open; in how many round trips it was */
 } st_link;
 
 struct st_agent {
@@ -122,9 +134,11 @@ struct st_agent {
     st_agent_array *arrays;
     size_t array_count, wanted; /* wanted: the nonempty arrays that are */
     uint32_t revision;
-    int has_names, is_in_step, has_trained;
-    int is_rejoining, has_rejoined;
-    uint64_t source; /* the neighbor whose model it adopts on rejoining */
+    int has_names, has_stepped, is_in_step, has_trained;
+    int may_adopt, is_rejoining, has_rejoined;
+    int was_restarted;  /* as far as its neighbors can tell */
+    int ignored_rounds; /* copies from other neighbors since the latest piece that it accepted */
+    st_lineage lineage;
     st_pace pace;
 };
 
@@ -181,6 +195,9 @@ st_status st_link_open(st_agent *agent, uint64_t id, st_link **link);
 /* Resets a link's exchange state, and frees its memory. */
 void st_link_clear(st_agent *agent, st_link *link, int take_back);
 
+/* Clears a link and gives it a new name, so that both sides discard the messages in flight. */
+void st_link_restart(st_agent *agent, st_link *link);
+
 /* Allocates a link's buffers: the flow, `said` elements, and optionally the shadow. ST_E_MEMORY. */
 st_status st_link_prepare(const st_agent *agent, st_link *link, size_t said, int has_shadow);
 
@@ -201,9 +218,30 @@ double st_agent_degree(const st_agent *agent, const st_message_header *header);
 static inline int st_link_sends_vectors(const st_link *link) { return !link->is_extended || link->is_sparse; }
 int st_agent_has_vector_link(const st_agent *agent);
 
+/* ---- lineage.c ---- */
+
+/* Whether neither side will adopt the other's model over a link, so that they may average. */
+static inline int st_link_averages(const st_link *link) { return link->has_declined && link->other_has_declined; }
+
+/* Starts a new lineage at the time agent->pace.now. */
+void st_lineage_begin(st_agent *agent);
+
+/* Records that the agent's values have been averaged with a neighbor's. */
+void st_lineage_merge(st_agent *agent, st_link *link);
+
+/* Write and read the lineage and the offer. Reading may make the agent join. */
+void st_lineage_write(const st_agent *agent, st_link *link, st_message_extension *extension);
+void st_lineage_read(st_agent *agent, st_link *link, const st_message_extension *extension);
+
 /* Whether the agent is joining and accepts this neighbor's values. Call st_agent_finish_joining once it has them all. */
 int st_agent_copies_from(const st_agent *agent, const st_link *link);
-void st_agent_finish_joining(st_agent *agent);
+void st_agent_finish_joining(st_agent *agent, st_link *source);
+
+/* Whether to apply a copied piece. All pieces of an adopted model come from one exchange with one neighbor. */
+int st_lineage_accepts_piece(st_agent *agent, st_link *link);
+
+/* Stops adopting from a neighbor. If there is no other source, the agent stops rejoining. */
+void st_lineage_drop_source(st_agent *agent, st_link *link);
 
 /* ---- manifest.c ---- */
 

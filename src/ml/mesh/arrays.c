@@ -71,6 +71,14 @@ static void load_array(st_agent *agent, st_agent_array *array, const void *data)
     array->is_frozen = array->is_wanted = 0;
 }
 
+/* A newly shared array changes which elements each piece holds, so a model that is being copied would arrive with gaps. */
+static void restart_copies(st_agent *agent) {
+    for (size_t i = 0; i < agent->link_count; i++) {
+        st_link *link = &agent->links[i];
+        if (link->round.count > 0 && !st_link_averages(link)) st_link_restart(agent, link);
+    }
+}
+
 st_status st_agent_begin_step(st_agent *agent, void *const *data, int64_t updates, double now) {
     ST_PLAIN_FLOATS;
     if (agent == NULL || data == NULL) return st_fail(ST_E_ARGUMENT, "agent or data is NULL");
@@ -82,6 +90,7 @@ st_status st_agent_begin_step(st_agent *agent, void *const *data, int64_t update
         if (status != ST_OK) return status;
     }
     agent->pace.now = now;
+    if (!agent->has_stepped) st_lineage_begin(agent);
     const double scale = st_pace_scale(agent);
     int has_changed = 0;
     for (size_t i = 0; i < agent->array_count; i++) {
@@ -92,12 +101,13 @@ st_status st_agent_begin_step(st_agent *agent, void *const *data, int64_t update
         } else {
             load_array(agent, array, data[i]);
             agent->revision++;
+            restart_copies(agent);
             st_agent_forget_residuals(agent);
         }
     }
     if (has_changed && updates > 0) st_pace_record(agent, (double)updates);
     agent->has_trained |= has_changed;
-    agent->is_in_step = 1;
+    agent->has_stepped = agent->is_in_step = 1;
     return ST_OK;
 }
 
@@ -202,6 +212,7 @@ static st_status read_sharing(const st_sharing_options *given, st_sharing_option
 static st_status open_arrays(st_agent *agent, size_t count, const st_shared_array *arrays, void *const *data) {
     agent->kernels = st_fixed_kernels_for(agent->resources->isa);
     agent->revision = 1;
+    agent->may_adopt = agent->sharing.rejoins || agent->options.joins;
     st_status status = describe_arrays(agent, count, arrays);
     for (size_t i = 0; i < count && status == ST_OK && agent->options.topos != NULL; i++)
         status = st_topos_guard_volume(agent->options.topos, arrays[i].name, arrays[i].count);

@@ -14,7 +14,7 @@
  * dropped the link or restarted. The new name tells the other side that this has happened.
  *
  * Between two agents that share arrays, MANIFESTs follow the first HELLO (manifest.c), and requests and responses come in pieces
- * (pieces.c).
+ * (pieces.c). The MANIFESTs are repeated until each side has decided whether to adopt the other's model (lineage.c).
  */
 #include <string.h>
 
@@ -39,9 +39,14 @@ int64_t st_agent_message_size(const st_agent *agent) {
 
 /* ---- writing ----------------------------------------------------------------------------------------------------------------- */
 
+/* Whether the requester may begin: to copy values if one side is joining, or else to average them. */
+static int may_request(const st_agent *agent, const st_link *link) {
+    return st_link_is_agreed(agent, link) && (agent->options.joins || link->other_joins || st_link_averages(link));
+}
+
 /* Returns the kind of the next message, or -1 if there is none. */
 static int kind_for(const st_agent *agent, st_link *link) {
-    if (link->is_extended && (link->asks ? !st_link_is_agreed(agent, link) : link->owes_manifest)) return ST_MANIFEST;
+    if (link->is_extended && (link->asks ? !may_request(agent, link) : link->owes_manifest)) return ST_MANIFEST;
     if (!st_link_sends_vectors(link)) {
         if (link->asks) return agent->options.joins && link->other_joins ? ST_MANIFEST : ST_PIECE_REQUEST;
         return st_round_owes(link) ? ST_PIECE_RESPONSE : -1;
@@ -118,18 +123,26 @@ static st_message_header header_for(const st_agent *agent, const st_link *link, 
     };
 }
 
-static st_message_extension extension_for(const st_agent *agent, const st_link *link) {
-    const int offers_model =
-        link->is_returning && link->exchanges == 0 && agent->has_trained && !agent->options.joins && !st_agent_keeps_flow(agent);
+static st_message_extension extension_for(const st_agent *agent, st_link *link) {
     st_message_extension extension = {
         .revision = agent->revision,
         .seen = link->manifest.revision,
-        .traits = (agent->has_names ? ST_HAS_NAMES : 0U) | (st_agent_keeps_flow(agent) ? ST_KEEPS_FLOW : 0U) |
-                  (agent->has_trained ? ST_HAS_TRAINED : 0U) | (agent->sharing.share > 0 ? ST_HAS_SHARE : 0U) |
-                  (offers_model ? ST_OFFERS_MODEL : 0U),
+        .traits = (uint16_t)((agent->has_names ? ST_HAS_NAMES : 0U) | (st_agent_keeps_flow(agent) ? ST_KEEPS_FLOW : 0U) |
+                             (agent->has_trained ? ST_HAS_TRAINED : 0U) | (agent->sharing.share > 0 ? ST_HAS_SHARE : 0U)),
     };
+    st_lineage_write(agent, link, &extension);
     st_pace_write(agent, &extension);
     return extension;
+}
+
+/* Writes a HELLO to another life of the peer, which does not affect the exchange with the current one. Returns its size. */
+static int64_t write_probe(const st_agent *agent, st_link *link, void *message) {
+    st_message_header header = header_for(agent, link, ST_HELLO);
+    header.version = 1;
+    header.addressee = link->probed;
+    link->probed.number = 0;
+    memcpy(message, &header, sizeof header);
+    return sizeof header;
 }
 
 st_status st_agent_write(st_agent *agent, uint64_t neighbour, void *message, int64_t capacity, int64_t *size) {
@@ -140,10 +153,14 @@ st_status st_agent_write(st_agent *agent, uint64_t neighbour, void *message, int
     if (link == NULL)
         return st_fail(ST_E_ARGUMENT, "neighbour: %llu is not linked to this agent; connect first", (unsigned long long)neighbour);
     const int kind = kind_for(agent, link);
-    if (kind < 0) return ST_OK;
+    if (kind < 0 && link->probed.number == 0) return ST_OK;
     if (message == NULL || capacity < st_agent_message_size(agent))
         return st_fail(ST_E_CAPACITY, "capacity: %lld bytes; a message may have %lld", (long long)capacity,
                        (long long)st_agent_message_size(agent));
+    if (link->probed.number != 0) {
+        *size = write_probe(agent, link, message);
+        return ST_OK;
+    }
     st_message draft = {.header = header_for(agent, link, kind)};
     if (link->is_extended) draft.extension = extension_for(agent, link);
     const size_t start = st_header_bytes(draft.header.version);
@@ -177,21 +194,40 @@ static st_status check_for(const st_agent *agent, const st_message_header *heade
     return st_fail(ST_E_FORMAT, "a message of agent %llu is damaged", from);
 }
 
-/* Records the peer's name for the link; a new name restarts the link. Returns 0 if the message belongs to a closed link. */
+static int is_former(const st_link *link, uint64_t life) {
+    for (size_t i = 0; i < ST_FORMER_LIVES; i++)
+        if (link->former[i] == life) return 1;
+    return 0;
+}
+
+static int is_for_earlier_life(const st_agent *agent, const st_message_header *header) {
+    return header->addressee.life != 0 && header->addressee.life != agent->life;
+}
+
+/*
+ * Records the peer's name for the link; a new name restarts the link. Returns 0 if the message belongs to a closed link.
+ *
+ * Lives have no order, so a late message of a life that has ended can displace the current one. This side therefore takes a new name at
+ * each change of life, and only probes a life that may have ended. One that knows the new name has not.
+ */
 static int meet(st_agent *agent, st_link *link, const st_message_header *header) {
     const st_link_name name = header->sender;
     if (is_same(name, link->other)) return 1;
     if (name.life == link->other.life && name.number < link->other.number) return 0;
-    for (size_t i = 0; i < ST_FORMER_LIVES; i++)
-        if (link->former[i] == name.life) return 0;
-    const int is_returning = name.life != link->other.life && link->other.life != 0;
-    if (name.life != link->other.life) {
-        memmove(link->former + 1, link->former, sizeof link->former - sizeof *link->former);
-        link->former[0] = link->other.life;
+    const int is_new_life = name.life != link->other.life && link->other.life != 0;
+    const int may_have_ended = is_former(link, name.life) || is_for_earlier_life(agent, header);
+    if (is_new_life && may_have_ended && !is_same(header->addressee, link->own)) {
+        link->probed = name;
+        return 0;
     }
     st_link_clear(agent, link, header->flags & ST_TOOK_BACK);
+    if (is_new_life) {
+        memmove(link->former + 1, link->former, sizeof link->former - sizeof *link->former);
+        link->former[0] = link->other.life;
+        link->is_returning |= link->has_met;
+        st_link_restart(agent, link);
+    }
     link->other = name;
-    link->is_returning |= is_returning;
     return 1;
 }
 
@@ -200,6 +236,7 @@ static st_status hear_question(st_agent *agent, st_link *link, const st_message_
         st_status status = st_link_prepare(agent, link, agent->part, agent->part < agent->count || header->flags & ST_SENDS_PARTS);
         if (status == ST_OK) status = st_link_move(agent, link, header, numbers, st_agent_degree(agent, header));
         if (status != ST_OK) return status;
+        st_lineage_merge(agent, link);
         link->exchanges++;
     }
     if (header->question != link->exchanges || link->exchanges == 0) return ST_OK;
@@ -211,6 +248,7 @@ static st_status hear_question(st_agent *agent, st_link *link, const st_message_
 static void hear_answer(st_agent *agent, st_link *link, const st_message_header *header, const char *numbers) {
     if (header->question != link->exchanges + 1 || link->flow == NULL) return;
     st_link_move_back(agent, link, header, numbers);
+    st_lineage_merge(agent, link);
     link->exchanges++;
     link->said.count = 0;
     link->awaits = 0;
@@ -224,7 +262,7 @@ static st_status hear_vector(st_agent *agent, st_link *link, const st_message *m
     if (header->kind == ST_START && is_ready && st_agent_copies_from(agent, link)) {
         memset(agent->values, 0, agent->limbs * sizeof *agent->values);
         memcpy(agent->values, message->payload, agent->count * sizeof *agent->values);
-        st_agent_finish_joining(agent);
+        st_agent_finish_joining(agent, link);
         link->awaits = 0;
     }
     if (header->kind == ST_QUESTION && is_ours) return hear_question(agent, link, header, message->payload);
@@ -238,10 +276,7 @@ static void hear_extension(st_agent *agent, st_link *link, const st_message_exte
     if (extension->revision > link->other_revision) link->other_revision = extension->revision;
     if (extension->seen > link->other_seen) link->other_seen = extension->seen;
     st_pace_read(agent, link, extension);
-    if (extension->traits & ST_OFFERS_MODEL && agent->sharing.rejoins && !agent->options.joins && link->exchanges == 0) {
-        agent->options.joins = agent->is_rejoining = 1;
-        agent->source = link->id;
-    }
+    st_lineage_read(agent, link, extension);
 }
 
 static st_status hear_extended(st_agent *agent, st_link *link, const st_message *message, st_manifest *manifest) {
@@ -263,6 +298,7 @@ static st_status hear(st_agent *agent, st_link *link, const st_message *message,
     const st_message_header *header = &message->header;
     const int is_new = !is_same(header->sender, link->other), other_asks = header->flags & ST_ASKS;
     if (!meet(agent, link, header)) return ST_OK;
+    link->has_met |= !is_for_earlier_life(agent, header);
     const int yields = link->asks && other_asks && link->exchanges == 0 && link->id < agent->options.id;
     if (yields) {
         link->asks = 0;

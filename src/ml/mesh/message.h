@@ -48,16 +48,27 @@ typedef struct st_message_header {
     double residual;
 } st_message_header;
 
-/* Traits of the sender. With ST_OFFERS_MODEL, it knew the recipient's id with another life, and has a trained model for it to adopt. */
-enum { ST_HAS_NAMES = 1, ST_KEEPS_FLOW = 2, ST_HAS_TRAINED = 4, ST_HAS_SHARE = 8, ST_OFFERS_MODEL = 16 };
+/* Traits of the sender. */
+enum {
+    ST_HAS_NAMES = 1,
+    ST_KEEPS_FLOW = 2,
+    ST_HAS_TRAINED = 4,
+    ST_HAS_SHARE = 8,
+    ST_OFFERS_MODEL = 16, /* it knew the recipient's id with another life, and has a trained model for it to adopt */
+    ST_HAS_LINEAGE = 32,  /* it knows the traits below, `age` and `lineage`. Release 0.3.0 sends zeros in them, and ignores them */
+    ST_RELAYS_MODEL = 64, /* it offers a trained model because it was restarted itself */
+    ST_MAY_ADOPT = 128,   /* it has not yet declined the recipient's model, so the recipient must not ask for moves */
+    ST_ANY_OFFER = ST_OFFERS_MODEL | ST_RELAYS_MODEL
+};
 
 /* What a piece holds: values to move toward, or the moves; values to adopt; a request for such values. */
 enum { ST_MOVE, ST_COPY, ST_FETCH };
 
 typedef struct st_message_extension {
     uint32_t revision, seen; /* of the sender's manifest, from 1; of the recipient's, as the sender has it */
-    uint32_t traits, entries;
-    uint32_t piece, pieces, mode, reserved;
+    uint16_t traits, age;    /* age and lineage: of the sender's model (lineage.c) */
+    uint32_t entries;
+    uint32_t piece, pieces, mode, lineage;
     double pace;                     /* the sender's updates per second, or 0 */
     double load, load_seconds;       /* the largest share / pace that it knows, or 0; for how long that holds (pace.c) */
     uint64_t load_owner, load_stamp; /* the life of the agent with that load, and its count of steps */

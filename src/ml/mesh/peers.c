@@ -40,11 +40,9 @@ st_status st_link_open(st_agent *agent, uint64_t id, st_link **link) {
     st_link *made = *link = find_place(agent, id);
     if (made == NULL)
         return st_fail(ST_E_CAPACITY, "agent %llu would exceed the limit of %d neighbors", (unsigned long long)id, ST_AGENT_NEIGHBOURS);
-    st_link_clear(agent, made, 0);
+    st_link_restart(agent, made);
     made->is_open = 1;
     made->asks = 0;
-    made->own = (st_link_name){agent->life, ++agent->links_made};
-    made->other.number = 0;
     return ST_OK;
 }
 
@@ -63,16 +61,24 @@ void st_link_clear(st_agent *agent, st_link *link, int take_back) {
     link->flow = link->shadow = NULL;
     st_manifest_free(agent, &link->manifest);
     st_round_free(agent, &link->round);
-    if (agent->is_rejoining && agent->source == link->id) agent->is_rejoining = agent->options.joins = 0;
-    link->is_returning &= link->exchanges == 0;
+    st_lineage_drop_source(agent, link);
+    link->other_lineage = (st_lineage){.id = 0, .born = INFINITY};
+    link->has_declined = link->other_has_declined = link->is_waiting = link->waits = 0;
     link->is_extended = link->is_sparse = link->owes_manifest = 0;
     link->other_traits = link->other_revision = link->other_seen = 0;
     link->other_pace = link->gap = 0;
     link->exchanges = link->heard = 0;
     link->awaits = link->other_joins = link->other_calm = 0;
     link->owes = -1;
+    link->probed.number = 0;
     link->residual = INFINITY;
     link->unsent = 0;
+}
+
+void st_link_restart(st_agent *agent, st_link *link) {
+    st_link_clear(agent, link, 0);
+    link->own = (st_link_name){agent->life, ++agent->links_made};
+    link->other.number = 0;
 }
 
 st_status st_link_prepare(const st_agent *agent, st_link *link, size_t said, int has_shadow) {
@@ -129,16 +135,6 @@ int st_agent_has_vector_link(const st_agent *agent) {
     for (size_t i = 0; i < agent->link_count; i++)
         has_one |= agent->links[i].is_open && agent->links[i].other.number != 0 && st_link_sends_vectors(&agent->links[i]);
     return has_one;
-}
-
-int st_agent_copies_from(const st_agent *agent, const st_link *link) {
-    return agent->options.joins && (!agent->is_rejoining || agent->source == link->id);
-}
-
-void st_agent_finish_joining(st_agent *agent) {
-    agent->has_rejoined |= agent->is_rejoining;
-    agent->has_trained |= agent->is_rejoining;
-    agent->options.joins = agent->is_rejoining = agent->sharing.rejoins = 0;
 }
 
 /* ---- coming to rest --------------------------------------------------------------------------------------------------------- */

@@ -150,8 +150,8 @@ static void finish_piece(st_agent *agent, st_link *link, double residual) {
     link->exchanges++;
     link->awaits = 0;
     link->residual = round->residual;
-    agent->has_trained |= (link->other_traits & ST_HAS_TRAINED) != 0;
-    if (round->copied == round->count) st_agent_finish_joining(agent);
+    if (round->copied == round->count) st_agent_finish_joining(agent, link);
+    round->copied = 0;
 }
 
 /* Returns the first piece in a state, or the number of pieces. No piece before round->next is waiting to be sent. */
@@ -266,7 +266,8 @@ static st_status check_runs(const st_agent *agent, const st_link *link, const st
 /* Applies the values of a response, or those of a request that is a copy. */
 static void apply_values(st_agent *agent, st_link *link, const st_message *message) {
     const int is_copy = message->extension.mode == ST_COPY;
-    if (is_copy ? !st_agent_copies_from(agent, link) : agent->options.joins) return;
+    if (is_copy ? !st_lineage_accepts_piece(agent, link) : agent->options.joins) return;
+    if (!is_copy && message->extension.entries > 0) st_lineage_merge(agent, link);
     const char *numbers = message->payload + message->extension.entries * sizeof(st_run);
     for (size_t i = 0; i < message->extension.entries; i++) {
         const st_run run = st_run_at(message->payload, i);
@@ -290,6 +291,7 @@ static st_status respond(st_agent *agent, st_link *link, const st_message *messa
         piece->capacity = size;
     }
     const double fraction = 1 / (1 + st_agent_leaning(agent) + st_agent_degree(agent, &message->header));
+    if (piece->mode == ST_MOVE) st_lineage_merge(agent, link);
     piece->runs = message->extension.entries;
     piece->size = piece->runs * sizeof(st_run);
     memcpy(piece->response, message->payload, piece->size);

@@ -232,6 +232,59 @@ def test_a_restarted_worker_keeps_what_was_learned(make, tmp_path, restarted, op
     assert numpy.allclose(values, expected) and sum("was restarted" in str(each.message) for each in caught) == (expected == 8)
 
 
+def ring_worker(make, folder, values, id):
+    """Each worker of the ring dials the one before it."""
+    return make([values[id]], id, f"ipc://{folder}/{id}", [f"ipc://{folder}/{(id - 1) % len(values)}"])
+
+
+def have_exchanged(*agents, links=2, times=8):
+    return all(sum(each.exchanges >= times for each in agent.neighbours) >= links for agent in agents)
+
+
+@pytest.mark.filterwarnings("ignore:agent . makes")
+def test_workers_that_restart_together_adopt_the_model_of_a_slow_survivor(make, tmp_path):
+    values = numpy.zeros((4, 3))
+    agents = [ring_worker(make, tmp_path, values, id) for id in range(4)]
+    for agent in agents:
+        agent.step()
+    values += 8
+    step_until(lambda: have_exchanged(*agents), *agents)
+    for id in (1, 2, 3):
+        agents[id].close()
+    values[1:] = 0
+    agents[1:] = [ring_worker(make, tmp_path, values, id) for id in (1, 2, 3)]
+    values[2] += 1
+    step_until(lambda: have_exchanged(agents[2]), *agents[1:])
+    with pytest.warns(RuntimeWarning, match="was restarted") as caught:
+        step_until(lambda: have_exchanged(*agents), *agents)
+    assert (values == 8).all()
+    assert sorted(str(each.message)[:7] for each in caught if "adopted" in str(each.message)) == ["agent 1", "agent 2", "agent 3"]
+
+
+def test_the_clock_of_an_agent_advances_while_it_settles(make, monkeypatch):
+    """Otherwise its model would look younger than that of a worker that has restarted since."""
+    agent, readings = make([numpy.zeros(1)], 0, ANY), []
+    monkeypatch.setattr("spiraltorch.mesh.agent._clock", lambda: readings.append(time.monotonic()) or readings[-1])
+    with ThreadPoolExecutor(1) as pool:
+        settling = pool.submit(agent.settle, timeout=120)
+        step_until(lambda: len(readings) > 2 or settling.done())
+        make([numpy.zeros(1)], 1, None, [agent.address]).settle(timeout=120)
+        settling.result()
+
+
+@pytest.mark.filterwarnings("ignore:agent 1 was restarted")
+def test_a_late_message_of_an_ended_life_does_not_lock_out_the_current_one(make):
+    values = numpy.zeros((3, 1))
+    hub, current = pair(make, [[values[0]], [values[1]]])
+    exchange(hub, current)
+    ended = make([values[2]], 1, None, [hub.address])
+    exchange(hub, ended)
+    ended.close()
+    values[0] = 8
+    step_until(lambda: values[1, 0] > 0 or hub.refused, hub, current)
+    assert hub.refused == 0
+
+
 def test_a_rejected_key_is_explained_and_tried_again(make, tmp_path):
     public = {name: make_key(tmp_path / name) for name in ("hub", "late", "other")}
     hub = make([numpy.zeros(1)], 0, ANY, key=tmp_path / "hub", allowed=public["other"])

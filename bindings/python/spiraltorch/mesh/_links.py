@@ -69,6 +69,7 @@ class _Other:
 
     route: Route
     life: typing.Optional[int] = None
+    heard_at: float = 0.0
     silence: float = 0.0
     due: float = 0.0
     pause: float = _FIRST_PAUSE
@@ -229,10 +230,13 @@ class Links:
     def _read(self, route: Route, message: memoryview) -> None:
         neighbour, life = _engine.agent_sender(message)
         former, ended = self.former.get(neighbour, (None, 0.0))
-        if life == former and self.now > ended + 1:
-            raise ValueError(f"two agents have the id {neighbour}; give each one of its own")
-        if life == former:  # the last words of one that died
+        if life == former and self.now <= ended + 1:  # the last words of one that died
             return
+        # If the later life has gone silent, it was the one that had ended: messages of two connections arrive in any order.
+        if life == former and neighbour in self.others and self.others[neighbour].heard_at > ended + 1:
+            raise ValueError(f"two agents have the id {neighbour}; give each one of its own")
+        if life == former:
+            del self.former[neighbour]
         if neighbour in self.others and self.others[neighbour].life not in (None, life):  # it has started again, so it died
             self.former[neighbour] = self.others[neighbour].life, self.now
             self._reconnect(neighbour)
@@ -241,6 +245,6 @@ class Links:
         if neighbour in status_of(self.core).links:
             other = self.others.setdefault(neighbour, _Other(route))
             self.lost.discard(neighbour)
-            other.route, other.life, other.silence, self.alone = route, life, 0.0, self.patience
+            other.route, other.life, other.heard_at, other.silence, self.alone = route, life, self.now, 0.0, self.patience
             if len(message) >= _LARGE_FRAME and message[4:6] == _PIECE_REQUEST:
                 self._flush(neighbour, route, spare=message)

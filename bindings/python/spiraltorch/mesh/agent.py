@@ -25,7 +25,8 @@ __all__ = ["Agent", "Neighbour"]
 
 _FINEST, _FAREWELL = 1e-8, 2.0  # of tolerances, some units of 2^-32; seconds that a settled agent stays for those who do not know yet
 _UNEQUAL_PACES = 3.0  # the ratio from which agents without a share warn
-_clock = time.monotonic  # for paces
+_MAX_CLOCK_LAG = 1 / 256  # in settle, as a fraction of the agent's age
+_clock = time.monotonic  # for paces, and the ages of models
 
 
 class _Joins(enum.Enum):
@@ -73,8 +74,8 @@ class Agent:
     part: the fraction of the parameters in each message. Below 1, those that differ most are sent.
     damping: below 1, each model is only pulled toward nearby models, and the models stay different.
     joins: True starts from the parameters of the first neighbor, and False never does. By default, or with None, the agent adopts a
-        neighbor's parameters, with a RuntimeWarning, if that neighbor knew its id before a restart, has trained, and uses neither
-        `take_back` nor `damping`.
+        neighbor's parameters, with a RuntimeWarning, if that neighbor has trained, uses neither `take_back` nor `damping`, and either knew
+        its id before a restart or was restarted itself.
     patience: the seconds after which a silent neighbor times out. It rejoins with its next message.
     take_back: undo the contribution of a neighbor that times out. Use this to average fixed values, not to train models.
     share: this agent's weight in the joint objective, such as its number of examples. Give it to all agents. Local changes are then scaled
@@ -109,6 +110,7 @@ class Agent:
                 warnings.warn(f"{name}: the string {flag!r} counts as {bool(flag)}; pass True or False", RuntimeWarning, stacklevel=2)
         self.id, self._weights, self._has_share = _number(id, "id"), Weights(model), share is not None
         self._warned: typing.Set[str] = set()
+        self._created = time.monotonic()
         rejoins = joins is None or joins is _Joins.IF_RESTARTED
         buffers = self._weights.read(self._weights.tensors())
         with self._naming(buffers):
@@ -179,7 +181,8 @@ class Agent:
 
     def _review(self, status: Status) -> None:
         if status.has_rejoined:
-            self._warn_once("rejoined", "was restarted, and has adopted a neighbor's model; give joins=False to average its own instead")
+            self._warn_once("rejoined", "was restarted, and has adopted a neighbor's model (or it is new, and that neighbor was "
+                            "restarted); give joins=False to average its own instead")
         for link in status.links.values():
             slower, faster = sorted((status.pace, link.pace))
             if link.has_share and not self._has_share:
@@ -213,19 +216,25 @@ class Agent:
         if not tolerance >= _FINEST:
             raise ValueError(f"tolerance: {tolerance}; give {_FINEST} at least, since numbers are multiples of 2^-32")
         deadline = math.inf if timeout is None else time.monotonic() + timeout
-        patient_until, has_announced, is_done = time.monotonic() + self._links.patience, False, False
+        patient_until = time.monotonic() + self._links.patience if status_of(self._core).is_joining else math.inf
+        has_announced, is_done, checks_frozen = False, False, True
         try:
-            while not is_done:  # a new step begins whenever a neighbor needs a frozen parameter
-                with self._stepping(0, checks_frozen=True):
+            while not is_done:
+                with self._stepping(0, checks_frozen):
                     has_announced, is_done = self._come_to_rest(tolerance, deadline, patient_until, has_announced)
+                checks_frozen = False
         finally:
             _engine.agent_settle(self._core, -1.0)
         self._review(status_of(self._core))
         self._report_missing()
 
     def _come_to_rest(self, tolerance: float, deadline: float, patient_until: float, has_announced: bool) -> typing.Tuple[bool, bool]:
-        """Exchange until settled, or until a frozen parameter is wanted. Returns the new has_announced, and whether it has settled."""
+        """Exchange until settled, or until a new step must begin. Returns the new has_announced, and whether it has settled.
+
+        Only a new step shares a frozen parameter that a neighbor wants, and advances the clock by which the ages of models are compared.
+        """
         links, farewell, frozen = self._links, math.inf, self._weights.frozen()
+        step_ends = time.monotonic() + _MAX_CLOCK_LAG * (time.monotonic() - self._created)
         while not any(_engine.agent_wants(self._core, index) for index in frozen):
             if not has_announced and not links.expects_someone():
                 _engine.agent_settle(self._core, tolerance)
@@ -246,6 +255,8 @@ class Agent:
             links.carrier.wait(0.05)
             if has_announced and not status.is_settled and any(other.residual <= tolerance for other in others):
                 time.sleep(0.002)  # some still train, perhaps for hours: no need to keep a processor busy
+            if not status.is_settled and time.monotonic() > step_ends:
+                break
         return has_announced, False
 
     def _report_missing(self) -> None:
