@@ -8,6 +8,8 @@ PATTERN selects model types, as in `bert` or `'qwen*'`. -v prints tracebacks. --
 The first run records, with PyTorch, a small random model of each architecture, its inputs and its outputs in the cache directory. An
 architecture counts if one of the configurations of shrink.py runs there and is deterministic. Each run then loads these models with
 `from_pretrained` after as_torch(). A model matches if each output differs by at most TOLERANCE times its largest magnitude.
+
+The run fails if a result is wrong, or if the verdicts contradict the manual's lists. A listed architecture must have a verdict.
 """
 import argparse
 import fnmatch
@@ -33,7 +35,8 @@ import shrink
 HERE = Path(__file__).resolve().parent
 PAGE = HERE.parents[1] / "docs/ml/transformers-architectures.md"
 TOLERANCE, MOST_PARAMETERS, CPU_SECONDS, MEMORY = 1e-4, 10e6, 20, 6 << 30
-MATCHES = "matches"
+LISTED_CPU_SECONDS = 300  # the manual's architectures must get a verdict on a slow machine too
+MATCHES, ENDED = "matches", "the process ended"
 # With random weights, these have no single right result, so they do not match. The reasons come from comparing the layers' outputs.
 ILL_CONDITIONED = {
     "afmoe": "the router starts at zero, so all experts tie, and PyTorch's topk leaves the order of ties unspecified",
@@ -46,6 +49,16 @@ def cache_folder():
     versions = [importlib.metadata.version(name) for name in ("torch", "transformers")]
     cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "spiraltorch/architectures"
     return cache / "-".join([*versions, hashlib.sha256((HERE / "shrink.py").read_bytes()).hexdigest()[:12]])
+
+
+def listed():
+    """Return the architectures that the manual lists as matching, and those that it lists as not matching."""
+    matching, _, others = PAGE.read_text(encoding="utf-8").partition("## Matching")[2].partition("## Not matching")
+    return set(matching.split("`")[1::2]), set(others.split("`")[1::2])
+
+
+def selected(names, patterns):
+    return sorted(name for name in names if any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns or ["*"]))
 
 
 def import_libraries():
@@ -62,10 +75,11 @@ def import_libraries():
     return torch, transformers
 
 
-def in_child(function, *arguments):
-    """Return a function's string from a forked process, whose time and memory are limited."""
+def in_child(name, function, *arguments):
+    """Return a function's string from a forked process, whose time and memory are limited. `name` is the architecture."""
     def run():
-        resource.setrlimit(resource.RLIMIT_CPU, (CPU_SECONDS, CPU_SECONDS))
+        seconds = LISTED_CPU_SECONDS if name in set.union(*listed()) else CPU_SECONDS
+        resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds))
         resource.setrlimit(resource.RLIMIT_DATA, (MEMORY, MEMORY))
         sender.send(function(*arguments))
 
@@ -76,7 +90,7 @@ def in_child(function, *arguments):
     try:
         return receiver.recv()
     except EOFError:
-        return "the process ended"
+        return ENDED
     finally:
         child.join()
 
@@ -120,19 +134,26 @@ def record_one(torch, transformers, name, folder):
     return "no small configuration runs"
 
 
-def record(folder):
-    """Record the architectures that the folder's index lacks. An interrupted run can be continued."""
+def is_recorded(folder, name):
+    """Whether PyTorch has tried an architecture. A listed one whose process was ended gets another try."""
+    path = folder / f"{name}.txt"
+    return path.exists() and not (path.read_text(encoding="utf-8") == ENDED and name in set.union(*listed()))
+
+
+def record(folder, patterns):
+    """Record the selected architectures that the folder lacks. An interrupted run can be continued."""
     torch, transformers = import_libraries()
     from transformers.models.auto.modeling_auto import MODEL_MAPPING_NAMES
 
     folder.mkdir(parents=True, exist_ok=True)
-    for name in MODEL_MAPPING_NAMES:
-        if not (folder / f"{name}.txt").exists():
-            outcome = in_child(record_one, torch, transformers, name, folder / name)
+    for name in selected(MODEL_MAPPING_NAMES, patterns):
+        if not is_recorded(folder, name):
+            outcome = in_child(name, record_one, torch, transformers, name, folder / name)
             if outcome != "recorded":
                 shutil.rmtree(folder / name, ignore_errors=True)
             (folder / f"{name}.txt").write_text(outcome, encoding="utf-8")
-    (folder / "complete").touch()
+    if not patterns:
+        (folder / "complete").touch()
 
 
 def difference(found, expected):
@@ -166,22 +187,35 @@ def check(folder, patterns, is_verbose):
     spiraltorch.as_torch()
     torch, transformers = import_libraries()
     verdicts = {}
-    for name in sorted(path.parent.name for path in folder.glob("*/outputs.npz")):
-        if not patterns or any(fnmatch.fnmatch(name, pattern) for pattern in patterns):
-            verdicts[name] = in_child(check_one, torch, transformers, folder / name, is_verbose)
-            if verdicts[name] != MATCHES:
-                print(f"{name}: {verdicts[name]}", flush=True)
+    for name in selected((path.parent.name for path in folder.glob("*/outputs.npz")), patterns):
+        verdicts[name] = in_child(name, check_one, torch, transformers, folder / name, is_verbose)
+        if verdicts[name] != MATCHES:
+            print(f"{name}: {verdicts[name]}", flush=True)
     return verdicts
+
+
+def failures(verdicts, patterns=()):
+    """Return the reason for each selected architecture that is wrong, or whose verdict contradicts the manual."""
+    matching, others = listed()
+    found = {name: verdict for name, verdict in verdicts.items() if verdict.startswith("wrong")}
+    for name in selected(matching | others, patterns):
+        if name not in verdicts:
+            found[name] = "has no verdict, because PyTorch did not record it"
+        elif name in matching and verdicts[name] != MATCHES:
+            found[name] = verdicts[name]
+        elif name in others and verdicts[name] == MATCHES:
+            found[name] = "matches now; run with --update"
+    return found
 
 
 def page_with(verdicts):
     """Return the manual's page with its generated part replaced."""
-    def listed(names):
+    def paragraph(names):
         return textwrap.fill(", ".join(f"`{name}`" for name in names) or "None", 140, break_on_hyphens=False) + "."
 
     good = [name for name, verdict in verdicts.items() if verdict == MATCHES]
     text = (f"With transformers {importlib.metadata.version('transformers')}, {len(good)} of {len(verdicts)} architectures match.\n\n"
-            f"## Matching\n\n{listed(good)}\n\n## Not matching\n\n{listed(name for name in verdicts if name not in good)}\n")
+            f"## Matching\n\n{paragraph(good)}\n\n## Not matching\n\n{paragraph(name for name in verdicts if name not in good)}\n")
     return re.sub(r"(?s)(<!-- generated[^>]*-->\n).*", lambda found: found[1] + text, PAGE.read_text(encoding="utf-8"))
 
 
@@ -196,17 +230,24 @@ def main():
     if options.update and options.patterns:
         parser.error("--update needs all architectures")
     if options.record:
-        record(folder)
-        return
-    if not (folder / "complete").exists():
-        subprocess.run([sys.executable, __file__, "--record"], check=True)
+        record(folder, options.patterns)
+        return 0
+    required = selected(set.union(*listed()), options.patterns)
+    if not (folder / "complete").exists() or not all(is_recorded(folder, name) for name in required):
+        subprocess.run([sys.executable, __file__, "--record", *options.patterns], check=True)
     verdicts = check(folder, options.patterns, options.v)
+    if unknown := [pattern for pattern in options.patterns if not selected(verdicts, [pattern])]:
+        sys.exit(f"no recorded architecture matches {' '.join(unknown)}")
     print(f"{list(verdicts.values()).count(MATCHES)} of {len(verdicts)} match")
     if options.json:
         options.json.write_text(json.dumps(verdicts), encoding="utf-8")
     if options.update:
         PAGE.write_text(page_with(verdicts), encoding="utf-8")
+    found = failures(verdicts, options.patterns)
+    for name, reason in found.items():
+        print(f"failed: {name}: {reason}")
+    return int(bool(found))
 
 
 if __name__ == "__main__":
-    main()
+    sys.exit(main())

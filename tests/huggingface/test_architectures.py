@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The gate of the architectures of transformers: enough of them match PyTorch, none is wrong, and the manual lists them."""
+"""The gate of the architectures of transformers: none is wrong, and each has the verdict that the manual lists."""
 import importlib.util
 import json
 import subprocess
@@ -10,26 +10,29 @@ import pytest
 pytest.importorskip("numpy")
 import architectures  # noqa: E402
 
+MATCHING_COUNT = 342
 
-@pytest.fixture(scope="module")
-def verdicts(site_packages, tmp_path_factory):
+
+def test_every_architecture_has_its_listed_verdict(site_packages, tmp_path):
     if importlib.util.find_spec("torch") is None:
         pytest.skip("torch is not installed; tools/get_python_peers.sh creates the reference environment")
-    path = tmp_path_factory.mktemp("architectures") / "verdicts.json"
-    subprocess.run([sys.executable, architectures.__file__, "--json", path], check=True)
-    return json.loads(path.read_text(encoding="utf-8"))
+    path = tmp_path / "verdicts.json"
+    done = subprocess.run([sys.executable, architectures.__file__, "--json", path], check=False)
+    assert architectures.failures(json.loads(path.read_text(encoding="utf-8"))) == {}
+    assert done.returncode == 0
 
 
-def test_most_match(verdicts):
-    assert list(verdicts.values()).count(architectures.MATCHES) >= max(150, 0.75 * len(verdicts))
+def test_the_list_only_grows():
+    assert len(architectures.listed()[0]) == MATCHING_COUNT, "restore what was removed, or raise the count"
 
 
-def test_none_is_wrong(verdicts):
-    assert {name: verdict for name, verdict in verdicts.items() if verdict.startswith("wrong")} == {}
-
-
-def test_those_in_the_manual_match(verdicts):
-    """Which architectures PyTorch can record within the limits of time may depend on the machine."""
-    listed = architectures.PAGE.read_text(encoding="utf-8").partition("## Matching")[2].partition("## Not matching")[0].split("`")[1::2]
-    assert len(listed) >= 150
-    assert {name: verdicts[name] for name in listed if verdicts.get(name, architectures.MATCHES) != architectures.MATCHES} == {}
+@pytest.mark.parametrize(("name", "verdict"), [
+    ("bert", None), ("bert", architectures.ENDED), ("bert", "TypeError"), ("afmoe", None), ("afmoe", architectures.MATCHES),
+    ("afmoe", "wrong: logits"), ("unlisted", "wrong: logits"),
+])
+def test_a_missing_or_changed_verdict_is_a_failure(name, verdict):
+    matching, others = architectures.listed()
+    verdicts = {**dict.fromkeys(matching, architectures.MATCHES), **dict.fromkeys(others, "TypeError")}
+    assert architectures.failures(verdicts) == {}
+    changed = {key: value for key, value in {**verdicts, name: verdict}.items() if value is not None}
+    assert list(architectures.failures(changed)) == [name]
