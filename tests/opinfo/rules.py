@@ -3,9 +3,7 @@
 import numpy
 from calls import Data
 
-# Relative tolerance, and absolute tolerance as a share of the largest expected magnitude (at least 1).
-TOLERANCES = {"float16": (1e-2, 1e-2), "bfloat16": (5e-2, 5e-2)}
-DEFAULT_TOLERANCE = (1e-3, 1e-4)
+HALVES = ("float16", "bfloat16")
 UNINITIALIZED = {"empty", "empty_like", "empty_permuted", "empty_strided", "new_empty", "new_empty_strided", "resize_", "resize_as_"}
 # PyTorch does not say which of equal elements these pick, unless a sort is asked to be stable.
 FREE_TIES = {"argsort", "kthvalue", "median", "mode", "nanmedian", "sort", "topk"}
@@ -23,14 +21,12 @@ def is_wrong_in_pytorch(name, case):
     return at_poles or leaves_out_unwritten
 
 
-def array_difference(ours, theirs, dtype):
+def array_difference(ours, theirs, dtype, tolerances):
     """Describe the first element that differs, or return None."""
     if theirs.dtype.kind in "fc":
-        relative, absolute = TOLERANCES.get(dtype, DEFAULT_TOLERANCE)
         if ours.tobytes() == theirs.tobytes():
             return None
-        scale = float(numpy.abs(theirs[numpy.isfinite(theirs)]).max(initial=1))
-        alike = numpy.isclose(ours, theirs, relative, absolute * scale, equal_nan=True)
+        alike = tolerances.are_close(ours, theirs, dtype)
     else:
         alike = numpy.asarray(ours == theirs)
     return None if alike.all() else f"{ours[~alike].flat[0]} instead of {theirs[~alike].flat[0]}"
@@ -50,36 +46,39 @@ def select_equal_elements(x, ours, theirs):
     return False
 
 
-def value_difference(name, case, outcome):
+def value_differences(name, case, outcome, tolerances):
     for number, (ours, theirs) in enumerate(zip(outcome.values, case.expected.values, strict=True)):
         if isinstance(ours, Data) != isinstance(theirs, Data) or (not isinstance(ours, Data) and type(ours) is not type(theirs)):
-            return f"type: {type(ours).__name__} instead of {type(theirs).__name__}"
+            yield f"type: {type(ours).__name__} instead of {type(theirs).__name__}"
+            continue
         if not isinstance(ours, Data):
             ours, theirs = (Data(numpy.asarray(each), "", False) for each in (ours, theirs))
         if ours.array.shape != theirs.array.shape:
-            return f"shape: {ours.array.shape} instead of {theirs.array.shape}"
-        if ours.dtype != theirs.dtype:
-            return f"dtype: {ours.dtype} instead of {theirs.dtype}"
-        if case.is_random or name in UNINITIALIZED:
+            yield f"shape: {ours.array.shape} instead of {theirs.array.shape}"
             continue
-        found = array_difference(ours.array, theirs.array, theirs.dtype if theirs.dtype in TOLERANCES else case.dtype)
+        if ours.dtype != theirs.dtype:
+            yield f"dtype: {ours.dtype} instead of {theirs.dtype}"
+            continue
+        if case.is_random or name in UNINITIALIZED or (name in INEXACT_HALVES and case.dtype in HALVES):
+            continue
+        found = array_difference(ours.array, theirs.array, theirs.dtype or theirs.array.dtype.name, tolerances)
         has_free_ties = name in FREE_TIES and number == (name != "argsort") and not case.sample[1].get("stable")
         if found and not (has_free_ties and select_equal_elements(case.sample[0][0].array, ours.array, theirs.array)):
-            return f"value: {found} in result {number}"
-    return None
+            yield f"value: {found} in result {number}"
 
 
-def gradient_difference(name, case, outcome):
+def gradient_differences(name, case, outcome, tolerances):
     for number, (ours, theirs) in enumerate(zip(outcome.gradients, case.expected.gradients, strict=False)):  # some calls have none
         if ours.shape != theirs.shape:
-            return f"gradient shape: {ours.shape} instead of {theirs.shape}"
+            yield f"gradient shape: {ours.shape} instead of {theirs.shape}"
+            continue
         defined = numpy.isfinite(theirs)  # elsewhere the function has no derivative
-        if (name, number) not in WRONG_GRADIENTS and (found := array_difference(ours[defined], theirs[defined], case.dtype)):
-            return f"gradient: {found} for tensor {number}"
-    return None
+        dtype = theirs.dtype.name if theirs.any() else ours.dtype.name  # a missing gradient is recorded as zeros in float64
+        if (name, number) not in WRONG_GRADIENTS and (found := array_difference(ours[defined], theirs[defined], dtype, tolerances)):
+            yield f"gradient: {found} for tensor {number}"
 
 
-def difference(name, case, outcome, strided):
+def difference(name, case, outcome, strided, tolerances):
     """Describe how an outcome differs from the expected one, or return None."""
     expected = case.expected
     if is_wrong_in_pytorch(name, case):
@@ -91,7 +90,7 @@ def difference(name, case, outcome, strided):
             return "memory: an argument was modified"
         if not strided and outcome.shares != expected.shares and (outcome.shares or "." not in name):
             return "memory: a view instead of a copy" if outcome.shares else "memory: a copy instead of a view"
-    found = value_difference(name, case, outcome)
-    if name in INEXACT_HALVES and case.dtype in TOLERANCES and (found or "value").startswith("value"):
-        return None
-    return found if found or case.is_random or name in UNINITIALIZED else gradient_difference(name, case, outcome)
+    found = list(value_differences(name, case, outcome, tolerances))  # all are compared, so that `tolerances` sees the largest error
+    if not case.is_random and name not in UNINITIALIZED:
+        found += gradient_differences(name, case, outcome, tolerances)
+    return found[0] if found else None

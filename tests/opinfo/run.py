@@ -15,6 +15,8 @@ aliases and with `out=`. Values, dtypes, shapes, gradients and the sharing of me
     missing   if it does not exist;
     untested  if none of its samples could be recorded.
 
+tolerances.py says when values agree. The run fails if an operator is wrong, or if passing.txt does not list exactly the whole ones.
+
 With --device, the tensors are on a GPU, where the sharing of memory is not compared. An operator that would be whole is then
 
     host      if a call with float32, int64 or bool fell back to the CPU, which is an error in strict mode.
@@ -36,9 +38,10 @@ import traceback
 import warnings
 from pathlib import Path
 
-from calls import MAIN_DTYPES, Data, Name, run
+from calls import MAIN_DTYPES, OTHER_DTYPES, Data, Name, run
 from canonical import canonical_form
 from rules import READ_STRIDES, difference
+from tolerances import Tolerances
 
 HERE = Path(__file__).resolve().parent
 PASSING = HERE / "passing.txt"
@@ -65,6 +68,20 @@ def recordings(recorder="record.py", *more_sources):
     return folder
 
 
+def recorded_tolerances():
+    return json.loads((recordings("record_tolerances.py") / "tolerances.json").read_text(encoding="utf-8"))
+
+
+def selected(labels, patterns):
+    """Return the labels whose name, without the variant, matches one of the patterns."""
+    return [label for label in labels if any(fnmatch.fnmatchcase(label.partition(":")[0], pattern) for pattern in patterns or ["*"])]
+
+
+def require_matches(labels, patterns):
+    if unknown := [pattern for pattern in patterns if not selected(labels, [pattern])]:
+        sys.exit(f"nothing matches {' '.join(unknown)}")
+
+
 def brief(x):
     if isinstance(x, Data):
         return f"{x.dtype}{list(x.array.shape)}"
@@ -75,7 +92,7 @@ def brief(x):
     return f"({', '.join(map(brief, x))})" if isinstance(x, (tuple, list)) else repr(x)
 
 
-def check(torch, name, cases, verbose=False, device="cpu"):
+def check(torch, name, cases, tolerances, verbose=False, device="cpu"):
     """Return the verdict on an operator, and a description of one failing call for each kind of failure."""
     wrong, rejected, fallbacks, exists = {}, {}, [], False
     for case in cases:
@@ -96,34 +113,34 @@ def check(torch, name, cases, verbose=False, device="cpu"):
                     outcome = outcome._replace(shares=case.expected.shares)
                     if case.dtype in MAIN_DTYPES and torch.accelerator.counts().fallbacks > before:
                         fallbacks.append(f"fallback <- {'strided ' * strided}{case.form} {brief(case.sample)[:200]}")
-                notes, note = wrong, difference(name, case, outcome, strided)
+                notes, note = wrong, difference(name, case, outcome, strided, tolerances)
                 kind, details = ((note or "").partition(":")[0], case.dtype in MAIN_DTYPES), ""
             if note and kind not in notes:
                 notes[kind] = f"{note} <- {'strided ' * strided}{case.form} {brief(case.sample)[:200]}{details}"
     if not any(case.dtype in MAIN_DTYPES for case in cases) and not wrong:
         return "untested", []
     verdict = "wrong" if wrong else "missing" if not exists else "partial" if rejected else "host" if fallbacks else "whole"
-    return verdict, [*wrong.values(), *rejected.values(), *fallbacks[:1]]
+    return verdict, [*tolerances.notes() * bool(wrong), *wrong.values(), *rejected.values(), *fallbacks[:1]]
 
 
 def check_all(patterns, verbose, device=None, dtypes=None):
     """Check the operators that match, print the failures and a summary, and return each operator's verdict."""
     folder = recordings()
     index = json.loads((folder / "index.json").read_text(encoding="utf-8"))
-    labels = [label for label in index if any(fnmatch.fnmatchcase(label.partition(":")[0], each) for each in patterns or ["*"])]
-    if not labels:
-        sys.exit(f"no operator matches {' '.join(patterns)}")
+    require_matches(index, patterns)
+    overrides, device_type = recorded_tolerances()["overrides"], "cpu" if device is None else "cuda"
     import spiraltorch
 
     spiraltorch.as_torch(cuda=device)
     verdicts, dropped, calls = {}, collections.Counter(), 0
-    for label in labels:
+    for label in selected(index, patterns):
         cases = [each for each in pickle.loads((folder / index[label]["file"]).read_bytes()) if dtypes is None or each.dtype in dtypes]
-        verdicts[label], notes = check(spiraltorch, label.partition(":")[0], cases, verbose, "cpu" if device is None else "cuda")
+        tolerances = Tolerances(label, overrides, device_type)
+        verdicts[label], notes = check(spiraltorch, label.partition(":")[0], cases, tolerances, verbose, device_type)
         calls += len(cases)
         dropped.update(index[label]["dropped"])
         if verdicts[label] in ("partial", "wrong") or (patterns and verdicts[label] != "whole"):
-            print(verdicts[label], label, *(f"\n    {note}" for note in notes[:4]), flush=True)
+            print(verdicts[label], label, *(f"\n    {note}" for note in notes[:6]), flush=True)
     counts = collections.Counter(verdicts.values())
     print(f"{calls} calls; dropped:", dict(dropped) or "none")
     print(", ".join(f"{counts[verdict]} {verdict}" for verdict in VERDICTS))
@@ -132,6 +149,28 @@ def check_all(patterns, verbose, device=None, dtypes=None):
 
 def passing(path=PASSING):
     return set(path.read_text(encoding="utf-8").split())
+
+
+def failures(verdicts, listed, patterns=(), accepted=("whole",), is_exact=True):
+    """Return the verdicts that fail a run: wrong ones, and those of listed labels that are not `accepted` or do not exist.
+
+    With `is_exact`, a whole label must also be listed, so that the list cannot fall behind.
+    """
+    expected = selected(sorted(listed), patterns)
+    found = {label: verdicts.get(label, "no verdict") for label in expected if verdicts.get(label) not in accepted}
+    for label, verdict in verdicts.items():
+        if verdict == "wrong":
+            found[label] = verdict
+        elif verdict == "whole" and is_exact and label not in listed:
+            found[label] = "whole, but not listed; run with --update"
+    return found
+
+
+def exit_status(found):
+    """Print the result of `failures`, and return the exit status."""
+    for label, verdict in found.items():
+        print(f"failed: {label}: {verdict}")
+    return int(bool(found))
 
 
 def page_with(verdicts):
@@ -162,6 +201,8 @@ def main():
     options = parser.parse_args()
     if options.update and options.patterns:
         parser.error("--update needs the verdicts of all operators; give no PATTERN")
+    if unknown := set(options.dtypes or ()) - {*MAIN_DTYPES, *OTHER_DTYPES}:
+        parser.error(f"--dtypes: no sample has {', '.join(sorted(unknown))}")
     faulthandler.enable()
     warnings.simplefilter("ignore")
     verdicts = check_all(options.patterns, options.verbose, options.device, options.dtypes)
@@ -173,12 +214,11 @@ def main():
         path.write_text("".join(f"{label}\n" for label in sorted(whole)), encoding="utf-8")
     if options.update and options.device is None:
         PAGE.write_text(page_with(verdicts), encoding="utf-8")
-    regressed = sorted(label for label in passing(path) & set(verdicts) if verdicts[label] not in ("whole", "untested"))
+    accepted = ("whole",) if options.dtypes is None else ("whole", "untested")  # an operator may have no sample with these dtypes
+    found = failures(verdicts, passing(path), options.patterns, accepted, is_exact=options.device is None and options.dtypes is None)
     if options.device is not None:  # what the CPU accepts must at least fall back
-        regressed += sorted(label for label in passing() & set(verdicts) - passing(path) if verdicts[label] == "partial")
-    if regressed:
-        print("no longer whole:", *regressed)
-    return int(bool(regressed) or "wrong" in verdicts.values())
+        found.update(failures(verdicts, passing(), options.patterns, (*accepted, "host"), is_exact=False))
+    return exit_status(found)
 
 
 if __name__ == "__main__":

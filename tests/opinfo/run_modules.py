@@ -16,7 +16,6 @@ of the state, its constant initial values, the results, the updated buffers and 
 """
 import argparse
 import collections
-import fnmatch
 import json
 import pickle
 import sys
@@ -27,13 +26,14 @@ from pathlib import Path
 
 from module_calls import run_module
 from rules import difference
-from run import HERE, brief, passing, recordings
+from run import HERE, brief, exit_status, failures, passing, recorded_tolerances, recordings, require_matches, selected
+from tolerances import Tolerances
 
 PASSING = HERE / "passing_modules.txt"
 VERDICTS = ("whole", "partial", "wrong", "missing", "untested")
 
 
-def check(torch, name, cases, verbose):
+def check(torch, name, cases, tolerances, verbose):
     """Return the verdict on a module, and a description of each failing sample."""
     if not hasattr(torch.nn, name) or not cases:
         return "missing" if cases else "untested", []
@@ -46,24 +46,24 @@ def check(torch, name, cases, verbose):
         except Exception as error:
             rejected.append(f"{type(error).__name__}: {error}"[:150] + call + ("\n" + traceback.format_exc(-4) if verbose else ""))
         else:
-            if note := difference(name, case._replace(sample=case.sample.inputs), outcome, False):
+            if note := difference(name, case._replace(sample=case.sample.inputs), outcome, False, tolerances):
                 wrong.append(note + call)
-    return "wrong" if wrong else "partial" if rejected else "whole", wrong + rejected
+    return "wrong" if wrong else "partial" if rejected else "whole", tolerances.notes() + wrong + rejected
 
 
 def check_all(patterns, verbose):
     """Check the modules that match, print the failures and a summary, and return each module's verdict."""
     folder = recordings("record_modules.py", "module_calls.py", "record.py")
     index = json.loads((folder / "index.json").read_text(encoding="utf-8"))
-    names = [name for name in index if any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns or ["*"])]
-    if not names:
-        sys.exit(f"no module matches {' '.join(patterns)}")
+    require_matches(index, patterns)
+    names, overrides = selected(index, patterns), recorded_tolerances()["overrides"]
     import spiraltorch
 
     spiraltorch.as_torch()
     verdicts, dropped = {}, collections.Counter()
     for name in names:
-        verdicts[name], notes = check(spiraltorch, name, pickle.loads((folder / index[name]["file"]).read_bytes()), verbose)
+        cases = pickle.loads((folder / index[name]["file"]).read_bytes())
+        verdicts[name], notes = check(spiraltorch, name, cases, Tolerances(name, overrides), verbose)
         dropped.update(index[name]["dropped"])
         if verdicts[name] != "whole":
             print(verdicts[name], name, *(f"\n    {note}" for note in notes[:3]), flush=True)
@@ -87,10 +87,7 @@ def main():
     if options.update:
         whole = passing(PASSING) | {name for name, verdict in verdicts.items() if verdict == "whole"}
         PASSING.write_text("".join(f"{name}\n" for name in sorted(whole)), encoding="utf-8")
-    regressed = sorted(name for name in passing(PASSING) & set(verdicts) if verdicts[name] != "whole")
-    if regressed:
-        print("no longer whole:", *regressed)
-    return int(bool(regressed) or "wrong" in verdicts.values())
+    return exit_status(failures(verdicts, passing(PASSING), options.patterns))
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ import pytest
 pytest.importorskip("numpy")
 import run_modules  # noqa: E402
 
-LEAST_WHOLE = 114
+WHOLE_COUNT = 114
 
 
 @pytest.fixture(scope="module")
@@ -30,10 +30,10 @@ def test_no_module_is_wrong(checked):
     assert [name for name, verdict in verdicts.items() if verdict == "wrong"] == [], report
 
 
-def test_listed_modules_are_whole(checked):
+def test_the_list_has_exactly_the_whole_modules(checked):
     verdicts, report = checked
-    assert sorted(name for name in run_modules.passing(run_modules.PASSING) if verdicts.get(name) != "whole") == [], report
+    assert {name for name, verdict in verdicts.items() if verdict == "whole"} == run_modules.passing(run_modules.PASSING), report
 
 
-def test_the_list_is_long_enough():
-    assert len(run_modules.passing(run_modules.PASSING)) >= LEAST_WHOLE
+def test_the_list_only_grows():
+    assert len(run_modules.passing(run_modules.PASSING)) == WHOLE_COUNT, "restore what was removed, or raise the count"

@@ -10,7 +10,7 @@ import pytest
 pytest.importorskip("numpy")
 import run  # noqa: E402
 
-LEAST_WHOLE = 250
+WHOLE_COUNT = 445
 # One or two operators for each kind of kernel and view, and one that falls back.
 SAMPLE = """
     add amax argmax cat cumsum diagonal expand flip gather index_put linalg.inv matmul pow scatter_add sum tanh unfold where
@@ -35,5 +35,5 @@ def test_every_operator():
     check("--dtypes", "float32")
 
 
-def test_the_list_for_gpus_is_long_enough():
-    assert len(run.passing(run.PASSING_ON_GPUS)) >= LEAST_WHOLE
+def test_the_list_for_gpus_only_grows():
+    assert len(run.passing(run.PASSING_ON_GPUS)) == WHOLE_COUNT, "restore what was removed, or raise the count"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The gate of the optimizers: none is wrong, and those in passing_optimizers.txt are whole."""
+"""The gate of the optimizers: none is wrong, and passing_optimizers.txt lists exactly the whole ones."""
 import importlib.util
 import json
 import subprocess
@@ -10,7 +10,7 @@ import pytest
 numpy = pytest.importorskip("numpy")
 import run_optimizers  # noqa: E402
 
-LEAST_WHOLE = 15
+WHOLE_COUNT = 15
 
 
 def test_listed_optimizers_are_whole_and_none_is_wrong(tmp_path):
@@ -22,16 +22,18 @@ def test_listed_optimizers_are_whole_and_none_is_wrong(tmp_path):
                           check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     whole = {name for name, verdict in json.loads(path.read_text(encoding="utf-8")).items() if verdict == "whole"}
-    assert run_optimizers.passing(run_optimizers.PASSING) <= whole
+    assert run_optimizers.passing(run_optimizers.PASSING) == whole
 
 
-def test_the_list_is_long_enough():
-    assert len(run_optimizers.passing(run_optimizers.PASSING)) >= LEAST_WHOLE
+def test_the_list_only_grows():
+    assert len(run_optimizers.passing(run_optimizers.PASSING)) == WHOLE_COUNT, "restore what was removed, or raise the count"
 
 
 def test_differences_are_found():
     state = {"step": 2.0, "history": [numpy.float32([1, 2])]}
-    assert run_optimizers.difference({**state, "step": numpy.float32(2)}, state, 1e-5, "state") is None
+    tolerances = run_optimizers.tolerances_of("SGD", "cpu")
+    assert run_optimizers.difference({**state, "step": numpy.float32(2)}, state, "float32", tolerances, "state") is None
     for changed in ({"step": 3.0}, {"more": 0}, {"history": []}, {"history": [numpy.float32([1, numpy.nan])]},
-                    {"history": [numpy.float64([1, 2])]}, {"history": [numpy.float32([[1, 2]])]}):
-        assert run_optimizers.difference({**state, **changed}, state, 1e-5, "state") is not None
+                    {"history": [numpy.float64([1, 2])]}, {"history": [numpy.float32([[1, 2]])]},
+                    {"history": [numpy.float32([1.00002, 2])]}):
+        assert run_optimizers.difference({**state, **changed}, state, "float32", tolerances, "state") is not None
