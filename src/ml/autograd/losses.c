@@ -130,14 +130,14 @@ st_value *st_value_cross_entropy(st_value *scores, st_value *labels) {
         }                                                                                                                                  \
     }
 /* NOLINTEND(bugprone-macro-parentheses) */
-DEFINE_LOSS(entropy, f32, float, (x > 0 ? x : 0) - x * y + log_f32(1 + exp_f32(-fabsf(x))), sigmoid_f32(x) - y)
-DEFINE_LOSS(entropy, f64, double, (x > 0 ? x : 0) - x * y + log1p(exp(-fabs(x))), sigmoid_f64(x) - y)
+DEFINE_LOSS(entropy, f32, float, x *((float)(x > 0) - y) + log1p_f32(exp_f32(-fabsf(x))), sigmoid_f32(x) - y)
+DEFINE_LOSS(entropy, f64, double, x *((x > 0) - y) + log1p(exp(-fabs(x))), sigmoid_f64(x) - y)
 /* Of probabilities x; logarithms are at least -100, as in PyTorch, and so is what slopes are divided by 1e-12. */
-#define LIKELIHOOD(LOG) (-(y * LOG(x) + (1 - y) * LOG(1 - x)))
-static float short_log_f32(float x) { return fmaxf(log_f32(x), -100); }
+static float likelihood_term_f32(float x, float y) { return -(y * fmaxf(log_f32(x), -100) + (1 - y) * fmaxf(log1p_f32(-x), -100)); }
+static double likelihood_term_f64(double x, double y) { return -(y * fmax(log(x), -100) + (1 - y) * fmax(log1p(-x), -100)); }
 static double short_log_f64(double x) { return fmax(log(x), -100); }
-DEFINE_LOSS(likelihood, f32, float, LIKELIHOOD(short_log_f32), (x - y) / fmaxf((1 - x) * x, 1e-12f))
-DEFINE_LOSS(likelihood, f64, double, LIKELIHOOD(short_log_f64), (x - y) / fmax((1 - x) * x, 1e-12))
+DEFINE_LOSS(likelihood, f32, float, likelihood_term_f32(x, y), (x - y) / fmaxf((1 - x) * x, 1e-12f))
+DEFINE_LOSS(likelihood, f64, double, likelihood_term_f64(x, y), (x - y) / fmax((1 - x) * x, 1e-12))
 DEFINE_LOSS(squared, f32, float, (x - y) * (x - y), 2 * (x - y))
 DEFINE_LOSS(squared, f64, double, (x - y) * (x - y), 2 * (x - y))
 

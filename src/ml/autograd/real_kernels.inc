@@ -195,8 +195,8 @@ static void F(softmax)(size_t rows, size_t cols, const void *from, void *to, int
     for (size_t row = 0; row < rows; row++, x += cols, y += cols) {
         const REAL most = F(largest_of)(cols, x), total = F(powers)(cols, x, most, y);
         if (logs) {
-            const REAL less = most + F(log)(total);
-            for (size_t i = 0; i < cols; i++) y[i] = x[i] - less;
+            const REAL log_total = F(log)(total); /* adding it to a large maximum would round it away */
+            for (size_t i = 0; i < cols; i++) y[i] = (x[i] - most) - log_total;
         } else {
             const REAL share = 1 / total;
             for (size_t i = 0; i < cols; i++) y[i] *= share;

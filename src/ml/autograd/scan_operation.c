@@ -3,13 +3,14 @@
  * scan_operation.c - running reductions along an axis. A result keeps its kind, axis and direction in sizes[0] to sizes[2].
  *
  * The gradient of a scan is a linear recurrence, r[i] = factors[i] * r[i - 1] + g[i], in the opposite direction. That recurrence is a scan
- * too, and its gradient is again one. So no rule divides, and gradients of every order are exact where a product has zeros.
+ * too, and its gradient is again one. So no rule divides by an element, and gradients of every order are exact where a product has zeros.
  */
 #include <math.h>
 #include <string.h>
 
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
+#include "spiraltorch/shared_values.h"
 
 static st_value *scan_rule(st_value *y, st_value *dy, int32_t input);
 static const st_operation scan_operation = {.name = "scan", .rule = scan_rule};
@@ -52,15 +53,28 @@ st_value *st_exclusive_product(st_value *x, int32_t axis, int32_t reverse) {
     return scan(ST_REDUCE_PROD, previous(x, axis, reverse, 1), NULL, axis, reverse);
 }
 
+/* exp(a - b), or 0 where b is infinite. */
+static st_value *exp_of_difference(st_value *a, st_value *b) {
+    st_value *is_finite = st_map1(ST_MAP_LOGICAL_NOT, st_map1(ST_MAP_ISINF, b));
+    return st_masked(is_finite, st_map1(ST_MAP_EXP, st_masked(is_finite, st_map2(ST_MAP_SUB, a, b))));
+}
+
+/*
+ * The gradient of element i is the sum over later j of dy[j] exp(x[i] - y[j]). Rounding a large y loses the logarithm of its sum, so y
+ * serves only as a constant shift, and the weights are divided by their own running sums.
+ */
+static st_value *logsumexp_gradient(st_value *x, st_value *y, st_value *dy, int32_t axis, int32_t reverse) {
+    st_value *shift = st_value_share(y), *terms = exp_of_difference(x, shift);
+    st_value *factors = exp_of_difference(previous(shift, axis, reverse, -(double)INFINITY), shift);
+    st_value *shares = st_map2(ST_MAP_DIV, dy, scan(ST_SCAN_LINEAR, terms, factors, axis, reverse));
+    return st_map2(ST_MAP_MUL, terms, scan(ST_SCAN_LINEAR, shares, previous(factors, axis, !reverse, 0), axis, !reverse));
+}
+
 static st_value *scan_rule(st_value *y, st_value *dy, int32_t input) {
     const int32_t kind = (int32_t)y->sizes[0], axis = (int32_t)y->sizes[1], reverse = (int32_t)y->sizes[2];
     if (kind == ST_REDUCE_SUM) return scan(ST_REDUCE_SUM, dy, NULL, axis, !reverse);
     st_value *x = st_input_of(y, kind == ST_SCAN_LINEAR);
-    if (kind == ST_REDUCE_LOGSUMEXP) {
-        st_value *factors = st_map1(ST_MAP_EXP, st_map2(ST_MAP_SUB, y, previous(y, axis, !reverse, (double)INFINITY)));
-        st_value *sums = scan(ST_SCAN_LINEAR, dy, factors, axis, !reverse);
-        return st_map2(ST_MAP_MUL, sums, st_map1(ST_MAP_EXP, st_map2(ST_MAP_SUB, x, y)));
-    }
+    if (kind == ST_REDUCE_LOGSUMEXP) return logsumexp_gradient(x, y, dy, axis, reverse);
     /* A running product is the recurrence that has x as its factors and starts from 1. */
     st_value *sums = scan(ST_SCAN_LINEAR, dy, st_conjugate(previous(x, axis, !reverse, 0)), axis, !reverse);
     if (kind == ST_SCAN_LINEAR && input == 0) return sums;
