@@ -79,8 +79,11 @@ static void test_norms(void **state) {
         const twin dy = random_twin(ST_F32, -1, 1, 2, shape), dx = random_twin(ST_F32, 0, 1, 2, shape);
         const twin weight = random_twin(ST_F32, -2, 2, SHAPE(shape[1])), bias = random_twin(ST_F32, -2, 2, SHAPE(shape[1]));
         const twin means = random_twin(ST_F32, 0, 0, SHAPE(shape[0], 1)), scales = random_twin(ST_F32, 0, 1, SHAPE(shape[0], 1));
-        host()->norm(rows, columns, i % 2, 1e-2, x.memory, weight.memory, bias.memory, y.memory, means.memory, scales.memory);
-        host()->norm_back(rows, columns, i % 2, x.memory, weight.memory, means.memory, scales.memory, dy.memory, dx.memory, 0, NULL, NULL);
+        st_row_statistics *statistics = test_malloc(rows * sizeof *statistics);
+        host()->norm(rows, columns, i % 2, 1e-2, x.memory, weight.memory, bias.memory, y.memory, statistics);
+        host()->norm_back(rows, columns, i % 2, x.memory, weight.memory, statistics, dy.memory, dx.memory, 0, NULL, NULL);
+        for (size_t row = 0; row < rows; row++) floats(scales)[row] = (float)(statistics[row].scale * statistics[row].prescale);
+        test_free(statistics);
         OK(st_accel_rows(gpu, &(st_accel_rows_call){.kind = ST_ROWS_NORM,
                                                     .inputs = {&x.array, &weight.array, &bias.array},
                                                     .outputs = {&y.array, &means.array, &scales.array},

@@ -5,8 +5,9 @@
  */
 #include <math.h>
 
-#include "autograd/higher_order.h"
 #include "autograd/inverse_index.h"
+#include "autograd/primitive_support.h"
+#include "spiraltorch/shared_values.h"
 
 /* ---- norms ---------------------------------------------------------------------------------------------------------------- */
 
@@ -15,51 +16,39 @@ static st_value *weighed(st_value *x, st_value *weight, st_value *bias) {
     return bias != NULL ? st_value_add(x, bias) : x;
 }
 
-static st_value *row_means(st_value *x) { return st_value_divide(st_sum_keeping(x, -1), st_number_like(x, (double)x->tensor.cols)); }
-
 /*
- * Returns a power of two for each row that keeps its squares from overflowing, or NULL if no row needs one. On the CPU, `kept` has the
- * means of the rows, then the reciprocals of their deviations.
+ * Normalizes x over some axes. The result does not depend on a shift of x, or on a scale of x and sqrt(epsilon), so both can be constants.
+ * Subtracting the first element removes a large offset, and dividing by the largest magnitude keeps the squares in range. Halves are
+ * subtracted, whose difference cannot overflow.
  */
-static st_value *row_factors(const st_value *y) {
-    if (y->device != NULL || y->kept == NULL) return NULL;
-    const size_t rows = y->tensor.rows;
-    const double smallest = y->tensor.dtype == ST_F32 ? 0x1p-40 : 0x1p-400;
-    size_t first = 0;
-    while (first < rows && !(st_number_at(y->tape, y->kept, rows + first) < smallest)) first++;
-    if (first == rows) return NULL;
-    int64_t shape[ST_TENSOR_AXES];
-    for (int32_t axis = 0; axis < y->tensor.axes; axis++) shape[axis] = axis + 1 < y->tensor.axes ? y->tensor.shape[axis] : 1;
-    st_value *factors = st_zeros(y->tape, 0, y->tensor.axes, shape);
-    for (size_t row = 0; row < rows; row++) {
-        const double scale = st_number_at(y->tape, y->kept, rows + row);
-        st_set_number(factors, row, scale > 0 && scale < smallest ? ldexp(1, ilogb(scale)) : 1);
+static st_value *normalized(st_value *x, int32_t count, const int32_t *axes, int subtracts_mean, double epsilon) {
+    x = st_value_scale(x, 0.5);
+    if (subtracts_mean) {
+        st_value *first = st_value_share(x);
+        for (int32_t i = 0; i < count; i++) first = st_value_slice(first, axes[i], 0, 1);
+        x = st_value_subtract(x, first);
     }
-    return factors;
+    st_value *root_of_epsilon = st_number_like(x, sqrt(epsilon) / 2);
+    st_value *largest = st_value_reduce(st_map1(ST_MAP_ABS, st_value_share(x)), ST_REDUCE_MAX, count, axes, 1);
+    st_value *unit = st_map2(ST_MAP_MAXIMUM, largest, root_of_epsilon);
+    x = st_value_divide(x, unit);
+    if (subtracts_mean) x = st_value_subtract(x, st_value_reduce(x, ST_REDUCE_MEAN, count, axes, 1));
+    st_value *variance = st_value_reduce(st_squared(x), ST_REDUCE_MEAN, count, axes, 1);
+    return st_value_divide(x, st_value_sqrt(st_value_add(variance, st_squared(st_value_divide(root_of_epsilon, unit)))));
 }
 
 /* sizes[0] says whether the mean is subtracted, and numbers[0] is epsilon. */
 st_value *st_norm_formula(const st_value *y, st_value *const *x) {
-    st_value *rows = x[0], *epsilon = st_number_like(rows, y->numbers[0]), *factors = row_factors(y);
-    if (factors != NULL) {
-        rows = st_value_multiply(rows, factors);
-        epsilon = st_value_multiply(epsilon, st_squared(factors));
-    }
-    st_value *apart = y->sizes[0] ? st_value_subtract(rows, row_means(rows)) : rows;
-    return weighed(st_value_divide(apart, st_value_sqrt(st_value_add(row_means(st_squared(apart)), epsilon))), x[1], x[2]);
+    if (st_count_of(y) == 0) return weighed(x[0], x[1], x[2]);
+    st_value *rows = normalized(st_as_rows(x[0], y->tensor.rows, y->tensor.cols), 1, (int32_t[]){1}, y->sizes[0] != 0, y->numbers[0]);
+    return st_shaped_like(weighed(rows, x[1], x[2]), y);
 }
-
-static st_value *channel_means(st_value *x) { return st_value_mean(row_means(x), 0); }
 
 st_value *st_batch_norm_with(const st_value *y, st_value *const *x, st_value *means, st_value *scales) {
     const size_t channels = (size_t)y->tensor.shape[1];
-    st_value *planes = st_value_reshape(x[0], 3, (int64_t[]){y->tensor.shape[0], y->tensor.shape[1], -1}), *normal;
-    if (means != NULL) {
-        normal = st_value_multiply(st_value_subtract(planes, means), scales);
-    } else {
-        st_value *apart = st_value_subtract(planes, channel_means(planes));
-        normal = st_value_divide(apart, st_value_sqrt(st_plus(channel_means(st_squared(apart)), y->numbers[0])));
-    }
+    st_value *planes = st_value_reshape(x[0], 3, (int64_t[]){y->tensor.shape[0], y->tensor.shape[1], -1});
+    st_value *normal = means != NULL ? st_value_multiply(st_value_subtract(planes, means), scales)
+                                     : normalized(planes, 2, (int32_t[]){0, 2}, 1, y->numbers[0]);
     st_value *weight = x[1] != NULL ? st_as_rows(x[1], channels, 1) : NULL, *bias = x[2] != NULL ? st_as_rows(x[2], channels, 1) : NULL;
     return st_shaped_like(weighed(normal, weight, bias), y);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* norm_operations.c - softmax, normalization layers and dropout. */
+/* norm_operations.c - softmax, layer and RMS normalization, and dropout. */
 #include <math.h>
 #include <string.h>
 
@@ -70,15 +70,15 @@ typedef struct norm {
     int centred, add;
     double epsilon;
     const char *x, *weight, *bias, *dy;
-    char *y, *dx, *means, *scales;
+    char *y, *dx;
+    st_row_statistics *statistics;
     double *by_weight, *by_bias; /* PARTS x cols; NULL: not wanted */
 } norm;
 
 static void norm_rows(void *argument, size_t first, size_t end) {
     const norm *n = argument;
     const size_t size = n->tape->size, at = first * n->cols * size;
-    n->tape->kernels->norm(end - first, n->cols, n->centred, n->epsilon, n->x + at, n->weight, n->bias, n->y + at, n->means + first * size,
-                           n->scales + first * size);
+    n->tape->kernels->norm(end - first, n->cols, n->centred, n->epsilon, n->x + at, n->weight, n->bias, n->y + at, n->statistics + first);
 }
 
 static void back_norm_part(void *argument, int64_t part, int32_t worker) {
@@ -86,8 +86,8 @@ static void back_norm_part(void *argument, int64_t part, int32_t worker) {
     const size_t size = n->tape->size, first = (size_t)part * n->rows / PARTS, end = (size_t)(part + 1) * n->rows / PARTS;
     const size_t at = first * n->cols * size;
     (void)worker;
-    n->tape->kernels->norm_back(end - first, n->cols, n->centred, n->x + at, n->weight, n->means + first * size, n->scales + first * size,
-                                n->dy + at, n->dx != NULL ? n->dx + at : NULL, n->add,
+    n->tape->kernels->norm_back(end - first, n->cols, n->centred, n->x + at, n->weight, n->statistics + first, n->dy + at,
+                                n->dx != NULL ? n->dx + at : NULL, n->add,
                                 n->by_weight != NULL ? n->by_weight + (size_t)part * n->cols : NULL,
                                 n->by_bias != NULL ? n->by_bias + (size_t)part * n->cols : NULL);
 }
@@ -110,8 +110,7 @@ static void back_norm(st_value *value) {
               .x = x->tensor.elements,
               .weight = weight != NULL ? weight->tensor.elements : NULL,
               .dy = value->gradient.elements,
-              .means = value->kept};
-    n.scales = n.means + n.rows * tape->size;
+              .statistics = value->kept};
     n.dx = st_gradient_of(value, 0, &n.add);
     int add_weight, add_bias;
     char *to_weight = st_gradient_of(value, 1, &add_weight), *to_bias = st_gradient_of(value, 2, &add_bias);
@@ -148,7 +147,7 @@ static st_value *norm_over_rows(const st_operation *operation, int centred, st_v
     result->sizes[0] = centred;
     result->numbers[0] = epsilon;
     if (result->device != NULL && st_run_on_device(&st_device_norm, result, 3, inputs)) return st_result_or_error(result);
-    result->kept = st_tape_alloc(tape, operation->name, 2 * x->tensor.rows * tape->size);
+    result->kept = st_tape_alloc(tape, operation->name, x->tensor.rows * sizeof(st_row_statistics));
     if (result->kept == NULL) return st_error_value(tape);
     norm n = {.tape = tape,
               .cols = x->tensor.cols,
@@ -158,8 +157,7 @@ static st_value *norm_over_rows(const st_operation *operation, int centred, st_v
               .weight = weight != NULL ? weight->tensor.elements : NULL,
               .bias = bias != NULL ? bias->tensor.elements : NULL,
               .y = result->tensor.elements,
-              .means = result->kept};
-    n.scales = n.means + x->tensor.rows * tape->size;
+              .statistics = result->kept};
     st_tape_parallel_for(tape, x->tensor.rows, (double)n.cols, norm_rows, &n);
     return st_finish(result);
 }
@@ -169,169 +167,6 @@ st_value *st_value_layer_norm(st_value *x, st_value *weight, st_value *bias, dou
 }
 st_value *st_value_rms_norm(st_value *x, st_value *weight, double epsilon) {
     return norm_over_rows(&rms_norm_operation, 0, x, weight, NULL, epsilon);
-}
-
-/* ---- norms of channels ------------------------------------------------------------------------------------------------ */
-
-typedef struct channels {
-    size_t images, count, inner; /* a channel's numbers are `images` runs of `inner` */
-    const void *x, *weight, *bias, *dy;
-    const double *means, *scales; /* one a channel */
-    void *y, *dx;
-    double *by_weight, *by_bias;
-    int add, fixed; /* fixed: the statistics are not the batch's, and do not move with x */
-} channels;
-
-/* NOLINTBEGIN(bugprone-macro-parentheses): a type cannot stand in parentheses. */
-#define DEFINE_CHANNELS(NAME, REAL)                                                                                                        \
-    static void measure_##NAME(const channels *c, size_t channel, double *mean, double *variance) {                                        \
-        const REAL *x = (const REAL *)c->x + channel * c->inner;                                                                           \
-        const double count = (double)(c->images * c->inner);                                                                               \
-        double sum = 0, squares = 0;                                                                                                       \
-        for (size_t image = 0; image < c->images; image++)                                                                                 \
-            for (size_t i = 0; i < c->inner; i++) sum += (double)x[image * c->count * c->inner + i];                                       \
-        for (size_t image = 0; image < c->images; image++)                                                                                 \
-            for (size_t i = 0; i < c->inner; i++) {                                                                                        \
-                const double apart = (double)x[image * c->count * c->inner + i] - sum / count;                                             \
-                squares += apart * apart;                                                                                                  \
-            }                                                                                                                              \
-        *mean = sum / count;                                                                                                               \
-        *variance = squares / count;                                                                                                       \
-    }                                                                                                                                      \
-    static void norm_channels_##NAME(void *argument, size_t first, size_t end) {                                                           \
-        const channels *c = argument;                                                                                                      \
-        for (size_t channel = first; channel < end; channel++) {                                                                           \
-            const REAL weight = c->weight != NULL ? ((const REAL *)c->weight)[channel] : 1, factor = (REAL)c->scales[channel] * weight;    \
-            const REAL bias = c->bias != NULL ? ((const REAL *)c->bias)[channel] : 0, mean = (REAL)c->means[channel];                      \
-            for (size_t image = 0; image < c->images; image++) {                                                                           \
-                const size_t at = (image * c->count + channel) * c->inner;                                                                 \
-                for (size_t i = at; i < at + c->inner; i++) ((REAL *)c->y)[i] = (((const REAL *)c->x)[i] - mean) * factor + bias;          \
-            }                                                                                                                              \
-        }                                                                                                                                  \
-    }                                                                                                                                      \
-    static void back_channels_##NAME(void *argument, size_t first, size_t end) {                                                           \
-        const channels *c = argument;                                                                                                      \
-        const double count = (double)(c->images * c->inner);                                                                               \
-        for (size_t channel = first; channel < end; channel++) {                                                                           \
-            const REAL *x = c->x, *dy = c->dy, mean = (REAL)c->means[channel], scale = (REAL)c->scales[channel];                           \
-            double sum = 0, product = 0;                                                                                                   \
-            for (size_t image = 0; image < c->images; image++) {                                                                           \
-                const size_t at = (image * c->count + channel) * c->inner;                                                                 \
-                for (size_t i = at; i < at + c->inner; i++) {                                                                              \
-                    sum += (double)dy[i];                                                                                                  \
-                    product += (double)(dy[i] * ((x[i] - mean) * scale));                                                                  \
-                }                                                                                                                          \
-            }                                                                                                                              \
-            c->by_weight[channel] = product;                                                                                               \
-            c->by_bias[channel] = sum;                                                                                                     \
-            if (c->dx == NULL) continue;                                                                                                   \
-            const REAL factor = (c->weight != NULL ? ((const REAL *)c->weight)[channel] : 1) * scale;                                      \
-            const REAL less = c->fixed ? 0 : (REAL)(sum / count), along = c->fixed ? 0 : (REAL)(product / count) * scale;                  \
-            REAL *dx = c->dx;                                                                                                              \
-            for (size_t image = 0; image < c->images; image++) {                                                                           \
-                const size_t at = (image * c->count + channel) * c->inner;                                                                 \
-                for (size_t i = at; i < at + c->inner; i++)                                                                                \
-                    dx[i] = (c->add ? dx[i] : 0) + factor * (dy[i] - less - (x[i] - mean) * along);                                        \
-            }                                                                                                                              \
-        }                                                                                                                                  \
-    }
-/* NOLINTEND(bugprone-macro-parentheses) */
-DEFINE_CHANNELS(f32, float)
-DEFINE_CHANNELS(f64, double)
-
-static channels channels_of(const st_value *x, double *means) {
-    channels c = {.images = (size_t)x->tensor.shape[0], .count = (size_t)x->tensor.shape[1], .x = x->tensor.elements, .means = means};
-    c.inner = st_count_of(x) / (c.images * c.count);
-    c.scales = means + c.count;
-    return c;
-}
-
-static void back_batch_norm(st_value *value) {
-    st_tape *tape = value->tape;
-    if (st_count_of(value) == 0) return;
-    channels c = channels_of(value->inputs[0], value->kept);
-    c.weight = value->inputs[1] != NULL ? value->inputs[1]->tensor.elements : NULL;
-    c.fixed = value->sizes[0] != 0;
-    c.dy = value->gradient.elements;
-    c.dx = st_gradient_of(value, 0, &c.add);
-    c.by_weight = st_tape_alloc(tape, "batch_norm", 2 * c.count * sizeof(double));
-    if (c.by_weight == NULL) return;
-    c.by_bias = c.by_weight + c.count;
-    st_tape_parallel_for(tape, c.count, 3 * (double)(c.images * c.inner),
-                         tape->size == sizeof(float) ? back_channels_f32 : back_channels_f64, &c);
-    for (int32_t i = 1; i < 3; i++) {
-        int add;
-        char *to = st_gradient_of(value, i, &add);
-        for (size_t channel = 0; to != NULL && channel < c.count; channel++)
-            tape->kernels->fill(1, (i == 1 ? c.by_weight : c.by_bias)[channel], to + channel * tape->size, add);
-    }
-    st_tape_free(tape, c.by_weight);
-}
-
-static const st_operation batch_norm_operation = {.name = "batch_norm", .back = back_batch_norm, .formula = st_batch_norm_formula};
-
-static double number_at(const st_value *value, size_t i) {
-    return value->tensor.dtype == ST_F32 ? (double)value->tensor.data[i] : ((const double *)value->tensor.elements)[i];
-}
-
-/* The batch's means and 1 / deviations, which also move the running ones; or those. */
-static void find_statistics(st_tape *tape, const channels *c, st_value *running_mean, st_value *running_variance, double momentum,
-                            double epsilon, double *means) {
-    const double count = (double)(c->images * c->inner);
-    for (size_t channel = 0; channel < c->count; channel++) {
-        double mean = number_at(running_mean, channel), variance = number_at(running_variance, channel), own_mean = 0, own_variance = 0;
-        if (st_tape_is_training(tape)) {
-            if (tape->size == sizeof(float))
-                measure_f32(c, channel, &own_mean, &own_variance);
-            else
-                measure_f64(c, channel, &own_mean, &own_variance);
-            /* The running variance is an estimate for all data, hence count - 1. */
-            const double unbiased = count > 1 ? own_variance * count / (count - 1) : own_variance;
-            char *to_mean = running_mean->tensor.elements, *to_variance = running_variance->tensor.elements;
-            tape->kernels->fill(1, mean + momentum * (own_mean - mean), to_mean + channel * tape->size, 0);
-            tape->kernels->fill(1, variance + momentum * (unbiased - variance), to_variance + channel * tape->size, 0);
-            mean = own_mean;
-            variance = own_variance;
-        }
-        means[channel] = mean;
-        means[c->count + channel] = 1 / sqrt(variance + epsilon);
-    }
-}
-
-st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_value *running_mean, st_value *running_variance,
-                              double momentum, double epsilon) {
-    ST_PLAIN_FLOATS;
-    st_tape *tape;
-    st_value *result, *const inputs[] = {x, weight, bias}, *const all[] = {x, running_mean, running_variance, weight, bias};
-    if (!st_inputs_fused("batch_norm", 3, 5, all, 0, &tape, &result)) return result;
-    if (x->tensor.axes < 2 || (st_count_of(x) == 0 && st_tape_is_training(tape)))
-        return st_tape_set_error(tape, "batch_norm", ST_E_ARGUMENT,
-                                 "x has %d axes and %zu elements; it needs images and channels, and in training some elements",
-                                 x->tensor.axes, st_count_of(x));
-    for (int i = 1; i < 5; i++)
-        if (all[i] != NULL && st_count_of(all[i]) != (size_t)x->tensor.shape[1])
-            return st_tape_set_error(tape, "batch_norm", ST_E_ARGUMENT, "input %d has %zu elements; there are %lld channels", i,
-                                     st_count_of(all[i]), (long long)x->tensor.shape[1]);
-    if (!(epsilon >= 0) || !(momentum >= 0 && momentum <= 1))
-        return st_tape_set_error(tape, "batch_norm", ST_E_ARGUMENT,
-                                 "epsilon %g, momentum %g; the first is at least 0, the second from 0 to 1", epsilon, momentum);
-    result = st_record(tape, &batch_norm_operation, 3, inputs, 0, x->tensor.axes, x->tensor.shape);
-    if (st_is_error_value(result) || st_count_of(x) == 0) return result;
-    result->sizes[0] = !st_tape_is_training(tape);
-    result->numbers[0] = epsilon;
-    result->numbers[1] = momentum;
-    if (result->device != NULL && st_run_on_device(&st_device_batch_norm, result, 5, all)) return st_result_or_error(result);
-    double *means = result->kept = st_tape_alloc(tape, "batch_norm", 2 * (size_t)x->tensor.shape[1] * sizeof(double));
-    if (means == NULL) return st_error_value(tape);
-    channels c = channels_of(x, means);
-    find_statistics(tape, &c, running_mean, running_variance, momentum, epsilon, means);
-    for (int i = 1; i < 3 && st_tape_is_training(tape); i++) st_write_back(all[i]);
-    c.weight = weight != NULL ? weight->tensor.elements : NULL;
-    c.bias = bias != NULL ? bias->tensor.elements : NULL;
-    c.y = result->tensor.elements;
-    st_tape_parallel_for(tape, c.count, (double)(c.images * c.inner), tape->size == sizeof(float) ? norm_channels_f32 : norm_channels_f64,
-                         &c);
-    return st_finish(result);
 }
 
 /* ---- dropout ---------------------------------------------------------------------------------------------------------- */

@@ -28,6 +28,11 @@ typedef struct st_weighted {
     double weight;
 } st_weighted;
 
+/* How a norm has normalized a row: to ((x * prescale - mean) - residual) * scale. An ordinary row has prescale 1 and residual 0. */
+typedef struct st_row_statistics {
+    double prescale, mean, residual, scale;
+} st_row_statistics;
+
 typedef struct st_real_kernels {
     void (*fill)(size_t count, double number, void *to, int add);
     void (*add_scaled)(size_t count, double factor, const void *from, void *to, int add); /* to (+)= factor * from */
@@ -51,13 +56,13 @@ typedef struct st_real_kernels {
     void (*scaled_exp)(size_t count, const void *x, double factor, void *y, int add);
 
     /*
-     * y = (x - mean) * scale * weight + bias, where scale = 1 / sqrt(variance + epsilon). Saves each row's mean and scale. If centred is
+     * y = (x - mean) * scale * weight + bias, where scale = 1 / sqrt(variance + epsilon). Saves each row's statistics. If centred is
      * 0, the mean is taken as 0 (RMS norm). weight and bias may be NULL.
      */
     void (*norm)(size_t rows, size_t cols, int centred, double epsilon, const void *x, const void *weight, const void *bias, void *y,
-                 void *means, void *scales);
+                 st_row_statistics *statistics);
     /* Computes dx, and adds the weight and bias gradients to by_weight and by_bias, which may be NULL. */
-    void (*norm_back)(size_t rows, size_t cols, int centred, const void *x, const void *weight, const void *means, const void *scales,
+    void (*norm_back)(size_t rows, size_t cols, int centred, const void *x, const void *weight, const st_row_statistics *statistics,
                       const void *dy, void *dx, int add, double *by_weight, double *by_bias);
 
     /* Max pooling of `count` windows of lines x cols, `stride` apart. Also writes the index of each maximum; x is at index `from`. */

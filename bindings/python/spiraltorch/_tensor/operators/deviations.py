@@ -199,6 +199,7 @@ def cov(x: Tensor, *, correction: Number = 1, fweights: typing.Optional[Tensor] 
         weights = weights if each is None else weights * each
     total = weights.sum()
     centered = rows - (rows * weights).sum(1, True) / total
+    centered = centered - (centered * weights).sum(1, True) / total  # the rounding error of a large mean
     freedom = total - (correction if aweights is None else correction * (weights * aweights).sum() / total)
     return ((centered @ (centered * weights).t().conj()) / freedom.clamp(min=0)).squeeze().to(kind)
 
