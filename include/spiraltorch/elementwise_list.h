@@ -123,8 +123,9 @@
     X(SIN, 1, PERIODIC, fn_sin(a), MUL(g, COS(a)))                                                                                         \
     X(COS, 1, PERIODIC, fn_cos(a), MUL(g, NEG(SIN(a))))                                                                                    \
     X(TAN, 1, PERIODIC, SIN(a) / COS(a), MUL(g, ADD(K(1), SQUARE(y))))                                                                     \
-    X(ATAN2, 2, REAL, fn_atan2(a, b), MUL(g, DIV(b, WHERE(LOGICAL_OR(a, b), ADD(SQUARE(a), SQUARE(b)), K(1)))),                            \
-      MUL(NEG(g), DIV(a, WHERE(LOGICAL_OR(a, b), ADD(SQUARE(a), SQUARE(b)), K(1)))))                                                       \
+    X(ATAN2, 2, REAL, fn_atan2(a, b),                                                                                                      \
+      MUL(g, DIV(DIV(b, WHERE(LOGICAL_OR(a, b), HYPOT(a, b), K(1))), WHERE(LOGICAL_OR(a, b), HYPOT(a, b), K(1)))),                         \
+      MUL(NEG(g), DIV(DIV(a, WHERE(LOGICAL_OR(a, b), HYPOT(a, b), K(1))), WHERE(LOGICAL_OR(a, b), HYPOT(a, b), K(1)))))                    \
     X(ATAN, 1, REAL, ATAN2(a, K(1)), DIV(g, ADD(K(1), SQUARE(a))))                                                                         \
     X(ASIN, 1, REAL, ATAN2(a, SQRT((K(1) - a) * (K(1) + a))), MUL(g, RSQRT(SUB(K(1), SQUARE(a)))))                                         \
     X(ACOS, 1, REAL, ATAN2(SQRT((K(1) - a) * (K(1) + a)), a), MUL(NEG(g), RSQRT(SUB(K(1), SQUARE(a)))))                                    \
@@ -133,10 +134,10 @@
     X(TANH, 1, ANALYTIC, fn_tanh(a), MUL(g, SUB(K(1), SQUARE(y))))                                                                         \
     X(ASINH, 1, REAL,                                                                                                                      \
       COPYSIGN(LOG1P(ABS(a) + pick(ABS(a) > K(1e17), K(0), a * a / (K(1) + SQRT(K(1) + a * a)))) +                                         \
-               pick(ABS(a) > K(1e17), K(0.6931471805599453), K(0)), a), MUL(g, RSQRT(ADD(SQUARE(a), K(1)))))                               \
+               pick(ABS(a) > K(1e17), K(0.6931471805599453), K(0)), a), DIV(g, HYPOT(a, K(1))))                                            \
     X(ACOSH, 1, REAL,                                                                                                                      \
       LOG1P(a - K(1) + pick(a > K(1e17), K(0), SQRT(a - K(1)) * SQRT(a + K(1)))) + pick(a > K(1e17), K(0.6931471805599453), K(0)),         \
-      MUL(g, RSQRT(SUB(SQUARE(a), K(1)))))                                                                                                 \
+      DIV(g, MUL(SQRT(SUB(a, K(1))), SQRT(ADD(a, K(1))))))                                                                                 \
     X(ATANH, 1, REAL, COPYSIGN(K(0.5) * LOG1P(K(2) * ABS(a) / (K(1) - ABS(a))), a), DIV(g, SUB(K(1), SQUARE(a))))                          \
     /* Special functions. NDTR is the standard normal CDF; 1.128... is 2 / sqrt(pi). */                                                    \
     X(ERF, 1, REAL, fn_erf(a), MUL(g, MUL(K(1.1283791670955126), EXP(NEG(SQUARE(a))))))                                                    \
@@ -147,7 +148,7 @@
     X(LGAMMA, 1, REAL, host_lgamma(a), MUL(g, DIGAMMA(a)))                                                                                 \
     X(DIGAMMA, 1, REAL, POLYGAMMA(a, K(0)), MUL(g, POLYGAMMA(a, K(1))))                                                                    \
     X(POLYGAMMA, 2, REAL, host_polygamma(a, b), MUL(g, POLYGAMMA(a, ADD(b, K(1)))), FIXED)                                                 \
-    /* Activations. GELU_GATE is (1 + tanh(sqrt(2 / pi) (a + 0.044715 a^3))) / 2, written as a sigmoid. */                                 \
+    /* Activations. GELU_GATE is (1 + tanh(sqrt(2 / pi) (a + 0.044715 a^3))) / 2 as a sigmoid. Its clamps avoid 0 times infinity. */       \
     X(RELU, 1, ORDERED, pick(a <= K(0), K(0), a), WHERE(GT(y, K(0)), g, K(0)))                                                             \
     X(THRESHOLD, 3, ORDERED, pick(a <= b, c, a), WHERE(LE(a, b), K(0), g), K(0), WHERE(LE(a, b), g, K(0)))                                 \
     X(LEAKY_RELU, 2, REAL, pick(a > K(0), a, a * b), WHERE(GT(a, K(0)), g, MUL(g, b)), WHERE(GT(a, K(0)), K(0), MUL(g, a)))                \
@@ -161,10 +162,10 @@
       MUL(g, ADD(TANH(SOFTPLUS(a, K(1), K(40))), MUL(MUL(a, SIGMOID(a)), SUB(K(1), SQUARE(TANH(SOFTPLUS(a, K(1), K(40)))))))))             \
     X(GELU, 1, REAL, a * NDTR(a), MUL(g, ADD(NDTR(a), MUL(a, NORMAL_PDF(a)))))                                                             \
     X(GELU_GATE, 1, REAL, SIGMOID(K(1.5957691216057308) * a * (K(1) + K(0.044715) * a * a)),                                               \
-      MUL(MUL(g, MUL(y, SUB(K(1), y))), MUL(K(1.5957691216057308), ADD(K(1), MUL(K(3 * 0.044715), SQUARE(a))))))                           \
+      MUL(MUL(g, MUL(y, SUB(K(1), y))), MUL(K(1.5957691216057308), ADD(K(1), MUL(K(3 * 0.044715), CLAMP_MAX(SQUARE(a), K(1e4)))))))        \
     X(GELU_TANH, 1, REAL, a * GELU_GATE(a),                                                                                                \
       MUL(g, ADD(GELU_GATE(a), MUL(MUL(MUL(MUL(GELU_GATE(a), SUB(K(1), GELU_GATE(a))), K(1.5957691216057308)), a),                         \
-                                   ADD(K(1), MUL(MUL(K(3 * 0.044715), a), a))))))                                                          \
+                                   ADD(K(1), CLAMP_MAX(MUL(MUL(K(3 * 0.044715), a), a), K(1e4)))))))                                       \
     X(HARDSIGMOID, 1, REAL, CLAMP(a + K(3), K(0), K(6)) / K(6), WHERE(LT(ABS(a), K(3)), DIV(g, K(6)), K(0)))                               \
     X(HARDSWISH, 1, REAL, a * CLAMP(a + K(3), K(0), K(6)) / K(6),                                                                          \
       WHERE(LE(a, K(-3)), K(0), WHERE(LT(a, K(3)), MUL(g, ADD(DIV(a, K(3)), K(0.5))), g)))                                                 \
