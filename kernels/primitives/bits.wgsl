@@ -121,7 +121,7 @@ fn i64_to_real(a: Bits) -> Bits {
     return Bits(u64_to_real(negative_if(a, a.y >= SIGN_BIT)).x | (a.y & SIGN_BIT), 0u);
 }
 
-// Rounds away the lowest 1 to 24 bits.
+// Rounds away the lowest 1 to 31 bits. The result must fit in a word.
 fn rounded_off(word: u32, count: u32) -> u32 {
     return ((word + (1u << (count - 1u)) - 1u + ((word >> count) & 1u)) >> count) << count;
 }

@@ -34,9 +34,8 @@ fn opaque(a: T) -> T { return of_bits(bits_of(a) ^ parameters.two ^ 2u); }
 
 fn negative(a: T) -> T { return of_bits(bits_of(a) ^ SIGN_BIT); }
 fn plus(a: T, b: T) -> T { return a + b; }
-fn minus(a: T, b: T) -> T { return a - b; }
+fn minus(a: T, b: T) -> T { return opaque(a - b); } // formulas subtract first to remove an offset
 fn times(a: T, b: T) -> T { return a * b; }
-fn over(a: T, b: T) -> T { return a / b; }
 
 fn fn_conj(a: T) -> T { return a; }
 fn fn_abs(a: T) -> T { return of_bits(size_bits(a)); }
@@ -45,13 +44,66 @@ fn fn_floor(a: T) -> T { return floor(a); }
 fn fn_trunc(a: T) -> T { return trunc(a); }
 fn fn_round(a: T) -> T { return round(a); }
 fn fn_cube(a: T) -> T { return a * a * a; }
-fn fn_sqrt(a: T) -> T { return select(sqrt(a), not_a_number(), is_less(a, 0.0f)); }
 
-// A GPU's quotient may be 2.5 ulp off, which must not move an exact one below an integer.
-fn fn_divide(a: T, b: T) -> T {
-    let quotient = a / b;
-    return select(quotient, round(quotient), is_equal(round(quotient) * b, a) && abs(quotient) < 4194304.0f);
+// ---- quotients and square roots ----
+//
+// WGSL lets a quotient be 2.5 ulp off, or anything if the divisor exceeds 2^126, and a square root about 5 ulp. AMD's compiler multiplies
+// by a reciprocal, so 41 / 41 is below 1. These two functions therefore use the GPU's result only as an estimate of the mantissa. Its
+// remainder is small, and so exact in 32-bit integers, and gives the correction. The results are those of IEEE 754, as on the CPU.
+
+// A finite nonzero |a| is mantissa * 2^(exponent - 150), with a mantissa from 2^23 to below 2^24. Subnormals are read as integers,
+// because GPUs may flush them.
+struct Normalized {
+    mantissa: u32,
+    exponent: i32,
 }
+
+fn normalized(a: T) -> Normalized {
+    let is_subnormal = size_bits(a) < 0x800000u;
+    let bits = select(size_bits(a), bits_of(f32(size_bits(a))), is_subnormal);
+    return Normalized((bits & 0x7fffffu) | 0x800000u, i32(bits >> 23u) - select(0, 149, is_subnormal));
+}
+
+fn is_finite_nonzero(a: T) -> bool { return size_bits(a) - 1u < INFINITY_BITS - 1u; }
+
+fn over(a: T, b: T) -> T {
+    let top = normalized(a);
+    let bottom = normalized(b);
+    let doubling = u32(top.mantissa < bottom.mantissa);
+    let dividend = top.mantissa << doubling;
+    let reciprocal = 1.0f / f32(bottom.mantissa);
+    var quotient = u32(i32(f32(dividend) * reciprocal * 8388608.0f));
+    quotient += bitcast<u32>(i32(round(f32(bitcast<i32>((dividend << 23u) - quotient * bottom.mantissa)) * reciprocal)));
+
+    // This is the nearest integer, or one of two that are almost as near. Two more bits tell whether the rest is 0, below or above a half.
+    let rest = bitcast<i32>((dividend << 23u) - quotient * bottom.mantissa);
+    let quarters = u32(rest != 0) + 2u * u32(2 * max(rest, -rest) > i32(bottom.mantissa));
+    let extended = 4u * quotient + select(quarters, 0u - quarters, rest < 0);
+    let exponent = top.exponent - bottom.exponent + 127 - i32(doubling);
+    let dropped = u32(clamp(3 - exponent, 2, 28)); // more than 2 for a subnormal result
+    var size = min((u32(clamp(exponent, 1, 255) - 1) << 23u) + (rounded_off(extended, dropped) >> dropped), INFINITY_BITS);
+
+    let special = select(0u, INFINITY_BITS, size_bits(a) > size_bits(b));
+    size = select(special, size, is_finite_nonzero(a) && is_finite_nonzero(b));
+    let is_invalid = !are_ordered(a, b) || (size_bits(a) == size_bits(b) && !is_finite_nonzero(a));
+    return select(of_bits(size | ((bits_of(a) ^ bits_of(b)) & SIGN_BIT)), not_a_number(), is_invalid);
+}
+
+fn fn_divide(a: T, b: T) -> T { return over(a, b); }
+
+fn fn_sqrt(a: T) -> T {
+    let parts = normalized(a);
+    let square = parts.mantissa << u32(~parts.exponent & 1); // leaves an even power of two
+    let estimate = sqrt(f32(square) * 8388608.0f);
+    var root = u32(i32(estimate));
+    root += bitcast<u32>(i32(floor(f32(bitcast<i32>((square << 23u) - root * root)) * (0.5f / estimate))));
+    root += u32(bitcast<i32>((square << 23u) - root * root) > i32(root)); // (root + 1/2)^2 is root^2 + root + 1/4
+    let result = of_bits(((u32(parts.exponent + 125) >> 1u) << 23u) + root);
+    return select(select(a, result, is_finite_nonzero(a)), not_a_number(), bits_of(a) > SIGN_BIT);
+}
+
+// The power of two that brings a finite |a| to between 1 and 2, as far as normal numbers reach.
+fn unit_scale(a: T) -> T { return of_bits((254u - clamp(size_bits(a) >> 23u, 1u, 253u)) << 23u); }
 
 // A finite size as mantissa * 2^(exponent - 150).
 fn exponent_of(size: u32) -> u32 { return max(size >> 23u, 1u); }
@@ -80,9 +132,10 @@ fn fn_fmod(a: T, b: T) -> T {
 }
 
 fn fn_hypot(a: T, b: T) -> T {
-    let large = of_bits(max(size_bits(a), size_bits(b)));
-    let ratio = of_bits(min(size_bits(a), size_bits(b))) / large;
-    return select(select(large * sqrt(1.0f + ratio * ratio), large, size_bits(large) == 0u), highest(), is_inf(a) || is_inf(b));
+    let scale = unit_scale(of_bits(max(size_bits(a), size_bits(b))));
+    let x = opaque(a * scale);
+    let y = opaque(b * scale);
+    return select(fn_sqrt(x * x + y * y) * unit_scale(scale), highest(), is_inf(a) || is_inf(b));
 }
 
 // ---- exponentials and logarithms ----
@@ -116,17 +169,17 @@ fn small_log1p(f: T) -> T {
     return 2.0f * s + 2.0f * s * q * (0.333333333f + q * (0.2f + q * (0.142857143f + q * 0.111111111f)));
 }
 
-// n and log(m), where |a| = 2^n m with m near 1. A subnormal is read as an integer, because GPUs may flush it.
+// n and log(m), where |a| = 2^n m with m near 1.
 fn log_parts(a: T) -> vec2<f32> {
-    let is_subnormal = size_bits(a) < 0x800000u;
-    let shifted = select(size_bits(a), bits_of(f32(size_bits(a))), is_subnormal) + 0x4afb0du; // 1 - sqrt(1/2), in bits
-    let n = f32(shifted >> 23u) - select(127.0f, 276.0f, is_subnormal);
-    return vec2<f32>(n, small_log1p(of_bits((shifted & 0x7fffffu) + 0x3f3504f3u) - 1.0f));
+    let parts = normalized(a);
+    let is_high = parts.mantissa >= 0xb504f3u; // sqrt(2)
+    let m = of_bits(parts.mantissa + select(0x3f000000u, 0x3e800000u, is_high));
+    return vec2<f32>(f32(parts.exponent - 127 + i32(is_high)), small_log1p(m - 1.0f));
 }
 
 fn log_or_special(result: T, a: T) -> T {
     let special = select(select(not_a_number(), a, bits_of(a) == INFINITY_BITS), lowest(), size_bits(a) == 0u);
-    return select(special, result, bits_of(a) - 1u < INFINITY_BITS - 1u);
+    return select(special, result, is_finite_nonzero(a) && !has_sign_bit(a));
 }
 
 fn fn_log(a: T) -> T {
@@ -186,7 +239,7 @@ fn fn_tanh(a: T) -> T {
     let last = -8.86323553e-3f + q * (3.59212804e-3f + q * (-1.45583439e-3f + q * (5.90027441e-4f - q * 2.39129114e-4f)));
     let series = a + a * q * (-0.333333333f + q * (0.133333333f + q * (-5.39682540e-2f + q * (2.18694885e-2f + q * last))));
     let decay = fn_exp(-2.0f * abs(a));
-    return or_nan(fn_copysign(select((1.0f - decay) / (1.0f + decay), series, q < 0.3f), a), a);
+    return or_nan(fn_copysign(select(1.0f - 2.0f * decay / (1.0f + decay), series, q < 0.3f), a), a);
 }
 
 // ---- trigonometric functions ----
@@ -229,7 +282,7 @@ fn fn_cos(a: T) -> T { return sine(a, 1u); }
 fn fn_atan2(y: T, x: T) -> T {
     let small = min(size_bits(x), size_bits(y));
     let large = max(size_bits(x), size_bits(y));
-    let t = select(of_bits(small) / of_bits(large), truth(large != 0u), small == large);
+    let t = select(over(of_bits(small), of_bits(large)), truth(large != 0u), small == large);
     let is_steep = t > 0.41421356f;
     let r = select(t, (t - 1.0f) / (t + 1.0f), is_steep);
     let q = r * r;
@@ -244,7 +297,7 @@ fn fn_atan2(y: T, x: T) -> T {
 
 // erfc(|a|), by formula 7.1.26 of Abramowitz and Stegun.
 fn error_tail(a: T) -> T {
-    let t = 1.0f / (1.0f + 0.3275911f * abs(a));
+    let t = 1.0f / (1.0f + 0.3275911f * min(abs(a), 16.0f));
     return t * (0.254829592f + t * (-0.284496736f + t * (1.421413741f + t * (-1.453152027f + t * 1.061405429f)))) * fn_exp(-a * a);
 }
 

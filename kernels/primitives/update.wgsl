@@ -14,6 +14,11 @@ fn blend(old: f32, value: f32, memory: f32) -> f32 {
     return memory * old + (1.0f - memory) * value;
 }
 
+// An update needs no correctly rounded root, but WGSL does not define its builtin at 0.
+fn root(a: f32) -> f32 {
+    return select(a, sqrt(a), is_finite_nonzero(a));
+}
+
 fn run(group: u32, thread: u32) {
     let position = group * WG + thread;
     if (position >= parameters.count) {
@@ -36,11 +41,11 @@ fn run(group: u32, thread: u32) {
         store5(at.high.y, mean);
         store4(at.high.x, square);
         weight *= setting(6u);
-        change = mean / (sqrt(square) * setting(5u) + setting(4u));
+        change = mean / (root(square) * setting(5u) + setting(4u));
     } else if (KIND != SGD) { // Adadelta
         let square = blend(load5(at.high.y), g * g, setting(2u));
         let moves = load4(at.high.x);
-        change = sqrt(moves + setting(3u)) / sqrt(square + setting(3u)) * g;
+        change = root(moves + setting(3u)) / root(square + setting(3u)) * g;
         store5(at.high.y, square);
         store4(at.high.x, blend(moves, change * change, setting(2u)));
     }
