@@ -7,6 +7,7 @@ const MAX = 2u;
 const MIN = 3u;
 const ARGMAX = 4u;
 const ARGMIN = 5u;
+const MEAN = 6u;
 const ANY = 7u;
 const ALL = 8u;
 const SET = 10u;
@@ -27,7 +28,7 @@ fn is_beaten(a: T, b: T) -> bool {
 }
 
 fn combine(a: T, b: T) -> T {
-    if (KIND == SUM) {
+    if (KIND == SUM || KIND == MEAN) {
         return plus(a, b);
     }
     if (KIND == PROD) {

@@ -2,57 +2,30 @@
 // reduce.wgsl - reduces an expression over axis group 1, for each position of axis group 0, in a fixed order.
 //
 // A few lanes share a result: each folds every so many terms, and a tree joins them. The terms may be cut into pieces, whose results follow
-// each other in the output. For ARGMAX and ARGMIN, slot 4 has the terms' positions, and slot 5 receives the extremes. Otherwise slot 5
-// may be a bias. args[0]: lanes, 1 if they are adjacent threads, terms per piece, workgroups per piece.
-
-const FINDS_POSITION = KIND == ARGMAX || KIND == ARGMIN;
+// each other in the output. args[0]: lanes, 1 if they are adjacent threads, terms per piece, workgroups per piece.
+//
+// partials.wgsl or partial_norms.wgsl defines what is folded: HAS_TAG, no_terms, term_at, join and write_result.
 
 struct Partial {
     value: T,
-    position: u32,
+    tag: u32,
 }
 
 var<workgroup> values: array<T, WG>;
-var<workgroup> positions: array<u32, WG>;
-
-fn join(a: Partial, b: Partial) -> Partial {
-    if (!FINDS_POSITION) {
-        return Partial(combine(a.value, b.value), 0u);
-    }
-    if (is_beaten(a.value, b.value) || (b.position < a.position && !is_beaten(b.value, a.value))) {
-        return b;
-    }
-    return a;
-}
+var<workgroup> tags: array<u32, WG>;
 
 fn share(thread: u32, own: Partial) {
     values[thread] = own.value;
-    if (FINDS_POSITION) {
-        positions[thread] = own.position;
+    if (HAS_TAG) {
+        tags[thread] = own.tag;
     }
 }
 
 fn shared_by(thread: u32) -> Partial {
-    if (FINDS_POSITION) {
-        return Partial(values[thread], positions[thread]);
+    if (HAS_TAG) {
+        return Partial(values[thread], tags[thread]);
     }
     return Partial(values[thread], 0u);
-}
-
-fn write_result(at: Places, shift: u32, result: Partial) {
-    if (FINDS_POSITION) {
-        write6(at.high.z + shift, Bits(result.position, 0u));
-        store5(at.high.y + shift, result.value);
-        return;
-    }
-    var value = result.value;
-    if (KIND == SUM) {
-        value = times(value, the_scale());
-        if (has_flag(FLAG_BIAS)) {
-            value = plus(value, load5(at.high.y));
-        }
-    }
-    emit(at.high.z + shift, value);
 }
 
 fn run(group: u32, thread: u32) {
@@ -67,15 +40,10 @@ fn run(group: u32, thread: u32) {
     let piece = group / args.w;
     let start = walk(parameters.first, 0u, result);
 
-    var own = Partial(identity(), 0xffffffffu);
+    var own = no_terms();
     let end = select(0u, min(parameters.counts.y, (piece + 1u) * args.z), result < parameters.counts.x);
     for (var term = piece * args.z + lane; term < end; term += lanes) {
-        let at = walk(start, 1u, term);
-        var position = 0u;
-        if (FINDS_POSITION) {
-            position = read4(at.high.x).x;
-        }
-        own = join(own, Partial(evaluate(at), position));
+        own = join(own, term_at(walk(start, 1u, term)));
     }
 
     for (var apart = lanes / 2u; apart > 0u; apart /= 2u) {

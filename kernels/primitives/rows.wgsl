@@ -43,7 +43,8 @@ fn column_of(row: Places, column: u32) -> Places {
     return stepped(row, parameters.slowest[1], column);
 }
 
-// The maximum of the first columns, and the sum of exp(x - maximum). A NaN reaches the sum, whatever max makes of it.
+// The maximum of the first columns, and the sum of exp(x - maximum). A NaN reaches the sum, whatever max makes of it. The logarithm of the
+// sum must never be added to the maximum: a large one would round it away.
 fn exponential_sum(row: Places, thread: u32, columns: u32) -> vec2<f32> {
     var largest = -3.4028234e38f;
     for (var i = thread; i < columns; i += WG) {
@@ -61,13 +62,14 @@ fn softmax(row: Places, thread: u32, columns: u32) {
     let visible = u32(clamp(load1(row.low.y), 0.0f, f32(columns)));
     let found = exponential_sum(row, thread, visible);
     let log_sum = fn_log(found.y);
+    let share = over(1.0f, found.y);
     for (var i = thread; i < columns; i += WG) {
         let at = column_of(row, i);
-        let shifted = load0(at.low.x) - found.x;
+        let shifted = minus(load0(at.low.x), found.x);
         if (KIND == LOG_SOFTMAX) {
             emit(at.high.z, shifted - log_sum);
         } else {
-            emit(at.high.z, select(0.0f, fn_exp(shifted) / found.y, i < visible));
+            emit(at.high.z, select(0.0f, fn_exp(shifted) * share, i < visible));
         }
     }
 }
@@ -97,63 +99,87 @@ fn cross_entropy(row: Places, thread: u32, columns: u32) {
     if (label >= f32(columns)) {
         atomicOr(&faults[0], FAULT_LABEL);
     } else if (label >= 0.0f) {
-        loss = fn_log(found.y) - (load0(column_of(row, u32(label)).low.x) - found.x);
+        loss = fn_log(found.y) - minus(load0(column_of(row, u32(label)).low.x), found.x);
     }
     emit(row.high.z, loss);
-    store5(row.high.y, found.x + fn_log(found.y));
+    store5(row.high.y, found.x);
+    store4(row.high.x, fn_log(found.y));
 }
 
 fn cross_entropy_back(row: Places, thread: u32, columns: u32) {
     let label = load1(row.low.y);
-    let log_sum = load2(row.low.z);
+    let largest = load2(row.low.z);
+    let log_sum = load4(row.high.x);
     let factor = load3(row.low.w) * the_scale();
     for (var i = thread; i < columns; i += WG) {
         let at = column_of(row, i);
-        let slope = fn_exp(load0(at.low.x) - log_sum) - truth(f32(i) == label);
+        let slope = fn_exp(minus(load0(at.low.x), largest) - log_sum) - truth(f32(i) == label);
         emit(at.high.z, select(0.0f, slope * factor, label >= 0.0f && label < f32(columns)));
     }
 }
 
+// What norms work on: x / 8 - first / 8. accelerator.h explains why.
+fn offset_free(at: Places, first: f32) -> f32 {
+    return minus(opaque(0.125f * load0(at.low.x)), first);
+}
+
+fn first_of(row: Places) -> f32 {
+    return opaque(select(0.0f, 0.125f * load0(row.low.x), parameters.args[0].x != 0u));
+}
+
 fn norm(row: Places, thread: u32, columns: u32) {
+    let first = first_of(row);
+    let share = over(1.0f, f32(columns));
+    let root_of_epsilon = 0.125f * fn_sqrt(the_scale());
     var mean = 0.0f;
-    if (parameters.args[0].x != 0u) {
-        for (var i = thread; i < columns; i += WG) {
-            mean += load0(column_of(row, i).low.x);
-        }
-        mean = across_threads(mean, thread, false) / f32(columns);
+    var largest = root_of_epsilon;
+    for (var i = thread; i < columns; i += WG) {
+        let x = offset_free(column_of(row, i), first);
+        mean += opaque(x * share);
+        largest = max(largest, abs(x));
     }
+    if (parameters.args[0].x != 0u) {
+        mean = across_threads(mean, thread, false);
+    } else {
+        mean = 0.0f;
+    }
+    let unit = unit_scale(across_threads(largest, thread, true)); // keeps the squares in range
     var squares = 0.0f;
     for (var i = thread; i < columns; i += WG) {
-        let deviation = load0(column_of(row, i).low.x) - mean;
+        let deviation = opaque(minus(offset_free(column_of(row, i), first), mean) * unit);
         squares += deviation * deviation;
     }
-    let factor = 1.0f / sqrt(across_threads(squares, thread, false) / f32(columns) + the_scale());
+    let min_deviation = opaque(root_of_epsilon * unit);
+    let scale = over(unit, fn_sqrt(across_threads(squares, thread, false) * share + min_deviation * min_deviation));
     for (var i = thread; i < columns; i += WG) {
         let at = column_of(row, i);
-        emit(at.high.z, (load0(at.low.x) - mean) * factor * load1(at.low.y) + load2(at.low.z));
+        emit(at.high.z, opaque(minus(offset_free(at, first), mean) * scale) * load1(at.low.y) + load2(at.low.z));
     }
     if (thread == 0u) {
         store5(row.high.y, mean);
-        store4(row.high.x, factor);
+        store4(row.high.x, scale);
     }
 }
 
 fn norm_back(row: Places, thread: u32, columns: u32) {
+    let first = first_of(row);
+    let share = over(1.0f, f32(columns));
     let mean = load2(row.low.z);
-    let factor = load3(row.low.w);
+    let scale = load3(row.low.w);
     var shift = 0.0f;
     var stretch = 0.0f;
     for (var i = thread; i < columns; i += WG) {
         let at = column_of(row, i);
         let slope = load4(at.high.x) * load1(at.low.y);
         shift += slope;
-        stretch += slope * (load0(at.low.x) - mean) * factor;
+        stretch += slope * opaque(minus(offset_free(at, first), mean) * scale);
     }
-    shift = select(0.0f, across_threads(shift, thread, false) / f32(columns), parameters.args[0].x != 0u);
-    stretch = across_threads(stretch, thread, false) / f32(columns);
+    shift = select(0.0f, across_threads(shift, thread, false) * share, parameters.args[0].x != 0u);
+    stretch = across_threads(stretch, thread, false) * share;
     for (var i = thread; i < columns; i += WG) {
         let at = column_of(row, i);
-        emit(at.high.z, (load4(at.high.x) * load1(at.low.y) - shift - (load0(at.low.x) - mean) * factor * stretch) * factor);
+        let normal = opaque(minus(offset_free(at, first), mean) * scale);
+        emit(at.high.z, opaque((load4(at.high.x) * load1(at.low.y) - shift - normal * stretch) * 0.125f) * scale);
     }
 }
 

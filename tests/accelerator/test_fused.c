@@ -46,6 +46,7 @@ static void test_cross_entropy(void **state) {
         const twin x = random_twin(ST_F32, -9, 9, 2, shapes[i]), dx = random_twin(ST_F32, 0, 1, 2, shapes[i]);
         const twin labels = random_twin(ST_I64, -3, (double)columns, SHAPE(rows, 1)), dloss = random_twin(ST_F32, 3, 3, SHAPE(1));
         const twin losses = random_twin(ST_F32, 0, 1, SHAPE(rows, 1)), sums = random_twin(ST_F32, 0, 1, SHAPE(rows, 1));
+        const twin maxima = random_twin(ST_F32, 0, 1, SHAPE(rows, 1));
         host()->softmax((size_t)rows, (size_t)columns, x.memory, dx.memory, 1);
         for (int64_t row = 0; row < rows; row++) {
             const int64_t label = ((const int64_t *)(const void *)labels.memory)[row];
@@ -54,12 +55,12 @@ static void test_cross_entropy(void **state) {
             for (int64_t j = 0; j < columns; j++) line[j] = label < 0 ? 0 : (expf(line[j]) - (float)(j == label)) * 1.5f;
         }
         st_accel_rows_call forward = {
-            .kind = ST_ROWS_CROSS_ENTROPY, .inputs = {&x.array, &labels.array}, .outputs = {&losses.array, &sums.array}};
+            .kind = ST_ROWS_CROSS_ENTROPY, .inputs = {&x.array, &labels.array}, .outputs = {&losses.array, &maxima.array, &sums.array}};
         OK(st_accel_rows(gpu, &forward));
         OK(st_accel_rows(gpu, &(st_accel_rows_call){.kind = ST_ROWS_CROSS_ENTROPY_BACK,
                                                     .outputs = {&dx.array},
                                                     .number = 0.5,
-                                                    .inputs = {&x.array, &labels.array, &sums.array, &dloss.array}}));
+                                                    .inputs = {&x.array, &labels.array, &maxima.array, &dloss.array, &sums.array}}));
         expect_same("losses", losses, 1e-5, 1e-6);
         expect_same("their gradient", dx, 1e-5, 2e-6);
 
@@ -82,7 +83,7 @@ static void test_norms(void **state) {
         st_row_statistics *statistics = test_malloc(rows * sizeof *statistics);
         host()->norm(rows, columns, i % 2, 1e-2, x.memory, weight.memory, bias.memory, y.memory, statistics);
         host()->norm_back(rows, columns, i % 2, x.memory, weight.memory, statistics, dy.memory, dx.memory, 0, NULL, NULL);
-        for (size_t row = 0; row < rows; row++) floats(scales)[row] = (float)(statistics[row].scale * statistics[row].prescale);
+        for (size_t row = 0; row < rows; row++) floats(scales)[row] = (float)(8 * statistics[row].scale * statistics[row].prescale);
         test_free(statistics);
         OK(st_accel_rows(gpu, &(st_accel_rows_call){.kind = ST_ROWS_NORM,
                                                     .inputs = {&x.array, &weight.array, &bias.array},

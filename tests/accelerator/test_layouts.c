@@ -93,10 +93,13 @@ static void reduce(int32_t kind, twin x, uint32_t axes) {
     const twin out = random_twin(dtype, 0, 2, x.array.axes, shape), values = random_twin(type, 0, 2, x.array.axes, shape);
     st_strided_reduce(cpu, kind, on_host(x), axes, dtype, out.memory);
     if (is_search) st_strided_reduce(cpu, kind - ST_REDUCE_ARGMAX + ST_REDUCE_MAX, on_host(x), axes, type, values.memory);
-    OK(st_accel_reduce(
-        gpu, &(st_accel_reduce_call){
-                 .kind = kind, .type = type, .operands = {&x.array}, .out = &out.array, .values = is_search ? &values.array : NULL}));
-    expect_same("reduction", out, kind <= ST_REDUCE_PROD ? 1e-4 : 0, 0);
+    OK(st_accel_reduce(gpu, &(st_accel_reduce_call){.kind = kind,
+                                                    .type = type,
+                                                    .operands = {&x.array},
+                                                    .out = &out.array,
+                                                    .values = is_search ? &values.array : NULL,
+                                                    .divisor = (double)st_strided_count(on_host(x)) / (double)out.count}));
+    expect_same("reduction", out, kind <= ST_REDUCE_PROD || kind == ST_REDUCE_MEAN ? 1e-4 : 0, 0);
     expect_same("extremes", values, 0, 0);
 }
 
@@ -107,10 +110,9 @@ static void test_reductions(void **state) {
     float specials[4 * 40];
     for (int i = 0; i < 4 * 40; i++) specials[i] = i < 40 ? -INFINITY : i == 47 || i == 66 ? NAN : i == 90 ? INFINITY : (float)(i % 7);
     for (int32_t kind = ST_REDUCE_SUM; kind <= ST_REDUCE_ALL; kind++) {
-        if (kind == ST_REDUCE_MEAN) continue;
         for (uint32_t axes = 0; axes < 8; axes++) {
             reduce(kind, axes % 2 ? reals : turned, axes);
-            reduce(kind, integers, axes);
+            if (kind != ST_REDUCE_MEAN) reduce(kind, integers, axes);
         }
         reduce(kind, twin_of(ST_F32, specials, SHAPE(4, 40)), 2);
         if (kind <= ST_REDUCE_PROD || kind >= ST_REDUCE_ANY) reduce(kind, random_twin(ST_F32, 0, 1, SHAPE(5, 0)), 2);

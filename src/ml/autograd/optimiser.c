@@ -272,7 +272,7 @@ static st_value *value_at(const void *first, size_t step, size_t number) {
 
 /* Of values whose pointers are `step` bytes apart. Sets *norm to how long their gradients were. */
 static st_status limit_norm(size_t count, const void *first, size_t step, double largest, double *norm) {
-    st_gradient_sum squares = {.formula = "a * a"};
+    st_gradient_sum squares = {.formula = "a"};
     for (size_t i = 0; i < count; i++) {
         st_value *value = value_at(first, step, i);
         ST_LOCK_VALUE(value);

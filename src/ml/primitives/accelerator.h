@@ -148,20 +148,21 @@ st_status st_accel_update(st_accelerator *device, const st_accel_update_call *ca
 
 /* ---- reductions, scans and products ---- */
 
+/* A further kind of reduction, in ST_F32: the Euclidean norm, without intermediate overflow or underflow. */
+enum { ST_ACCEL_NORM = 16 };
+
 typedef struct st_accel_reduce_call {
-    int32_t kind;                                      /* ST_REDUCE_SUM to _ALL, except _MEAN: use `scale` */
+    int32_t kind;                                      /* ST_REDUCE_SUM to _ALL, or ST_ACCEL_NORM */
     const char *formula;                               /* what is reduced; NULL: the operand a */
     st_dtype type;                                     /* the compute type: ST_F32 or ST_I64 */
-    const st_accel_array *operands[ST_ACCEL_OPERANDS]; /* at most 4 for ARGMAX and ARGMIN, or with a bias */
+    const st_accel_array *operands[ST_ACCEL_OPERANDS]; /* at most 4 for ARGMAX and ARGMIN */
     /*
      * The operands and `out` are broadcast together. Axes that `out` lacks, or where it has size 1, are reduced. For ARGMAX and ARGMIN,
      * `out` receives the positions, and `values` the extremes unless it is NULL. These two lie in different buffers.
      */
     const st_accel_array *out, *values;
-    /* For sums in ST_F32: out (+)= scale * sum + bias. A scale of 0 means 1. The bias may be NULL. */
-    double scale;
-    const st_accel_array *bias;
-    int add;
+    double divisor; /* for ST_REDUCE_MEAN, which needs ST_F32: what the sum is divided by */
+    int add;        /* adds a sum or a mean to `out`; for a norm, `out` is one more term */
 } st_accel_reduce_call;
 
 st_status st_accel_reduce(st_accelerator *device, const st_accel_reduce_call *call);
@@ -199,17 +200,20 @@ st_status st_accel_product(st_accelerator *device, const st_accel_product_call *
 /*
  * Fused kernels along the last axis, in f32. Inputs are broadcast to the shape of the first, and may be numbers. [name] has one element per
  * row, so its last axis has size 1. Outputs lie in different buffers.
+ *
+ * A norm is (x / 8 - first / 8 - mean) * scale, where `first` is the first element of the row, or 0 for an RMS norm. Subtracting it removes
+ * a large offset exactly. Dividing by 8 keeps differences finite, and the scale a normal number.
  */
 enum {
-    /*                               inputs                                   outputs                    `number` */
-    ST_ROWS_SOFTMAX,            /*   x, [visible columns] or NULL             y, 0 in the other columns           */
-    ST_ROWS_LOG_SOFTMAX,        /*   x                                        y                                   */
-    ST_ROWS_SOFTMAX_BACK,       /*   y, dy                                    dx                                  */
-    ST_ROWS_LOG_SOFTMAX_BACK,   /*   y, dy                                    dx                                  */
-    ST_ROWS_CROSS_ENTROPY,      /*   x, [label]                               [loss], [logsumexp]                 */
-    ST_ROWS_CROSS_ENTROPY_BACK, /*   x, [label], [logsumexp], [dloss]         dx                         a factor */
-    ST_ROWS_NORM,               /*   x, weight, bias                          y, [mean], [1 / deviation] epsilon  */
-    ST_ROWS_NORM_BACK           /*   x, weight, [mean], [1 / deviation], dy   dx                                  */
+    /*                               inputs                                     outputs                       `number` */
+    ST_ROWS_SOFTMAX,            /*   x, [visible columns] or NULL               y, 0 in the other columns              */
+    ST_ROWS_LOG_SOFTMAX,        /*   x                                          y                                      */
+    ST_ROWS_SOFTMAX_BACK,       /*   y, dy                                      dx                                     */
+    ST_ROWS_LOG_SOFTMAX_BACK,   /*   y, dy                                      dx                                     */
+    ST_ROWS_CROSS_ENTROPY,      /*   x, [label]                                 [loss], [max], [log of sum]            */
+    ST_ROWS_CROSS_ENTROPY_BACK, /*   x, [label], [max], [dloss], [log of sum]   dx                            a factor */
+    ST_ROWS_NORM,               /*   x, weight, bias                            y, [mean], [scale]            epsilon  */
+    ST_ROWS_NORM_BACK           /*   x, weight, [mean], [scale], dy             dx                                     */
 };
 
 typedef struct st_accel_rows_call {

@@ -209,7 +209,7 @@ const st_device_kernel st_device_max_pool2d = {ST_DEVICE_OPERATION("max_pool2d",
 
 /*
  * ---- batch norm: the inputs are x, the running mean and variance, weight and bias. sizes[0] says whether the running statistics are used,
- * and `numbers` has epsilon and the momentum. The means and 1 / deviations are saved. ----
+ * and `numbers` has epsilon and the momentum. The means and scales are saved. Those of a batch have the units of ST_ROWS_NORM. ----
  */
 
 static st_accel_array channel_input(st_task *task, const st_value *y, const st_value *x, double otherwise) {
@@ -222,35 +222,47 @@ static st_accel_array channel_scratch(st_task *task, const st_value *y) {
 
 static double per_channel_count(const st_value *y) { return (double)st_count_of(y) / (double)y->tensor.shape[1]; }
 
-/* Moves a running statistic toward factor * the batch's. */
-static void update_running(st_task *task, const st_value *y, st_value *running, const st_accel_array *own, double factor) {
+/* The first element of each channel. */
+static st_accel_array first_elements(st_accel_array x) {
+    for (int32_t axis = 0; axis < x.axes; axis++)
+        if (axis != 1) x.shape[axis] = 1;
+    return x;
+}
+
+/* Updates a running statistic by a formula of its value a, the momentum b, and two operands that have one element per channel. */
+static void update_running(st_task *task, const st_value *y, st_value *running, const char *formula, st_accel_array c, st_accel_array d) {
     st_ndarray array;
     st_strided_of(running, &array);
     if (array.device != task->device && task->status == ST_OK) task->status = ST_E_UNSUPPORTED;
-    const st_accel_array to = st_task_write(task, &array, 1), from = st_task_reshape(task, *own, to.axes, to.shape);
-    const st_accel_array momentum = st_accel_real(y->numbers[1]), by = st_accel_real(factor);
-    st_task_map(task, "a + c * (b * d - a)", ST_OPERANDS(&to, &from, &momentum, &by), &to, 0);
+    const st_accel_array to = st_task_write(task, &array, 1), momentum = st_accel_real(y->numbers[1]);
+    c = st_task_reshape(task, c, to.axes, to.shape);
+    d = st_task_reshape(task, d, to.axes, to.shape);
+    st_task_map(task, formula, ST_OPERANDS(&to, &momentum, &c, &d), &to, 0);
 }
 
 static void batch_norm(st_task *task, st_value *y, st_value *const *x) {
     const int64_t *channels = &y->tensor.shape[1];
-    const double count = per_channel_count(y);
-    const st_accel_array in = st_task_input(task, x[0]), epsilon = st_accel_real(y->numbers[0]);
+    const st_accel_array in = st_task_input(task, x[0]);
     const st_accel_array means = per_channel(task, st_task_save(task, y, 0, ST_F32, 1, channels), *channels, in.axes);
     const st_accel_array scales = per_channel(task, st_task_save(task, y, 1, ST_F32, 1, channels), *channels, in.axes);
     const st_accel_array weight = channel_input(task, y, x[3], 1), bias = channel_input(task, y, x[4], 0), out = st_task_result(task, y);
-    const st_accel_array mean = y->sizes[0] ? channel_input(task, y, x[1], 0) : means;
-    const st_accel_array variance = y->sizes[0] ? channel_input(task, y, x[2], 1) : channel_scratch(task, y);
-    if (!y->sizes[0]) {
-        st_task_sum(task, "a", ST_OPERANDS(&in), 1 / count, &mean, 0);
-        st_task_sum(task, "SQUARE(a - b)", ST_OPERANDS(&in, &mean), 1 / count, &variance, 0);
+    if (y->sizes[0]) {
+        const st_accel_array mean = channel_input(task, y, x[1], 0), variance = channel_input(task, y, x[2], 1);
+        const st_accel_array epsilon = st_accel_real(y->numbers[0]);
+        st_task_map(task, "RSQRT(a + b)", ST_OPERANDS(&variance, &epsilon), &scales, 0);
+        st_task_map(task, "(a - b) * (c * d) + e", ST_OPERANDS(&in, &mean, &scales, &weight, &bias), &out, 0);
+        if (y->wants_gradient) ST_TASK_RUN(task, st_accel_copy, &mean, &means);
+        return;
     }
-    st_task_map(task, "(a - b) * (RSQRT(c + d) * e) + f", ST_OPERANDS(&in, &mean, &variance, &epsilon, &weight, &bias), &out, 0);
-    if (y->wants_gradient) st_task_map(task, "RSQRT(a + b)", ST_OPERANDS(&variance, &epsilon), &scales, 0);
-    if (y->wants_gradient && y->sizes[0]) ST_TASK_RUN(task, st_accel_copy, &mean, &means);
-    if (y->sizes[0]) return;
-    update_running(task, y, x[1], &mean, 1);
-    update_running(task, y, x[2], &variance, count > 1 ? count / (count - 1) : 1);
+    const double count = per_channel_count(y);
+    const st_accel_array first = first_elements(in), deviations = channel_scratch(task, y), share = st_accel_real(1 / count);
+    const st_accel_array root_of_share = st_accel_real(sqrt(1 / count)), min_deviation = st_accel_real(sqrt(y->numbers[0]) / 8);
+    st_task_map(task, ST_SHIFTED " * c", ST_OPERANDS(&in, &first, &share), &means, 0);
+    st_task_norm(task, ST_CENTERED " * d", ST_OPERANDS(&in, &first, &means, &root_of_share), &deviations, 0);
+    st_task_map(task, "K(1) / HYPOT(a, b)", ST_OPERANDS(&deviations, &min_deviation), &scales, 0);
+    st_task_map(task, ST_CENTERED " * d * e + f", ST_OPERANDS(&in, &first, &means, &scales, &weight, &bias), &out, 0);
+    update_running(task, y, x[1], "a + b * (c + K(8) * d - a)", first, means);
+    update_running(task, y, x[2], "a + b * (SQUARE(c) * d - a)", deviations, st_accel_real(count > 1 ? 64 * count / (count - 1) : 64));
     for (int32_t i = 1; i < 3 && task->status == ST_OK; i++)
         if (x[i]->gaps != NULL) st_value_changed(x[i]);
 }
@@ -258,14 +270,17 @@ static void batch_norm(st_task *task, st_value *y, st_value *const *x) {
 static void back_batch_norm(st_task *task, st_value *y) {
     const int64_t channels = y->tensor.shape[1];
     const st_accel_array in = st_task_input(task, y->inputs[0]), dy = st_task_dy(task, y), share = st_accel_real(1 / per_channel_count(y));
-    const st_accel_array means = per_channel(task, st_saved_array(y, 0), channels, in.axes);
+    const st_accel_array means = per_channel(task, st_saved_array(y, 0), channels, in.axes), first = first_elements(in);
     const st_accel_array scales = per_channel(task, st_saved_array(y, 1), channels, in.axes);
     const st_accel_array weight = channel_input(task, y, y->input_count > 1 ? y->inputs[1] : NULL, 1);
     const st_accel_array sums[] = {channel_scratch(task, y), channel_scratch(task, y)}; /* the gradients of weight and bias */
     st_accel_array to;
     int add;
-    st_task_sum(task, "a * (b - c) * d", ST_OPERANDS(&dy, &in, &means, &scales), 1, &sums[0], 0);
-    st_task_sum(task, "a", ST_OPERANDS(&dy), 1, &sums[1], 0);
+    if (y->sizes[0])
+        st_task_map(task, "a * (b - c) * d", ST_OPERANDS(&dy, &in, &means, &scales), &sums[0], 0);
+    else
+        st_task_map(task, ST_CENTERED " * d * e", ST_OPERANDS(&in, &first, &means, &scales, &dy), &sums[0], 0);
+    st_task_map(task, "a", ST_OPERANDS(&dy), &sums[1], 0);
     for (int32_t i = 0; i < 2; i++) {
         if (!st_task_gradient(task, y, 1 + i, &to, &add)) continue;
         to = per_channel(task, to, channels, in.axes);
@@ -276,12 +291,13 @@ static void back_batch_norm(st_task *task, st_value *y) {
         st_task_map(task, "a * b * c", ST_OPERANDS(&dy, &weight, &scales), &to, add);
         return;
     }
+    /* A map has six operands, so the mean is folded into the shift. */
     const st_accel_array slope = channel_scratch(task, y), shift = channel_scratch(task, y), factor = channel_scratch(task, y);
-    const st_accel_array one = st_accel_real(1);
+    const st_accel_array eighth = st_accel_real(0.125);
     st_task_map(task, "a * b * c", ST_OPERANDS(&sums[0], &share, &scales), &slope, 0);
-    st_task_map(task, "a * b * c", ST_OPERANDS(&sums[1], &share, &one), &shift, 0);
-    st_task_map(task, "a * b * c", ST_OPERANDS(&weight, &scales, &one), &factor, 0);
-    st_task_map(task, "(a - b - (c - d) * e) * f", ST_OPERANDS(&dy, &shift, &in, &means, &slope, &factor), &to, add);
+    st_task_map(task, "a * b - c * d", ST_OPERANDS(&sums[1], &share, &means, &slope), &shift, 0);
+    st_task_map(task, "a * b * c", ST_OPERANDS(&weight, &scales, &eighth), &factor, 0);
+    st_task_map(task, "(c - d - " ST_SHIFTED " * e) * f", ST_OPERANDS(&in, &first, &dy, &shift, &slope, &factor), &to, add);
 }
 
 /* A saved statistic as a value of the shape (channels, 1). */

@@ -145,9 +145,9 @@ st_status st_device_update(st_value *parameter, const st_optimiser_options *opti
 /* Multiplies a leaf's gradient by a factor. */
 st_status st_device_scale_gradient(st_value *leaf, double factor);
 
-/* A sum over the gradients of leaves, which waits only once for each run of leaves on one device. Zero it, and set the formula. */
+/* A sum of squares over the gradients of leaves. It waits only once for each run of leaves on one device. Zero it, and set the formula. */
 typedef struct st_gradient_sum {
-    const char *formula; /* of an element `a` */
+    const char *formula; /* what is squared, of an element `a` */
     st_status status;
     double total;
     st_accelerator *device;

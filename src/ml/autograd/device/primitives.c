@@ -82,11 +82,8 @@ int st_device_reduce(st_tape *tape, const char *name, int32_t kind, const st_nda
     if (terms == 0) return 0; /* the result is a constant */
     st_task task = open_task(tape, 2, arrays);
     const st_accel_array from = st_task_read(&task, x), to = st_task_reshape(&task, st_task_write(&task, out, 0), x->axes, shape);
-    const st_accel_reduce_call call = {.kind = kind == ST_REDUCE_MEAN ? ST_REDUCE_SUM : kind,
-                                       .type = st_has_gradient(x->dtype) ? ST_F32 : ST_I64,
-                                       .operands = {&from},
-                                       .out = &to,
-                                       .scale = kind == ST_REDUCE_MEAN ? 1 / (double)terms : 0};
+    const st_accel_reduce_call call = {
+        .kind = kind, .type = st_has_gradient(x->dtype) ? ST_F32 : ST_I64, .operands = {&from}, .out = &to, .divisor = (double)terms};
     ST_TASK_RUN(&task, st_accel_reduce, &call);
     return finish(&task, tape, name, 2, arrays, 0);
 }

@@ -37,7 +37,7 @@ static void back_softmax(st_task *task, st_value *y) {
 
 const st_device_kernel st_device_softmax = {ST_DEVICE_OPERATION("softmax", .rule = st_softmax_rule), softmax, back_softmax};
 
-/* ---- norms: sizes[0] says whether the mean is subtracted, and numbers[0] is epsilon. The means and 1 / deviations are saved. ---- */
+/* ---- norms: sizes[0] says whether the mean is subtracted, and numbers[0] is epsilon. The means and scales are saved. ---- */
 
 static void norm(st_task *task, st_value *y, st_value *const *x) {
     int64_t shape[ST_TENSOR_AXES];
@@ -66,7 +66,10 @@ static void back_norm(st_task *task, st_value *y) {
                                                  .is_rms = !y->sizes[0],
                                                  .add = add});
     }
-    if (st_task_gradient(task, y, 1, &to, &add)) st_task_map(task, "a * (b - c) * d", ST_OPERANDS(&dy, &in, &means, &scales), &to, add);
+    if (st_task_gradient(task, y, 1, &to, &add)) {
+        const st_accel_array first = y->sizes[0] ? st_narrow_axis(in, in.axes - 1, 0, 1, 1) : st_accel_real(0);
+        st_task_map(task, ST_CENTERED " * d * e", ST_OPERANDS(&in, &first, &means, &scales, &dy), &to, add);
+    }
     if (st_task_gradient(task, y, 2, &to, &add)) st_task_map(task, "a", ST_OPERANDS(&dy), &to, add);
 }
 
@@ -102,28 +105,31 @@ static void cross_entropy(st_task *task, st_value *y, st_value *const *x) {
     int64_t shape[ST_TENSOR_AXES];
     const int32_t axes = per_row(x[0], shape);
     const st_accel_array scores = st_task_input(task, x[0]), labels = st_task_reshape(task, st_task_input(task, x[1]), axes, shape);
-    const st_accel_array losses = st_task_scratch(task, ST_F32, axes, shape), totals = st_task_save(task, y, 0, ST_F32, axes, shape);
-    const st_accel_array out = st_task_result(task, y);
-    st_task_rows(task, &(st_accel_rows_call){.kind = ST_ROWS_CROSS_ENTROPY, .inputs = {&scores, &labels}, .outputs = {&losses, &totals}});
+    const st_accel_array losses = st_task_scratch(task, ST_F32, axes, shape), maxima = st_task_save(task, y, 0, ST_F32, axes, shape);
+    const st_accel_array log_sums = st_task_save(task, y, 1, ST_F32, axes, shape), out = st_task_result(task, y);
+    st_task_rows(
+        task, &(st_accel_rows_call){.kind = ST_ROWS_CROSS_ENTROPY, .inputs = {&scores, &labels}, .outputs = {&losses, &maxima, &log_sums}});
     if (y->numbers[0] > 0) {
-        st_task_sum(task, "a", ST_OPERANDS(&losses), y->numbers[0], &out, 0);
+        st_task_mean(task, "a", ST_OPERANDS(&losses), round(1 / y->numbers[0]), &out);
     } else if (y->numbers[0] == 0) {
         st_task_fill(task, (double)NAN, &out);
     } else {
-        const st_accel_array counted = st_task_save(task, y, 1, ST_F32, 0, NULL);
-        st_task_sum(task, "GE(a, K(0))", ST_OPERANDS(&labels), 1, &counted, 0);
-        st_task_sum(task, "a / b", ST_OPERANDS(&losses, &counted), 1, &out, 0);
+        const st_accel_array counted = st_task_save(task, y, 2, ST_F32, 0, NULL);
+        st_task_map(task, "GE(a, K(0))", ST_OPERANDS(&labels), &counted, 0);
+        st_task_map(task, "a / b", ST_OPERANDS(&losses, &counted), &out, 0);
     }
 }
 
 static void back_cross_entropy(st_task *task, st_value *y) {
-    const st_accel_array totals = st_saved_array(y, 0), scores = st_task_input(task, y->inputs[0]);
-    const st_accel_array labels = st_task_reshape(task, st_task_input(task, y->inputs[1]), totals.axes, totals.shape);
+    const st_accel_array maxima = st_saved_array(y, 0), log_sums = st_saved_array(y, 1), scores = st_task_input(task, y->inputs[0]);
+    const st_accel_array labels = st_task_reshape(task, st_task_input(task, y->inputs[1]), maxima.axes, maxima.shape);
     st_accel_array dy = st_task_dy(task, y), dx;
-    st_accel_rows_call call = {
-        .kind = ST_ROWS_CROSS_ENTROPY_BACK, .inputs = {&scores, &labels, &totals, &dy}, .outputs = {&dx}, .number = fabs(y->numbers[0])};
+    st_accel_rows_call call = {.kind = ST_ROWS_CROSS_ENTROPY_BACK,
+                               .inputs = {&scores, &labels, &maxima, &dy, &log_sums},
+                               .outputs = {&dx},
+                               .number = fabs(y->numbers[0])};
     if (y->numbers[0] < 0) {
-        const st_accel_array counted = st_saved_array(y, 1), share = st_task_scratch(task, ST_F32, 0, NULL);
+        const st_accel_array counted = st_saved_array(y, 2), share = st_task_scratch(task, ST_F32, 0, NULL);
         st_task_map(task, "a / MAXIMUM(b, K(1))", ST_OPERANDS(&dy, &counted), &share, 0);
         dy = share;
     }
@@ -137,7 +143,7 @@ const st_device_kernel st_device_cross_entropy = {ST_DEVICE_OPERATION("cross_ent
 
 static void mean_loss(st_task *task, st_value *y, st_value *const *x, const char *formula) {
     const st_accel_array a = st_task_input(task, x[0]), b = st_task_input(task, x[1]), out = st_task_result(task, y);
-    st_task_sum(task, formula, ST_OPERANDS(&a, &b), 1 / (double)st_count_of(x[0]), &out, 0);
+    st_task_mean(task, formula, ST_OPERANDS(&a, &b), (double)st_count_of(x[0]), &out);
 }
 
 static void back_mean_loss(st_task *task, st_value *y, const char *by_first, const char *by_second) {
@@ -154,11 +160,13 @@ static void back_mean_loss(st_task *task, st_value *y, const char *by_first, con
 static void squared_error(st_task *task, st_value *y, st_value *const *x) { mean_loss(task, y, x, "SQUARE(a - b)"); }
 static void back_squared_error(st_task *task, st_value *y) { back_mean_loss(task, y, "K(2) * (a - b) * c * d", "K(2) * (b - a) * c * d"); }
 
-static void entropy(st_task *task, st_value *y, st_value *const *x) { mean_loss(task, y, x, "RELU(a) - a * b + LOG1P(EXP(-ABS(a)))"); }
+static void entropy(st_task *task, st_value *y, st_value *const *x) {
+    mean_loss(task, y, x, "a * (GT(a, K(0)) - b) + LOG1P(EXP(-ABS(a)))");
+}
 static void back_entropy(st_task *task, st_value *y) { back_mean_loss(task, y, "(SIGMOID(a) - b) * c * d", "-a * c * d"); }
 
 static void likelihood(st_task *task, st_value *y, st_value *const *x) {
-    mean_loss(task, y, x, "-(b * FMAX(LOG(a), K(-100)) + (K(1) - b) * FMAX(LOG(K(1) - a), K(-100)))");
+    mean_loss(task, y, x, "-(b * FMAX(LOG(a), K(-100)) + (K(1) - b) * FMAX(LOG1P(-a), K(-100)))");
 }
 
 static void back_likelihood(st_task *task, st_value *y) {

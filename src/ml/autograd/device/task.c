@@ -211,11 +211,18 @@ void st_task_map(st_task *task, const char *formula, const st_accel_array *const
     ST_TASK_RUN(task, st_accel_map, &call);
 }
 
-void st_task_sum(st_task *task, const char *formula, const st_accel_array *const *operands, double scale, const st_accel_array *out,
-                 int add) {
-    st_accel_reduce_call call = {.kind = ST_REDUCE_SUM, .formula = formula, .type = ST_F32, .out = out, .scale = scale, .add = add};
+static void reduce(st_task *task, st_accel_reduce_call call, const st_accel_array *const *operands) {
+    call.type = ST_F32;
     memcpy(call.operands, operands, sizeof call.operands);
     ST_TASK_RUN(task, st_accel_reduce, &call);
+}
+
+void st_task_mean(st_task *task, const char *formula, const st_accel_array *const *operands, double divisor, const st_accel_array *out) {
+    reduce(task, (st_accel_reduce_call){.kind = ST_REDUCE_MEAN, .formula = formula, .out = out, .divisor = divisor}, operands);
+}
+
+void st_task_norm(st_task *task, const char *formula, const st_accel_array *const *operands, const st_accel_array *out, int add) {
+    reduce(task, (st_accel_reduce_call){.kind = ST_ACCEL_NORM, .formula = formula, .out = out, .add = add}, operands);
 }
 
 void st_task_fill(st_task *task, double number, const st_accel_array *out) {

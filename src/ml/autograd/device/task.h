@@ -16,7 +16,7 @@
 #include "autograd/device/mirror.h"
 #include "autograd/device/placement.h"
 
-enum { ST_TASK_BUFFERS = 24, ST_TASK_OUTPUTS = 6, ST_TASK_SAVED = 2 };
+enum { ST_TASK_BUFFERS = 24, ST_TASK_OUTPUTS = 6, ST_TASK_SAVED = 3 };
 
 typedef struct st_task {
     const st_host *host;
@@ -87,12 +87,18 @@ st_accel_array st_narrow_axis(st_accel_array array, int32_t axis, int64_t first,
 /* A list of operands for the functions below. */
 #define ST_OPERANDS(...) ((const st_accel_array *const[ST_ACCEL_OPERANDS]){__VA_ARGS__})
 
+/* Formulas for the element `a` of a norm, with the first element b and the mean c, in the units of ST_ROWS_NORM (accelerator.h). */
+#define ST_SHIFTED "(K(0.125) * a - K(0.125) * b)"
+#define ST_CENTERED "(" ST_SHIFTED " - c)"
+
 /* out (+)= formula, in f32. As for st_accel_map, the axes where `out` has size 1 are summed. */
 void st_task_map(st_task *task, const char *formula, const st_accel_array *const *operands, const st_accel_array *out, int add);
 
-/* out (+)= scale * the sum of a formula over the axes where `out` has size 1. */
-void st_task_sum(st_task *task, const char *formula, const st_accel_array *const *operands, double scale, const st_accel_array *out,
-                 int add);
+/* out = the sum of a formula over the axes where `out` has size 1, divided by `divisor`. */
+void st_task_mean(st_task *task, const char *formula, const st_accel_array *const *operands, double divisor, const st_accel_array *out);
+
+/* out = the Euclidean norm of a formula over those axes. With `add`, the old value of `out` is one more term. */
+void st_task_norm(st_task *task, const char *formula, const st_accel_array *const *operands, const st_accel_array *out, int add);
 
 void st_task_fill(st_task *task, double number, const st_accel_array *out);
 

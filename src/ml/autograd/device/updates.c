@@ -50,12 +50,12 @@ st_status st_device_scale_gradient(st_value *leaf, double factor) {
 /* ---- sums over gradients ---- */
 
 st_status st_gradient_sum_finish(st_gradient_sum *sum) {
-    float total = 0;
+    float norm = 0;
     if (sum->buffer == NULL) return sum->status;
-    if (sum->status == ST_OK) sum->status = st_accel_download(sum->device, sum->buffer, ST_F32, 0, 1, &total);
+    if (sum->status == ST_OK) sum->status = st_accel_download(sum->device, sum->buffer, ST_F32, 0, 1, &norm);
     st_accel_give(sum->device, sum->buffer);
     sum->buffer = NULL;
-    sum->total += (double)total;
+    sum->total += (double)norm * (double)norm;
     return sum->status;
 }
 
@@ -68,8 +68,8 @@ int st_gradient_sum_add(st_gradient_sum *sum, const st_value *leaf) {
     const int is_first = sum->buffer == NULL;
     task.status = sum->status;
     if (is_first) ST_TASK_RUN(&task, st_accel_take, ST_F32, 1, 0, &sum->buffer);
-    const st_accel_array gradient = st_task_dy(&task, leaf), total = st_accel_contiguous(sum->buffer, ST_F32, 0, NULL);
-    st_task_sum(&task, sum->formula, ST_OPERANDS(&gradient), 1, &total, !is_first);
+    const st_accel_array gradient = st_task_dy(&task, leaf), norm = st_accel_contiguous(sum->buffer, ST_F32, 0, NULL);
+    st_task_norm(&task, sum->formula, ST_OPERANDS(&gradient), &norm, !is_first);
     sum->status = st_task_close(&task);
     return 1;
 }

@@ -20,7 +20,7 @@
 extern const char st_primitives_parameters[], st_primitives_bits[], st_primitives_reals[], st_primitives_integers[],
     st_primitives_expression[], st_primitives_map[], st_primitives_dropout[], st_primitives_update[], st_primitives_combine[],
     st_primitives_reduce[], st_primitives_product[], st_primitives_rows[], st_primitives_indices[], st_primitives_gather[],
-    st_primitives_scatter[];
+    st_primitives_scatter[], st_primitives_partials[], st_primitives_partial_norms[];
 
 enum { MOST_FILES = 3 };
 
@@ -119,6 +119,8 @@ st_status st_accel_kernel_text(const st_accel_variant *variant, st_accel_text *t
                          variant->type == ST_F32 ? st_primitives_reals : st_primitives_integers);
     append_slots(text, variant);
     for (int i = 0; i < MOST_FILES && files[i] != NULL; i++) st_accel_text_append(text, "%s", files[i]);
+    if (variant->kernel == ST_ACCEL_KERNEL_REDUCE)
+        st_accel_text_append(text, "%s", variant->kind == ST_ACCEL_NORM ? st_primitives_partial_norms : st_primitives_partials);
     const st_status status = files[0] == st_primitives_expression ? st_accel_expression_text(variant, text) : ST_OK;
     if (status != ST_OK || text->length < text->capacity) return status;
     return st_fail(ST_E_UNSUPPORTED, "the text of a %s kernel is too long", st_accel_kernel_name(variant));

@@ -126,14 +126,13 @@ st_status st_accel_reduce(st_accelerator *device, const st_accel_reduce_call *ca
     st_job_begin(&job, device, ST_ACCEL_KERNEL_REDUCE, call->kind, call->type == ST_U8 ? ST_I64 : call->type, st_plan_reduction);
     job.variant.formula = call->formula;
     for (int i = 0; i < ST_ACCEL_OPERANDS; i++) st_job_read(&job, i, call->operands[i], 0);
-    st_job_read(&job, ST_SLOT_SECOND, call->bias, 0);
     st_job_write(&job, ST_SLOT_OUT, call->out);
     job.reduced = st_job_axes_missing_in(&job, call->out);
     if (finds_position(&job)) {
         st_job_write(&job, ST_SLOT_SECOND, call->values);
         st_job_read_position(&job, ST_SLOT_THIRD, job.reduced);
     }
-    if (call->scale != 0) st_job_set_scale(&job, call->scale);
-    job.flags = (call->add ? ST_JOB_ADD : 0u) | (call->bias != NULL ? ST_JOB_BIAS : 0u);
+    if (call->kind == ST_REDUCE_MEAN) st_job_set_scale(&job, call->divisor);
+    job.flags = call->add ? ST_JOB_ADD : 0;
     return st_job_run(&job);
 }
