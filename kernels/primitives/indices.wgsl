@@ -21,7 +21,7 @@ fn follow(found: Found, axis: u32, index: Bits) -> Found {
 fn find(at: Places) -> Found {
     let found = follow(follow(follow(Found(true, 0u, 0u), 2u, read3(at.low.w)), 1u, read2(at.low.z)), 0u, read1(at.low.y));
     if (!found.is_valid) {
-        atomicOr(&faults[0], FAULT_INDEX);
+        report_out_of_range();
     }
     return found;
 }

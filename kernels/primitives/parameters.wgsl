@@ -31,14 +31,12 @@ struct Parameters {
 }
 
 @group(0) @binding(0) var<uniform> parameters: Parameters;
-@group(0) @binding(1) var<storage, read_write> faults: array<atomic<u32>>;
+@group(0) @binding(1) var<storage, read_write> faults: array<atomic<u32>>; // st_fault_words of accel_faults.h
 
 const FLAG_ADD = 1u;
 const FLAG_BIAS = 2u;
 
 const FAULT_LOOP = 2u;
-const FAULT_INDEX = 4u;
-const FAULT_LABEL = 8u;
 
 fn has_flag(flag: u32) -> bool {
     return (parameters.flags & flag) != 0u;
@@ -79,6 +77,12 @@ fn emit(at: u32, value: T) {
         result = plus(load6(at), value);
     }
     store6(at, result);
+}
+
+// Reports an index or label that is out of range, in the bit of this call's check.
+fn report_out_of_range() {
+    let check = parameters.flags >> 8u;
+    atomicOr(&faults[4u + check / 32u], 1u << (check % 32u));
 }
 
 // Lavapipe silently ends all loops of a thread after 65535 iterations in total. This loop then ends early, too.

@@ -97,7 +97,7 @@ fn cross_entropy(row: Places, thread: u32, columns: u32) {
     let label = load1(row.low.y);
     var loss = 0.0f;
     if (label >= f32(columns)) {
-        atomicOr(&faults[0], FAULT_LABEL);
+        report_out_of_range();
     } else if (label >= 0.0f) {
         loss = fn_log(found.y) - minus(load0(column_of(row, u32(label)).low.x), found.x);
     }

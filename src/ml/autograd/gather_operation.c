@@ -43,7 +43,7 @@ static const st_operation gather_operation = {.name = "gather", .back = back_gat
 
 static st_value *gather_on_device(st_tape *tape, st_value *x, st_value *indices) {
     const st_scope scope = st_scope_open(tape);
-    const st_operand index = {.value = indices}, zero = {.dtype = ST_I64};
+    const st_operand index = {.value = st_invalid_below(tape, indices, -1, (int64_t)x->tensor.cols)}, zero = {.dtype = ST_I64};
     st_value *inside = st_value_map(tape, ST_MAP_CLAMP_MIN, 2, (st_operand[]){index, zero}, 0);
     const st_indexing along = {.struct_size = sizeof along, .axis = -1, .count = 1, .along = 1, .indices = &inside};
     const st_operand is_there = {.value = st_value_map(tape, ST_MAP_GE, 2, (st_operand[]){index, zero}, 0)};

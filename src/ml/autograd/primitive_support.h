@@ -80,6 +80,16 @@ static inline st_value *st_masked(st_value *mask, st_value *x) {
 }
 static inline st_value *st_conjugate(st_value *x) { return st_is_complex_dtype(x->tensor.dtype) ? st_map1(ST_MAP_CONJ, x) : x; }
 
+/*
+ * Replaces indices below `min` by `size`, which is out of range for a device's kernels whether or not they wrap negative indices. Indices
+ * that the host has are returned as they are: the caller has checked them.
+ */
+static inline st_value *st_invalid_below(st_tape *tape, st_value *indices, int64_t min, int64_t size) {
+    if (st_value_is_on_host(indices)) return indices;
+    const st_operand operands[] = {{.value = indices}, {.dtype = ST_I64, .integer = min - 1}, {.dtype = ST_I64, .integer = size}};
+    return st_value_map(tape, ST_MAP_THRESHOLD, 3, operands, 0);
+}
+
 /* For each position on an axis, the product of the elements before it, or with reverse = 1 after it; in scan_operation.c. */
 st_value *st_exclusive_product(st_value *x, int32_t axis, int32_t reverse);
 

@@ -300,6 +300,7 @@ static const st_operation rows_operation = {.name = "rows", .back = back_rows, .
 
 static st_value *rows_on_device(st_tape *tape, st_value *table, st_value *indices) {
     const st_scope scope = st_scope_open(tape);
+    indices = st_invalid_below(tape, indices, 0, table->tensor.shape[0]);
     const st_indexing indexing = {.struct_size = sizeof indexing, .count = 1, .indices = &indices};
     return st_scope_return(tape, scope, st_value_take(st_tape_use(tape, table), &indexing));
 }

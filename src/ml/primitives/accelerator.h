@@ -3,8 +3,8 @@
  * accelerator.h - the primitives on a GPU, on strided arrays in device memory. It is the counterpart of strided.h, and is implemented once
  * for all GPU backends, in the subfolder gpu. It knows nothing about tapes.
  *
- * Calls append dispatches to the device's queue and return at once. They take effect in order, also across threads. Only st_accel_download
- * and st_accel_finish wait. All functions are thread-safe.
+ * Calls append dispatches to the device's queue and return at once. They take effect in order, also across threads. st_accel_download and
+ * st_accel_finish wait, and so does a call that checks indices after 256 others without a wait. All functions are thread-safe.
  *
  * Inputs are broadcast as in NumPy, and may overlap outputs in any way. An output must not address an element twice. Arrays may be empty,
  * and larger than one binding. Shapes are not validated. Two runs on one device give the same bits.
@@ -38,8 +38,9 @@ st_status st_accel_open_unconverted(st_context *context, const char *id, st_acce
 const st_device_info *st_accel_info(const st_accelerator *device);
 
 /*
- * Waits for all queued work. This and st_accel_download report what kernels have found since the last wait, once: ST_E_RANGE for an index
- * or label out of range, whose element was skipped.
+ * Waits for all queued work. If an index or label of one of the calling thread's calls was out of range, its element was skipped, and the
+ * thread's next st_accel_finish or st_accel_download returns ST_E_RANGE. So does any thread's download of a buffer that depends on it.
+ * gpu/accel_faults.h has the details.
  */
 st_status st_accel_finish(st_accelerator *device);
 

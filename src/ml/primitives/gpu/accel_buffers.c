@@ -33,6 +33,8 @@ void st_accel_pool_empty(st_accelerator *device) {
         while (device->idle[i] != NULL) {
             st_accel_buffer *buffer = device->idle[i];
             device->idle[i] = buffer->next;
+            *(buffer->newer != NULL ? &buffer->newer->older : &device->allocated) = buffer->older;
+            if (buffer->older != NULL) buffer->older->newer = buffer->newer;
             device->counts.reserved_bytes -= buffer->bytes;
             device->calls->free(device->driver, buffer->handle);
             st_release(&device->host, buffer, sizeof *buffer);
@@ -68,6 +70,9 @@ static st_status allocate(st_accelerator *device, uint64_t bytes, int32_t size_c
         return st_fail(ST_E_MEMORY, "device %s is out of memory: %llu bytes were requested, and tensors use %llu", device->info.id,
                        (unsigned long long)bytes, (unsigned long long)counts->used_bytes);
     }
+    buffer->older = device->allocated;
+    if (buffer->older != NULL) buffer->older->newer = buffer;
+    device->allocated = buffer;
     counts->buffers++;
     counts->reserved_bytes += bytes;
     *out = buffer;
@@ -100,6 +105,7 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
 void st_accel_pool_give(st_accelerator *device, st_accel_buffer *buffer) {
     if (buffer == NULL) return;
     device->counts.used_bytes -= buffer->bytes;
+    buffer->provenance = (st_provenance){0};
     buffer->next = device->idle[buffer->size_class];
     device->idle[buffer->size_class] = buffer;
 }
@@ -143,6 +149,8 @@ static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtyp
         device->counts.uploaded += (uint64_t)(some * size);
     }
     st_release(&device->host, staging, staging_bytes);
+    /* An upload from the start replaces a whole array, with elements that depend on no kernel. */
+    if (status == ST_OK && offset == 0) buffer->provenance = (st_provenance){.waits = UINT64_MAX, .is_written = 1};
     return status;
 }
 
@@ -177,6 +185,7 @@ st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_
         download_piece piece = {device, dtype, st_least(count - done, PIECE), (char *)host + done * st_tensor_dtype_size(dtype)};
         const st_gpu_span span = {buffer->handle, (uint64_t)((offset + done) * size), (uint64_t)(piece.count * size)};
         status = st_accel_wait(device, &span, store_piece, &piece);
+        if (status == ST_OK) status = st_faults_report(device, buffer);
         device->counts.downloaded += span.bytes;
     }
     return st_accel_unlock(device, status);

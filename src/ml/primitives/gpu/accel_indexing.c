@@ -9,6 +9,7 @@ enum { SCATTER_THREADS = 64, FULL_DEVICE = 1 << 15 /* threads */, MOST_OWNERS = 
 static void read_indices(st_accel_job *job, const st_accel_indexed *indexed, int slot) {
     st_accel_slot *frame = &job->slots[slot];
     frame->is_windowed = 1;
+    job->checks_for = ST_FAULT_INDEX;
     job->args[3] = (uint32_t)indexed->wraps;
     for (int i = 0; i < ST_ACCEL_INDICES; i++) {
         job->args[i] = 1;

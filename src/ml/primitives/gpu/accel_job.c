@@ -225,7 +225,7 @@ st_status st_job_dispatch(const st_accel_job *job, const st_accel_group groups[4
     st_accelerator *device = job->device;
     const int64_t workgroups = st_divide_up(count, per_group), down = st_divide_up(workgroups, device->opened.limits.groups);
     st_launch launch = {.groups = {(uint32_t)st_divide_up(workgroups, down), (uint32_t)down},
-                        .spans = {{device->faults, 0, sizeof(uint32_t)}}};
+                        .spans = {{device->faults, 0, sizeof(st_fault_words)}}};
     st_accel_parameters parameters = {.count = (uint32_t)count, .groups_x = launch.groups[0], .flags = job->flags, .two = 2};
     for (int i = 0; i < 4; i++) encode_group(job, groups[i], i, &parameters);
 
@@ -367,6 +367,22 @@ static st_status copy_input(st_accel_job *job, int slot, st_accel_buffer **tempo
     return st_job_split(&copy);
 }
 
+/* ---- running ---- */
+
+/* Numbers the job's check, if it has one, and makes its outputs depend on that and on its inputs. */
+static st_status track_faults(st_accel_job *job) {
+    st_provenance sources = {0};
+    uint32_t check = 0;
+    const st_status status = job->checks_for != ST_FAULT_NONE ? st_faults_add_check(job->device, job->checks_for, &sources, &check) : ST_OK;
+    if (status != ST_OK) return status;
+    job->flags |= check << ST_JOB_CHECK_SHIFT;
+    for (int slot = 0; slot < ST_SLOTS; slot++)
+        if (job->variant.slots[slot].role == ST_ROLE_INPUT) st_faults_read(job->device, job->slots[slot].buffer, &sources);
+    for (int slot = 0; slot < ST_SLOTS; slot++)
+        if (job->variant.slots[slot].role == ST_ROLE_OUTPUT) st_faults_write(job->device, job->slots[slot].buffer, &sources);
+    return ST_OK;
+}
+
 st_status st_job_run(st_accel_job *job) {
     st_accelerator *device = job->device;
     const int64_t results = st_job_count(job, ~job->reduced);
@@ -378,6 +394,7 @@ st_status st_job_run(st_accel_job *job) {
     st_accel_buffer *temporaries[ST_SLOTS] = {NULL};
     st_status status = st_accel_lock(device);
     if (status != ST_OK) return status;
+    status = track_faults(job);
     for (int slot = 0; slot < ST_SLOTS && status == ST_OK; slot++) {
         if (job->variant.slots[slot].role != ST_ROLE_INPUT || !is_in_output_buffer(job, slot)) continue;
         if (can_alias(job, slot))

@@ -18,7 +18,8 @@ enum { ST_JOB_AXES = (1 << ST_TENSOR_AXES) - 1, ST_LAST_AXIS = 1 << (ST_TENSOR_A
 /* The most iterations of a kernel's loop. Lavapipe ends longer ones without notice, and so might a watchdog. */
 enum { ST_LONGEST_LOOP = 4096 };
 
-enum { ST_JOB_ADD = 1, ST_JOB_BIAS = 2 };
+/* The flags of a job. The number of its check (accel_faults.h) is in the bits from ST_JOB_CHECK_SHIFT on. */
+enum { ST_JOB_ADD = 1, ST_JOB_BIAS = 2, ST_JOB_CHECK_SHIFT = 8 };
 
 typedef struct st_accel_slot {
     st_accel_buffer *buffer;
@@ -42,7 +43,8 @@ struct st_accel_job {
     uint32_t reduced; /* the axes that the kernel reduces, as bits */
     uint32_t whole;   /* the axes that must not be halved */
     uint32_t flags;
-    uint64_t scale; /* the bits of a number of the compute type */
+    st_fault checks_for; /* what the kernel may find in its inputs */
+    uint64_t scale;      /* the bits of a number of the compute type */
     uint32_t args[12];
     st_accel_slot slots[ST_SLOTS];
 };

@@ -41,7 +41,7 @@ static void close_accelerator(st_gpu_client *client) {
 static st_status create(st_context *context, const st_registered *registered, st_accelerator **out) {
     const st_gpu_self *gpu = registered->backend.self;
     const uint64_t most_bound = (uint64_t)1 << 32; /* offsets in kernels have 32 bits */
-    const uint32_t no_faults = 0;
+    const st_fault_words no_faults = {0};
     st_accelerator *device = st_allocate_zeroed(&gpu->host, sizeof *device);
     if (device == NULL) return st_fail(ST_E_MEMORY, "no memory for the queue of device %s", registered->info.id);
     device->client.close = close_accelerator;

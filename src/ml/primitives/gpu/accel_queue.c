@@ -68,7 +68,7 @@ static st_status record(st_accelerator *device, void *commands, const st_gpu_spa
     st_status status = batch.count > 0 ? device->launcher->record(device->driver, &batch, commands, uniforms) : ST_OK;
     device->started = batch.started;
     if (status != ST_OK || readback == NULL) return status;
-    const st_gpu_span faults = {device->faults, 0, sizeof(uint32_t)};
+    const st_gpu_span faults = {device->faults, 0, sizeof(st_fault_words)};
     if (span->bytes > 0) status = device->calls->copy(device->driver, commands, "download", span, readback, 0);
     return status == ST_OK ? device->calls->copy(device->driver, commands, "download", &faults, readback, span->bytes) : status;
 }
@@ -118,24 +118,13 @@ st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, cons
 
 /* ---- waiting ---- */
 
-static st_status report(st_accelerator *device, uint32_t faults) {
-    const uint32_t none = 0;
-    const st_status status = device->calls->upload(device->driver, device->faults, 0, &none, sizeof none);
-    if (status != ST_OK) return status;
-    if (faults & (ST_FAULT_LANES | ST_FAULT_LOOP))
-        return st_fail(ST_E_DEVICE, "the driver of device %s did not run a kernel as written, so results since the last wait are wrong",
-                       device->info.id);
-    return st_fail(ST_E_RANGE, "%s was out of range in an earlier operation on device %s; run it on the CPU to find which",
-                   faults & ST_FAULT_INDEX ? "an index" : "a class label", device->info.id);
-}
-
 st_status st_accel_wait(st_accelerator *device, const st_gpu_span *span, void (*consume)(void *argument, const void *memory),
                         void *argument) {
     const st_gpu_calls *calls = device->calls;
-    const uint64_t bytes = span->bytes + sizeof(uint32_t);
+    const uint64_t bytes = span->bytes + sizeof(st_fault_words);
     st_gpu_buffer *readback = NULL;
     const void *memory = NULL;
-    uint32_t faults = 0;
+    st_fault_words faults;
     st_status status = calls->take(device->driver, ST_GPU_USE_READBACK, bytes, &readback);
     if (status == ST_OK) status = submit(device, span, readback->handle);
     device->counts.waits += status == ST_OK;
@@ -152,10 +141,15 @@ st_status st_accel_wait(st_accelerator *device, const st_gpu_span *span, void (*
         calls->unmap(device->driver, readback);
     }
     calls->give(device->driver, readback);
-    return faults != 0 ? report(device, faults) : status;
+    if (status != ST_OK || !st_faults_resolve(device, &faults)) return status;
+    status = calls->upload(device->driver, device->faults, 0, &(st_fault_words){0}, sizeof faults);
+    if (status != ST_OK) st_message_copy(device->broken); /* later checks would inherit these bits */
+    return status;
 }
 
 st_status st_accel_finish(st_accelerator *device) {
-    const st_status status = st_accel_lock(device);
-    return status != ST_OK ? status : st_accel_unlock(device, st_accel_wait(device, &(st_gpu_span){0}, NULL, NULL));
+    st_status status = st_accel_lock(device);
+    if (status != ST_OK) return status;
+    status = st_accel_wait(device, &(st_gpu_span){0}, NULL, NULL);
+    return st_accel_unlock(device, status == ST_OK ? st_faults_report(device, NULL) : status);
 }

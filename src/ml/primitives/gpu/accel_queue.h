@@ -12,15 +12,13 @@
 #include "base/fail.h"
 #include "gpu/gpu_run.h"
 #include "gpu/launcher.h"
+#include "primitives/gpu/accel_faults.h"
 #include "primitives/gpu/accel_kernel_text.h"
 
 enum { ST_BATCH_DISPATCHES = 64, ST_BATCHES_IN_FLIGHT = 3, ST_KERNEL_BUCKETS = 256, ST_SIZE_CLASSES = 256 };
 
 /* Bindings begin at multiples of this, which is the most that a device may require. It is also the size of the smallest buffer. */
 enum { ST_BINDING_ALIGNMENT = 256 };
-
-/* The bits of the word that kernels report in. */
-enum { ST_FAULT_LANES = 1, ST_FAULT_LOOP = 2, ST_FAULT_INDEX = 4, ST_FAULT_LABEL = 8 };
 
 /* The uniform block, as in kernels/primitives/parameters.wgsl. Lists of 8 have a word per slot, and one more. */
 typedef struct st_accel_parameters {
@@ -36,7 +34,9 @@ struct st_accel_buffer {
     uint64_t bytes;
     uint64_t batch; /* the last one that used it */
     int32_t size_class;
-    st_accel_buffer *next; /* in the pool */
+    st_accel_buffer *next;          /* in the pool */
+    st_accel_buffer *older, *newer; /* among all that are allocated */
+    st_provenance provenance;
 };
 
 typedef struct st_accel_kernel {
@@ -61,13 +61,15 @@ struct st_accelerator {
     uint64_t binding_bytes; /* the most that a kernel addresses of one array */
     st_device_info info;
     int32_t position; /* of the device in the context */
-    void *faults;
+    void *faults;     /* st_fault_words */
 
     pthread_mutex_t lock;          /* guards the rest */
     char broken[ST_MESSAGE_BYTES]; /* why queued work was lost; empty if none was */
     st_accel_counts counts;
     st_accel_kernel *kernels[ST_KERNEL_BUCKETS];
     st_accel_buffer *idle[ST_SIZE_CLASSES];
+    st_accel_buffer *allocated; /* the newest */
+    st_fault_tracker tracker;
 
     uint64_t batch; /* the number of the open batch, from 1 */
     uint32_t queued, started;
@@ -104,8 +106,8 @@ st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, cons
 st_status st_accel_flush(st_accelerator *device);
 
 /*
- * Submits the open batch and waits for it. Then calls consume(argument, memory) with the bytes of a span, unless it is empty, and reports
- * the kernels' faults.
+ * Submits the open batch and waits for it. Then calls consume(argument, memory) with the bytes of a span, unless it is empty. The kernels'
+ * faults are noted for st_faults_report.
  */
 st_status st_accel_wait(st_accelerator *device, const st_gpu_span *span, void (*consume)(void *argument, const void *memory),
                         void *argument);

@@ -20,6 +20,7 @@ st_status st_accel_rows(st_accelerator *device, const st_accel_rows_call *call) 
     for (int i = 0; i < 3; i++) st_job_write(&job, ST_SLOT_OUT - i, call->outputs[i]);
     if (st_job_count(&job, ST_LAST_AXIS) > LONGEST_ROW) return st_fail(ST_E_UNSUPPORTED, "GPU kernels take rows of at most 2^20 elements");
     st_job_set_scale(&job, call->number);
+    if (call->kind == ST_ROWS_CROSS_ENTROPY) job.checks_for = ST_FAULT_LABEL;
     job.whole = ST_LAST_AXIS;
     job.flags = call->add ? ST_JOB_ADD : 0;
     job.args[0] = !call->is_rms;

@@ -3,12 +3,10 @@
  * accel_select.c - selects ranks of device arrays with the planner and the kernels of the selection engine.
  *
  * The engine waits for each run, and repeats it with a more cautious plan if a WebGPU driver has misbehaved. A queue cannot wait, so it is
- * cautious from the start, and the kernels report into its word of faults.
+ * cautious from the start, and the kernels report into its words of faults (accel_faults.h).
  */
 #include "gpu/fit.h"
 #include "primitives/gpu/accel_queue.h"
-
-_Static_assert((int)ST_FAULT_LANES == ST_GPU_FLAG_LANES && (int)ST_FAULT_LOOP == ST_GPU_FLAG_LOOPS, "both kinds of kernels share a word");
 
 /* Beyond these, a selection's loops may be too long for lavapipe. */
 enum { MOST_RANKS_IN_SOFTWARE = 4096, MOST_COLUMNS_IN_SOFTWARE = 1 << 20 };
@@ -54,6 +52,9 @@ static st_status run_plan(st_accelerator *device, const st_plan *plan, const st_
     st_gpu_program program;
     st_status status = st_accel_lock(device);
     if (status != ST_OK) return status;
+    st_provenance sources = {0};
+    st_faults_read(device, x->buffer, &sources);
+    st_faults_write(device, positions->buffer, &sources);
     status = st_accel_flush(device);
     for (; layout.first_row < (uint64_t)request->rows && status == ST_OK; layout.first_row += layout.output_rows) {
         layout.output_rows = (uint64_t)request->rows - layout.first_row;
