@@ -81,7 +81,7 @@ typedef struct st_bilevel_options {
     const char *first;
 
     /* CG and NEUMANN. */
-    double tolerance; /* relative residual. 0: CG uses 1e-10 in f64 and 1e-3 in f32, and NEUMANN sums all terms */
+    double tolerance; /* relative residual. 0: CG iterates until the hypergradient has settled, and NEUMANN sums all terms */
     double damping;   /* 0; added to the diagonal of H */
     int64_t terms;    /* maximum number of iterations or terms: 1000 for CG, 100 for NEUMANN */
 
@@ -119,7 +119,8 @@ ST_API st_status st_bilevel_train(st_bilevel *problem, int64_t steps);
 
 /*
  * Adds dE/dh to the gradients of all trainable parameters of `hyper`. report may be NULL. Errors are those of st_bilevel_train, and:
- * - ST_E_CONVERGENCE: the tolerance was not met, the series diverges, or the Hessian is not positive definite. report is still filled.
+ * - ST_E_CONVERGENCE: the tolerance was not met, the hypergradient has not settled (CG without a tolerance), the series diverges, or the
+ *   Hessian is not positive definite. report is still filled.
  * - ST_E_ARGUMENT: neither loss depends on a hyperparameter, which the message names.
  * - ST_E_STATE (UNROLLED): no training has run, parameters have changed since, or a recomputed step gave a different result.
  */

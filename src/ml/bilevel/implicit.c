@@ -15,12 +15,14 @@
 #include "autograd/inverse_index.h"
 #include "base/resources.h"
 #include "bilevel/problem.h"
+#include "bilevel/settling.h"
 #include "spiraltorch/conjugate_gradient.h"
 
 typedef struct linear_system {
     st_bilevel *problem;
-    st_value **v, **z;           /* a part for each trained weight */
-    st_value *along_v, *along_z; /* r . v, and z . (A^T v); NULL: not needed */
+    const st_hypergradient *direct; /* E_h */
+    st_value **v, **z;              /* a part for each trained weight */
+    st_value *along_v, *along_z;    /* r . v, and z . (A^T v); NULL: not needed */
     double *b, *u, *spare, *other;
     st_status failed; /* of a product */
 } linear_system;
@@ -49,7 +51,8 @@ static st_status times_transposed(void *user, const double *from, double *to) {
     return multiply(system, system->along_v, system->v, system->problem->inputs, from, to);
 }
 
-static st_status times_matrix(linear_system *system, const double *from, double *to) {
+static st_status times_matrix(void *user, const double *from, double *to) {
+    linear_system *system = user;
     return multiply(system, system->along_z, system->z, system->v, from, to);
 }
 
@@ -57,6 +60,24 @@ static st_status times_both(void *user, const double *from, double *to) {
     linear_system *system = user;
     const st_status status = times_transposed(system, from, system->other);
     return status == ST_OK ? times_matrix(system, system->other, to) : status;
+}
+
+/* Adds the indirect term, -d(r . u)/dh. */
+static st_status add_indirect(const linear_system *system, const double *u, st_hypergradient *sum) {
+    const st_bilevel *problem = system->problem;
+    fill(system, system->v, u);
+    st_status status =
+        st_bilevel_differentiate(problem, system->along_v, 0, problem->learnt, st_bilevel_learnt(problem), problem->gradients);
+    if (status == ST_OK) status = st_hypergradient_add(problem, sum, problem->gradients, -1);
+    for (int32_t i = 0; i < problem->learnt && status == ST_OK; i++) st_value_release(problem->gradients[i]);
+    return status;
+}
+
+static st_status hypergradient_of(void *user, const double *u, double *to) {
+    const linear_system *system = user;
+    st_hypergradient sum = {.numbers = to, .is_used = system->direct->is_used};
+    memcpy(to, system->direct->numbers, system->problem->hyper_numbers * sizeof *to);
+    return add_indirect(system, u, &sum);
 }
 
 static st_status record(linear_system *system, st_hypergradient *sum) {
@@ -83,16 +104,20 @@ static st_status record(linear_system *system, st_hypergradient *sum) {
 
 /* ---- conjugate gradients -------------------------------------------------------------------------------------------------- */
 
-/* It begins with the solution of the call before, as hyperparameters move little. */
-static st_status solve(linear_system *system, st_bilevel_report *report) {
+static st_status fail_indefinite(const st_bilevel_options *options, st_bilevel_report *report) {
+    report->residual = 1;
+    return st_fail(ST_E_CONVERGENCE, "%s, where the inner gradient's norm is %.3g; train longer, or raise options.damping from %g",
+                   options->step != NULL ? "the step has no single fixed point" : "the Hessian of the inner loss is not positive definite",
+                   report->slope, options->damping);
+}
+
+static st_status solve_to_tolerance(linear_system *system, st_bilevel_report *report) {
     const st_bilevel *problem = system->problem;
     const st_bilevel_options *options = &problem->options;
-    const double tolerance = options->tolerance > 0 ? options->tolerance : problem->tape->size == sizeof(float) ? 1e-3 : 1e-10;
     st_conjugate_gradient *solver = NULL;
     st_solving solving = {.struct_size = sizeof solving};
-    memcpy(system->u, problem->guess.memory, problem->guess.bytes);
-    st_status status =
-        st_conjugate_gradient_create(st_context_of(problem->resources), (int64_t)problem->numbers, tolerance, options->terms, &solver);
+    st_status status = st_conjugate_gradient_create(st_context_of(problem->resources), (int64_t)problem->numbers, options->tolerance,
+                                                    options->terms, &solver);
     if (status == ST_OK && system->along_z != NULL) status = times_matrix(system, system->b, system->spare);
     if (status == ST_OK)
         status = st_conjugate_gradient_solve(solver, system->along_z != NULL ? times_both : times_transposed, NULL, system,
@@ -100,16 +125,39 @@ static st_status solve(linear_system *system, st_bilevel_report *report) {
     st_conjugate_gradient_destroy(solver);
     report->iterations = solving.iterations;
     report->residual = solving.residual;
-    if (status == ST_OK) memcpy(problem->guess.memory, system->u, problem->guess.bytes);
     if (system->failed != ST_OK || (status != ST_E_ARGUMENT && status != ST_E_CONVERGENCE)) return status;
-    if (status == ST_E_CONVERGENCE)
-        return st_fail(status,
-                       "after %lld iterations the residual is %.3g, above the tolerance of %.3g; raise options.terms, tolerance or damping",
-                       (long long)solving.iterations, solving.residual, tolerance);
-    report->residual = 1;
-    return st_fail(ST_E_CONVERGENCE, "%s, where the inner gradient's norm is %.3g; train longer, or raise options.damping from %g",
-                   options->step != NULL ? "the step has no single fixed point" : "the Hessian of the inner loss is not positive definite",
-                   report->slope, options->damping);
+    if (status == ST_E_ARGUMENT) return fail_indefinite(options, report);
+    return st_fail(status,
+                   "after %lld iterations the residual is %.3g, above the tolerance of %.3g; raise options.terms, tolerance or damping",
+                   (long long)solving.iterations, solving.residual, options->tolerance);
+}
+
+static st_status solve_until_settled(linear_system *system, st_bilevel_report *report) {
+    const st_bilevel *problem = system->problem;
+    const st_settling_system settling = {.problem = problem,
+                                         .transposed = times_transposed,
+                                         .matrix = system->along_z != NULL ? times_matrix : NULL,
+                                         .hypergradient = hypergradient_of,
+                                         .user = system,
+                                         .b = system->b};
+    st_settling_outcome outcome = ST_NOT_SETTLED;
+    const st_status status = st_solve_until_settled(&settling, system->u, report, &outcome);
+    if (status != ST_OK || outcome == ST_SETTLED) return status;
+    if (outcome == ST_NOT_POSITIVE_DEFINITE) return fail_indefinite(&problem->options, report);
+    return st_fail(ST_E_CONVERGENCE,
+                   "the hypergradient has not settled: after %lld iterations the residual is %.3g; raise %soptions.damping, standardize "
+                   "the features, %sor set options.tolerance",
+                   (long long)report->iterations, report->residual, report->iterations == problem->options.terms ? "options.terms or " : "",
+                   problem->tape->size == sizeof(float) ? "use ST_F64, " : "");
+}
+
+/* Starts from the solution of the previous call, because hyperparameters change slowly. */
+static st_status solve(linear_system *system, st_bilevel_report *report) {
+    const st_bilevel *problem = system->problem;
+    memcpy(system->u, problem->guess.memory, problem->guess.bytes);
+    const st_status status = (problem->options.tolerance > 0 ? solve_to_tolerance : solve_until_settled)(system, report);
+    if (status == ST_OK) memcpy(problem->guess.memory, system->u, problem->guess.bytes);
+    return status;
 }
 
 /* ---- Neumann's series ----------------------------------------------------------------------------------------------------- */
@@ -167,15 +215,12 @@ st_status st_bilevel_implicit(st_bilevel *problem, st_hypergradient *sum) {
     if (status != ST_OK) return status;
     double *const numbers = block.memory;
     linear_system system = {
-        .problem = problem, .b = numbers, .u = numbers + count, .spare = numbers + 2 * count, .other = numbers + 3 * count};
+        .problem = problem, .direct = sum, .b = numbers, .u = numbers + count, .spare = numbers + 2 * count, .other = numbers + 3 * count};
     system.v = (st_value **)(void *)(numbers + 4 * count);
     system.z = system.v + problem->trained;
     status = record(&system, sum);
     if (status == ST_OK) status = (problem->options.method == ST_BILEVEL_CG ? solve : sum_series)(&system, &sum->report);
-    if (status == ST_OK) fill(&system, system.v, system.u);
-    if (status == ST_OK)
-        status = st_bilevel_differentiate(problem, system.along_v, 0, problem->learnt, st_bilevel_learnt(problem), problem->gradients);
-    if (status == ST_OK) status = st_hypergradient_add(problem, sum, problem->gradients, -1);
+    if (status == ST_OK) status = add_indirect(&system, system.u, sum);
     st_bilevel_free(problem, &block);
     return status;
 }

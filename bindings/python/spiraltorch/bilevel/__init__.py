@@ -24,7 +24,6 @@ __all__ = ["ConvergenceError", "ConvergenceWarning", "Report", "gradient", "trai
 _moved.bind_old_submodules(__name__)
 
 _Loss = typing.Callable[..., typing.Any]
-_WARNING_RESIDUAL = 1e-3
 _DEFAULTS = {"damping": 0.0, "optimiser": "sgd", "rate": 0.01, "momentum": 0.9}  # the others are None
 _UPDATE_OPTIONS = ("optimiser", "rate", "momentum")
 _METHOD_OPTIONS = {"cg": ("tolerance", "damping", "terms", "guess"), "neumann": ("tolerance", "damping", "terms", "rate"),
@@ -71,10 +70,10 @@ def gradient(inner: typing.Optional[_Loss], outer: _Loss, weights: typing.Any, h
     method: "cg" (conjugate gradient), "neumann" (Neumann series) or "unrolled".
 
     "cg" and "neumann" use implicit differentiation. They do not train the weights, and are accurate at a minimum of the inner loss.
-    `damping` is added to the diagonal of the Hessian. "cg" solves to `tolerance` (default 1e-10 in float64, 1e-3 in float32) in at most
-    `terms` iterations (default 1000). It starts from `guess`, the solution of an earlier Report. "neumann" sums `terms` terms (default 100)
-    with step size `rate`, and stops early if it reaches `tolerance`. If neither is given, a residual above 1e-3 causes a
-    ConvergenceWarning.
+    `damping` is added to the diagonal of the Hessian. "cg" iterates until the gradient has settled or, with `tolerance`, until the relative
+    residual is at most that. It starts from `guess`, the solution of an earlier Report, and takes at most `terms` iterations (default
+    1000). "neumann" sums `terms` terms (default 100) with step size `rate`, and stops early if it reaches `tolerance`. A gradient that has
+    not settled causes a ConvergenceWarning, unless `tolerance` is given, or `terms` for "neumann".
 
     "unrolled" trains the weights in place for `steps` steps with `optimiser` "sgd", "adam" or "adamw". It then backpropagates through all
     steps, or only the `last` ones. `rate`, `momentum` (beta1 for Adam) and `weight_decay` are numbers, scalar tensors, or functions with
@@ -89,9 +88,9 @@ def gradient(inner: typing.Optional[_Loss], outer: _Loss, weights: typing.Any, h
 
     Returns (gradients, Report). The gradients have the structure of hyper; a module gives a dict by name. No ``grad`` attribute changes.
 
-    Raises ConvergenceError if the tolerance is not met, the series diverges, or the Hessian is not positive definite. Raises ValueError if
-    a loss is not a scalar or modifies a weight, or if a hyperparameter is unused. After any error, the weights are restored. An option that
-    has no effect with the method, or with `step`, causes a warning.
+    Raises ConvergenceError if the tolerance is not met, "cg" ends far from a solution, the series diverges, or the Hessian is not positive
+    definite. Raises ValueError if a loss is not a scalar or modifies a weight, or if a hyperparameter is unused. After any error, the
+    weights are restored. An option that has no effect with the method, or with `step`, causes a warning.
     """
     if method not in _METHOD_OPTIONS:
         raise ValueError(f'method: {method!r}; give "cg", "neumann" or "unrolled"')
@@ -109,9 +108,4 @@ def gradient(inner: typing.Optional[_Loss], outer: _Loss, weights: typing.Any, h
             found, report = _unrolled.gradient(training, outer, steps, last, begin)
             return problem.as_hyper(found, "; first_order ignores its use in the inner loss" if first_order else ""), report
         found, report = _implicit.gradient(problem, outer, _implicit.Solver(method, tolerance, damping, terms, guess, rate))
-        gradients = problem.as_hyper(found, '; method "unrolled" learns rates and first weights')
-    if method == "neumann" and terms is None and not tolerance and report.residual > _WARNING_RESIDUAL:
-        warnings.warn(f"the Neumann series has not converged: after {report.iterations} terms the residual is {report.residual:.3g}, so "
-                      'the gradient may be far off; raise rate, use method "cg", or give terms to truncate the series on purpose',
-                      ConvergenceWarning, stacklevel=3)
-    return gradients, report
+        return problem.as_hyper(found, '; method "unrolled" learns rates and first weights'), report

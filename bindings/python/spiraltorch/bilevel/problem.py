@@ -52,7 +52,7 @@ class ConvergenceError(ArithmeticError):
 
 
 class ConvergenceWarning(RuntimeWarning):
-    """Warns that the default number of Neumann terms was too small for an accurate gradient."""
+    """Warns that a hyperparameter gradient has not settled, and may be far off."""
 
 
 class Snapshot(typing.NamedTuple):
