@@ -8,8 +8,9 @@
 The engine handles plain arrays and lists of integers or floats. NumPy itself handles everything else: ``out``, ``weights``, subclasses,
 other dtypes, empty input, infinite results and errors. The input is never modified by the engine, even with ``overwrite_input``.
 
-Results are NumPy's, with two exceptions. float32 and float16 quantiles are interpolated in float64, so the last bit may differ. And where
-NumPy's interpolation overflows, or gives an infinite neighbor the weight 0, the result is the correct number instead of NaN or garbage.
+Results are those of the installed NumPy, with two exceptions. Interpolated float32 and float16 quantiles may differ by a rounding error.
+And where NumPy's interpolation overflows, or gives an infinite neighbor the weight 0, the result is the correct number instead of NaN or
+garbage.
 """
 from __future__ import annotations
 

@@ -53,6 +53,17 @@ def test_opinfo_samples(name, monkeypatch):
     assert handle.calls[f"torch.{name}"].accelerated > len(samples) // 4
 
 
+@pytest.mark.parametrize("largest", [True, False])
+@pytest.mark.parametrize("k", [1, 5, 100, 999])
+def test_unsorted_topk_has_the_kth_value_last(k, largest):
+    x = matrix().reshape(-1, 1).repeat(1, 2).mul(torch.tensor([1, -1]))
+    expected = x.topk(k, 0, largest, sorted=False)
+    with st.accelerate() as handle:
+        found = x.topk(k, 0, largest, sorted=False)
+    assert handle.calls == {"torch.topk": (1, 0)}
+    assert torch.equal(found.values[-1], expected.values[-1]) and torch.equal(found.indices[-1], expected.indices[-1])
+
+
 def test_results_can_be_resized():
     x = matrix()
     with st.accelerate() as handle:
@@ -108,7 +119,7 @@ def test_values_that_are_not_finite(name, value):
 
 @pytest.mark.parametrize("call", [lambda x: x.topk(41), lambda x: x.kthvalue(0), lambda x: x.median(2), lambda x: x.quantile(2),
                                   lambda x: x.long().quantile(0.5), lambda x: x.quantile(torch.tensor(0.5)), lambda x: (x * 1j).topk(1),
-                                  lambda x: x.quantile(0.5, interpolation="hazen")])
+                                  lambda x: x.quantile(0.5, interpolation="hazen"), lambda x: x.float().quantile(1 + 1e-12)])
 def test_errors_are_those_of_pytorch(call):
     with pytest.raises((RuntimeError, IndexError, TypeError)) as theirs:
         call(matrix())

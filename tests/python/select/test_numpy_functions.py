@@ -44,10 +44,36 @@ def test_random_calls(name, dtype):
             continue
         scale = 100 if "percentile" in name else ONE
         q = [0.3 * scale, scale, np.float64(0.5), [0, ONE], random.random(3) * scale][random.integers(5)]
-        if name.startswith("nan") and a.itemsize < 8 and np.isnan(a).all(options["axis"]).any():
-            continue  # NumPy's dtype then depends on whether the first slice has a number
         tolerance = {"f4": 1e-5, "f2": 0.07}.get(dtype, 0)
         assert_as_numpy(name, a, q, method=METHODS[random.integers(13)], tolerance=tolerance, **options)
+
+
+@pytest.mark.parametrize("method", METHODS)
+@pytest.mark.parametrize("dtype", ["f4", "f2"])
+def test_ranks_near_a_boundary(dtype, method):
+    """With 1,001 or 1,000 elements, these ranks are integers or halves only up to rounding. The data shows all digits of a fraction."""
+    for q in (99.9, 99.85, 29, 57.3, 0.1):
+        a = np.tile(np.arange(1001) - round(q * 10), (3, 1)).astype(dtype)
+        with_nan = a.copy()
+        with_nan[1, 0] = with_nan[2] = np.nan
+        options = {"method": method, "tolerance": np.finfo(dtype).eps}
+        for form in (lambda q: q, np.float64, np.array, lambda q: [q]):
+            assert_as_numpy("percentile", a[0], form(q), **options)
+            assert_as_numpy("quantile", a.T, form(q / 100), axis=0, keepdims=True, **options)
+        assert_as_numpy("nanpercentile", with_nan, q, axis=1, **options)
+
+
+@pytest.mark.parametrize("method", METHODS[:5])
+def test_float32_quantiles_are_accelerated(method):
+    a = np.arange(2001, dtype="f4")
+    with st.accelerate() as handle:
+        np.percentile(a, 99.9, method=method), np.percentile(a, 99, method=method), np.nanquantile(a, 0.999, method=method)
+    assert handle.calls == {"numpy.nanquantile": (1, 0), "numpy.percentile": (2, 0)}
+
+
+@pytest.mark.parametrize("dtype", ["f4", ">f8"])
+def test_a_first_slice_of_nans_decides_the_dtype(dtype):
+    assert_as_numpy("nanquantile", np.array([[np.nan, np.nan], [1, 2]], dtype), [0.5], axis=1)
 
 
 @pytest.mark.parametrize("name", ["median", "nanmedian"])

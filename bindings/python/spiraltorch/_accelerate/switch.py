@@ -85,9 +85,9 @@ def accelerate(*, report: bool = False) -> Acceleration:
     ``from numpy import median`` is not affected.
 
     PyTorch 2.9 or later: topk, kthvalue, median and quantile of CPU tensors with more than 256 elements, and the methods of these names.
-    Equal values come lowest index first, where PyTorch's order is unspecified. Quantiles can differ in the last bit, and those that need a
-    gradient stay with PyTorch. Smaller tensors do too, and take a few microseconds longer per call. After as_torch(), only NumPy is
-    patched.
+    Where PyTorch's order is unspecified, topk is sorted, and equal values come lowest index first. Quantiles can differ in the last bit,
+    and those that need a gradient stay with PyTorch. Smaller tensors do too, and take a few microseconds longer per call. After as_torch(),
+    only NumPy is patched.
 
     Neither library is imported: each is patched when the program imports it.
 

@@ -23,7 +23,8 @@ _INTERPOLATIONS = ("linear", "lower", "higher", "midpoint", "nearest")
 
 
 def _topk(x: Any, k: int, dim: int = -1, largest: bool = True, sorted: bool = True) -> Any:
-    return _engine.topk(x.detach() if x.requires_grad else x, k, dim, largest, sorted, device="cpu")
+    # Always sorted: even with sorted=False, PyTorch puts the k-th value last, and programs read it as a threshold.
+    return _engine.topk(x.detach() if x.requires_grad else x, k, dim, largest, True, device="cpu")
 
 
 def _kthvalue(x: Any, k: int, dim: int = -1, keepdim: bool = False, *, nan: Any = "greatest") -> Any:
@@ -39,14 +40,38 @@ def _median_along(x: Any, dim: int, keepdim: bool = False) -> Any:
     return _kthvalue(x, (x.shape[dim] + 1) // 2, dim, keepdim, nan="error")  # PyTorch finds the first NaN of a row
 
 
+@functools.cache
+def _float32_rank_dtype() -> Any:
+    """Return the dtype in which PyTorch computes the ranks of float32 data, or None if unknown. `install` calls this before it patches."""
+    q = torch.tensor(0.99, dtype=torch.float32, device="cpu")
+    fraction = torch.arange(-989, 11, dtype=q.dtype, device="cpu").quantile(q.item()).item()  # of the rank, with all its digits
+    return next((each for each in (torch.float64, q.dtype) if abs((q.to(each) * 999).item() - 989 - fraction) < 1e-8), None)
+
+
+def _at_rounded_ranks(x: Any, q: Any, dim: int | None, keepdim: bool, interpolation: str) -> Any:
+    """Return the quantiles for the NumPy array q, with ranks that are computed in its dtype."""
+    from .._select import rounded_ranks  # it needs NumPy, which the other kernels do not
+
+    points, weights = rounded_ranks.neighbors(q.reshape(-1), x.numel() if dim is None else x.shape[dim], interpolation)
+    found: Any = _engine.quantile(x, points, dim, keepdim=keepdim, method="nearest", device="cpu")
+    if weights is not None:
+        lower, upper = found.chunk(2)
+        found = lower.lerp(upper, torch.from_numpy(weights).reshape(-1, *[1] * (found.dim() - 1)))
+    return found if q.ndim else found[0]
+
+
 def _quantile(x: Any, q: Any, dim: int | None = None, keepdim: bool = False, *, interpolation: Any = "linear") -> Any:
     if type(x) not in (torch.Tensor, torch.nn.Parameter) or x.dtype not in (torch.float32, torch.float64):
         return None
     if not isinstance(q, torch.Tensor):
+        if not 0 <= q <= 1:  # rounding could hide that
+            return None
         q = torch.tensor(q, dtype=x.dtype, device="cpu")
     if type(q) is not torch.Tensor or q.dtype != x.dtype or q.dim() > 1 or q.requires_grad or interpolation not in _INTERPOLATIONS:
         return None
     points: Any = _engine.as_numpy(q)  # unlike tolist, this rejects a q that is being traced
+    if x.dtype is torch.float32 and _float32_rank_dtype() is not torch.float64:
+        return _at_rounded_ranks(x, points, dim, keepdim, interpolation) if _float32_rank_dtype() is x.dtype else None
     result: Any = _engine.quantile(x, points, dim, keepdim=keepdim, method=interpolation, device="cpu")
     return None if result.isinf().any() else result  # PyTorch's interpolation may give NaN instead
 
@@ -66,7 +91,7 @@ def _kernel(name: str) -> Callable[..., Any]:
         if type(size) is int and size > max_small:  # comparing a symbolic size would specialize a compiled graph
             try:
                 result = on_engine(x, *args, **kwargs)
-            except (TypeError, ValueError, IndexError, _engine.Error):
+            except (TypeError, ValueError, IndexError, ImportError, _engine.Error):
                 result = None
             if result is not None:
                 counter[0] += 1
@@ -84,6 +109,7 @@ def install() -> Callable[[], None]:
         warnings.warn(f"accelerate: PyTorch {torch.__version__} is left as it is; its kernels can be replaced from version 2.9 on",
                       RuntimeWarning, stacklevel=1)
         return lambda: None
+    _float32_rank_dtype()
     library = torch.library.Library("aten", "IMPL")
     with warnings.catch_warnings():
         warnings.filterwarnings("ignore", "(?s).*Overriding a previously registered kernel")

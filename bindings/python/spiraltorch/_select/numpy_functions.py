@@ -4,18 +4,22 @@ from __future__ import annotations
 
 import functools
 import inspect
+import math
 import warnings
 from typing import Any
 
 import numpy as np
 
 from .. import _engine
+from . import rounded_ranks
+from .rows import axes_of, reduced_shape, rows_of
 
 ORIGINALS: dict[str, Any] = {name: getattr(np, name)
                              for name in ("median", "nanmedian", "quantile", "nanquantile", "percentile", "nanpercentile")}
 DEFAULT: Any = inspect.signature(np.nanmedian).parameters["keepdims"].default
 
-_IS_OLD = np.lib.NumpyVersion(np.__version__) < "2.1.0"  # its closest_observation rounds to the other rank
+_SCALARS = (int, float, np.float64, np.int64, np.int32)
+_FLOAT64 = np.dtype("f8")
 _MAX_DIMS = 7  # of the engine's 8, one may go to q
 _CALLER = 6  # the stack level of the user's code: two calls lead from there to try_engine
 
@@ -63,33 +67,92 @@ def _median(name: str, a: Any, axis: Any = None, out: Any = None, overwrite_inpu
     return _check_result(result, a, axis, omits_nan, 1)
 
 
+def _q_like(value: float, q_type: type, q_dtype: Any, q_ndim: int) -> Any:
+    """Return `value` in the form of the caller's q, on which NumPy's rules depend."""
+    return q_type(value) if q_type in _SCALARS else np.full((1,) * q_ndim, value, q_dtype)
+
+
+def _rank_dtype(name: str, dtype: Any, form: tuple[type, Any, int], method: Any) -> Any:
+    """Return the dtype in which the installed NumPy computes ranks, or None if its formula for `method` is not the engine's."""
+    original, scale = ORIGINALS[name], 100 if name.endswith("percentile") else 1
+    is_integer, x = form[1].kind == "i", np.array([1, 17, 49, 113], dtype)
+    for q in (0, 1) if is_integer else (0, 0.375, 0.5, 0.625, 1):
+        theirs = np.ravel(original(x, _q_like(q * scale, *form), method=method))[0]
+        if abs(float(theirs) - float(_engine.quantile(x, q, method=method, device="cpu"))) > 0.5:
+            return None
+    if dtype.kind != "f" or dtype.itemsize == 8 or (is_integer and scale == 1):
+        return _FLOAT64
+    q = 99 if scale == 100 else 0.99
+    fraction = original(np.arange(-989, 11, dtype=dtype), _q_like(q, *form)).item()  # of the rank, with all its digits
+    for each in (_FLOAT64, dtype):
+        if abs(float(each.type(q) / each.type(scale) * each.type(999)) - 989 - fraction) < 0.02 * float(np.finfo(dtype).eps):
+            return each
+    return None
+
+
 @functools.lru_cache(256)
-def _result_dtype(name: str, dtype: Any, ndim: int, reduced: int, is_python_q: bool, q_dtype: Any, q_ndim: int, method: str) -> Any:
-    """Return the dtype that NumPy gives a tiny call of the same kind. Its rules differ between versions."""
-    q: Any = np.zeros((1,) * q_ndim, q_dtype)
-    return ORIGINALS[name](np.ones((1,) * ndim, dtype), q.item() if is_python_q else q, tuple(range(reduced)), method=method).dtype
+def _dtypes(name: str, dtype: Any, ndim: int, reduced: int, form: tuple[type, Any, int], method: str) -> tuple[Any, Any]:
+    """Return the dtypes of the result and of the ranks, as tiny calls of the same kind show them. NumPy's rules differ between versions."""
+    result = ORIGINALS[name](np.ones((1,) * ndim, dtype), _q_like(0, *form), tuple(range(reduced)), method=method)
+    with np.errstate(all="ignore"):
+        return result.dtype, _rank_dtype(name, dtype.newbyteorder("="), form, method)
+
+
+def _at_rounded_rank(a: Any, q: Any, axis: Any, count: int, method: str, nan: Any) -> Any:
+    """Return one quantile of slices with `count` elements each. Its rank and the interpolation are computed in the dtype of q."""
+    points, weights = rounded_ranks.neighbors(q, count, method)
+    found = _engine.quantile(a, points, axis, method="nearest", nan=nan, device="cpu")
+    if weights is None:
+        return found[0]
+    with np.errstate(all="ignore"):
+        span = found[1:] - found[:1]
+        return (found[:1] + span * weights[0] if weights[0] < 0.5 else found[1:] - span * (1 - weights)[0])[0]
+
+
+def _rounded_quantile(a: Any, q: Any, axis: Any, method: str, keepdims: bool, omits_nan: bool) -> Any:
+    """Return the quantile for an array q with one element. Slices with equally many NaNs have the same rank, and share a call."""
+    axes = axes_of(axis, ..., a.ndim)
+    count = math.prod(a.shape[each] for each in axes)
+    if omits_nan and (is_nan := np.isnan(a)).any():
+        rows, counts = rows_of(a, axes), count - np.ravel(np.count_nonzero(is_nan, axes))
+        result = np.full(len(rows), np.nan, q.dtype)
+        for each in np.unique(counts[counts > 0]).tolist():
+            result[counts == each] = _at_rounded_rank(rows[counts == each], q, 1, each, method, "omit")
+    else:
+        result = _at_rounded_rank(a, q, axis, count, method, "propagate")
+    return np.reshape(result, reduced_shape(a.shape, axes, keepdims))[()]
 
 
 def _quantile(name: str, a: Any, q: Any, axis: Any = None, out: Any = None, overwrite_input: Any = False, method: Any = "linear",
               keepdims: Any = False, *, weights: Any = None) -> Any:
-    if out is not None or weights is not None or not _is_plain(axis, keepdims) or (_IS_OLD and method == "closest_observation"):
+    if out is not None or weights is not None or not _is_plain(axis, keepdims):
         return None
     if (type(q) is not np.ndarray and hasattr(type(q), "__array_function__")) or (a := _as_array(a)) is None:
         return None
     points = np.asarray(q)
     if points.dtype.char not in "ilqd" or points.ndim > 1 or points.size == 0:  # NumPy finds ranks in the precision of q
         return None
+    if points.ndim == 0 and type(q) not in _SCALARS and type(q) is not np.ndarray:
+        return None
     reduced = a.ndim if axis is None else len(axis) if type(axis) is tuple else 1
-    dtype = _result_dtype(name, a.dtype, a.ndim, reduced, type(q) in (int, float), points.dtype, points.ndim, method)
+    form: Any = (type(q), points.dtype, points.ndim)
+    dtype, rank_dtype = _dtypes(name, a.dtype, a.ndim, reduced, form, method)
+    if rank_dtype is None:
+        return None
+    omits_nan, is_widened = name.startswith("nan"), a.dtype.kind == "f" and dtype.itemsize > a.itemsize
+    if rank_dtype.itemsize < 8:
+        if points.ndim > 0 or dtype != rank_dtype or not 0 <= q <= 100:
+            return None
+        narrow_q = points.astype(dtype).reshape(1) / dtype.type(100 if name.endswith("percentile") else 1)
+        return _check_result(_rounded_quantile(a, narrow_q, axis, method, keepdims is True, omits_nan), a, axis, omits_nan, 1)
     if name.endswith("percentile"):
         points = points / 100
     elif dtype.kind != "f" and points.dtype.kind == "i":  # the minimum or the maximum, which stay integers
         method = "lower"
-    omits_nan, is_widened = name.startswith("nan"), a.dtype.kind == "f" and dtype.itemsize > a.itemsize
     result = _engine.quantile(a.astype(dtype) if is_widened else a, points, axis, method=method, keepdim=keepdims is True,
                               nan="omit" if omits_nan else "propagate", device="cpu")
-    if is_widened and np.isnan(result).all():  # NumPy may then keep the input's dtype
-        return None
+    if (is_widened or not a.dtype.isnative) and (omits_nan or result.size == 1) and np.isnan(result.flat[0]):
+        return None  # NumPy may then keep the input's dtype
     return _check_result(result if result.dtype == dtype else result.astype(dtype), a, axis, omits_nan, points.size)
 
 

@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""accelerate() picks the elements that the installed library picks, also if that computes ranks in float32."""
+import functools
+
+import numpy as np
+import pytest
+
+import spiraltorch as st
+import spiraltorch.numpy
+from spiraltorch._select import numpy_functions
+
+METHODS = ["linear", "lower", "higher", "midpoint", "nearest"]
+QUANTILES = [0.999, 0.9985, 0.29, 0.573, 0.001, 0.0, 1.0]
+
+
+@pytest.mark.torch
+@pytest.mark.parametrize("method", METHODS)
+def test_the_quantile_kernel_has_the_ranks_of_pytorch(method):
+    """Calls the kernel directly, because the oldest PyTorch cannot be patched, but has the float32 ranks of version 2.9."""
+    torch = pytest.importorskip("torch")
+    from spiraltorch._accelerate import torch_patch
+
+    for q in QUANTILES:
+        x = (torch.arange(1001.0) - round(q * 1000)).repeat(3, 1)  # near 0, so that all digits of the rank's fraction show
+        x[1, 5] = torch.nan
+        for args in ((x[0], q), (x.T, torch.tensor(q), 0, True), (x, torch.tensor([q, q]), -1)):
+            torch.testing.assert_close(torch_patch._quantile(*args, interpolation=method), torch.quantile(*args, interpolation=method),
+                                       rtol=0, atol=1.2e-7, equal_nan=True)
+
+
+@pytest.fixture
+def replace_nanquantile(monkeypatch):
+    """Make a function stand for the installed NumPy's."""
+    numpy_functions._dtypes.cache_clear()
+    yield functools.partial(monkeypatch.setitem, numpy_functions.ORIGINALS, "nanquantile")
+    numpy_functions._dtypes.cache_clear()
+
+
+@pytest.mark.parametrize("method", METHODS)
+def test_a_numpy_that_rounds_q_to_the_dtype_is_matched(method, replace_nanquantile):
+    """NumPy 2.0 to 2.3 do that to a Python float. In every version, a float32 array q has the same effect."""
+    def rounding(a, q, *args, **kwargs):
+        return np.nanquantile(a, np.array([q], a.dtype), *args, **kwargs)[0].astype(a.dtype)
+
+    replace_nanquantile(rounding)
+    for q in QUANTILES:
+        a = np.tile(np.arange(1001) - round(q * 1000), (3, 1)).astype("f4")
+        a[1, :2] = np.nan
+        for args in ((a[0], q), (a, q, 1)):
+            found = numpy_functions.try_engine("nanquantile", args, {"method": method})
+            np.testing.assert_array_equal(found, rounding(*args, method=method), strict=True)
+
+
+def test_a_numpy_with_unknown_ranks_gets_the_call(replace_nanquantile):
+    def shifted(a, q, *args, **kwargs):
+        return np.nanquantile(a, q * (1 - 1e-6), *args, **kwargs)
+
+    replace_nanquantile(shifted)
+    a = np.arange(1001, dtype="f4")
+    assert st.numpy.nanquantile(a, 0.5, method="lower") == 499
