@@ -85,6 +85,14 @@ def test_getstate_may_leave_out_a_submodule(edit):
     assert names(other) == ["student.weight"] and getattr(other, "teacher", None) is None and len(names(pair)) == 2
 
 
+def test_a_new_parameter_may_be_deleted_from_the_instance_dict():
+    layer = nn.Linear(1, 1)
+    assert names(layer) == ["weight", "bias"]
+    layer.extra = nn.Parameter(st.ones(1))
+    del vars(layer)["extra"]
+    assert names(layer) == ["weight", "bias"] and not hasattr(layer, "extra")
+
+
 def test_a_parametrized_tensor_leaves_the_instance_dict():
     layer = nn.Linear(1, 1)
     nn.utils.parametrize.register_parametrization(layer, "weight", nn.Tanh())

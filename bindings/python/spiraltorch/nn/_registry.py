@@ -44,7 +44,7 @@ class _Members(typing.Dict[str, typing.Any]):
     def __init__(self, module: Registry, members: typing.Mapping[str, typing.Any]) -> None:
         super().__init__(members)
         self.owner = weakref.ref(module)  # a reference cycle would delay freeing the weights
-        # The keys of __dict__ and the ids of its values, without the direct edits since the last adopt_edits.
+        # The keys of __dict__ and the ids of its values, without the direct edits since the last adopt_edits. Only _modules has them.
         self.checked: typing.Optional[typing.Tuple[typing.List[str], typing.List[int]]] = None
         self.counts: typing.Optional[typing.Tuple[int, int, int]] = None  # the cache of ModuleList.append; every edit clears it
         for name, value in members.items():
@@ -56,9 +56,10 @@ class _Members(typing.Dict[str, typing.Any]):
     def __setitem__(self, name: str, value: typing.Any) -> None:
         super().__setitem__(name, value)
         attributes, self.counts = self._attributes(), None
-        if self.checked is not None and name not in attributes:
-            self.checked[0].append(name)
-            self.checked[1].append(id(value))
+        checked = getattr(attributes.get("_modules"), "checked", None)
+        if checked is not None and name not in attributes:
+            checked[0].append(name)
+            checked[1].append(id(value))
         attributes[name] = value
 
     def __delitem__(self, name: str) -> None:
