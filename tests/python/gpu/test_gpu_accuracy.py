@@ -27,7 +27,8 @@ def test_statistics(device, check):
     check("float32", device)
 
 
-@pytest.mark.parametrize("check", [checks.check_binary_losses, checks.check_elementwise_gradients, checks.check_gradient_clipping])
+@pytest.mark.parametrize("check", [checks.check_binary_losses, checks.check_elementwise_gradients, checks.check_slow_decay,
+                                   checks.check_gradient_clipping])
 def test_extreme_scales(device, check):
     check(device)
 

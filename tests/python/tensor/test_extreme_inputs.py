@@ -36,6 +36,7 @@ def test_statistics(check, dtype):
     check(dtype, "cpu")
 
 
-@pytest.mark.parametrize("check", [checks.check_binary_losses, checks.check_elementwise_gradients, checks.check_gradient_clipping])
+@pytest.mark.parametrize("check", [checks.check_binary_losses, checks.check_elementwise_gradients, checks.check_slow_decay,
+                                   checks.check_gradient_clipping])
 def test_extreme_scales(check):
     check("cpu")
