@@ -137,12 +137,16 @@ def _described(tensor: Tensor, argument: str = "tensor") -> str:
     return f"{tensor.numel()} {tensor.dtype}"
 
 
-def _download(tensor: Tensor, as_bits: bool = False) -> typing.Any:
-    """Return a contiguous copy of the elements. MPI has no 16-bit floats, so those become float32, or int16 with `as_bits`."""
+def _download(tensor: Tensor, as_bits: bool = False, divisor: int = 1) -> typing.Any:
+    """Return a contiguous copy, divided by `divisor`. MPI has no 16-bit floats, so those become float32, or int16 with `as_bits`."""
     host = tensor.data.cpu()
     if host.dtype in (float16, bfloat16):
         host = host.view(int16) if as_bits else host.float()
-    return numpy.array(host.numpy(), order="C")
+    if divisor == 1:
+        return numpy.array(host.numpy(), order="C")
+    array = numpy.ascontiguousarray(host.numpy()).reshape(-1)
+    with numpy.errstate(all="ignore"):  # a complex division would turn an infinity into NaN, so the parts are divided
+        return (array.view(array.real.dtype) / divisor).view(array.dtype)
 
 
 def _upload(tensor: Tensor, array: typing.Any) -> None:
@@ -177,15 +181,13 @@ def all_reduce(tensor: Tensor, op: typing.Optional[ReduceOp] = None, group: typi
         op = ReduceOp.SUM if op is None else op
         if not isinstance(op, ReduceOp):
             raise TypeError(f"op: {op!r}; expected a ReduceOp, such as ReduceOp.SUM")
-        description, array = _described(tensor), _download(tensor)
+        description = _described(tensor)
+        divides = op is ReduceOp.AVG and (tensor.dtype.is_floating_point or tensor.dtype.is_complex)
+        array = _download(tensor, divisor=world.size if divides else 1)  # before the sum, which could overflow
         operations = _OPERATIONS[array.dtype.kind]
         if op.name not in operations:
             raise TypeError(f"op: {tensor.dtype} does not support {op.name}; use one of {', '.join(operations)}, or convert the tensor")
         world.agree(f"all_reduce({description}, {op.name})")
-        if op is ReduceOp.AVG:
-            parts = array.reshape(-1).view(array.real.dtype)  # a complex division would turn an infinity into NaN
-            with numpy.errstate(all="ignore"):
-                parts /= world.size  # before the sum, which could overflow
         world.all_reduce(array, operations[op.name])
         _upload(tensor, array)
     return Work() if async_op else None

@@ -101,7 +101,7 @@ class Communicator:
         In MPI_Allreduce, each rank may combine the operands in its own order, so it is used only for integers and bools.
         """
         flat, reduction = array.reshape(-1), getattr(self._mpi, operation)
-        if flat.dtype == "uint8" and operation in ("MIN", "MAX"):  # MPICH 4.0 compares unsigned integers as signed ones
+        if flat.dtype.kind == "u" and operation in ("MIN", "MAX"):  # MPICH 4.0 compares uint8 as signed
             flat ^= 0x80
             self._comm.Allreduce(self._mpi.IN_PLACE, flat.view("int8"), reduction)
             flat ^= 0x80
@@ -120,9 +120,10 @@ class Communicator:
         """Reduce each element on one rank, which then sends the result to the others."""
         quotient, remainder = divmod(len(flat), self.size)
         counts = [quotient + (rank < remainder) for rank in range(self.size)]
-        own = numpy.empty(counts[self.rank], flat.dtype)
-        self._comm.Reduce_scatter(flat, own, counts, reduction)
-        self._comm.Allgatherv(own, [flat, counts])
+        first, count = sum(counts[:self.rank]), counts[self.rank]
+        self._comm.Reduce_scatter(self._mpi.IN_PLACE, flat, counts, reduction)
+        flat[first:first + count] = flat[:count]  # MPI leaves each rank's part at the start
+        self._comm.Allgatherv(self._mpi.IN_PLACE, [flat, counts])
 
     def broadcast(self, array: typing.Any, source: int) -> None:
         """Overwrite the array with that of rank `source`."""
