@@ -1,6 +1,19 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # packages.sh - sourced by quickstart.sh, test.sh and bench/compare.sh: installs the Debian packages that are missing, saying which.
 
+# run_apt ARGUMENT...: runs apt-get with its output in $packages_log. Waits up to 15 minutes if another program holds one of apt's locks,
+# as automatic updates do on a machine that has just started. apt's own DPkg::Lock::Timeout covers only dpkg's locks.
+run_apt() {
+    packages_deadline=$(($(date +%s) + 900))
+    packages_is_waiting=
+    until $packages_root env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get -q "$@" >"$packages_log" 2>&1 </dev/null; do
+        grep -q '^E: Could not get lock' "$packages_log" && [ "$(date +%s)" -lt "$packages_deadline" ] || return 1
+        [ -n "$packages_is_waiting" ] || sed -n 's/^E: Could not get lock/Waiting up to 15 minutes for the lock/p' "$packages_log"
+        packages_is_waiting=yes
+        sleep 2
+    done
+}
+
 # need_packages PACKAGE...: 0 where all are there afterwards. Needs no network where none is missing.
 need_packages() {
     if ! command -v dpkg-query >/dev/null 2>&1; then
@@ -27,9 +40,7 @@ need_packages() {
     echo "Installing with apt:$packages_missing"
     packages_log=$(mktemp)
     # shellcheck disable=SC2086 # words on purpose
-    if $packages_root apt-get -q update >"$packages_log" 2>&1 &&
-        $packages_root env DEBIAN_FRONTEND=noninteractive apt-get -q -y --no-install-recommends \
-            -o Dpkg::Use-Pty=0 install $packages_missing >>"$packages_log" 2>&1 </dev/null; then
+    if run_apt update && run_apt -y --no-install-recommends -o Dpkg::Use-Pty=0 install $packages_missing; then
         rm -f "$packages_log"
         return 0
     fi
