@@ -54,7 +54,13 @@ ST_API st_status st_index_open(st_context *context, const st_index_options *opti
 /* Frees an index. No call on it may be in progress. NULL is allowed. */
 ST_API void st_index_close(st_index *index);
 
-/* Vectors to add, and their ids. */
+/*
+ * Vectors to add, and their ids. Leave out both strides for contiguous data, or set both: beside another stride, 0 repeats an element.
+ * This adds the first 64 columns of a matrix that has 100:
+ *
+ *     const st_index_vectors vectors = {.struct_size = sizeof vectors, .dtype = ST_F32, .elements = matrix,
+ *                                       .count = rows, .cols = 64, .stride = 100, .col_stride = 1};
+ */
 typedef struct st_index_vectors {
     uint32_t struct_size;     /* sizeof(st_index_vectors) */
     st_dtype dtype;           /* any dtype that st_nearest supports */

@@ -78,7 +78,11 @@ ST_API int32_t st_key_encoder_find(const st_key_encoder *encoder, const void *ke
  */
 ST_API st_status st_key_encoder_key(const st_key_encoder *encoder, int32_t code, const void **key, int64_t *size);
 
-/* One chunk of values. Rows are numbered across all chunks. */
+/*
+ * One chunk of values. Rows are numbered across all chunks. Always set the stride, because 0 repeats the first element:
+ *
+ *     const st_chunk chunk = {.data = values, .length = count, .stride = 1};
+ */
 typedef struct st_chunk {
     const void *data; /* the first element, aligned to its size */
     int64_t length;
