@@ -126,7 +126,7 @@ def check_no_sync(rank):
         assert twin.module.weight.grad.item() == 2
 
 
-def check_one_forward_pass_requests_one_average(rank):
+def check_which_backward_passes_average(rank):
     model, x = DistributedDataParallel(nn.Linear(1, 1, bias=False)), st.tensor([[1.0 + 2 * rank]])
     loss = model(x).sum()
     with model.no_sync():
@@ -137,9 +137,8 @@ def check_one_forward_pass_requests_one_average(rank):
     assert model.module.weight.grad.item() == 3 + 2 * rank
     loss = model(x).sum()
     loss.backward(retain_graph=True)
-    with pytest.warns(RuntimeWarning, match="only in the first backward pass") as caught:
-        loss.backward()
-    assert model.module.weight.grad.item() == 7 + 2 * rank and caught[0].filename == __file__
+    loss.backward()
+    assert model.module.weight.grad.item() == 8
 
 
 class Branches(nn.ModuleList):

@@ -31,15 +31,18 @@ def run(sequence: str, rank: int) -> typing.List[typing.Any]:
     """The inputs are small integers, so the gradients are exact."""
     model = torch.nn.parallel.DistributedDataParallel(torch.nn.Linear(1, 1))
     losses: typing.List[torch.Tensor] = []
-    gradients = []
+    gradients, latest = [], ""
     for position, action in enumerate(sequence):
         with model.no_sync() if action in "NHq" else contextlib.nullcontext(), torch.set_grad_enabled(action not in "GH"):
             if action in FORWARD:
                 loss = model(torch.full((1, 1), position + 16.0 * rank)).sum() * (1 + rank)
-                losses += [loss] if loss.requires_grad else []
+                if loss.requires_grad:
+                    losses.append(loss)
+                    latest = action
             elif action == ZERO:
                 model.zero_grad()
-            elif losses:
+            elif losses and latest:
+                latest = latest.replace("F", "")  # PyTorch does not average a second backward pass, and SpiralTorch does
                 if action == "a":
                     losses = [torch.stack(losses).sum()]
                 loss = losses[-1] if action == "r" else losses.pop(0 if action == "o" else -1)

@@ -16,8 +16,7 @@ from spiraltorch.utils.data import DataLoader, TensorDataset  # noqa: E402
 
 RELEASE = RELEASED.parent / "3"
 RECORDS = {name: record for name, record in json.loads((RELEASE / "objects.json").read_text(encoding="utf-8")).items()
-           if name.startswith(("nn.", "optim.", "data.", "distributions."))
-           and not name.endswith((".Parameter", "DistributedDataParallel"))}
+           if name.startswith(("nn.", "optim.", "data.", "distributions.")) and not name.endswith(".Parameter")}
 OF_PYTORCH_MODULE = set("""
     _apply _backward_hooks _backward_pre_hooks _buffers _call_impl _forward_hooks _forward_hooks_always_called _forward_hooks_with_kwargs
     _forward_pre_hooks _forward_pre_hooks_with_kwargs _get_name _load_from_state_dict _load_state_dict_post_hooks _load_state_dict_pre_hooks

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import itertools
 import typing
-import warnings
 import weakref
 
 from .. import distributed
@@ -58,8 +57,8 @@ class DistributedDataParallel(DataParallel):
     their names, shapes or dtypes differ. With `device_ids`, input tensors are moved to the module's device.
 
     A forward pass outside ``no_sync()`` and ``no_grad()`` makes the next ``backward`` end by averaging the gradients over all ranks, in
-    buckets of about `bucket_cap_mb` MiB. With `broadcast_buffers`, it also copies the buffers of rank 0. As in PyTorch, any further
-    ``backward`` only accumulates locally; that is a RuntimeWarning unless ``no_sync()`` was used for the latest forward pass.
+    buckets of about `bucket_cap_mb` MiB. With `broadcast_buffers`, it also copies the buffers of rank 0. Unlike in PyTorch, any further
+    ``backward`` does so too, unless the latest forward pass was inside ``no_sync()``.
 
     A parameter may be unused on some ranks; if it is unused on all, its gradient stays None. So `find_unused_parameters` has no effect, and
     neither have `static_graph` and `gradient_as_bucket_view`.
@@ -68,9 +67,9 @@ class DistributedDataParallel(DataParallel):
     require_backward_grad_sync = True  # whether a forward pass makes the next backward pass average the gradients
     broadcast_buffers = True
     bucket_bytes_cap = _DEFAULT_BUCKET_MB << 20
-    _handles: typing.Sequence[RemovableHandle] = ()
-    _is_average_pending = False
-    _was_synchronized = False  # the latest forward pass with gradients was outside no_sync()
+    _st_handles: typing.Sequence[RemovableHandle] = ()
+    _st_is_average_pending = False
+    _st_was_synchronized = False  # the latest forward pass with gradients was outside no_sync()
 
     def __init__(self, module: Module, device_ids: typing.Any = None, output_device: typing.Any = None, *, broadcast_buffers: bool = True,
                  init_sync: bool = True, process_group: typing.Any = None, bucket_cap_mb: typing.Optional[float] = None,
@@ -86,10 +85,11 @@ class DistributedDataParallel(DataParallel):
         shared = [*module.named_parameters(), *(module.named_buffers() if broadcast_buffers else ())]
         _check_replicas(shared)
         if init_sync:
-            self._broadcast([each for _, each in shared])
+            self._st_broadcast([each for _, each in shared])
 
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
-        return {name: each for name, each in vars(self).items() if name not in ("_handles", "_is_average_pending", "_was_synchronized")}
+        return {name: each for name, each in vars(self).items()
+                if name not in ("_st_handles", "_st_is_average_pending", "_st_was_synchronized")}
 
     @contextlib.contextmanager
     def no_sync(self) -> typing.Iterator[None]:
@@ -104,35 +104,32 @@ class DistributedDataParallel(DataParallel):
         """Call the module. This does not communicate, so one rank can evaluate alone."""
         is_training = is_grad_enabled() and distributed.get_world_size() > 1
         if is_training:
-            self._renew_hooks()
+            self._st_renew_hooks()
         output = super().forward(*arguments, **words) if self.device_ids else self.module(*arguments, **words)
         if is_training:
-            self._was_synchronized = bool(self.require_backward_grad_sync)
-            self._is_average_pending |= self._was_synchronized
+            self._st_was_synchronized = bool(self.require_backward_grad_sync)
+            self._st_is_average_pending |= self._st_was_synchronized
         return output
 
-    def _renew_hooks(self) -> None:
+    def _st_renew_hooks(self) -> None:
         """Parameters can be frozen or replaced at any time, so each forward pass registers the hooks again."""
-        for handle in self._handles:
+        for handle in self._st_handles:
             handle.remove()
-        finish = weakref.WeakMethod(self._finish_backward)  # the parameters must not keep this wrapper alive
+        finish = weakref.WeakMethod(self._st_finish_backward)  # the parameters must not keep this wrapper alive
 
         def hook(_: Tensor) -> None:
             if (method := finish()) is not None:
                 after_pass(method)
 
-        parameters = self.parameters() if self.require_backward_grad_sync or self._is_average_pending else ()
-        self._handles = [each.register_post_accumulate_grad_hook(hook) for each in parameters if each.requires_grad]
+        parameters = self.parameters() if self.require_backward_grad_sync or self._st_is_average_pending else ()
+        self._st_handles = [each.register_post_accumulate_grad_hook(hook) for each in parameters if each.requires_grad]
 
-    def _finish_backward(self) -> None:
-        if self._is_average_pending:
-            self._is_average_pending = False
-            self._synchronize()
-        elif self._was_synchronized:
-            warnings.warn("DistributedDataParallel averages the gradients only in the first backward pass after a forward pass, so the "
-                          "ranks now differ; add the losses and call backward once, or use no_sync()", RuntimeWarning, stacklevel=4)
+    def _st_finish_backward(self) -> None:
+        if self._st_is_average_pending or self._st_was_synchronized:
+            self._st_is_average_pending = False
+            self._st_synchronize()
 
-    def _synchronize(self) -> None:
+    def _st_synchronize(self) -> None:
         parameters = list(self.parameters())
         with no_grad():
             is_used = tensor([each.requires_grad and each._share_gradient() is not None for each in parameters])
@@ -147,9 +144,9 @@ class DistributedDataParallel(DataParallel):
                 for each, average in _parts(flat, bucket):
                     each.grad = average
         if self.broadcast_buffers:
-            self._broadcast(self.buffers())
+            self._st_broadcast(self.buffers())
 
-    def _broadcast(self, tensors: typing.Iterable[Tensor]) -> None:
+    def _st_broadcast(self, tensors: typing.Iterable[Tensor]) -> None:
         with no_grad():
             for bucket in _buckets(tensors, self.bucket_bytes_cap):
                 flat = _flattened(bucket)
