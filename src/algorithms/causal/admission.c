@@ -222,7 +222,7 @@ static st_causal_fate admit_parallel(const st_schedule *schedule, int32_t number
     return ST_CAUSAL_FATE_USED;
 }
 
-/* ---- calls that are likely to be abandoned: speculative calls and probes ---- */
+/* ---- calls that are likely to be abandoned: speculative calls, probes, and calls of erratic stages ---- */
 
 /* The optional stages that are expected to run, if stage `number` runs or if it does not. */
 static uint64_t chosen_stages(const st_schedule *schedule, int32_t number, int runs, uint64_t *best) {
@@ -279,11 +279,24 @@ static int64_t probe_budget(const st_schedule *schedule, int32_t number, uint64_
     return (int64_t)fmin((double)budget, fmax(spare_time(schedule, number, chosen, 1), latency + slack / 2));
 }
 
+/*
+ * A call that takes much longer than any that has fit the deadline will probably miss it too, so it must not use up the time of the chosen
+ * stages. An erratic stage therefore gets the budget of a probe, but enough for the calls that did fit.
+ */
+static int64_t erratic_budget(const st_schedule *schedule, int32_t number, uint64_t *best, int64_t budget) {
+    const double needed = schedule->steps[number].slowest / ST_LEAST_SHARE;
+    if (needed >= (double)budget || (chosen_stages(schedule, number, 1, best) & ~st_bit(number)) == 0) return budget;
+    return (int64_t)fmax((double)probe_budget(schedule, number, best, budget), needed);
+}
+
 st_causal_fate st_admit(st_schedule *schedule, int32_t number, uint64_t *best, int64_t *budget) {
     st_causal_fate fate = admit_alone(schedule, number, budget);
     if (fate == ST_CAUSAL_FATE_USED)
         fate = schedule->is_parallel ? admit_parallel(schedule, number, best, budget) : admit_serial(schedule, number);
-    if (fate == ST_CAUSAL_FATE_USED && schedule->probed & st_bit(number)) *budget = probe_budget(schedule, number, best, *budget);
+    if (fate == ST_CAUSAL_FATE_USED && schedule->probed & st_bit(number))
+        *budget = probe_budget(schedule, number, best, *budget);
+    else if (fate == ST_CAUSAL_FATE_USED && schedule->erratic & st_bit(number))
+        *budget = erratic_budget(schedule, number, best, *budget);
     if ((fate != ST_CAUSAL_SKIP_TIME && fate != ST_CAUSAL_SKIP_DISPLACED) || !(schedule->may_speculate & st_bit(number))) return fate;
     *budget = speculative_budget(schedule, number, best);
     if (*budget == 0) return fate;

@@ -167,7 +167,7 @@ void st_graph_count_run(st_causal *causal);
 /* For how many runs a stage's latencies are trusted without a new one. One slow first call must not keep it out for long. */
 static inline int64_t st_trusted_runs(const st_stage *stage) { return stage->own.count < 50 ? 4 * (int64_t)stage->own.count + 4 : 200; }
 
-/* Sets which stages of a new schedule may speculate and which are probed, and changes the estimates of the latter. */
+/* Sets which stages of a new schedule may speculate, are erratic, or are probed, and changes the estimates of the last. */
 void st_recovery_prepare(const st_causal *causal, st_schedule *schedule);
 
 /* Notes that a schedule has just decided these optional stages, and has started those of them that are in `started`. */

@@ -60,10 +60,14 @@ static void assume_recovery(const st_stage *stage, st_step *step, double deadlin
     }
 }
 
-static double slowest_within(const st_times *times, double deadline) {
-    const int32_t within =
-        times->count > 0 && times->sorted[times->count - 1] <= deadline ? times->count : st_times_within(times, deadline);
-    return within > 0 ? times->sorted[within - 1] : 0;
+/* Sets a stage's slowest latency that fits the deadline, and whether it is erratic. */
+static void describe_tail(const st_times *times, st_schedule *schedule, int32_t number) {
+    int32_t within = times->count;
+    if (within > 0 && times->sorted[within - 1] > (double)schedule->deadline) {
+        within = st_times_within(times, (double)schedule->deadline);
+        if (2 * within >= times->count && within <= times->count * 9 / 10) schedule->erratic |= st_bit(number);
+    }
+    schedule->steps[number].slowest = within > 0 ? times->sorted[within - 1] : 0;
 }
 
 void st_recovery_prepare(const st_causal *causal, st_schedule *schedule) {
@@ -73,7 +77,7 @@ void st_recovery_prepare(const st_causal *causal, st_schedule *schedule) {
         const st_stage *stage = causal->stages[i];
         st_step *step = &schedule->steps[i];
         step->fastest = (double)stage->recovery.fastest;
-        step->slowest = slowest_within(&stage->own, (double)schedule->deadline);
+        describe_tail(&stage->own, schedule, i);
         if (eligible & st_bit(i) && may_speculate(causal, stage)) schedule->may_speculate |= st_bit(i);
         if (eligible & st_bit(i) && is_probe_due(causal, i)) {
             schedule->probed |= st_bit(i);

@@ -40,7 +40,7 @@ typedef struct record_stage {
 
 typedef struct record_recovery {
     double fastest, slowest;
-    int32_t may_speculate, is_probed;
+    uint16_t may_speculate, is_erratic, is_probed, reserved;
 } record_recovery;
 
 _Static_assert(sizeof(record_header) == 64 && sizeof(record_stage) == 192 && sizeof(record_recovery) == 24 && sizeof(st_event) == 40,
@@ -84,6 +84,7 @@ static void open_snapshot(st_causal_plan *plan) {
         plan->schedule.steps[i].fastest = recovery->fastest;
         plan->schedule.steps[i].slowest = recovery->slowest;
         if (recovery->may_speculate) plan->schedule.may_speculate |= st_bit(i);
+        if (recovery->is_erratic) plan->schedule.erratic |= st_bit(i);
         if (recovery->is_probed) plan->schedule.probed |= st_bit(i);
     }
 }
@@ -132,8 +133,11 @@ st_status st_record_snapshot(st_causal_plan *plan) {
                                 step->rest_guess,
                                 step->rest->count};
         memcpy(stage->name, step->name, sizeof stage->name);
-        recoveries_of(header)[i] = (record_recovery){step->fastest, step->slowest, (schedule->may_speculate & st_bit(i)) != 0,
-                                                     (schedule->probed & st_bit(i)) != 0};
+        recoveries_of(header)[i] = (record_recovery){.fastest = step->fastest,
+                                                     .slowest = step->slowest,
+                                                     .may_speculate = (schedule->may_speculate & st_bit(i)) != 0,
+                                                     .is_erratic = (schedule->erratic & st_bit(i)) != 0,
+                                                     .is_probed = (schedule->probed & st_bit(i)) != 0};
         if (stage->rest_count > 0) memcpy(times, step->rest->sorted, (size_t)stage->rest_count * sizeof *times);
         times += stage->rest_count;
     }

@@ -82,6 +82,7 @@ void st_schedule_set_latency(st_schedule *schedule, int32_t number, int64_t ns) 
     st_schedule_required_paths(schedule, latencies, before);
     latencies[number] = schedule->steps[number].latency = schedule->steps[number].slowest = (double)ns;
     schedule->may_speculate &= ~st_bit(number); /* the latency is no longer an estimate */
+    schedule->erratic &= ~st_bit(number);
     if (!(schedule->decided & st_bit(number))) schedule->probed &= ~st_bit(number);
     st_schedule_required_paths(schedule, latencies, after);
     for (int32_t i = 0; i < schedule->count; i++) schedule->steps[i].rest_delay += after[i] - before[i];

@@ -40,6 +40,7 @@ typedef struct st_schedule {
     uint64_t blocked, rejected; /* by abandoned calls of other runs, and by an observation */
     uint64_t may_speculate;     /* stages that may start in spare time, although their latency says to skip them */
     uint64_t probed;            /* stages whose estimates assume that they have recovered; see recovery.c */
+    uint64_t erratic;           /* stages whose median latency fits the deadline, but not their 90th percentile */
     uint64_t speculative;       /* stages that have started in spare time */
     uint64_t decided, running;  /* decided: started or skipped */
     uint64_t used, abandoned, failed;

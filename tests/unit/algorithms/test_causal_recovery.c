@@ -220,6 +220,37 @@ static void test_a_slow_stage_leaves_time_for_the_next(void **state) {
     }
 }
 
+static void test_slow_calls_leave_time_for_the_next_whatever_the_median(void **state) {
+    static service self;
+    (void)state;
+    for (int variant = 0; variant < 4; variant++) {
+        for (int percent = 25; percent < 75; percent += 10) {
+            open_variant(&self, 4 + variant / 2, 1, variant % 2 ? 2 : 0.5, 0);
+            self.backends[FIRST] = (backend){5 * ms, 500 * ms, .slow_share = percent / 100.0};
+            self.backends[SECOND].latency = 10 * ms;
+            serve(&self, 70);
+            const tally mixed = serve(&self, 100);
+            assert_true(mixed.late == 0 && mixed.used[FIRST] == mixed.fast[FIRST] && mixed.used[SECOND] == mixed.requests);
+            close_service(&self);
+        }
+    }
+}
+
+/* The latencies of the first stage straddle the deadline, so those that fit need the time of the second. */
+static void test_slow_calls_that_fit_keep_their_time(void **state) {
+    static service self;
+    (void)state;
+    for (int is_parallel = 0; is_parallel < 2; is_parallel++) {
+        open_variant(&self, 4 + is_parallel, 3, 1, 0);
+        self.backends[FIRST] = (backend){5 * ms, 97 * ms, .slow_share = 0.4};
+        self.backends[SECOND].latency = 30 * ms;
+        for (int i = 0; i < 64; i++) CHECK(st_causal_record(self.graph, FIRST, ST_CAUSAL_USED, (i % 3 ? 5 : 95) * ms, NULL));
+        const tally mixed = serve(&self, 500);
+        assert_true(mixed.late == 0 && mixed.used[FIRST] >= mixed.fast[FIRST] + 80);
+        close_service(&self);
+    }
+}
+
 static void test_two_slow_stages_share_the_spare_time(void **state) {
     static service self;
     (void)state;
@@ -365,6 +396,8 @@ int main(void) {
         cmocka_unit_test(test_a_stage_that_displaces_nothing_is_back_at_once),
         cmocka_unit_test(test_every_fast_request_is_served),
         cmocka_unit_test(test_a_slow_stage_leaves_time_for_the_next),
+        cmocka_unit_test(test_slow_calls_leave_time_for_the_next_whatever_the_median),
+        cmocka_unit_test(test_slow_calls_that_fit_keep_their_time),
         cmocka_unit_test(test_two_slow_stages_share_the_spare_time),
         cmocka_unit_test(test_a_stage_wins_its_time_back),
         cmocka_unit_test(test_a_healthy_stage_does_not_probe_against_a_better_one),
