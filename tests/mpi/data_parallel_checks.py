@@ -141,6 +141,19 @@ def check_which_backward_passes_average(rank):
     assert model.module.weight.grad.item() == 8
 
 
+def check_one_rank_may_evaluate_before_accumulating(rank):
+    model, x = DistributedDataParallel(nn.Linear(1, 1, bias=False)), st.tensor([[1.0 + 2 * rank]])
+    if rank == 0:
+        model.eval()(x)
+    with model.train().no_sync():
+        model(x).sum().backward()
+    assert model.module.weight.grad.item() == 1 + 2 * rank
+    loss = model.eval()(x).sum()  # some models are trained in this mode
+    with model.no_sync():
+        (loss + model(x).sum()).backward()
+    assert model.module.weight.grad.item() == 6
+
+
 class Branches(nn.ModuleList):
     def forward(self, x, branch):
         return {"loss": st.utils.checkpoint.checkpoint(self[branch], x).sum()}

@@ -68,7 +68,7 @@ class DistributedDataParallel(DataParallel):
     broadcast_buffers = True
     bucket_bytes_cap = _DEFAULT_BUCKET_MB << 20
     _st_handles: typing.Sequence[RemovableHandle] = ()
-    _st_is_average_pending = False
+    _st_pending: typing.FrozenSet[str] = frozenset()  # the modes, "train" or "eval", of the forward passes that await an average
     _st_was_synchronized = False  # the latest forward pass with gradients was outside no_sync()
 
     def __init__(self, module: Module, device_ids: typing.Any = None, output_device: typing.Any = None, *, broadcast_buffers: bool = True,
@@ -88,8 +88,7 @@ class DistributedDataParallel(DataParallel):
             self._st_broadcast([each for _, each in shared])
 
     def __getstate__(self) -> typing.Dict[str, typing.Any]:
-        return {name: each for name, each in vars(self).items()
-                if name not in ("_st_handles", "_st_is_average_pending", "_st_was_synchronized")}
+        return {name: each for name, each in vars(self).items() if name not in ("_st_handles", "_st_pending", "_st_was_synchronized")}
 
     @contextlib.contextmanager
     def no_sync(self) -> typing.Iterator[None]:
@@ -104,11 +103,14 @@ class DistributedDataParallel(DataParallel):
         """Call the module. This does not communicate, so one rank can evaluate alone."""
         is_training = is_grad_enabled() and distributed.get_world_size() > 1
         if is_training:
+            if self.module.training:  # an evaluation has ended, and the other ranks may not have run it
+                self._st_pending -= {"eval"}
             self._st_renew_hooks()
         output = super().forward(*arguments, **words) if self.device_ids else self.module(*arguments, **words)
         if is_training:
             self._st_was_synchronized = bool(self.require_backward_grad_sync)
-            self._st_is_average_pending |= self._st_was_synchronized
+            if self._st_was_synchronized:
+                self._st_pending |= {"train" if self.module.training else "eval"}
         return output
 
     def _st_renew_hooks(self) -> None:
@@ -121,12 +123,12 @@ class DistributedDataParallel(DataParallel):
             if (method := finish()) is not None:
                 after_pass(method)
 
-        parameters = self.parameters() if self.require_backward_grad_sync or self._st_is_average_pending else ()
+        parameters = self.parameters() if self.require_backward_grad_sync or self._st_pending else ()
         self._st_handles = [each.register_post_accumulate_grad_hook(hook) for each in parameters if each.requires_grad]
 
     def _st_finish_backward(self) -> None:
-        if self._st_is_average_pending or self._st_was_synchronized:
-            self._st_is_average_pending = False
+        if self._st_pending or self._st_was_synchronized:
+            self._st_pending = frozenset()
             self._st_synchronize()
 
     def _st_synchronize(self) -> None:
