@@ -278,7 +278,7 @@ def test_a_late_message_of_an_ended_life_does_not_lock_out_the_current_one(make)
     hub, current = pair(make, [[values[0]], [values[1]]])
     exchange(hub, current)
     ended = make([values[2]], 1, None, [hub.address])
-    exchange(hub, ended)
+    step_until(lambda: hub._links.former, ended, hub)  # no longer: two lives that overlap for a second count as two agents with one id
     ended.close()
     values[0] = 8
     step_until(lambda: values[1, 0] > 0 or hub.refused, hub, current)
