@@ -130,8 +130,14 @@ st_value *st_value_cross_entropy(st_value *scores, st_value *labels) {
         }                                                                                                                                  \
     }
 /* NOLINTEND(bugprone-macro-parentheses) */
-DEFINE_LOSS(entropy, f32, float, x *((float)(x > 0) - y) + log1p_f32(exp_f32(-fabsf(x))), sigmoid_f32(x) - y)
-DEFINE_LOSS(entropy, f64, double, x *((x > 0) - y) + log1p(exp(-fabs(x))), sigmoid_f64(x) - y)
+/* log(1 + x) for x from 0 to 1, as 2 atanh(s) with s <= 1/3. The first omitted term is below 2^-26 of the result. */
+INLINE float log1p_of_fraction(float x) {
+    const float s = x / (2 + x), q = s * s;
+    const float tail = 1.0f / 3 + q * (1.0f / 5 + q * (1.0f / 7)) + q * q * q * (1.0f / 9 + q * (1.0f / 11 + q * (1.0f / 13)));
+    return 2 * (s + s * q * tail);
+}
+DEFINE_LOSS(entropy, f32, float, ((float)(x > 0) - y) * x + log1p_of_fraction(exp_f32(-fabsf(x))), sigmoid_f32(x) - y)
+DEFINE_LOSS(entropy, f64, double, ((x > 0) - y) * x + log1p(exp(-fabs(x))), sigmoid_f64(x) - y)
 /* Of probabilities x; logarithms are at least -100, as in PyTorch, and so is what slopes are divided by 1e-12. */
 static float likelihood_term_f32(float x, float y) { return -(y * fmaxf(log_f32(x), -100) + (1 - y) * fmaxf(log1p_f32(-x), -100)); }
 static double likelihood_term_f64(double x, double y) { return -(y * fmax(log(x), -100) + (1 - y) * fmax(log1p(-x), -100)); }
