@@ -192,9 +192,24 @@ fn fn_log2(a: T) -> T {
     return log_or_special(parts.x + parts.y * LOG2_E, a);
 }
 
+// a^n for n below 32, by repeated squaring. It is exact if the result is representable.
+fn small_power(a: T, n: u32) -> T {
+    var result = select(1.0f, a, (n & 1u) != 0u);
+    var square = a;
+    for (var bit = 2u; bit < 32u; bit *= 2u) {
+        square = opaque(square * square);
+        result = select(result, result * square, (n & bit) != 0u);
+    }
+    return result;
+}
+
+// Powers of ten have exact logarithms, so that digits can be counted.
 fn fn_log10(a: T) -> T {
     let parts = log_parts(a);
-    return log_or_special(parts.x * 0.301029996f + parts.y * 0.434294482f, a);
+    let result = parts.x * 0.301029996f + parts.y * 0.434294482f;
+    let digits = round(result);
+    let power = small_power(10.0f, u32(min(abs(digits), 10.0f)));
+    return log_or_special(select(result, digits, a == select(power, over(1.0f, power), digits < 0.0f)), a);
 }
 
 fn fn_log1p(a: T) -> T {
@@ -213,7 +228,7 @@ fn size_power(a: T, b: T) -> T {
     return select(select(result, highest(), n > 129.0f), 0.0f, n < -151.0f);
 }
 
-// With C's special cases. The exponents 1, 2 and 3 are plain products, as on the CPU.
+// With C's special cases. Small positive integer exponents are plain products.
 fn fn_pow(a: T, b: T) -> T {
     if (size_bits(b) == 0u || is_equal(a, 1.0f)) {
         return 1.0f;
@@ -221,10 +236,10 @@ fn fn_pow(a: T, b: T) -> T {
     if (!are_ordered(a, b)) {
         return not_a_number();
     }
-    if (b == 1.0f || b == 2.0f || b == 3.0f) {
-        return select(select(a * a * a, a * a, b == 2.0f), a, b == 1.0f);
-    }
     let is_whole = floor(b) == b;
+    if (is_whole && b > 0.0f && b < 32.0f) {
+        return small_power(a, u32(b));
+    }
     var size = select(0.0f, highest(), (abs(a) > 1.0f) == (b > 0.0f));
     if (is_inf(b)) {
         size = select(size, 1.0f, a == -1.0f);

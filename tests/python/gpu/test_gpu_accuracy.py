@@ -79,6 +79,9 @@ def test_exact_results_of_other_functions(device):
         return st.tensor(values).to(device)
 
     assert on_gpu(3.0, 5.0, 20.0, 3 * 2.0**125).hypot(on_gpu(4.0, 12.0, 21.0, 2.0**127)).tolist() == [5, 13, 29, 5 * 2.0**125]
+    assert on_gpu(*(10.0**n for n in range(-10, 11))).log10().tolist() == list(range(-10, 11))
+    assert (10 ** on_gpu(*map(float, range(11)))).tolist() == [10**n for n in range(11)]
+    assert (on_gpu(-3.0) ** on_gpu(4.0, 15.0)).tolist() == [81, -(3**15)]
     assert on_gpu(0.0, -1e9).softmax(0).tolist() == [1, 0]
     assert on_gpu(-1e30, 0.0, 1e30).sigmoid().tolist() == [0, 0.5, 1]
     assert on_gpu(-3e38, 20.0, 3e38).tanh().tolist() == [-1, 1, 1]
