@@ -44,6 +44,12 @@ def test_indexing_still_wraps(device, x):
     assert x[computed(device, -1, -4)].tolist() == [4, 1]
 
 
+def test_gather_gives_zero_for_minus_one_and_rejects_less(device, x):
+    assert x.gather(0, computed(device, -1, 2)).tolist() == [0, 3]
+    with out_of_range():
+        x.gather(0, computed(device, -2)).tolist()
+
+
 def test_another_thread_neither_gets_nor_takes_the_error(device, x):
     bad = x[computed(device, 9)]
     assert in_new_thread(lambda: x[computed(device, 1)].tolist()) == [2]

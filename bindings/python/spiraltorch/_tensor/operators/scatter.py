@@ -2,6 +2,7 @@
 """Reading and writing elements at given positions. Where several values go to one position, the result is deterministic."""
 from __future__ import annotations
 
+import contextlib
 import math
 import typing
 
@@ -60,13 +61,13 @@ def _gather(x: Tensor, dim: int, index: Tensor) -> Tensor:
 
 def gather_or_zero(x: Tensor, dim: int, index: Tensor) -> Tensor:
     """Gather, with 0 for an index of -1. Selections mark the places beyond the end of a short row in this way."""
-    try:
-        return _gather(x, dim, index)
-    except IndexError:
-        is_absent = index == -1
-        if is_absent.all() and x._shape and not x._shape[dim]:
-            return x.new_zeros(index._shape)
-        return elementwise("where", is_absent, False, _gather(x, dim, elementwise("where", is_absent, 0, index)))
+    if index._device is None or index._kind in ("bool", "uint8"):  # a GPU would report -1 only later
+        with contextlib.suppress(IndexError):
+            return _gather(x, dim, index)
+    is_absent = index == -1
+    if x._shape and not x._shape[x._axis(dim)] and is_absent.all():
+        return x.new_zeros(index._shape)
+    return elementwise("where", is_absent, False, _gather(x, dim, elementwise("where", is_absent, 0, index)))
 
 
 @op()
