@@ -18,6 +18,12 @@ def test_a_fully_masked_row():
     assert logits.grad[0].tolist() == pytest.approx([-0.75, 0.25, 0.25, 0.25])
 
 
+def test_label_smoothing_with_the_lowest_mask():
+    mask = st.finfo(st.float32).min
+    loss = st.nn.functional.cross_entropy(st.tensor([[1, 2, mask, mask]]), st.tensor([0]), label_smoothing=0.1)
+    assert loss.item() == pytest.approx(-0.05 * mask)
+
+
 @both_dtypes
 @pytest.mark.parametrize("name", [*checks.SHIFT_INVARIANT, *checks.SHIFT_EQUIVARIANT])
 def test_offsets(name, dtype):

@@ -56,7 +56,7 @@ def _of_labels(logs: Tensor, target: Tensor, weight: OptionalTensor, reduction: 
     each = -_engine.take_along(logs, -1, labels)
     each = each if factors is None else each * factors
     if smoothing > 0:
-        each = each * (1 - smoothing) - (logs if weight is None else logs * weight).sum(-1, True) * (smoothing / classes)
+        each = each * (1 - smoothing) - (logs if weight is None else logs * weight).mean(-1, True) * smoothing
     each = each.where(counted, 0)
     if reduction != "mean":
         return reduced(each.reshape(target._shape), reduction)
