@@ -137,7 +137,7 @@
                pick(ABS(a) > K(1e17), K(0.6931471805599453), K(0)), a), DIV(g, HYPOT(a, K(1))))                                            \
     X(ACOSH, 1, REAL,                                                                                                                      \
       LOG1P(a - K(1) + pick(a > K(1e17), K(0), SQRT(a - K(1)) * SQRT(a + K(1)))) + pick(a > K(1e17), K(0.6931471805599453), K(0)),         \
-      DIV(g, MUL(SQRT(SUB(a, K(1))), SQRT(ADD(a, K(1))))))                                                                                 \
+      DIV(g, MUL(SQRT(SUB(ABS(a), K(1))), SQRT(ADD(ABS(a), K(1))))))                                                                       \
     X(ATANH, 1, REAL, COPYSIGN(K(0.5) * LOG1P(K(2) * ABS(a) / (K(1) - ABS(a))), a), DIV(g, SUB(K(1), SQUARE(a))))                          \
     /* Special functions. NDTR is the standard normal CDF; 1.128... is 2 / sqrt(pi). */                                                    \
     X(ERF, 1, REAL, fn_erf(a), MUL(g, MUL(K(1.1283791670955126), EXP(NEG(SQUARE(a))))))                                                    \

@@ -110,10 +110,20 @@ def check_binary_losses(device):
 def check_elementwise_gradients(device):
     x = numpy.array([1e25, 3e30])
     for function, expected in [(st.asinh, 1 / x), (st.acosh, 1 / x), (lambda a: a.atan2(a.detach()), 0.5 / x),
+                               (lambda a: (-a).acosh(), -1 / x),  # as in PyTorch, so that masking the NaN result keeps gradients finite
                                (lambda a: F.gelu(a, approximate="tanh"), [1, 1]), (lambda a: F.gelu(-a, approximate="tanh"), [0, 0])]:
         given = st.tensor(x, dtype="float32").to(device).requires_grad_()
         function(given).sum().backward()
         numpy.testing.assert_allclose(given.grad.tolist(), expected, rtol=1e-5)
+
+
+def check_infinite_running_sums(device):
+    """As in PyTorch, the gradient of logcumsumexp is NaN only at an element that makes it infinite."""
+    for x, expected in [([0, 0, math.inf, 0], [1.5, 0.5, math.nan, 0]), ([-math.inf, 0, -math.inf, 0], [math.nan, 2.5, 0, 0.5])]:
+        given = st.tensor(x, dtype="float32").to(device).requires_grad_()
+        with st.accelerator.allow_fallback(True):
+            given.logcumsumexp(0).sum().backward()
+        numpy.testing.assert_allclose(given.grad.tolist(), expected, rtol=1e-5, equal_nan=True)
 
 
 def check_slow_decay(device):

@@ -53,20 +53,19 @@ st_value *st_exclusive_product(st_value *x, int32_t axis, int32_t reverse) {
     return scan(ST_REDUCE_PROD, previous(x, axis, reverse, 1), NULL, axis, reverse);
 }
 
-/* exp(a - b), or 0 where b is infinite. */
-static st_value *exp_of_difference(st_value *a, st_value *b) {
-    st_value *is_finite = st_map1(ST_MAP_LOGICAL_NOT, st_map1(ST_MAP_ISINF, b));
-    return st_masked(is_finite, st_map1(ST_MAP_EXP, st_masked(is_finite, st_map2(ST_MAP_SUB, a, b))));
-}
+static st_value *exp_of_difference(st_value *a, st_value *b) { return st_map1(ST_MAP_EXP, st_map2(ST_MAP_SUB, a, b)); }
 
 /*
  * The gradient of element i is the sum over later j of dy[j] exp(x[i] - y[j]). Rounding a large y loses the logarithm of its sum, so y
- * serves only as a constant shift, and the weights are divided by their own running sums.
+ * serves only as a constant shift, and the weights are divided by their own running sums. Where y is infinite, they are NaN, and
+ * must not reach the other elements.
  */
 static st_value *logsumexp_gradient(st_value *x, st_value *y, st_value *dy, int32_t axis, int32_t reverse) {
     st_value *shift = st_value_share(y), *terms = exp_of_difference(x, shift);
-    st_value *factors = exp_of_difference(previous(shift, axis, reverse, -(double)INFINITY), shift);
-    st_value *shares = st_map2(ST_MAP_DIV, dy, scan(ST_SCAN_LINEAR, terms, factors, axis, reverse));
+    st_value *is_finite = st_map1(ST_MAP_LOGICAL_NOT, st_map1(ST_MAP_ISINF, shift));
+    st_value *factors = st_masked(is_finite, exp_of_difference(previous(shift, axis, reverse, -(double)INFINITY), shift));
+    st_value *sums = scan(ST_SCAN_LINEAR, st_masked(is_finite, terms), factors, axis, reverse);
+    st_value *shares = st_masked(is_finite, st_map2(ST_MAP_DIV, dy, sums));
     return st_map2(ST_MAP_MUL, terms, scan(ST_SCAN_LINEAR, shares, previous(factors, axis, !reverse, 0), axis, !reverse));
 }
 

@@ -28,7 +28,7 @@ def test_statistics(device, check):
 
 
 @pytest.mark.parametrize("check", [checks.check_binary_losses, checks.check_elementwise_gradients, checks.check_slow_decay,
-                                   checks.check_gradient_clipping])
+                                   checks.check_gradient_clipping, checks.check_infinite_running_sums])
 def test_extreme_scales(device, check):
     check(device)
 
