@@ -28,6 +28,15 @@ def test_the_quantile_kernel_has_the_ranks_of_pytorch(method):
                                        rtol=0, atol=1.2e-7, equal_nan=True)
 
 
+@pytest.mark.parametrize("q", [50, 50.0, [10, 30, 50]])
+@pytest.mark.parametrize("method", [*METHODS, "closest_observation", "inverted_cdf", "averaged_inverted_cdf"])
+def test_a_rank_between_two_elements_is_rounded_as_by_the_installed_numpy(method, q):
+    """Old versions round closest_observation the other way."""
+    for count in range(3, 8):
+        a = np.arange(float(count))
+        np.testing.assert_allclose(st.numpy.percentile(a, q, method=method), np.percentile(a, q, method=method))
+
+
 @pytest.fixture
 def replace_nanquantile(monkeypatch):
     """Make a function stand for the installed NumPy's."""

@@ -75,12 +75,13 @@ def _q_like(value: float, q_type: type, q_dtype: Any, q_ndim: int) -> Any:
 def _rank_dtype(name: str, dtype: Any, form: tuple[type, Any, int], method: Any) -> Any:
     """Return the dtype in which the installed NumPy computes ranks, or None if its formula for `method` is not the engine's."""
     original, scale = ORIGINALS[name], 100 if name.endswith("percentile") else 1
-    is_integer, x = form[1].kind == "i", np.array([1, 17, 49, 113], dtype)
-    for q in (0, 1) if is_integer else (0, 0.375, 0.5, 0.625, 1):
+    only_extremes = form[1].kind == "i" and scale == 1
+    x = np.array([1, 9, 25, 49, 81, 121], dtype)  # its quartiles are ties, which versions break differently
+    for q in (0, 1) if only_extremes else (0, 0.25, 0.5, 0.75, 1):
         theirs = np.ravel(original(x, _q_like(q * scale, *form), method=method))[0]
         if abs(float(theirs) - float(_engine.quantile(x, q, method=method, device="cpu"))) > 0.5:
             return None
-    if dtype.kind != "f" or dtype.itemsize == 8 or (is_integer and scale == 1):
+    if dtype.kind != "f" or dtype.itemsize == 8 or only_extremes:
         return _FLOAT64
     q = 99 if scale == 100 else 0.99
     fraction = original(np.arange(-989, 11, dtype=dtype), _q_like(q, *form)).item()  # of the rank, with all its digits
