@@ -147,10 +147,13 @@ static int checkpoint(solver *s, int has_previous) {
 /* Whether a residual of this norm hardly changes u, judging by the directions so far. */
 static int is_negligible(const solver *s, double norm) { return norm / s->min_gain <= 1e-4 * norm_of(s, s->u); }
 
-/* Whether only rounding noise is left. If A is singular, as for softmax with a free bias, iterating on that would ruin u. */
-static int is_solved(const solver *s, double norm) {
+/*
+ * Whether only noise is left, at a relative residual of at most `noise`. If A is singular, as for softmax with a free bias, iterating on
+ * that would ruin u. The last iteration allows more, because no checkpoint can follow it.
+ */
+static int is_solved(const solver *s, double norm, double noise) {
     if (norm <= 1e-30) return 1;
-    if (norm > s->precision->floor * s->b_norm || !is_negligible(s, norm)) return 0;
+    if (norm > noise * s->b_norm || !is_negligible(s, norm)) return 0;
     for (size_t i = 0; i < s->size; i++)
         if (fabs(s->residual[i]) > significant * s->scale[i]) return 0;
     return 1;
@@ -186,13 +189,14 @@ static int run(solver *s, double goal) {
     while (s->status == ST_OK) {
         const double norm = norm_of(s, s->residual);
         s->min_norm = fmin(s->min_norm, norm);
-        if (is_solved(s, norm)) return 1;
+        const int is_last = s->iterations == s->system->problem->options.terms;
+        if (is_solved(s, norm, is_last ? s->precision->goal : s->precision->floor)) return 1;
         if (norm <= next_norm) {
             if (checkpoint(s, old_norm > 0)) return 1;
             old_norm = norm;
             next_norm = norm / REDUCTION;
         }
-        if (s->iterations == s->system->problem->options.terms || s->is_indefinite) return norm <= old_norm / 10 && checkpoint(s, 1);
+        if (is_last || s->is_indefinite) return norm <= old_norm / 10 && checkpoint(s, 1);
         square = step(s, square);
     }
     return 0;

@@ -109,6 +109,14 @@ def test_a_small_residual_warns_and_a_large_one_raises():
         ridge.gradient(terms=1)
 
 
+@pytest.mark.parametrize("largest_unit", [3, 5, 7, 10, 15, 20])
+def test_float64_needs_no_more_terms_than_for_a_residual_of_1e_10(largest_unit, monkeypatch):
+    monkeypatch.setitem(FEATURES, "graded", lambda z: z * np.geomspace(1, largest_unit, SIZE))
+    ridge = Ridge("graded", dtype="f8")
+    ridge.gradient(tolerance=1e-10)
+    assert ridge.error(ridge.gradient(terms=ridge.report.iterations)) < 1e-7
+
+
 def test_a_tolerance_only_bounds_the_residual():
     ridge = Ridge("two groups of units")
     with warnings.catch_warnings():

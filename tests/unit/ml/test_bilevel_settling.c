@@ -22,6 +22,7 @@ enum { N = 8 };
 typedef struct ridge {
     double units[N], offset, loss_scale;
     int is_reflected;
+    int64_t terms; /* 0: the default */
     st_dtype dtype;
     st_bilevel_report report;
 } ridge;
@@ -114,6 +115,7 @@ static st_status find_error(ridge *of, double tolerance, int uses_step, double *
     options.outer = outer;
     options.user = of;
     options.tolerance = tolerance;
+    if (of->terms > 0) options.terms = of->terms;
     CHECK(st_bilevel_create(weights, hyper, &options, &problem));
     const st_status status = st_bilevel_gradient(problem, &of->report);
     CHECK(st_value_gradient(st_model_at(hyper, 0, NULL), &gradient));
@@ -175,6 +177,17 @@ static void test_a_wrong_gradient_is_an_error(void **state) {
     assert_true(errors > 0);
 }
 
+static void test_float64_needs_no_more_terms_than_for_a_residual_of_1e_10(void **state) {
+    (void)state;
+    for (int largest = 2; largest <= 10; largest++) {
+        ridge of = make_ridge(ST_F64, largest, 0.5, N, 1);
+        double error = 0;
+        CHECK(find_error(&of, 1e-10, 0, &error));
+        of.terms = of.report.iterations;
+        assert_accurate(&of, 0);
+    }
+}
+
 static void test_a_tolerance_only_bounds_the_residual(void **state) {
     ridge of = make_ridge(ST_F32, 1e4, 0.5, 2, 0);
     double error = 0;
@@ -188,6 +201,7 @@ int main(void) {
         cmocka_unit_test(test_unscaled_features),
         cmocka_unit_test(test_scaled_loss_and_a_gradient_of_zero),
         cmocka_unit_test(test_a_wrong_gradient_is_an_error),
+        cmocka_unit_test(test_float64_needs_no_more_terms_than_for_a_residual_of_1e_10),
         cmocka_unit_test(test_a_tolerance_only_bounds_the_residual),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -144,9 +144,9 @@ class ConjugateGradient:
         """Return whether a residual of this norm hardly changes u, judging by the directions so far."""
         return norm / self.min_gain <= 1e-4 * _norm(self.u)
 
-    def _is_solved(self, norm: float) -> bool:
-        """Return whether only rounding noise is left. If A is singular, iterating on that would ruin u."""
-        if norm > self.system.precision.floor * self.b_norm:
+    def _is_solved(self, norm: float, noise: float) -> bool:
+        """Return whether only noise is left, at a relative residual of at most `noise`. If A is singular, iterating on would ruin u."""
+        if norm > noise * self.b_norm:
             return False
         return norm <= 1e-30 or (self._is_negligible(norm) and bool((abs(self.residual) <= _SIGNIFICANT * self.scale).all()))
 
@@ -177,14 +177,15 @@ class ConjugateGradient:
         while True:
             norm = _norm(self.residual)
             self.min_norm = min(self.min_norm, norm)
-            if self._is_solved(norm):
+            is_last = self.iterations == self.max_iterations
+            if self._is_solved(norm, self.system.precision.goal if is_last else self.system.precision.floor):
                 return True
             if norm <= next_norm:
                 now = self._checkpoint(norm)
                 if before is not None and self._has_settled(now, before):
                     return True
                 before, next_norm = now, norm / _REDUCTION
-            if self.iterations == self.max_iterations or self.is_indefinite:
+            if is_last or self.is_indefinite:
                 return before is not None and norm <= before.norm / 10 and self._has_settled(self._checkpoint(norm), before)
             direction, square = self._step(direction, square)
 
