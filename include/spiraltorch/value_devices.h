@@ -13,7 +13,7 @@
  *
  * Operations on a GPU are queued, and return at once. st_value_read, st_value_number and st_value_gradient wait and download. After
  * writing to what st_value_read returned, call st_value_changed. An index out of range that was computed on the GPU gives ST_E_RANGE at
- * the next wait of the calling thread, and whenever a value that depends on it is read. st_value_lend, and st_value_view if it is asked for
+ * the next wait of the calling thread, and when a value that depends on it is read. st_value_lend, and st_value_view if it is asked for
  * the elements, give ST_E_DEVICE.
  *
  * GPUs compute in f32. An operation that has no GPU kernel, or has f64 or complex operands, falls back to the host: it downloads its
