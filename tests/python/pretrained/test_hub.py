@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Loading a model by name, against a mock of the Hugging Face Hub on the loopback interface."""
+import contextlib
 import hashlib
 import http.server
 import io
@@ -217,3 +218,29 @@ def test_pooling_is_not_guessed_offline(server, go_offline):
         model = st.models.load(NAME)
     with pytest.raises(ValueError, match=POOLING):
         model.embed([[1, 2]])
+
+
+def fill_decoder_cache_as_0_3_0(server, family):
+    """Request the files that 0.3.0 read."""
+    config, weights = {**CONFIG, "model_type": family, "n_embd": 8, "n_head": 2, "n_layer": 1}, io.BytesIO()
+    st.save((st.models.GPT2 if family == "gpt2" else st.models.Llama)(config).state_dict(), weights, format="safetensors")
+    server.commits[OLD] = {"config.json": json.dumps(config).encode(), "model.safetensors": weights.getvalue(), "tokenizer.json": b"{}"}
+    for file in [*server.commits[OLD], "tokenizer_config.json", "chat_template.jinja", *["generation_config.json"] * (family != "gpt2")]:
+        with contextlib.suppress(hub.utils.EntryNotFoundError):
+            hub.hf_hub_download(NAME, file)
+
+
+@pytest.mark.filterwarnings("error::UserWarning")
+@pytest.mark.parametrize("family", ["gpt2", "llama"])
+def test_a_decoder_that_0_3_0_cached_loads_offline(server, go_offline, family):
+    fill_decoder_cache_as_0_3_0(server, family)
+    go_offline()
+    assert st.models.load(NAME)([[1, 2]]).shape == (1, 2, 10)
+
+
+@pytest.mark.filterwarnings("error::UserWarning")
+@pytest.mark.parametrize("family", ["gpt2", "llama"])
+def test_a_gated_decoder_that_0_3_0_cached_loads_without_a_login(server, family):
+    fill_decoder_cache_as_0_3_0(server, family)
+    server.name = "someone/else"  # every request for the model now gets HTTP 401
+    assert st.models.load(NAME)([[1, 2]]).shape == (1, 2, 10)

@@ -61,8 +61,8 @@ class Source:
         """The path of one of the model's files, or None if it has no such file.
 
         Raises PermissionError or ConnectionError if the hub neither delivers the file nor says that it is absent. So that a cached
-        model loads offline, the ConnectionError becomes a warning for a file that is not needed if the weights are cached. There is
-        none unless `warns`, which suits a file whose absence changes no result.
+        model loads offline, the ConnectionError becomes a warning for a file that is not needed if the weights are cached. Without
+        `warns`, both errors are ignored in that case. That suits a file that the cache of an earlier release may lack.
         """
         if self.folder is not None:
             return self.folder / file if (self.folder / file).is_file() else None
@@ -71,8 +71,8 @@ class Source:
         may_skip = not is_needed and bool(self._cached_weights())
         try:
             path = self._snapshot.download(file, retry=not may_skip)
-        except ConnectionError as error:
-            if not may_skip:
+        except (ConnectionError, PermissionError) as error:
+            if not may_skip or (warns and isinstance(error, PermissionError)):
                 raise
             if warns:
                 warnings.warn(f"{error}; assuming that the model has no such file. Load it once online to complete the cache", stacklevel=1)

@@ -89,7 +89,8 @@ class Decoder(TextModel):
         added, is_changed = special.merge(self._tokenizer_file, self._vocabulary)
         if is_changed:
             self._tokenizer_options = {"added_tokens": added}
-        ends = source.json("generation_config.json", is_needed=False).get("eos_token_id")
+        warns = self.config.get("model_type") != "gpt2"  # 0.3.0 did not cache this file for GPT-2
+        ends = source.json("generation_config.json", is_needed=False, warns=warns).get("eos_token_id")
         ends = ends if isinstance(ends, list) else [ends]
         ends += [token.get("id") for token in added if token["content"] == special.named.get("eos_token")]
         self.end_tokens = list(dict.fromkeys(token for token in ends if isinstance(token, int)))
