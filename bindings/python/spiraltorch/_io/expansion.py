@@ -36,9 +36,9 @@ class Budget:
         if self._elements < 0 and not self.is_trusted:
             raise ValueError(f"it would give more than {MAX_PER_BYTE} elements for each of its bytes")
 
-    def try_copy(self, count: int, excess: int) -> bool:
+    def try_copy(self, count: int, excess: int = 0) -> bool:
         """Account for an optional copy of `count` elements, of which `excess` are out of proportion to their source, if it fits."""
-        if excess > self._spare_copies or (count > self._elements and not self.is_trusted):
+        if excess > self._spare_copies or count > self._elements:
             return False
         self._spare_copies -= excess
         self._elements -= count

@@ -149,10 +149,16 @@ class _Checkpoint:
             made = made._to_meta()
         return made.requires_grad_(requires_grad is True and made.dtype._category > 1)
 
-    def move_tensors(self) -> None:
-        """Move the filled tensors to the GPU, if one was requested."""
-        if self.options.device is not None and self.options.device != "meta":
-            for storage in self.storages.values():
+    def finish(self) -> None:
+        """Copy the views if they all fit in the budget, and move the filled tensors to the GPU if one was requested."""
+        if self.options.device == "meta":
+            return
+        storages = self.storages.values()
+        if not torch_mode.torch_meaning and self.options.budget.try_copy(sum(storage.count_view_elements() for storage in storages)):
+            for storage in storages:
+                storage.copy_views()
+        if self.options.device is not None:
+            for storage in storages:
                 storage.move_to(self.options.device)
 
     def tensor_of_bytes(self, *given: typing.Any) -> Tensor:
@@ -241,7 +247,7 @@ def read_archive(archive: zipfile.ZipFile, size: int, options: Options) -> typin
             storage.content = None
         else:
             read_storage(storage)
-    checkpoint.move_tensors()
+    checkpoint.finish()
     return result
 
 
@@ -259,5 +265,5 @@ def read_pickles(file: typing.BinaryIO, size: int, options: Options) -> typing.A
         if count * stored_dtypes.size_of(storage.kind) != storage.size or storage.size > end - file.tell():
             raise ValueError(f"storage {key!r:.40} is truncated, or its length differs from the one in the pickle")
         storage.read(file, "<")
-    checkpoint.move_tensors()
+    checkpoint.finish()
     return result

@@ -3,7 +3,8 @@
 
 A tensor is either a contiguous copy of its elements, or a strided view of a base: one tensor with all elements of the storage. A view takes
 no memory of its own, however many elements `expand` or `unfold` gave it. After as_torch(), every tensor is a base or a view, as in PyTorch.
-By default, tensors are copies for as long as these stay in proportion to their storage.
+By default, tensors are copies for as long as these stay in proportion to their storage. The others start as views, and become copies at
+the end if all of them fit in the budget.
 """
 from __future__ import annotations
 
@@ -106,6 +107,19 @@ class Storage(Part):
                 numbers = numpy.ndarray(view.shape, order + stored_dtypes.KINDS[view.kind][0], self.content, view.offset * size, strides)
                 stored_dtypes.convert(numbers, view.kind, elements)
             _resolve_flags(self.owners[view], view)
+
+    def count_view_elements(self) -> int:
+        """Return the number of elements that `copy_views` would allocate."""
+        return sum(math.prod(view.shape) for view in {view for _, _, view in self._sharers if view is not None})
+
+    def copy_views(self) -> None:
+        """Turn the views of the filled bases into contiguous copies, in place. Views with the same layout stay tied."""
+        for position, (tensor, base, view) in enumerate(self._sharers):
+            if view is not None:
+                if view not in self.owners:
+                    self.owners[view] = stored_dtypes.allocate(view.kind, view.shape).copy_(_alias(base, view))
+                tensor.data = _alias(self.owners[view], None)
+                self._sharers[position] = tensor, self.owners[view], None
 
     def move_to(self, device: str) -> None:
         """Move the filled tensors to a GPU. This is done in place, as any object may hold them by now."""
