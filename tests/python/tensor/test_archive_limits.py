@@ -20,7 +20,8 @@ import spiraltorch as st
 from spiraltorch._io import expansion
 
 STORED, DEFLATE, BZIP2, LZMA = zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA
-METHODS = pytest.mark.parametrize("method", [STORED, DEFLATE, BZIP2, LZMA], ids=["stored", "deflate", "bzip2", "lzma"])
+ZSTANDARD = pytest.param(93, marks=pytest.mark.skipif(not hasattr(zipfile, "ZIP_ZSTANDARD"), reason="Zstandard needs Python 3.14"))
+METHODS = pytest.mark.parametrize("method", [STORED, DEFLATE, BZIP2, LZMA, ZSTANDARD], ids=["stored", "deflate", "bzip2", "lzma", "zstd"])
 
 
 def npy_header(shape, code="i1"):
@@ -95,7 +96,7 @@ def test_the_default_limit():
     assert peak_of_rejecting(zipped(BZIP2, {"a.npy": zeros(17_000_000)}), "64 times its size") < 1e6
 
 
-@pytest.mark.parametrize("method", [BZIP2, LZMA], ids=["bzip2", "lzma"])
+@pytest.mark.parametrize("method", [BZIP2, LZMA, ZSTANDARD], ids=["bzip2", "lzma", "zstd"])
 def test_the_limit_is_for_all_members_together(method, small_allowance):
     assert len(st.load(io.BytesIO(zipped(method, {"a.npy": zeros(90_000)})))["a"]) == 90_000
     assert peak_of_rejecting(zipped(method, {f"{number}.npy": zeros(90_000) for number in range(5)}), "64 times its size") < 80_000
@@ -109,7 +110,7 @@ def test_the_limit_is_for_all_shards_together(small_allowance, tmp_path):
         st.load(tmp_path / "index.json")
 
 
-@pytest.mark.parametrize("method", [DEFLATE, BZIP2, LZMA], ids=["deflate", "bzip2", "lzma"])
+@pytest.mark.parametrize("method", [DEFLATE, BZIP2, LZMA, ZSTANDARD], ids=["deflate", "bzip2", "lzma", "zstd"])
 @pytest.mark.parametrize("name", ["a.npy", "a/data.pkl"])
 def test_no_more_is_decompressed_than_is_declared(method, name):
     assert peak_of_rejecting(zipped(method, {name: zeros(100) + bytes(4_000_000)}, file_size=228), "damaged") < 1e6

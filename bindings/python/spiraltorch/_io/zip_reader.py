@@ -9,6 +9,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import copy
+import importlib
 import io
 import struct
 import typing
@@ -18,7 +19,7 @@ import zlib
 _MAX_RATIOS = {zipfile.ZIP_STORED: 1, zipfile.ZIP_DEFLATED: 1032}  # in deflate, a match of 258 bytes takes at least 2 bits
 _LOCAL_HEADER_BYTES = 30
 _ENCRYPTED = 0x41  # flag bits
-_METHODS = (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA)
+_Stream = tuple[io.BufferedIOBase, type[Exception]]  # decompressed bytes, and the error for damaged ones
 
 
 def check_layout(archive: zipfile.ZipFile) -> None:
@@ -36,7 +37,7 @@ def check_layout(archive: zipfile.ZipFile) -> None:
             raise ValueError(f"{entry.filename!r:.100} declares {entry.file_size} bytes, which its {entry.compress_size} cannot hold")
 
 
-def _lzma_stream(compressed: typing.IO[bytes], size: int) -> tuple[io.BufferedIOBase, type[Exception]]:
+def _lzma_stream(compressed: typing.IO[bytes], size: int) -> _Stream:
     import lzma  # optional in builds of Python
 
     header = compressed.read(9)
@@ -50,18 +51,27 @@ def _lzma_stream(compressed: typing.IO[bytes], size: int) -> tuple[io.BufferedIO
         raise zlib.error(str(error)) from None
 
 
-def _bzip2_stream(compressed: typing.IO[bytes]) -> tuple[io.BufferedIOBase, type[Exception]]:
+def _bzip2_stream(compressed: typing.IO[bytes], size: int) -> _Stream:
     import bz2  # optional in builds of Python
 
     return bz2.BZ2File(compressed), OSError
 
 
+def _zstandard_stream(compressed: typing.IO[bytes], size: int) -> _Stream:
+    zstd = importlib.import_module("compression.zstd")  # optional, and new in Python 3.14
+    return zstd.ZstdFile(compressed), zstd.ZstdError
+
+
+_STREAMS = {zipfile.ZIP_BZIP2: _bzip2_stream, zipfile.ZIP_LZMA: _lzma_stream}
+if hasattr(zipfile, "ZIP_ZSTANDARD"):
+    _STREAMS[zipfile.ZIP_ZSTANDARD] = _zstandard_stream
+
+
 class _BoundedMember(io.RawIOBase):
-    """A bzip2 or LZMA member. zipfile decompresses each block of these whole, and a block of 4 KB may hold gigabytes."""
+    """A bzip2, LZMA or Zstandard member. zipfile decompresses each block of these whole, and a block of 4 KB may hold gigabytes."""
 
     def __init__(self, compressed: typing.IO[bytes], entry: zipfile.ZipInfo) -> None:
-        is_bzip2 = entry.compress_type == zipfile.ZIP_BZIP2
-        self._stream, self._error = _bzip2_stream(compressed) if is_bzip2 else _lzma_stream(compressed, entry.file_size)
+        self._stream, self._error = _STREAMS[entry.compress_type](compressed, entry.file_size)
         self._entry, self._position, self._checksum = entry, 0, 0
 
     def tell(self) -> int:
@@ -85,8 +95,8 @@ def open_member(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> typing.Iter
 
     Raises ValueError if the member is encrypted or damaged, or if its compression method is not supported.
     """
-    if entry.compress_type not in _METHODS or entry.flag_bits & _ENCRYPTED:
-        raise ValueError(f"{entry.filename!r:.100} is encrypted, or compressed with a method other than deflate, bzip2 and LZMA")
+    if entry.compress_type not in (*_MAX_RATIOS, *_STREAMS) or entry.flag_bits & _ENCRYPTED:
+        raise ValueError(f"{entry.filename!r:.100} is encrypted, or compressed with a method that this Python does not support")
     try:
         if entry.compress_type in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
             with archive.open(entry) as file:
