@@ -2,6 +2,7 @@
 """Batches, streams, chat, narrow weights and odd input, with small models that are made here."""
 import concurrent.futures
 import copy
+import inspect
 import json
 import pickle
 import types
@@ -143,6 +144,15 @@ def test_finish_reasons(family):
     next(stream)
     stream.close()
     assert list(stream) == [] and stream.finish_reason is None
+
+
+def test_a_stream_is_a_generator():
+    stream = small(Llama).stream("a", 9, temperature=0, logit_bias={ord("x"): 1000})
+    assert inspect.isgenerator(stream) and isinstance(stream, st.models.ReplyStream)
+    assert (inspect.getgeneratorstate(stream), stream.send(None), next(stream)) == (inspect.GEN_CREATED, "x", "x")
+    with pytest.raises(KeyError):
+        stream.throw(KeyError())
+    assert inspect.getgeneratorstate(stream) == inspect.GEN_CLOSED and list(stream) == []
 
 
 def test_a_reply_is_a_string():

@@ -2,6 +2,7 @@
 """Generated text, whole or in pieces, with the reason why generation ended."""
 from __future__ import annotations
 
+import types
 from typing import Any, Generator
 
 from .._core.exports import set_module
@@ -31,6 +32,15 @@ class ReplyStream(Generator[str, None, None]):
         """pieces: a generator that returns the finish reason."""
         self._pieces = pieces
         self.finish_reason: str | None = None
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        """Streams were native generators in 0.3.0, and web frameworks recognize those with ``inspect.isgenerator``."""
+        return types.GeneratorType
+
+    def __getattr__(self, name: str) -> Any:
+        """Forward the attributes that ``inspect.getgeneratorstate`` reads."""
+        return getattr(self._pieces, name) if name.startswith("gi_") else object.__getattribute__(self, name)
 
     def send(self, value: None) -> str:
         """Return the next piece."""
