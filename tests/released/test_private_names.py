@@ -16,7 +16,7 @@ from spiraltorch.utils.data import DataLoader, TensorDataset  # noqa: E402
 
 RELEASE = RELEASED.parent / "3"
 RECORDS = {name: record for name, record in json.loads((RELEASE / "objects.json").read_text(encoding="utf-8")).items()
-           if name.startswith(("nn.", "optim.", "data.", "distributions.")) and not name.endswith(".Parameter")}
+           if name.startswith(("nn.", "optim.", "data.", "distributions.", "models.")) and not name.endswith(".Parameter")}
 OF_PYTORCH_MODULE = set("""
     _apply _backward_hooks _backward_pre_hooks _buffers _call_impl _forward_hooks _forward_hooks_always_called _forward_hooks_with_kwargs
     _forward_pre_hooks _forward_pre_hooks_with_kwargs _get_name _load_from_state_dict _load_state_dict_post_hooks _load_state_dict_pre_hooks
@@ -28,7 +28,9 @@ OF_PYTORCH_CLASSES = set("""
     _get_closed_form_lr _get_lr_called_within_step _initial_step _is_initial _last_lr _num_events _num_samples _output_padding
     _qkv_same_embed_dim _reset_parameters _reversed_padding_repeated_twice _step_count _validate_args _validate_sample
 """.split())
-OF_0_2_0 = {"_attend", "_batches", "_follow", "_kind", "_opened", "_options", "_project", "_runs", "_tapes"}
+OF_0_2_0 = {"_attend", "_batches", "_encode", "_follow", "_kind", "_opened", "_options", "_pool", "_project", "_runs", "_tapes",
+            "_tokenizer", "_tokenizer_file", "_tokens"}
+IN_PICKLED_MODELS = {"_optional_children", "_padding_position", "_score_activation", "_special_tokens", "_tokenizer_options"}  # of 0.3.0
 
 
 def private_names(it: object) -> set[str]:
@@ -73,7 +75,8 @@ def test_classes_have_gained_only_reserved_names(name: str) -> None:
     it = evaluate(RECORDS[name]["make"], RELEASE)
     if RECORDS[name]["use"]:
         evaluate(RECORDS[name]["use"], RELEASE, it)
-    assert {each for each in private_names(it) if not each.startswith("_st_")} <= OF_PYTORCH_MODULE | OF_PYTORCH_CLASSES | OF_0_2_0
+    allowed = OF_PYTORCH_MODULE | OF_PYTORCH_CLASSES | OF_0_2_0 | (IN_PICKLED_MODELS if name.startswith("models.") else set())
+    assert {each for each in private_names(it) if not each.startswith("_st_")} <= allowed
 
 
 @pytest.mark.parametrize("name", ["_submodules", "_optional_children", "_renamed", "_saved_tensors", "_holder_of", "_fan_in", "_like"])
@@ -84,6 +87,14 @@ def test_a_member_may_have_a_private_name(name: str, make: Any) -> None:
     assert not getattr(exercised(model), name)[1].training
     state = {key: value for key, value in model.state_dict().items() if not key.startswith(name)}
     assert model.load_state_dict(state, strict=False).missing_keys == [f"{name}.0.weight", f"{name}.0.bias"]
+
+
+@pytest.mark.parametrize("name", ["_step", "_prompt", "_logits", "_vocabulary"])
+def test_a_language_model_keeps_the_attributes_of_a_subclass(name: str) -> None:
+    model = evaluate(RECORDS["models.GPT2"]["make"], RELEASE)
+    expected = model.generate([1], 2, temperature=0)
+    setattr(model, name, 0)
+    assert model.generate([1], 2, temperature=0) == expected
 
 
 @pytest.mark.parametrize("name", ["_entries", "_kernels", "_slots", "_scalars", "_step_groups", "_check_group"])
@@ -103,6 +114,17 @@ def test_an_optimizer_keeps_the_attributes_of_a_subclass(name: str) -> None:
 
     found, expected = trained(Custom), trained(optim.Adam)
     assert getattr(found, name) == ["own"] and found.param_groups[0]["params"][0].equal(expected.param_groups[0]["params"][0])
+
+
+@pytest.mark.parametrize("name", ["_origin", "_retained", "_retaining", "_grad_version"])
+def test_a_parameter_keeps_the_attributes_of_a_program(name: str) -> None:
+    weight = nn.Parameter(st.ones(2))
+    setattr(weight, name, "own")
+    weight.sum().backward()
+    with st.no_grad():
+        weight.sub_(weight.grad)
+    weight.grad = None
+    assert weight.tolist() == [0, 0] and getattr(weight, name) == "own"
 
 
 def test_an_autograd_context_keeps_the_attributes_of_a_function() -> None:

@@ -29,12 +29,12 @@ class Origin:
     __slots__ = ("owner", "version")
 
     def __init__(self, owner: Tensor) -> None:
-        self.owner, self.version = weakref.ref(owner), owner._grad_version
+        self.owner, self.version = weakref.ref(owner), owner._st_grad_version
 
     def current_owner(self, copy: Tensor) -> typing.Optional[Tensor]:
         """Return the tensor if `copy` still equals its gradient. Backward passes leave the version alone, so elements are compared too."""
         owner = self.owner()
-        gradient: typing.Any = owner._gradient() if owner is not None and owner._grad_version == self.version else None
+        gradient: typing.Any = owner._gradient() if owner is not None and owner._st_grad_version == self.version else None
         if gradient is None or _metadata(gradient) != _metadata(copy):
             return None
         return owner if gradient.equal(copy) or ((gradient == copy) | (gradient.isnan() & copy.isnan())).all() else None
@@ -46,16 +46,16 @@ def _metadata(x: Tensor) -> typing.Tuple[typing.Any, ...]:
 
 def write_through(copy: Tensor, write: typing.Callable[[], typing.Any]) -> typing.Any:
     """Call `write`, which changes a copy of a gradient and returns it. If the copy was current, update the gradient too."""
-    origin = typing.cast(Origin, copy._origin)
+    origin = typing.cast(Origin, copy._st_origin)
     owner = origin.current_owner(copy)
-    copy._origin = None  # in-place operations call each other
+    copy._st_origin = None  # in-place operations call each other
     try:
         result = write()
     finally:
-        copy._origin = None if owner is None else origin
+        copy._st_origin = None if owner is None else origin
     if owner is not None and result is copy and _metadata(copy) == _metadata(owner):
         owner.grad = copy
-        origin.version = owner._grad_version
+        origin.version = owner._st_grad_version
     return result
 
 
@@ -63,7 +63,7 @@ def _writing_through(name: str) -> typing.Callable[..., typing.Any]:
     @functools.wraps(table.METHODS[name])
     def in_place(x: Tensor, /, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
         method = getattr(TensorMethods, name)  # replaced when the first GPU is opened
-        if x._origin is None:
+        if x._st_origin is None:
             return method(x, *args, **keywords)
         return write_through(x, functools.partial(method, x, *args, **keywords))
 
@@ -72,7 +72,7 @@ def _writing_through(name: str) -> typing.Callable[..., typing.Any]:
 
 @functools.wraps(table.METHODS["__setitem__"])
 def _set_item(x: Tensor, index: typing.Any, value: typing.Any) -> None:
-    if x._origin is not None and x._origin.current_owner(x) is not None:
+    if x._st_origin is not None and x._st_origin.current_owner(x) is not None:
         warnings.warn("item assignment changes only a copy of grad; use a method such as x.grad.masked_fill_(), edit x.grad.clone() and "
                       "assign it to x.grad, or call spiraltorch.as_torch() first", stacklevel=2)
     TensorMethods.__setitem__(x, index, value)

@@ -30,10 +30,10 @@ class GradMethods(TensorMethods):
 
     _has_grad_graphs = False  # whether backward(create_graph=True) has ever run
     _rebindings = 0  # how often ``x.data = y`` has changed any tensor's shape or dtype; optimizers then reopen their kernels
-    _retaining: typing.Optional[hooks.Hooks] = None  # after retain_grad(): the hooks that store the gradient in _retained
-    _retained: typing.Optional["Tensor"] = None
-    _grad_version = 0  # how often ``grad`` has been assigned
-    _origin: typing.Optional[grad_copies.Origin] = None  # set in a copy of a gradient
+    _st_retaining: typing.Optional[hooks.Hooks] = None  # after retain_grad(): the hooks that store the gradient in _st_retained
+    _st_retained: typing.Optional["Tensor"] = None
+    _st_grad_version = 0  # how often ``grad`` has been assigned
+    _st_origin: typing.Optional[grad_copies.Origin] = None  # set in a copy of a gradient
 
     @property
     def grad(self: "Tensor") -> typing.Optional["Tensor"]:
@@ -44,8 +44,8 @@ class GradMethods(TensorMethods):
 
         After ``as_torch()``, and for gradients computed with ``create_graph=True``, it shares the gradient's memory.
         """
-        if self._retaining is not None:
-            return self._retained
+        if self._st_retaining is not None:
+            return self._st_retained
         if GradMethods._has_grad_graphs and (shared := self._share_gradient()) is not None and shared.requires_grad:
             return typing.cast("Tensor", shared)
         if torch_mode.torch_meaning:
@@ -53,14 +53,14 @@ class GradMethods(TensorMethods):
         copy = typing.cast("typing.Optional[Tensor]", self._gradient())
         if copy is not None:
             grad_copies.wrap_methods(GradMethods)
-            copy._origin = grad_copies.Origin(self)
+            copy._st_origin = grad_copies.Origin(self)
         return copy
 
     @grad.setter
     def grad(self: "Tensor", gradient: typing.Optional["Tensor"]) -> None:
-        self._grad_version += 1
-        if self._retaining is not None:
-            self._retained = gradient
+        self._st_grad_version += 1
+        if self._st_retaining is not None:
+            self._st_retained = gradient
         elif gradient is None:
             self._forget_gradient()
         elif not isinstance(gradient, TensorMethods) or gradient._device == self._device:
@@ -93,9 +93,9 @@ class GradMethods(TensorMethods):
     def _accumulate(self: "Tensor", gradient: "Tensor") -> None:
         """Add to ``grad`` a gradient that has already passed through the hooks."""
         if not self.is_leaf:
-            if self._retaining is None:  # otherwise, its hook has stored the gradient
+            if self._st_retaining is None:  # otherwise, its hook has stored the gradient
                 self.retain_grad()
-                self._retained = gradient
+                self._st_retained = gradient
         else:
             GradMethods._has_grad_graphs |= gradient.requires_grad
             self._add_gradient(gradient)
@@ -121,17 +121,17 @@ class GradMethods(TensorMethods):
     def retain_grad(self: "Tensor") -> None:
         """Make backward passes accumulate the gradient of this intermediate result in ``grad``. It does nothing for a leaf."""
         if not (self.requires_grad and self.is_leaf):
-            self._retaining = hooks.hooks_of(self, "retain_grad")
+            self._st_retaining = hooks.hooks_of(self, "retain_grad")
 
     def _renew_retention(self: "Tensor") -> None:
         """Retain the gradient of the new elements. The engine calls this after a recorded write to a tensor that has hooks."""
-        if self._retaining is not None:
+        if self._st_retaining is not None:
             self.retain_grad()
 
     @property
     def retains_grad(self) -> bool:
         """Whether ``retain_grad`` has been called on this intermediate result."""
-        return self._retaining is not None
+        return self._st_retaining is not None
 
     def requires_grad_(self: "Tensor", requires_grad: bool = True) -> "Tensor":
         """Set ``requires_grad`` in place, and return this tensor."""
@@ -147,13 +147,13 @@ class GradMethods(TensorMethods):
         ``as_torch()``, y must have the shape and dtype of x, or ValueError is raised. With it, another shape or dtype drops the gradient.
         """
         shared: typing.Any = self._share()
-        if self._origin is not None:
-            shared._origin = self._origin
+        if self._st_origin is not None:
+            shared._st_origin = self._st_origin
         return shared  # type: ignore[no-any-return] # a Tensor
 
     @data.setter
     def data(self: "Tensor", source: "Tensor") -> None:
-        if self._origin is None:
+        if self._st_origin is None:
             self._set_data(source)
         else:
             grad_copies.write_through(self, lambda: self._set_data(source))
@@ -184,6 +184,6 @@ class GradMethods(TensorMethods):
         if self.is_leaf:
             self.requires_grad = False
         else:
-            self._retaining = self._retained = None
+            self._st_retaining = self._st_retained = None
             self._become(self._share() if torch_mode.torch_meaning else self.data.clone())
         return self

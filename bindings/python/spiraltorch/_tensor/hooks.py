@@ -80,8 +80,8 @@ class Hooks:
             return None
         for hook in list(self.on_gradient.values()):
             gradient = _replacement(gradient, hook(gradient))
-        if x is not None and x._retaining is self:
-            x._retained = gradient.clone() if x._retained is None else x._retained + gradient
+        if x is not None and x._st_retaining is self:
+            x._st_retained = gradient.clone() if x._st_retained is None else x._st_retained + gradient
         return gradient
 
 

@@ -81,7 +81,7 @@ def load(name: typing.Union[str, "os.PathLike[str]"], *, revision: typing.Option
     weights = source.weights(matrices)
     try:
         with unset_parameters(), devices.CPU:
-            model._adapt_to(weights)
+            model._st_adapt_to(weights)
         passed = model.load_state_dict(model.own_weights(weights), strict=False, assign=True)
         if passed.missing_keys:
             raise ValueError(f"{passed.missing_keys[0]}: is missing")

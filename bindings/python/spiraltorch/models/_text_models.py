@@ -27,12 +27,12 @@ class TextModel(Family):
     _tokenizer: typing.Any = None
     _tokenizer_file: typing.Optional[pathlib.Path] = None
     _tokenizer_options: typing.Mapping[str, typing.Any] = {}
-    _reads_wordpieces = False  # whether a vocab.txt can replace tokenizer.json
+    _st_reads_wordpieces = False  # whether a vocab.txt can replace tokenizer.json
 
     def take_companions(self, source: Source) -> None:
         """Locate the model's tokenizer.json or vocab.txt, if it has one."""
         self._tokenizer_file = source.path("tokenizer.json", is_needed=False)
-        if self._tokenizer_file is not None or not self._reads_wordpieces:
+        if self._tokenizer_file is not None or not self._st_reads_wordpieces:
             return
         options = source.json("tokenizer_config.json", is_needed=False)
         if options.get("tokenizer_class", self.config.get("tokenizer_class")) in _WORDPIECE_TOKENIZERS:

@@ -77,8 +77,8 @@ class _TanhHead(nn.Module):
 class Bert(Encoder):
     """The BERT encoder. config has the entries of the model's config.json. See Encoder for the methods and attributes."""
 
-    _prefix = "bert."
-    _has_token_types = _reads_wordpieces = True
+    _st_prefix = "bert."
+    _st_has_token_types = _st_reads_wordpieces = True
 
     def __init__(self, config: typing.Mapping[str, typing.Any]) -> None:
         super().__init__(config)
@@ -88,7 +88,7 @@ class Bert(Encoder):
         self.embeddings = _Embeddings(self.config, width)
         layers = [_Layer(self.config, width) for _ in range(self.config.count("num_hidden_layers", 12, 256))]
         self.encoder = nn.ModuleDict({"layer": nn.ModuleList(layers)})
-        self._set_defaults()
+        self._st_set_defaults()
 
     def _encode(self, tokens: Tensor, positions: Tensor, types: typing.Any, attend: Attend) -> Tensor:
         x = self.embeddings(tokens, positions, types)
@@ -96,29 +96,29 @@ class Bert(Encoder):
             x = layer(x, attend)
         return typing.cast(Tensor, x)
 
-    def _add_head(self, width: int, labels: int) -> None:
+    def _st_add_head(self, width: int, labels: int) -> None:
         self.pooler = nn.ModuleDict({"dense": nn.Linear(width, width)})
         self.dropout = _head_dropout(self.config)
         self.classifier: nn.Module = nn.Linear(width, labels)
 
-    def _head(self, first: Tensor) -> Tensor:
+    def _st_head(self, first: Tensor) -> Tensor:
         return typing.cast(Tensor, self.classifier(self.dropout(self.pooler["dense"](first).tanh())))
 
 
 class Roberta(Bert):
     """RoBERTa, XLM-RoBERTa and CamemBERT: BERT with positions that start after the padding token's id, and with another head."""
 
-    _prefix = "roberta."
-    _head_weight = "classifier.out_proj.weight"
-    _has_token_types = _reads_wordpieces = False
+    _st_prefix = "roberta."
+    _st_head_weight = "classifier.out_proj.weight"
+    _st_has_token_types = _st_reads_wordpieces = False
 
     def __init__(self, config: typing.Mapping[str, typing.Any]) -> None:
         super().__init__({"pad_token_id": 1, "vocab_size": 50265, **config})
         self._padding_position = self.config.count("pad_token_id", 1, self.max_tokens - 2, 0)
-        self._set_defaults()
+        self._st_set_defaults()
 
-    def _add_head(self, width: int, labels: int) -> None:
+    def _st_add_head(self, width: int, labels: int) -> None:
         self.classifier = _TanhHead(self.config, width, labels)
 
-    def _head(self, first: Tensor) -> Tensor:
+    def _st_head(self, first: Tensor) -> Tensor:
         return typing.cast(Tensor, self.classifier(first))

@@ -58,9 +58,9 @@ class Decoder(TextModel):
 
     chat_template: str | None = None
     end_tokens: Sequence[int] = ()
-    _named_templates: Mapping[str, str] = {}  # as they were loaded
+    _st_named_templates: Mapping[str, str] = {}  # as they were loaded
     _special_tokens: Mapping[str, str] = {}
-    _default_marker: int | None = None  # the bos_token_id and eos_token_id of a config that lacks them
+    _st_default_marker: int | None = None  # the bos_token_id and eos_token_id of a config that lacks them
 
     @property
     def context_length(self) -> int:
@@ -68,25 +68,25 @@ class Decoder(TextModel):
         raise NotImplementedError
 
     @property
-    def _vocabulary(self) -> int:
+    def _st_vocabulary(self) -> int:
         raise NotImplementedError
 
-    def _decode(self, tokens: Tensor, attention: Attention) -> Tensor:
+    def _st_decode(self, tokens: Tensor, attention: Attention) -> Tensor:
         """Return the last hidden state for tokens of (batch, sequence)."""
         raise NotImplementedError
 
-    def _logits(self, hidden: Tensor) -> Tensor:
+    def _st_logits(self, hidden: Tensor) -> Tensor:
         raise NotImplementedError
 
     def take_companions(self, source: Source) -> None:
         """Locate the tokenizer, and read the chat templates, the special tokens and the tokens that end a text."""
         super().take_companions(source)
         config = source.json("tokenizer_config.json", is_needed=False, warns=False)
-        self._named_templates = _chat_template.read_templates(source, config)
-        self.chat_template = self._named_templates.get("default")
+        self._st_named_templates = _chat_template.read_templates(source, config)
+        self.chat_template = self._st_named_templates.get("default")
         special = SpecialTokens(source, config, self.config)
         self._special_tokens = special.named
-        added, is_changed = special.merge(self._tokenizer_file, self._vocabulary)
+        added, is_changed = special.merge(self._tokenizer_file, self._st_vocabulary)
         if is_changed:
             self._tokenizer_options = {"added_tokens": added}
         warns = self.config.get("model_type") != "gpt2"  # 0.3.0 did not cache this file for GPT-2
@@ -102,8 +102,8 @@ class Decoder(TextModel):
 
         Raises ValueError for an unknown token id, or if the context length is exceeded.
         """
-        tokens = tokens_of("input_ids", input_ids, self._vocabulary, self.context_length - cached_length(cache))
-        return self._logits(self._decode(tokens, Batch(cache, tokens.shape[1])))
+        tokens = tokens_of("input_ids", input_ids, self._st_vocabulary, self.context_length - cached_length(cache))
+        return self._st_logits(self._st_decode(tokens, Batch(cache, tokens.shape[1])))
 
     def generate(self, text: Any, tokens: int = 40, *, use_cache: bool = True, stop: Any = None, **options: Any) -> Any:
         """Return the text followed by up to `tokens` generated tokens. Generation stops early at an end-of-text token.
@@ -126,12 +126,12 @@ class Decoder(TextModel):
         texts = [item if isinstance(item, str) else _token_ids(item) for item in texts]
         if stops and not all(isinstance(item, str) for item in texts):
             raise TypeError("stop: applies to text, but a prompt is a list of tokens; give strings")
-        prompts = [self._prompt(item) for item in texts]
-        self._check(prompts, tokens, options)
+        prompts = [self._st_prompt(item) for item in texts]
+        self._st_check(prompts, tokens, options)
         decoders = [Detokenizer(self.tokenizer, prompt, stops) if isinstance(item, str) else None
                     for item, prompt in zip(texts, prompts, strict=True)]
         reasons = ["length"] * len(prompts)
-        for row, piece in self._continue(prompts, tokens, decoders, use_cache, options, reasons):
+        for row, piece in self._st_continue(prompts, tokens, decoders, use_cache, options, reasons):
             texts[row] += piece
         texts = [Reply(item, reason) if isinstance(item, str) else item for item, reason in zip(texts, reasons, strict=True)]
         return texts if is_batch else texts[0]
@@ -143,7 +143,7 @@ class Decoder(TextModel):
         here, before the first piece. If the token limit falls inside a character, the text ends with U+FFFD. Once the iterator is
         exhausted, its ``finish_reason`` is "stop" or "length".
         """
-        return self._stream(self._prompt(text if isinstance(text, str) else _token_ids(text)), tokens, stop, options)
+        return self._st_stream(self._st_prompt(text if isinstance(text, str) else _token_ids(text)), tokens, stop, options)
 
     def chat(self, messages: Any, tokens: int | None = None, *, stream: bool = False, stop: Any = None,
              variables: Mapping[str, Any] | None = None, **options: Any) -> Any:
@@ -155,9 +155,9 @@ class Decoder(TextModel):
 
         The result is a ``Reply``: a string whose ``finish_reason`` is "stop", or "length" if the token limit cut it.
         """
-        prompt = self._prompt(self.chat_prompt(messages, variables), add_special_tokens=False)
+        prompt = self._st_prompt(self.chat_prompt(messages, variables), add_special_tokens=False)
         tokens = max(min(_CHAT_TOKENS, self.context_length - len(prompt)), 1) if tokens is None else tokens
-        pieces = self._stream(prompt, tokens, stop, options)
+        pieces = self._st_stream(prompt, tokens, stop, options)
         return pieces if stream else Reply("".join(pieces), str(pieces.finish_reason))
 
     def chat_prompt(self, messages: Any, variables: Mapping[str, Any] | None = None) -> str:
@@ -169,22 +169,22 @@ class Decoder(TextModel):
         Raises ValueError if the model has no template, or if that rejects the messages.
         """
         template, variables = self.chat_template, variables or {}
-        if variables.get("tools") is not None and template == self._named_templates.get("default"):
-            template = self._named_templates.get("tool_use", template)
+        if variables.get("tools") is not None and template == self._st_named_templates.get("default"):
+            template = self._st_named_templates.get("tool_use", template)
         if template is None:
-            raise ValueError(f"chat: the model has no chat template{' for calls without tools' * ('tool_use' in self._named_templates)}; "
-                             "use generate or stream, or assign to model.chat_template")
+            scope = " for calls without tools" if "tool_use" in self._st_named_templates else ""
+            raise ValueError(f"chat: the model has no chat template{scope}; use generate or stream, or assign to model.chat_template")
         return _chat_template.render(template, messages, {**self._special_tokens, **variables})
 
-    def _prompt(self, text: str | list[int], **options: bool) -> list[int]:
+    def _st_prompt(self, text: str | list[int], **options: bool) -> list[int]:
         """The tokens of a prompt. Those of a text that is too long are incomplete, but still exceed the context."""
         if isinstance(text, str):
             text = list(encode_start(lambda part: tokenize(self.tokenizer, part, **options).ids, text, self.context_length)[1])
-        if not text and self.config.get("bos_token_id", self._default_marker) is None:
+        if not text and self.config.get("bos_token_id", self._st_default_marker) is None:
             raise ValueError("text: is empty, and the model has no bos_token_id to start from")
-        return list(text) or [self.config.count("bos_token_id", self._default_marker or 0, 1 << 24, 0)]
+        return list(text) or [self.config.count("bos_token_id", self._st_default_marker or 0, 1 << 24, 0)]
 
-    def _check(self, prompts: Sequence[list[int]], count: int, options: Mapping[str, Any]) -> None:
+    def _st_check(self, prompts: Sequence[list[int]], count: int, options: Mapping[str, Any]) -> None:
         if not hasattr(count, "__index__"):
             raise TypeError(f"tokens: is {count!r:.40}; expected an integer")
         if count < 0:
@@ -194,47 +194,47 @@ class Decoder(TextModel):
                 raise ValueError(f"tokens: {count}; {f'text number {number}' if len(prompts) > 1 else 'the text'} has "
                                  f"{'at least ' * (len(prompt) > self.context_length)}{len(prompt)}, and the model's context length is "
                                  f"{self.context_length}")
-            tokens_of("text", [prompt], self._vocabulary, self.context_length)
-        _check_options(options, len(prompts), self._vocabulary)
+            tokens_of("text", [prompt], self._st_vocabulary, self.context_length)
+        _check_options(options, len(prompts), self._st_vocabulary)
 
-    def _stream(self, prompt: list[int], count: int, stop: Any, options: Mapping[str, Any]) -> ReplyStream:
-        self._check([prompt], count, options)
+    def _st_stream(self, prompt: list[int], count: int, stop: Any, options: Mapping[str, Any]) -> ReplyStream:
+        self._st_check([prompt], count, options)
         decoder = Detokenizer(self.tokenizer, prompt, _stop_strings(stop))
 
         def pieces() -> Generator[str, None, str]:
             reasons = ["length"]
-            yield from (piece for _, piece in self._continue([prompt], count, [decoder], True, options, reasons) if piece)
+            yield from (piece for _, piece in self._st_continue([prompt], count, [decoder], True, options, reasons) if piece)
             return reasons[0]
 
         return ReplyStream(pieces())
 
     @no_grad()
-    def _step(self, caches: Sequence[KVCache], tokens: Sequence[list[int]]) -> Tensor:
+    def _st_step(self, caches: Sequence[KVCache], tokens: Sequence[list[int]]) -> Tensor:
         """Append tokens to their sequences' caches, and return their hidden states."""
         step = Step(caches, [len(new) for new in tokens])
-        hidden = self._decode(_wrap(numpy.array([[token for new in tokens for token in new]], "int64")), step)
+        hidden = self._st_decode(_wrap(numpy.array([[token for new in tokens for token in new]], "int64")), step)
         step.commit()
         return hidden
 
     @no_grad()
-    def _next_logits(self, caches: Sequence[KVCache], sequences: Sequence[list[int]]) -> Any:
+    def _st_next_logits(self, caches: Sequence[KVCache], sequences: Sequence[list[int]]) -> Any:
         """Run the tokens that the caches lack, and return the logits after each sequence."""
         if all(cache.length == len(sequence) - 1 for cache, sequence in zip(caches, sequences, strict=True)):
-            return self._logits(self._step(caches, [sequence[-1:] for sequence in sequences])).numpy(force=True)[0]
+            return self._st_logits(self._st_step(caches, [sequence[-1:] for sequence in sequences])).numpy(force=True)[0]
         logits = []
         for cache, sequence in zip(caches, sequences, strict=True):
             for first in range(cache.length, len(sequence), _PREFILL_TOKENS):
-                hidden = self._step([cache], [sequence[first:first + _PREFILL_TOKENS]])
-            logits.append(self._logits(hidden[0, -1]).numpy(force=True))
+                hidden = self._st_step([cache], [sequence[first:first + _PREFILL_TOKENS]])
+            logits.append(self._st_logits(hidden[0, -1]).numpy(force=True))
         return numpy.stack(logits)
 
-    def _continue(self, prompts: Sequence[list[int]], count: int, decoders: Sequence[Detokenizer | None], use_cache: bool,
-                  options: Mapping[str, Any], reasons: list[str]) -> Iterator[tuple[int, Any]]:
+    def _st_continue(self, prompts: Sequence[list[int]], count: int, decoders: Sequence[Detokenizer | None], use_cache: bool,
+                     options: Mapping[str, Any], reasons: list[str]) -> Iterator[tuple[int, Any]]:
         """Yield (row, piece) for each generated token. A piece is text if the row has a decoder, and else a list of the token.
 
         reasons: receives "stop" for each row that an end token or a stop string ends.
         """
-        configured = self.config.get("eos_token_id", self._default_marker)
+        configured = self.config.get("eos_token_id", self._st_default_marker)
         ends = [*self.end_tokens, *(configured if isinstance(configured, list) else [configured])]
         sequences = [list(prompt) for prompt in prompts]
         caches = {row: KVCache(len(prompt) + count) for row, prompt in enumerate(prompts)}  # of the unfinished rows
@@ -248,7 +248,7 @@ class Decoder(TextModel):
                 break
             for cache in () if use_cache else caches.values():
                 cache.length = 0
-            new = self._next_logits(list(caches.values()), [sequences[row] for row in rows])
+            new = self._st_next_logits(list(caches.values()), [sequences[row] for row in rows])
             if logits is None or len(rows) == len(prompts):
                 logits = new
             else:  # finished rows keep their places, because options and random streams belong to rows

@@ -37,8 +37,8 @@ class _Block(nn.Module):
 class DistilBert(Encoder):
     """The DistilBERT encoder: BERT without token types. config has the entries of the model's config.json."""
 
-    _prefix = "distilbert."
-    _reads_wordpieces = True
+    _st_prefix = "distilbert."
+    _st_reads_wordpieces = True
 
     def __init__(self, config: Mapping[str, Any]) -> None:
         super().__init__(config)
@@ -47,7 +47,7 @@ class DistilBert(Encoder):
         self.embeddings = _Embeddings(renamed, width, has_types=False)
         layers = [_Block(self.config, width) for _ in range(self.config.count("n_layers", 6, 256))]
         self.transformer = nn.ModuleDict({"layer": nn.ModuleList(layers)})
-        self._set_defaults()
+        self._st_set_defaults()
 
     def _encode(self, tokens: Tensor, positions: Tensor, types: Any, attend: Attend) -> Tensor:
         x = self.embeddings(tokens, positions, None)
@@ -55,9 +55,9 @@ class DistilBert(Encoder):
             x = layer(x, attend)
         return cast(Tensor, x)
 
-    def _add_head(self, width: int, labels: int) -> None:
+    def _st_add_head(self, width: int, labels: int) -> None:
         self.pre_classifier, self.classifier = nn.Linear(width, width), nn.Linear(width, labels)
         self.dropout = nn.Dropout(self.config.share("seq_classif_dropout", 0.2))
 
-    def _head(self, first: Tensor) -> Tensor:
+    def _st_head(self, first: Tensor) -> Tensor:
         return cast(Tensor, self.classifier(self.dropout(self.pre_classifier(first).relu())))

@@ -103,23 +103,23 @@ class Encoder(WithOptionalChildren, TextModel):
     _score_activation: str | None = None
 
     embeddings: Any
-    _prefix = ""  # of the encoder's weights in a checkpoint with a head
-    _head_weight = "classifier.weight"  # has a row for each label
+    _st_prefix = ""  # of the encoder's weights in a checkpoint with a head
+    _st_head_weight = "classifier.weight"  # has a row for each label
     _padding_position: int | None = None  # if positions count from after this, and skip the token with this id
-    _has_token_types = False
+    _st_has_token_types = False
 
-    def _set_defaults(self) -> None:
-        self.max_tokens, self.pooling, self.lowers = self._max_length, "mean", False
+    def _st_set_defaults(self) -> None:
+        self.max_tokens, self.pooling, self.lowers = self._st_max_length, "mean", False
         self.other_steps: list[str] = []
 
     def _encode(self, tokens: Tensor, positions: Tensor, types: Any, attend: Attend) -> Tensor:
         """Return the last hidden state."""
         raise NotImplementedError
 
-    def _add_head(self, width: int, labels: int) -> None:
+    def _st_add_head(self, width: int, labels: int) -> None:
         raise NotImplementedError
 
-    def _head(self, first: Tensor) -> Tensor:
+    def _st_head(self, first: Tensor) -> Tensor:
         """Return the logits for the hidden states of the first tokens."""
         raise NotImplementedError
 
@@ -127,22 +127,22 @@ class Encoder(WithOptionalChildren, TextModel):
 
     def own_weights(self, weights: dict[str, Tensor]) -> dict[str, Tensor]:
         """Rename a checkpoint's weights for this module, including legacy gamma and beta, and drop the pretraining heads."""
-        named = {name.removeprefix(self._prefix).replace("Norm.gamma", "Norm.weight").replace("Norm.beta", "Norm.bias"): weight
+        named = {name.removeprefix(self._st_prefix).replace("Norm.gamma", "Norm.weight").replace("Norm.beta", "Norm.bias"): weight
                  for name, weight in weights.items()}
         dropped = ("cls.", "lm_head.", "vocab_", "embeddings.position_ids", "embeddings.token_type_ids")
         return {name: weight for name, weight in named.items()
                 if not name.startswith(dropped) and (hasattr(self, "pooler") or not name.startswith("pooler."))}
 
-    def _adapt_to(self, weights: Mapping[str, Tensor]) -> None:
+    def _st_adapt_to(self, weights: Mapping[str, Tensor]) -> None:
         """Add the head of a checkpoint for sequence classification."""
-        head = weights.get(self._head_weight)
+        head = weights.get(self._st_head_weight)
         if head is None or getattr(head, "ndim", 0) != 2 or "ForSequenceClassification" not in str(self.config.get("architectures")):
             return
         names = self.config.get("id2label")
         names = names if isinstance(names, dict) else {}
         self.labels = [str(names.get(str(number), f"LABEL_{number}")) for number in range(len(head))]
         body = set(self._modules)
-        self._add_head(self.embeddings.word_embeddings.embedding_dim, len(head))
+        self._st_add_head(self.embeddings.word_embeddings.embedding_dim, len(head))
         self._optional_children = [name for name in self._modules if name not in body]
 
     def load_state_dict(self, state: Mapping[str, Any] | None = None, strict: bool = True, assign: bool = False, *,
@@ -152,9 +152,9 @@ class Encoder(WithOptionalChildren, TextModel):
         A state without a head leaves the model's head unchanged. A model that was built from a classifier's config gets the state's head.
         """
         state = state_dict if state is None else state
-        gets_head = not self.labels and isinstance(state, Mapping) and self._head_weight.partition(".")[0] not in self._modules
+        gets_head = not self.labels and isinstance(state, Mapping) and self._st_head_weight.partition(".")[0] not in self._modules
         if gets_head:
-            self._adapt_to(state or {})
+            self._st_adapt_to(state or {})
             for name in self._optional_children:
                 getattr(self, name).to(self.embeddings.LayerNorm.weight.device, self.embeddings.LayerNorm.weight.dtype).train(self.training)
         try:
@@ -182,11 +182,11 @@ class Encoder(WithOptionalChildren, TextModel):
     # ---- tensors ----
 
     @property
-    def _max_length(self) -> int:
+    def _st_max_length(self) -> int:
         first = 0 if self._padding_position is None else self._padding_position + 1
         return int(self.embeddings.position_embeddings.num_embeddings) - first
 
-    def _positions(self, tokens: Any) -> Any:
+    def _st_positions(self, tokens: Any) -> Any:
         """The position ids for an array of token ids, along its last axis."""
         if self._padding_position is None:
             return numpy.arange(tokens.shape[-1])
@@ -204,7 +204,7 @@ class Encoder(WithOptionalChildren, TextModel):
 
         Raises ValueError for mismatched shapes, an unknown token id, or a sequence that is too long.
         """
-        tokens = self._tokens("input_ids", input_ids, self._max_length)
+        tokens = self._tokens("input_ids", input_ids, self._st_max_length)
         for name, given in (("attention_mask", attention_mask), ("token_type_ids", token_type_ids)):
             if given is not None and numpy.shape(given) != tokens.shape:
                 raise ValueError(f"{name}: has shape {numpy.shape(given)}; input_ids have {tokens.shape}")
@@ -213,13 +213,13 @@ class Encoder(WithOptionalChildren, TextModel):
         attention_mask = attention_mask.cpu() if isinstance(attention_mask, Tensor) else attention_mask
         real = numpy.asarray(True if attention_mask is None else attention_mask) != 0
         seen = None if real.all() else _wrap(real | ~real.any(1, keepdims=True))  # a text without tokens would be NaN
-        positions, types = _wrap(self._positions(tokens.numpy(force=True))), 0 if token_type_ids is None else token_type_ids
+        positions, types = _wrap(self._st_positions(tokens.numpy(force=True))), 0 if token_type_ids is None else token_type_ids
         return self._encode(tokens, positions, types, functools.partial(attend_by_heads, seen=seen))
 
     def logits(self, input_ids: Any, attention_mask: Any = None, token_type_ids: Any = None) -> Tensor:
         """Return the output of the classification head, (batch, labels), for the arguments of forward. It is differentiable."""
-        self._check_head("logits")
-        return self._head(self(input_ids, attention_mask, token_type_ids)[:, 0])
+        self._st_check_head("logits")
+        return self._st_head(self(input_ids, attention_mask, token_type_ids)[:, 0])
 
     # ---- texts ----
 
@@ -237,18 +237,18 @@ class Encoder(WithOptionalChildren, TextModel):
         """
         if isinstance(sentences, str):
             return self.embed([sentences], normalize=normalize, prompt=prompt, progress=progress)[0]
-        self._check_settings()
+        self._st_check_settings()
         prompt = self.prompt if prompt is None else prompt
         if not isinstance(prompt, str):
             raise TypeError(f"prompt: is {prompt!r:.40}; expected a string")
         sentences = _listed("sentences", sentences, allows_mapping=True)
-        inputs = [self._single("sentences", number, sentence, prompt) for number, sentence in enumerate(sentences)]
+        inputs = [self._st_single("sentences", number, sentence, prompt) for number, sentence in enumerate(sentences)]
         is_text = [isinstance(sentence, str) for sentence in sentences]
-        excluded = self._prompt_length(prompt) if prompt and not self.include_prompt and any(is_text) else 0
+        excluded = self._st_prompt_length(prompt) if prompt and not self.include_prompt and any(is_text) else 0
         width = self.embeddings.word_embeddings.embedding_dim * len(self.pooling.split(" and "))
-        vectors = numpy.empty((len(inputs), min(width, self.truncate_dim or width)), self._result_dtype)
-        for numbers, hidden, starts in self._batches("sentences", inputs, progress):
-            states = hidden.to(self._result_dtype).numpy(force=True)
+        vectors = numpy.empty((len(inputs), min(width, self.truncate_dim or width)), self._st_result_dtype)
+        for numbers, hidden, starts in self._st_batches("sentences", inputs, progress):
+            states = hidden.to(self._st_result_dtype).numpy(force=True)
             for number, start, end in zip(numbers, starts, starts[1:], strict=False):
                 vector = self._pool(states[start:end], excluded if is_text[number] else 0)
                 vectors[number] = vector / max(numpy.linalg.norm(vector), 1e-30) if normalize else vector
@@ -264,10 +264,10 @@ class Encoder(WithOptionalChildren, TextModel):
         """
         if isinstance(texts, str):
             return self.classify([texts], progress=progress)[0]
-        self._check_head("classify")
-        inputs = [self._pair(*text) if isinstance(text, (tuple, list)) and [isinstance(part, str) for part in text] == [True, True]
-                  else self._single("texts", number, text, "") for number, text in enumerate(_listed("texts", texts))]
-        logits, problem = self._text_logits("texts", inputs, progress), self.config.get("problem_type")
+        self._st_check_head("classify")
+        inputs = [self._st_pair(*text) if isinstance(text, (tuple, list)) and [isinstance(part, str) for part in text] == [True, True]
+                  else self._st_single("texts", number, text, "") for number, text in enumerate(_listed("texts", texts))]
+        logits, problem = self._st_text_logits("texts", inputs, progress), self.config.get("problem_type")
         if problem == "regression":
             return logits.numpy()
         return (logits.sigmoid() if len(self.labels) == 1 or problem == "multi_label_classification" else logits.softmax(1)).numpy()
@@ -280,8 +280,8 @@ class Encoder(WithOptionalChildren, TextModel):
 
         Raises ValueError unless the model has a classification head with one output.
         """
-        self._check_head("rerank")
-        self._check_steps("rerank")
+        self._st_check_head("rerank")
+        self._st_check_steps("rerank")
         if len(self.labels) != 1:
             raise ValueError(f"rerank: the model has {len(self.labels)} labels instead of one score; use classify with pairs of texts")
         nested = self.config.get("sentence_transformers")
@@ -295,20 +295,20 @@ class Encoder(WithOptionalChildren, TextModel):
         for number, document in enumerate(documents):
             if not isinstance(document, str):
                 raise TypeError(f"documents: number {number} is {document!r:.40}; expected a string")
-        query = self._start(self.prompt + query)[0]
-        scores = self._text_logits("documents", [self._pair(query, document) for document in documents], progress).reshape(-1)
+        query = self._st_start(self.prompt + query)[0]
+        scores = self._st_text_logits("documents", [self._st_pair(query, document) for document in documents], progress).reshape(-1)
         return (scores.sigmoid() if activation == "Sigmoid" else scores).numpy()
 
-    def _check_head(self, name: str) -> None:
+    def _st_check_head(self, name: str) -> None:
         if not self.labels:
             raise ValueError(f"{name}: the model has no classification head; load one such as cross-encoder/ms-marco-MiniLM-L6-v2")
 
-    def _check_steps(self, name: str) -> None:
+    def _st_check_steps(self, name: str) -> None:
         if self.other_steps:
             raise ValueError(f"{name}: the model's modules.json has {self.other_steps[0]!r:.80} as a further step, which is not supported")
 
-    def _check_settings(self) -> None:
-        self._check_steps("embed")
+    def _st_check_settings(self) -> None:
+        self._st_check_steps("embed")
         if self.unsupported_settings:
             raise ValueError(f"embed: does not support {'; '.join(self.unsupported_settings)}; use sentence-transformers for this model")
         if not set(str(self.pooling).split(" and ")) <= set(_POOLINGS):
@@ -319,46 +319,46 @@ class Encoder(WithOptionalChildren, TextModel):
             raise ValueError(f"truncate_dim: the model has {self.truncate_dim!r}; expected a positive integer or None")
 
     @property
-    def _result_dtype(self) -> str:
+    def _st_result_dtype(self) -> str:
         return "float64" if self.embeddings.LayerNorm.weight.dtype.name == "float64" else "float32"
 
-    def _tokenize(self, text: str) -> Any:
+    def _st_tokenize(self, text: str) -> Any:
         return tokenize(self.tokenizer, text.lower() if self.lowers else text).ids
 
-    def _start(self, text: str) -> tuple[str, Sequence[int]]:
+    def _st_start(self, text: str) -> tuple[str, Sequence[int]]:
         """As much of a text as truncation may keep, and its tokens."""
-        return encode_start(self._tokenize, text, self.max_tokens, self.truncation_side)
+        return encode_start(self._st_tokenize, text, self.max_tokens, self.truncation_side)
 
-    def _markers(self) -> int:
+    def _st_markers(self) -> int:
         """1 if the tokenizer encloses each text in markers, such as [CLS] and [SEP], and else 0."""
-        return int(len(self._tokenize("")) > 0)
+        return int(len(self._st_tokenize("")) > 0)
 
-    def _prompt_length(self, prompt: str) -> int:
+    def _st_prompt_length(self, prompt: str) -> int:
         """The number of tokens at the start of a text that belong to the prompt, with [CLS]."""
-        return min(len(self._tokenize(well_formed(prompt))), self.max_tokens) - self._markers()
+        return min(len(self._st_tokenize(well_formed(prompt))), self.max_tokens) - self._st_markers()
 
-    def _single(self, name: str, number: int, sentence: Any, prompt: str) -> _Input:
-        tokens = numpy.asarray(self._start(prompt + sentence)[1] if isinstance(sentence, str) else sentence)
+    def _st_single(self, name: str, number: int, sentence: Any, prompt: str) -> _Input:
+        tokens = numpy.asarray(self._st_start(prompt + sentence)[1] if isinstance(sentence, str) else sentence)
         if tokens.ndim != 1 or len(tokens) == 0 or tokens.dtype.kind not in "iu":
             raise TypeError(f"{name}: number {number} is {sentence!r:.40}; each is a text, or a list of tokens")
         excess = len(tokens) - self.max_tokens
         if excess <= 0:
             return _Input(tokens)
-        kept = self._markers() if isinstance(sentence, str) else 1  # the marker on the truncated side stays
+        kept = self._st_markers() if isinstance(sentence, str) else 1  # the marker on the truncated side stays
         start = kept if self.truncation_side == "left" else self.max_tokens - kept
         return _Input(numpy.delete(tokens, slice(start, start + excess)))
 
-    def _pair(self, first: str, second: str) -> _Input:
-        parts = [self._start(text)[0] for text in (first, second)]
+    def _st_pair(self, first: str, second: str) -> _Input:
+        parts = [self._st_start(text)[0] for text in (first, second)]
         encoding = tokenize(self.tokenizer, *(part.lower() if self.lowers else part for part in parts))
         owners = numpy.array([-1 if owner is None else owner for owner in encoding.sequence_ids])
         places = [numpy.flatnonzero(owners == owner) for owner in (0, 1)]
         counts = _longest_first([len(own) for own in places], max(self.max_tokens - int((owners < 0).sum()), 0))
         dropped = numpy.concatenate([own[:len(own) - count] if self.truncation_side == "left" else own[count:]
                                      for own, count in zip(places, counts, strict=True)])
-        return _Input(numpy.delete(encoding.ids, dropped), numpy.delete(encoding.type_ids, dropped) if self._has_token_types else None)
+        return _Input(numpy.delete(encoding.ids, dropped), numpy.delete(encoding.type_ids, dropped) if self._st_has_token_types else None)
 
-    def _batches(self, name: str, inputs: Sequence[_Input], progress: bool) -> Iterator[tuple[list[int], Tensor, list[int]]]:
+    def _st_batches(self, name: str, inputs: Sequence[_Input], progress: bool) -> Iterator[tuple[list[int], Tensor, list[int]]]:
         """Yield the numbers of some inputs, their concatenated hidden states, and the row at which each starts and the last one ends."""
         if self.training and any(isinstance(module, Dropout) and module.training and module.p for module in self.modules()):
             warnings.warn("the model is in training mode, so dropout makes its results random; call model.eval()", stacklevel=3)
@@ -371,7 +371,7 @@ class Encoder(WithOptionalChildren, TextModel):
             batch *= -(-_MIN_TOKENS // starts[-1])
             lengths = [len(tokens) for tokens, _ in batch]
             joined = self._tokens(name, numpy.concatenate([tokens for tokens, _ in batch])[None], sum(lengths))
-            positions = _wrap(numpy.concatenate([self._positions(tokens) for tokens, _ in batch]))
+            positions = _wrap(numpy.concatenate([self._st_positions(tokens) for tokens, _ in batch]))
             has_pairs = any(own is not None for _, own in batch)
             types = numpy.concatenate([0 * tokens if own is None else own for tokens, own in batch]) if has_pairs else 0
             with no_grad():
@@ -381,11 +381,11 @@ class Encoder(WithOptionalChildren, TextModel):
             if progress:
                 _show_progress(done, len(inputs))
 
-    def _text_logits(self, name: str, inputs: Sequence[_Input], progress: bool) -> Tensor:
-        logits = numpy.empty((len(inputs), len(self.labels)), self._result_dtype)
-        for numbers, hidden, starts in self._batches(name, inputs, progress):
+    def _st_text_logits(self, name: str, inputs: Sequence[_Input], progress: bool) -> Tensor:
+        logits = numpy.empty((len(inputs), len(self.labels)), self._st_result_dtype)
+        for numbers, hidden, starts in self._st_batches(name, inputs, progress):
             with no_grad():
-                logits[numbers] = self._head(hidden[starts[:-1]]).to(self._result_dtype).numpy(force=True)
+                logits[numbers] = self._st_head(hidden[starts[:-1]]).to(self._st_result_dtype).numpy(force=True)
         return _wrap(logits)
 
     def _pool(self, states: Any, excluded: int) -> Any:

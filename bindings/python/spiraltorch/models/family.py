@@ -54,7 +54,7 @@ class Family(Module):
         """Rename a checkpoint's weights for this module, and drop those that it does not use."""
         return weights
 
-    def _adapt_to(self, weights: typing.Mapping[str, Tensor]) -> None:
+    def _st_adapt_to(self, weights: typing.Mapping[str, Tensor]) -> None:
         """Add the optional layers that a checkpoint has."""
 
     def take_companions(self, source: Source) -> None:

@@ -80,7 +80,7 @@ class _Transformer(nn.Module):
 class GPT2(Decoder):
     """The GPT-2 language model, for text generation. config has the entries of the model's config.json."""
 
-    _default_marker = 50256
+    _st_default_marker = 50256
 
     def __init__(self, config: typing.Mapping[str, typing.Any]) -> None:
         super().__init__(config)
@@ -100,11 +100,11 @@ class GPT2(Decoder):
         return self.transformer.wpe.num_embeddings
 
     @property
-    def _vocabulary(self) -> int:
+    def _st_vocabulary(self) -> int:
         return self.transformer.wte.num_embeddings
 
-    def _decode(self, tokens: Tensor, attention: Attention) -> Tensor:
+    def _st_decode(self, tokens: Tensor, attention: Attention) -> Tensor:
         return self.transformer.decode(tokens, attention)
 
-    def _logits(self, hidden: Tensor) -> Tensor:
+    def _st_logits(self, hidden: Tensor) -> Tensor:
         return linear(hidden, self.transformer.wte.weight)

@@ -128,7 +128,7 @@ class Llama(Decoder):
         return self._context_length
 
     @property
-    def _vocabulary(self) -> int:
+    def _st_vocabulary(self) -> int:
         return int(self.model["embed_tokens"].num_embeddings)
 
     def own_weights(self, weights: dict[str, Tensor]) -> dict[str, Tensor]:
@@ -137,7 +137,7 @@ class Llama(Decoder):
         return {f"model.{name}" if name.startswith(("embed_tokens.", "layers.", "norm.")) else name: weight
                 for name, weight in weights.items() if not name.endswith(dropped)}
 
-    def _decode(self, tokens: Tensor, attention: Attention) -> Tensor:
+    def _st_decode(self, tokens: Tensor, attention: Attention) -> Tensor:
         norm = self.model["norm"]
         x = self.model["embed_tokens"](tokens).to(norm.weight.dtype)
         rotate = _Rotation(self._frequencies, attention.positions, x)
@@ -145,5 +145,5 @@ class Llama(Decoder):
             x = layer(x, rotate, attention)
         return cast(Tensor, norm(x))
 
-    def _logits(self, hidden: Tensor) -> Tensor:
+    def _st_logits(self, hidden: Tensor) -> Tensor:
         return linear(hidden, self.model["embed_tokens"].weight) if self.lm_head is None else cast(Tensor, self.lm_head(hidden))

@@ -48,8 +48,8 @@ class _Layer(nn.Module):
 class MPNet(Encoder):
     """The MPNet encoder, whose attention has a bias for relative positions. config has the entries of the model's config.json."""
 
-    _prefix = "mpnet."
-    _head_weight = "classifier.out_proj.weight"
+    _st_prefix = "mpnet."
+    _st_head_weight = "classifier.out_proj.weight"
     _padding_position = 1
 
     def __init__(self, config: Mapping[str, Any]) -> None:
@@ -59,7 +59,7 @@ class MPNet(Encoder):
         self.embeddings = _Embeddings(Config({"vocab_size": 30527, **self.config, "pad_token_id": 1}), width, has_types=False)
         layers = [_Layer(self.config, width) for _ in range(self.config.count("num_hidden_layers", 12, 256))]
         self.encoder = nn.ModuleDict({"layer": nn.ModuleList(layers), "relative_attention_bias": nn.Embedding(_BUCKETS, layers[0].heads)})
-        self._set_defaults()
+        self._st_set_defaults()
 
     def _encode(self, tokens: Tensor, positions: Tensor, types: Any, attend: Attend) -> Tensor:
         x = self.embeddings(tokens, positions, None)
@@ -73,8 +73,8 @@ class MPNet(Encoder):
             x = layer(x, functools.partial(attend, bias=bias))
         return cast(Tensor, x)
 
-    def _add_head(self, width: int, labels: int) -> None:
+    def _st_add_head(self, width: int, labels: int) -> None:
         self.classifier = _TanhHead(self.config, width, labels)
 
-    def _head(self, first: Tensor) -> Tensor:
+    def _st_head(self, first: Tensor) -> Tensor:
         return cast(Tensor, self.classifier(first))
