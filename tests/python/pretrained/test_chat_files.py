@@ -65,6 +65,7 @@ def write_model(folder, family, config, files):
 
 @pytest.mark.parametrize("family", FAMILIES)
 @pytest.mark.parametrize("layout", LAYOUTS)
+@pytest.mark.filterwarnings("ignore:tools. the model.s chat template does not use them")
 def test_prompts_are_those_of_transformers(layout, family, tmp_path):
     ours, theirs = write_model(tmp_path, family, *LAYOUTS[layout]), transformers.AutoTokenizer.from_pretrained(tmp_path)
     for tools in (None, [], TOOLS):
@@ -84,7 +85,8 @@ def test_an_assigned_template_replaces_all_named_ones(tmp_path):
     with pytest.raises(ValueError, match="no chat template for calls without tools"):
         model.chat_prompt(HELLO)
     model.chat_template = "own"
-    assert model.chat_prompt(HELLO, {"tools": TOOLS}) == "own"
+    with pytest.warns(UserWarning, match="template does not use them"):
+        assert model.chat_prompt(HELLO, {"tools": TOOLS}) == "own"
 
 
 def test_a_token_that_the_model_lacks_stays_text(tmp_path):

@@ -6,6 +6,7 @@ import datetime
 import functools
 import json
 import re
+import warnings
 from typing import Any, Mapping, NoReturn
 
 from ._source import Source, package
@@ -56,7 +57,10 @@ def render(template: str, messages: Any, variables: Mapping[str, Any]) -> str:
     try:  # the sandbox would let a template call the methods of other objects
         data = json.loads(json.dumps({"add_generation_prompt": True, "tools": None, "documents": None, **variables, "messages": messages}))
     except (TypeError, ValueError) as error:
-        raise TypeError(f"messages and variables: must be JSON data: {error}") from None
+        raise TypeError(f"messages and variables: must be JSON data, with each tool as a JSON schema: {error}") from None
+    if data["tools"] and "tools" not in template:
+        warnings.warn("tools: the model's chat template does not use them, so they are not in the prompt; describe them in a message",
+                      UserWarning, stacklevel=3)
     sandbox = package("jinja2.sandbox", "jinja2", "a chat template")
     try:
         return str(_compile(sandbox, template).render(data))
