@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // update.wgsl - optimizer steps. Slot 0 is the gradient, slot 6 the weights, and slots 5 and 4 the state. args holds the numbers of
-// st_accel_update_call, and from word 8 on 1 minus the decay rates 2 and 3, computed before rounding.
+// st_accel_update_call.
 
 const SGD = 0u;
 const MOMENTUM = 1u;
@@ -10,8 +10,8 @@ fn setting(i: u32) -> f32 {
     return of_bits(parameters.args[i / 4u][i % 4u]);
 }
 
-fn blend(old: f32, value: f32, decay: u32) -> f32 {
-    return setting(decay) * old + setting(decay + 6u) * value;
+fn blend(old: f32, value: f32, memory: f32) -> f32 {
+    return memory * old + (1.0f - memory) * value;
 }
 
 // An update needs no correctly rounded root, but WGSL does not define its builtin at 0.
@@ -36,18 +36,18 @@ fn run(group: u32, thread: u32) {
         store5(at.high.y, velocity);
         change = select(velocity, g + setting(2u) * velocity, setting(3u) != 0.0f);
     } else if (KIND == ADAM) {
-        let mean = blend(load5(at.high.y), g, 2u);
-        let square = blend(load4(at.high.x), g * g, 3u);
+        let mean = blend(load5(at.high.y), g, setting(2u));
+        let square = blend(load4(at.high.x), g * g, setting(3u));
         store5(at.high.y, mean);
         store4(at.high.x, square);
         weight *= setting(6u);
         change = mean / (root(square) * setting(5u) + setting(4u));
     } else if (KIND != SGD) { // Adadelta
-        let square = blend(load5(at.high.y), g * g, 2u);
+        let square = blend(load5(at.high.y), g * g, setting(2u));
         let moves = load4(at.high.x);
         change = root(moves + setting(3u)) / root(square + setting(3u)) * g;
         store5(at.high.y, square);
-        store4(at.high.x, blend(moves, change * change, 2u));
+        store4(at.high.x, blend(moves, change * change, setting(2u)));
     }
     store6(at.high.z, weight - setting(0u) * change);
 }

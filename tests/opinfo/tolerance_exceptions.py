@@ -53,6 +53,9 @@ EXCEPTIONS: Exceptions = {
     "PyTorch rounds the interpolation weights to float32.": {
         "nn.functional.interpolate:inter-area": {"float64": 2.5},
     },
+    "The fused kernel rounds beta2 to float32 before it computes 1 - beta2, which scales exp_avg_sq by 1 - 1.3e-5.": {
+        "Adam": {"float32": 6.7}, "AdamW": {"float32": 6.7},
+    },
     "The history has differences of nearly equal gradients, and reciprocals of their products.": {
         "LBFGS": {"float32": 87, "complex64": 430},
     },

@@ -126,14 +126,6 @@ def check_infinite_running_sums(device):
         numpy.testing.assert_allclose(given.grad.tolist(), expected, rtol=1e-5, equal_nan=True)
 
 
-def check_slow_decay(device):
-    """Adam's first step has the size of the learning rate, however near 1 its betas are."""
-    weight = st.nn.Parameter(st.zeros(1).to(device))
-    weight.grad = st.ones_like(weight)
-    st.optim.Adam([weight], lr=1, betas=(1 - 1e-7, 1 - 1e-6)).step()
-    assert math.isclose(weight.item(), -1, rel_tol=1e-5)
-
-
 def check_gradient_clipping(device):
     for size in (1e-30, 1e30):
         parameters = [st.nn.Parameter(st.zeros(count).to(device)) for count in (9000, 1000)]

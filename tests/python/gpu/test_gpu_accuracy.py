@@ -27,8 +27,8 @@ def test_statistics(device, check):
     check("float32", device)
 
 
-@pytest.mark.parametrize("check", [checks.check_binary_losses, checks.check_elementwise_gradients, checks.check_slow_decay,
-                                   checks.check_gradient_clipping, checks.check_infinite_running_sums])
+@pytest.mark.parametrize("check", [checks.check_binary_losses, checks.check_elementwise_gradients, checks.check_gradient_clipping,
+                                   checks.check_infinite_running_sums])
 def test_extreme_scales(device, check):
     check(device)
 

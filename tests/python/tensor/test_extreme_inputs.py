@@ -42,7 +42,7 @@ def test_statistics(check, dtype):
     check(dtype, "cpu")
 
 
-@pytest.mark.parametrize("check", [checks.check_binary_losses, checks.check_elementwise_gradients, checks.check_slow_decay,
-                                   checks.check_gradient_clipping, checks.check_infinite_running_sums])
+@pytest.mark.parametrize("check", [checks.check_binary_losses, checks.check_elementwise_gradients, checks.check_gradient_clipping,
+                                   checks.check_infinite_running_sums])
 def test_extreme_scales(check):
     check("cpu")

@@ -60,8 +60,9 @@ st_status st_accel_update(st_accelerator *device, const st_accel_update_call *ca
     st_job_write(&job, ST_SLOT_OUT, call->weights);
     st_job_write(&job, ST_SLOT_SECOND, call->state[0]);
     st_job_write(&job, ST_SLOT_THIRD, call->state[1]);
-    float settings[10] = {[8] = (float)(1 - call->numbers[2]), (float)(1 - call->numbers[3])};
-    for (size_t i = 0; i < sizeof call->numbers / sizeof call->numbers[0]; i++) settings[i] = (float)call->numbers[i];
-    memcpy(job.args, settings, sizeof settings);
+    for (size_t i = 0; i < sizeof call->numbers / sizeof call->numbers[0]; i++) {
+        const float number = (float)call->numbers[i];
+        memcpy(&job.args[i], &number, sizeof number);
+    }
     return st_job_run(&job);
 }
