@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Mesh agents with real models: frozen and integer tensors, large statistics, 16-bit and tied weights, pieces, shares and restarts."""
+import collections
 import contextlib
+import threading
 import time
 import types
 import warnings
@@ -261,15 +263,21 @@ def test_workers_that_restart_together_adopt_the_model_of_a_slow_survivor(make, 
     assert sorted(str(each.message)[:7] for each in caught if "adopted" in str(each.message)) == ["agent 1", "agent 2", "agent 3"]
 
 
-def test_the_clock_of_an_agent_advances_while_it_settles(make, monkeypatch):
-    """Otherwise its model would look younger than that of a worker that has restarted since."""
-    agent, readings = make([numpy.zeros(1)], 0, ANY), []
-    monkeypatch.setattr("spiraltorch.mesh.agent._clock", lambda: readings.append(time.monotonic()) or readings[-1])
+def test_a_settling_agent_takes_steps_only_while_a_link_is_new(make, monkeypatch):
+    """Steps are costly, but without any its model would look younger than that of a worker that has restarted since."""
+    steps = collections.Counter()
+    monkeypatch.setattr("spiraltorch.mesh.agent._clock", lambda: steps.update([threading.get_ident()]) or time.monotonic())
+    monkeypatch.setattr("spiraltorch.mesh.agent._MAX_CLOCK_LAG", 0)
+    agent, peer = pair(make, [[numpy.zeros(1)], [numpy.zeros(1)]])
     with ThreadPoolExecutor(1) as pool:
-        settling = pool.submit(agent.settle, timeout=120)
-        step_until(lambda: len(readings) > 2 or settling.done())
-        make([numpy.zeros(1)], 1, None, [agent.address]).settle(timeout=120)
+        thread, settling = pool.submit(threading.get_ident).result(), pool.submit(agent.settle, timeout=120)
+        exchange(peer, times=2)
+        while_new = steps[thread]
+        exchange(peer, times=5)
+        in_all = steps[thread]
+        peer.settle(timeout=120)
         settling.result()
+    assert in_all == while_new > 1
 
 
 @pytest.mark.filterwarnings("ignore:agent 1 was restarted")

@@ -232,6 +232,7 @@ class Agent:
         """Exchange until settled, or until a new step must begin. Returns the new has_announced, and whether it has settled.
 
         Only a new step shares a frozen parameter that a neighbor wants, and advances the clock by which the ages of models are compared.
+        That happens before the first exchange of a link, so the cost of a step is paid only then.
         """
         links, farewell, frozen = self._links, math.inf, self._weights.frozen()
         step_ends = time.monotonic() + _MAX_CLOCK_LAG * (time.monotonic() - self._created)
@@ -255,7 +256,7 @@ class Agent:
             links.carrier.wait(0.05)
             if has_announced and not status.is_settled and any(other.residual <= tolerance for other in others):
                 time.sleep(0.002)  # some still train, perhaps for hours: no need to keep a processor busy
-            if not status.is_settled and time.monotonic() > step_ends:
+            if not status.is_settled and time.monotonic() > step_ends and not all(other.exchanges for other in others):
                 break
         return has_announced, False
 
