@@ -194,13 +194,11 @@ fn fn_log2(a: T) -> T {
 
 // a^n for n below 32, by repeated squaring. It is exact if the result is representable.
 fn small_power(a: T, n: u32) -> T {
-    var result = select(1.0f, a, (n & 1u) != 0u);
-    var square = a;
-    for (var bit = 2u; bit < 32u; bit *= 2u) {
-        square = opaque(square * square);
-        result = select(result, result * square, (n & bit) != 0u);
-    }
-    return result;
+    let second = opaque(a * a);
+    let fourth = opaque(second * second);
+    let eighth = opaque(fourth * fourth);
+    let low = select(1.0f, a, (n & 1u) != 0u) * select(1.0f, second, (n & 2u) != 0u) * select(1.0f, fourth, (n & 4u) != 0u);
+    return low * select(1.0f, eighth, (n & 8u) != 0u) * select(1.0f, eighth * eighth, (n & 16u) != 0u);
 }
 
 // Powers of ten have exact logarithms, so that digits can be counted.
@@ -237,16 +235,14 @@ fn fn_pow(a: T, b: T) -> T {
         return not_a_number();
     }
     let is_whole = floor(b) == b;
-    if (is_whole && b > 0.0f && b < 32.0f) {
-        return small_power(a, u32(b));
-    }
     var size = select(0.0f, highest(), (abs(a) > 1.0f) == (b > 0.0f));
     if (is_inf(b)) {
         size = select(size, 1.0f, a == -1.0f);
     } else if (size_bits(a) != 0u && !is_inf(a)) {
         size = select(size_power(a, b), not_a_number(), has_sign_bit(a) && !is_whole);
     }
-    return select(size, fn_copysign(size, a), is_whole && floor(0.5f * b) != 0.5f * b);
+    let result = select(size, fn_copysign(size, a), is_whole && floor(0.5f * b) != 0.5f * b);
+    return select(result, small_power(a, u32(clamp(b, 0.0f, 31.0f))), is_whole && b > 0.0f && b < 32.0f);
 }
 
 fn fn_tanh(a: T) -> T {
