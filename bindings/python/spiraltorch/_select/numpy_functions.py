@@ -18,7 +18,7 @@ ORIGINALS: dict[str, Any] = {name: getattr(np, name)
                              for name in ("median", "nanmedian", "quantile", "nanquantile", "percentile", "nanpercentile")}
 DEFAULT: Any = inspect.signature(np.nanmedian).parameters["keepdims"].default
 
-_SCALARS = (int, float, np.float64, np.int64, np.int32)
+_SCALARS: tuple[type, ...] = (int, float, np.float64, np.int64, np.int32)
 _FLOAT64 = np.dtype("f8")
 _MAX_DIMS = 7  # of the engine's 8, one may go to q
 _CALLER = 6  # the stack level of the user's code: two calls lead from there to try_engine
