@@ -44,8 +44,8 @@ typedef struct st_index_options {
  * file opens with its previous contents. A file with a truncated first part or a corrupt record is rejected.
  *
  * Parts of 1 MiB or more are memory-mapped, and the file stays open. Replace it by renaming, never by overwriting it as cp does. After the
- * file is truncated or overwritten, _search, _add, _remove, _save and _snapshot return ST_E_STATE. Calls already in progress, and _get,
- * _find and _name, do not detect this: they may return wrong results or raise SIGBUS.
+ * file is truncated or overwritten, calls that use the vectors or ids return ST_E_STATE. Calls already in progress, and _get, _find and
+ * _name, do not detect this: they may return wrong results or raise SIGBUS.
  *
  * Errors: ST_E_ARGUMENT, ST_E_MEMORY, and ST_E_IO or ST_E_FORMAT for the file.
  */
@@ -131,6 +131,15 @@ ST_API st_status st_index_search_with(st_context *context, st_index *index, cons
                                       const st_index_search_options *options, const void *queries, int64_t *ids, double *values);
 
 /*
+ * Radius search, as st_within_open defines it, with the request and options of st_index_search_with. st_within_write gives the ids of each
+ * query's matches in the order in which they were added. Free *within with st_within_close; it may outlive the index.
+ * Errors: ST_E_ARGUMENT (also for a NaN radius), ST_E_MEMORY. Thread-safe.
+ */
+ST_API st_status st_index_within_open(st_context *context, st_index *index, const st_nearest_request *request,
+                                      const st_index_search_options *options, const void *queries, double radius, int64_t *counts,
+                                      st_within **within);
+
+/*
  * Saves an index to path. If path is NULL, it saves to the file that the index was opened from or last saved to. Changes are appended to
  * that file, unless a quarter of its vectors have been removed. In that case, and for any other path, a new file is written and atomically
  * replaces the old one. On ST_OK all data is on disk; otherwise the file is unchanged. Appending keeps a file's format version, and a
@@ -155,6 +164,19 @@ ST_API st_status st_index_get_info(st_index *index, st_index_info *info);
 
 /* Copies the vector with this id to `elements`, which may be NULL. Returns 1 if the id exists, otherwise 0. Thread-safe. */
 ST_API int32_t st_index_get(st_index *index, int64_t id, void *elements);
+
+/*
+ * Looks up `count` ids in one state of the index. Row i of `elements`, count x cols, receives the vector of ids[i], and found[i] is set to
+ * 1. If that id does not exist, the row is unchanged and found[i] is 0. Either output may be NULL.
+ * Errors: ST_E_ARGUMENT, ST_E_MEMORY. Thread-safe.
+ */
+ST_API st_status st_index_get_many(st_index *index, const int64_t *ids, int64_t count, void *elements, uint8_t *found);
+
+/*
+ * Sets *count to the number of vectors. Unless ids is NULL, writes their ids in the order in which they were added.
+ * Errors: ST_E_ARGUMENT; ST_E_CAPACITY if `capacity` ids are too few, with *count set and no id written. Thread-safe.
+ */
+ST_API st_status st_index_ids(st_index *index, int64_t *ids, int64_t capacity, int64_t *count);
 
 /* Returns the integer id of a string id, or -1 if it does not exist or memory runs out. Thread-safe. */
 ST_API int64_t st_index_find(st_index *index, const char *name);

@@ -12,10 +12,12 @@
 
 #include <cmocka.h>
 
+#include "base/hash64.h"
 #include "index/index_state.h"
 #include "nearest/code_kernels.h"
 #include "nearest/first_pass.h"
 #include "nearest/row_norms.h"
+#include "nearest/row_search.h"
 #include "random_elements.h"
 #include "spiraltorch/context.h"
 #include "temporary_file.h"
@@ -273,12 +275,14 @@ static void add(st_random *random, st_index *index, st_dtype dtype, int64_t rows
     }
 }
 
-/* Returns the fraction of the work of a search that the first pass does. */
-static double coded_fraction(st_context *context, st_index *index, st_nearest_request request, const void *queries) {
+/* Returns the fraction of the work of a search that the first pass does. radius is NULL for the k nearest. */
+static double coded_fraction(st_context *context, st_index *index, st_nearest_request request, const void *queries, const double *radius) {
     const st_index_state *state = index->state;
     st_nearest_search *search;
     request.metric = state->shape.metric;
-    assert_int_equal(st_nearest_open(context, &request, queries, &search), ST_OK);
+    const st_row_search arguments = {
+        .request = request, .options = {.struct_size = sizeof arguments.options}, .queries = queries, .radius = radius};
+    assert_int_equal(st_row_search_open(context, &arguments, &search), ST_OK);
     for (int32_t i = 0; i < state->span_count; i++) assert_int_equal(st_index_search_span(search, state, &state->spans[i]), ST_OK);
     const double fraction = (double)search->coded_pairs / (double)(state->rows * request.queries);
     st_nearest_close(search);
@@ -286,6 +290,22 @@ static double coded_fraction(st_context *context, st_index *index, st_nearest_re
 }
 
 enum { MOST_QUERIES = 41, MOST_K = 4 };
+
+/* Returns a hash of the results of a radius search. */
+static uint64_t hash_within(st_context *context, st_index *index, const st_nearest_request *request, const void *queries, double radius) {
+    int64_t counts[MOST_QUERIES];
+    st_within *within;
+    size_t total = 0;
+    assert_int_equal(st_index_within_open(context, index, request, NULL, queries, radius, counts, &within), ST_OK);
+    for (int64_t query = 0; query < request->queries; query++) total += (size_t)counts[query];
+    int64_t *found = malloc((2 * total + 1) * sizeof *found);
+    assert_int_equal(st_within_write(within, found, (double *)(void *)(found + total)), ST_OK);
+    const uint64_t hash =
+        st_hash64_of(found, 2 * total * sizeof *found, st_hash64_of(counts, (size_t)request->queries * sizeof *counts, 0));
+    free(found);
+    st_within_close(within);
+    return hash;
+}
 
 /* Compares the results of an index in every kernel with those of one without codes. */
 static void expect_same(st_random *random, st_index *index, st_index *plain, data_kind kind, const int64_t *listed, int64_t listed_count) {
@@ -304,10 +324,15 @@ static void expect_same(st_random *random, st_index *index, st_index *plain, dat
         random_vectors(random, st_random_chance(random, 1, 4) ? ORDINARY : kind, request.dtype, request.queries, (size_t)shape.cols);
     const size_t bytes = (size_t)(request.queries * request.k) * sizeof(double);
     assert_int_equal(st_index_search(NULL, plain, &request, queries, ids[0], values[0]), ST_OK);
+    st_nearest_request few = request; /* the radius of one query may include all rows for another */
+    if (few.queries > 3 && kind != ORDINARY) few.queries = 1;
+    const double attained = values[0][request.k - 1], radius = isnan(attained) ? 0 : attained;
+    const uint64_t within = hash_within(NULL, plain, &few, queries, radius);
     for (size_t i = 0; i < KERNELS; i++) {
         if (contexts[i] == NULL) continue;
         assert_int_equal(st_index_search(contexts[i], index, &request, queries, ids[1], values[1]), ST_OK);
-        if (memcmp(ids[0], ids[1], bytes) != 0 || memcmp((const char *)values[0], (const char *)values[1], bytes) != 0)
+        if (memcmp(ids[0], ids[1], bytes) != 0 || memcmp((const char *)values[0], (const char *)values[1], bytes) != 0 ||
+            hash_within(contexts[i], index, &few, queries, radius) != within)
             fail_msg("%s, metric %d, data %d, %lld columns, %lld queries", kernel_cases[i].name, shape.metric, (int)kind,
                      (long long)shape.cols, (long long)request.queries);
     }
@@ -362,7 +387,7 @@ static void expect_fraction(st_index *index, data_kind kind, double least, doubl
         if (contexts[i / 2] == NULL || i == 1) continue; /* the portable kernel has no panels */
         st_nearest_request_init(&request, i % 2 == 0 ? 1 : 16, 0, COLS, 5);
         request.threads = 1;
-        const double fraction = coded_fraction(contexts[i / 2], index, request, queries);
+        const double fraction = coded_fraction(contexts[i / 2], index, request, queries, NULL);
         if (fraction < least || fraction > most)
             fail_msg("%s, data %d, %lld queries: the first pass took %.3f", kernel_cases[i / 2].name, (int)kind, (long long)request.queries,
                      fraction);
@@ -398,6 +423,17 @@ static void test_the_pass_runs_only_where_it_prunes(void **state) {
     }
 }
 
+static void test_radius_search_uses_the_pass_unless_most_rows_match(void **state) {
+    st_index *index = make_index(ORDINARY, ST_NEAREST_COSINE, 0, ROWS);
+    const float query[COLS] = {1, -2, 3};
+    st_nearest_request request;
+    (void)state;
+    st_nearest_request_init(&request, 1, 0, COLS, 0);
+    assert_true(coded_fraction(NULL, index, request, query, &(double){0.35}) > 0.99);
+    assert_true(coded_fraction(NULL, index, request, query, &(double){0}) < 0.01);
+    st_index_close(index);
+}
+
 static void test_loading_uses_stored_codes_and_computes_none(void **state) {
     char folder[256], path[300], copy[300];
     (void)state;
@@ -422,9 +458,11 @@ static void test_loading_uses_stored_codes_and_computes_none(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_row_passes_the_limit_of_its_own_value), cmocka_unit_test(test_the_bound_holds_at_the_limits_of_its_proof),
-        cmocka_unit_test(test_results_are_unchanged_through_adds_removals_and_saves),
-        cmocka_unit_test(test_the_pass_runs_only_where_it_prunes), cmocka_unit_test(test_loading_uses_stored_codes_and_computes_none)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_row_passes_the_limit_of_its_own_value),
+                                       cmocka_unit_test(test_the_bound_holds_at_the_limits_of_its_proof),
+                                       cmocka_unit_test(test_results_are_unchanged_through_adds_removals_and_saves),
+                                       cmocka_unit_test(test_the_pass_runs_only_where_it_prunes),
+                                       cmocka_unit_test(test_radius_search_uses_the_pass_unless_most_rows_match),
+                                       cmocka_unit_test(test_loading_uses_stored_codes_and_computes_none)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }

@@ -19,7 +19,8 @@ NEED_NONE = {
     "goes by integers": r"st_view_(check|index)|st_topos_guard_(depth|volume)|st_(fft|spiralk)_workspace|st_stream_ready|st_fresh_seed"
                         r"|st_race_most_measurements|st_result_type|st_process_memory|st_agent_(sender|message_size)|st_key_encoder_\w+"
                         r"|st_combine_codes|st_grouping_open",
-    "moves bytes": r"st_(array|npy|file)_\w+|st_index_(open|get|snapshot)|st_table_(installed_path|check_install|remove_installed)",
+    "moves bytes": r"st_(array|npy|file)_\w+|st_index_(open|get|get_many|ids|snapshot)"
+                   r"|st_table_(installed_path|check_install|remove_installed)",
     "only links values, or copies their elements":
         r"st_tape_(create_shared|at_fork|set_\w+)|st_value_(expand|flip|diagonal|unfold|as_strided|reinterpret|storage|write|rebase)"
         r"|st_value_(copy_gradient|callback|callback_output|add_hook|visit_callbacks)",

@@ -87,7 +87,7 @@ if TYPE_CHECKING:
     from ._core.torch_mode import as_torch as as_torch, use_torch_semantics as use_torch_semantics
     from ._hyperbolic.embedding import Embedding, embed, load_embedding
     from ._io.serialization import load as load, save as save
-    from ._search.index import Index, IndexFilter, Neighbours
+    from ._search.index import Index, IndexFilter, Matches, Neighbours
     from ._select.filters import median_filter, quantile_filter
     from ._select.partial_quantile import PartialQuantile
     from ._select.robust import Clipped, iqr, mad, sigma_clip
@@ -161,7 +161,8 @@ _dynamo_hook.install_hook()
 
 # Names that need no other package, but that most programs do without, and where they are.
 _SELDOM = {"Acceleration": "_accelerate.switch", "accelerate": "_accelerate.switch", "sparse_topk": "_select.sparse",
-           **dict.fromkeys(("Index", "IndexFilter", "Neighbours"), "_search.index"), "PartialQuantile": "_select.partial_quantile",
+           **dict.fromkeys(("Index", "IndexFilter", "Matches", "Neighbours"), "_search.index"),
+           "PartialQuantile": "_select.partial_quantile",
            **dict.fromkeys(("Clipped", "iqr", "mad", "sigma_clip"), "_select.robust"),
            **dict.fromkeys(("rolling_mad", "rolling_rank"), "_select.rolling"),
            **dict.fromkeys(("median_filter", "quantile_filter"), "_select.filters"),
@@ -256,6 +257,7 @@ __all__ = [
     "Grouped",
     "Index",
     "IndexFilter",
+    "Matches",
     "Neighbours",
     "PartialQuantile",
     "Plan",

@@ -2,6 +2,7 @@
 /* index_rows.c - looks up rows by number, id and name. */
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/hash64.h"
 #include "base/memory.h"
 #include "index/index_state.h"
@@ -133,6 +134,44 @@ int32_t st_index_get(st_index *index, int64_t id, void *elements) {
         memcpy(elements, state->spans[place.span].block->vectors + (size_t)place.at * state->shape.row_bytes, state->shape.row_bytes);
     st_index_state_release(host, state);
     return found;
+}
+
+static void copy_vectors(const st_index_state *state, const int64_t *ids, int64_t count, char *elements, uint8_t *found) {
+    const size_t size = state->shape.row_bytes;
+    st_index_place place = {0, 0};
+    for (int64_t i = 0; i < count; i++) {
+        const int exists = st_index_find_id(state, ids[i], &place);
+        if (found != NULL) found[i] = (uint8_t)exists;
+        if (exists && elements != NULL)
+            memcpy(elements + (size_t)i * size, state->spans[place.span].block->vectors + (size_t)place.at * size, size);
+    }
+}
+
+st_status st_index_get_many(st_index *index, const int64_t *ids, int64_t count, void *elements, uint8_t *found) {
+    if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; get one from st_index_open");
+    if (count < 0 || (ids == NULL && count > 0))
+        return st_fail(ST_E_ARGUMENT, ids == NULL ? "ids is NULL, and count is %lld" : "count is %lld", (long long)count);
+    const st_host *host = &index->resources->host;
+    st_index_state *state = st_index_hold_state(index);
+    st_status status = st_index_check_mapping(state);
+    if (status == ST_OK) status = st_index_need_table(host, state, 0);
+    if (status == ST_OK) copy_vectors(state, ids, count, elements, found);
+    st_index_state_release(host, state);
+    return status;
+}
+
+st_status st_index_ids(st_index *index, int64_t *ids, int64_t capacity, int64_t *count) {
+    if (index == NULL || count == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", index == NULL ? "index" : "count");
+    st_index_state *state = st_index_hold_state(index);
+    st_status status = st_index_check_mapping(state);
+    *count = state->rows - state->gone;
+    if (status == ST_OK && ids != NULL && capacity < *count)
+        status = st_fail(ST_E_CAPACITY, "capacity is %lld, and the index has %lld ids", (long long)capacity, (long long)*count);
+    for (st_index_place place = {0, 0}; status == ST_OK && ids != NULL && place.span < state->span_count; place.span++)
+        for (place.at = 0; place.at < state->spans[place.span].count; place.at++)
+            if (!st_index_is_gone(state, place)) *ids++ = state->spans[place.span].block->ids[place.at];
+    st_index_state_release(&index->resources->host, state);
+    return status;
 }
 
 int64_t st_index_find(st_index *index, const char *name) {

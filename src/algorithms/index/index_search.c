@@ -44,7 +44,7 @@ static void add_gone(const st_index_state *state, st_row_list *list) {
 /* Translates one list of ids per query. */
 static st_status translate_lists(const st_host *host, const st_index_state *state, const int64_t *ids, const int64_t *ends, int64_t queries,
                                  st_row_list *rows, st_row_list *row_ends) {
-    st_status status = make_list(host, ends[queries - 1], rows);
+    st_status status = make_list(host, queries > 0 ? ends[queries - 1] : 0, rows);
     if (status == ST_OK) status = make_list(host, queries, row_ends);
     for (int64_t query = 0; query < queries && status == ST_OK; query++) {
         add_rows_of(state, ids, query > 0 ? ends[query - 1] : 0, ends[query], rows);
@@ -122,24 +122,42 @@ static void spread(int64_t queries, int64_t found, int64_t k, int64_t *ids, doub
     }
 }
 
+/* Opens a search, and gives it all rows of a state. Call st_nearest_close even on failure. */
+static st_status search_spans(st_context *context, const st_index_state *state, const st_row_search *arguments,
+                              st_nearest_search **search) {
+    st_status status = st_row_search_open(context, arguments, search);
+    for (int32_t i = 0; i < state->span_count && status == ST_OK; i++) status = st_index_search_span(*search, state, &state->spans[i]);
+    return status;
+}
+
 st_status st_index_scan(st_context *context, const st_index_state *state, const st_row_search *arguments, int64_t *rows, double *values) {
     st_nearest_search *search;
-    st_status status = st_row_search_open(context, arguments, &search);
-    for (int32_t i = 0; i < state->span_count && status == ST_OK; i++) {
-        const st_index_span *span = &state->spans[i];
-        status = st_index_search_span(search, state, span);
-    }
+    st_status status = search_spans(context, state, arguments, &search);
     if (status == ST_OK) status = st_nearest_finish(search, rows, values);
     st_nearest_close(search);
     return status;
 }
 
+static int64_t id_of_row(const void *user, int64_t row) {
+    const st_index_state *state = user;
+    const st_index_place place = st_index_place_of(state, row);
+    return state->spans[place.span].block->ids[place.at];
+}
+
 static void replace_rows_by_ids(const st_index_state *state, int64_t count, int64_t *ids) {
-    for (int64_t i = 0; i < count && ids != NULL; i++) {
-        if (ids[i] < 0) continue;
-        const st_index_place place = st_index_place_of(state, ids[i]);
-        ids[i] = state->spans[place.span].block->ids[place.at];
-    }
+    for (int64_t i = 0; i < count && ids != NULL; i++)
+        if (ids[i] >= 0) ids[i] = id_of_row(state, ids[i]);
+}
+
+/* The caller's request, with the layout of a state's rows. */
+static st_row_search arguments_for(const st_index_state *state, const st_nearest_request *request, const void *queries) {
+    st_row_search arguments = {.request = *request, .queries = queries};
+    arguments.options = (st_nearest_options){.struct_size = sizeof arguments.options, .query_dtype = request->dtype};
+    arguments.request.metric = state->shape.metric;
+    if (state->shape.dtype != 0) arguments.request.dtype = state->shape.dtype;
+    arguments.request.row_stride = request->cols;
+    arguments.request.col_stride = 1;
+    return arguments;
 }
 
 static st_status search_state(const st_index_scanner *scanner, st_context *context, const st_host *host, st_index_state *state,
@@ -148,10 +166,6 @@ static st_status search_state(const st_index_scanner *scanner, st_context *conte
     const int64_t k = request->k, live = state->rows - state->gone;
     row_filters rows = {.search = {.rows = NULL}};
     request->k = k < live ? k : live;
-    arguments->options = (st_nearest_options){.struct_size = sizeof arguments->options, .query_dtype = request->dtype};
-    request->dtype = state->shape.dtype;
-    request->row_stride = request->cols;
-    request->col_stride = 1;
     st_status status = ST_OK;
     if (request->k > 0 && request->queries > 0) {
         status = translate_filters(host, state, options, &rows, arguments);
@@ -201,24 +215,56 @@ static st_status check_filters(const st_index *index, const st_index_state *stat
     return status == ST_OK ? st_index_filter_check(options->leave_out, index, state, "leave_out") : status;
 }
 
-st_status st_index_search_by(const st_index_scanner *scanner, st_context *context, st_index *index, const st_nearest_request *request,
-                             const st_index_search_options *options, const void *queries, int64_t *ids, double *values) {
-    st_index_search_options own = {.struct_size = sizeof own};
+/* Checks what can be checked without a state, and copies the options to *own. */
+static st_status read_arguments(const st_index *index, const st_nearest_request *request, const st_index_search_options *options,
+                                st_index_search_options *own) {
     if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; get one from st_index_open");
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL; get one from st_nearest_request_init");
     if (request->struct_size != sizeof *request)
         return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_nearest_request_init", request->struct_size);
-    st_status status = options == NULL ? ST_OK : ST_SIZED_READ(st_index_search_options, &own, options, "options");
+    return options == NULL ? ST_OK : ST_SIZED_READ(st_index_search_options, own, options, "options");
+}
+
+st_status st_index_search_by(const st_index_scanner *scanner, st_context *context, st_index *index, const st_nearest_request *request,
+                             const st_index_search_options *options, const void *queries, int64_t *ids, double *values) {
+    st_index_search_options own = {.struct_size = sizeof own};
+    st_status status = read_arguments(index, request, options, &own);
     if (status != ST_OK) return status;
     const st_host *host = &index->resources->host;
     st_index_state *state = st_index_hold_state(index);
-    st_row_search arguments = {.request = *request, .queries = queries};
-    arguments.request.metric = state->shape.metric;
+    st_row_search arguments = arguments_for(state, request, queries);
     status = check_request(state, request, ids, values);
     if (status == ST_OK) status = check_filters(index, state, request, &own);
     if (status == ST_OK) status = st_index_check_mapping(state);
     if (status == ST_OK)
         status = search_state(scanner, context == NULL ? index->context : context, host, state, &own, &arguments, ids, values);
+    st_index_state_release(host, state);
+    return status;
+}
+
+st_status st_index_within_open(st_context *context, st_index *index, const st_nearest_request *request,
+                               const st_index_search_options *options, const void *queries, double radius, int64_t *counts,
+                               st_within **within) {
+    ST_PLAIN_FLOATS;
+    st_index_search_options own = {.struct_size = sizeof own};
+    st_status status = st_within_check(request, radius, counts, within);
+    if (status == ST_OK) status = read_arguments(index, request, options, &own);
+    if (status != ST_OK) return status;
+    const st_host *host = &index->resources->host;
+    st_index_state *state = st_index_hold_state(index);
+    st_row_search arguments = arguments_for(state, request, queries);
+    row_filters rows = {.search = {.rows = NULL}};
+    st_nearest_search *search = NULL;
+    arguments.request.k = 0;
+    arguments.radius = &radius;
+    status = check_request(state, &arguments.request, NULL, NULL);
+    if (status == ST_OK) status = check_filters(index, state, request, &own);
+    if (status == ST_OK) status = st_index_check_mapping(state);
+    if (status == ST_OK) status = translate_filters(host, state, &own, &rows, &arguments);
+    if (status == ST_OK) status = search_spans(context == NULL ? index->context : context, state, &arguments, &search);
+    if (status == ST_OK) status = st_within_finish(search, id_of_row, state, counts, within);
+    st_nearest_close(search);
+    free_filters(host, &rows);
     st_index_state_release(host, state);
     return status;
 }

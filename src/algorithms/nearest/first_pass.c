@@ -39,7 +39,7 @@ int st_first_pass_pays(const st_nearest_search *search, int64_t rows) {
     const st_code_kernel *kernel = st_code_kernel_for(search->resources);
     const size_t queries = (size_t)search->request.queries;
     const size_t searched = search->searched.has_search ? search->searched.search.count : (size_t)rows;
-    if (search->is_within || search->own_search != NULL || searched < ST_LEAST_CODED_ROWS) return 0;
+    if (search->own_search != NULL || searched < ST_LEAST_CODED_ROWS) return 0;
     if (kernel->scan_panels == NULL && queries > kernel->most_few) return 0;
     return searched / rows_per_candidate(queries) / (2 * (size_t)LOOSENESS) >= search->k;
 }
@@ -88,7 +88,7 @@ static void raise_limit(const st_searcher *searcher, size_t query, const st_best
     const st_nearest_search *search = searcher->part->search;
     st_first_pass *pass = searcher->first_pass;
     double value;
-    if (best->count < search->k || best->rows[0].key == search->order.nan_key) return;
+    if (search->is_within || best->count < search->k || best->rows[0].key == search->order.nan_key) return;
     const uint64_t bits = st_bits_of(&search->order, best->rows[0].key);
     memcpy(&value, &bits, sizeof value);
     const float limit = st_code_limit(search->request.metric, &pass->terms[query], value);
@@ -127,7 +127,8 @@ static void compare_best(st_searcher *searcher, size_t query, size_t count, st_s
 /* Decides up to `most` of a query's candidates exactly, and drops those that this eliminates. */
 static void prune(st_searcher *searcher, size_t query, size_t most, st_searcher *with) {
     st_code_scan *scan = &searcher->first_pass->scan;
-    const size_t count = scan->counts[query] < most ? scan->counts[query] : most;
+    const int takes_all = scan->counts[query] < most || searcher->part->search->is_within; /* a radius eliminates no more */
+    const size_t count = takes_all ? scan->counts[query] : most;
     compare_best(searcher, query, count, with, &searcher->best[query]);
     drop_candidates(scan, query, count);
 }
@@ -180,7 +181,10 @@ void st_first_pass_begin(st_searcher *searcher) {
             const double squares = st_take_query(searcher, searcher->first + query);
             *terms = st_code_query(search->request.metric, search->cols, searcher->query, squares, searcher->part->coded->center, layout,
                                    pass->work, scan->query_codes + query / lanes * lanes * scan->depth + query % lanes * 4);
-            raise_limit(searcher, query, &search->best[searcher->first + query]);
+            if (search->is_within)
+                scan->limits[query] = st_code_limit(search->request.metric, terms, search->radius);
+            else
+                raise_limit(searcher, query, &search->best[searcher->first + query]);
         }
         scan->sums[query] = terms->sum;
         scan->scales[query] = terms->scale;
@@ -218,11 +222,13 @@ static int scan_chunk(st_searcher *searcher) {
     st_first_pass *pass = searcher->first_pass;
     st_code_scan *scan = &pass->scan;
     const double k = (double)searcher->part->search->k, seen = (double)pass->seen;
-    const double fraction = seen <= LOOSENESS * k ? 1 : LOOSENESS * k / seen + 1 / (double)rows_per_candidate(scan->queries);
+    const int has_radius = searcher->part->search->is_within;
+    const double expected = has_radius ? 0 : seen <= LOOSENESS * k ? 1 : LOOSENESS * k / seen;
+    const double fraction = expected < 1 ? expected + 1 / (double)rows_per_candidate(scan->queries) : 1;
     scan->budget = (size_t)ceil(fraction * (double)(scan->rows * scan->queries));
     memcpy(pass->counts_before, scan->counts, scan->queries * sizeof *scan->counts);
     const size_t added = uses_panels(pass) ? pass->kernel->scan_panels(scan) : pass->kernel->scan_few(scan);
-    if (added > scan->budget || (pass->seen == 0 && !try_first_chunk(searcher))) {
+    if (added > scan->budget || (pass->seen == 0 && !has_radius && !try_first_chunk(searcher))) {
         memcpy(scan->counts, pass->counts_before, scan->queries * sizeof *scan->counts);
         return 0;
     }

@@ -4,7 +4,7 @@
  *
  * A kernel scans the codes chunk by chunk. A row becomes a query's candidate unless its upper bound is below the limit that the query's
  * k-th best value gives. From time to time, the k most promising candidates are compared exactly, which raises the limit and eliminates
- * most others. At the end, the rest are compared in the order of their bounds.
+ * most others. At the end, the rest are compared in the order of their bounds. In a radius search, the radius gives the limit.
  *
  * If a chunk yields too many candidates, as near-duplicates do, they are discarded, and the float32 filter of search_state.h takes that
  * chunk and a few more. The pause grows exponentially while attempts fail. Both stages offer their rows to the same k best, and each row

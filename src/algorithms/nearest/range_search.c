@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "nearest/row_search.h"
 #include "nearest/search_state.h"
 
 struct st_within {
@@ -81,28 +82,37 @@ static st_status take_found(const st_nearest_search *search, int64_t *counts, st
     return ST_OK;
 }
 
-st_status st_within_open(st_context *context, const st_nearest_request *request, const st_nearest_options *options, const void *queries,
-                         const void *database, double radius, int64_t *counts, st_within **within) {
-    ST_PLAIN_FLOATS;
-    const st_resources *resources = st_resources_of(context);
-    st_nearest_search *search = NULL;
+st_status st_within_check(const st_nearest_request *request, double radius, const int64_t *counts, st_within **within) {
     if (within == NULL || (counts == NULL && request != NULL && request->queries > 0))
         return st_fail(ST_E_ARGUMENT, "%s is NULL", within == NULL ? "within" : "counts");
     *within = NULL;
-    if (isnan(radius)) return st_fail(ST_E_ARGUMENT, "radius is NaN");
-    st_status status = st_search_within(resources, request, options, queries, database, radius, &search);
-    st_within *made = status == ST_OK ? st_allocate_zeroed(&resources->host, sizeof *made) : NULL;
-    if (status == ST_OK && made == NULL) status = st_fail(ST_E_MEMORY, "no memory for what was found");
-    if (status == ST_OK && made != NULL) {
-        made->resources = resources;
-        made->order = search->order;
-        status = take_found(search, counts, made);
-    }
-    st_nearest_close(search);
-    if (status == ST_OK)
-        *within = made;
-    else
+    return isnan(radius) ? st_fail(ST_E_ARGUMENT, "radius is NaN") : ST_OK;
+}
+
+st_status st_within_finish(const st_nearest_search *search, st_row_namer *namer, const void *user, int64_t *counts, st_within **within) {
+    if (search->lacks_memory) return st_fail(ST_E_MEMORY, "no memory for all rows within the radius");
+    st_within *made = st_allocate_zeroed(&search->resources->host, sizeof *made);
+    if (made == NULL) return st_fail(ST_E_MEMORY, "no memory for what was found");
+    made->resources = search->resources;
+    made->order = search->order;
+    const st_status status = take_found(search, counts, made);
+    if (status != ST_OK) {
         st_within_close(made);
+        return status;
+    }
+    for (size_t i = 0; i < made->count && namer != NULL; i++) made->rows[i].key = (uint64_t)namer(user, (int64_t)made->rows[i].key);
+    *within = made;
+    return ST_OK;
+}
+
+st_status st_within_open(st_context *context, const st_nearest_request *request, const st_nearest_options *options, const void *queries,
+                         const void *database, double radius, int64_t *counts, st_within **within) {
+    ST_PLAIN_FLOATS;
+    st_nearest_search *search = NULL;
+    st_status status = st_within_check(request, radius, counts, within);
+    if (status == ST_OK) status = st_search_within(st_resources_of(context), request, options, queries, database, radius, &search);
+    if (status == ST_OK) status = st_within_finish(search, NULL, NULL, counts, within);
+    st_nearest_close(search);
     return status;
 }
 

@@ -109,9 +109,8 @@ st_status st_nearest_open(st_context *context, const st_nearest_request *request
     return st_nearest_open_with(context, request, NULL, queries, search);
 }
 
-st_status st_nearest_open_with(st_context *context, const st_nearest_request *request, const st_nearest_options *options,
-                               const void *queries, st_nearest_search **search) {
-    ST_PLAIN_FLOATS;
+static st_status open_search(st_context *context, const st_nearest_request *request, const st_nearest_options *options, const void *queries,
+                             const double *radius, st_nearest_search **search) {
     const st_resources *resources = st_resources_of(context);
     st_nearest_request checked;
     st_nearest_options own;
@@ -119,12 +118,18 @@ st_status st_nearest_open_with(st_context *context, const st_nearest_request *re
     *search = NULL;
     const st_status status =
         st_nearest_check_with(request, options, ST_NEAREST_BLOCKS, queries, "queries", resources->threads, &checked, &own);
-    const asked by = {.request = &checked, .options = &own, .queries = queries, .copies = 1};
+    const asked by = {.request = &checked, .options = &own, .queries = queries, .copies = 1, .radius = radius};
     return status == ST_OK ? make_search(resources, &by, search) : status;
 }
 
+st_status st_nearest_open_with(st_context *context, const st_nearest_request *request, const st_nearest_options *options,
+                               const void *queries, st_nearest_search **search) {
+    ST_PLAIN_FLOATS;
+    return open_search(context, request, options, queries, NULL, search);
+}
+
 st_status st_row_search_open(st_context *context, const st_row_search *arguments, st_nearest_search **search) {
-    st_status status = st_nearest_open_with(context, &arguments->request, &arguments->options, arguments->queries, search);
+    st_status status = open_search(context, &arguments->request, &arguments->options, arguments->queries, arguments->radius, search);
     if (*search == NULL || arguments->excluded_count == 0) return status;
     status = st_row_list_make(&(*search)->resources->host, arguments->excluded, arguments->excluded_count, &(*search)->searched.leave_out);
     if (status == ST_OK) return ST_OK;
@@ -260,9 +265,7 @@ st_status st_search_within(const st_resources *resources, const st_nearest_reque
     if (status == ST_OK) status = make_search(resources, &by, search);
     if (status != ST_OK) return status;
     st_stoppable_begin(&call, &resources->stops);
-    status = st_stoppable_end(&call, st_search_rows(*search, 0, request.rows, database, NULL, NULL));
-    if (status == ST_OK && (*search)->lacks_memory) return st_fail(ST_E_MEMORY, "no memory for all rows within the radius");
-    return status;
+    return st_stoppable_end(&call, st_search_rows(*search, 0, request.rows, database, NULL, NULL));
 }
 
 st_status st_nearest(st_context *context, const st_nearest_request *request, const void *queries, const void *database, int64_t *indices,

@@ -34,6 +34,68 @@ def test_the_same_as_nearest(metric, dtype):
     assert index.search(queries.astype("float64"), 5).ids.tolist() == found.ids.tolist()
 
 
+@pytest.mark.parametrize("kind", [int, str])
+def test_listing_and_looking_up_ids(kind):
+    index = st.Index(metric="dot")
+    assert (index.dim, index.dtype, index.metric, list(index), index.contains([kind(1)]).tolist()) == (None, None, "dot", [], [False])
+    index.add(VECTORS[:4], [kind(number) for number in (7, -3, 9, 5)])
+    index.remove(kind(9))
+    index.add(VECTORS[4], kind(7), replace=True)
+    assert (index.dim, index.dtype) == (3, "float32")
+    assert index.ids().tolist() == list(index) == [kind(-3), kind(5), kind(7)]
+    assert index.vectors(index.ids()[[2, 0, 2]]).tolist() == VECTORS[[4, 1, 4]].tolist() and index.vectors([]).shape == (0, 3)
+    assert index.contains([kind(9), kind(5), kind(-1)]).tolist() == [False, True, False]
+    with pytest.raises(KeyError) as caught:
+        index.vectors([kind(5), kind(9)])
+    assert caught.value.args == (kind(9),)
+
+
+def test_a_subclass_may_have_attributes_of_the_same_names():
+    class Notes(st.Index):
+        def __init__(self):
+            self.dim, self.metric, self.dtype, self.ids = 1, 2, 3, 4
+            super().__init__(VECTORS[:2])
+
+    notes = Notes()
+    assert (notes.dim, notes.metric, notes.dtype, notes.ids, list(notes)) == (1, 2, 3, 4, [0, 1])
+
+
+@pytest.mark.parametrize("metric", ["l2", "dot", "cosine", "hamming"])
+@pytest.mark.parametrize("count", [1, 3, 40])
+def test_radius_search_equals_within(metric, count):
+    random = np.random.default_rng(2)
+    database = random.normal(size=(6000, 40)).astype("float32")
+    database[2000:2600] = database[0] + 1e-4 * database[2000:2600]  # too many candidates for the first pass
+    database[7, 3], database[8, 3], database[9] = np.nan, np.inf, 0
+    if metric == "hamming":
+        database = np.packbits(database > 0, axis=1)
+    queries, gone = database[:count], np.arange(5, 6000, 11)
+    index = st.Index(database, 10 - 3 * np.arange(6000), metric)
+    index.remove(10 - 3 * gone)
+    own = random.integers(6000, size=(count, 900))
+    attained = st.nearest(queries[-1], database, 700, metric, leave_out=gone).values[[0, 30, 650, 699]].tolist()
+    for radius in (*attained, 0, -1, np.inf, -np.inf, 1e300):
+        for found, wanted in [
+            (index.within(queries, radius), st.within(queries, database, radius, metric, leave_out=gone)),
+            (index.within(queries, radius, search=index.filter(10 - 3 * own[0])),
+             st.within(queries, database, radius, metric, search=own[0], leave_out=gone)),
+            (index.within(queries, radius, leave_out=10 - 3 * own),
+             st.within(queries, database, radius, metric, leave_out=np.c_[own, np.tile(gone, (count, 1))])),
+        ]:
+            assert np.array_equal(found.counts, wanted.counts) and np.array_equal(found.ids, 10 - 3 * wanted.indices)
+            assert found.values.tobytes() == wanted.values.tobytes()
+
+
+def test_radius_search_with_names_and_without_rows():
+    index = st.Index()
+    assert index.within([[0, 0], [1, 1]], 9).counts.tolist() == [0, 0]
+    index.add([[0, 0], [3, 4], [1, 1]], ["a", "b", "c"])
+    values, ids, count = index.within([1, 1], 2)
+    assert (values.tolist(), ids.tolist(), int(count)) == ([2, 0], ["a", "c"], 2)
+    assert index.within([[1, 1], [3, 4]], 13, search=[["b"], ["a", "c"]]).ids.tolist() == ["b", "c"]
+    assert index.within(np.empty((0, 2), "float32"), 1, leave_out=["a"]).ids.tolist() == []
+
+
 def test_numbers():
     index = st.Index(VECTORS[:3], ids=np.array([5, 90, 7], "uint8"))
     assert index.add(VECTORS[3]).tolist() == [91]
@@ -106,7 +168,12 @@ def test_texts_are_found_by_tensors():
     (lambda index: st.Index(metric="l3"), ValueError, "metric"),
     (lambda index: st.Index(VECTORS[0], "a").add(VECTORS[1]), ValueError, "strings as ids; give one"),
     (lambda index: index.add(VECTORS.astype("f8") * 1e39), ValueError, "dtype f32 cannot hold"),
-    (list, TypeError, "no list of its ids"),
+    (lambda index: index.within(VECTORS[0], float("nan")), ValueError, "radius is NaN"),
+    (lambda index: index.within(VECTORS[0], "1"), TypeError, "radius"),
+    (lambda index: index.within(VECTORS[0, :2], 1), ValueError, "vectors of 3 numbers"),
+    (lambda index: index.vectors([3, 20, 21]), KeyError, "^20$"),
+    (lambda index: index.contains(["a"]), TypeError, "the ids of this index are numbers"),
+    (lambda index: st.Index(VECTORS[0], "a").vectors(["a", None]), TypeError, "None is not a string"),
     (copy.copy, TypeError, "save it"),
     (lambda index: st.Index(ids=[1]), ValueError, "no vectors"),
 ])

@@ -85,6 +85,35 @@ static void test_ids(void **state) {
     st_index_close(index);
 }
 
+static void test_listing_and_radius_search(void **state) {
+    (void)state;
+    st_index *index = make(NULL, ST_NEAREST_L2);
+    float rows[4 * COLS], copied[2 * COLS] = {-1};
+    int64_t ids[4] = {0}, count;
+    uint8_t found[2];
+    st_nearest_request request;
+    st_within *within;
+    fill(rows, 4);
+    st_index_vectors vectors = packed(rows, 4);
+    vectors.ids = (int64_t[]){9, -5, 7, 3};
+    assert_int_equal(st_index_add(index, &vectors, NULL), ST_OK);
+    assert_int_equal(st_index_remove(index, (int64_t[]){7}, 1, NULL), ST_OK);
+    assert_int_equal(st_index_ids(index, ids, 2, &count), ST_E_CAPACITY);
+    assert_true(count == 3 && ids[0] == 0);
+    assert_int_equal(st_index_ids(index, ids, 3, &count), ST_OK);
+    assert_true(ids[0] == 9 && ids[1] == -5 && ids[2] == 3 && ids[3] == 0);
+    assert_int_equal(st_index_get_many(index, (int64_t[]){7, 3}, 2, copied, found), ST_OK);
+    assert_true(found[0] == 0 && found[1] == 1 && copied[0] == -1 && copied[2 * COLS - 1] == 3);
+    assert_int_equal(st_index_get_many(index, NULL, 2, copied, found), ST_E_ARGUMENT);
+    st_nearest_request_init(&request, 1, 0, COLS, 0);
+    assert_int_equal(st_index_within_open(NULL, index, &request, NULL, rows, 1, NULL, &within), ST_E_ARGUMENT);
+    assert_int_equal(st_index_within_open(NULL, index, &request, NULL, rows + 2 * COLS, COLS, &count, &within), ST_OK);
+    st_index_close(index);
+    assert_int_equal(st_within_write(within, ids, NULL), ST_OK);
+    assert_true(count == 2 && ids[0] == -5 && ids[1] == 3);
+    st_within_close(within);
+}
+
 static void test_filters(void **state) {
     (void)state;
     st_index *index = make(NULL, ST_NEAREST_DOT);
@@ -389,9 +418,14 @@ static void test_no_memory(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ids),       cmocka_unit_test(test_filters),        cmocka_unit_test(test_names),
-        cmocka_unit_test(test_refusals),  cmocka_unit_test(test_random_changes), cmocka_unit_test(test_searches_while_it_changes),
+        cmocka_unit_test(test_ids),
+        cmocka_unit_test(test_filters),
+        cmocka_unit_test(test_names),
+        cmocka_unit_test(test_refusals),
+        cmocka_unit_test(test_random_changes),
+        cmocka_unit_test(test_searches_while_it_changes),
         cmocka_unit_test(test_no_memory),
+        cmocka_unit_test(test_listing_and_radius_search),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,6 +13,7 @@ from .vectors import Space, ids_of, is_container, read_filter, read_row_ids
 TYPE_CHECKING = False  # typing's own would have it imported
 if TYPE_CHECKING:
     import os
+    from collections.abc import Iterator
     from typing import Any, Literal, NamedTuple, NoReturn
 
     from .._inputs.base import Input
@@ -21,12 +22,30 @@ if TYPE_CHECKING:
         values: Any
         ids: Any
 
+    class Matches(NamedTuple):
+        values: Any
+        ids: Any
+        counts: Any
+
+    _attribute = property
+
 else:
     from collections import namedtuple
 
     Neighbours = namedtuple("Neighbours", "values ids")
     Neighbours.__doc__ = "The result of Index.search: the distances or similarities (values) and the ids of each query's neighbors."
-    Neighbours.__module__ = "spiraltorch"
+    Matches = namedtuple("Matches", "values ids counts")
+    Matches.__doc__ = "The result of Index.within: the values and ids of all matches, query by query, and their number for each query."
+    Neighbours.__module__ = Matches.__module__ = "spiraltorch"
+
+    class _attribute:
+        """A property that does not prevent a subclass from storing an attribute of the same name."""
+
+        def __init__(self, read: Any) -> None:
+            self.read, self.__doc__ = read, read.__doc__
+
+        def __get__(self, index: Any, owner: Any = None) -> Any:
+            return self if index is None else self.read(index)
 
 
 def _plain(vectors: Any) -> Any:
@@ -58,8 +77,8 @@ class Index:
         float32, it takes about a quarter more memory.
     device: a GPU, such as 'cuda' or 'wgpu:0', that keeps a float32 copy of the vectors and filters them. The results do not change.
 
-    len(index) is the number of vectors, `id in index` tests for an id, and index[id] returns the vector or raises KeyError. The index
-    stores no metadata: keep that in your own table, keyed by id.
+    len(index) is the number of vectors, `id in index` tests for an id, and index[id] returns the vector or raises KeyError. Iterating
+    gives the ids. The index stores no metadata: keep that in your own table, keyed by id.
 
     >>> import numpy, spiraltorch
     >>> index = spiraltorch.Index(numpy.eye(3, dtype="float32"), ids=["x", "y", "z"])
@@ -158,16 +177,65 @@ class Index:
 
         A search sees a snapshot of the index from the time it started.
         """
-        index = self._index
-        has_names = _engine.index_info(index)[2]
-        if has_names:
-            index = _engine.index_snapshot(index)  # where names stay until they are read
-        queries, rows = self._space.copy().read(queries, "queries", True) if _is_list(queries) or is_container(queries) else (queries, None)
-        filters = self._filter(index, search, "search", rows), self._filter(index, leave_out, "leave_out", rows)
+        index, has_names, queries, filters = self._read_search(queries, search, leave_out)
         values, ids = _engine.index_search(index, self._vectors(queries, "queries"), k, *filters, self._gpu)
         if _is_list(queries):
             values, ids = as_array(values), as_array(ids)
         return Neighbours(values, self._names(index, ids) if has_names else ids)
+
+    def within(self, queries: Any, radius: float, search: Any = None, leave_out: Any = None) -> Matches:
+        """Find all vectors within a radius of each query. The search is exact, and runs on the CPU.
+
+        radius: the largest squared distance for 'l2' or distance for 'hamming', or the smallest similarity for 'dot' and 'cosine'. It is
+            included. The other arguments are those of search.
+
+        Returns Matches(values, ids, counts). values and ids have one axis: the queries' matches are concatenated, each in the order in
+        which they were added. counts has their number for each query.
+        """
+        index, has_names, queries, filters = self._read_search(queries, search, leave_out)
+        values, ids, counts = _engine.index_within(index, self._vectors(queries, "queries"), radius, *filters)
+        if _is_list(queries):
+            values, ids, counts = as_array(values), as_array(ids), as_array(counts)
+        return Matches(values, self._names(index, ids) if has_names else ids, counts)
+
+    def ids(self) -> Any:
+        """Return all ids as an array, in the order in which they were added. A replaced vector counts as newly added."""
+        index = _engine.index_snapshot(self._index)
+        ids = _engine.index_ids(index)
+        return self._names(index, ids) if _engine.index_info(index)[2] else as_array(ids)
+
+    def vectors(self, ids: Any) -> Any:
+        """Return a copy of the vectors with the given ids, of shape (n, dim). Raises KeyError for the first unknown id."""
+        given, vectors, found = self._look_up(ids, True)
+        if 0 in found:
+            missing = given[found.index(0)]
+            raise KeyError(missing if isinstance(missing, str) else operator.index(missing))
+        return as_array(vectors)
+
+    def contains(self, ids: Any) -> Any:
+        """Return a boolean array that tells for each of the given ids whether the index has it."""
+        found = self._look_up(ids, False)[2]
+        try:
+            import numpy
+        except ImportError:
+            return [bool(flag) for flag in found]
+        return numpy.frombuffer(found, bool)
+
+    @_attribute
+    def dim(self) -> int | None:
+        """The number of elements of a vector, or None until the first is added."""
+        _, dtype, _, _, cols = _engine.index_info(self._index)
+        return None if dtype is None else cols
+
+    @_attribute
+    def dtype(self) -> str | None:
+        """The name of the vectors' dtype, such as 'float32', or None until the first is added."""
+        return _engine.index_info(self._index)[1]
+
+    @_attribute
+    def metric(self) -> str:
+        """'l2', 'dot', 'cosine' or 'hamming'."""
+        return _engine.index_info(self._index)[0]
 
     def device_stats(self) -> dict[str, int]:
         """Return how many `queries` were searched with the GPU, and how many of them it `proved`. The others took a full search on the CPU.
@@ -189,8 +257,9 @@ class Index:
             raise KeyError(id)
         return as_array(found)
 
-    def __iter__(self) -> NoReturn:  # else Python would ask for index[0], index[1] and so on
-        raise TypeError("an Index has no list of its ids; iterate over your own table of them")
+    def __iter__(self) -> Iterator[Any]:
+        ids = Index.ids(self)
+        return iter(ids if isinstance(ids, list) else ids.tolist())
 
     def __reduce__(self) -> NoReturn:  # else copy.copy would give the same index under another name
         raise TypeError("an Index is not pickled or copied; save it, and load it where it is needed")
@@ -208,6 +277,24 @@ class Index:
         number = operator.index(id)
         return _engine.index_get(index, number) if -1 << 63 <= number < 1 << 63 else None
 
+    def _look_up(self, ids: Any, wants_vectors: bool) -> tuple[Any, _engine.Array | None, bytearray]:
+        """Return the ids as read, their vectors if wanted, and a byte for each that is 1 if it exists."""
+        index = _engine.index_snapshot(self._index)
+        given = self._ids(index, ids, "ids", skips_padding=False)
+        numbers = _engine.index_numbers(index, given) if isinstance(given, list) else given
+        vectors, found = _engine.index_get_many(index, numbers, wants_vectors)
+        return given, vectors, bytearray(found)
+
+    def _read_search(self, queries: Any, search: Any, leave_out: Any) -> tuple[Any, bool, Any, tuple[Any, Any]]:
+        """Return the handle to search, whether its ids are strings, the queries, and both filters."""
+        index = self._index
+        has_names = _engine.index_info(index)[2]
+        if has_names:
+            index = _engine.index_snapshot(index)  # where names stay until they are read
+        queries, rows = self._space.copy().read(queries, "queries", True) if _is_list(queries) or is_container(queries) else (queries, None)
+        filters = self._filter(index, search, "search", rows), self._filter(index, leave_out, "leave_out", rows)
+        return index, has_names, queries, filters
+
     def _upload(self, device: str | None) -> None:
         self._gpu = _engine.index_upload(self._index, device)
 
@@ -221,10 +308,10 @@ class Index:
         is_wide = dtype in ("float64", "int32", "uint32") or (name == "vectors" and dtype is not None)  # so that they are rounded once
         return read_list(given, name, "float64" if is_wide else "float32")
 
-    def _ids(self, index: Any, ids: Any, name: str) -> Any:
+    def _ids(self, index: Any, ids: Any, name: str, skips_padding: bool = True) -> Any:
         """Read ids, and check that they are of the index's kind."""
         _, dtype, has_names, _, _ = _engine.index_info(index)
-        given = read_ids(read_row_ids(ids, name), name, skips_none=has_names)
+        given = read_ids(read_row_ids(ids, name), name, skips_none=has_names and skips_padding)
         if isinstance(given, list):
             if dtype is not None and not has_names:
                 raise TypeError(f"{name}: {given[0]!r} is text, and the ids of this index are numbers")

@@ -216,6 +216,7 @@ typedef struct index_search {
     st_py_array queries;
     st_nearest_request request;
     st_index_search_options options;
+    const double *radius; /* NULL for the k nearest */
 } index_search;
 
 static int read_restriction(st_py_state *state, PyObject *given, const char *name, int64_t queries, restriction *read) {
@@ -271,6 +272,26 @@ static PyObject *answer(st_py_state *state, const index_search *of) {
     return result;
 }
 
+static PyObject *answer_within(st_py_state *state, const index_search *of) {
+    const st_py_array *queries = &of->queries;
+    st_py_outcome counts = {.object = NULL};
+    PyObject *result = NULL;
+    if (st_py_outcome_make(state, queries, ST_I64, queries->dims - 1, queries->shape, &counts) < 0) return NULL;
+    st_py_context *context = st_py_array_check_same(state, queries, "queries") == 0 ? st_py_context_enter_here(state) : NULL;
+    if (context != NULL) {
+        st_within *within;
+        PyThreadState *thread = PyEval_SaveThread();
+        const st_status status = st_index_within_open(st_py_context_engine(context), of->index, &of->request, &of->options, queries->data,
+                                                      *of->radius, (int64_t *)(void *)counts.array.data, &within);
+        PyEval_RestoreThread(thread);
+        result = status == ST_OK ? st_py_take_within(state, queries, of->request.queries, within, &counts) : st_py_raise(state, status);
+        if (status == ST_OK) st_within_close(within);
+        if (st_py_context_leave(context) < 0) Py_CLEAR(result);
+    }
+    st_py_outcome_drop(&counts);
+    return result;
+}
+
 static PyObject *search_index(st_py_state *state, index_search *of, int64_t k, PyObject *only, PyObject *without) {
     const int32_t last = of->queries.dims - 1;
     st_nearest_request *request = &of->request;
@@ -284,12 +305,19 @@ static PyObject *search_index(st_py_state *state, index_search *of, int64_t k, P
         read_restriction(state, without, "leave_out", request->queries, &lists[1]) == 0) {
         use_restriction(&lists[0], &request->search, &request->search_count, &of->options.search_ends, &of->options.search);
         use_restriction(&lists[1], &request->leave_out, &request->leave_out_count, &of->options.leave_out_ends, &of->options.leave_out);
-        result = answer(state, of);
+        result = of->radius != NULL ? answer_within(state, of) : answer(state, of);
     }
     for (int i = 0; i < 2; i++) {
         drop_ids(&lists[i].list);
         st_py_picked_free(&lists[i].per_query);
     }
+    return result;
+}
+
+static PyObject *search_for(st_py_state *state, index_search *of, PyObject *queries, int64_t k, PyObject *only, PyObject *without) {
+    if (st_py_array_import(state, queries, "queries", 0, &of->queries) < 0) return NULL;
+    PyObject *result = st_py_check_vectors(&of->queries, "queries", 1) == 0 ? search_index(state, of, k, only, without) : NULL;
+    st_py_array_release(&of->queries);
     return result;
 }
 
@@ -303,10 +331,17 @@ static PyObject *search(PyObject *module, PyObject *arguments) {
     if (of.index == NULL || st_py_read_integer(wanted, "k", &k) < 0) return NULL;
     if (k < 0) return PyErr_Format(PyExc_ValueError, "k: %lld is negative", (long long)k);
     if (gpu != Py_None && (of.gpu = st_py_handle_object(gpu, gpu_type)) == NULL) return NULL;
-    if (st_py_array_import(state, queries, "queries", 0, &of.queries) < 0) return NULL;
-    PyObject *result = st_py_check_vectors(&of.queries, "queries", 1) == 0 ? search_index(state, &of, k, only, without) : NULL;
-    st_py_array_release(&of.queries);
-    return result;
+    return search_for(state, &of, queries, k, only, without);
+}
+
+static PyObject *search_within(PyObject *module, PyObject *arguments) {
+    PyObject *handle, *queries, *given, *only, *without;
+    double radius;
+    index_search of = {.options = {.struct_size = sizeof of.options}, .radius = &radius};
+    if (!PyArg_ParseTuple(arguments, "OOOOO", &handle, &queries, &given, &only, &without)) return NULL;
+    of.index = st_py_handle_object(handle, type);
+    if (of.index == NULL || st_py_read_number(given, "radius", &radius) < 0) return NULL;
+    return search_for(st_py_state_of(module), &of, queries, 0, only, without);
 }
 
 static PyObject *make_filter(PyObject *module, PyObject *arguments) {
@@ -405,6 +440,54 @@ static PyObject *get(PyObject *module, PyObject *arguments) {
     return vector;
 }
 
+/* Returns (vectors, found) for ids in a snapshot. vectors is None unless the caller wants them. */
+static PyObject *look_up(const st_py_state *state, st_index *index, const id_list *list, int wants_vectors) {
+    st_index_info info = {.struct_size = sizeof info};
+    char *elements = NULL, *flags = NULL;
+    st_status status = st_index_get_info(index, &info);
+    if (status != ST_OK) return st_py_raise(state, status);
+    const int64_t shape[] = {list->count, info.cols};
+    PyObject *vectors =
+        wants_vectors ? st_py_own_make(state, info.dtype == 0 ? ST_F32 : info.dtype, 2, shape, &elements) : Py_NewRef(Py_None);
+    PyObject *found = vectors == NULL ? NULL : st_py_own_make(state, ST_U8, 1, shape, &flags), *result = NULL;
+    if (found != NULL) {
+        PyThreadState *thread = PyEval_SaveThread();
+        status = st_index_get_many(index, list->ids, list->count, elements, (uint8_t *)flags);
+        PyEval_RestoreThread(thread);
+        result = status == ST_OK ? PyTuple_Pack(2, vectors, found) : st_py_raise(state, status);
+    }
+    Py_XDECREF(found);
+    Py_XDECREF(vectors);
+    return result;
+}
+
+static PyObject *get_many(PyObject *module, PyObject *arguments) {
+    PyObject *handle, *ids;
+    int wants_vectors;
+    id_list list;
+    if (!PyArg_ParseTuple(arguments, "OOp", &handle, &ids, &wants_vectors)) return NULL;
+    st_index *index = st_py_handle_object(handle, type);
+    if (index == NULL) return NULL;
+    PyObject *result = read_ids(ids, &list) == 0 ? look_up(st_py_state_of(module), index, &list, wants_vectors) : NULL;
+    drop_ids(&list);
+    return result;
+}
+
+/* The integer ids of a snapshot. */
+static PyObject *list_ids(PyObject *module, PyObject *handle) {
+    const st_py_state *state = st_py_state_of(module);
+    st_index *index = st_py_handle_object(handle, type);
+    int64_t count;
+    char *data = NULL;
+    if (index == NULL) return NULL;
+    st_status status = st_index_ids(index, NULL, 0, &count);
+    if (status != ST_OK) return st_py_raise(state, status);
+    PyObject *ids = st_py_own_make(state, ST_I64, 1, &count, &data);
+    if (ids == NULL || (status = st_index_ids(index, (int64_t *)(void *)data, count, &count)) == ST_OK) return ids;
+    Py_DECREF(ids);
+    return st_py_raise(state, status);
+}
+
 /* (metric, dtype or None, whether ids are text, vectors, their elements). */
 static PyObject *describe_index(PyObject *module, PyObject *handle) {
     st_index_info info = {.struct_size = sizeof info};
@@ -424,11 +507,14 @@ PyMethodDef st_py_index_functions[] = {
     {"index_add", add, METH_VARARGS, "Add vectors with ids (None, int64 or a list of str), and return their integer ids."},
     {"index_remove", remove_ids, METH_VARARGS, "Remove integer ids, and return how many were present."},
     {"index_search", search, METH_VARARGS, "Return the values and ids of each query's k nearest vectors, with optional id filters."},
+    {"index_within", search_within, METH_VARARGS, "Return the values, ids and counts of the vectors within a radius of each query."},
     {"index_filter", make_filter, METH_VARARGS, "Return a handle of a reusable filter of ids (int64 or a list of str)."},
     {"index_upload", upload, METH_VARARGS, "Return a handle of an index's copy on a GPU, or None if the device is the CPU."},
     {"index_gpu_counts", gpu_counts, METH_O, "Return how many queries a copy on a GPU has searched, and how many it has proved."},
     {"index_numbers", numbers, METH_VARARGS, "Map string ids to integer ids; -1 if unknown."},
     {"index_names", names, METH_VARARGS, "Map integer ids to string ids; None if unknown."},
     {"index_get", get, METH_VARARGS, "Return the vector of an integer id, or None."},
+    {"index_get_many", get_many, METH_VARARGS, "Return a snapshot's vectors for integer ids if wanted, and whether each id exists."},
+    {"index_ids", list_ids, METH_O, "Return the integer ids of a snapshot, in the order in which they were added."},
     {"index_info", describe_index, METH_O, "Return (metric, dtype or None, whether ids are strings, count, dimension)."},
     {NULL, NULL, 0, NULL}};

@@ -209,14 +209,12 @@ static PyObject *search_arrays(st_py_state *state, PyObject *const *from, int32_
 
 /* ---- within a radius ------------------------------------------------------------------------------------------------------- */
 
-/* Copies what was found to arrays of the queries' library, with the context still there. */
-static PyObject *take_found(st_py_state *state, const search *made, const st_within *within, st_py_outcome *counts) {
-    const st_py_array *like = &made->queries;
+PyObject *st_py_take_within(st_py_state *state, const st_py_array *like, int64_t queries, const st_within *within, st_py_outcome *counts) {
     const int64_t *each = (const int64_t *)(const void *)counts->array.data;
     st_py_outcome values = {.object = NULL}, indices = {.object = NULL};
     PyObject *result = NULL;
     int64_t total = 0;
-    for (int64_t i = 0; i < made->request.queries; i++) total += each[i];
+    for (int64_t i = 0; i < queries; i++) total += each[i];
     if (st_py_outcome_make(state, like, ST_F64, 1, &total, &values) == 0 &&
         st_py_outcome_make(state, like, ST_I64, 1, &total, &indices) == 0) {
         (void)st_within_write(within, (int64_t *)(void *)indices.array.data, (double *)(void *)values.array.data);
@@ -244,7 +242,7 @@ static PyObject *answer_within(st_py_state *state, const search *made) {
         Py_BEGIN_ALLOW_THREADS status = st_within_open(st_py_context_engine(context), &made->request, &made->options, made->queries.data,
                                                        made->database.data, made->radius, each, &within);
         Py_END_ALLOW_THREADS if (status != ST_OK) st_py_raise(state, status);
-        else result = take_found(state, made, within, &counts);
+        else result = st_py_take_within(state, &made->queries, made->request.queries, within, &counts);
         st_within_close(within);
         if (st_py_context_leave(context) < 0) Py_CLEAR(result);
     }

@@ -4,10 +4,14 @@
 #define ST_PY_NEAREST_NEIGHBORS_H
 
 #include "arrays/arrays.h"
+#include "arrays/outcomes.h"
 
 PyObject *st_py_nearest(PyObject *module, PyObject *arguments, PyObject *words);
 PyObject *st_py_within(PyObject *module, PyObject *arguments, PyObject *words);
 PyObject *st_py_product_topk(PyObject *module, PyObject *arguments, PyObject *words);
+
+/* Returns Band(values, indices, counts) of a radius search, in the library of `like`. The search's context must still be entered. */
+PyObject *st_py_take_within(st_py_state *state, const st_py_array *like, int64_t queries, const st_within *within, st_py_outcome *counts);
 
 /* Raises an exception unless the array has a supported dtype and 2 axes (or 1, if least_dims is 1). */
 int st_py_check_vectors(const st_py_array *array, const char *name, int least_dims);
