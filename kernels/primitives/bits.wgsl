@@ -142,3 +142,27 @@ fn to_f16(a: Bits) -> Bits {
     }
     return Bits(result | (a.x & SIGN_BIT), 0u);
 }
+
+// ---- the 16 bits in which halves are stored. WGSL's own conversions may flush subnormal halves. ----
+
+// These read the low 16 bits of a word.
+fn decode_bf16(word: u32) -> u32 {
+    return word << 16u;
+}
+
+fn decode_f16(word: u32) -> u32 {
+    let size = word & 0x7fffu;
+    let normal = (size << 13u) + select(0x38000000u, 0x70000000u, size >= 0x7c00u);
+    return select(normal, bits_of(f32(size) * 5.9604644775390625e-8f), size < 0x400u) | ((word & 0x8000u) << 16u);
+}
+
+// These take a result of to_bf16 or to_f16.
+fn encode_bf16(bits: u32) -> u32 {
+    return bits >> 16u;
+}
+
+fn encode_f16(bits: u32) -> u32 {
+    let size = bits & ~SIGN_BIT;
+    let normal = (size - select(0x38000000u, 0x70000000u, size >= INFINITY_BITS)) >> 13u;
+    return select(normal, u32(of_bits(min(size, 0x38800000u)) * 16777216.0f), size < 0x38800000u) | ((bits >> 16u) & 0x8000u);
+}

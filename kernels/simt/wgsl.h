@@ -28,6 +28,10 @@ template <class T> struct vec2 {
     ST_CONSTANT vec2 yx() const { return {y, x}; }
 };
 
+struct alignas(8) vec2u { // for bindings whose entries one instruction loads
+    u32 x, y;
+};
+
 template <class T> struct vec3 {
     T x, y, z;
     vec3() = default;

@@ -132,6 +132,27 @@ static void test_scans(void **state) {
     }
 }
 
+/* Neighbors in a word are written by different threads, or not at all. */
+static void test_two_byte_elements(void **state) {
+    (void)state;
+    for (st_dtype dtype = ST_F16; dtype <= ST_BF16; dtype++) {
+        const uint64_t used = counts_now().used_bytes;
+        const twin x = random_twin(dtype, -1, 1, SHAPE(91, 89)), y = random_twin(dtype, -1, 1, SHAPE(91, 89));
+        assert_int_equal(counts_now().used_bytes - used, 2 * 16384);
+        subtract(x, y, x);
+        subtract(strided(x, 1, SHAPE(8097), SHAPE(1)), strided(y, 2, SHAPE(8097), SHAPE(1)), strided(x, 2, SHAPE(8097), SHAPE(1)));
+        subtract(strided(x, 0, SHAPE(8097), SHAPE(1)), strided(y, 8098, SHAPE(8097), SHAPE(-1)), strided(x, 1, SHAPE(8097), SHAPE(1)));
+        subtract(strided(x, 0, SHAPE(89, 7), SHAPE(1, 89)), strided(x, 5, SHAPE(7), SHAPE(3)), strided(y, 3, SHAPE(89, 7), SHAPE(91, 1)));
+        subtract(strided(x, 0, SHAPE(2000), SHAPE(1)), strided(x, 7, SHAPE(1), SHAPE(1)), strided(y, 8098, SHAPE(2000), SHAPE(-3)));
+
+        uint16_t some[4] = {0};
+        OK(st_accel_download(gpu, y.array.buffer, dtype, 8095, 3, some));
+        assert_memory_equal(some, y.memory + sizeof some[0] * 8095, 3 * sizeof some[0]);
+        assert_int_equal(some[3], 0);
+        assert_int_equal(st_accel_upload(gpu, y.array.buffer, dtype, 1, 2, some), ST_E_ARGUMENT);
+    }
+}
+
 /* Takes the indexed elements, and then puts others there in every way. */
 static void index_by(twin frame, twin index, int64_t size, int64_t stride) {
     static const int32_t kinds[] = {ST_REDUCE_SUM, ST_REDUCE_SET, ST_REDUCE_MAX};
@@ -155,6 +176,8 @@ static void test_gather_and_scatter(void **state) {
     index_by(strided(table, 0, SHAPE(4, 30, 20), SHAPE(0, 0, 1)), random_twin(ST_I64, -500, 500, SHAPE(4, 30, 1)), 500, 20);
     index_by(strided(table, 19, SHAPE(500, 6), SHAPE(20, 0)), random_twin(ST_I64, 0, 20, SHAPE(500, 6)), 20, -1);
     index_by(strided(counts, 0, SHAPE(4200), SHAPE(0)), random_twin(ST_I64, 0, 7, SHAPE(4200)), 7, 1);
+    const twin halves = random_twin(ST_BF16, -1, 1, SHAPE(999, 9));
+    index_by(strided(halves, 1, SHAPE(101, 7), SHAPE(0, 1)), random_twin(ST_I64, 0, 999, SHAPE(101, 1)), 999, 9);
 }
 
 static void test_several_indices_and_bad_ones(void **state) {
@@ -216,6 +239,11 @@ static void test_selection(void **state) {
     select_ranks(strided(stack, 0, SHAPE(700, 9), SHAPE(1, 700)), 0, 4, 5);
     assert_int_equal(counts_now().dispatches, dispatches + 1);
     select_ranks(strided(stack, 8, SHAPE(600, 9), SHAPE(10, -1)), 1, 0, 9);
+    for (st_dtype dtype = ST_F16; dtype <= ST_BF16; dtype++) {
+        const twin halves = random_twin(dtype, -9, 9, SHAPE(3, 1001));
+        select_ranks(strided(halves, 1001, SHAPE(2, 1001), SHAPE(1001, 1)), 1, 0, 20);
+        select_ranks(strided(halves, 1, SHAPE(333, 9), SHAPE(1, 333)), 0, 3, 6);
+    }
     select_ranks(random_twin(ST_I64, -1e15, 1e15, SHAPE(3, 100)), 0, 0, 100);
     select_ranks(twin_of(ST_F32, (float[]){1, NAN, -INFINITY, 1, 7}, SHAPE(1, 5)), 1, 0, 5);
 }
@@ -230,6 +258,8 @@ int main(void) {
                                        DEVICE_TEST(test_reductions),
                                        SMALL_BINDINGS(test_reductions),
                                        DEVICE_TEST(test_scans),
+                                       DEVICE_TEST(test_two_byte_elements),
+                                       SMALL_BINDINGS(test_two_byte_elements),
                                        DEVICE_TEST(test_selection),
                                        DEVICE_TEST(test_gather_and_scatter),
                                        SMALL_BINDINGS(test_gather_and_scatter),

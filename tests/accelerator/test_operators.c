@@ -118,7 +118,15 @@ static void test_conversions(void **state) {
         compare_copy(own, ST_F32);
         compare_copy(own, ST_I64);
     }
-    for (st_dtype dtype = ST_F16; dtype <= ST_BF16; dtype++) compare_copy(edges, dtype);
+    static uint16_t codes[1 << 16];
+    for (int i = 0; i < 1 << 16; i++) codes[i] = (uint16_t)i;
+    for (st_dtype dtype = ST_F16; dtype <= ST_BF16; dtype++) {
+        const twin all = twin_of(dtype, codes, SHAPE(1 << 16));
+        compare_copy(edges, dtype);
+        compare_copy(all, ST_F32);
+        compare_copy(all, ST_F16);
+        compare_copy(all, ST_BF16);
+    }
     compare_copy(edges, ST_BOOL);
     compare_copy(edges, ST_I32);
     compare_copy(edges, ST_I64);

@@ -11,7 +11,7 @@
 /* Whether input 1 is a weight of bf16 or f16 that the f32 kernels can widen as they read it. The backward pass cannot. */
 static int has_narrow_weight(int32_t count, st_value *const *inputs) {
     const st_value *x = inputs[0], *weight = inputs[1];
-    if (x == NULL || weight == NULL || x->tape == NULL || x->tensor.dtype != ST_F32 || st_device_of(count, inputs) != NULL) return 0;
+    if (x == NULL || weight == NULL || x->tape == NULL || x->tensor.dtype != ST_F32) return 0;
     for (int32_t i = 0; i < count && st_call_of(x->tape)->mode.recording; i++)
         if (inputs[i] != NULL && inputs[i]->wants_gradient) return 0;
     return weight->tensor.dtype == ST_BF16 || weight->tensor.dtype == ST_F16;
@@ -24,7 +24,7 @@ static int check_factors(const char *name, int32_t count, st_value *const *input
     if (*narrow == 0) return st_inputs_fused(name, 2, count, inputs, 0, tape, result);
     st_value *const others[] = {inputs[0], NULL, count > 2 ? inputs[2] : NULL};
     return st_inputs_placed(name, 2, count, inputs, tape, result) && st_inputs_fused(name, 1, count, others, 0, tape, result) &&
-           st_make_dense(inputs[1]);
+           (st_device_of(count, inputs) != NULL || st_make_dense(inputs[1]));
 }
 
 /* ---- matmul ----------------------------------------------------------------------------------------------------------- */

@@ -59,8 +59,9 @@ void st_accel_count(st_accelerator *device, st_accel_counts *counts);
 
 typedef struct st_accel_buffer st_accel_buffer;
 
-/* Bytes per element on a device: 8 for i64 and u64, 0 for f64 and complex numbers, otherwise 4. Halves are stored as rounded f32. */
+/* Bytes per element on a device: 2 for f16 and bf16, 8 for i64 and u64, 0 for f64 and complex numbers, otherwise 4. */
 static inline int64_t st_accel_size(st_dtype dtype) {
+    if (dtype == ST_F16 || dtype == ST_BF16) return 2;
     return dtype == ST_F64 || dtype == ST_C64 || dtype == ST_C128 ? 0 : dtype == ST_I64 || dtype == ST_U64 ? 8 : 4;
 }
 
@@ -74,7 +75,10 @@ void st_accel_give(st_accelerator *device, st_accel_buffer *buffer);
 /* Returns the pool's idle buffers to the driver. */
 st_status st_accel_trim(st_accelerator *device);
 
-/* Copy `count` contiguous elements, from element `offset` of a buffer on. `host` has the host's layout of the dtype. */
+/*
+ * Copy `count` contiguous elements, from element `offset` of a buffer on. `host` has the host's layout of the dtype. Uploads write whole
+ * words: for f16 and bf16, an odd offset gives ST_E_ARGUMENT, and an odd count also sets the next element to 0.
+ */
 st_status st_accel_upload(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, const void *host);
 st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, void *host);
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Real models on the GPU that ST_TEST_DEVICE names, against the CPU. distilgpt2 is left out unless ST_TEST_LARGE_MODELS is set."""
+"""Real models on the GPU that ST_TEST_DEVICE names, against the CPU. Large ones need ST_TEST_LARGE_MODELS."""
 import os
 
 import numpy
@@ -11,11 +11,11 @@ pytest.importorskip("huggingface_hub")
 pytest.importorskip("tokenizers")
 
 
-def results(name, compute):
+def results(name, compute, **options):
     """Return what a function of the model gives on the GPU, without a fallback, and on the CPU."""
     device = os.environ.get("ST_TEST_DEVICE") or pytest.skip("ST_TEST_DEVICE names no GPU")
     try:
-        model = st.models.load(name, device=device)
+        model = st.models.load(name, device=device, **options)
     except (ConnectionError, FileNotFoundError) as error:
         pytest.skip(f"the model cannot be downloaded: {error}")
     assert all(each.device == device for each in model.parameters())
@@ -41,3 +41,14 @@ def test_distilgpt2():
 
     found, expected = results("distilbert/distilgpt2", compute)
     assert abs(found[0] - expected[0]).max() < 1e-4 * abs(expected[0]).max() and found[1] == expected[1]
+
+
+@pytest.mark.skipif(not os.environ.get("ST_TEST_LARGE_MODELS"), reason="set ST_TEST_LARGE_MODELS=1 to download 269 MB")
+def test_smollm2_in_bfloat16():
+    def compute(model):
+        return st.accelerator.counts().used_bytes, model([[1, 4093, 198]]).numpy(force=True)
+
+    before = st.accelerator.counts(os.environ.get("ST_TEST_DEVICE") or pytest.skip("ST_TEST_DEVICE names no GPU")).used_bytes
+    (used, found), (_, expected) = results("HuggingFaceTB/SmolLM2-135M-Instruct", compute, dtype="bfloat16")
+    assert 269e6 < used - before < 1.15 * 269e6
+    assert abs(found - expected).max() < 1e-4 * abs(expected).max()

@@ -69,8 +69,8 @@ def _reads_half_weight(operation: int, tensors: tuple[typing.Any, ...], transpos
     if operation != _LINEAR and (operation != _MATMUL or transposes[0]):
         return False
     x, weight = tensors[:2]
-    return (getattr(weight, "_kind", "") in _HALVES and getattr(x, "_kind", "") in _UP_TO_FLOAT32 and x._device is None
-            and weight._device is None and not (_engine.is_recording() and tracks_grad(*tensors)))
+    return (getattr(weight, "_kind", "") in _HALVES and getattr(x, "_kind", "") in _UP_TO_FLOAT32
+            and not (_engine.is_recording() and tracks_grad(*tensors)))
 
 
 def _run_widened(operation: int, tensors: tuple[typing.Any, ...], *arguments: typing.Any) -> Tensor:

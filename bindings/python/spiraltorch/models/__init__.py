@@ -56,7 +56,7 @@ def load(name: str | os.PathLike[str], *, revision: str | None = None, device: D
         model.safetensors, its shards, or pytorch_model.bin. A short name such as "all-MiniLM-L6-v2" is one of sentence-transformers.
     revision: a branch, tag or commit on the Hub. It is resolved once, so all files come from the same commit.
     device: where the model is to compute, such as "wgpu" or "cuda". The default is that of ``get_default_device``.
-    dtype: how a text model on the CPU stores its matrices: float32 (the default), bfloat16 or float16. The last two halve the memory and
+    dtype: how a text model stores its matrices: float32 (the default), bfloat16 or float16. The last two halve the memory and
         speed up generation. Biases, normalizations, activations and the KV cache stay float32.
 
     Raises OSError if a file is unavailable. Raises ValueError if the architecture is unsupported, or the weights do not match config.json.
@@ -65,8 +65,7 @@ def load(name: str | os.PathLike[str], *, revision: str | None = None, device: D
     if matrices not in (float32, bfloat16, float16):
         raise ValueError(f"dtype: is {matrices}; expected float32, bfloat16 or float16")
     device = devices.or_default(device)
-    if placement.resolve(device) is not None and matrices is not float32:  # before any download
-        raise ValueError(f"dtype: is {matrices}, which needs the CPU; models on {device} compute in float32")
+    placement.resolve(device)  # fails before any download
     source = Source(name, revision)
     config = source.json("config.json")
     try:

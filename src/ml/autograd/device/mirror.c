@@ -94,10 +94,10 @@ static mirror *attach(const st_host *host, void *block) {
     return found;
 }
 
-/* Narrow dtypes are widened on a device, so only those that are stored as they are can share a buffer. */
+/* Narrow integers are widened on a device, so only those that are stored as they are can share a buffer. */
 static int have_same_format(st_dtype a, st_dtype b) {
     const int64_t size = st_tensor_dtype_size(a);
-    return a == b || (size == st_accel_size(a) && size == st_tensor_dtype_size(b));
+    return a == b || (size == st_accel_size(a) && size == st_accel_size(b) && size == st_tensor_dtype_size(b));
 }
 
 static st_status acquire(mirror *m, const st_ndarray *array, int access, st_accel_buffer **replaced) {

@@ -18,6 +18,9 @@ static const uint64_t SPARE_BYTES = (uint64_t)256 << 20;
 /* Copies are staged in pieces of this many elements. */
 enum { PIECE = 1 << 22 };
 
+/* Drivers copy multiples of this many bytes, at such offsets. */
+enum { WORD = 4 };
+
 static st_status no_storage(st_dtype dtype) { return st_fail(ST_E_UNSUPPORTED, "GPUs hold no %s tensors", st_tensor_dtype_name(dtype)); }
 
 /* Rounds *bytes up to 4, 5, 6 or 7 times a power of two, and returns the number of that size. */
@@ -80,7 +83,7 @@ static st_status allocate(st_accelerator *device, uint64_t bytes, int32_t size_c
 }
 
 st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t count, int for_upload, st_accel_buffer **buffer) {
-    const uint64_t size = (uint64_t)st_accel_size(dtype), most = device->opened.buffer_bytes;
+    const uint64_t size = (uint64_t)st_accel_size(dtype), most = device->opened.buffer_bytes / ST_VECTOR_BYTES * ST_VECTOR_BYTES;
     *buffer = NULL;
     if (size == 0) return no_storage(dtype);
     if ((uint64_t)count > most / size)
@@ -140,6 +143,12 @@ static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtyp
     void *staging = st_allocate(&device->host, staging_bytes);
     if (staging_bytes > 0 && staging == NULL) return st_fail(ST_E_MEMORY, "no memory to convert elements for an upload");
     st_status status = buffer->batch == device->batch ? st_accel_flush(device) : ST_OK;
+    if (status == ST_OK && count * size % WORD != 0) {
+        uint16_t last[2] = {0};
+        memcpy(last, host + --count * size, sizeof last[0]);
+        status = device->calls->upload(device->driver, buffer->handle, (uint64_t)((offset + count) * size), last, sizeof last);
+        device->counts.uploaded += sizeof last;
+    }
     for (int64_t done = 0, some; done < count && status == ST_OK; done += some) {
         const void *from = host + done * st_tensor_dtype_size(dtype);
         some = staging != NULL ? st_least(count - done, PIECE) : count;
@@ -157,6 +166,7 @@ static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtyp
 st_status st_accel_upload(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count,
                           const void *host) {
     if (st_accel_size(dtype) == 0) return no_storage(dtype);
+    if (offset * st_accel_size(dtype) % WORD != 0) return st_fail(ST_E_ARGUMENT, "an upload of two-byte elements needs an even offset");
     const st_status status = st_accel_lock(device);
     return status != ST_OK ? status : st_accel_unlock(device, upload(device, buffer, dtype, offset, count, host));
 }
@@ -166,12 +176,13 @@ typedef struct download_piece {
     st_dtype dtype;
     int64_t count;
     char *to;
+    int64_t skipped; /* bytes of the first word */
 } download_piece;
 
 static void store_piece(void *argument, const void *memory) {
     const download_piece *piece = argument;
-    if (piece->dtype == ST_F32)
-        memcpy(piece->to, memory, (size_t)piece->count * sizeof(float));
+    if (st_accel_stored_as(piece->dtype) == piece->dtype)
+        memcpy(piece->to, (const char *)memory + piece->skipped, (size_t)(piece->count * st_accel_size(piece->dtype)));
     else
         piece->device->convert(piece->device->isa, piece->count, st_accel_stored_as(piece->dtype), memory, piece->dtype, piece->to);
 }
@@ -182,8 +193,10 @@ st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_
     st_status status = st_accel_lock(device);
     if (status != ST_OK) return status;
     for (int64_t done = 0; done < count && status == ST_OK; done += PIECE) {
-        download_piece piece = {device, dtype, st_least(count - done, PIECE), (char *)host + done * st_tensor_dtype_size(dtype)};
-        const st_gpu_span span = {buffer->handle, (uint64_t)((offset + done) * size), (uint64_t)(piece.count * size)};
+        const int64_t start = (offset + done) * size, skipped = start % WORD;
+        download_piece piece = {device, dtype, st_least(count - done, PIECE), (char *)host + done * st_tensor_dtype_size(dtype), skipped};
+        const int64_t words = (skipped + piece.count * size + WORD - 1) / WORD;
+        const st_gpu_span span = {buffer->handle, (uint64_t)(start - skipped), (uint64_t)(words * WORD)};
         status = st_accel_wait(device, &span, store_piece, &piece);
         if (status == ST_OK) status = st_faults_report(device, buffer);
         device->counts.downloaded += span.bytes;

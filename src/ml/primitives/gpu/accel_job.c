@@ -140,7 +140,10 @@ typedef struct extent {
     int64_t first, count; /* in elements */
 } extent;
 
-static int64_t element_size(const st_accel_job *job, int slot) { return st_accel_size(job->variant.slots[slot].dtype) == 8 ? 8 : 4; }
+static int64_t element_size(const st_accel_job *job, int slot) {
+    const int64_t size = st_accel_size(job->variant.slots[slot].dtype);
+    return size > 0 ? size : 4; /* a job with such a dtype has failed already */
+}
 
 /* The part of its buffer that a slot addresses. For an empty array, that is the buffer's first element, since a binding needs one. */
 static extent extent_of(const st_accel_job *job, int slot) {
@@ -215,8 +218,8 @@ int st_job_is_nested(const st_accel_job *job, st_accel_group group) {
 /* Binds a part of a slot's buffer, and makes the slot's offset relative to the binding. Returns the number of bound elements. */
 static uint32_t bind_extent(const st_accel_job *job, int slot, extent part, st_gpu_span *span, st_accel_parameters *parameters) {
     const int64_t size = element_size(job, slot), start = part.first - part.first % (ST_BINDING_ALIGNMENT / size);
-    const int64_t count = part.first + part.count - start;
-    *span = (st_gpu_span){job->slots[slot].buffer->handle, (uint64_t)(start * size), (uint64_t)(count * size)};
+    const int64_t count = part.first + part.count - start, bytes = st_divide_up(count * size, ST_VECTOR_BYTES) * ST_VECTOR_BYTES;
+    *span = (st_gpu_span){job->slots[slot].buffer->handle, (uint64_t)(start * size), (uint64_t)bytes};
     parameters->first[slot] = (uint32_t)(job->slots[slot].offset - start);
     return (uint32_t)count;
 }
@@ -270,8 +273,9 @@ st_status st_job_dispatch(const st_accel_job *job, const st_accel_group groups[4
 st_status st_plan_elements(st_accel_job *job) {
     const st_accel_group groups[4] = {{ST_JOB_AXES, ST_SLOT_OUT}};
     const int64_t count = st_job_count(job, ST_JOB_AXES);
+    const int64_t per_thread = st_accel_writes_pairs(&job->variant) ? 2 : 1;
     job->variant.threads = ELEMENT_THREADS;
-    return st_job_dispatch(job, groups, count, ELEMENT_THREADS, (double)count * ST_ACCESS_WORK);
+    return st_job_dispatch(job, groups, count, ELEMENT_THREADS * per_thread, (double)count * ST_ACCESS_WORK);
 }
 
 /* ---- splitting ---- */
@@ -361,7 +365,7 @@ static st_status copy_input(st_accel_job *job, int slot, st_accel_buffer **tempo
         st_job_pack(job, slot, axes);
 
     st_accel_job copy;
-    st_job_begin(&copy, job->device, ST_ACCEL_KERNEL_MAP, 0, dtype == ST_F32 ? ST_F32 : ST_I64, st_plan_elements);
+    st_job_begin(&copy, job->device, ST_ACCEL_KERNEL_MAP, 0, st_compute_type(dtype) == ST_F32 ? ST_F32 : ST_I64, st_plan_elements);
     st_job_read(&copy, 0, &from, 0);
     st_job_write(&copy, ST_SLOT_OUT, &to);
     return st_job_split(&copy);

@@ -3,11 +3,13 @@
  * accel_kernel_text.c - assembles a kernel's WGSL from the files of kernels/primitives, and generates what depends on the variant:
  *
  *     WG, KIND, IS_FLAT...        constants
- *     read3(at), write3(at, x)    slot 3's element as Bits, in its own dtype
+ *     read3(at), write3(at, x)    slot 3's element as Bits, in its own dtype; a half as an f32
  *     load3(at), store3(at, x)    the same as the compute type T
+ *     load_four0(at)              four floats of a wide slot with one load; `at` is a multiple of 4
  *     evaluate(places)            the expression of a map or a reduction
  *
- * An empty slot reads as 0 and ignores writes, so that the files need no conditional compilation.
+ * An empty slot reads as 0 and ignores writes, so that the files need no conditional compilation. Two halves share a word, so a write
+ * of one is an atomic update, which leaves the other to any thread.
  */
 #include "primitives/gpu/accel_kernel_text.h"
 
@@ -20,13 +22,14 @@
 extern const char st_primitives_parameters[], st_primitives_bits[], st_primitives_reals[], st_primitives_integers[],
     st_primitives_expression[], st_primitives_map[], st_primitives_dropout[], st_primitives_update[], st_primitives_combine[],
     st_primitives_reduce[], st_primitives_product[], st_primitives_rows[], st_primitives_indices[], st_primitives_gather[],
-    st_primitives_scatter[], st_primitives_partials[], st_primitives_partial_norms[];
+    st_primitives_scatter[], st_primitives_partials[], st_primitives_partial_norms[], st_primitives_map_pairs[];
 
 enum { MOST_FILES = 3 };
 
 static const struct {
     const char *name;
     const char *files[MOST_FILES];
+    uint32_t wide; /* the slots that are bound as vectors of four, as bits. They are inputs of floats. */
 } kernels[] = {
     [ST_ACCEL_KERNEL_MAP] = {"map", {st_primitives_expression, st_primitives_map}},
     [ST_ACCEL_KERNEL_DROPOUT] = {"dropout", {st_primitives_dropout, st_primitives_map}},
@@ -39,6 +42,16 @@ static const struct {
 };
 
 const char *st_accel_kernel_name(const st_accel_variant *variant) { return kernels[variant->kernel].name; }
+
+static int has_halves(const st_accel_variant *variant, int slot) { return st_accel_size(variant->slots[slot].dtype) == 2; }
+
+static int is_wide(const st_accel_variant *variant, int slot) {
+    return variant->slots[slot].role == ST_ROLE_INPUT && (kernels[variant->kernel].wide >> slot & 1);
+}
+
+int st_accel_writes_pairs(const st_accel_variant *variant) {
+    return kernels[variant->kernel].files[1] == st_primitives_map && has_halves(variant, ST_SLOT_OUT);
+}
 
 void st_accel_text_append(st_accel_text *text, const char *format, ...) {
     const size_t room = text->length < text->capacity ? text->capacity - text->length : 0;
@@ -59,7 +72,19 @@ static void append_conversion(st_accel_text *text, st_dtype from, st_dtype to) {
     }
     if (is_float(from) && !is_float(to)) st_accel_text_append(text, " x = real_to_i64(x);");
     if (!is_float(from) && is_float(to)) st_accel_text_append(text, " x = %s_to_real(x);", from == ST_U64 ? "u64" : "i64");
-    if (to != ST_F32 && st_accel_size(to) == 4) st_accel_text_append(text, " x = to_%s(x);", st_tensor_dtype_name(to));
+    if (to != ST_F32 && st_accel_size(to) != 8) st_accel_text_append(text, " x = to_%s(x);", st_tensor_dtype_name(to));
+}
+
+static void append_wide_reader(st_accel_text *text, const st_accel_variant *variant, int slot) {
+    const char *name = st_tensor_dtype_name(variant->slots[slot].dtype);
+    st_accel_text_append(text, "fn load_four%d(at: u32) -> vec4<f32> { let v = array%d[at / 4u]; return ", slot, slot);
+    if (has_halves(variant, slot))
+        st_accel_text_append(text,
+                             "vec4<f32>(of_bits(decode_%s(v.x)), of_bits(decode_%s(v.x >> 16u)), of_bits(decode_%s(v.y)), "
+                             "of_bits(decode_%s(v.y >> 16u))); }\n",
+                             name, name, name, name);
+    else
+        st_accel_text_append(text, "v; }\n");
 }
 
 static void append_reader(st_accel_text *text, const st_accel_variant *variant, int slot) {
@@ -73,6 +98,11 @@ static void append_reader(st_accel_text *text, const st_accel_variant *variant, 
                              slot < 4 ? "low" : "high", slot % 4);
     else if (role == ST_ROLE_RAMP)
         st_accel_text_append(text, "widen(at)");
+    else if (is_wide(variant, slot))
+        st_accel_text_append(text, "pack(load_four%d(at)[at %% 4u])", slot);
+    else if (has_halves(variant, slot))
+        st_accel_text_append(text, "Bits(decode_%s(%sarray%d[at / 2u]) >> (at %% 2u * 16u)), 0u)", st_tensor_dtype_name(dtype),
+                             role == ST_ROLE_INPUT ? "(" : "atomicLoad(&", array);
     else if (st_accel_size(dtype) == 8)
         st_accel_text_append(text, "array%d[at]", array);
     else
@@ -85,17 +115,38 @@ static void append_reader(st_accel_text *text, const st_accel_variant *variant, 
         append_conversion(text, through != 0 ? through : dtype, variant->type);
     }
     st_accel_text_append(text, " return unpack(x); }\n");
+    if (is_wide(variant, slot)) append_wide_reader(text, variant, slot);
+}
+
+/* Clearing and then setting bits needs no read, and is also right if several threads write the same number to one element. */
+static void append_half_writer(st_accel_text *text, int slot, st_dtype dtype) {
+    st_accel_text_append(text, "fn encode%d(x: Bits) -> u32 { return encode_%s(x.x); }\n", slot, st_tensor_dtype_name(dtype));
+    st_accel_text_append(text,
+                         "fn write_half%d(at: u32, code: u32) { let shift = at %% 2u * 16u; "
+                         "atomicAnd(&array%d[at / 2u], ~((code ^ 0xffffu) << shift)); atomicOr(&array%d[at / 2u], code << shift); }\n",
+                         slot, slot, slot);
 }
 
 static void append_writer(st_accel_text *text, const st_accel_variant *variant, int slot) {
     const int is_output = variant->slots[slot].role == ST_ROLE_OUTPUT;
     const st_dtype dtype = variant->slots[slot].dtype;
+    if (is_output && has_halves(variant, slot)) append_half_writer(text, slot, dtype);
     st_accel_text_append(text, "fn write%d(at: u32, x: Bits) {", slot);
-    if (is_output) st_accel_text_append(text, " array%d[at] = x%s;", slot, st_accel_size(dtype) == 8 ? "" : ".x");
-    st_accel_text_append(text, " }\nfn store%d(at: u32, value: T) { var x = pack(value);", slot);
+    if (is_output && has_halves(variant, slot))
+        st_accel_text_append(text, " write_half%d(at, encode%d(x));", slot, slot);
+    else if (is_output)
+        st_accel_text_append(text, " array%d[at] = x%s;", slot, st_accel_size(dtype) == 8 ? "" : ".x");
+    st_accel_text_append(text, " }\nfn convert%d(value: T) -> Bits { var x = pack(value);", slot);
     if (is_output && variant->type == ST_U8) append_conversion(text, ST_I64, ST_U8);
     if (is_output) append_conversion(text, variant->type, dtype);
-    st_accel_text_append(text, " write%d(at, x); }\n", slot);
+    st_accel_text_append(text, " return x; }\nfn store%d(at: u32, value: T) { write%d(at, convert%d(value)); }\n", slot, slot, slot);
+}
+
+/* The type of the entries of a slot's binding. */
+static const char *entry_type(const st_accel_variant *variant, int slot) {
+    if (is_wide(variant, slot)) return has_halves(variant, slot) ? "vec2u" : "vec4<f32>";
+    if (has_halves(variant, slot) && variant->slots[slot].role == ST_ROLE_OUTPUT) return "atomic<u32>";
+    return st_accel_size(variant->slots[slot].dtype) == 8 ? "Bits" : "u32";
 }
 
 static void append_slots(st_accel_text *text, const st_accel_variant *variant) {
@@ -104,8 +155,7 @@ static void append_slots(st_accel_text *text, const st_accel_variant *variant) {
         for (int slot = 0; slot < ST_SLOTS; slot++)
             if (variant->slots[slot].role == role)
                 st_accel_text_append(text, "@group(0) @binding(%d) var<storage, %s> array%d: array<%s>;\n", binding++,
-                                     role == ST_ROLE_OUTPUT ? "read_write" : "read", slot,
-                                     st_accel_size(variant->slots[slot].dtype) == 8 ? "Bits" : "u32");
+                                     role == ST_ROLE_OUTPUT ? "read_write" : "read", slot, entry_type(variant, slot));
     for (int slot = 0; slot < ST_SLOTS; slot++) append_reader(text, variant, slot);
     for (int slot = ST_SLOT_THIRD; slot < ST_SLOTS; slot++) append_writer(text, variant, slot);
 }
@@ -118,7 +168,8 @@ st_status st_accel_kernel_text(const st_accel_variant *variant, st_accel_text *t
     st_accel_text_append(text, "%s%s%s", st_primitives_parameters, st_primitives_bits,
                          variant->type == ST_F32 ? st_primitives_reals : st_primitives_integers);
     append_slots(text, variant);
-    for (int i = 0; i < MOST_FILES && files[i] != NULL; i++) st_accel_text_append(text, "%s", files[i]);
+    for (int i = 0; i < MOST_FILES && files[i] != NULL; i++)
+        st_accel_text_append(text, "%s", i == 1 && st_accel_writes_pairs(variant) ? st_primitives_map_pairs : files[i]);
     if (variant->kernel == ST_ACCEL_KERNEL_REDUCE)
         st_accel_text_append(text, "%s", variant->kind == ST_ACCEL_NORM ? st_primitives_partial_norms : st_primitives_partials);
     const st_status status = files[0] == st_primitives_expression ? st_accel_expression_text(variant, text) : ST_OK;

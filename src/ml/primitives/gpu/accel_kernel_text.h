@@ -59,4 +59,7 @@ st_status st_accel_expression_text(const st_accel_variant *variant, st_accel_tex
 
 const char *st_accel_kernel_name(const st_accel_variant *variant);
 
+/* Whether a variant is an elementwise kernel whose threads compute two elements each, because these have two bytes. */
+int st_accel_writes_pairs(const st_accel_variant *variant);
+
 #endif

@@ -60,6 +60,7 @@ st_status st_accel_create(st_context *context, int32_t position, st_gpu_self *gp
     pthread_mutex_init(&device->lock, NULL);
     st_status status = st_gpu_open(gpu, &device->opened);
     device->binding_bytes = device->opened.limits.binding_bytes < most_bound ? device->opened.limits.binding_bytes : most_bound;
+    device->binding_bytes -= device->binding_bytes % ST_VECTOR_BYTES;
     if (status == ST_OK) status = gpu->calls->make(gpu->device, ST_BINDING_ALIGNMENT, &device->faults);
     if (status == ST_OK) status = gpu->calls->upload(gpu->device, device->faults, 0, &no_faults, sizeof no_faults);
     if (status == ST_OK) status = st_accel_self_check(device, &(st_accel_variant){.kernel = ST_ACCEL_KERNEL_MAP});

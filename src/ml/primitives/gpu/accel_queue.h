@@ -20,6 +20,9 @@ enum { ST_BATCH_DISPATCHES = 64, ST_BATCHES_IN_FLIGHT = 3, ST_KERNEL_BUCKETS = 2
 /* Bindings begin at multiples of this, which is the most that a device may require. It is also the size of the smallest buffer. */
 enum { ST_BINDING_ALIGNMENT = 256 };
 
+/* The sizes of buffers and bindings are multiples of this, so that a kernel can read whole vectors at their ends. */
+enum { ST_VECTOR_BYTES = 16 };
+
 /* The uniform block, as in kernels/primitives/parameters.wgsl. Lists of 8 have a word per slot, and one more. */
 typedef struct st_accel_parameters {
     uint32_t count, groups_x, flags, two;
@@ -85,9 +88,7 @@ static inline int st_accel_is_simt(const st_device_info *info) {
 }
 
 /* The dtype whose layout on the host is the layout of `dtype` on a device. */
-static inline st_dtype st_accel_stored_as(st_dtype dtype) {
-    return st_tensor_dtype_size(dtype) >= 4 ? dtype : dtype == ST_F16 || dtype == ST_BF16 ? ST_F32 : ST_I32;
-}
+static inline st_dtype st_accel_stored_as(st_dtype dtype) { return st_tensor_dtype_size(dtype) < st_accel_size(dtype) ? ST_I32 : dtype; }
 
 /* Creates an accelerator for the GPU at a position of the context. Its `client.close` frees it. */
 st_status st_accel_create(st_context *context, int32_t position, st_gpu_self *gpu, st_accelerator **device);

@@ -85,9 +85,12 @@ def _rows(weight: Tensor, indices: Tensor) -> Tensor:
         if not bool(((indices >= 0) & (indices < len(weight))).all()):
             raise ArgumentBoundsError(f"indices: range from {int(indices.min())} to {int(indices.max())}; the table has {len(weight)} rows")
         return T.index_select(weight, 0, indices.flatten()).reshape(*indices._shape, weight._shape[1])
-    if getattr(weight, "_kind", "") in ops._HALVES and weight.ndim == 2 and weight._device is None and not tracks_grad(weight) and \
-            getattr(indices, "_kind", "") in ("int64", "int32") and bool(((indices >= 0) & (indices < len(weight))).all()):
-        return _engine.take(weight, 0, (indices.long(),))
+    if getattr(weight, "_kind", "") in ops._HALVES and weight.ndim == 2 and not tracks_grad(weight) and \
+            getattr(indices, "_kind", "") in ("int64", "int32"):
+        if weight._device is not None:
+            return typing.cast(Tensor, _engine.operate(ops._ROWS, (weight, indices.long()), (), (), False))
+        if bool(((indices >= 0) & (indices < len(weight))).all()):
+            return _engine.take(weight, 0, (indices.long(),))
     return ops._run(ops._ROWS, weight, indices)
 
 
