@@ -21,6 +21,7 @@
 #include "embedding.h"
 #include "fft.h"
 #include "filter.h"
+#include "fingerprint.h"
 #include "fractal.h"
 #include "gpu.h"
 #include "gpu_search.h"

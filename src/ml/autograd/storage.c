@@ -55,6 +55,7 @@ st_storage *st_storage_of(st_value *value) {
     st_storage *made = st_tape_alloc(value->tape, "view", sizeof *made);
     if (made == NULL) return NULL;
     *made = (st_storage){.holders = 1, .first = value->tensor.elements, .bytes = st_bytes_of(value), .owned = value->owned, .owner = value};
+    made->created = st_tape_tick(value->tape);
     if (!atomic_compare_exchange_strong(&value->storage, &storage, made)) {
         st_tape_free(value->tape, made);
         return storage;
@@ -390,13 +391,13 @@ st_value *st_tape_borrow(st_tape *tape, st_dtype dtype, void *elements, const st
         return tape != NULL ? st_error_value(tape) : NULL;
     }
     *storage = loan;
+    storage->created = st_tape_tick(tape);
     st_value *value = view_of(tape, "borrow", storage, dtype, view->dimensions, view->extents, view->strides, elements);
     drop_storage(tape, storage);
     return value;
 }
 
-/* Returns the storage of a value that a public function was given, or NULL and an error in *status. */
-static st_storage *checked_storage(st_value *value, st_status *status) {
+st_storage *st_checked_storage(st_value *value, st_status *status) {
     const st_status before = st_call_of(value->tape)->status;
     st_storage *storage = st_storage_of(value);
     *status = storage != NULL ? ST_OK : st_fail(ST_E_MEMORY, "no memory to share the elements of a value");
@@ -409,7 +410,7 @@ st_status st_value_lend(st_value *value) {
     if (value == NULL || value->tape == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is not on a tape");
     if (st_is_replaced(value)) return st_fail(ST_E_STATE, "value " ST_REPLACED);
     if (value->device != NULL) return refuse_address(value);
-    st_storage *storage = checked_storage(value, &status);
+    st_storage *storage = st_checked_storage(value, &status);
     if (storage != NULL && !storage->is_lent) storage->is_lent = 1;
     return status;
 }
@@ -420,7 +421,7 @@ st_status st_value_replace(st_value *value, st_value *by) {
     st_status status;
     if (value == NULL || by == NULL || value->tape == NULL || by->tape == NULL || st_is_error_value(value) || st_is_error_value(by))
         return st_fail(ST_E_ARGUMENT, "value, or what replaces it, is not on a tape");
-    st_storage *storage = checked_storage(value, &status);
+    st_storage *storage = st_checked_storage(value, &status);
     if (storage == NULL) return status;
     const st_value *owner = storage->owner;
     if (owner != NULL && owner->wants_gradient && !owner->has_history)

@@ -25,6 +25,7 @@ struct st_storage {
     void *owned;                 /* tape memory to free, or NULL */
     void (*release)(void *user); /* returns borrowed memory; may be NULL */
     void *user;
+    uint64_t created;          /* the clock at its creation, which tells it from an earlier storage at the same address */
     _Atomic uint64_t written;  /* the clock at the last write; 0: never */
     _Atomic uint64_t changed;  /* the same, without writes through values that have a version of their own */
     _Atomic int is_lent;       /* external code may write to the elements without notice */
@@ -50,6 +51,9 @@ struct st_gaps {
 
 /* Returns a value's storage, which is created on first use. If memory runs out, it stores the error and returns NULL. */
 st_storage *st_storage_of(st_value *value);
+
+/* The same for the argument of a public function that returns a status. It leaves the tape's error alone. */
+st_storage *st_checked_storage(st_value *value, st_status *status);
 
 /* Frees a value's elements, or drops its reference to their storage. st_drop_version drops only that to its version, if it has one. */
 void st_elements_free(st_value *value);

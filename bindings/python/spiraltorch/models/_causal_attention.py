@@ -61,6 +61,16 @@ class KVCache:
         self.capacity, self.length = capacity, 0
         self._buffers: dict[tuple[int, str], Tensor] = {}
 
+    @property
+    def nbytes(self) -> int:
+        return sum(buffer.nbytes for buffer in self._buffers.values())
+
+    def copy_prefix(self, source: KVCache, length: int) -> None:
+        """Fill an empty cache with the first `length` tokens of another."""
+        for name, buffer in source._buffers.items():
+            self.append(name, buffer._as_strided((buffer._shape[0], length, buffer._shape[2]), buffer._strides, 0))
+        self.length = length
+
     def append(self, name: tuple[int, str], new: Tensor) -> Tensor:
         """Write (heads, count, width) after the first `length` tokens of a buffer. Returns a view of all its tokens."""
         heads, count, width = new._shape

@@ -6,6 +6,7 @@ import functools
 import pathlib
 from typing import Any, BinaryIO
 
+from .. import _engine
 from .._core.dtypes import dtype, float32
 from .._io import safetensors, serialization
 from .._io.expansion import max_expansion
@@ -20,6 +21,13 @@ def _converted(tensor: Tensor, matrices: dtype) -> Tensor:
     if not tensor.dtype.is_floating_point or (matrices is float32 and tensor.dtype.name == "float64"):
         return tensor
     return tensor.to(matrices if tensor.ndim == 2 else float32)
+
+
+def _private(tensor: Tensor, matrices: dtype) -> Tensor:
+    """Convert a weight, into memory that no array has shared. Otherwise a KV cache could be reused only after reading the whole weight."""
+    converted = _converted(tensor, matrices).contiguous()
+    is_lent = _engine.fingerprint([converted], True) != _engine.fingerprint([converted], False)
+    return converted.clone() if is_lent else converted
 
 
 def _read_narrow(matrices: dtype, file: BinaryIO, kind: str, shape: tuple[int, ...]) -> Tensor:
@@ -48,4 +56,4 @@ def read_weights(path: pathlib.Path, matrices: dtype) -> dict[str, Tensor]:
         raise ValueError(f"{path}: is not a dict of tensors by name")
     if sum(tensor.numel() for tensor in weights.values()) > max_expansion(path.stat().st_size):
         raise ValueError(f"{path}: has views with far more elements than the file has bytes; save x.contiguous() for each weight")
-    return {name: _converted(weights.pop(name), matrices).contiguous() for name in list(weights)}
+    return {name: _private(weights.pop(name), matrices) for name in list(weights)}

@@ -12,7 +12,9 @@ from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from . import _chat_template
 from ._causal_attention import Attention, Batch, Cache, KVCache, Step, cached_length
+from ._prefix_cache import MIN_TOKENS, PrefixCache
 from ._reply import Reply, ReplyStream
+from ._snapshot import Snapshot
 from ._source import Source
 from ._special_tokens import SpecialTokens
 from ._text_models import TextModel, tokens_of
@@ -49,7 +51,7 @@ def _check_options(options: Mapping[str, Any], rows: int, vocabulary: int) -> No
 
 
 class Decoder(TextModel):
-    """A causal language model. Threads may share one: each call has its own KV cache.
+    """A causal language model. Threads may share one: each call has its own KV cache, which starts as a copy of any known prefix.
 
     chat_template: the Jinja template that `chat` uses, or None. If you assign another one, it also replaces the model's template for tools.
     end_tokens: token ids that end a text, besides the eos_token_id of the config. Loading adds the eos_token_id of generation_config.json
@@ -61,6 +63,33 @@ class Decoder(TextModel):
     _st_named_templates: Mapping[str, str] = {}  # as they were loaded
     _special_tokens: Mapping[str, str] = {}
     _st_default_marker: int | None = None  # the bos_token_id and eos_token_id of a config that lacks them
+    _st_prefix_cache_bytes = 512 << 20
+
+    def __getstate__(self) -> dict[str, Any]:
+        """Leave the prefix cache out of copies and pickles."""
+        return {name: value for name, value in super().__getstate__().items() if name != "_st_prefixes"}
+
+    @property
+    def prefix_cache_bytes(self) -> int:
+        """The memory limit, on the model's device, for the KV caches of recent texts. The default is 512 MiB; 0 frees them.
+
+        A prompt that begins like one of these texts, such as the next turn of a chat, costs only its new tokens. Any change to the model
+        discards them. Nothing is reused in training mode, or with forward hooks or custom modules.
+        """
+        return self._st_prefix_cache_bytes
+
+    @prefix_cache_bytes.setter
+    def prefix_cache_bytes(self, limit: int) -> None:
+        if not hasattr(limit, "__index__"):
+            raise TypeError(f"prefix_cache_bytes: is {limit!r:.40}; expected an integer")
+        if limit < 0:
+            raise ValueError(f"prefix_cache_bytes: {limit}; expected at least 0")
+        self._st_prefix_cache_bytes = operator.index(limit)
+        self._st_prefix_cache().trim(limit)
+
+    def _st_prefix_cache(self) -> PrefixCache:
+        prefixes: PrefixCache = vars(self).setdefault("_st_prefixes", PrefixCache())
+        return prefixes
 
     @property
     def context_length(self) -> int:
@@ -111,7 +140,8 @@ class Decoder(TextModel):
 
         text: a string or a list of token ids, or a list of such prompts. The result has the same form. Prompts in a list may differ in
             length, and share each pass over the weights. An empty list is one prompt without tokens.
-        use_cache: use a KV cache. False recomputes the whole sequence for each token, with the same result up to rounding.
+        use_cache: use a KV cache, and see `prefix_cache_bytes`. False recomputes the whole sequence for each token, with the same result
+            up to rounding.
         stop: a string or a list of strings. The result ends before the first one that is generated. The prompts must be strings.
         options: the options of spiraltorch.sample, such as temperature, top_p, repetition_penalty and seed. temperature=0 is greedy
             decoding. For a list of prompts, an option may have one value for each.
@@ -238,7 +268,14 @@ class Decoder(TextModel):
         configured = self.config.get("eos_token_id", self._st_default_marker)
         ends = [*self.end_tokens, *(configured if isinstance(configured, list) else [configured])]
         sequences = [list(prompt) for prompt in prompts]
-        caches = {row: KVCache(len(prompt) + count) for row, prompt in enumerate(prompts)}  # of the unfinished rows
+        all_caches = [KVCache(len(prompt) + count) for prompt in prompts]
+        caches = dict(enumerate(all_caches))  # of the unfinished rows
+        prefixes, snapshot = self._st_prefix_cache(), None
+        if use_cache and count and self.prefix_cache_bytes and max(cache.capacity for cache in all_caches) > MIN_TOKENS:
+            snapshot = prefixes.drop_outdated(Snapshot.of(self))
+        if snapshot is not None:
+            for prompt, cache in zip(prompts, all_caches, strict=True):
+                prefixes.restore(snapshot, prompt, cache)
         padded, generated = numpy.full((len(prompts), max(map(len, prompts))), -1), numpy.full((len(prompts), count), -1)
         for row, prompt in enumerate(prompts):
             padded[row, :len(prompt)] = prompt
@@ -247,6 +284,8 @@ class Decoder(TextModel):
             rows = list(caches)
             if not rows:
                 break
+            if step and snapshot is not None and not snapshot.is_current():  # the reader of a stream may do anything between tokens
+                snapshot = None
             for cache in () if use_cache else caches.values():
                 cache.length = 0
             new = self._st_next_logits(list(caches.values()), [sequences[row] for row in rows])
@@ -263,6 +302,9 @@ class Decoder(TextModel):
                 if token in ends or (decoder is not None and decoder.is_stopped):
                     del caches[row]
                     reasons[row] = "stop"
+        if snapshot is not None and snapshot.matches(Snapshot.of(self)):
+            for sequence, cache in zip(sequences, all_caches, strict=True):
+                prefixes.store(snapshot, sequence, cache, self.prefix_cache_bytes)
         for row, decoder in enumerate(decoders):
             if decoder is not None:
                 yield row, decoder.finish()

@@ -82,6 +82,7 @@ int st_py_add_device_functions(PyObject *module) {
         {"finish_device", finish_device, METH_O, "Wait for the work that is queued on a device."},
         {"trim_device", trim_device, METH_O, "Return a device's unused buffers to its driver."},
         {"device_counts", device_counts, METH_O, "Open a device, and return the members of st_device_counts."},
+        {"fingerprint", st_py_fingerprint, METH_VARARGS, "Return a hash that changes whenever a tensor of a list does, on any device."},
         {NULL, NULL, 0, NULL}};
     return PyModule_AddFunctions(module, functions);
 }

@@ -9,6 +9,7 @@
  */
 #include <string.h>
 
+#include "spiraltorch/fingerprint.h"
 #include "tensor/value_object.h"
 #include "tensor/values.h"
 
@@ -112,6 +113,21 @@ PyObject *st_py_value_set_data(PyObject *self, PyObject *other) {
     }
     Py_XDECREF(old);
     return result;
+}
+
+/* fingerprint(tensors, reads_lent) combines the results of st_value_fingerprint for a list. */
+PyObject *st_py_fingerprint(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *tensors;
+    int reads_lent;
+    uint64_t all = 0, own = 0;
+    if (!PyArg_ParseTuple(arguments, "O!p:fingerprint", &PyList_Type, &tensors, &reads_lent)) return NULL;
+    for (Py_ssize_t i = 0; i < PyList_Size(tensors); i++) {
+        st_value *value = st_py_value_argument(state, PyList_GetItem(tensors, i), "tensors");
+        if (value == NULL || st_py_check(state, st_value_fingerprint(value, reads_lent, &own)) < 0) return NULL;
+        all = all * 3 + own;
+    }
+    return PyLong_FromUnsignedLongLong(all);
 }
 
 /* ---- borrowing -------------------------------------------------------------------------------------------------------- */

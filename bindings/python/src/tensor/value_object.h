@@ -176,6 +176,7 @@ PyObject *st_py_value_as_meta(PyObject *self, PyObject *type);
 PyObject *st_py_value_data(PyObject *self, PyObject *unused);
 PyObject *st_py_value_set_data(PyObject *self, PyObject *other);
 PyObject *st_py_value_memory(PyObject *self, PyObject *unused);
+PyObject *st_py_fingerprint(PyObject *module, PyObject *arguments);
 
 /* tensor_devices.c. st_py_report_fallback warns if this thread's last call fell back to the host; it returns -1 if that raised. */
 PyObject *st_py_value_device(PyObject *self, void *unused);
