@@ -11,7 +11,7 @@ import math
 import typing
 
 from ... import _engine
-from ..._core.dtypes import dtype, float32, float64, int64
+from ..._core.dtypes import dtype, float32, float64, int32, int64, uint8
 from ..._core.errors import ArgumentError, DtypeError
 from ..._tensor import functions as T
 from ..._tensor.operators.primitives import elementwise, positions
@@ -109,6 +109,31 @@ def _resampled(x: Tensor, dim: int, taps: _Taps) -> Tensor:
     return total
 
 
+@functools.lru_cache(maxsize=64)
+def _fixed_point_plan(mode: str, size: int, count: int, scale: float, align_corners: bool, antialias: bool,
+                      later_axes: int) -> tuple[_Taps, int]:
+    """Return taps whose weights are integers of 16 bits, and their number of fraction bits. PyTorch resizes bytes with these."""
+    taps = _resizing_plan(mode, size, count, scale, align_corners, antialias, float64, 0)
+    at, weights = (T.stack(each) for each in zip(*taps, strict=True))
+    if not antialias:  # the taps beyond an edge are rounded together with the edge's own
+        is_first = T.cat([T.ones_like(at[:1]), at.diff(dim=0)]) != 0
+        weights = (weights * (at[:, None] == at)).sum(1) * is_first
+    largest = weights.max().item()
+    bits = next((bits for bits in range(22) if largest * 2 ** (bits + 1) + 0.5 >= 2 ** 15), 22)
+    rounded = (weights * 2 ** bits + weights.sign() / 2).to(int32)
+    return [(index, row.reshape(-1, *[1] * later_axes)) for index, row in zip(at, rounded, strict=True)], bits
+
+
+def _resized_bytes(x: Tensor, mode: str, counts: Shape, scales: list[float], align_corners: bool, antialias: bool) -> Tensor:
+    """Resize the rows of uint8 images, and then their columns. Each pass rounds to bytes, as in Pillow."""
+    result = x.to(int32)
+    for dim in 3, 2:
+        if counts[dim - 2] != x._shape[dim]:
+            taps, bits = _fixed_point_plan(mode, x._shape[dim], counts[dim - 2], scales[dim - 2], align_corners, antialias, 3 - dim)
+            result = ((_resampled(result, dim, taps) + (1 << bits - 1)) >> bits).clamp(0, 255)
+    return result.to(uint8)
+
+
 def _output_sizes(sizes: Shape, size: Sizes | None, scale_factor: _Scales, recomputes: bool) -> tuple[Shape, list[float]]:
     """Return the size of each output axis, and the distance between its elements in input coordinates."""
     if (size is None) == (scale_factor is None) or (recomputes and size is not None):
@@ -133,7 +158,7 @@ def _check_mode(x: Tensor, mode: str, align_corners: bool | None, antialias: boo
         raise ArgumentError(f"align_corners: does not apply to the mode {mode!r}; leave it None")
     if mode not in ("bilinear", "bicubic") and antialias != (mode == "lanczos"):
         raise ArgumentError(f"antialias: must be {not antialias} for the mode {mode!r}")
-    if "nearest" not in mode and not x.is_floating_point():
+    if "nearest" not in mode and not x.is_floating_point() and not (x.dtype is uint8 and mode in ("bilinear", "bicubic", "lanczos")):
         raise DtypeError(f"x: has {x.dtype}, but the mode {mode!r} needs floating-point numbers; give x.float()")
 
 
@@ -146,12 +171,14 @@ def interpolate(x: Tensor, size: Sizes | None = None, scale_factor: _Scales = No
     `mode` is "nearest", "nearest-exact", "area", "linear" (1-D), "trilinear" (3-D), or for images "bilinear", "bicubic", "lanczos" or
     "inter-area". With `align_corners`, the centers of the corner pixels stay in place instead of their outer edges. `antialias` widens the
     bilinear and bicubic filters when shrinking, and "lanczos" requires it. With `recompute_scale_factor`, coordinates follow the rounded
-    output size instead of `scale_factor`.
+    output size instead of `scale_factor`. Images may be uint8, except for the two area modes.
     """
     _check_mode(x, mode, align_corners, antialias)
     counts, scales = _output_sizes(x._shape[2:], size, scale_factor, bool(recompute_scale_factor))
     if mode == "area":
         return adaptive_average(x, x.ndim - 2, counts)
+    if x.dtype is uint8 and "nearest" not in mode:
+        return _resized_bytes(x, mode, counts, scales, bool(align_corners), antialias)
     mode = "overlap" if mode == "inter-area" and min(scales) >= 1 else mode  # OpenCV uses overlaps only if no axis grows
     result, axes = x, list(zip(range(2, x.ndim), x._shape[2:], counts, scales, strict=True))
     # The last axis is the slowest to gather along, so it is resized while the tensor is smallest.
