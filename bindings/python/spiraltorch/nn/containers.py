@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections.abc
 import itertools
+import itertools
 import operator
 import re
 import typing
@@ -166,6 +167,18 @@ class ModuleList(Module):
 
     def _st_like(self, modules: typing.Iterable[Module]) -> ModuleList:
         return type(self)(modules)
+
+    def __repr__(self) -> str:
+        """List a run of modules that look the same once, as in ``(0-11): 12 x Block(...)``."""
+        if isinstance(self, Sequential) or not self._modules or not all(map(str.isdigit, self._modules)):
+            return super().__repr__()
+        lines, first = [], 0
+        for text, run in itertools.groupby(map(repr, self._modules.values())):
+            count = len(list(run))
+            lines.append(f"({first}): {text}" if count == 1 else f"({first}-{first + count - 1}): {count} x {text}")
+            first += count
+        body = "\n".join(lines).replace("\n", "\n  ")
+        return f"{self._get_name()}(\n  {body}\n)"
 
     def __len__(self) -> int:
         return len(_entries(self))
