@@ -15,7 +15,7 @@ from .. import _engine, statistics
 from .._core import dtypes
 from .._core.grad_mode import tracks_grad
 from .._core.overrides import override, override_operator, replace
-from .._tensor import copying, creation, indexing, views
+from .._tensor import copying, creation, indexing, subclasses, views
 from .._tensor.grad_methods import GradMethods
 from .._tensor.operators import binary, comparisons, deviations, primitives, reductions, scatter, syntax, table, unary
 from .._tensor.operators.primitives import ARGMAX, ARGMIN, Operand
@@ -144,6 +144,7 @@ def _split(x: Tensor, parts: tuple[object, ...]) -> object:
 # ---- types and gradients ------------------------------------------------------------------------------------------------
 
 replace(Tensor, "shape", property(operator.attrgetter("_shape"), doc=Tensor.shape.__doc__))  # FloatTensor(x.shape) has it as elements
+replace(subclasses, "adopt", lambda cls, tensor, methods: None)  # operators return plain tensors
 replace(dtypes, "_IMPORTED", {name: kind for name, kind in dtypes.OF_ARRAYS.items() if kind.is_complex or kind in dtypes._WIDE})
 replace(binary, "_factor_of_bools", int)
 replace(binary, "_POWER_OF_BOOLS", "int64")

@@ -16,15 +16,18 @@ from .. import _engine
 from .._core import dtypes, overrides, placement
 from .._core.dtypes import DTYPES, bool_ as bool_, dtype as dtype, numpy, widened_dtype
 from .._core.exports import keep_old_module, set_module
-from . import copying, indexing, numpy_protocol, views
+from . import copying, indexing, numpy_protocol, subclasses, views
 from .creation import of_sizes_or_data, zeros
 from .fallback import to_device
 from .grad_methods import GradMethods
 from .meta import MetaMethods
+from .operators import table
 from .operators.complex_numbers import imag, real, view_as_real
 from .operators.comparisons import where as where
 from .operators.products import matmul as matmul
 from .ops import _wrap
+
+_Subclass = typing.TypeVar("_Subclass", bound="Tensor")
 
 
 def _rebuild(array: typing.Any, requires_grad: bool, is_parameter: bool, kind: str | None = None, device: str | None = None) -> Tensor:
@@ -45,23 +48,39 @@ class Tensor(GradMethods):
     """
 
     _parameter_types: dict[type, type] = {}  # nn.parameter enters the class that a tensor takes on as a parameter
+    _st_is_parameter_type = False
     _successor: Tensor | None = None  # the tensor that replaced this one when its module moved to or from the meta device
     _is_derived = False  # a module computes it again before each forward pass, so a copy does not need its computation graph
 
     def __new__(cls, *data: typing.Any, size: typing.Any = None, device: typing.Any = None) -> typing.Any:
         """Create a tensor of the default dtype. Prefer ``tensor`` or ``zeros``, whose arguments are unambiguous."""
-        return of_sizes_or_data(dtypes.default_float, data, device, size)
+        result = of_sizes_or_data(dtypes.default_float, data, device, size)
+        return result.as_subclass(cls) if cls in subclasses.CLASSES else result
+
+    def as_subclass(self, cls: type[_Subclass]) -> _Subclass:
+        """Return a view of this tensor that is an instance of `cls`, which is Tensor or a subclass. Gradients flow through it."""
+        if not (isinstance(cls, type) and issubclass(cls, Tensor)):
+            raise TypeError(f"cls: {cls!r}; expected Tensor or a subclass of it")
+        return typing.cast(_Subclass, subclasses.with_class(self._to_meta() if self.is_meta else self._expand(self._shape), cls))
+
+    @staticmethod
+    def _make_subclass(cls: type[_Subclass], data: Tensor, require_grad: bool = False) -> _Subclass:
+        """Return a leaf of the class `cls` that shares the memory of `data`. Constructors of subclasses call this by PyTorch's name."""
+        result: _Subclass = subclasses.with_class(data._share(), cls)
+        result.requires_grad = require_grad
+        return result
 
     @property
     def _is_parameter(self) -> bool:
         """Whether a module registers this tensor as a parameter. Setting it also makes the type ``nn.Parameter``."""
-        return bool(vars(self).get("_is_parameter"))
+        return self._st_is_parameter_type or bool(vars(self).get("_is_parameter"))
 
     @_is_parameter.setter
     def _is_parameter(self, flag: bool) -> None:
-        vars(self)["_is_parameter"] = flag
         if flag:
             self.__class__ = self._parameter_types.get(type(self), type(self))
+        if flag != self._is_parameter:  # libraries expect vars() of a new Parameter to be empty
+            vars(self)["_is_parameter"] = flag
 
     def __len__(self) -> int:
         if not self._shape:
@@ -88,6 +107,7 @@ class Tensor(GradMethods):
 
     def __init_subclass__(cls, **options: object) -> None:
         super().__init_subclass__(**options)
+        subclasses.adopt(cls, Tensor, (*table.METHODS, "detach", "detach_", "requires_grad_"))
         if {"__reduce__", "__reduce_ex__"} & vars(cls).keys():
             for name in {"__copy__", "__deepcopy__"} - vars(cls).keys():
                 setattr(cls, name, None)  # so ``copy`` uses that method
@@ -158,8 +178,11 @@ class Tensor(GradMethods):
 class MetaTensor(MetaMethods, Tensor):  # type: ignore[misc] # the first base overrides properties with constants
     """A tensor on the meta device."""
 
+    _st_is_plain = True
+
     def __reduce__(self) -> tuple[typing.Any, ...]:
-        return functools.partial(zeros, dtype=self.dtype, device="meta"), (self._shape,), vars(self)
+        state = {**vars(self), "_is_parameter": True} if self._is_parameter else vars(self)
+        return functools.partial(zeros, dtype=self.dtype, device="meta"), (self._shape,), state
 
     __deepcopy__: typing.Callable[[Tensor, copying.Memo], Tensor] | None = copying.deep_copy
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import contextvars
-import functools
 import typing
 
 from .._core.devices import DeviceLike, or_default
 from .._core.dtypes import DTypeLike, dtype_of, float32
 from .._tensor.creation import zeros
 from .._tensor.ops import _empty
+from .._tensor.subclasses import CLASSES, meta_class, with_class
 from .._tensor.tensor import MetaTensor, Tensor
 from . import init
 
@@ -27,19 +27,13 @@ class _Marked(type):
         return super().__instancecheck__(instance) if flag is None else isinstance(instance, Tensor) and getattr(instance, flag, False)
 
 
-@functools.lru_cache(maxsize=None)
-def _on_meta(cls: type) -> type:
-    """Return the class of those instances of a subclass that are on the meta device."""
-    return type(cls.__name__, (cls, MetaTensor), {"__module__": cls.__module__, "_off_meta": cls})
-
-
 def _marked_copy(cls: type, flag: str, data: Tensor | None, requires_grad: bool) -> typing.Any:
     if data is not None and not isinstance(data, Tensor):
         raise TypeError(f"data: expected a tensor, but got {type(data).__name__}; convert it with tensor(...)")
     cls = vars(cls).get("_off_meta", cls)  # libraries replace a meta parameter with type(old)(new)
-    tensor = zeros(0) if data is None else data.detach()
+    tensor = zeros(0) if data is None else data._share() if type(data) in CLASSES else data.detach()
     if "_flag" not in vars(cls):
-        tensor.__class__ = _on_meta(cls) if tensor.is_meta else cls
+        with_class(tensor, cls)
     setattr(tensor, flag, True)
     return tensor.requires_grad_(requires_grad)
 
@@ -51,18 +45,20 @@ class Parameter(Tensor, metaclass=_Marked):
     """
 
     _flag = "_is_parameter"
+    _st_is_parameter_type = _st_is_plain = True
 
     def __new__(cls, data: Tensor | None = None, requires_grad: bool = True) -> typing.Any:
         return _marked_copy(cls, "_is_parameter", data, requires_grad)
 
 
-Tensor._parameter_types.update({Tensor: Parameter, MetaTensor: _on_meta(Parameter)})
+Tensor._parameter_types.update({Tensor: Parameter, MetaTensor: meta_class(Parameter, MetaTensor)})
 
 
 class Buffer(Tensor, metaclass=_Marked):
     """Mark a tensor as a buffer, so that assigning it to an attribute of a module calls ``register_buffer``. See ``Parameter``."""
 
     _flag = "_is_buffer"
+    _st_is_plain = True
 
     def __new__(cls, data: Tensor | None = None, *, persistent: bool = True) -> typing.Any:
         buffer = _marked_copy(cls, "_is_buffer", data, getattr(data, "requires_grad", False))
@@ -73,11 +69,14 @@ class Buffer(Tensor, metaclass=_Marked):
 class _Uninitialized(Tensor):
     """A tensor of a lazy module, which has a dtype and a device but no shape yet."""
 
+    _st_is_plain = True
+
     def materialize(self, shape: typing.Sequence[int], device: DeviceLike = None, dtype: DTypeLike = None) -> None:
         """Turn this object into an ordinary parameter or buffer of zeros."""
         self._take(zeros(shape, dtype=dtype or self.dtype, device=device or self.device))
+        is_parameter = self._is_parameter
         self.__class__ = MetaTensor if self.is_meta else Tensor  # type: ignore[assignment] # the classes have the same layout
-        self._is_parameter = self._is_parameter  # updates the type
+        self._is_parameter = is_parameter  # updates the type
 
     def _take(self, elements: Tensor) -> None:
         if elements.is_meta != self.is_meta:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import typing
 
 NAMES = """
-    as_subclass ccol_indices chalf coalesce col_indices crow_indices dense_dim dequantize dim_order hash_tensor indices int_repr
+    ccol_indices chalf coalesce col_indices crow_indices dense_dim dequantize dim_order hash_tensor indices int_repr
     is_coalesced is_set_to qscheme row_indices smm sparse_dim sparse_mask sspaddmm to_mkldnn to_padded_tensor to_sparse_bsc
     to_sparse_bsr to_sparse_csc to_sparse_csr
 """.split()

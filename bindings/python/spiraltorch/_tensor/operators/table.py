@@ -24,7 +24,7 @@ from ..._core.dtypes import can_cast, float32, numpy
 from ..._core.errors import ArgumentError, DtypeError
 from ..._core.exports import not_implemented, set_module
 from ..._engine import Error, Value
-from .. import fallback, numpy_protocol, ops
+from .. import fallback, numpy_protocol, ops, subclasses
 
 _Function = typing.Callable[..., typing.Any]
 _Declared = typing.TypeVar("_Declared", bound=_Function)
@@ -135,10 +135,13 @@ def _add_default_device(form: Form, count: int, keywords: dict[str, typing.Any])
         keywords["device"] = devices.or_default(keywords.get("device"))
 
 
-def _wrapper(form: Form, checks_input: bool = False, is_factory: bool = False) -> _Function:
+def _wrapper(form: Form, checks_input: bool = False, is_factory: bool = False, is_method: bool = False) -> _Function:
     is_plain = form.special.isdisjoint
+    intercepting = () if is_factory or is_method else subclasses.CLASSES
 
     def call(*args: typing.Any, **keywords: typing.Any) -> typing.Any:
+        if intercepting and (candidates := subclasses.intercepting((*args, *keywords.values()) if keywords else args)):
+            return subclasses.dispatch(call, candidates, args, keywords)
         if checks_input and args and not isinstance(args[0], Value):
             return form.call_with_other_input(*args, **keywords)
         if is_factory and devices.may_have_default and devices.or_default(None):
@@ -178,7 +181,8 @@ def _function(implementation: _Function, name: str, module: str, aliases: dict[s
 
 
 def _method(implementation: _Function, name: str, aliases: dict[str, str], doc: str | None) -> _Function:
-    return _named(_wrapper(Form(implementation, name, aliases)) if aliases else _copy(implementation), "spiraltorch", f"Tensor.{name}", doc)
+    method = _wrapper(Form(implementation, name, aliases), is_method=True) if aliases else _copy(implementation)
+    return _named(method, "spiraltorch", f"Tensor.{name}", doc)
 
 
 def op(names: str = "", *, function: bool = True, method: bool = True, inplace: bool | _Function = False, module: str = "",
