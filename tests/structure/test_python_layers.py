@@ -25,11 +25,11 @@ LAYERS = """
     _gpu
     _tensor xarray
     distributed
-    _hyperbolic _io accelerator autograd backends fft linalg mesh on_cuda random return_types sparse special testing utils
-    cuda distributions lorentz poincare serialization zspace
+    _hyperbolic _io accelerator autograd backends fft linalg mesh on_cuda overrides random return_types sparse special testing
+    cuda distributions hub lorentz poincare serialization zspace
     mps nn
-    optim
-    bilevel func models
+    ops optim utils
+    _torch_internals bilevel func models
     __init__ __main__ _legacy
 """
 LAYER_OF = {unit: number for number, line in enumerate(LAYERS.splitlines()) for unit in line.split()}

@@ -62,8 +62,9 @@ if TYPE_CHECKING:
 
     from . import (
         accelerator as accelerator, amp as amp, backends as backends, cuda as cuda, dask as dask, distributed as distributed,
-        distributions as distributions, fft as fft, func as func, linalg as linalg, lorentz as lorentz, models as models, mps as mps,
-        multiprocessing as multiprocessing, nn as nn, optim as optim, poincare as poincare, random as random,
+        distributions as distributions, fft as fft, func as func, hub as hub, linalg as linalg, lorentz as lorentz, models as models,
+        mps as mps, multiprocessing as multiprocessing, nn as nn, ops as ops, optim as optim, overrides as overrides,
+        poincare as poincare, random as random,
         serialization as serialization, sparse as sparse, special as special, testing as testing, torch as torch,
         transformers as transformers, utils as utils, xarray as xarray, zspace as zspace,
     )
@@ -198,8 +199,9 @@ _ELSEWHERE = {"bool": "bool_", "cdouble": "complex128", "cfloat": "complex64", "
 # Modules, each with a package that it needs.
 _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers": "torch", "causal": "threading", "on_cuda": "math",
             "capi": "ctypes", "multiprocessing": "threading", "numpy": "numpy",
-            **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft func linalg lorentz mesh models "
-                            "mps nn optim poincare random return_types serialization sparse special testing utils zspace".split(), "numpy")}
+            **dict.fromkeys("accelerator amp autograd backends bilevel cuda distributed distributions fft func hub linalg lorentz mesh "
+                            "models mps nn ops optim overrides poincare random return_types serialization sparse special testing utils "
+                            "zspace".split(), "numpy")}
 
 
 def __getattr__(name: str) -> object:

@@ -230,6 +230,7 @@ static PyMethodDef functions[] = {
     {"explain", FAST(st_py_explain), METH_FASTCALL | METH_KEYWORDS, "What spiraltorch.explain puts in words, two dicts."},
     {"trace", st_py_trace, METH_O, "Calls a function, and returns what its selections did, a dict."},
     {"devices", st_py_devices, METH_NOARGS, "What spiraltorch.devices shows, a list of dicts."},
+    {"cpu_name", st_py_cpu_name, METH_NOARGS, "Return the name of the CPU, as in devices(), without loading GPU drivers."},
     {"embed", st_py_embed, METH_VARARGS, "What spiraltorch.embed trains with: points, and a dict of their quality."},
     {"embedding_nearest", st_py_embedding_nearest, METH_VARARGS, "The k nodes nearest to one of the points, as (node, distance)."},
     {"embedding_distance", st_py_embedding_distance, METH_VARARGS, "The hyperbolic distance of two of the points."},

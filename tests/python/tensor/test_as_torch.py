@@ -29,7 +29,7 @@ def test_import_torch_finds_this_package_and_its_parts():
 
 
 def test_libraries_find_a_version_of_pytorch(tmp_path):
-    for name, files in {"torchvision": ["__init__.py", "_C.so"], "torchaudio": ["__init__.py"]}.items():
+    for name, files in {"torchcodec": ["__init__.py", "_C.so"], "torchaudio": ["__init__.py"]}.items():
         (tmp_path / name).mkdir()
         for file in files:
             (tmp_path / name / file).touch()
@@ -39,7 +39,7 @@ def test_libraries_find_a_version_of_pytorch(tmp_path):
               "import torch, torchaudio\n"
               "assert importlib.metadata.version('torch') == torch.__version__ == '2.16.0+spiraltorch.' + own\n"
               "assert torch.__version__ >= '2.9' and torch.__version__ < (3,) and spiraltorch._engine.__version__ == own\n"
-              "assert importlib.util.find_spec('torch') and importlib.util.find_spec('torchvision') is None\n")
+              "assert importlib.util.find_spec('torch') and importlib.util.find_spec('torchcodec') is None\n")
     assert ran.returncode == 0, ran.stderr
 
 

@@ -10,6 +10,7 @@ They belong to features that SpiralTorch lacks: compilers, tracing, sharding and
 from __future__ import annotations
 
 import contextlib
+import datetime
 import enum
 import importlib
 import importlib.machinery
@@ -27,7 +28,8 @@ _Object = typing.TypeVar("_Object")
 _settings = types.SimpleNamespace(deterministic=False, warn_only=False, precision="highest", interop_threads=1)
 
 
-def _unsupported(name: str) -> type:
+def unsupported(name: str) -> type:
+    """Return a class that raises NotImplementedError when it is called. `name` is its dotted name in PyTorch."""
     def __new__(cls: type, *args: object, **keywords: object) -> typing.NoReturn:
         raise NotImplementedError(f"{name}: SpiralTorch does not implement this part of PyTorch (see docs/ml/pytorch-compatibility.md)")
 
@@ -85,10 +87,20 @@ def _detect_anomaly(mode: bool = True, check_nan: bool = True) -> typing.Context
 
 def _custom_op(name: str, function: object = None, /, **options: object) -> object:
     """Accept the definition of a custom operator. Calling the operator raises NotImplementedError."""
-    operator = _unsupported(f"torch.ops.{name.replace('::', '.')}")
+    operator = unsupported(f"torch.ops.{name.replace('::', '.')}")
     for method in ("register_autograd", "register_fake", "register_kernel", "register_vmap"):
         setattr(operator, method, _identity)
     return operator if function is not None else lambda function: operator
+
+
+class _Library:
+    """Accepts the kernels of custom operators, and drops them. Calling such an operator raises NotImplementedError."""
+
+    def __init__(self, ns: str, kind: str, dispatch_key: str = "") -> None:
+        if ns in ("aten", "_"):  # these kernels would replace built-in ones
+            unsupported(f"torch.library.Library({ns!r})")()
+
+    define = impl = _no_op
 
 
 class _FailedAssertion(AssertionError, RuntimeError):
@@ -108,20 +120,26 @@ def _check(condition: object, message: typing.Callable[[], str] | str | None = N
 
 # Descriptions of how a DTensor is sharded. Libraries create them at import, and nothing can use them.
 _PLACEMENTS = {name: type(name, (), {"__init__": _no_op}) for name in ("Partial", "Replicate", "Shard", "_StridedShard")}
+_DispatchKey = enum.Enum("DispatchKey", "AutocastCPU AutocastCUDA AutocastXPU")  # type: ignore[misc] # torchvision names these at import
 _SDPBackend = enum.Enum("SDPBackend", "MATH FLASH_ATTENTION EFFICIENT_ATTENTION CUDNN_ATTENTION", start=0)  # type: ignore[misc]
 
 # For each module, relative to torch: the names that raise.
 UNSUPPORTED = {
-    "": "svd_lowrank vmap",
-    "_C": "Graph Value",
+    "": "PyTorchFileReader svd_lowrank vmap",
+    "_C": "Graph Value _ExcludeDispatchKeyGuard",
+    "_dynamo": "OptimizedModule",
     "_dynamo._trace_wrapped_higher_order_op": "TransformGetItemToIndex",
     "_dynamo.eval_frame": "OptimizedModule",
     "_higher_order_ops.associative_scan": "associative_scan",
     "_subclasses": "FakeTensor",
+    "_utils": "_rebuild_parameter _rebuild_tensor_v2",
+    "ao.quantization": "DeQuantStub QuantStub",
+    "autograd.profiler": "EventList emit_nvtx profile",
     "cuda": "CUDAGraph StreamContext graph",
     "distributed": "DeviceMesh ProcessGroup all_gather_into_tensor all_to_all_single get_process_group_ranks init_device_mesh new_group",
     "distributed._composable.fsdp": "fully_shard",
     "distributed._functional_collectives": "all_to_all_single_autograd wait_tensor",
+    "distributed._tensor": "DTensor",
     "distributed.algorithms.join": "Join",
     "distributed.device_mesh": "DeviceMesh init_device_mesh",
     "distributed.fsdp": "CPUOffloadPolicy FSDPModule FullyShardedDataParallel MixedPrecisionPolicy fully_shard",
@@ -131,16 +149,13 @@ UNSUPPORTED = {
     "distributions.wishart": "Wishart",
     "export": "Dim ExportedProgram export",
     "func": "grad grad_and_value hessian jacfwd jacrev jvp stack_module_state vjp vmap",
-    "fx": "Graph GraphModule Node Proxy symbolic_trace",
-    "hub": "download_url_to_file load load_state_dict_from_url",
+    "fx": "Graph GraphModule Node Proxy Tracer symbolic_trace",
+    "fx.graph_module": "_CodeOnlyModule _copy_attr",
     "jit": "ScriptFunction ScriptModule load save trace",
-    "library": "Library",
     "nn.attention.flex_attention": "AuxRequest BlockMask create_block_mask flex_attention",
     "onnx": "export",
-    "profiler": "ProfilerActivity profile",
-    "utils._pytree": "TreeSpec _dict_flatten _dict_flatten_with_keys _dict_unflatten tree_flatten tree_map tree_unflatten",
+    "profiler": "ProfilerAction ProfilerActivity profile schedule tensorboard_trace_handler",
     "utils.checkpoint": "get_device_states set_device_states",
-    "utils.model_zoo": "load_url",
 }
 
 # For each module: the names that have a value. A key may list several names.
@@ -153,7 +168,11 @@ INERT: dict[str, typing.Mapping[str, object]] = {
          "set_num_interop_threads": lambda threads: setattr(_settings, "interop_threads", threads),
          "get_num_interop_threads": lambda: _settings.interop_threads,
          "_assert": lambda condition, message=None: _check_with(_FailedAssertion, condition, message),
-         "_check _check_tensor_all": _check, "_check_with _check_tensor_all_with": _check_with},
+         "_assert_async _check _check_tensor_all": _check, "_check_with _check_tensor_all_with": _check_with},
+    "_C": {"_get_tracing_state _log_api_usage_once": _no_op, "_TensorMeta": type, "DispatchKey": _DispatchKey,
+           "DispatchKeySet": lambda key: frozenset([key])},
+    "_custom_ops": {},
+    "_dynamo.utils": {"is_compile_supported": _false},
     "_dynamo": {"allow_in_graph assume_constant_result": _same, "disable": _identity, "is_compiling": _false,
                 "graph_break mark_dynamic mark_static_address reset": _no_op, "config": types.SimpleNamespace()},
     "amp": {"custom_bwd custom_fwd": _identity},
@@ -164,20 +183,27 @@ INERT: dict[str, typing.Mapping[str, object]] = {
     "backends.cudnn": {"flags": _no_op_context},
     "compiler": {"allow_in_graph assume_constant_result": _same, "disable": _identity, "cudagraph_mark_step_begin reset": _no_op,
                  "is_compiling is_dynamo_compiling is_exporting": _false},
+    "cpu": {"is_available": lambda: True, "device_count": lambda: 1, "synchronize": _no_op},
     "cuda": {"is_current_stream_capturing": _false},
     "cuda.amp": {"custom_bwd custom_fwd": _identity},
+    "distributed": {"group": types.SimpleNamespace(WORLD=None)},  # None is the default group
+    "distributed.constants": {"default_pg_timeout": datetime.timedelta(minutes=30)},
     "distributed.tensor": _PLACEMENTS,
     "distributed.tensor.placement_types": _PLACEMENTS,
     "fx": {"wrap": _same},
-    "jit": {"export script script_if_tracing unused": _same, "ignore": _identity, "is_scripting is_tracing": _false,
-            "Final": typing.Final, "annotate": lambda annotation, value: value},
-    "library": {"custom_op": _custom_op, "register_autograd register_fake": _register},
+    "fx.graph_module": {"_USER_PRESERVED_ATTRIBUTES_KEY": "_user_preserved_attributes"},
+    "jit": {"_overload_method _script_if_tracing export interface script script_if_tracing unused": _same, "ignore": _identity,
+            "is_scripting is_tracing": _false, "Final": typing.Final, "annotate": lambda annotation, value: value},
+    "jit.annotations": {"BroadcastingList1 BroadcastingList2 BroadcastingList3 List": list},
+    "library": {"Library": _Library, "custom_op": _custom_op, "register_autograd register_fake": _register},
     "nn.attention": {"SDPBackend": _SDPBackend, "sdpa_kernel": _no_op_context},
     "nn.attention.flex_attention": {"_DEFAULT_SPARSE_BLOCK_SIZE": 128},
-    "onnx": {"is_in_onnx_export": _false},
-    "profiler": {"record_function": _no_op_context},
-    "types": {"Number": typing.Union[int, float, bool], "Device": typing.Union[str, int, None]},
-    "utils._pytree": {"register_pytree_node": _no_op, "Context": typing.Any},
+    "onnx": {"is_in_onnx_export": _false, "register_custom_op_symbolic": _no_op},
+    "onnx.symbolic_helper": {"parse_args": lambda *kinds: _same},
+    "onnx.symbolic_opset11": {},
+    "profiler": {"record_function": _no_op_context, "kineto_available": _false},
+    "types": {"Number": typing.Union[int, float, bool], "Device": typing.Union[str, int, None],
+              "_size": typing.Union[list[int], tuple[int, ...]]},
     "version": {"cuda hip xpu": None},
     "xpu": {"is_available is_current_stream_capturing": _false, "device_count": lambda: 0},
 }
@@ -185,18 +211,28 @@ INERT: dict[str, typing.Mapping[str, object]] = {
 
 # PyTorch's other import paths for names that SpiralTorch has: for each, the modules and names that it takes. "a:b" renames a to b.
 REEXPORTED = {
-    "": {"amp": "GradScaler"},
+    "": {"amp": "GradScaler", "cuda": "OutOfMemoryError Stream",
+         "_torch_internals": "get_device_module sample_dirichlet:_sample_dirichlet"},
+    "_C": {"_tensor.subclasses": "DisableTorchFunctionSubclass DisableTorchFunctionSubclass:DisableTorchFunction "
+                                 "disabled_torch_function:_disabled_torch_function_impl",
+           "_torch_internals": "get_accelerator:_get_accelerator", "": "Generator"},
+    "_C._nn": {"_torch_internals": "parse_to:_parse_to"},
+    "_utils": {"_torch_internals": "element_size:_element_size get_device_index:_get_device_index"},
     "amp.autocast_mode": {"amp": "autocast"},
     "amp.grad_scaler": {"amp": "GradScaler"},
     "autograd.grad_mode": {"": "enable_grad inference_mode no_grad set_grad_enabled"},
     "autograd.variable": {"autograd": "Variable"},
     "cuda.amp.autocast_mode": {"amp": "autocast"},
     "cuda.amp.grad_scaler": {"amp": "GradScaler"},
+    "distributed": {"_torch_internals": "is_torchelastic_launched"},
     "functional": {"": "atleast_1d atleast_2d atleast_3d block_diag broadcast_shapes broadcast_tensors cartesian_prod cdist einsum istft "
                        "lu meshgrid norm split stft tensordot unique unique_consecutive Tensor",
                    "nn": "functional:F"},
+    "nn.parallel.distributed": {"nn.parallel": "DistributedDataParallel"},
     "nn.utils.clip_grad": {"nn.utils": "clip_grad_norm clip_grad_norm_ clip_grad_value_"},
     "nn.utils.stateless": {"func": "functional_call"},
+    "storage": {"": "TypedStorage UntypedStorage"},
+    "types": {"": "device:_device dtype:_dtype"},
 }
 
 
@@ -229,7 +265,7 @@ def install() -> None:
     """Add the names to their modules. ``torch`` must already stand for this package."""
     for path, names in UNSUPPORTED.items():
         module = _module(path)
-        vars(module).update({name: _unsupported(f"torch.{path}".rstrip(".") + f".{name}") for name in names.split()})
+        vars(module).update({name: unsupported(f"torch.{path}".rstrip(".") + f".{name}") for name in names.split()})
     for path, values in INERT.items():
         _add(_module(path), values)
     for path, sources in REEXPORTED.items():

@@ -110,7 +110,7 @@ def as_torch(cuda: str | device | None = None) -> None:
     This applies to the whole process and to those that it starts with ``multiprocessing``. It cannot be undone.
 
     Libraries such as transformers then find PyTorch 2.16: ``__version__`` and the metadata of "torch" become "2.16.0+spiraltorch.X".
-    Installed packages that link against the real PyTorch, such as torchvision, can no longer be imported.
+    Installed packages that link against the real PyTorch, such as torchaudio, can no longer be imported.
 
     `cuda` names a GPU, such as "wgpu", that the device "cuda" then stands for. It may be a software adapter.
 

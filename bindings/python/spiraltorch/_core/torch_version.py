@@ -15,7 +15,8 @@ from .. import _engine
 
 _API_VERSION = "2.16.0"  # the release of PyTorch whose behavior the tests compare with
 # Packages with extension modules that link against libtorch. Importing one without it raises an error or crashes the process.
-_COMPILED_AGAINST_PYTORCH = ("torchvision", "torchaudio", "torchcodec", "torchao", "torchtext", "xformers")
+# torchvision is not among them: it loads its extension through ``torch.ops.load_library``, which substitutes operators of this package.
+_COMPILED_AGAINST_PYTORCH = ("torchaudio", "torchcodec", "torchao", "torchtext", "xformers")
 
 
 def _release(version: object) -> tuple[int, ...]:

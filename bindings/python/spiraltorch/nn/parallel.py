@@ -14,8 +14,8 @@ from .._core.grad_mode import is_grad_enabled, no_grad
 from .._tensor.creation import tensor, zeros_like
 from .._tensor.hooks import RemovableHandle, after_pass
 from .._tensor.operators.joining import cat
+from .._tensor.fallback import map_tensors
 from .._tensor.tensor import Tensor
-from ..utils.checkpoint import _map_tensors
 from .module import Module
 
 __all__ = ["DataParallel", "DistributedDataParallel", "data_parallel"]
@@ -47,7 +47,7 @@ def data_parallel(module: Module, inputs: object, device_ids: typing.Sequence[De
     args, kwargs = inputs if isinstance(inputs, tuple) else (inputs,), module_kwargs or {}
     first = next(module.parameters(), None) if isinstance(module, Module) else None
     if first is not None and not first.is_cpu:
-        args, kwargs = _map_tensors(lambda x: x.to(first.device), (args, kwargs))
+        args, kwargs = map_tensors(lambda x: x.to(first.device), (args, kwargs))
     return module(*args, **kwargs)
 
 

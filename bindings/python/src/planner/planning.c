@@ -158,6 +158,18 @@ static PyObject *device_dict(const st_device_info *info) {
                          (long long)caps->l3_cache, "bandwidth", caps->bandwidth);
 }
 
+PyObject *st_py_cpu_name(PyObject *module, PyObject *unused) {
+    (void)unused;
+    st_py_state *state = st_py_state_of(module);
+    st_py_context *context = st_py_context_enter(state);
+    if (context == NULL) return NULL;
+    st_device_info info = {.struct_size = sizeof info};
+    const st_status status = st_device_at(st_py_context_engine(context), 0, &info);
+    PyObject *name = status == ST_OK ? PyUnicode_FromString(info.name) : st_py_raise(state, status);
+    if (st_py_context_leave(context) < 0) Py_CLEAR(name);
+    return name;
+}
+
 PyObject *st_py_devices(PyObject *module, PyObject *unused) {
     (void)unused;
     st_py_state *state = st_py_state_of(module);
