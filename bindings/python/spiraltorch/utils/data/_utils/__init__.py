@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The private path from which many PyTorch programs import ``default_collate``."""
-from . import collate as collate
+"""The parts of ``DataLoader``. Many PyTorch programs import ``collate`` and ``worker`` from this private path."""
+from . import collate as collate, worker as worker
