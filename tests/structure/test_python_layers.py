@@ -18,7 +18,7 @@ LAYERS = """
     _engine _moved multiprocessing wgpu_native
     capi causal kdsl torch transformers tuning
     _core
-    _inputs
+    _environment _inputs
     _search amp statistics
     _select
     _accelerate dask numpy planning

@@ -2,6 +2,9 @@
 """usage: python -m spiraltorch FILE.py ARGUMENTS    run an unmodified PyTorch script with SpiralTorch in place of torch
        python -m spiraltorch --cuda DEVICE FILE.py ARGUMENTS
                                                   the same, with a GPU such as wgpu in place of "cuda"
+       python -m spiraltorch --install-as-torch   make this environment use SpiralTorch as torch, in pip's requirements too
+       python -m spiraltorch --uninstall-as-torch
+                                                  undo that
        python -m spiraltorch --accelerate [--report] FILE.py ARGUMENTS
                                                   run a script with faster medians, quantiles and top-k in NumPy, pandas, PyTorch and others
        python -m spiraltorch COMMAND ARGUMENTS    run the spiraltorch CLI; --help lists its commands"""
@@ -67,6 +70,17 @@ def _run_file(options: int = 0, cuda: str | None = None) -> None:
         _run_script()
 
 
+def _change_environment() -> None:
+    from ._environment import commands
+
+    if len(sys.argv) > 2:
+        sys.exit(f"spiraltorch: {sys.argv[1]} takes no arguments; it changes the environment of the Python that runs it")
+    try:
+        print(commands.install() if sys.argv[1] == "--install-as-torch" else commands.uninstall())
+    except (commands.Refusal, OSError) as error:
+        sys.exit(f"spiraltorch: {error}. Nothing was changed.")
+
+
 def _program() -> pathlib.Path | None:
     """Return the path of the CLI: in this build tree, or wherever pip installed it, which need not be on PATH."""
     package = pathlib.Path(__file__).parent
@@ -103,6 +117,8 @@ def main() -> None:
         _run_file(options, cuda if is_joined else sys.argv[2])
     elif sys.argv[1] == "--accelerate":
         _run_accelerated()
+    elif sys.argv[1] in ("--install-as-torch", "--uninstall-as-torch"):
+        _change_environment()
     elif sys.argv[1].endswith(".py"):
         _run_file()
     else:

@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The files of a distribution named "torch", whose only module calls ``as_torch()``.
+
+Nothing in it depends on SpiralTorch's version, so it stays valid when SpiralTorch is upgraded.
+"""
+from __future__ import annotations
+
+import base64
+import hashlib
+import io
+import zipfile
+
+from .._core import torch_version
+
+# No index accepts a local version, so this cannot be published. It satisfies torch==2.16.0, and sorts after it.
+LOCAL_LABEL = "+spiraltorch"
+VERSION = torch_version.VERSION.partition("+")[0] + LOCAL_LABEL
+INFO_FOLDER = f"torch-{VERSION}.dist-info"
+WHEEL_NAME = f"torch-{VERSION}-py3-none-any.whl"
+
+MARK = b"# This is SpiralTorch, not PyTorch."
+MODULE = MARK + b''' To undo: python -m spiraltorch --uninstall-as-torch
+import sys
+
+try:
+    import spiraltorch
+except ModuleNotFoundError as error:
+    error.add_note("In this environment, torch stands for SpiralTorch. Install SpiralTorch again.")
+    raise
+
+
+def __getattr__(name):  # for a thread that began to import torch while this module had the name
+    return getattr(spiraltorch, name)
+
+
+del sys.modules["torch"]
+spiraltorch.as_torch()
+'''
+
+# SpiralTorch itself is no requirement: a reinstallation would look for it in an index, although it may have been built locally.
+_METADATA = f"""Metadata-Version: 2.1
+Name: torch
+Version: {VERSION}
+Summary: SpiralTorch in place of PyTorch. This is not PyTorch.
+License: AGPL-3.0-or-later
+Classifier: Private :: Do Not Upload
+Requires-Dist: numpy
+
+`python -m spiraltorch --install-as-torch` made this distribution, and `python -m spiraltorch --uninstall-as-torch` removes it.
+"""
+
+
+def _record(name: str, content: bytes) -> str:
+    return f"{name},sha256={base64.urlsafe_b64encode(hashlib.sha256(content).digest()).decode().rstrip('=')},{len(content)}\n"
+
+
+def info_files(*, is_installed: bool) -> dict[str, bytes]:
+    """Return the files of the .dist-info folder, by name."""
+    files = {"METADATA": _METADATA.encode(), "top_level.txt": b"torch\n",
+             "WHEEL": b"Wheel-Version: 1.0\nGenerator: spiraltorch\nRoot-Is-Purelib: true\nTag: py3-none-any\n"}
+    if is_installed:
+        files |= {"INSTALLER": b"spiraltorch\n", "REQUESTED": b""}
+    records = [_record("torch.py", MODULE), *(_record(f"{INFO_FOLDER}/{name}", content) for name, content in files.items())]
+    return files | {"RECORD": f"{''.join(records)}{INFO_FOLDER}/RECORD,,\n".encode()}
+
+
+def wheel() -> bytes:
+    """Return the distribution as a wheel, from which pip and uv can install it again. The bytes are always the same."""
+    file = io.BytesIO()
+    with zipfile.ZipFile(file, "w") as archive:
+        info = {f"{INFO_FOLDER}/{name}": content for name, content in info_files(is_installed=False).items()}
+        for name, content in {"torch.py": MODULE, **info}.items():
+            entry = zipfile.ZipInfo(name)
+            entry.external_attr = 0o100644 << 16
+            archive.writestr(entry, content)
+    return file.getvalue()
