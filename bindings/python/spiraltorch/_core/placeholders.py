@@ -142,7 +142,8 @@ UNSUPPORTED = {
     "distributed._tensor": "DTensor",
     "distributed.algorithms.join": "Join",
     "distributed.device_mesh": "DeviceMesh init_device_mesh",
-    "distributed.fsdp": "CPUOffloadPolicy FSDPModule FullyShardedDataParallel MixedPrecisionPolicy fully_shard",
+    "distributed.fsdp": "CPUOffload CPUOffloadPolicy FSDPModule FullyShardedDataParallel MixedPrecisionPolicy ShardingStrategy fully_shard",
+    "distributed.fsdp.wrap": "transformer_auto_wrap_policy",
     "distributed.fsdp.fully_sharded_data_parallel": "FullyShardedDataParallel",
     "distributed.tensor": "DTensor distribute_tensor",
     "distributed.tensor._utils": "compute_local_shape_and_global_offset",
@@ -191,6 +192,7 @@ INERT: dict[str, typing.Mapping[str, object]] = {
     "distributed.tensor": _PLACEMENTS,
     "distributed.tensor.placement_types": _PLACEMENTS,
     "fx": {"wrap": _same},
+    "fx.node": {"Target": typing.Any},
     "fx.graph_module": {"_USER_PRESERVED_ATTRIBUTES_KEY": "_user_preserved_attributes"},
     "jit": {"_overload_method _script_if_tracing export interface script script_if_tracing unused": _same, "ignore": _identity,
             "is_scripting is_tracing": _false, "Final": typing.Final, "annotate": lambda annotation, value: value},
@@ -205,13 +207,13 @@ INERT: dict[str, typing.Mapping[str, object]] = {
     "types": {"Number": typing.Union[int, float, bool], "Device": typing.Union[str, int, None],
               "_size": typing.Union[list[int], tuple[int, ...]]},
     "version": {"cuda hip xpu": None},
-    "xpu": {"is_available is_current_stream_capturing": _false, "device_count": lambda: 0},
+    "xpu": {"is_available is_current_stream_capturing": _false, "device_count": lambda: 0, "empty_cache manual_seed manual_seed_all": _no_op},
 }
 
 
 # PyTorch's other import paths for names that SpiralTorch has: for each, the modules and names that it takes. "a:b" renames a to b.
 REEXPORTED = {
-    "": {"amp": "GradScaler", "cuda": "OutOfMemoryError Stream",
+    "": {"amp": "GradScaler", "cuda": "OutOfMemoryError Stream", "jit": "ScriptFunction ScriptModule",
          "_torch_internals": "get_device_module sample_dirichlet:_sample_dirichlet"},
     "_C": {"_tensor.subclasses": "DisableTorchFunctionSubclass DisableTorchFunctionSubclass:DisableTorchFunction "
                                  "disabled_torch_function:_disabled_torch_function_impl",
@@ -228,6 +230,8 @@ REEXPORTED = {
     "functional": {"": "atleast_1d atleast_2d atleast_3d block_diag broadcast_shapes broadcast_tensors cartesian_prod cdist einsum istft "
                        "lu meshgrid norm split stft tensordot unique unique_consecutive Tensor",
                    "nn": "functional:F"},
+    "fx.node": {"fx": "Node"},
+    "fx.proxy": {"fx": "Proxy"},
     "nn.parallel.distributed": {"nn.parallel": "DistributedDataParallel"},
     "nn.utils.clip_grad": {"nn.utils": "clip_grad_norm clip_grad_norm_ clip_grad_value_"},
     "nn.utils.stateless": {"func": "functional_call"},

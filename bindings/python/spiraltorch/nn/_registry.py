@@ -39,6 +39,10 @@ class _Members(dict[str, typing.Any]):
 
     __slots__ = ("checked", "counts", "owner")
 
+    def __new__(cls, *args: typing.Any, **entries: object) -> typing.Any:
+        """Libraries copy a mapping with ``type(mapping)(items)``."""
+        return super().__new__(cls) if args and isinstance(args[0], Registry) else dict(*args, **entries)
+
     def __init__(self, module: Registry, members: typing.Mapping[str, object]) -> None:
         super().__init__(members)
         self.owner = weakref.ref(module)  # a reference cycle would delay freeing the weights

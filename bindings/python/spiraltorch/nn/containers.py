@@ -276,7 +276,8 @@ class ModuleDict(Module):
 
     def __init__(self, modules: _Pairs | None = None) -> None:
         super().__init__()
-        self.update(modules or {})
+        if modules is not None:  # a subclass may give ``update`` another meaning
+            self.update(modules)
 
     def update(self, modules: _Pairs) -> None:
         """Add the modules of a mapping, or of an iterable of (name, module) pairs."""
@@ -382,7 +383,8 @@ class ParameterDict(Module):
     def __init__(self, parameters: _Pairs | None = None) -> None:
         super().__init__()
         self._keys: dict[str, None] = {}
-        self.update(parameters or {})
+        if parameters is not None:
+            self.update(parameters)
 
     def update(self, parameters: _Pairs) -> None:
         """Add the values of a mapping, or of an iterable of (name, value) pairs."""
