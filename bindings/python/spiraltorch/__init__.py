@@ -102,7 +102,7 @@ if TYPE_CHECKING:
         BoolTensor as BoolTensor, ByteTensor as ByteTensor, CharTensor as CharTensor, DoubleTensor as DoubleTensor,
         FloatTensor as FloatTensor, HalfTensor as HalfTensor, IntTensor as IntTensor, LongTensor as LongTensor, ShortTensor as ShortTensor,
     )
-    from ._tensor.random import Generator as Generator
+    from ._tensor.random import Generator as Generator, default_generator as default_generator
     from ._tensor.storage import TypedStorage as TypedStorage, UntypedStorage as UntypedStorage
     from ._tensor.tensor import Tensor as Tensor
     from .accelerator import synchronize as synchronize
@@ -183,7 +183,7 @@ _LEARNING = {name: module for module, names in {
     "_tensor.base": "Size",
     "_tensor.creation": "e inf nan newaxis pi",
     "_tensor.legacy_types": "BoolTensor ByteTensor CharTensor DoubleTensor FloatTensor HalfTensor IntTensor LongTensor ShortTensor",
-    "_tensor.random": "Generator",
+    "_tensor.random": "Generator default_generator",
     "_tensor.storage": "TypedStorage UntypedStorage",
     "_tensor.tensor": "Tensor",
     "amp": "autocast",

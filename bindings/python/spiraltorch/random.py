@@ -7,9 +7,9 @@ import typing
 
 from ._core.devices import DeviceLike
 from ._tensor import tensor as _tensor  # noqa: F401  (it registers the class that the functions return)
-from ._tensor.random import get_rng_state, initial_seed, manual_seed, seed, set_rng_state
+from ._tensor.random import default_generator, get_rng_state, initial_seed, manual_seed, seed, set_rng_state
 
-__all__ = ["fork_rng", "get_rng_state", "initial_seed", "manual_seed", "seed", "set_rng_state"]
+__all__ = ["default_generator", "fork_rng", "get_rng_state", "initial_seed", "manual_seed", "seed", "set_rng_state"]
 
 
 @contextlib.contextmanager

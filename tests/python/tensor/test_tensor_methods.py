@@ -96,7 +96,8 @@ def test_rand_stays_below_one(monkeypatch):
         def random(self, size):
             return numpy.full(size, 1 - 2.0**-53)
 
-    monkeypatch.setattr(random._default, "_numbers", Ones())
+    torch.manual_seed(0)
+    monkeypatch.setattr(random.source_of(), "numbers", Ones())
     assert torch.rand(1).item() < 1 and torch.rand(1, dtype=torch.double).item() == 1 - 2.0**-53
 
 

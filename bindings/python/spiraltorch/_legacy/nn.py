@@ -19,6 +19,7 @@ from ..nn.multihead import MultiheadAttention
 from ..nn.parameter import is_lazy
 from ..nn.pooling import _MaxPoolNd
 from ..nn.utils import convert_parameters
+from . import initializers  # noqa: F401
 
 # ---- members ------------------------------------------------------------------------------------------------------------
 

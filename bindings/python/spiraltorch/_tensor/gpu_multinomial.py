@@ -10,11 +10,14 @@ from __future__ import annotations
 import typing
 
 from .._core.dtypes import numpy
+from .._core.errors import ArgumentError
+from .fallback import on_host, to_device
 from .operators.joining import cat
 from .ops import Tensor, _wrap
 
 Array = typing.Any
 
+INVALID_WEIGHTS = "weights: has a row with NaN, infinite or negative weights, or with no positive weight"
 _BLOCK = 32
 _SUM_ERROR = _BLOCK * 2.0**-24  # relative, for any order of the additions
 _MIN_TOTAL = 2.0**-70  # of a row; below that, subnormal weights matter, which a GPU may flush to zero
@@ -24,6 +27,11 @@ _MIN_ROW_FOR_ROUNDS = 1 << 16  # without replacement, each row waits for the GPU
 def is_short(weights: Tensor, count: int) -> bool:
     """Whether a row is not much longer than the blocks of `count` draws. Downloading it is then the fastest way, and no fallback."""
     return not weights.ndim or weights._shape[-1] < 4 * _BLOCK * count
+
+
+def downloaded(weights: Tensor, count: int) -> Tensor:
+    """Return the weights on the CPU. That counts as a fallback unless the rows are short."""
+    return to_device(weights, None) if is_short(weights, count) else on_host("multinomial", weights)
 
 
 def has_block_sums(weights: Tensor, count: int, is_independent: bool) -> bool:
@@ -59,3 +67,32 @@ def locate(rows: Tensor, sums: Array, uniforms: Array) -> tuple[Array, Array]:
     low, high = ((edges <= (targets + sign * margins)[..., None]).sum(-1) for sign in (-1, 1))
     is_decided = (low == high) & (low > 0) & (low <= _BLOCK)
     return blocks * _BLOCK + low - 1, numpy.flatnonzero(~is_decided.all(1))
+
+
+def probabilities_of(weights: Tensor) -> Array:
+    """Return the rows of weights on the CPU in float64, divided by their sums."""
+    rows = numpy.atleast_2d(to_device(weights, None).numpy().astype(float))
+    sums = rows.sum(1, keepdims=True)
+    if not ((rows >= 0).all() and (sums > 0).all() and (sums < numpy.inf).all()):
+        raise ArgumentError(INVALID_WEIGHTS)
+    rows /= sums
+    return rows
+
+
+def invert(probabilities: Array, uniforms: Array) -> list[Array]:
+    """Return the index at which each row's cumulative probability first exceeds each of its random numbers."""
+    return search(probabilities.cumsum(1), uniforms)
+
+
+def search(sums: Array, uniforms: Array) -> list[Array]:
+    """Like ``invert``, for cumulative weights."""
+    shares = sums / sums[:, -1:]  # the last is 1, which is never drawn
+    return [row.searchsorted(each, "right") for row, each in zip(shares, uniforms, strict=True)]
+
+
+def draw(rows: Tensor, sums: Array, uniforms: Array) -> Array:
+    """Return what ``invert`` returns for these rows, whose block sums are `sums`."""
+    drawn, undecided = locate(rows, sums, uniforms)
+    if len(undecided) > 0:
+        drawn[undecided] = invert(probabilities_of(rows[_wrap(undecided)]), uniforms[undecided])
+    return drawn

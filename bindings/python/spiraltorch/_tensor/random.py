@@ -1,162 +1,145 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""PyTorch-compatible random tensors. They come from NumPy's PCG64 generator, so a seed gives different numbers than in PyTorch."""
+"""Random tensors and their generators. The numbers come from a ``Source``; see source.py."""
 from __future__ import annotations
 
-import itertools
-import math
+import functools
 import operator
+import os
 import typing
 
-from .._core import dtypes, torch_mode
+from .._core import devices, dtypes, overrides, placement as places, torch_mode
 from .._core.devices import DeviceLike
 from .._core.dtypes import DTypeLike, dtype, dtype_of, finfo, int64, numpy
 from .._core.errors import ArgumentError, DtypeError
 from .._core.exports import set_module
-from .._core.grad_mode import tracks_grad
-from .._core.placement import resolve_for_tensor
-from . import gpu_multinomial
 from .creation import check_placement, device_like, filled, finish
-from .fallback import on_host, to_device
+from .fallback import on_host
 from .operators.primitives import Number, Operand, check_range, float_dtype
 from .operators.shapes import broadcast_shapes
 from .operators.table import op
-from .ops import Sizes, Tensor, _empty, _sizes, _wrap
-from .streams import LEAST_NATIVE, Stream
+from .ops import Sizes, Tensor, _sizes, _wrap
+from .pcg import Pcg
+from .source import Source
+from .twister import Twister, empty_in_order_of
 
-_BLOCK = 1 << 16  # numbers that are drawn at a time: they are float64, and must not double the memory of a large tensor
-_STATE_WORDS = (2, 2, 4, 4, 1, 1)  # of 32 bits: the seed, dropout's count, and the four numbers of NumPy's PCG64
+_seeded: typing.Callable[[int], Source] = Twister.seeded
 
 
 class Generator:
-    """An independent random number generator, based on NumPy's PCG64.
+    """An independent random number generator, with the numbers and states of PyTorch's CPU generator.
 
-    A new generator starts with a fixed seed. Its numbers differ from those of ``torch.Generator``. It draws on the CPU for any `device`.
+    A new generator starts with a fixed seed. It draws on the CPU for any `device`.
     """
 
+    _device = devices.CPU
+    _seed: int
+
     def __init__(self, device: DeviceLike = "cpu") -> None:
-        resolve_for_tensor(device)
+        if (found := places.resolve_for_tensor(device)) is not None:
+            self._device = places.name_of(found)
         self.manual_seed(67280421310721)
+
+    @property
+    def device(self) -> devices.device:
+        """The device that the generator was created for."""
+        return self._device
 
     def manual_seed(self, seed: int) -> Generator:
         """Set the seed, and return this generator."""
-        self._seed, self._numbers = int(seed), numpy.random.default_rng(int(seed) % 2**64)
-        # Dropout has its own seed counter, so that it does not affect the other random numbers.
-        self._draws = itertools.count(int(numpy.random.SeedSequence(self._seed % 2**64).generate_state(1, "uint64")[0]) >> 2)
+        self._seed = int(seed)
+        vars(self).pop("_source", None)
         return self
 
     def seed(self) -> int:
         """Set a nondeterministic seed, and return it."""
-        return self.manual_seed(int(numpy.random.SeedSequence().entropy) % 2**63).initial_seed()
+        return self.manual_seed(int.from_bytes(os.urandom(8), "little") >> 1)._seed
 
     def initial_seed(self) -> int:
         """Return the seed that was last set."""
-        return self._seed
+        return source_of(self).seed
 
     def get_state(self) -> Tensor:
-        """Return the state for a checkpoint, as an int64 tensor of 14 32-bit words. PyTorch cannot load it."""
-        draw, state = next(self._draws), self._numbers.bit_generator.state
-        self._draws = itertools.count(draw)
-        parts = (self._seed % 2**64, draw, state["state"]["state"], state["state"]["inc"], state["has_uint32"], state["uinteger"])
-        return _wrap(numpy.array([part >> 32 * word & 0xFFFFFFFF for part, words in zip(parts, _STATE_WORDS, strict=True)
-                                  for word in range(words)], "int64"))
+        """Return the state for a checkpoint, as a tensor of 5056 bytes that PyTorch can load too.
+
+        A generator that continues the stream of release 0.3.0 or earlier returns a state of that release.
+        """
+        return source_of(self).state()
 
     def set_state(self, new_state: Tensor) -> Generator:
-        """Restore a state from ``get_state``, and return this generator. Raises ValueError for a state saved by PyTorch."""
+        """Restore a state from ``get_state`` of any release or of PyTorch, and return this generator. Raises ValueError for other tensors."""
         given = numpy.asarray(new_state)
-        if given.shape != (sum(_STATE_WORDS),) or given.dtype != "int64":
-            raise ArgumentError("new_state: is not a result of get_state or get_rng_state; PyTorch's generator states are incompatible")
-        numbers = iter(given.tolist())
-        self._seed, draw, state, step, has_half, half = (sum(next(numbers) << 32 * word for word in range(words)) for words in _STATE_WORDS)
-        self._numbers.bit_generator.state = {"bit_generator": "PCG64", "state": {"state": state, "inc": step}, "has_uint32": has_half,
-                                             "uinteger": half}
-        self._draws = itertools.count(draw)
+        if (source := Twister.restored(given) or Pcg.restored(given)) is None:
+            raise ArgumentError("new_state: is not a result of get_state or get_rng_state of a CPU generator")
+        vars(self).update(_seed=source.seed, _source=source)
         return self
 
+    def clone_state(self) -> Generator:
+        """Return an independent generator with the same state."""
+        return Generator(self.device).set_state(self.get_state())
 
-_default = Generator()
-_default.seed()
+    def __getstate__(self) -> dict[str, object]:
+        source, state = source_of(self), {name: value for name, value in vars(self).items() if name != "_source"}
+        if isinstance(source, Pcg):  # as earlier releases pickled it
+            return {**state, "_numbers": source.numbers, "_draws": source.draws}
+        return {**state, "_state": source.state().numpy().tobytes()}
+
+    def __setstate__(self, state: dict[str, typing.Any]) -> None:
+        own = vars(self)
+        own.update(state)
+        if "_state" in own:
+            self.set_state(numpy.frombuffer(own.pop("_state"), "uint8"))
+        else:
+            own["_source"] = Pcg(self._seed, own.pop("_numbers"), own.pop("_draws"))
 
 
-def _numpy_rng(generator: Generator | None = None) -> typing.Any:
-    return (generator or _default)._numbers
+default_generator = Generator()
+default_generator.seed()
+
+
+def source_of(generator: Generator | None = None) -> Source:
+    """Return what a generator, or else the default one, draws from. Its first use after seeding creates it."""
+    if generator is not None and not isinstance(generator, Generator):
+        raise TypeError(f"generator: expected a spiraltorch.Generator, but got {type(generator).__module__}.{type(generator).__name__}")
+    own = vars(generator or default_generator)
+    return own.get("_source") or own.setdefault("_source", _seeded(own["_seed"]))  # type: ignore[no-any-return]
 
 
 def next_dropout_seed() -> int:
-    """Return the seed of the next dropout mask."""
-    return next(_default._draws)
+    """Return the next seed for the fused dropout kernel."""
+    return source_of().dropout_seed()
 
 
 @op(method=False)
 def manual_seed(seed: int) -> Generator:
     """Seed the default generator, and return it.
 
-    This makes random tensors, initial weights, shuffling and dropout deterministic. The numbers differ from PyTorch's for the same seed.
+    This makes random tensors, initial weights, shuffling and dropout deterministic.
     """
-    return _default.manual_seed(seed)
+    return default_generator.manual_seed(seed)
 
 
 @op(method=False)
 def get_rng_state() -> Tensor:
     """Return the state of the default generator. See ``Generator.get_state``."""
-    return _default.get_state()
+    return default_generator.get_state()
 
 
 @op(method=False)
 def set_rng_state(new_state: Tensor) -> None:
     """Restore the default generator to a state from ``get_rng_state``."""
-    _default.set_state(new_state)
+    default_generator.set_state(new_state)
 
 
 @op(method=False)
 def initial_seed() -> int:
     """Return the seed that the default generator was last given."""
-    return _default.initial_seed()
+    return default_generator.initial_seed()
 
 
 @op(method=False)
 def seed() -> int:
     """Give the default generator a nondeterministic seed, and return it."""
-    return _default.seed()
-
-
-def _draw_into(x: Tensor, draw: typing.Callable[[int], typing.Any]) -> bool:
-    """Fill x without a temporary, unseen by autograd, and return True. Return False if that is not possible for this tensor."""
-    is_long = isinstance(draw, Stream) and math.prod(x._shape) >= LEAST_NATIVE
-    if not (is_long and x._device is None and x._kind in ("float32", "float64") and typing.cast(Stream, draw).fill(x._stored())):
-        return False
-    x._changed()
-    return True
-
-
-def _drawn(shape: tuple[int, ...], kind: dtype, draw: typing.Callable[[int], typing.Any]) -> Tensor:
-    """Return a tensor with the numbers of ``draw(count)`` in row-major order."""
-    result = _empty(shape, kind)
-    if 0 < (count := math.prod(shape)) < LEAST_NATIVE and kind is not dtypes.bfloat16:
-        result._elements()[...] = draw(count).reshape(shape)
-        return result
-    if _draw_into(result, draw):
-        return result
-    flat = result.reshape(-1)
-    for first in range(0, len(flat), _BLOCK):
-        numbers = draw(min(_BLOCK, len(flat) - first))
-        if kind is dtypes.bfloat16:
-            flat[first:first + _BLOCK] = numbers
-        else:
-            flat._elements()[first:first + _BLOCK] = numbers
-    return result
-
-
-def _of_parts(kind: dtype, draw: typing.Callable[[int], typing.Any], scale: float = 1) -> typing.Callable[[int], typing.Any]:
-    """Return `draw`, or for a complex dtype a function that draws both parts."""
-    return (lambda count: draw(2 * count).view("complex128") * scale) if kind.is_complex else draw
-
-
-def _uniform(kind: dtype, generator: Generator | None) -> typing.Callable[[int], typing.Any]:
-    return _of_parts(kind, Stream(_numpy_rng(generator), False, limit=1 - finfo(kind).eps / 2))  # rounding must not give 1
-
-
-def _normal(kind: dtype, generator: Generator | None) -> typing.Callable[[int], typing.Any]:
-    return _of_parts(kind, Stream(_numpy_rng(generator), True), math.sqrt(0.5))
+    return default_generator.seed()
 
 
 def _float_dtype(name: str, given: typing.Any) -> dtype:
@@ -177,7 +160,7 @@ def rand(*shape: Sizes, size: Sizes = (), generator: Generator | None = None, dt
     kind = _float_dtype("rand", dtype)
     if gpu == "meta":
         return finish(filled(_sizes(shape or (size,)), kind._code, 0, gpu), requires_grad)
-    return finish(_drawn(_sizes(shape or (size,)), kind, _uniform(kind, generator)), requires_grad, gpu)
+    return finish(source_of(generator).uniform(_sizes(shape or (size,)), kind), requires_grad, gpu)
 
 
 @op(method=False)
@@ -188,7 +171,7 @@ def randn(*shape: Sizes, size: Sizes = (), generator: Generator | None = None, d
     kind = dtype_of(dtype) or dtypes.default_float
     if gpu == "meta":
         return finish(filled(_sizes(shape or (size,)), kind._code, 0, gpu), requires_grad)
-    return finish(_drawn(_sizes(shape or (size,)), kind, _normal(kind, generator)), requires_grad, gpu)
+    return finish(source_of(generator).normal(_sizes(shape or (size,)), kind), requires_grad, gpu)
 
 
 @op(method=False)
@@ -206,16 +189,38 @@ def randint(low: int = 0, high: typing.Any = None, size: typing.Any = None, *, g
     if not type(low) is type(high) is int and (numpy.ndim(low) or numpy.ndim(high)):
         torch_mode.warn_of_extension("an array as a bound of randint")
         check_range(dtype_of(dtype), int(numpy.asarray(low).min()), int(numpy.asarray(high).max()) - 1)
-        return finish(_wrap(_numpy_rng(generator).integers(low, high, tuple(size)), dtype_of(dtype) or int64), requires_grad, gpu)
-    numbers, low, high = _numpy_rng(generator), int(low), int(high)
-    check_range(dtype_of(dtype), low, high - 1)
-    return finish(_drawn(tuple(size), dtype_of(dtype) or int64, lambda count: numbers.integers(low, high, count)), requires_grad, gpu)
+        numbers = source_of(generator).numpy_rng().integers(low, high, tuple(size))
+        return finish(_wrap(numbers, dtype_of(dtype) or int64), requires_grad, gpu)
+    low, high = _checked_bounds(dtype_of(dtype) or int64, low, high, 0 in tuple(size))
+    return finish(source_of(generator).integers(tuple(size), dtype_of(dtype) or int64, low, high), requires_grad, gpu)
+
+
+def _checked_bounds(kind: dtype, low: Number, high: Number, is_empty: bool) -> tuple[int, int]:
+    low, high = int(low), int(high)
+    check_range(kind, low, high - 1)
+    if not (is_empty or -2**63 <= low < high <= 2**63):
+        raise ArgumentError(f"low, high: are {low} and {high}; low must be less than high, and both within the range of int64")
+    return low, high
+
+
+def _in_order_of(x: Tensor, kind: DTypeLike, fill: typing.Callable[..., Tensor], requires_grad: bool, device: DeviceLike,
+                 generator: Generator | None = None, **placement: object) -> Tensor:
+    """Return the result of a ``*_like`` function that draws in the order of the memory of x."""
+    gpu = check_placement(device_like(x, device), placement)
+    result = fill(empty_in_order_of(x, dtype_of(kind) or x.dtype), generator=generator)
+    return finish(result.contiguous(), requires_grad, gpu)
+
+
+def _is_strided(x: Tensor, options: typing.Mapping[str, object]) -> bool:
+    return isinstance(x, Tensor) and not (x.is_contiguous() or x.is_meta) and options.get("memory_format") is not devices.contiguous_format
 
 
 @op(method=False)
 def rand_like(x: Tensor, *, dtype: DTypeLike = None, requires_grad: bool = False, device: DeviceLike = None,
               **options: typing.Any) -> Tensor:
     """Like ``rand``, with the shape of `x` and, by default, its dtype."""
+    if _is_strided(x, options):
+        return _in_order_of(x, dtype, uniform_, requires_grad, device, **options)
     return rand(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device_like(x, device), **options)
 
 
@@ -223,12 +228,17 @@ def rand_like(x: Tensor, *, dtype: DTypeLike = None, requires_grad: bool = False
 def randn_like(x: Tensor, *, dtype: DTypeLike = None, requires_grad: bool = False, device: DeviceLike = None,
                **options: typing.Any) -> Tensor:
     """Like ``randn``, with the shape of `x` and, by default, its dtype."""
+    if _is_strided(x, options):
+        return _in_order_of(x, dtype, normal_, requires_grad, device, **options)
     return randn(x.shape, dtype=dtype or x.dtype, requires_grad=requires_grad, device=device_like(x, device), **options)
 
 
 @op(method=False)
 def randint_like(x: Tensor, low: int = 0, high: int | None = None, *, dtype: DTypeLike = None, **options: typing.Any) -> Tensor:
     """Like ``randint``, with the shape of `x` and, by default, its dtype."""
+    if _is_strided(x, options) and type(low) is int and (high is None or type(high) is int):
+        return _in_order_of(x, dtype, functools.partial(random_, low=low, high=high), options.pop("requires_grad", False),
+                            options.pop("device", None), **options)
     return randint(low, high, x.shape, dtype=dtype or x.dtype, device=device_like(x, options.pop("device", None)), **options)
 
 
@@ -237,11 +247,12 @@ def randperm(n: int, *, generator: Generator | None = None, dtype: DTypeLike = N
              device: DeviceLike = None, **placement: object) -> Tensor:
     """Return a random permutation of the integers from 0 to n - 1. Unlike in PyTorch, `n` may be a sequence to shuffle."""
     gpu = check_placement(device, placement)
-    is_sequence = type(n) is not int and numpy.ndim(n)
-    if is_sequence:
+    if type(n) is not int and numpy.ndim(n):
         torch_mode.warn_of_extension("a sequence as the argument of randperm")
-    items = numpy.asarray(n) if is_sequence else operator.index(n)
-    return finish(_wrap(_numpy_rng(generator).permutation(items), dtype_of(dtype) or int64), requires_grad, gpu)
+        items = numpy.asarray(n)[source_of(generator).permutation(len(typing.cast(typing.Sized, n)))]
+    else:
+        items = source_of(generator).permutation(max(operator.index(n), 0))
+    return finish(_wrap(items, dtype_of(dtype) or int64), requires_grad, gpu)
 
 
 @op(method=False)
@@ -268,57 +279,7 @@ def bernoulli(x: Tensor, p: Number | None = None, *, generator: Generator | None
 @op(method=False)
 def poisson(x: Tensor, generator: Generator | None = None) -> Tensor:
     """Return samples from Poisson distributions with the rates in `x`."""
-    return _wrap(numpy.asarray(_numpy_rng(generator).poisson(on_host("poisson", x).numpy())), x.dtype).to(x.device)
-
-
-def _probabilities(weights: Tensor) -> typing.Any:
-    """Return the rows of weights on the CPU in float64, divided by their sums."""
-    rows = numpy.atleast_2d(to_device(weights, None).numpy().astype(float))
-    sums = rows.sum(1, keepdims=True)
-    if not ((rows >= 0).all() and (sums > 0).all() and (sums < numpy.inf).all()):
-        raise ArgumentError("weights: has a row with NaN, infinite or negative weights, or with no positive weight")
-    rows /= sums
-    return rows
-
-
-def _invert(probabilities: typing.Any, uniforms: typing.Any) -> list[typing.Any]:
-    """Return the index at which each row's cumulative probability first exceeds each of its random numbers."""
-    shares = probabilities.cumsum(1)
-    shares /= shares[:, -1:]  # the last is 1, which is never drawn
-    return [row.searchsorted(each, "right") for row, each in zip(shares, uniforms, strict=True)]
-
-
-def _choose(probabilities: typing.Any, count: int, numbers: typing.Any) -> typing.Any:
-    """Draw distinct indices from one row."""
-    positive = numpy.count_nonzero(probabilities)
-    if count > positive:
-        raise ArgumentError(f"num_samples: is {count}, but a row has only {positive} positive weights; draw fewer or pass replacement=True")
-    return numbers.choice(len(probabilities), count, False, probabilities)
-
-
-def _draw_on_gpu(rows: Tensor, sums: typing.Any, uniforms: typing.Any) -> typing.Any:
-    drawn, undecided = gpu_multinomial.locate(rows, sums, uniforms)
-    if len(undecided) > 0:
-        drawn[undecided] = _invert(_probabilities(rows[_wrap(undecided)]), uniforms[undecided])
-    return drawn
-
-
-def _draw_distinct_on_gpu(row: Tensor, sums: typing.Any, count: int, numbers: typing.Any) -> typing.Any:
-    """Draw from one row as NumPy's ``choice`` does: in rounds, each of which draws the missing indices from those that are left."""
-    state, left = numbers.bit_generator.state, row
-    drawn: dict[int, None] = {}
-    while sums is not None:
-        uniforms = numbers.random((1, count - len(drawn)))
-        indices, undecided = gpu_multinomial.locate(left, sums, uniforms)
-        if len(undecided) > 0:
-            break
-        drawn.update(dict.fromkeys(indices[0].tolist()))
-        if len(drawn) == count:
-            return list(drawn)
-        left = left.index_fill(1, _wrap(indices[0]), 0)
-        sums = gpu_multinomial.block_sums(left)
-    numbers.bit_generator.state = state
-    return _choose(_probabilities(row)[0], count, numbers)
+    return _wrap(numpy.asarray(source_of(generator).sample("poisson", on_host("poisson", x).numpy())), x.dtype).to(x.device)
 
 
 @op(keywords={"input": "weights"})
@@ -331,57 +292,32 @@ def multinomial(weights: Tensor, num_samples: int, replacement: bool = False, *,
         raise ArgumentError(f"weights: has {weights.ndim} axes, but must be a vector or a matrix; give weights.flatten(0, -2)")
     if num_samples < 0:
         raise ArgumentError(f"num_samples: {num_samples}; it must not be negative")
-    numbers, is_independent, sums = _numpy_rng(generator), replacement or num_samples == 1, None
-    if gpu_multinomial.has_block_sums(weights, num_samples, is_independent):
-        there = weights.data.float().reshape(-1, weights._shape[-1])
-        sums = gpu_multinomial.block_sums(there)
-    if sums is None:
-        rows = _probabilities(weights if gpu_multinomial.is_short(weights, num_samples) else on_host("multinomial", weights))
-        if is_independent:
-            drawn = _invert(rows, numbers.random((len(rows), num_samples)))
-        else:
-            drawn = [_choose(row, num_samples, numbers) for row in rows]
-    elif is_independent:
-        drawn = _draw_on_gpu(there, sums, numbers.random((len(sums), num_samples)))
-    else:
-        drawn = [_draw_distinct_on_gpu(there[i:i + 1], sums[i:i + 1], num_samples, numbers) for i in range(len(sums))]
-    return _wrap(numpy.asarray(drawn, int).reshape(*weights.shape[:-1], num_samples)).to(weights.device)
+    return source_of(generator).multinomial(weights, num_samples, replacement).reshape(*weights.shape[:-1], num_samples).to(weights.device)
 
 
 # ---- in place -----------------------------------------------------------------------------------------------------------
 
 
-def _refill(x: Tensor, draw: typing.Callable[[int], typing.Any]) -> Tensor:
-    return x.fill_(_drawn(x._shape, x.dtype, draw))
-
-
-def _refill_scaled(x: Tensor, draw: typing.Callable[[int], typing.Any], scale: Number, offset: Number) -> Tensor:
-    """Fill x with ``draw * scale + offset``, computed in its dtype."""
-    if isinstance(scale, Tensor) or isinstance(offset, Tensor) or tracks_grad(x) or not _draw_into(x, draw):
-        return x.fill_(_drawn(x._shape, x.dtype, draw) * scale + offset)
-    x = x if scale == 1 else x.mul_(scale)
-    return x if offset == 0 and scale > 0 else x.add_(offset)
-
-
 @op(function=False)
 def normal_(x: Tensor, mean: Number = 0, std: Number = 1, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with samples from a normal distribution, and return it."""
-    return _refill_scaled(x, _normal(x.dtype, generator), std, mean)
+    return source_of(generator).fill_normal(x, mean, std)
 
 
 @op(function=False, keywords={"from": "a", "to": "b"})
 def uniform_(x: Tensor, a: Number = 0, b: Number = 1, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with samples from the uniform distribution between `a` and `b`, and return it."""
-    return _refill_scaled(x, _uniform(_float_dtype("uniform_", x.dtype), generator), b - a, a)
+    _float_dtype("uniform_", x.dtype)
+    return source_of(generator).fill_uniform(x, a, b)
 
 
 @op(function=False)
 def bernoulli_(x: Tensor, p: Operand = 0.5, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with 1 with the probability `p`, a number or a tensor, and with 0 otherwise. Return the tensor."""
-    probabilities = p if isinstance(p, Tensor) else _wrap(p)
+    probabilities = p if isinstance(p, Tensor) else numpy.asarray(p)
     if not ((probabilities >= 0) & (probabilities <= 1)).all():
         raise ArgumentError("p: probabilities must be from 0 to 1")
-    return x.fill_(rand(x._shape, dtype="float32", generator=generator, device=probabilities.device) < probabilities)
+    return source_of(generator).fill_bernoulli(x, p)
 
 
 @op(function=False, keywords={"from": "low", "to": "high"})
@@ -391,9 +327,10 @@ def random_(x: Tensor, low: int | None = None, high: int | None = None, *, gener
     A single bound is `high`. Without one, the range is from 0 to the last of the consecutive integers that the dtype can hold.
     """
     low, high = (0, low) if high is None else (low or 0, high)
+    has_bounds = high is not None
     if high is None:
         high = 2 if x._kind == "bool" else int(2 / finfo(x.dtype).eps) + 1 if x.dtype._category > 1 else dtypes.iinfo(x.dtype).max + 1
-    return x.fill_(randint(low, high, x._shape, dtype=x.dtype, generator=generator))
+    return source_of(generator).fill_integers(x, *_checked_bounds(x.dtype, low, high, 0 in x._shape), has_bounds)
 
 
 @op(function=False)
@@ -401,7 +338,7 @@ def exponential_(x: Tensor, lambd: Number = 1, *, generator: Generator | None = 
     """Fill this tensor with samples from the exponential distribution with the rate `lambd`, and return it."""
     if not lambd > 0:
         raise ArgumentError(f"lambd: {lambd}; it must be positive")
-    return _refill(x, lambda count: _numpy_rng(generator).exponential(1 / lambd, count))
+    return source_of(generator).fill_exponential(x, lambd)
 
 
 @op(function=False)
@@ -409,19 +346,20 @@ def geometric_(x: Tensor, p: float, *, generator: Generator | None = None) -> Te
     """Fill this tensor with the numbers of trials up to the first success, which has the probability `p`. Return the tensor."""
     if not 0 < p <= 1:
         raise ArgumentError(f"p: {p}; it must be above 0 and at most 1")
-    return _refill(x, lambda count: _numpy_rng(generator).geometric(p, count))
+    return source_of(generator).fill_geometric(x, p)
 
 
 @op(function=False)
 def log_normal_(x: Tensor, mean: Number = 1, std: Number = 2, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with samples whose logarithms are normal with this `mean` and `std`, and return it."""
-    return _refill(x, lambda count: _numpy_rng(generator).lognormal(mean, std, count))
+    return source_of(generator).fill_log_normal(x, mean, std)
 
 
 @op(function=False)
 def cauchy_(x: Tensor, median: Number = 0, sigma: Number = 1, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with samples from a Cauchy distribution, and return it."""
-    return _refill(x, lambda count: median + sigma * _numpy_rng(generator).standard_cauchy(count))
+    return source_of(generator).fill_cauchy(x, median, sigma)
 
 
 set_module("spiraltorch", Generator)
+overrides.load("random")

@@ -81,17 +81,3 @@ class Stream:
                          self.limit)
             state["state"]["state"] = int(words[1]) << 64 | int(words[0])
             generator.state = state
-
-
-def normal_stream(rng: typing.Any, mean: float, std: float) -> Stream:
-    """Return the stream of ``rng.normal(mean, std)``."""
-    if std < 0:
-        raise ValueError(f"std: {std}; it must not be negative")
-    return Stream(rng, True, float(mean), float(std))
-
-
-def uniform_stream(rng: typing.Any, low: float, high: float) -> Stream:
-    """Return the stream of ``rng.uniform(low, high)``."""
-    if not 0 <= float(high) - float(low) < math.inf:
-        raise ValueError(f"the bounds {low} and {high} must be finite and in ascending order")
-    return Stream(rng, False, float(low), float(high) - float(low))

@@ -178,7 +178,7 @@ def get_rng_state(device: DeviceLike = "cuda") -> Tensor:
 
 
 def set_rng_state(new_state: Tensor, device: DeviceLike = "cuda") -> None:
-    """Restore the CPU's generator, from which all GPUs draw. Raises ValueError for a state saved by PyTorch."""
+    """Restore the CPU's generator, from which all GPUs draw. Raises ValueError for the state of one of PyTorch's GPU generators."""
     _random.set_rng_state(new_state.cpu())
 
 

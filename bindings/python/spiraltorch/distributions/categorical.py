@@ -12,7 +12,7 @@ from .._tensor.tensor import Tensor
 from . import constraints
 from .continuous import open_uniform
 from .distribution import Constraints, Distribution, Validate
-from .parameters import Operand, Shape, draw, probs_to_logits
+from .parameters import Operand, Shape, probs_to_logits
 
 __all__ = ["Categorical", "Multinomial", "OneHotCategorical", "OneHotCategoricalStraightThrough", "RelaxedOneHotCategorical"]
 
@@ -166,9 +166,9 @@ class Multinomial(_Classes):
         return self.mean * (1 - self.probs)
 
     def sample(self, sample_shape: Shape = ()) -> Tensor:
-        probs = self.probs.data.cpu().double().expand(self._extended_shape(sample_shape))
-        counts = probs.new_full(probs.shape[:-1], self.total_count, dtype=int64)
-        return draw("multinomial", self.probs, counts, probs / probs.sum(-1, keepdim=True))
+        counts = self.probs.new_zeros(self._extended_shape(sample_shape), dtype=int64)
+        classes = self._st_draw_classes((self.total_count, *sample_shape)).movedim(0, -1)
+        return counts.scatter_add(-1, classes, classes.new_ones(classes.shape)).to(self.probs.dtype)
 
     def log_prob(self, value: Tensor) -> Tensor:
         value = self._st_checked(value).to(self.logits.dtype)

@@ -113,6 +113,9 @@ class Cauchy(_LocationScale):
     def variance(self) -> Tensor:
         return self.loc.new_full(self.batch_shape, math.inf)
 
+    def rsample(self, sample_shape: Shape = ()) -> Tensor:
+        return self.loc + self.scale * self.loc.new_empty(self._extended_shape(sample_shape)).cauchy_()
+
     def log_prob(self, value: Tensor) -> Tensor:
         return -self._standardized(value).square().log1p() - (math.pi * self.scale).log()
 
@@ -173,9 +176,11 @@ class StudentT(_LocationScale):
         return finite.masked_fill(self.df <= 2, math.inf).masked_fill(self.df <= 1, math.nan)
 
     def rsample(self, sample_shape: Shape = ()) -> Tensor:
-        shape = self._extended_shape(sample_shape)
-        precision = Gamma(self.df / 2, self.df / 2, validate_args=False).rsample(sample_shape)
-        return self.loc + self.scale * precision.rsqrt() * _standard_normal(shape, self.df.dtype, self.df.device)
+        noise = _standard_normal(self._extended_shape(sample_shape), self.df.dtype, self.df.device)
+        return self._st_deviation(sample_shape) * noise + self.loc
+
+    def _st_deviation(self, sample_shape: Shape) -> Tensor:
+        return self.scale * Gamma(self.df / 2, self.df / 2, validate_args=False).rsample(sample_shape).rsqrt()
 
     def log_prob(self, value: Tensor) -> Tensor:
         return -(self.df + 1) / 2 * (self._standardized(value).square() / self.df).log1p() - self._log_normalizer()
@@ -253,7 +258,7 @@ class Exponential(Distribution):
         return self.mean.square()
 
     def rsample(self, sample_shape: Shape = ()) -> Tensor:
-        return self.icdf(open_uniform(self._extended_shape(sample_shape), self.rate))
+        return self.rate.new_empty(self._extended_shape(sample_shape)).exponential_() / self.rate
 
     def log_prob(self, value: Tensor) -> Tensor:
         return self.rate.log() - self.rate * self._st_checked(value)

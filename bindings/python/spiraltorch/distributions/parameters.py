@@ -13,7 +13,7 @@ from .._core.grad_mode import enable_grad
 from .._tensor.fallback import on_host
 from .._tensor.functions import broadcast_tensors, randn, stack, tensor
 from .._tensor.ops import _wrap
-from .._tensor.random import _numpy_rng
+from .._tensor.random import source_of
 from .._tensor.tensor import Tensor
 
 __all__ = ["broadcast_all", "clamp_probs", "lazy_property", "logits_to_probs", "probs_to_logits"]
@@ -70,9 +70,9 @@ def _standard_normal(shape: Shape, dtype: DTypeLike, device: DeviceLike) -> Tens
 
 
 def draw(name: str, like: Tensor, *parameters: Tensor) -> Tensor:
-    """Return samples of NumPy's distribution `name` for parameters of one shape, with the dtype and device of `like`."""
+    """Return samples of the distribution `name` for parameters of one shape, with the dtype and device of `like`."""
     arrays = [on_host(name, x.data).numpy() for x in parameters]
-    return _wrap(dtypes.numpy.asarray(getattr(_numpy_rng(), name)(*arrays)), like.dtype).to(like.device)
+    return _wrap(dtypes.numpy.asarray(source_of().sample(name, *arrays)), like.dtype).to(like.device)
 
 
 def gamma_tail(a: Tensor, x: Tensor, is_lower: Tensor) -> Tensor:

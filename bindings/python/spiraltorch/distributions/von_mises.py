@@ -6,7 +6,7 @@ import math
 
 from .._core.dtypes import float64
 from .._tensor.functions import arange
-from .._tensor.random import _numpy_rng
+from .._tensor.random import source_of
 from .._tensor.tensor import Tensor
 from . import constraints
 from .distribution import Constraints, Distribution, Validate
@@ -54,7 +54,7 @@ class VonMises(Distribution):
 
     def sample(self, sample_shape: Shape = ()) -> Tensor:
         parameters = (x.numpy(force=True) for x in (self.loc, self.concentration))
-        return self.loc.new_tensor(_numpy_rng().vonmises(*parameters, tuple(self._extended_shape(sample_shape))))
+        return self.loc.new_tensor(source_of().numpy_rng().vonmises(*parameters, tuple(self._extended_shape(sample_shape))))
 
     def log_prob(self, value: Tensor) -> Tensor:
         normalizer = (math.tau * _scaled_bessel(0, self.concentration)).log().to(self.loc.dtype)

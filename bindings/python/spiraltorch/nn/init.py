@@ -9,16 +9,19 @@ import math
 import typing
 
 from .._core.dtypes import float64, numpy
-from .._tensor import random as _random
-from .._tensor.ops import _wrap
-from .._tensor.streams import normal_stream, uniform_stream
+from .._core.grad_mode import no_grad
+from .._tensor.ops import _empty
+from .._tensor.random import Generator, source_of
+from .._tensor.source import drawn, of_parts
 from .._tensor.tensor import Tensor
 from ..special import ndtri
 
 __all__ = ["calculate_gain", "constant_", "dirac_", "eye_", "kaiming_normal_", "kaiming_uniform_", "normal_", "ones_", "orthogonal_",
            "sparse_", "trunc_normal_", "uniform_", "xavier_normal_", "xavier_uniform_", "zeros_"]
 
-_Generator = typing.Optional[_random.Generator]
+_Generator = typing.Optional[Generator]
+_MIN_NORMAL_SHARE = 0.3  # if trunc_normal_ keeps no more of the normal distribution, its candidates are uniform, as in PyTorch
+_MIN_ACCEPTANCE = 0.01  # below this, rejection would take too long
 
 
 def _filled(tensor: Tensor, numbers: typing.Any) -> Tensor:
@@ -27,11 +30,10 @@ def _filled(tensor: Tensor, numbers: typing.Any) -> Tensor:
     return tensor
 
 
-def _sampled(tensor: Tensor, draw: typing.Callable[[int], typing.Any]) -> Tensor:
-    """Fill `tensor` with the numbers of ``draw(count)``. Nothing is drawn for the meta device."""
-    if tensor.is_meta or _random._draw_into(tensor, draw):
-        return tensor
-    return _filled(tensor, _random._drawn(tuple(tensor.shape), tensor.dtype, _random._of_parts(tensor.dtype, draw)))
+def _sampled(tensor: Tensor, is_normal: bool, a: float, b: float, generator: _Generator) -> Tensor:
+    """Fill `tensor` as its method ``normal_`` or ``uniform_`` does."""
+    with no_grad():
+        return tensor.normal_(a, b, generator=generator) if is_normal else tensor.uniform_(a, b, generator=generator)
 
 
 def _has_axes(*arguments: typing.Any) -> bool:
@@ -57,16 +59,43 @@ def ones_(tensor: Tensor) -> Tensor:
 def uniform_(tensor: Tensor, a: float = 0.0, b: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from the uniform distribution between `a` and `b`, and return it."""
     if _has_axes(a, b):
-        return _filled(tensor, _random._numpy_rng(generator).uniform(a, b, tensor.shape))
-    return _sampled(tensor, uniform_stream(_random._numpy_rng(generator), a, b))
+        return _filled(tensor, source_of(generator).numpy_rng().uniform(a, b, tensor.shape))
+    if not 0 <= float(b) - float(a) < math.inf:
+        raise ValueError(f"the bounds {a} and {b} must be finite and in ascending order")
+    return _sampled(tensor, False, float(a), float(b), generator)
 
 
 def normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from a normal distribution, and return it."""
     if _has_axes(mean, std):
-        return _filled(tensor, _random._numpy_rng(generator).normal(mean, std, tensor.shape))
-    deviation = std * math.sqrt(0.5) if tensor.dtype.is_complex else std
-    return _sampled(tensor, normal_stream(_random._numpy_rng(generator), mean, deviation))
+        return _filled(tensor, source_of(generator).numpy_rng().normal(mean, std, tensor.shape))
+    if std < 0:
+        raise ValueError(f"std: {std}; it must not be negative")
+    return _sampled(tensor, True, float(mean), float(std), generator)
+
+
+def _by_rejection(tensor: Tensor, mean: float, std: float, a: float, b: float, share: float, generator: _Generator) -> Tensor | None:
+    """Return truncated normal samples, or None if too few candidates would be accepted. `share` is the probability of [a, b].
+
+    As in PyTorch, each round draws a candidate for every element.
+    """
+    peak = ((min(max(mean, a), b) - mean) / std)**2 / 2
+    if share <= _MIN_NORMAL_SHARE and not share * std * math.sqrt(math.tau) > _MIN_ACCEPTANCE * (b - a) * math.exp(-peak):
+        return None
+
+    def candidates() -> tuple[Tensor, Tensor]:
+        x = _empty(tensor._shape, tensor.dtype)
+        if share > _MIN_NORMAL_SHARE:
+            x.normal_(mean, std, generator=generator)
+            return x, (x < x.new_tensor(a)) | (x > x.new_tensor(b))
+        x.uniform_(a, b, generator=generator)
+        return x, _empty(x._shape, x.dtype).uniform_(generator=generator).log() > peak - ((x - mean) / std).square() / 2
+
+    result, is_rejected = candidates()
+    while is_rejected.any():
+        others, is_rejected_again = candidates()
+        result, is_rejected = others.where(is_rejected, result), is_rejected & is_rejected_again
+    return result
 
 
 def trunc_normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, a: float = -2.0, b: float = 2.0,
@@ -74,16 +103,18 @@ def trunc_normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, a: float 
     """Fill `tensor` with samples from a normal distribution that is restricted to the values from `a` to `b`, and return it."""
     if not (a <= b and std >= 0):
         raise ValueError(f"a, b, std: are {a}, {b} and {std}; a must not exceed b, and std must not be negative")
-    if std == 0:
+    if std == 0 or tensor.is_meta:
         return _filled(tensor, min(max(mean, a), b))
     sign = -1 if a + b > 2 * mean else 1  # the lower tail has the more accurate probabilities
     low, high = sorted(math.erfc(sign * (mean - bound) / (std * math.sqrt(2))) / 2 for bound in (a, b))
+    if (samples := _by_rejection(tensor, mean, std, a, b, high - low, generator)) is not None:
+        return _filled(tensor, samples.to(tensor.device))
 
     def draw(count: int) -> typing.Any:
-        quantiles = ndtri(_wrap(_random._numpy_rng(generator).uniform(low, high, count), float64)).numpy()
+        quantiles = ndtri(_empty((count,), float64).uniform_(low, high, generator=generator)).numpy()
         return numpy.clip(mean + sign * std * quantiles, a, b)
 
-    return _sampled(tensor, draw)
+    return _filled(tensor, drawn(tensor._shape, tensor.dtype, of_parts(tensor.dtype, draw)))
 
 
 def eye_(tensor: Tensor) -> Tensor:
@@ -106,9 +137,16 @@ def sparse_(tensor: Tensor, sparsity: float, std: float = 0.01, generator: _Gene
     """Fill a matrix with normal samples, except for zeros in the fraction `sparsity` of each column (Martens, 2010). Returns it."""
     if tensor.ndim != 2:
         raise ValueError(f"tensor: has {tensor.ndim} axes; expected a matrix")
-    numbers = _random._numpy_rng(generator)
-    is_kept = numbers.random(tensor.shape).argsort(0) >= math.ceil(sparsity * tensor.shape[0])
-    return _filled(tensor, numpy.where(is_kept, numbers.normal(0, std, tensor.shape), 0))
+    return _sparse(tensor, math.ceil(sparsity * tensor.shape[0]), std, generator)
+
+
+def _sparse(tensor: Tensor, zeros: int, std: float, generator: _Generator) -> Tensor:
+    if tensor.is_meta:
+        return tensor
+    weights = normal_(_empty(tensor._shape, tensor.dtype), 0, std, generator)
+    for column in weights._stored().T:
+        column[source_of(generator).permutation(len(column))[:zeros]] = 0
+    return _filled(tensor, weights.to(tensor.device))
 
 
 def _calculate_fan_in_and_fan_out(tensor: Tensor) -> tuple[int, int]:
@@ -158,6 +196,11 @@ def kaiming_normal_(tensor: Tensor, a: float = 0, mode: str = "fan_in", nonlinea
     return normal_(tensor, 0, _kaiming(tensor, a, mode, nonlinearity), generator)
 
 
+def _tall_normal_matrix(like: Tensor, rows: int, cols: int, generator: _Generator) -> typing.Any:
+    matrix = source_of(generator).normal((rows, cols), like.dtype).double().numpy()
+    return matrix if rows >= cols else matrix.T
+
+
 def orthogonal_(tensor: Tensor, gain: float = 1, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with a random orthogonal matrix times `gain` (Saxe et al., 2013).
 
@@ -168,7 +211,7 @@ def orthogonal_(tensor: Tensor, gain: float = 1, generator: _Generator = None) -
     if tensor.is_meta:
         return tensor
     rows, cols = tensor.shape[0], math.prod(tensor.shape[1:])
-    turned, upper = numpy.linalg.qr(_random._numpy_rng(generator).standard_normal((max(rows, cols), min(rows, cols))))
+    turned, upper = numpy.linalg.qr(_tall_normal_matrix(tensor, rows, cols, generator))
     turned = turned * numpy.sign(numpy.diag(upper))  # makes the distribution uniform (Haar measure)
     return _filled(tensor, gain * (turned if rows >= cols else turned.T).reshape(tensor.shape))
 

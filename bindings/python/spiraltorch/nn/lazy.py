@@ -14,11 +14,13 @@ from .conv import Conv1d, Conv2d, Conv3d, ConvTranspose1d, ConvTranspose2d, Conv
 from .linear import Linear
 from .module import Module
 from .normalization import BatchNorm1d, BatchNorm2d, BatchNorm3d, InstanceNorm1d, InstanceNorm2d, InstanceNorm3d, _NormBase
-from .parameter import UninitializedBuffer, UninitializedParameter, is_lazy
+from .parameter import UninitializedBuffer, UninitializedParameter, is_lazy, unset_parameters
 
 __all__ = ["LazyBatchNorm1d", "LazyBatchNorm2d", "LazyBatchNorm3d", "LazyConv1d", "LazyConv2d", "LazyConv3d", "LazyConvTranspose1d",
            "LazyConvTranspose2d", "LazyConvTranspose3d", "LazyInstanceNorm1d", "LazyInstanceNorm2d", "LazyInstanceNorm3d", "LazyLinear",
            "LazyModuleMixin"]
+
+_without_draws = unset_parameters
 
 
 class LazyModuleMixin(Module):
@@ -66,7 +68,8 @@ class _LazyLayer(LazyModuleMixin):
     """A layer that is constructed for zero input features, and whose tensors are then replaced."""
 
     def __init__(self, *args: typing.Any, **kwargs: typing.Any) -> None:
-        super().__init__(*args, **kwargs)
+        with _without_draws():
+            super().__init__(*args, **kwargs)
         for name, tensor in saved_tensors(self).items():
             if tensor.ndim:
                 kind = UninitializedParameter if name in self._parameters else UninitializedBuffer

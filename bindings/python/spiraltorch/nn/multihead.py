@@ -57,10 +57,14 @@ class MultiheadAttention(Module):
             self.register_parameter(name, None if is_packed else empty((embed_dim, features), device, dtype))
         self.register_parameter("in_proj_bias", empty((3 * embed_dim,), device, dtype) if bias else None)
         self.bias_k, self.bias_v = (empty((1, 1, embed_dim), device, dtype) if add_bias_kv else None for _ in range(2))
-        self._st_reset_inputs()
-        self.out_proj = Linear(embed_dim, embed_dim, bias, device, dtype)
+        self._st_add_output(bias, device, dtype)
         if self.out_proj.bias is not None:
             init.zeros_(self.out_proj.bias)
+
+    def _st_add_output(self, bias: bool, device: DeviceLike, dtype: DTypeLike) -> None:
+        """Create the output projection, and initialize the others, in PyTorch's order."""
+        self.out_proj = Linear(self.embed_dim, self.embed_dim, bias, device, dtype)
+        self._st_reset_inputs()
 
     def _st_reset_inputs(self) -> None:
         for fill, parameters in ((init.xavier_uniform_, (self.in_proj_weight, self.q_proj_weight, self.k_proj_weight, self.v_proj_weight)),
@@ -112,10 +116,16 @@ class MultiheadAttention(Module):
             if is_causal and attn_mask is None:
                 attn_mask = ~causal_mask(queries, keys)
             found, shares = self._attend(parts, attn_mask, key_padding_mask, needs_shares)
-        found = self.out_proj(found)
         if shares is not None and average_attn_weights:
             shares = shares.mean(1)
-        return found if self.batch_first else found.transpose(0, 1), shares if needs_shares else None
+        return self._st_output(found), shares if needs_shares else None
+
+    def _st_output(self, found: Tensor) -> Tensor:
+        """Project (batch, sequence, embed_dim). A dropout mask follows the memory, so on the CPU the result lies there as PyTorch's does."""
+        if self.batch_first and not (self.training and found._device is None):
+            return typing.cast(Tensor, self.out_proj(found))
+        output: Tensor = self.out_proj(found.transpose(0, 1))
+        return output.transpose(0, 1) if self.batch_first else output
 
     def _project(self, query: Tensor, key: Tensor, value: Tensor, is_one: bool) -> list[Tensor]:
         width, weight, bias = self.embed_dim, self.in_proj_weight, self.in_proj_bias

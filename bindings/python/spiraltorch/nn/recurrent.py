@@ -138,7 +138,7 @@ class RNNBase(_Recurrent):
         for number, (layer, ending) in enumerate(runs):
             is_reverse, step = ending.endswith("_reverse"), _run_projected if self.proj_size else run
             if layer > 0 and not is_reverse:
-                steps, found = drop(cat(found, 2) if len(found) > 1 else found[0], self.dropout, self.training), []
+                steps, found = _between_layers(self, cat(found, 2) if len(found) > 1 else found[0], layout), []
             state = cat([part[number] for part in given], 1) if len(given) > 1 else given[0][number] if given else None
             if layout is None:
                 states = step(self, self.kind, steps, state, ending, is_reverse)
@@ -156,6 +156,13 @@ class RNNBase(_Recurrent):
         usual = {"proj_size": 0, "num_layers": 1, "bias": True, "batch_first": False, "dropout": 0, "bidirectional": False}
         return ", ".join([f"{self.input_size}, {self.hidden_size}",
                           *(f"{name}={getattr(self, name)}" for name, value in usual.items() if getattr(self, name) != value)])
+
+
+def _between_layers(module: RNNBase, steps: Tensor, layout: _Layout | None) -> Tensor:
+    """Apply dropout. As in PyTorch, nothing is drawn for padding."""
+    if layout is not None and module.training and module.dropout:
+        return layout.padded(drop(layout.packed(steps), module.dropout))
+    return drop(steps, module.dropout, module.training)
 
 
 def _weights(module: Module, ending: str) -> list[typing.Any]:

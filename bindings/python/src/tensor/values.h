@@ -16,6 +16,8 @@ PyObject *st_py_set_views(PyObject *module, PyObject *enabled);
 PyObject *st_py_borrow(PyObject *module, PyObject *array);
 PyObject *st_py_limit_gradients(PyObject *module, PyObject *arguments);
 PyObject *st_py_draw(PyObject *module, PyObject *arguments);
+PyObject *st_py_twister_floats(PyObject *module, PyObject *arguments);
+PyObject *st_py_twister_integers(PyObject *module, PyObject *arguments);
 PyObject *st_py_callback(PyObject *module, PyObject *arguments);
 
 /* Frees the tape when the module is destroyed, if no values remain. */

@@ -55,12 +55,20 @@ def leaky_relu(x: Tensor, negative_slope: float = 0.01, inplace: bool = False) -
     return placed(x, elementwise("leaky_relu", x, negative_slope), inplace)
 
 
+def _random_slopes(x: Tensor, lower: float, upper: float) -> Tensor:
+    """As in PyTorch, the CPU draws only for the elements that are not positive."""
+    if x._device is not None:
+        return T.empty_like(x).uniform_(lower, upper)
+    is_drawn = x <= 0
+    return T.ones_like(x).masked_scatter(is_drawn, T.empty(int(is_drawn.sum()), dtype="float64").uniform_(lower, upper).to(x.dtype))
+
+
 @functional
 def rrelu(x: Tensor, lower: float = 1 / 8, upper: float = 1 / 3, training: bool = False, inplace: bool = False) -> Tensor:
     """Return ``leaky_relu`` with slopes drawn uniformly from [`lower`, `upper`] in training, and with their mean otherwise."""
     if lower > upper:
         raise ArgumentError(f"lower: {lower}; it must be at most upper, which is {upper}")
-    slope = T.empty_like(x).uniform_(lower, upper) if training else (lower + upper) / 2
+    slope = _random_slopes(x, lower, upper) if training else (lower + upper) / 2
     return placed(x, elementwise("leaky_relu", x, slope), inplace)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from ..._core.errors import ArgumentError
 from ..._tensor import ops
 from ..._tensor.operators.primitives import COMPLEX
-from ..._tensor.random import next_dropout_seed
+from ..._tensor.random import next_dropout_seed, source_of
 from ..._tensor.tensor import Tensor
 from .activations import SELU_ALPHA, SELU_SCALE, placed
 from .arguments import Shape, check_axes, functional
@@ -18,6 +18,8 @@ def _is_active(p: float, training: bool) -> bool:
 
 
 def _dropped(x: Tensor, p: float) -> Tensor:
+    if (factors := source_of().dropout_factors(x, p)) is not None:
+        return x * factors
     return ops._run(ops._DROPOUT, x, integers=(next_dropout_seed(),), numbers=(p,), training=True)
 
 

@@ -149,5 +149,5 @@ def random_split(dataset: typing.Any, lengths: typing.Sequence[float], generator
             warnings.warn(f"lengths: subset {counts.index(0)} is empty", stacklevel=2)
     if sum(counts) != total or min(counts, default=0) < 0:
         raise ValueError(f"lengths: {list(lengths)}; give counts that add up to {total}, or fractions that add up to 1")
-    order = _random._numpy_rng(generator).permutation(total).tolist()
+    order = _random.source_of(generator).permutation(total).tolist()
     return [Subset(dataset, order[end - count:end]) for count, end in zip(counts, itertools.accumulate(counts), strict=True)]

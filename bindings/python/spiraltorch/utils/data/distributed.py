@@ -6,6 +6,7 @@ import typing
 
 from ... import distributed
 from ..._core.dtypes import numpy
+from ..._tensor.random import Generator, source_of
 from .sampler import Sampler
 
 __all__ = ["DistributedSampler"]
@@ -46,5 +47,5 @@ class DistributedSampler(Sampler[int]):
 
     def __iter__(self) -> typing.Iterator[int]:
         count = len(self.dataset)
-        order = numpy.random.default_rng((self.seed + self.epoch) % 2**64).permutation(count) if self.shuffle else numpy.arange(count)
+        order = source_of(Generator().manual_seed(self.seed + self.epoch)).permutation(count) if self.shuffle else numpy.arange(count)
         yield from numpy.resize(order, self.total_size)[self.rank::self.num_replicas].tolist()

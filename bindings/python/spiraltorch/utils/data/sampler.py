@@ -5,14 +5,13 @@ from __future__ import annotations
 import itertools
 import typing
 
+from ..._core import overrides
 from ..._core.dtypes import float64
 from ..._tensor import random as _random
 from ..._tensor.functions import as_tensor
 from .dataset import _Sample
 
 __all__ = ["BatchSampler", "RandomSampler", "Sampler", "SequentialSampler", "SubsetRandomSampler", "WeightedRandomSampler"]
-
-_AT_ONCE = 1 << 10  # draws with replacement
 
 
 def _batched(items: typing.Iterable[_Sample], size: int, drop_last: bool) -> typing.Iterator[list[_Sample]]:
@@ -72,12 +71,14 @@ class RandomSampler(Sampler[int]):
         return self.num_samples
 
     def __iter__(self) -> typing.Iterator[int]:
-        count, wanted = len(self.data_source), self.num_samples
-        while wanted > 0 and count > 0:
-            numbers = _random._numpy_rng(self.generator)
-            drawn = numbers.integers(0, count, min(wanted, _AT_ONCE)) if self.replacement else numbers.permutation(count)[:wanted]
-            wanted -= len(drawn)
-            yield from drawn.tolist()
+        if (count := len(self.data_source)) > 0:
+            for piece in _random.source_of(self.generator).indices(count, self.num_samples, self.replacement, self.generator is None):
+                yield from piece.tolist()
+
+
+def _shuffled(items: typing.Sequence[int], generator: _random.Generator | None) -> typing.Iterator[int]:
+    """The order is drawn when the first item is asked for, which is after a loader has drawn its seed."""
+    yield from map(items.__getitem__, _random.source_of(generator).permutation(len(items)).tolist())
 
 
 class SubsetRandomSampler(Sampler[int]):
@@ -90,7 +91,7 @@ class SubsetRandomSampler(Sampler[int]):
         return len(self.indices)
 
     def __iter__(self) -> typing.Iterator[int]:
-        return map(self.indices.__getitem__, _random._numpy_rng(self.generator).permutation(len(self.indices)).tolist())
+        return _shuffled(self.indices, self.generator)
 
 
 class WeightedRandomSampler(Sampler[int]):
@@ -124,3 +125,6 @@ class BatchSampler(Sampler[list[int]]):
 
     def __iter__(self) -> typing.Iterator[list[int]]:
         return _batched(self.sampler, self.batch_size, self.drop_last)
+
+
+overrides.load("samplers")
