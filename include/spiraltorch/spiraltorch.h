@@ -3,6 +3,7 @@
 #ifndef SPIRALTORCH_SPIRALTORCH_H
 #define SPIRALTORCH_SPIRALTORCH_H
 
+#include "attention.h"
 #include "autograd.h"
 #include "backend.h"
 #include "band.h"

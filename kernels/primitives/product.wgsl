@@ -16,13 +16,6 @@ const QUADS = TILE / 4u;
 const PITCH = QUADS + 1u; // the padding avoids bank conflicts
 const HAS_NESTED_TERMS = KIND == 1u;
 
-struct Block {
-    row0: vec4<f32>,
-    row1: vec4<f32>,
-    row2: vec4<f32>,
-    row3: vec4<f32>,
-}
-
 // The first half of each array is for the rows, and the second for the columns. An entry covers four of them.
 var<workgroup> staged: array<vec4<f32>, 2u * DEPTH * PITCH>;
 var<workgroup> factor_offsets: array<vec4<u32>, 2u * QUADS>;
@@ -73,11 +66,6 @@ fn stage(side: u32, item: u32, first: u32, end: u32) {
         }
     }
     staged[(side * DEPTH + term) * PITCH + quad] = four;
-}
-
-fn accumulate(sums: Block, a: vec4<f32>, b: vec4<f32>) -> Block {
-    return Block(fma(vec4<f32>(a.x), b, sums.row0), fma(vec4<f32>(a.y), b, sums.row1), fma(vec4<f32>(a.z), b, sums.row2),
-                 fma(vec4<f32>(a.w), b, sums.row3));
 }
 
 fn write_one(sum: f32, at: u32, bias_at: u32) {

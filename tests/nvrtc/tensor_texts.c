@@ -61,6 +61,14 @@ int main(int count, char **words) {
         snprintf(name, sizeof name, "rows-%d", kind);
         is_ok &= save(name, VARIANT(ROWS, kind % 2 ? 256 : 32, .kind = (uint8_t)kind), row_slots[kind]);
     }
+    /* Each pass of attention for 64 features, and for 128 with a bool mask and dropout. */
+    static const char *const attention_slots[] = {"fff.nFF", "fff.ffF", "fff.ffF", "ff..ffF", "fffiiFF", "fffiffF", "fffiffF", "ff.iffF"};
+    for (int i = 0; i < 8; i++) {
+        snprintf(name, sizeof name, "attention-%d%s", i % 4, i < 4 ? "" : "-widest");
+        is_ok &= save(name, VARIANT(ATTENTION_TILES, 64, .kind = (uint8_t)(i < 4 ? i : i + 8), .sums = i < 4 ? 2 : 4), attention_slots[i]);
+    }
+    is_ok &= save("attention-pieces", VARIANT(ATTENTION_PIECES, 128, .sums = 1), "ffffiFF");
+    is_ok &= save("attention-merge", VARIANT(ATTENTION_PIECES, 128, .sums = 0), ".....FF");
     /* The tiles that products choose, with one axis of terms and with several. */
     static const st_accel_tile tiles[] = {{256, 8, 8}, {64, 8, 8}, {64, 4, 16}};
     for (int i = 0; i < 6; i++) {

@@ -12,7 +12,8 @@ from project_paths import BUILD
 
 PRODUCTS = [f"product-{tile}{terms}" for tile in ("256-8-8", "64-8-8", "64-4-16") for terms in ("", "-nested")]
 OTHERS = ["map-reals", "map-gelu_gradient", "map-integers", "dropout", "update-adam", "reduce-dot", "reduce-argmax", "gather", "scatter"]
-NAMES = PRODUCTS + OTHERS + [f"rows-{kind}" for kind in range(8)]
+ATTENTION = [f"attention-{kind}{width}" for kind in range(4) for width in ("", "-widest")] + ["attention-pieces", "attention-merge"]
+NAMES = PRODUCTS + ATTENTION + OTHERS + [f"rows-{kind}" for kind in range(8)]
 
 
 @pytest.fixture(scope="module")
@@ -46,7 +47,7 @@ def ffma_share(listing, ffmas_per_step):
 def test_registers_and_instructions(compiler, texts, name):
     kernel = compiler.compile((texts / f"{name}.cu").read_text(encoding="utf-8"), "sm_86")
     assert kernel.spilled == 0 and " 0 bytes stack frame" in kernel.log, kernel.log
-    assert kernel.registers <= (128 if name in PRODUCTS else 64) and kernel.shared <= 16384, kernel.log
+    assert kernel.registers <= (240 if name in ATTENTION else 128 if name in PRODUCTS else 64) and kernel.shared <= 16384, kernel.log
     if compiler.disassembler is None:
         pytest.skip("nvdisasm is missing")
     listing = compiler.instructions(kernel)

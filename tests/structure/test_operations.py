@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Every operation on a tape has a case in tests/unit/ml/test_gradients.c, which compares its gradient with differences."""
+"""Every operation on a tape has a case in tests/unit/ml/gradient_cases.inc, whose gradients are compared with differences."""
 import re
 
 from project_paths import ROOT
@@ -26,7 +26,7 @@ def without_case(names, text):
 
 
 def test_each_has_a_case():
-    text = (ROOT / "tests/unit/ml/test_gradients.c").read_text(encoding="utf-8")
+    text = (ROOT / "tests/unit/ml/gradient_cases.inc").read_text(encoding="utf-8")
     assert len(operations()) >= 35
     assert without_case(operations(), text) == []
     assert without_case({"st_value_forgotten"}, text) == ["st_value_forgotten"]

@@ -6,217 +6,343 @@
 #include <math.h>
 #include <string.h>
 
+#include "autograd/attention.h"
 #include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
+#include "spiraltorch/attention.h"
 
 enum { BLOCK = 64 };
 
+/* An array of (batch, heads, positions, features), with strides in elements. `data` is NULL if it is absent. */
+typedef struct operand {
+    char *data;
+    int64_t size, shape[4], strides[4];
+} operand;
+
 typedef struct attention {
     const st_tape *tape;
-    size_t batches, heads, queries, keys, width, size; /* width: numbers of a head */
-    size_t key_batch;                                  /* elements from one batch of k and v to the next */
-    int causal;
-    const char *q, *k, *v, *dy;
-    char *y, *dq, *dk, *dv;
+    const struct st_attention_params *params;
+    size_t heads, group, queries, keys; /* group: the query heads that share a key head; keys: those that exist */
+    int64_t diagonal;
+    operand q, k, v, mask, y, dy, dq, dk, dv;
     char *workspaces;
     size_t workspace, scores_bytes;
 } attention;
 
-static st_product product_of(const attention *a, size_t rows, size_t cols, size_t terms, st_strided left, st_strided right, void *out,
-                             size_t out_row, int add) {
-    return (st_product){.dtype = a->tape->options.dtype,
-                        .add = add,
-                        .batches = 1,
-                        .rows = rows,
-                        .cols = cols,
-                        .terms = terms,
-                        .a = left,
-                        .b = right,
-                        .out = out,
-                        .out_row = out_row};
+/* ---- operands ---- */
+
+static operand operand_of(const st_value *y, const st_value *like, void *data, const int64_t *strides) {
+    operand made = {.data = data, .size = (int64_t)st_size_of(like)};
+    int32_t axes = like->tensor.axes;
+    memcpy(made.shape, like->tensor.shape, (size_t)axes * sizeof *made.shape);
+    if (strides != NULL)
+        memcpy(made.strides, strides, (size_t)axes * sizeof *made.strides);
+    else
+        st_dense_strides(axes, made.shape, made.strides);
+    st_split_heads(y, &axes, made.shape, made.strides);
+    return made;
 }
 
-/* A head's numbers of one position follow each other; positions are `stride` apart. */
-static st_strided positions(const char *numbers, size_t stride) { return (st_strided){numbers, stride, 1, 0}; }
-static st_strided positions_turned(const char *numbers, size_t stride) { return (st_strided){numbers, 1, stride, 0}; }
+/* Whether products can read q, k or v where it is, as they do the filled part of a KV cache. */
+static int has_rows(const st_value *x) {
+    int64_t strides[ST_TENSOR_AXES];
+    st_strides_of(x, strides);
+    return strides[x->tensor.axes - 1] == 1 && strides[x->tensor.axes - 2] >= x->tensor.shape[x->tensor.axes - 1];
+}
 
-typedef struct head {
-    size_t stride, queries_at, keys_at; /* bytes to the head's first number in queries' and keys' values */
-    char *scores, *by_scores, *largest, *sums, *workspace;
-} head;
+static operand view_of(const st_value *y, const st_value *x) {
+    int64_t strides[ST_TENSOR_AXES];
+    st_strides_of(x, strides);
+    return operand_of(y, x, st_elements_of(x), strides);
+}
 
-static head head_of(const attention *a, int64_t item, int32_t worker) {
-    const size_t batch = (size_t)item / a->heads, number = (size_t)item % a->heads, stride = a->heads * a->width;
+static operand input_of(const st_value *y, const st_value *x) {
+    return has_rows(x) ? view_of(y, x) : operand_of(y, x, x->tensor.elements, NULL);
+}
+
+static attention attention_of(const st_value *y, st_value *const *x, const st_value *mask) {
+    attention a = {.tape = y->tape,
+                   .params = &y->params.attention,
+                   .diagonal = y->params.attention.diagonal,
+                   .q = input_of(y, x[ST_ATTENTION_Q]),
+                   .k = input_of(y, x[ST_ATTENTION_K]),
+                   .v = input_of(y, x[ST_ATTENTION_V])};
+    a.heads = (size_t)a.q.shape[1];
+    a.group = a.heads / (size_t)a.k.shape[1];
+    a.queries = (size_t)a.q.shape[2];
+    a.keys = (size_t)a.k.shape[2];
+    if (mask != NULL) a.mask = view_of(y, mask);
+    for (int axis = 0; axis < 4; axis++)
+        if (a.mask.shape[axis] == 1) a.mask.strides[axis] = 0;
+    return a;
+}
+
+/* ---- one block of queries ---- */
+
+typedef struct block {
+    size_t batch, head, first, rows, keys; /* keys: how many its queries see */
+    char *scores, *slopes, *sums, *workspace;
+} block;
+
+static char *row_of(const operand *x, const block *b, size_t head, size_t position) {
+    return x->data + ((int64_t)b->batch * x->strides[0] + (int64_t)head * x->strides[1] + (int64_t)position * x->strides[2]) * x->size;
+}
+
+static st_strided by_queries(const operand *x, const block *b) {
+    return (st_strided){row_of(x, b, b->head, b->first), (size_t)x->strides[2], 1, 0};
+}
+static st_strided by_keys(const attention *a, const operand *x, const block *b) {
+    return (st_strided){row_of(x, b, b->head / a->group, 0), (size_t)x->strides[2], 1, 0};
+}
+static st_strided by_pairs(const char *numbers, const block *b) { return (st_strided){numbers, b->keys, 1, 0}; }
+static st_strided transposed(st_strided x) { return (st_strided){x.numbers, x.col, x.row, 0}; }
+
+static void multiply(const attention *a, const block *b, size_t rows, size_t cols, size_t terms, st_strided left, st_strided right,
+                     char *out, size_t out_row, int add) {
+    const st_product product = {.dtype = a->tape->options.dtype,
+                                .add = add,
+                                .batches = 1,
+                                .rows = rows,
+                                .cols = cols,
+                                .terms = terms,
+                                .a = left,
+                                .b = right,
+                                .out = out,
+                                .out_row = out_row};
+    st_product_run(a->tape->resources, 1, &product, b->workspace);
+}
+
+/* Computes exp of a block's scores, which are not divided by their sums yet. */
+static block score(const attention *a, size_t head, size_t first, int32_t worker) {
     char *memory = a->workspaces + (size_t)worker * a->workspace;
-    return (head){.stride = stride,
-                  .queries_at = (batch * a->queries * stride + number * a->width) * a->size,
-                  .keys_at = (batch * a->key_batch + number * a->width) * a->size,
-                  .scores = memory,
-                  .by_scores = memory + a->scores_bytes,
-                  .largest = memory + 2 * a->scores_bytes,
-                  .sums = memory + 2 * a->scores_bytes + BLOCK * sizeof(double),
-                  .workspace = memory + 2 * a->scores_bytes + 2 * BLOCK * sizeof(double)};
+    block b = {.batch = head / a->heads,
+               .head = head % a->heads,
+               .first = first,
+               .rows = a->queries - first < BLOCK ? a->queries - first : BLOCK,
+               .scores = memory,
+               .slopes = memory + a->scores_bytes,
+               .sums = memory + 2 * a->scores_bytes,
+               .workspace = memory + 2 * a->scores_bytes + BLOCK * sizeof(double)};
+    const int64_t seen = (int64_t)first + a->diagonal, end = seen + (int64_t)b.rows;
+    b.keys = end < 1 ? 1 : (uint64_t)end < a->keys ? (size_t)end : a->keys;
+    multiply(a, &b, b.rows, b.keys, (size_t)a->q.shape[3], by_queries(&a->q, &b), transposed(by_keys(a, &a->k, &b)), b.scores, b.keys, 0);
+    const st_score_mask mask = {a->mask.data != NULL ? row_of(&a->mask, &b, b.head, first) : NULL, a->mask.size == 1, a->mask.strides[2],
+                                a->mask.strides[3]};
+    a->tape->kernels->attend(b.rows, b.keys, seen, a->params->scale, &mask, b.scores, b.sums);
+    return b;
 }
 
-/* exp of the scores of queries first to first + rows - 1, not divided by their sums yet. Returns how many keys these see. */
-static size_t score(const attention *a, const head *h, size_t first, size_t rows) {
-    const int64_t seen = a->causal ? (int64_t)first + (int64_t)a->keys - (int64_t)a->queries : (int64_t)a->keys;
-    const int64_t most = seen + (int64_t)rows;
-    const size_t keys = most < 1 ? 1 : (uint64_t)most < a->keys ? (size_t)most : a->keys;
-    const st_product product = product_of(a, rows, keys, a->width, positions(a->q + h->queries_at + first * h->stride * a->size, h->stride),
-                                          positions_turned(a->k + h->keys_at, h->stride), h->scores, keys, 0);
-    st_product_run(a->tape->resources, 1, &product, h->workspace);
-    a->tape->kernels->attend(rows, keys, keys, seen, 1 / sqrt((double)a->width), h->scores, h->largest, h->sums);
-    return keys;
-}
-
-static void attend_head(void *argument, int64_t item, int32_t worker) {
-    const attention *a = argument;
-    const head h = head_of(a, item, worker);
-    for (size_t first = 0; first < a->queries; first += BLOCK) {
-        const size_t rows = a->queries - first < BLOCK ? a->queries - first : BLOCK, keys = score(a, &h, first, rows);
-        char *y = a->y + h.queries_at + first * h.stride * a->size;
-        const st_product product =
-            product_of(a, rows, a->width, keys, positions(h.scores, keys), positions(a->v + h.keys_at, h.stride), y, h.stride, 0);
-        st_product_run(a->tape->resources, 1, &product, h.workspace);
-        for (size_t row = 0; row < rows; row++)
-            if (a->size == sizeof(float)) {
-                float *to = (float *)(void *)y + row * h.stride, share = 1 / ((const float *)(const void *)h.sums)[row];
-                for (size_t i = 0; i < a->width; i++) to[i] *= share;
-            } else {
-                double *to = (double *)(void *)y + row * h.stride, share = 1 / ((const double *)(const void *)h.sums)[row];
-                for (size_t i = 0; i < a->width; i++) to[i] *= share;
-            }
+/* Applies dropout in place to a number for each pair of the block. The mask is that of dropout on the whole score matrix. */
+static void drop(const attention *a, const block *b, char *numbers) {
+    const struct st_dropout_params *dropout = &a->params->dropout;
+    for (size_t row = 0; dropout->below != 0 && row < b->rows; row++) {
+        const uint64_t position = ((uint64_t)(b->batch * a->heads + b->head) * a->queries + b->first + row) * (uint64_t)a->k.shape[2];
+        char *line = numbers + row * b->keys * a->tape->size;
+        st_drop_elements(a->tape, dropout, position, b->keys, line, line, 0);
     }
 }
 
-static void backward_through_head(void *argument, int64_t item, int32_t worker) {
+static void attend_head(void *argument, int64_t head, int32_t worker) {
     const attention *a = argument;
-    const head h = head_of(a, item, worker);
+    const size_t width = (size_t)a->v.shape[3], stride = (size_t)a->y.strides[2];
     for (size_t first = 0; first < a->queries; first += BLOCK) {
-        const size_t rows = a->queries - first < BLOCK ? a->queries - first : BLOCK, keys = score(a, &h, first, rows);
-        const size_t at = h.queries_at + first * h.stride * a->size;
-        const st_product by_shares = product_of(a, rows, keys, a->width, positions(a->dy + at, h.stride),
-                                                positions_turned(a->v + h.keys_at, h.stride), h.by_scores, keys, 0);
-        st_product_run(a->tape->resources, 1, &by_shares, h.workspace);
-        a->tape->kernels->attend_back(rows, keys, keys, 1 / sqrt((double)a->width), h.scores, h.sums, h.by_scores);
-        if (a->dv != NULL) {
-            const st_product by_v = product_of(a, keys, a->width, rows, positions_turned(h.scores, keys), positions(a->dy + at, h.stride),
-                                               a->dv + h.keys_at, h.stride, 1);
-            st_product_run(a->tape->resources, 1, &by_v, h.workspace);
-        }
-        if (a->dq != NULL) {
-            const st_product by_q = product_of(a, rows, a->width, keys, positions(h.by_scores, keys), positions(a->k + h.keys_at, h.stride),
-                                               a->dq + at, h.stride, 1);
-            st_product_run(a->tape->resources, 1, &by_q, h.workspace);
-        }
-        if (a->dk != NULL) {
-            const st_product by_k = product_of(a, keys, a->width, rows, positions_turned(h.by_scores, keys), positions(a->q + at, h.stride),
-                                               a->dk + h.keys_at, h.stride, 1);
-            st_product_run(a->tape->resources, 1, &by_k, h.workspace);
-        }
+        const block b = score(a, (size_t)head, first, worker);
+        char *y = row_of(&a->y, &b, b.head, first);
+        drop(a, &b, b.scores);
+        multiply(a, &b, b.rows, width, b.keys, by_pairs(b.scores, &b), by_keys(a, &a->v, &b), y, stride, 0);
+        a->tape->kernels->divide_rows(b.rows, width, stride, b.sums, y);
     }
 }
 
-/* Memory for every thread; 0: there was none. */
-static int open_workspaces(st_tape *tape, attention *a) {
-    const size_t rows = a->queries < BLOCK ? a->queries : BLOCK, most = a->keys > a->width ? a->keys : a->width;
-    const size_t product_bytes = st_product_workspace_up_to(tape->resources, tape->options.dtype, most > BLOCK ? most : BLOCK);
-    a->scores_bytes = (rows * a->keys * a->size + 63) / 64 * 64;
-    a->workspace = (2 * a->scores_bytes + 2 * BLOCK * sizeof(double) + product_bytes + 63) / 64 * 64;
+static void backward_through_block(const attention *a, const block *b) {
+    const size_t width = (size_t)a->k.shape[3], value_width = (size_t)a->v.shape[3], key_head = b->head / a->group;
+    const st_strided slopes = by_pairs(b->slopes, b), dy = by_queries(&a->dy, b);
+    multiply(a, b, b->rows, b->keys, value_width, dy, transposed(by_keys(a, &a->v, b)), b->slopes, b->keys, 0);
+    drop(a, b, b->slopes);
+    a->tape->kernels->divide_rows(b->rows, b->keys, b->keys, b->sums, b->scores);
+    a->tape->kernels->attend_back(b->rows, b->keys, a->params->scale, b->scores, b->slopes);
+    if (a->dv.data != NULL) {
+        drop(a, b, b->scores);
+        multiply(a, b, b->keys, value_width, b->rows, transposed(by_pairs(b->scores, b)), dy, row_of(&a->dv, b, key_head, 0),
+                 (size_t)a->dv.strides[2], 1);
+    }
+    if (a->dq.data != NULL)
+        multiply(a, b, b->rows, width, b->keys, slopes, by_keys(a, &a->k, b), row_of(&a->dq, b, b->head, b->first),
+                 (size_t)a->dq.strides[2], 1);
+    if (a->dk.data != NULL)
+        multiply(a, b, b->keys, width, b->rows, transposed(slopes), by_queries(&a->q, b), row_of(&a->dk, b, key_head, 0),
+                 (size_t)a->dk.strides[2], 1);
+}
+
+/* One thread takes all heads of a group, since they add to the same gradients. */
+static void backward_through_group(void *argument, int64_t group, int32_t worker) {
+    const attention *a = argument;
+    for (size_t head = (size_t)group * a->group; head < (size_t)(group + 1) * a->group; head++)
+        for (size_t first = 0; first < a->queries; first += BLOCK) {
+            const block b = score(a, head, first, worker);
+            backward_through_block(a, &b);
+        }
+}
+
+/* ---- the operation ---- */
+
+static size_t max_of(size_t a, size_t b) { return a > b ? a : b; }
+
+/* Runs `count` items with a workspace for each thread. A lack of memory is stored on the tape. */
+static void run(st_tape *tape, attention *a, size_t count, void (*item)(void *argument, int64_t item, int32_t worker)) {
+    const size_t rows = a->queries < BLOCK ? a->queries : BLOCK;
+    const size_t longest = max_of(max_of(a->keys, BLOCK), max_of((size_t)a->k.shape[3], (size_t)a->v.shape[3]));
+    const size_t product_bytes = st_product_workspace_up_to(tape->resources, tape->options.dtype, longest);
+    a->scores_bytes = (rows * a->keys * tape->size + 63) / 64 * 64;
+    a->workspace = (2 * a->scores_bytes + BLOCK * sizeof(double) + product_bytes + 63) / 64 * 64;
     a->workspaces = st_tape_alloc(tape, "attention", (size_t)st_tape_workers(tape)->threads * a->workspace);
-    return a->workspaces != NULL;
+    if (a->workspaces == NULL) return;
+    st_resources_run(st_tape_workers(tape), (int64_t)count, item, a);
+    st_tape_free(tape, a->workspaces);
 }
 
-static attention attention_of(const st_value *value, const st_value *q, const st_value *k, const st_value *v, int64_t heads,
-                              int64_t causal) {
-    return (attention){.tape = value->tape,
-                       .batches = (size_t)q->tensor.shape[0],
-                       .heads = (size_t)heads,
-                       .queries = (size_t)q->tensor.shape[1],
-                       .keys = (size_t)k->tensor.shape[1],
-                       .width = q->tensor.cols / (size_t)heads,
-                       .size = value->tape->size,
-                       .key_batch = (size_t)k->tensor.shape[1] * k->tensor.cols,
-                       .causal = causal != 0,
-                       .q = q->tensor.elements,
-                       .k = k->tensor.elements,
-                       .v = v->tensor.elements};
-}
-
-static void back_attention(st_value *value) {
-    st_tape *tape = value->tape;
-    attention a = attention_of(value, value->inputs[0], value->inputs[1], value->inputs[2], value->params.attention.heads,
-                               value->params.attention.is_causal);
-    char **const gradients[] = {&a.dq, &a.dk, &a.dv};
+static void back_attention(st_value *y) {
+    attention a = attention_of(y, y->inputs, y->input_count > ST_ATTENTION_MASK ? y->inputs[ST_ATTENTION_MASK] : NULL);
+    operand *const gradients[] = {&a.dq, &a.dk, &a.dv};
     for (int32_t i = 0; i < 3; i++) {
         int add;
-        *gradients[i] = st_gradient_of(value, i, &add);
-        if (*gradients[i] != NULL && !add) memset(*gradients[i], 0, st_count_of(value->inputs[i]) * a.size);
+        *gradients[i] = operand_of(y, y->inputs[i], st_gradient_of(y, i, &add), NULL);
+        if (gradients[i]->data != NULL && !add) memset(gradients[i]->data, 0, st_bytes_of(y->inputs[i]));
     }
-    a.dy = value->gradient.elements;
-    if (st_tape_failed(tape) || !open_workspaces(tape, &a)) return;
-    st_resources_run(st_tape_workers(tape), (int64_t)(a.batches * a.heads), backward_through_head, &a);
-    st_tape_free(tape, a.workspaces);
+    a.dy = operand_of(y, y, y->gradient.elements, NULL);
+    if (!st_tape_failed(y->tape)) run(y->tape, &a, (size_t)(a.k.shape[0] * a.k.shape[1]), backward_through_group);
 }
 
 static const st_operation attention_operation = {.name = "attention", .back = back_attention, .formula = st_attention_formula};
 
-/*
- * Returns the batch stride if k and v are the filled parts of a KV cache, or else 0: each batch is contiguous, and both have the same
- * strides. Only a forward pass on the CPU reads them in place.
- */
-static size_t cache_stride(st_value *const *inputs) {
-    int64_t strides[2][ST_TENSOR_AXES];
-    for (int i = 0; i < 3; i++)
-        if (inputs[i] == NULL || inputs[i]->device != NULL || inputs[i]->wants_gradient || inputs[i]->tensor.axes != 3 ||
-            inputs[i]->tensor.dtype != inputs[0]->tensor.dtype)
-            return 0;
-    for (int i = 0; i < 2; i++) {
-        const st_value *x = inputs[1 + i];
-        st_strides_of(x, strides[i]);
-        if (strides[i][0] <= 0 || strides[i][1] != x->tensor.shape[2] || strides[i][2] != 1) return 0;
+/* With one query per head, the heads of a group become the queries of one head, so that their keys and values are read once. */
+static void join_groups(attention *a) {
+    operand *const by_query[] = {&a->q, &a->mask, &a->y};
+    if (a->queries > 1 || a->group == 1 || a->diagonal + 1 < (int64_t)a->keys || a->q.strides[1] < a->q.shape[3]) return;
+    for (int i = 0; i < 3; i++) {
+        by_query[i]->strides[2] = by_query[i]->strides[1];
+        by_query[i]->strides[1] *= (int64_t)a->group;
     }
-    return strides[0][0] == strides[1][0] ? (size_t)strides[0][0] : 0;
+    a->heads /= a->group;
+    a->queries = a->group;
+    a->group = 1;
+}
+
+static void attend_on_host(st_value *y, st_value *const *x) {
+    attention a = attention_of(y, x, x[ST_ATTENTION_MASK]);
+    a.y = operand_of(y, y, y->tensor.elements, NULL);
+    if (x[ST_ATTENTION_LENGTH] != NULL) {
+        const int64_t length = *(const int64_t *)(const void *)st_elements_of(x[ST_ATTENTION_LENGTH]);
+        a.keys = length < 0 ? 0 : length < a.k.shape[2] ? (size_t)length : a.keys;
+        a.diagonal -= a.k.shape[2] - (int64_t)a.keys;
+    }
+    join_groups(&a);
+    if (a.keys == 0)
+        memset(y->tensor.elements, 0, st_bytes_of(y));
+    else
+        run(y->tape, &a, (size_t)a.q.shape[0] * a.heads, attend_head);
+}
+
+/* Returns whether q, k and v have the tape's dtype, and stores an error if not. */
+static int check_dtypes(st_tape *tape, st_value *const *x, int allows_halves) {
+    for (int32_t i = ST_ATTENTION_Q; i <= ST_ATTENTION_V; i++) {
+        const st_dtype dtype = x[i]->tensor.dtype;
+        if (dtype == tape->options.dtype || (allows_halves && i != ST_ATTENTION_Q && (dtype == ST_F16 || dtype == ST_BF16))) continue;
+        st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "input %d has elements of %s; the tape's are %s", i,
+                          st_tensor_dtype_name(dtype), st_dtype_name(tape->options.dtype));
+        return 0;
+    }
+    return 1;
+}
+
+/* Records and computes attention of validated inputs. */
+static st_value *attend(st_tape *tape, st_value *const *x, const struct st_attention_params *params) {
+    const int32_t axes = x[ST_ATTENTION_Q]->tensor.axes;
+    int64_t shape[ST_TENSOR_AXES];
+    memcpy(shape, x[ST_ATTENTION_Q]->tensor.shape, (size_t)axes * sizeof *shape);
+    shape[axes - 1] = x[ST_ATTENTION_V]->tensor.shape[axes - 1];
+    st_value *y = st_record(tape, &attention_operation, ST_ATTENTION_INPUTS, x, 0, axes, shape);
+    if (st_is_error_value(y)) return y;
+    y->params.attention = *params;
+    if (st_count_of(y) == 0) return y;
+    if (y->device != NULL && st_run_on_device(&st_device_attention, y, ST_ATTENTION_INPUTS, x)) return st_result_or_error(y);
+    if (!check_dtypes(tape, x, 0)) return st_abandon_result(y);
+    for (int32_t i = ST_ATTENTION_Q; i <= ST_ATTENTION_V; i++)
+        if (!has_rows(x[i]) && !st_make_dense(x[i])) return st_abandon_result(y);
+    attend_on_host(y, x);
+    return st_tape_failed(tape) ? st_abandon_result(y) : st_finish(y);
+}
+
+static st_value *refuse_shapes(st_tape *tape, st_value *const *x, const char *expected) {
+    char texts[3][ST_SHAPE_TEXT];
+    for (int i = 0; i < 3; i++) st_shape_text(x[i]->tensor.axes, x[i]->tensor.shape, texts[i]);
+    return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "q is %s, k %s and v %s; %s", texts[0], texts[1], texts[2], expected);
 }
 
 st_value *st_value_attention(st_value *q, st_value *k, st_value *v, int32_t heads, int32_t causal) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
-    st_value *result, *const inputs[] = {q, k, v};
-    char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT], third[ST_SHAPE_TEXT];
-    if (!st_inputs_placed("attention", 3, 3, inputs, &tape, &result)) return result;
-    const size_t key_batch = cache_stride(inputs);
-    const int32_t contiguous = key_batch != 0 ? 1 : 3;
-    if (!st_inputs_fused("attention", contiguous, contiguous, inputs, 0, &tape, &result)) return result;
+    st_value *result, *const inputs[ST_ATTENTION_INPUTS] = {q, k, v};
+    if (!st_inputs_placed("attention", 3, 3, inputs, &tape, &result) || !check_dtypes(tape, inputs, 0)) return result;
     if (q->tensor.axes != 3 || k->tensor.axes != 3 || !st_same_shape(k, v) || q->tensor.shape[0] != k->tensor.shape[0] ||
         q->tensor.cols != k->tensor.cols || k->tensor.shape[1] < 1)
-        return st_tape_set_error(
-            tape, "attention", ST_E_ARGUMENT, "q is %s, k %s and v %s; each must be batch x positions x features, and k and v must match",
-            st_shape_text(q->tensor.axes, q->tensor.shape, first), st_shape_text(k->tensor.axes, k->tensor.shape, second),
-            st_shape_text(v->tensor.axes, v->tensor.shape, third));
+        return refuse_shapes(tape, inputs, "each must be batch x positions x features, and k and v must match");
     if (heads < 1 || q->tensor.cols % (size_t)heads != 0 || q->tensor.cols == 0)
         return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "%d heads; the number of heads must divide the %zu features", heads,
                                  q->tensor.cols);
-    if (causal && q->tensor.shape[1] > k->tensor.shape[1])
+    const int64_t queries = q->tensor.shape[1], keys = k->tensor.shape[1], width = q->tensor.shape[2] / heads;
+    if (causal && queries > keys)
         return st_tape_set_error(tape, "attention", ST_E_ARGUMENT,
-                                 "%lld positions of q, and %lld of k: the first query would have no key to attend to",
-                                 (long long)q->tensor.shape[1], (long long)k->tensor.shape[1]);
-    result = st_record(tape, &attention_operation, 3, inputs, 0, 3, q->tensor.shape);
-    if (st_is_error_value(result) || st_count_of(result) == 0) return result;
-    result->params.attention.heads = heads;
-    result->params.attention.is_causal = causal;
-    if (result->device != NULL && st_run_on_device(&st_device_attention, result, 3, inputs)) return st_result_or_error(result);
-    attention a = attention_of(result, q, k, v, heads, causal);
-    a.y = result->tensor.elements;
-    if (key_batch != 0) {
-        a.key_batch = key_batch;
-        a.k = st_elements_of(k);
-        a.v = st_elements_of(v);
-    }
-    if (!open_workspaces(tape, &a)) return st_error_value(tape);
-    st_resources_run(st_tape_workers(tape), (int64_t)(a.batches * a.heads), attend_head, &a);
-    st_tape_free(tape, a.workspaces);
-    return st_finish(result);
+                                 "%lld positions of q, and %lld of k: the first query would have no key to attend to", (long long)queries,
+                                 (long long)keys);
+    return attend(
+        tape, inputs,
+        &(struct st_attention_params){.heads = heads, .diagonal = causal ? keys - queries : keys, .scale = 1 / sqrt((double)width)});
+}
+
+static int have_head_axes(const st_tensor *q, const st_tensor *k, const st_tensor *v) {
+    return q->axes == 4 && k->axes == 4 && v->axes == 4 && q->shape[0] == k->shape[0] && q->shape[3] == k->shape[3] &&
+           memcmp(k->shape, v->shape, 3 * sizeof *k->shape) == 0 && k->shape[1] > 0 && k->shape[2] > 0 && k->shape[3] > 0 &&
+           v->shape[3] > 0 && q->shape[1] > 0 && q->shape[1] % k->shape[1] == 0;
+}
+
+static int is_mask(const st_tensor *mask, const st_tensor *q, int64_t keys) {
+    int fits = mask->axes == 4 && (mask->dtype == ST_BOOL || mask->dtype == q->dtype);
+    for (int32_t axis = 0; axis < 4 && fits; axis++)
+        fits = mask->shape[axis] == 1 || mask->shape[axis] == (axis < 3 ? q->shape[axis] : keys);
+    return fits;
+}
+
+st_value *st_value_scaled_attention(st_value *q, st_value *k, st_value *v, st_value *mask, st_value *length,
+                                    const st_attention_options *options) {
+    ST_PLAIN_FLOATS;
+    st_tape *tape;
+    st_value *result, *const inputs[] = {q, k, v, mask, length};
+    char text[ST_SHAPE_TEXT];
+    if (!st_inputs_placed("attention", 3, ST_ATTENTION_INPUTS, inputs, &tape, &result)) return result;
+    const int records = st_call_of(tape)->mode.recording;
+    const int has_gradient = records && (q->wants_gradient || k->wants_gradient || v->wants_gradient);
+    if (!check_dtypes(tape, inputs, !has_gradient && q->device != NULL)) return result;
+    if (options == NULL || options->struct_size < sizeof *options)
+        return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "options is NULL, or its struct_size is not set");
+    if (!have_head_axes(&q->tensor, &k->tensor, &v->tensor))
+        return refuse_shapes(tape, inputs, "expected batch x heads x positions x features, where the heads of k and v divide those of q");
+    const int64_t queries = q->tensor.shape[2], keys = k->tensor.shape[2];
+    if (mask != NULL && !is_mask(&mask->tensor, &q->tensor, keys))
+        return st_tape_set_error(tape, "attention", ST_E_ARGUMENT,
+                                 "mask is %s of %s; it must broadcast to batch x heads x %lld x %lld, and be bool or have the dtype of q",
+                                 st_shape_text(mask->tensor.axes, mask->tensor.shape, text), st_tensor_dtype_name(mask->tensor.dtype),
+                                 (long long)queries, (long long)keys);
+    if (mask != NULL && records && mask->wants_gradient)
+        return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "mask requires a gradient; detach it, or add it to the scores yourself");
+    if (length != NULL && (length->tensor.dtype != ST_I64 || st_count_of(length) != 1 || has_gradient))
+        return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "length must be one i64, and q, k and v must not require gradients");
+    if (!(options->dropout >= 0 && options->dropout <= 1))
+        return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "a dropout probability of %g; it must be from 0 to 1", options->dropout);
+    const int64_t diagonal = !options->is_causal || options->diagonal > keys ? keys : options->diagonal;
+    return attend(tape, inputs,
+                  &(struct st_attention_params){.diagonal = diagonal < -queries ? -queries : diagonal,
+                                                .scale = options->scale,
+                                                .dropout = st_dropout_of(options->dropout, options->draw)});
 }

@@ -5,6 +5,7 @@
  */
 #include <math.h>
 
+#include "autograd/attention.h"
 #include "autograd/inverse_index.h"
 #include "autograd/primitive_support.h"
 #include "spiraltorch/shared_values.h"
@@ -70,23 +71,49 @@ st_value *st_batch_norm_formula(const st_value *y, st_value *const *x) {
 
 static const int32_t heads_first[] = {0, 2, 1, 3};
 
-static st_value *by_heads(st_value *x, int64_t heads) {
-    const int64_t *shape = x->tensor.shape;
+static st_value *by_heads(const st_value *y, st_value *x) {
+    const int64_t *shape = x->tensor.shape, heads = y->params.attention.heads;
+    if (y->tensor.axes == 4) return x;
     return st_value_permute(st_value_reshape(x, 4, (int64_t[]){shape[0], shape[1], heads, shape[2] / heads}), 4, heads_first);
 }
 
-/* sizes: heads, and whether it is causal. */
+/* Multiplies each head of x by the key head of its group. */
+static st_value *times_shared(st_value *x, st_value *shared, int is_transposed) {
+    if (st_is_error_value(x) || st_is_error_value(shared)) return st_is_error_value(x) ? x : shared;
+    const int64_t *shape = x->tensor.shape;
+    st_value *rows = st_value_reshape(x, 4, (int64_t[]){shape[0], shared->tensor.shape[1], -1, shape[3]});
+    return st_value_reshape(st_value_matmul_turned(rows, 0, shared, is_transposed), 4, (int64_t[]){shape[0], shape[1], shape[2], -1});
+}
+
+static st_value *masked_scores(const st_value *y, st_value *scores, st_value *mask) {
+    const int64_t queries = scores->tensor.shape[2], keys = scores->tensor.shape[3], diagonal = y->params.attention.diagonal;
+    if (mask != NULL && mask->tensor.dtype == ST_BOOL)
+        scores = st_value_map(y->tape, ST_MAP_WHERE, 3, (st_operand[]){{.value = mask}, {.value = scores}, st_real_operand(-INFINITY)}, 0);
+    else if (mask != NULL)
+        scores = st_value_add(scores, mask);
+    if (diagonal + 1 >= keys) return scores;
+    st_value *hidden = st_zeros(y->tape, 0, 2, (int64_t[]){queries, keys});
+    for (int64_t i = 0; i < queries; i++)
+        for (int64_t j = i + diagonal < 0 ? 0 : i + diagonal + 1; j < keys; j++) st_set_number(hidden, (size_t)(i * keys + j), -INFINITY);
+    return st_value_add(scores, hidden);
+}
+
+/* A softmax that gives 0 for a query that sees no key. */
+static st_value *safe_softmax(st_value *scores) {
+    st_value *largest = st_value_reduce(st_value_share(scores), ST_REDUCE_MAX, 1, (int32_t[]){3}, 1);
+    st_value *sees_key = st_map2(ST_MAP_NE, largest, st_number_like(scores, -INFINITY));
+    return st_masked(sees_key, st_value_softmax(st_masked(sees_key, scores)));
+}
+
 st_value *st_attention_formula(const st_value *y, st_value *const *x) {
-    const int64_t heads = y->params.attention.heads, queries = y->tensor.shape[1], keys = y->inputs[1]->tensor.shape[1];
-    st_value *q = by_heads(x[0], heads), *k = by_heads(x[1], heads), *v = by_heads(x[2], heads);
-    st_value *scores = st_value_scale(st_value_matmul_turned(q, 0, k, 1), sqrt((double)heads / (double)y->tensor.cols));
-    if (y->params.attention.is_causal) {
-        st_value *hidden = st_zeros(y->tape, 0, 2, (int64_t[]){queries, keys});
-        for (int64_t i = 0; i < queries; i++)
-            for (int64_t j = i + keys - queries + 1; j < keys; j++) st_set_number(hidden, (size_t)(i * keys + j), -INFINITY);
-        scores = st_value_add(scores, hidden);
-    }
-    return st_shaped_like(st_value_permute(st_value_matmul(st_value_softmax(scores), v), 4, heads_first), y);
+    const struct st_attention_params *params = &y->params.attention;
+    st_value *scores = st_value_scale(times_shared(by_heads(y, x[ST_ATTENTION_Q]), by_heads(y, x[ST_ATTENTION_K]), 1), params->scale);
+    if (st_is_error_value(scores)) return scores;
+    scores = masked_scores(y, scores, x[ST_ATTENTION_MASK]);
+    st_value *weights = x[ST_ATTENTION_MASK] != NULL || params->diagonal < 0 ? safe_softmax(scores) : st_value_softmax(scores);
+    if (params->dropout.below != 0) weights = st_dropped(y->tape, weights, params->dropout);
+    st_value *found = times_shared(weights, by_heads(y, x[ST_ATTENTION_V]), 0);
+    return y->tensor.axes == 4 ? found : st_shaped_like(st_value_permute(found, 4, heads_first), y);
 }
 
 /* ---- recurrent layers ----------------------------------------------------------------------------------------------------- */

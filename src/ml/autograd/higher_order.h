@@ -54,6 +54,15 @@ st_value *st_convolution_by_weight(st_value *image, st_value *dy, const st_value
 /* The state of splitmix64 before element 0 of a dropout mask. */
 static inline uint64_t st_dropout_start(uint64_t seed, uint64_t draw) { return seed + 0xd1b54a32d192ed03 * draw; }
 
+static inline struct st_dropout_params st_dropout_of(double probability, uint64_t draw) {
+    return (struct st_dropout_params){draw, (uint64_t)(probability * 0x1p32), probability < 1 ? 1 / (1 - probability) : 0};
+}
+
+/* Dropout with a given mask, as an operation and for the contiguous elements from a position on; in norm_operations.c. */
+st_value *st_dropped(st_tape *tape, st_value *x, struct st_dropout_params dropout);
+void st_drop_elements(const st_tape *tape, const struct st_dropout_params *dropout, uint64_t position, size_t count, const void *from,
+                      void *to, int add);
+
 /* ---- rules ---------------------------------------------------------------------------------------------------------------- */
 
 typedef st_value *st_rule(st_value *y, st_value *dy, int32_t input);

@@ -179,10 +179,23 @@ static uint64_t bits_for(uint64_t seed, uint64_t draw, uint64_t i) {
     return bits ^ bits >> 31;
 }
 
+void st_drop_elements(const st_tape *tape, const struct st_dropout_params *dropout, uint64_t position, size_t count, const void *from,
+                      void *to, int add) {
+    const float factor = (float)dropout->factor;
+    for (size_t i = 0; i < count; i++) {
+        const int kept = (bits_for(tape->options.seed, dropout->draw, position + i) >> 32) >= dropout->below;
+        if (tape->size == sizeof(float)) {
+            float *own = (float *)to + i;
+            *own = (add ? *own : 0) + (kept ? factor * ((const float *)from)[i] : 0);
+        } else {
+            double *own = (double *)to + i;
+            *own = (add ? *own : 0) + (kept ? dropout->factor * ((const double *)from)[i] : 0);
+        }
+    }
+}
+
 typedef struct drop {
-    const st_tape *tape;
-    uint64_t draw, below; /* of 2^32 */
-    double factor;
+    const st_value *y;
     const char *from;
     char *to;
     int add;
@@ -190,50 +203,32 @@ typedef struct drop {
 
 static void drop_some(void *argument, size_t first, size_t end) {
     const drop *d = argument;
-    const float factor = (float)d->factor;
-    for (size_t i = first; i < end; i++) {
-        const int kept = (bits_for(d->tape->options.seed, d->draw, i) >> 32) >= d->below;
-        if (d->tape->size == sizeof(float)) {
-            float *to = (float *)(void *)d->to + i;
-            *to = (d->add ? *to : 0) + (kept ? factor * ((const float *)(const void *)d->from)[i] : 0);
-        } else {
-            double *to = (double *)(void *)d->to + i;
-            *to = (d->add ? *to : 0) + (kept ? d->factor * ((const double *)(const void *)d->from)[i] : 0);
-        }
-    }
+    const size_t at = first * d->y->tape->size;
+    st_drop_elements(d->y->tape, &d->y->params.dropout, first, end - first, d->from + at, d->to + at, d->add);
 }
 
 static void back_dropout(st_value *value) {
-    drop d = {.tape = value->tape,
-              .draw = value->params.dropout.draw,
-              .below = value->params.dropout.below,
-              .factor = value->params.dropout.factor,
-              .from = value->gradient.elements};
+    drop d = {.y = value, .from = value->gradient.elements};
     d.to = st_gradient_of(value, 0, &d.add);
     if (d.to != NULL) st_tape_parallel_for(value->tape, st_count_of(value), 3, drop_some, &d);
 }
 
 static const st_operation dropout_operation = {.name = "dropout", .back = back_dropout, .rule = st_dropout_rule};
 
-static st_value *record_dropout(st_value *x, uint64_t draw, uint64_t below, double factor, st_tape *tape) {
+st_value *st_dropped(st_tape *tape, st_value *x, struct st_dropout_params dropout) {
+    if (st_is_error_value(x) || (x->device == NULL && !st_make_dense(x))) return st_error_value(tape);
     st_value *result = st_record(tape, &dropout_operation, 1, &x, 0, x->tensor.axes, x->tensor.shape);
     result->reads = ST_READS_INDICES;
     if (st_is_error_value(result)) return result;
-    result->params.dropout.draw = draw;
-    result->params.dropout.below = below;
-    result->params.dropout.factor = factor;
+    result->params.dropout = dropout;
     if (result->device != NULL && st_run_on_device(&st_device_dropout, result, 1, &x)) return st_result_or_error(result);
-    drop d = {.tape = tape, .draw = draw, .below = below, .factor = factor, .from = x->tensor.elements, .to = result->tensor.elements};
+    drop d = {.y = result, .from = x->tensor.elements, .to = result->tensor.elements};
     st_tape_parallel_for(tape, st_count_of(x), 3, drop_some, &d);
     return st_finish(result);
 }
 
 /* The gradient loses the same elements. */
-st_value *st_dropout_rule(st_value *y, st_value *dy, int32_t input) {
-    (void)input;
-    if (dy->device == NULL && !st_make_dense(dy)) return st_error_value(y->tape);
-    return record_dropout(dy, y->params.dropout.draw, y->params.dropout.below, y->params.dropout.factor, y->tape);
-}
+st_value *st_dropout_rule(st_value *y, st_value *dy, int32_t input) { return (void)input, st_dropped(y->tape, dy, y->params.dropout); }
 
 /* draw: NULL is the tape's next. */
 static st_value *drop_out(st_value *x, double probability, const uint64_t *draw) {
@@ -243,8 +238,7 @@ static st_value *drop_out(st_value *x, double probability, const uint64_t *draw)
     if (!(probability >= 0 && probability <= 1))
         return st_tape_set_error(tape, "dropout", ST_E_ARGUMENT, "a probability of %g; it must be from 0 to 1", probability);
     if (!st_tape_is_training(tape) || probability == 0) return st_value_reshape(x, x->tensor.axes, x->tensor.shape);
-    return record_dropout(x, draw != NULL ? *draw : ++st_call_of(tape)->draws, (uint64_t)(probability * 0x1p32),
-                          probability < 1 ? 1 / (1 - probability) : 0, tape);
+    return st_dropped(tape, x, st_dropout_of(probability, draw != NULL ? *draw : ++st_call_of(tape)->draws));
 }
 
 st_value *st_value_dropout(st_value *x, double probability) {

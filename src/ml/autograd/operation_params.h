@@ -11,6 +11,12 @@
 
 #include "spiraltorch/primitives.h"
 
+struct st_dropout_params {
+    uint64_t draw;  /* the random counter */
+    uint64_t below; /* the probability times 2^32 */
+    double factor;  /* scales the elements that stay */
+};
+
 typedef union st_operation_params {
     /* The largest member is first, because an initializer zeroes only that one. */
     struct st_map_params {
@@ -53,15 +59,17 @@ typedef union st_operation_params {
         int32_t is_transposed[2]; /* for each factor */
         int64_t rows, cols, terms;
     } matmul;
-    struct {
+    struct st_convolution_params {
         int64_t stride, padding;
     } convolution; /* also its transpose and its gradient by the weight */
     struct {
         int64_t window, stride, padding;
     } pooling;
-    struct {
-        int64_t heads;
-        int32_t is_causal;
+    struct st_attention_params {
+        int64_t heads;    /* into which the last axis splits, if the operands have three axes */
+        int64_t diagonal; /* query i attends to the keys up to i + diagonal */
+        double scale;
+        struct st_dropout_params dropout;
     } attention;
     struct {
         int32_t kind, is_reversed;
@@ -77,11 +85,7 @@ typedef union st_operation_params {
         int32_t uses_running_statistics;
         double epsilon, momentum;
     } batch_norm;
-    struct {
-        uint64_t draw;  /* the random counter */
-        uint64_t below; /* the probability times 2^32 */
-        double factor;  /* scales the elements that stay */
-    } dropout;
+    struct st_dropout_params dropout;
     struct {
         double share; /* 1 / the number of labels that count; 0: there are none; -1: a GPU counts them */
     } cross_entropy;

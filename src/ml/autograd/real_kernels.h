@@ -33,6 +33,13 @@ typedef struct st_row_statistics {
     double prescale, mean, residual, scale;
 } st_row_statistics;
 
+/* A mask of attention scores: bools that are true for the visible keys, or numbers to add. `elements` is NULL if there is none. */
+typedef struct st_score_mask {
+    const void *elements;
+    int is_bool;
+    int64_t row_stride, col_stride;
+} st_score_mask;
+
 typedef struct st_real_kernels {
     void (*fill)(size_t count, double number, void *to, int add);
     void (*add_scaled)(size_t count, double factor, const void *from, void *to, int add); /* to (+)= factor * from */
@@ -70,12 +77,14 @@ typedef struct st_real_kernels {
                  int32_t *places);
 
     /*
-     * Unnormalized softmax of a tile of attention scores (rows x cols, row stride `stride`). Scales the scores, masks columns from seen +
-     * row + 1 on, and replaces each score with exp(score - largest). Writes each row's maximum and sum.
+     * Unnormalized softmax of a tile of attention scores. Scales and masks the scores, hides the columns from seen + row + 1 on, and
+     * replaces each score with exp(score - largest). Writes each row's sum, which is 0 if all of it is hidden.
      */
-    void (*attend)(size_t rows, size_t cols, size_t stride, int64_t seen, double scale, void *scores, void *largest, void *sums);
-    /* Normalizes each row by its sum, and converts the gradient of these weights in place to the gradient of the unscaled scores. */
-    void (*attend_back)(size_t rows, size_t cols, size_t stride, double scale, void *shares, const void *sums, void *by_shares);
+    void (*attend)(size_t rows, size_t cols, int64_t seen, double scale, const st_score_mask *mask, void *scores, void *sums);
+    /* Divides each row by its sum, unless that is 0. */
+    void (*divide_rows)(size_t rows, size_t cols, size_t stride, const void *sums, void *numbers);
+    /* Converts the gradient of normalized weights in place to the gradient of the unscaled scores. */
+    void (*attend_back)(size_t rows, size_t cols, double scale, const void *weights, void *slopes);
 
     /* Optimizer steps. velocity is NULL for SGD without momentum. */
     void (*descend)(size_t count, double rate, double momentum, double pull, int nesterov, int first, void *weights, const void *gradient,

@@ -232,6 +232,37 @@ typedef struct st_accel_rows_call {
 /* A row with a negative label has a loss and a gradient of 0. ST_E_UNSUPPORTED for rows of more than 2^20 elements. */
 st_status st_accel_rows(st_accelerator *device, const st_accel_rows_call *call);
 
+/* ---- attention ---- */
+
+/* A call computes y = dropout(softmax(scale * query key^T + mask)) value, or one of its gradients. It stores no score matrix. */
+enum { ST_ATTENTION_FORWARD, ST_ATTENTION_TO_QUERIES, ST_ATTENTION_TO_KEYS, ST_ATTENTION_TO_VALUES };
+
+/* For each query, a forward pass writes the largest score, the sum of exponentials and its reciprocal. The last one is dy . y. */
+enum { ST_ATTENTION_STATISTICS = 4 };
+
+/* The arrays are (batch, heads, positions, features) with contiguous features, as in spiraltorch/attention.h. None is empty. */
+typedef struct st_accel_attention_call {
+    int32_t pass;
+    const st_accel_array *query, *key, *value;
+    const st_accel_array *mask;       /* (batch, heads, queries, keys), broadcast, with any strides; may be NULL */
+    const st_accel_array *length;     /* in a forward pass; may be NULL */
+    const st_accel_array *dy;         /* in the other passes */
+    const st_accel_array *statistics; /* f32, contiguous from the start of its buffer */
+    const st_accel_array *out;        /* y or the gradient */
+    double scale;
+    int64_t diagonal; /* query i sees the keys up to i + diagonal */
+    struct {
+        uint64_t start;
+        uint32_t bound;
+        double factor;
+    } dropout;            /* as st_accel_dropout of the score matrix; none if the bound is 0 */
+    int keeps_statistics; /* otherwise a forward pass may leave them undefined */
+    int add;              /* adds a gradient to `out` */
+} st_accel_attention_call;
+
+/* ST_E_UNSUPPORTED for more than 4096 features or 2^28 positions. */
+st_status st_accel_attention(st_accelerator *device, const st_accel_attention_call *call);
+
 /* ---- order ---- */
 
 /*

@@ -10,7 +10,7 @@ from .._core.dtypes import int64, numpy
 from .._tensor import ops as _ops
 from .._tensor.ops import _run, _wrap
 from .._tensor.tensor import Tensor
-from ..nn._operators.attention import attend
+from ..nn._operators.attention import attend, fused_attention
 from ..nn.activations import GELU, ReLU, SiLU
 from ..nn.module import Module
 from ._source import Source
@@ -92,18 +92,20 @@ def attend_by_heads(query: Tensor, key: Tensor, value: Tensor, heads: int, *, is
                     dropout: float = 0.0, bias: typing.Callable[[int], Tensor] | None = None) -> Tensor:
     """Compute multi-head attention on tensors of shape (batch, sequence, hidden).
 
-    With is_causal, the queries are the last tokens. seen is a bool mask of shape (batch, keys). bias takes the sequence length, and
-    returns what is added to the scores, (heads, queries, keys).
+    key and value may have fewer heads (grouped-query attention). With is_causal, the queries are the last tokens. seen is a bool mask of
+    shape (batch, keys). bias takes the sequence length, and returns what is added to the scores, (heads, queries, keys).
     """
-    if seen is None and dropout == 0 and bias is None:
-        return _run(_ops._ATTENTION, query, key, value, integers=(heads, is_causal))
     texts, queries, width = query.shape
+    if seen is None and dropout == 0 and bias is None and key.shape[2] == width:
+        return _run(_ops._ATTENTION, query, key, value, integers=(heads, is_causal))
     keys = key.shape[1]
     mask = None if seen is None else seen.reshape(texts, 1, 1, keys)
-    if is_causal:
-        earlier = _wrap(numpy.tri(queries, keys, keys - queries, dtype=bool))
-        mask = earlier if mask is None else mask & earlier
-    if bias is not None:
-        mask = bias(keys) if mask is None else bias(keys).where(mask, -math.inf)
-    q, k, v = (each.reshape(texts, -1, heads, width // heads).permute(0, 2, 1, 3) for each in (query, key, value))
-    return attend(q, k, v, mask, dropout)[0].permute(0, 2, 1, 3).reshape(texts, queries, width)
+    q, k, v = (each.unflatten(2, (-1, width // heads)).transpose(1, 2) for each in (query, key, value))
+    if bias is None:
+        found = fused_attention(q, k, v, mask, diagonal=keys - queries if is_causal else None, dropout_p=dropout)
+    else:
+        if is_causal:
+            earlier = _wrap(numpy.tri(queries, keys, keys - queries, dtype=bool))
+            mask = earlier if mask is None else mask & earlier
+        found = attend(q, k, v, bias(keys) if mask is None else bias(keys).where(mask, -math.inf), dropout)[0]
+    return found.permute(0, 2, 1, 3).reshape(texts, queries, width)

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "spiraltorch/attention.h"
 #include "tensor/tensor_errors.h"
 #include "tensor/value_object.h"
 
@@ -81,6 +82,12 @@ static st_value *cut_out(const call *c) {
     return result;
 }
 
+/* Integers: is_causal, diagonal and draw. Numbers: scale and dropout. */
+static st_value *scaled_attention(const call *c) {
+    const st_attention_options options = {sizeof options, c->d[0], c->i[0] != 0, c->i[1], c->d[1], (uint64_t)c->i[2]};
+    return st_value_scaled_attention(c->x[0], c->x[1], c->x[2], c->x[3], c->x[4], &options);
+}
+
 /* X(name, call). The list generates the opcodes, and the dictionary FUSED from which Python takes them. */
 #define FUSED_OPERATIONS(X)                                                                                                                \
     X(reshape, st_value_reshape(x[0], c->integers, c->i))                                                                                  \
@@ -94,6 +101,7 @@ static st_value *cut_out(const call *c) {
     X(conv_transpose2d, st_value_conv_transpose2d(x[0], x[1], x[2], c->i[0], c->i[1], c->i[2]))                                            \
     X(max_pool2d, st_value_max_pool2d_padded(x[0], c->i[0], c->i[1], c->i[2]))                                                             \
     X(attention, st_value_attention(x[0], x[1], x[2], order[0], order[1]))                                                                 \
+    X(scaled_attention, scaled_attention(c))                                                                                               \
     X(recurrent, st_value_recurrent(x[0], x[1], x[2], x[3], order[0], order[1]))                                                           \
     X(softmax, st_value_softmax(x[0]))                                                                                                     \
     X(log_softmax, st_value_log_softmax(x[0]))                                                                                             \

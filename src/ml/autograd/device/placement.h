@@ -132,7 +132,8 @@ int st_run_on_device(const st_device_kernel *kernel, st_value *y, int32_t count,
 
 static inline st_value *st_result_or_error(st_value *result) { return st_tape_failed(result->tape) ? st_abandon_result(result) : result; }
 
-extern const st_device_kernel st_device_matmul, st_device_linear, st_device_attention;                                  /* products.c */
+extern const st_device_kernel st_device_matmul, st_device_linear;                                                       /* products.c */
+extern const st_device_kernel st_device_attention;                                                                      /* attention.c */
 extern const st_device_kernel st_device_softmax, st_device_norm, st_device_dropout, st_device_cross_entropy;            /* rows.c */
 extern const st_device_kernel st_device_squared_error, st_device_entropy, st_device_likelihood;                         /* rows.c */
 extern const st_device_kernel st_device_conv2d, st_device_conv_transpose2d, st_device_max_pool2d, st_device_batch_norm; /* images.c */

@@ -87,7 +87,9 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
     *buffer = NULL;
     if (size == 0) return no_storage(dtype);
     if ((uint64_t)count > most / size)
-        return st_fail(ST_E_MEMORY, "device %s is out of memory: a tensor of %lld elements exceeds its largest buffer, of %llu bytes",
+        return st_fail(ST_E_MEMORY,
+                       "device %s is out of memory: a tensor of %lld elements exceeds its largest buffer, of %llu bytes; "
+                       "use a smaller batch and accumulate gradients, or compute the tensor in chunks",
                        device->info.id, (long long)count, (unsigned long long)most);
     uint64_t bytes = (uint64_t)count * size;
     const int32_t size_class = size_class_of(&bytes);

@@ -283,6 +283,7 @@ st_status st_plan_elements(st_accel_job *job) {
 void st_job_keep_half(st_accel_job *job, int axis, int which) {
     const int64_t first = job->shape[axis] / 2;
     job->shape[axis] = which == 0 ? first : job->shape[axis] - first;
+    job->origin[axis] += which * first;
     for (int slot = 0; slot < ST_SLOTS; slot++) job->slots[slot].offset += which * first * job->slots[slot].strides[axis];
 }
 
@@ -350,7 +351,7 @@ static st_status copy_input(st_accel_job *job, int slot, st_accel_buffer **tempo
         axes |= (uint32_t)(input->strides[axis] != 0) << axis;
     }
     const int64_t elements = st_job_count(job, axes);
-    const int takes_all = input->is_windowed || all.count <= elements || elements == 0;
+    const int takes_all = input->is_windowed || input->reach[1] != 0 || all.count <= elements || elements == 0;
     if (takes_all) {
         from = st_accel_contiguous(input->buffer, dtype, 1, &all.count);
         from.offset = all.first;

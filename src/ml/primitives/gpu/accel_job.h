@@ -40,8 +40,9 @@ struct st_accel_job {
     st_accel_variant variant;
     st_status status; /* of binding the arrays */
     int64_t shape[ST_TENSOR_AXES];
-    uint32_t reduced; /* the axes that the kernel reduces, as bits */
-    uint32_t whole;   /* the axes that must not be halved */
+    int64_t origin[ST_TENSOR_AXES]; /* where a half begins within the whole job */
+    uint32_t reduced;               /* the axes that the kernel reduces, as bits */
+    uint32_t whole;                 /* the axes that must not be halved */
     uint32_t flags;
     st_fault checks_for; /* what the kernel may find in its inputs */
     uint64_t scale;      /* the bits of a number of the compute type */

@@ -23,8 +23,10 @@ extern const char st_primitives_parameters[], st_primitives_bits[], st_primitive
     st_primitives_expression[], st_primitives_map[], st_primitives_dropout[], st_primitives_update[], st_primitives_combine[],
     st_primitives_reduce[], st_primitives_product[], st_primitives_rows[], st_primitives_indices[], st_primitives_gather[],
     st_primitives_scatter[], st_primitives_partials[], st_primitives_partial_norms[], st_primitives_map_pairs[];
+extern const char st_primitives_blocks[], st_primitives_random[], st_primitives_attention_scores[], st_primitives_attention_tiles[],
+    st_primitives_attention_pieces[];
 
-enum { MOST_FILES = 3 };
+enum { MOST_FILES = 4 };
 
 static const struct {
     const char *name;
@@ -32,11 +34,15 @@ static const struct {
     uint32_t wide; /* the slots that are bound as vectors of four, as bits. They are inputs of floats. */
 } kernels[] = {
     [ST_ACCEL_KERNEL_MAP] = {"map", {st_primitives_expression, st_primitives_map}},
-    [ST_ACCEL_KERNEL_DROPOUT] = {"dropout", {st_primitives_dropout, st_primitives_map}},
+    [ST_ACCEL_KERNEL_DROPOUT] = {"dropout", {st_primitives_dropout, st_primitives_map, st_primitives_random}},
     [ST_ACCEL_KERNEL_UPDATE] = {"update", {st_primitives_update}},
     [ST_ACCEL_KERNEL_REDUCE] = {"reduce", {st_primitives_expression, st_primitives_combine, st_primitives_reduce}},
-    [ST_ACCEL_KERNEL_PRODUCT] = {"product", {st_primitives_product}},
+    [ST_ACCEL_KERNEL_PRODUCT] = {"product", {st_primitives_blocks, st_primitives_product}},
     [ST_ACCEL_KERNEL_ROWS] = {"rows", {st_primitives_rows}},
+    [ST_ACCEL_KERNEL_ATTENTION_TILES] = {"attention",
+                                         {st_primitives_random, st_primitives_blocks, st_primitives_attention_scores,
+                                          st_primitives_attention_tiles}},
+    [ST_ACCEL_KERNEL_ATTENTION_PIECES] = {"decoding attention", {st_primitives_attention_scores, st_primitives_attention_pieces}},
     [ST_ACCEL_KERNEL_GATHER] = {"gather", {st_primitives_indices, st_primitives_gather}},
     [ST_ACCEL_KERNEL_SCATTER] = {"scatter", {st_primitives_indices, st_primitives_combine, st_primitives_scatter}},
 };

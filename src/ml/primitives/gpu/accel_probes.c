@@ -88,6 +88,36 @@ static st_status probe_rows(trial *t) {
     return st_accel_rows(t->device, &(st_accel_rows_call){.kind = ST_ROWS_LOG_SOFTMAX, .inputs = {&a}, .outputs = {&out}});
 }
 
+/* Causal attention with b as the values. The kernel for decoding gets two queries, and more keys than one piece. */
+static st_status probe_attention(trial *t) {
+    enum { KEYS = 1031, WIDTH = 13 };
+    const int queries = t->variant->kernel == ST_ACCEL_KERNEL_ATTENTION_PIECES ? 2 : 35;
+    const int64_t by_query[] = {1, 1, queries, WIDTH}, by_key[] = {1, 1, KEYS, WIDTH};
+    for (int i = 0; i < queries; i++) {
+        double *row = t->expected + i * WIDTH, total = 0;
+        for (int f = 0; f < WIDTH; f++) row[f] = 0;
+        for (int j = 0; j <= i + KEYS - queries; j++) {
+            double score = 0;
+            for (int f = 0; f < WIDTH; f++) score += (double)t->a[i * WIDTH + f] * t->a[j * WIDTH + f];
+            const double weight = exp(0.25 * score);
+            total += weight;
+            for (int f = 0; f < WIDTH; f++) row[f] += weight * t->b[j * WIDTH + f];
+        }
+        for (int f = 0; f < WIDTH; f++) row[f] /= total;
+    }
+    const st_accel_array query = st_accel_contiguous(t->buffers[A], ST_F32, 4, by_query);
+    const st_accel_array key = st_accel_contiguous(t->buffers[A], ST_F32, 4, by_key);
+    const st_accel_array value = st_accel_contiguous(t->buffers[B], ST_F32, 4, by_key);
+    const st_accel_array out = st_accel_contiguous(t->buffers[OUT], ST_F32, 4, by_query);
+    st_accel_array statistics = st_accel_contiguous(NULL, ST_F32, 4, (const int64_t[]){1, 1, queries, ST_ATTENTION_STATISTICS});
+    const st_accel_attention_call call = {
+        .query = &query, .key = &key, .value = &value, .statistics = &statistics, .out = &out, .scale = 0.25, .diagonal = KEYS - queries};
+    st_status status = st_accel_take(t->device, ST_F32, (int64_t)queries * ST_ATTENTION_STATISTICS, 0, &statistics.buffer);
+    if (status == ST_OK) status = st_accel_attention(t->device, &call);
+    st_accel_give(t->device, statistics.buffer);
+    return status;
+}
+
 /* Gathers or scatters the first LONG_ROW elements in reverse order. */
 static st_status probe_indexing(trial *t) {
     const int is_gather = t->variant->kernel == ST_ACCEL_KERNEL_GATHER;
@@ -100,10 +130,16 @@ static st_status probe_indexing(trial *t) {
     return is_gather ? st_accel_gather(t->device, &indexed, &other) : st_accel_scatter(t->device, ST_REDUCE_SUM, &indexed, &other);
 }
 
-static st_status (*const probes[])(trial *t) = {
-    [ST_ACCEL_KERNEL_MAP] = probe_map,         [ST_ACCEL_KERNEL_DROPOUT] = probe_dropout, [ST_ACCEL_KERNEL_UPDATE] = probe_update,
-    [ST_ACCEL_KERNEL_REDUCE] = probe_reduce,   [ST_ACCEL_KERNEL_PRODUCT] = probe_product, [ST_ACCEL_KERNEL_ROWS] = probe_rows,
-    [ST_ACCEL_KERNEL_GATHER] = probe_indexing, [ST_ACCEL_KERNEL_SCATTER] = probe_indexing};
+static st_status (*const probes[])(trial *t) = {[ST_ACCEL_KERNEL_ATTENTION_TILES] = probe_attention,
+                                                [ST_ACCEL_KERNEL_ATTENTION_PIECES] = probe_attention,
+                                                [ST_ACCEL_KERNEL_MAP] = probe_map,
+                                                [ST_ACCEL_KERNEL_DROPOUT] = probe_dropout,
+                                                [ST_ACCEL_KERNEL_UPDATE] = probe_update,
+                                                [ST_ACCEL_KERNEL_REDUCE] = probe_reduce,
+                                                [ST_ACCEL_KERNEL_PRODUCT] = probe_product,
+                                                [ST_ACCEL_KERNEL_ROWS] = probe_rows,
+                                                [ST_ACCEL_KERNEL_GATHER] = probe_indexing,
+                                                [ST_ACCEL_KERNEL_SCATTER] = probe_indexing};
 
 enum { KERNELS = sizeof probes / sizeof probes[0] };
 

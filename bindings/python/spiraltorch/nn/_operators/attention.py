@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import math
 
+from ... import _engine
 from ..._core.dtypes import bool_
 from ..._core.errors import ArgumentError
+from ..._core.grad_mode import tracks_grad
 from ..._tensor import functions as T, ops
 from ..._tensor.operators.primitives import positions
+from ..._tensor.random import next_dropout_seed
 from ..._tensor.tensor import Tensor
-from .arguments import OptionalTensor, check_axes, functional, rounds_once
+from .arguments import FUSED, HALVES, OptionalTensor, check_axes, functional, rounds_once
 from .dropout import dropout
 from .linear import linear
 from .padding import padded
@@ -41,11 +44,47 @@ def attend(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTensor, drop
     return weights @ value, weights
 
 
-def _shared_heads(name: str, x: Tensor, query: Tensor) -> Tensor:
-    """Repeat each head of the keys or values for its group of query heads."""
+def fused_attention(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTensor = None, *, diagonal: int | None = None,
+                    scale: float | None = None, dropout_p: float = 0.0, length: OptionalTensor = None) -> Tensor:
+    """Compute attention of (batch, heads, sequence, features) without storing the scores, as st_value_scaled_attention of attention.h does.
+
+    With a `diagonal`, query i attends to the keys up to i + diagonal. `mask` has up to four axes, and gets no gradient.
+    """
+    if query._kind in HALVES:
+        found = fused_attention(query.float(), key, value, mask, diagonal=diagonal, scale=scale, dropout_p=dropout_p, length=length)
+        return found.to(query.dtype) if query._kind == key._kind == value._kind else found
+    if query._device is None or query._kind != "float32" or tracks_grad(query, key, value):
+        key, value = (each.to(query.dtype) if each._kind in HALVES else each for each in (key, value))
+    if mask is not None:
+        mask = mask if mask.ndim == 4 else mask[(None,) * (4 - mask.ndim)]
+        mask = mask if mask._kind in ("bool", query._kind) else mask.to(query.dtype)
+    integers = diagonal is not None, diagonal or 0, next_dropout_seed() if dropout_p else 0
+    numbers = 1 / math.sqrt(query._shape[-1]) if scale is None else scale, dropout_p
+    return _engine.operate(ops._SCALED_ATTENTION, (query, key, value, mask, length), integers, numbers, False)  # type: ignore[return-value]
+
+
+def _check_shared_heads(name: str, x: Tensor, query: Tensor) -> None:
     if min(x.ndim, query.ndim) < 3 or query._shape[-3] % max(x._shape[-3], 1):
         raise ArgumentError(f"enable_gqa: the heads (axis -3) of {name}, {x._shape}, must divide those of query, {query._shape}")
-    return x if x._shape[-3] == query._shape[-3] else x.repeat_interleave(query._shape[-3] // x._shape[-3], -3)
+
+
+def _can_fuse(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTensor, enable_gqa: bool) -> bool:
+    """Return whether the fused kernel takes the operands. It broadcasts only the mask, and the heads of key and value."""
+    if not (query.ndim == key.ndim and key._shape[:-1] == value._shape[:-1] and query._shape[:-3] == key._shape[:-3]
+            and query._kind == key._kind == value._kind and query._kind in FUSED and query.numel() and key.numel() and value.numel()
+            and query._shape[-1] == key._shape[-1] and (enable_gqa or key._shape[-3:-2] in (query._shape[-3:-2], (1,)))):
+        return False
+    if mask is None:
+        return True
+    scores = (*query._shape[:-1], key._shape[-2])
+    return (mask.ndim <= query.ndim and (mask.ndim <= 3 or query.ndim == 4) and mask._kind in ("bool", query._kind)
+            and all(own in (1, size) for own, size in zip(mask._shape[::-1], scores[::-1], strict=False))
+            and not tracks_grad(mask))
+
+
+def _with_heads(x: Tensor) -> Tensor:
+    """Give a tensor the axes (batch, heads, sequence, features)."""
+    return x if x.ndim == 4 else x.flatten(0, -4) if x.ndim > 4 else x[(None,) * (4 - x.ndim)]
 
 
 @functional
@@ -54,8 +93,8 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
                                  is_causal: bool = False, scale: float | None = None, enable_gqa: bool = False) -> Tensor:
     """Return ``softmax(scale * query @ key.T) @ value`` over the last two axes.
 
-    The inputs have the shape (..., sequence, features), and `scale` defaults to ``1 / sqrt(features)``. If there is no `attn_mask` or
-    dropout, `key` and `value` have the same shape, and no batch axis is broadcast, a fused kernel avoids storing the scores.
+    The inputs have the shape (..., sequence, features), and `scale` defaults to ``1 / sqrt(features)``. The scores are not stored,
+    unless `attn_mask` requires a gradient or a batch axis of the other inputs is broadcast.
 
     A bool `attn_mask` is True for the keys to attend to, and a float mask is added to the scores. A query with all keys masked gives 0. For
     backward compatibility, a Python bool in this position means `is_causal`.
@@ -69,16 +108,17 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
     if is_causal and attn_mask is not None:
         raise ArgumentError("is_causal: cannot be combined with attn_mask")
     if enable_gqa:
-        key, value = _shared_heads("key", key, query), _shared_heads("value", value, query)
+        _check_shared_heads("key", key, query)
+        _check_shared_heads("value", value, query)
     queries, keys = query._shape[-2], key._shape[-2]
     if is_causal and _first_position(queries, keys) + queries < keys:  # no query attends to the later keys
         key, value, keys = key[..., :queries, :], value[..., :queries, :], queries
-    if attn_mask is None and dropout_p == 0 and key._shape == value._shape and query._shape[:-2] == key._shape[:-2] and \
-            query.numel() and keys and (not is_causal or is_causal_fused(queries, keys)):
-        if scale is not None:
-            query = query * (scale * math.sqrt(query._shape[-1]))
-        flat = [each.reshape(-1, *each._shape[-2:]) for each in (query, key, value)]
-        return ops._run(ops._ATTENTION, *flat, integers=(1, is_causal)).reshape(query._shape)
+    if 0 <= dropout_p <= 1 and _can_fuse(query, key, value, attn_mask, enable_gqa):
+        found = fused_attention(_with_heads(query), _with_heads(key), _with_heads(value), attn_mask, scale=scale, dropout_p=dropout_p,
+                                diagonal=_first_position(queries, keys) if is_causal else None)
+        return found if query.ndim == 4 else found.reshape(*query._shape[:-1], -1)
+    if enable_gqa:
+        key, value = (x.repeat_interleave(query._shape[-3] // max(x._shape[-3], 1), -3) for x in (key, value))
     mask = causal_mask(queries, keys) if is_causal else attn_mask
     blind = None if mask is None else (~mask if mask.dtype is bool_ else mask == -math.inf).all(-1, keepdim=True)
     if mask is None or blind is None or not blind.any():

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// attention_pieces.wgsl - the forward pass of a few queries against many keys, as in decoding. Reading the keys and values bounds that.
+//
+// A workgroup takes four rows, which are queries of the heads that share keys, and a piece of these keys, WG at a time. If there are
+// several pieces, it writes its sums, its maximum and its sum of weights to slot 5, in the order (batch, row, piece). A second dispatch,
+// with SUMS = 0, merges them with one thread per result. args[2].y: the number of pieces. args[2].z: the keys of each.
+
+const FEATURES = 16u; // that are staged at a time
+const LEADERS = 16u;
+
+var<workgroup> staged: array<f32, WG * (FEATURES + 1u)>; // the padding avoids bank conflicts
+var<workgroup> queries: array<vec4<f32>, FEATURES>;
+var<workgroup> by_thread: array<vec4<f32>, WG>;
+var<workgroup> by_leader: array<vec4<f32>, LEADERS>;
+
+fn row_count() -> u32 {
+    return parameters.counts.y * parameters.counts.z;
+}
+
+// Past the edge, the last row repeats. Those results are never written.
+fn row_at(batch: Places, row: u32, key: u32) -> Places {
+    let own = min(row, row_count() - 1u);
+    return pair_at(stepped(batch, parameters.slowest[1], own / parameters.counts.z), own % parameters.counts.z, key);
+}
+
+fn partial_at(row: u32, piece: u32) -> u32 {
+    return parameters.first.high.y + (row * parameters.args[2].y + piece) * (parameters.args[1].y + 2u);
+}
+
+fn fold(a: vec4<f32>, b: vec4<f32>, is_maximum: bool) -> vec4<f32> {
+    return select(a + b, each_max(a, b), is_maximum);
+}
+
+// Gives all threads the sums or the maxima of their numbers, which stay in `by_thread`.
+fn across_threads(own: vec4<f32>, thread: u32, is_maximum: bool) -> vec4<f32> {
+    by_thread[thread] = own;
+    workgroupBarrier();
+    if (thread < LEADERS) {
+        var some = own;
+        for (var i = LEADERS; i < WG; i += LEADERS) {
+            some = fold(some, by_thread[thread + i], is_maximum);
+        }
+        by_leader[thread] = some;
+    }
+    workgroupBarrier();
+    var total = by_leader[0];
+    for (var i = 1u; i < LEADERS; i++) {
+        total = fold(total, by_leader[i], is_maximum);
+    }
+    return total;
+}
+
+// The dot products of four rows with this thread's key, among the `count` from `first` on.
+fn dot_products(batch: Places, row: u32, first: u32, count: u32, thread: u32) -> vec4<f32> {
+    let width = parameters.args[1].x;
+    let keys_at = pair_at(batch, 0u, first).low.y;
+    let rows_at = vec4<u32>(row_at(batch, row, 0u).low.x, row_at(batch, row + 1u, 0u).low.x, row_at(batch, row + 2u, 0u).low.x,
+                            row_at(batch, row + 3u, 0u).low.x);
+    var sums = vec4<f32>(0.0f);
+    for (var done = 0u; done < width; done += FEATURES) {
+        let feature = done + thread % FEATURES;
+        workgroupBarrier();
+        for (var item = 0u; item < WG; item += WG / FEATURES) {
+            let key = item + thread / FEATURES;
+            var element = 0.0f;
+            if (key < count && feature < width) {
+                element = load1(keys_at + key * parameters.slowest[3].low.y + feature);
+            }
+            staged[key * (FEATURES + 1u) + thread % FEATURES] = element;
+        }
+        if (thread < FEATURES) {
+            let at = rows_at + vec4<u32>(min(feature, width - 1u));
+            queries[thread] = select(vec4<f32>(0.0f), vec4<f32>(load0(at.x), load0(at.y), load0(at.z), load0(at.w)), feature < width);
+        }
+        workgroupBarrier();
+        for (var term = 0u; term < FEATURES; term++) {
+            sums = fma(vec4<f32>(staged[thread * (FEATURES + 1u) + term]), queries[term], sums);
+        }
+    }
+    return sums;
+}
+
+fn score_of(batch: Places, visible: Visible, row: u32, key: u32, product: f32) -> f32 {
+    if (!is_visible(visible, row % parameters.counts.z, key) || row >= row_count()) {
+        return lowest();
+    }
+    return masked_score(product, row_at(batch, row, key).low.w);
+}
+
+// Adds a column of the values from `first` on, with the weights in `by_thread`.
+fn add_weighted(sums: vec4<f32>, batch: Places, first: u32, count: u32, column: u32) -> vec4<f32> {
+    let at = pair_at(batch, 0u, first).low.z + column;
+    var result = sums;
+    for (var i = 0u; i < count && column < parameters.args[1].y; i++) {
+        result = fma(vec4<f32>(load2(at + i * parameters.slowest[3].low.z)), by_thread[i], result);
+    }
+    return result;
+}
+
+fn attend_piece(group: u32, thread: u32) {
+    let visible = find_visible();
+    let pieces = parameters.args[2].y;
+    let width = parameters.args[1].y;
+    let quads = (row_count() + 3u) / 4u;
+    let row = group % quads * 4u;
+    let piece = group / quads % pieces;
+    let batch = walk(parameters.first, 0u, group / quads / pieces);
+    let end = min(visible.keys, (piece + 1u) * parameters.args[2].z);
+
+    var largest = vec4<f32>(MIN_SCORE);
+    var totals = vec4<f32>(0.0f);
+    var sums = vec4<f32>(0.0f); // of column `thread`,
+    var more_sums = vec4<f32>(0.0f); // and of that WG further on
+    for (var first = piece * parameters.args[2].z; first < end; first += WG) {
+        let count = min(WG, end - first);
+        let key = first + thread;
+        let products = dot_products(batch, row, first, count, thread);
+        let scores = vec4<f32>(score_of(batch, visible, row, key, products.x), score_of(batch, visible, row + 1u, key, products.y),
+                               score_of(batch, visible, row + 2u, key, products.z), score_of(batch, visible, row + 3u, key, products.w));
+        let before = largest;
+        largest = across_threads(each_max(before, scores), thread, true);
+        let decay = each_exp_below(before, largest);
+        totals = fma(totals, decay, across_threads(each_exp_below(scores, largest), thread, false));
+        sums = add_weighted(each_product(sums, decay), batch, first, count, thread);
+        more_sums = add_weighted(each_product(more_sums, decay), batch, first, count, thread + WG);
+    }
+
+    for (var column = thread; column < width; column += WG) {
+        for (var i = 0u; i < min(4u, row_count() - row); i++) {
+            let at = partial_at(group / quads / pieces * row_count() + row + i, piece);
+            if (pieces == 1u) {
+                store6(row_at(batch, row + i, 0u).high.z + column, sums[i] * share_of(totals[i]));
+            } else {
+                store5(at + column, sums[i]);
+            }
+            if (pieces > 1u && column == 0u) {
+                store5(at + width, largest[i]);
+                store5(at + width + 1u, totals[i]);
+            }
+        }
+        sums = more_sums;
+    }
+}
+
+fn merge_pieces(result: u32) {
+    let width = parameters.args[1].y;
+    let row = result / width;
+    if (row >= parameters.counts.x * row_count()) {
+        return;
+    }
+    var largest = MIN_SCORE;
+    for (var piece = 0u; piece < parameters.args[2].y; piece++) {
+        largest = max(largest, load5(partial_at(row, piece) + width));
+    }
+    var sum = 0.0f;
+    var total = 0.0f;
+    for (var piece = 0u; piece < parameters.args[2].y; piece++) {
+        let at = partial_at(row, piece);
+        let factor = exp_below(load5(at + width), largest);
+        sum = fma(load5(at + result % width), factor, sum);
+        total = fma(load5(at + width + 1u), factor, total);
+    }
+    let batch = walk(parameters.first, 0u, row / row_count());
+    store6(row_at(batch, row % row_count(), 0u).high.z + result % width, sum * share_of(total));
+}
+
+fn run(group: u32, thread: u32) {
+    if (group >= parameters.count) {
+        return;
+    }
+    if (SUMS == 0u) {
+        merge_pieces(group * WG + thread);
+    } else {
+        attend_piece(group, thread);
+    }
+    report_loops();
+}
