@@ -126,7 +126,6 @@ class DataLoader(typing.Generic[_Sample]):
     prefetch_factor: int | None = None
     multiprocessing_context: object = None
     generator: typing.Any = None
-    _iterator: _BaseDataLoaderIter | None = None  # with the persistent workers; Lightning resets it
     _st_given_sampler: typing.Any = None
     _st_default_sampler: tuple[typing.Any, bool, Sampler] | None = None  # with the dataset and shuffle that it is for
     _st_batch_sampler: tuple[object, tuple[int, bool], BatchSampler] | None = None  # likewise, with its arguments
@@ -235,17 +234,17 @@ class DataLoader(typing.Generic[_Sample]):
     def __len__(self) -> int:
         return _length(*self._st_sizes())
 
-    def _get_iterator(self) -> _BaseDataLoaderIter:
-        return _MultiProcessingDataLoaderIter(self) if self.num_workers > 0 else _SingleProcessDataLoaderIter(self)
-
     def __iter__(self) -> typing.Iterator[typing.Any]:
-        if not (self.persistent_workers and self.num_workers > 0):
-            return self._get_iterator()
-        if isinstance(self._iterator, _MultiProcessingDataLoaderIter) and self._iterator._pool.is_running:
-            self._iterator._reset(self)
+        if self.num_workers <= 0:
+            return _SingleProcessDataLoaderIter(self)
+        if not self.persistent_workers:
+            return _MultiProcessingDataLoaderIter(self)
+        iterator = vars(self).get("_iterator")  # PyTorch's name, through which Lightning ends the workers
+        if isinstance(iterator, _MultiProcessingDataLoaderIter) and iterator._pool.is_running:
+            iterator._reset(self)
         else:
-            self._iterator = self._get_iterator()
-        return self._iterator
+            iterator = self._iterator = _MultiProcessingDataLoaderIter(self)
+        return iterator
 
 
 overrides.load("data")
