@@ -60,7 +60,7 @@ def warn_of_integer_mask(lists: list[Any], name: str, count: int) -> None:
     """Warn if lists of integer ids look like masks: each has an entry for all `count` vectors, and only zeros and ones."""
     if all(len(ids) >= max(count, 3) and all(0 <= number <= 1 for number in ids) for ids in lists):
         fix = f"scipy.sparse.csr_array({name})" if len(lists) > 1 else f"numpy.flatnonzero({name})"
-        warnings.warn(f"{name}: looks like a mask, but integers are read as ids, here only 0 and 1; for a mask, pass {fix}", stacklevel=4)
+        warnings.warn(f"{name}: looks like a mask, but integers are read as ids, here only 0 and 1; for a mask, pass {fix}", stacklevel=5)
 
 
 def lists_per_query(given: Any) -> list[Any] | None:
