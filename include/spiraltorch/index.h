@@ -43,7 +43,7 @@ typedef struct st_index_options {
  * allocator and only the calling thread. Free *index with st_index_close. If the last save was interrupted, for example by a crash, the
  * file opens with its previous contents. A file with a truncated first part or a corrupt record is rejected.
  *
- * Parts of 1 MiB or more are memory-mapped, and the file stays open. Replace it by renaming, never by overwriting it as cp does. After the
+ * A file of 1 MiB or more is memory-mapped, and stays open. Replace it by renaming, never by overwriting it as cp does. After the
  * file is truncated or overwritten, calls that use the vectors or ids return ST_E_STATE. Calls already in progress, and _get, _find and
  * _name, do not detect this: they may return wrong results or raise SIGBUS.
  *
@@ -141,14 +141,30 @@ ST_API st_status st_index_within_open(st_context *context, st_index *index, cons
 
 /*
  * Saves an index to path. If path is NULL, it saves to the file that the index was opened from or last saved to. Changes are appended to
- * that file, unless a quarter of its vectors have been removed. In that case, and for any other path, a new file is written and atomically
- * replaces the old one. On ST_OK all data is on disk; otherwise the file is unchanged. Appending keeps a file's format version, and a
- * new file has the latest. docs/guide/vector-index.md describes the format, which later releases can read. Thread-safe. Errors:
+ * that file, unless a quarter of its vectors have been removed, or a tenth of it consists of small appended parts. In those cases, and for
+ * any other path, a new file is written and atomically replaces the old one. On ST_OK all data is on disk; otherwise the file is unchanged.
+ * Appending and merging small parts keep a file's format version; other new files have the latest. docs/guide/vector-index.md describes the
+ * format, which later releases can read. Thread-safe. Errors:
  * - ST_E_STATE: another process is saving to the file, or has modified it.
  * - ST_E_FORMAT: vectors that would be copied to a new file come from a corrupt one.
  * - ST_E_ARGUMENT, ST_E_IO, ST_E_MEMORY.
  */
 ST_API st_status st_index_save(st_index *index, const char *path);
+
+/*
+ * Saves an index by atomically replacing its file with one that has no removed or replaced vectors, nor their ids, and loads that file.
+ * Searches, snapshots and other processes keep reading the old file until they are done with it. The errors are those of st_index_save, and
+ * ST_E_STATE if the index has no file. If only the loading fails, the file has been replaced. Thread-safe.
+ */
+ST_API st_status st_index_compact(st_index *index);
+
+/*
+ * Updates an index with what others have saved to its file. Unless changed is NULL, it receives 1 if the index has changed, otherwise 0.
+ * Searches continue meanwhile, and each sees one complete save, as they also do after a failure. Filters stay valid. Thread-safe. Errors:
+ * - ST_E_STATE: the index has no file; both have changed; or the file now has another metric, dtype, dimension or kind of ids.
+ * - Those of st_index_open.
+ */
+ST_API st_status st_index_refresh(st_index *index, int32_t *changed);
 
 /* Properties of an index. */
 typedef struct st_index_info {

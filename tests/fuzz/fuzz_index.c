@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * fuzz_index.c - any bytes as the file of an index. The first byte says whether checksums are made right, so that what stands behind them
- * is reached as well, whether all is checked, and whether parts are mapped, as large ones are, which nobody has looked through.
+ * is reached as well, whether all is checked, and whether parts are mapped, as large ones are, which nobody has looked through, or
+ * scattered. It also says whether the index is loaded from the first part, and then refreshed with the rest.
  */
 #define _GNU_SOURCE /* memfd_create */
 #include <stddef.h>
@@ -13,10 +14,11 @@
 
 #include "base/hash64.h"
 #include "failing_host.h"
-#include "index/index_format.h"
+#include "index/index_write.h"
 #include "require.h"
 
-enum { MOST = 1 << 16, MOST_COLS = 36, K = 3 };
+enum { MOST = 1 << 16, MOST_COLS = 36, K = 3, MAX_LISTED = 256 };
+enum { SEALS = 1, CHECKS = 2, MAPS_ALL = 4, SCATTERS = 8, REFRESHES = 16 };
 
 static int64_t whole(int64_t bytes) { return (bytes + ST_INDEX_ALIGNMENT - 1) / ST_INDEX_ALIGNMENT * ST_INDEX_ALIGNMENT; }
 
@@ -73,6 +75,14 @@ static void use(st_index *index) {
             (void)st_index_get(index, ids[i], NULL);
             if (name != NULL) (void)st_index_find(index, name);
         }
+        st_within *within;
+        int64_t count, listed[MAX_LISTED];
+        require(st_index_within_open(NULL, index, &request, NULL, elements, 1, &count, &within) == ST_OK);
+        st_within_close(within);
+        if (st_index_ids(index, listed, MAX_LISTED, &count) == ST_OK) {
+            static char vectors[MAX_LISTED * MOST_COLS * 8];
+            require(st_index_get_many(index, listed, count, vectors, NULL) == ST_OK);
+        }
         request.leave_out = ids;
         request.leave_out_count = 1;
         const st_index_vectors vectors = {.struct_size = sizeof vectors,
@@ -89,15 +99,42 @@ static void use(st_index *index) {
     }
 }
 
+static st_status discard(void *user, int64_t at, const void *bytes, size_t count) {
+    (void)bytes;
+    require(at == *(int64_t *)user);
+    *(int64_t *)user += (int64_t)count;
+    return ST_OK;
+}
+
+/* What a merge or a compaction would write. */
+static void rewrite(const st_host *host, const st_index *index) {
+    int64_t size = 0;
+    const st_index_sink sink = {.write = discard, .user = &size, .name = "fuzz"};
+    st_index_file written;
+    if (st_index_verify_mapping(index->state) != ST_OK) return;
+    require(st_index_write_file(host, index->state, index->file.format, 1, &sink, &written) == ST_OK && written.end == size);
+}
+
+/* The size of the header and the first part, or `size` if these are damaged. */
+static size_t first_save(const char *file, size_t size) {
+    st_index_header header;
+    st_part_view part;
+    if (st_index_header_read("fuzz", file, (int64_t)size, &header) != ST_OK) return size;
+    const st_row_shape shape = st_row_shape_of(&header);
+    const st_part_finding found = st_part_find(&shape, st_file_format_of(&header), file, (int64_t)size, sizeof header, header.check, &part);
+    return found == ST_PART_WHOLE ? sizeof header + (size_t)part.record.size : size;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static char bytes[MOST];
+    static _Alignas(ST_INDEX_ALIGNMENT) char bytes[MOST];
     st_failing_host failing;
     char path[40];
     if (size < 1 || size > MOST) return 0;
     memcpy(bytes, data + 1, size - 1);
-    if (data[0] & 1) seal(bytes, (int64_t)size - 1);
+    if (data[0] & SEALS) seal(bytes, (int64_t)size - 1);
     const int file = memfd_create("fuzz", MFD_CLOEXEC);
-    require(file >= 0 && write(file, bytes, size - 1) == (ssize_t)(size - 1));
+    const size_t first = data[0] & REFRESHES ? first_save(bytes, size - 1) : size - 1, rest = size - 1 - first;
+    require(file >= 0 && write(file, bytes, first) == (ssize_t)first);
     snprintf(path, sizeof path, "/proc/self/fd/%d", file);
     st_failing_host_open(&failing, 0);
     const st_context_options options = {
@@ -107,12 +144,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     st_index_state *state;
     st_index_file about;
     require(st_context_create(&options, &context) == ST_OK && st_index_open(context, NULL, &index) == ST_OK);
-    const st_index_options from = {.path = path, .checks = data[0] & 2};
-    const st_status status = st_index_load(&failing.host, &from, data[0] & 4 ? 0 : ST_LARGE_PART, &state, &about);
+    const st_index_options from = {.path = path, .checks = data[0] & CHECKS};
+    const int64_t large = data[0] & MAPS_ALL ? 0 : data[0] & SCATTERS ? 1024 : ST_LARGE_PART;
+    const st_status status = st_index_load(&failing.host, &from, large, &state, &about);
     require(status == ST_OK || status == ST_E_FORMAT);
     if (status == ST_OK) {
-        st_index_set_state(index, state);
-        st_index_file_forget(&failing.host, &about);
+        st_index_adopt(index, state, &about);
+        require(write(file, bytes + first, rest) == (ssize_t)rest);
+        const st_status refreshed = st_index_refresh(index, NULL);
+        require(refreshed == ST_OK || refreshed == ST_E_FORMAT);
+        rewrite(&failing.host, index);
         use(index);
     }
     st_index_close(index);

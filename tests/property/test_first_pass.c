@@ -148,7 +148,7 @@ static void align_query(pair_set *set, size_t i, double row_squares) {
 static void make_pairs(st_random *random, pair_set *set) {
     const size_t cols = set->cols;
     double squares[PAIRS];
-    const st_code_source source = {ST_F64, set->metric, cols, (const char *)set->rows, squares};
+    const st_code_source source = {ST_F64, set->metric, cols, (const char *)set->rows, squares, NULL};
     st_nearest_request request;
     fill(random, set->kind, ST_F64, PAIRS, cols, set->rows);
     fill(random, set->kind, ST_F64, PAIRS, cols, set->queries);

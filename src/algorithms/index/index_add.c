@@ -167,38 +167,32 @@ static st_status settle_ids(addition *of) {
 /* ---- room --------------------------------------------------------------------------------------------------------------------------- */
 
 /* Rows of a block that go over to a larger one, with their marks. */
-static st_status move_rows(const addition *of, const st_index_span *span, st_index_block *target) {
+static st_status move_rows(const st_host *host, const st_row_shape *shape, const st_index_span *span, st_index_block *target) {
     const st_mark *marks = span->block->marks;
     if (marks != NULL) {
-        const st_status status = st_index_block_need_marks(&of->resources->host, target);
+        const st_status status = st_index_block_need_marks(host, target);
         if (status != ST_OK) return status;
         for (int64_t i = 0; i < span->count; i++) target->marks[i] = marks[i];
     }
-    st_index_block_copy(&of->next->shape, span->block, 0, span->count, target, 0);
+    st_index_block_copy(shape, span->block, 0, span->count, target, 0);
     return ST_OK;
 }
 
-/* Finds a place for the vectors behind all others. */
-static st_status make_room(addition *of) {
-    const st_host *host = &of->resources->host;
-    st_index_state *next = of->next;
+st_status st_index_reserve_rows(const st_host *host, st_index_state *next, int64_t count, size_t text) {
     st_index_span *last = next->span_count == 0 ? NULL : &next->spans[next->span_count - 1];
-    const int64_t count = of->vectors->count;
     int64_t kept = 0;
-    size_t text = 0;
-    if (last != NULL) {
-        of->block = last->block;
-        of->at = last->count;
-        if (last->block->room - last->count >= count && last->block->text_room - last->block->text_used >= of->text) return ST_OK;
-        if ((size_t)last->count * next->shape.row_bytes <= SMALL_BLOCK) kept = last->count, text = last->block->text_used;
+    size_t kept_text = 0;
+    if (last != NULL && last->block->mapping == NULL) {
+        if (last->block->room - last->count >= count && last->block->text_room - last->block->text_used >= text) return ST_OK;
+        if ((size_t)last->count * next->shape.row_bytes <= SMALL_BLOCK) kept = last->count, kept_text = last->block->text_used;
     }
     const int64_t spare = kept > 0 ? kept : next->rows / 2;
     st_index_block *made;
     st_status status =
         st_index_block_create(host, &next->shape, kept + (count > spare ? count : spare),
-                              text + (of->text > text ? of->text : text) + of->text, kept > 0 ? last->block->codes.runs : 0, &made);
+                              kept_text + (text > kept_text ? text : kept_text) + text, kept > 0 ? last->block->codes.runs : 0, &made);
     if (status != ST_OK) return status;
-    if (kept > 0 && (status = move_rows(of, last, made)) != ST_OK) {
+    if (kept > 0 && (status = move_rows(host, &next->shape, last, made)) != ST_OK) {
         st_index_block_release(host, made);
         return status;
     }
@@ -206,9 +200,18 @@ static st_status make_room(addition *of) {
         st_index_block_release(host, last->block);
     else
         next->spans[next->span_count++] = (st_index_span){.first = next->rows};
-    next->spans[next->span_count - 1].block = of->block = made;
-    of->at = kept;
+    next->spans[next->span_count - 1].block = made;
     return ST_OK;
+}
+
+void st_index_commit_rows(st_index_state *next, int64_t count) {
+    const int32_t number = next->span_count - 1;
+    st_index_span *last = &next->spans[number];
+    for (int64_t i = 0; i < count && next->table != NULL; i++)
+        st_key_table_add(next->table, st_index_key_of(next, (st_index_place){number, last->count + i}), next->rows + i);
+    if (last->block->codes.rows != NULL) st_index_encode(&next->shape, number > 0 ? last[-1].block : NULL, last->block, last->count, count);
+    last->count += count;
+    next->rows += count;
 }
 
 /* ---- the vectors -------------------------------------------------------------------------------------------------------------------- */
@@ -229,6 +232,8 @@ static void copy_elements(const addition *of, char *to) {
 static st_status place_vectors(addition *of) {
     const st_index_vectors *vectors = of->vectors;
     st_index_state *next = of->next;
+    of->block = next->spans[next->span_count - 1].block;
+    of->at = next->spans[next->span_count - 1].count;
     char *to = of->block->vectors + (size_t)of->at * next->shape.row_bytes;
     st_status status = ST_OK;
     if (vectors->dtype == next->shape.dtype)
@@ -260,14 +265,7 @@ static void join(addition *of, int64_t *ids) {
         if (ids != NULL) ids[i] = id;
         if (vectors->names != NULL) st_index_block_set_name(of->block, of->at + i, vectors->names[i], strlen(vectors->names[i]) + 1);
     }
-    if (next->table != NULL)
-        for (int64_t i = 0; i < vectors->count; i++)
-            st_key_table_add(next->table, st_index_key_of(next, (st_index_place){next->span_count - 1, of->at + i}), next->rows + i);
-    if (of->block->codes.rows != NULL)
-        st_index_encode(&next->shape, next->span_count > 1 ? next->spans[next->span_count - 2].block : NULL, of->block, of->at,
-                        vectors->count);
-    next->spans[next->span_count - 1].count += vectors->count;
-    next->rows += vectors->count;
+    st_index_commit_rows(next, vectors->count);
     next->next_id = of->next_id;
 }
 
@@ -280,7 +278,7 @@ static st_status add(st_index *index, const st_index_vectors *vectors, int64_t *
     of.next->change++;
     status = settle_shape(&of);
     if (status == ST_OK) status = settle_ids(&of);
-    if (status == ST_OK) status = make_room(&of);
+    if (status == ST_OK) status = st_index_reserve_rows(host, of.next, vectors->count, of.text);
     if (status == ST_OK) status = place_vectors(&of);
     if (status != ST_OK) {
         st_index_state_release(host, of.next);

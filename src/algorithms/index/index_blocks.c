@@ -17,13 +17,15 @@ static int add_part(size_t count, size_t size, size_t *bytes, size_t *at) {
            st_add_size(*bytes, more / CACHE_LINE * CACHE_LINE, bytes);
 }
 
-st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
-                                st_index_block **block) {
+/* With a mapping, the block is scattered. */
+static st_status create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
+                        st_index_mapping *mapping, st_index_block **block) {
+    const size_t row_bytes = mapping != NULL ? sizeof(const char *) : shape->row_bytes;
     const size_t rows = (size_t)room, has_squares = shape->metric == ST_NEAREST_COSINE;
     const size_t has_codes = (size_t)st_index_has_codes(shape), run_room = has_codes * (size_t)(runs + st_index_most_runs(room));
     size_t bytes = sizeof **block, vectors, squares, ids, places, text, codes, starts, centers;
     char *memory = NULL;
-    if (add_part(rows, shape->row_bytes, &bytes, &vectors) && add_part(rows * has_squares, sizeof(double), &bytes, &squares) &&
+    if (add_part(rows, row_bytes, &bytes, &vectors) && add_part(rows * has_squares, sizeof(double), &bytes, &squares) &&
         add_part(rows, sizeof(int64_t), &bytes, &ids) && add_part(shape->has_names ? rows : 0, sizeof(uint64_t), &bytes, &places) &&
         add_part(text_room, 1, &bytes, &text) && add_part(rows * has_codes, st_code_size((size_t)shape->cols), &bytes, &codes) &&
         add_part(run_room, sizeof(int64_t), &bytes, &starts) && add_part(run_room, (size_t)shape->cols * sizeof(float), &bytes, &centers) &&
@@ -33,8 +35,13 @@ st_status st_index_block_create(const st_host *host, const st_row_shape *shape, 
         return st_fail(ST_E_MEMORY, "no memory for %lld vectors of %zu bytes in an index", (long long)room, shape->row_bytes);
     char *const aligned = memory + (CACHE_LINE - ((uintptr_t)memory + sizeof **block) % CACHE_LINE) % CACHE_LINE;
     st_index_block *made = *block = (st_index_block *)(void *)memory;
-    *made = (st_index_block){.holders = 1, .room = room, .text_room = text_room, .memory = memory, .bytes = bytes};
-    made->vectors = aligned + vectors;
+    *made = (st_index_block){.holders = 1, .room = room, .text_room = text_room, .mapping = mapping, .memory = memory, .bytes = bytes};
+    if (mapping != NULL) {
+        atomic_fetch_add(&mapping->holders, 1);
+        made->table = (const char **)(void *)(aligned + vectors);
+    } else {
+        made->vectors = aligned + vectors;
+    }
     if (has_squares) made->squares = (double *)(void *)(aligned + squares);
     made->ids = (int64_t *)(void *)(aligned + ids);
     if (shape->has_names) made->places = (uint64_t *)(void *)(aligned + places);
@@ -45,6 +52,16 @@ st_status st_index_block_create(const st_host *host, const st_row_shape *shape, 
                                        .centers = (float *)(void *)(aligned + centers),
                                        .run_room = (int64_t)run_room};
     return ST_OK;
+}
+
+st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
+                                st_index_block **block) {
+    return create(host, shape, room, text_room, runs, NULL, block);
+}
+
+st_status st_index_block_create_scattered(const st_host *host, const st_row_shape *shape, int64_t rows, size_t text_bytes, int64_t runs,
+                                          st_index_mapping *mapping, st_index_block **block) {
+    return create(host, shape, rows, text_bytes, runs, mapping, block);
 }
 
 static size_t bytes_of_marks(const st_index_block *block) { return (size_t)block->room * sizeof(st_mark); }
@@ -76,15 +93,25 @@ void st_index_block_set_name(st_index_block *block, int64_t row, const char *nam
     block->text_used += bytes;
 }
 
-void st_index_block_copy(const st_row_shape *shape, const st_index_block *source, int64_t from, int64_t count, st_index_block *target,
-                         int64_t to) {
+void st_index_block_copy_rows(const st_row_shape *shape, const st_index_block *source, int64_t from, int64_t count, st_index_block *target,
+                              int64_t to) {
     const size_t size = shape->row_bytes, rows = (size_t)count;
-    memcpy(target->vectors + (size_t)to * size, source->vectors + (size_t)from * size, rows * size);
+    if (target->table != NULL)
+        for (int64_t i = 0; i < count; i++) target->table[to + i] = st_index_vector(shape, source, from + i);
+    else if (source->table != NULL)
+        for (int64_t i = 0; i < count; i++) memcpy(target->vectors + (size_t)(to + i) * size, source->table[from + i], size);
+    else
+        memcpy(target->vectors + (size_t)to * size, source->vectors + (size_t)from * size, rows * size);
     memcpy(target->ids + to, source->ids + from, rows * sizeof *target->ids);
     if (target->squares != NULL) memcpy(target->squares + to, source->squares + from, rows * sizeof *target->squares);
-    st_index_copy_codes(shape, source, from, count, target, to);
     for (int64_t i = 0; i < count && target->places != NULL; i++) {
         const char *name = st_index_block_name(source, from + i);
         st_index_block_set_name(target, to + i, name, strlen(name) + 1);
     }
+}
+
+void st_index_block_copy(const st_row_shape *shape, const st_index_block *source, int64_t from, int64_t count, st_index_block *target,
+                         int64_t to) {
+    st_index_block_copy_rows(shape, source, from, count, target, to);
+    st_index_copy_codes(shape, source, from, count, target, to);
 }

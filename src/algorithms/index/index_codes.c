@@ -10,7 +10,6 @@
 
 #include "index/index_state.h"
 #include "nearest/first_pass.h"
-#include "nearest/row_norms.h"
 
 /* A search quantizes its queries again for each run, so the number of runs is limited to one in RUN_ROWS rows. */
 enum { WINDOW = 1024, RUN_ROWS = 4096 };
@@ -18,7 +17,7 @@ enum { WINDOW = 1024, RUN_ROWS = 4096 };
 int64_t st_index_most_runs(int64_t rows) { return 3 + rows / RUN_ROWS; }
 
 st_code_source st_index_code_source(const st_row_shape *shape, const st_index_block *block) {
-    return (st_code_source){shape->dtype, shape->metric, (size_t)shape->cols, block->vectors, block->squares};
+    return (st_code_source){shape->dtype, shape->metric, (size_t)shape->cols, block->vectors, block->squares, block->table};
 }
 
 static float *center_of(const st_row_shape *shape, const st_index_codes *codes, int64_t run) { return codes->centers + run * shape->cols; }
@@ -89,18 +88,30 @@ void st_index_copy_codes(const st_row_shape *shape, const st_index_block *source
     }
 }
 
-st_status st_index_search_span(st_nearest_search *search, const st_index_state *state, const st_index_span *span) {
-    const st_row_shape *shape = &state->shape;
+/* Searches rows [row, end) of a span, by their codes if they have a center. */
+static st_status search_rows(st_nearest_search *search, const st_row_shape *shape, const st_index_span *span, int64_t row, int64_t end,
+                             const float *center) {
     const st_index_block *block = span->block;
+    st_stored_rows stored = {.squares = block->squares == NULL ? NULL : block->squares + row};
+    if (block->table != NULL)
+        stored.table = block->table + row;
+    else
+        stored.vectors = st_index_vector(shape, block, row);
+    if (center != NULL) stored.coded = (st_coded_rows){block->codes.rows + (size_t)row * st_code_size((size_t)shape->cols), center};
+    return st_nearest_add_stored(search, span->first + row, end - row, &stored);
+}
+
+st_status st_index_search_span(st_nearest_search *search, const st_index_state *state, const st_index_span *span) {
+    const int uses_codes = span->block->codes.rows != NULL && st_first_pass_pays(search, state->rows - state->gone);
     st_status status = ST_OK;
-    if (block->codes.rows == NULL || !st_first_pass_pays(search, state->rows - state->gone))
-        return st_nearest_add_measured(search, span->first, span->count, block->vectors, block->squares);
-    for (int64_t row = 0, end; row < span->count && status == ST_OK; row = end) {
+    int64_t done = 0; /* short runs are left for later, and searched together without their codes */
+    for (int64_t row = 0, end; uses_codes && row < span->count && status == ST_OK; row = end) {
         end = span->count;
-        const st_coded_rows coded = {block->codes.rows + (size_t)row * st_code_size((size_t)shape->cols),
-                                     st_index_center_at(shape, block, row, &end)};
-        status = st_nearest_add_coded(search, span->first + row, end - row, block->vectors + (size_t)row * shape->row_bytes,
-                                      block->squares == NULL ? NULL : block->squares + row, &coded);
+        const float *center = st_index_center_at(&state->shape, span->block, row, &end);
+        if (end - row < ST_LEAST_CODED_ROWS) continue;
+        status = search_rows(search, &state->shape, span, done, row, NULL);
+        if (status == ST_OK) status = search_rows(search, &state->shape, span, row, end, center);
+        done = end;
     }
-    return status;
+    return status == ST_OK ? search_rows(search, &state->shape, span, done, span->count, NULL) : status;
 }

@@ -98,15 +98,65 @@ static st_part_finding judge_stub(const char *bytes, int64_t count) {
     return is_blank(bytes, count) || memcmp(bytes, head_magic, compared) == 0 ? ST_PART_UNFINISHED : ST_PART_DAMAGED;
 }
 
-/* The next `count` things of `size` bytes: *at moves behind them, to a multiple of the alignment. NULL: they are not within `end`. */
-static const void *take(const char *file, int64_t end, int64_t count, int64_t size, int64_t *at) {
-    const char *begin = file + *at;
-    int64_t bytes, next;
-    if (count < 0 || !st_multiply_i64(count, size, &bytes) || !st_add_i64(bytes, ST_INDEX_ALIGNMENT - 1, &bytes) ||
-        !st_add_i64(*at, bytes / ST_INDEX_ALIGNMENT * ST_INDEX_ALIGNMENT, &next) || next > end)
-        return NULL;
-    *at = next;
-    return begin;
+/* The sections of a part in their order, and its record. */
+enum { VECTORS, SQUARES, IDS, PLACES, TEXT, REMOVED, CODES, STARTS, CENTERS, RECORD };
+
+/* Computes where each section begins in a part. Returns 0 if the record would not end within `size` bytes. */
+static int lay_out(const st_row_shape *shape, st_file_format format, const st_part_head *head, int64_t size, int64_t offsets[RECORD + 1]) {
+    const int64_t sections[RECORD][2] = {[VECTORS] = {head->rows, (int64_t)shape->row_bytes},
+                                         [SQUARES] = {shape->metric == ST_NEAREST_COSINE ? head->rows : 0, sizeof(double)},
+                                         [IDS] = {head->rows, sizeof(int64_t)},
+                                         [PLACES] = {shape->has_names ? head->rows : 0, sizeof(uint64_t)},
+                                         [TEXT] = {head->text_bytes, 1},
+                                         [REMOVED] = {head->removed, sizeof(int64_t)},
+                                         [CODES] = {format.has_codes ? head->rows : 0, (int64_t)st_code_size((size_t)shape->cols)},
+                                         [STARTS] = {head->runs, sizeof(int64_t)},
+                                         [CENTERS] = {head->runs, shape->cols * (int64_t)sizeof(float)}};
+    offsets[0] = sizeof *head;
+    for (int i = 0; i < RECORD; i++) {
+        int64_t bytes;
+        if (sections[i][0] < 0 || !st_multiply_i64(sections[i][0], sections[i][1], &bytes) ||
+            !st_add_i64(bytes, ST_INDEX_ALIGNMENT - 1, &bytes) ||
+            !st_add_i64(offsets[i], bytes / ST_INDEX_ALIGNMENT * ST_INDEX_ALIGNMENT, &offsets[i + 1]))
+            return 0;
+    }
+    return offsets[RECORD] <= size - (int64_t)sizeof(st_part_record);
+}
+
+st_part_finding st_part_find_frame(const st_row_shape *shape, st_file_format format, const st_file_reader *reader, int64_t at,
+                                   uint64_t before, st_part_view *part) {
+    const int64_t left = reader->size - at, whole = ST_INDEX_ALIGNMENT;
+    const st_part_head *head = &part->head;
+    char bytes[ST_INDEX_ALIGNMENT];
+    int64_t offsets[RECORD + 1];
+    if (left == 0) return ST_PART_UNFINISHED;
+    if (shape->dtype == 0) return ST_PART_DAMAGED; /* nothing is appended to such a file */
+    if (!reader->read(reader->user, at, bytes, (size_t)(left < whole ? left : whole))) return ST_PART_DAMAGED;
+    if (left < whole) return judge_stub(bytes, left);
+    if (is_blank(bytes, whole)) return ST_PART_HEADLESS;
+    memcpy(&part->head, bytes, sizeof part->head);
+    if (memcmp(head->magic, head_magic, sizeof head_magic) != 0 || head->check != check_of(head) || head->before != before)
+        return ST_PART_DAMAGED;
+    const int fits = lay_out(shape, format, head, left, offsets);
+    if (!reader->read(reader->user, fits ? at + offsets[RECORD] : reader->size - whole, bytes, sizeof bytes)) return ST_PART_DAMAGED;
+    if (!fits) return st_part_is_record(bytes) ? ST_PART_DAMAGED : ST_PART_UNFINISHED; /* a record there: bytes before it were lost */
+    if (offsets[RECORD] + whole == left && is_blank(bytes, whole)) return ST_PART_UNFINISHED;
+    memcpy(&part->record, bytes, sizeof part->record);
+    const int is_whole =
+        head->next_id >= 0 && st_part_is_record(bytes) && part->record.head == head->check && part->record.size == offsets[RECORD] + whole;
+    return is_whole ? ST_PART_WHOLE : ST_PART_DAMAGED;
+}
+
+int st_part_is_left_by_crash(const st_file_reader *reader, int64_t at, st_part_finding found) {
+    char bytes[64 * ST_INDEX_ALIGNMENT];
+    if (found != ST_PART_HEADLESS) return found == ST_PART_UNFINISHED;
+    for (; at < reader->size; at += (int64_t)sizeof bytes) {
+        const size_t count = reader->size - at < (int64_t)sizeof bytes ? (size_t)(reader->size - at) : sizeof bytes;
+        if (!reader->read(reader->user, at, bytes, count)) return 0;
+        for (size_t i = 0; i + ST_INDEX_ALIGNMENT <= count; i += ST_INDEX_ALIGNMENT)
+            if (st_part_is_record(bytes + i)) return 0;
+    }
+    return 1;
 }
 
 /* Whether a part's runs cover its rows. This is checked even if the part is mapped, because it decides which memory a search reads. */
@@ -117,40 +167,63 @@ static int has_sound_runs(const st_part_view *part) {
     return part->head.runs > 0 && part->starts[0] == 0 && part->starts[part->head.runs - 1] < part->head.rows;
 }
 
+static int read_memory(const void *file, int64_t at, void *to, size_t count) {
+    memcpy(to, (const char *)file + at, count);
+    return 1;
+}
+
 st_part_finding st_part_find(const st_row_shape *shape, st_file_format format, const char *file, int64_t size, int64_t at, uint64_t before,
                              st_part_view *part) {
-    const int64_t begin = at;
-    *part = (st_part_view){.begin = file + begin, .version = format.version};
-    if (shape->dtype == 0) return at == size ? ST_PART_UNFINISHED : ST_PART_DAMAGED; /* nothing is appended to such a file */
-    if (size - at < (int64_t)sizeof part->head) return judge_stub(file + at, size - at);
-    if (is_blank(file + at, sizeof part->head)) return ST_PART_HEADLESS;
-    memcpy(&part->head, file + at, sizeof part->head);
-    const st_part_head *head = &part->head;
-    if (memcmp(head->magic, head_magic, sizeof head_magic) != 0 || head->check != check_of(head) || head->before != before)
-        return ST_PART_DAMAGED;
-    at += (int64_t)sizeof *head;
-    const int64_t end = size - (int64_t)sizeof part->record, named = shape->has_names ? head->rows : 0;
-    const int64_t measured = shape->metric == ST_NEAREST_COSINE ? head->rows : 0, coded = format.has_codes ? head->rows : 0;
-    part->vectors = take(file, end, head->rows, (int64_t)shape->row_bytes, &at);
-    if (part->vectors == NULL || (part->squares = take(file, end, measured, sizeof(double), &at)) == NULL ||
-        (part->ids = take(file, end, head->rows, sizeof(int64_t), &at)) == NULL ||
-        (part->places = take(file, end, named, sizeof(uint64_t), &at)) == NULL ||
-        (part->text = take(file, end, head->text_bytes, 1, &at)) == NULL ||
-        (part->removed = take(file, end, head->removed, sizeof(int64_t), &at)) == NULL ||
-        (part->codes = take(file, end, coded, (int64_t)st_code_size((size_t)shape->cols), &at)) == NULL ||
-        (part->starts = take(file, end, head->runs, sizeof(int64_t), &at)) == NULL ||
-        (part->centers = take(file, end, head->runs, shape->cols * (int64_t)sizeof(float), &at)) == NULL)
-        return st_part_is_record(file + end) ? ST_PART_DAMAGED : ST_PART_UNFINISHED; /* a record there: bytes before it were lost */
-    if (at == end && is_blank(file + at, sizeof part->record)) return ST_PART_UNFINISHED;
-    if (shape->metric != ST_NEAREST_COSINE) part->squares = NULL;
-    if (!shape->has_names) part->places = NULL;
-    if (!format.has_codes) part->codes = NULL;
+    const st_file_reader reader = {read_memory, file, size};
+    const char *begin = file + at;
+    int64_t offsets[RECORD + 1];
+    *part = (st_part_view){.begin = begin, .version = format.version};
+    const st_part_finding found = st_part_find_frame(shape, format, &reader, at, before, part);
+    if (found != ST_PART_WHOLE) return found;
+    if (!lay_out(shape, format, &part->head, size - at, offsets)) return ST_PART_DAMAGED;
+    part->vectors = begin + offsets[VECTORS];
+    if (shape->metric == ST_NEAREST_COSINE) part->squares = (const void *)(begin + offsets[SQUARES]);
+    part->ids = (const void *)(begin + offsets[IDS]);
+    if (shape->has_names) part->places = (const void *)(begin + offsets[PLACES]);
+    part->text = begin + offsets[TEXT];
+    part->removed = (const void *)(begin + offsets[REMOVED]);
+    if (format.has_codes) part->codes = (const void *)(begin + offsets[CODES]);
+    part->starts = (const void *)(begin + offsets[STARTS]);
+    part->centers = (const void *)(begin + offsets[CENTERS]);
     /* The last name is ended, so that none goes on behind the text. */
-    if (named > 0 && (head->text_bytes == 0 || part->text[head->text_bytes - 1] != '\0')) return ST_PART_DAMAGED;
-    memcpy(&part->record, file + at, sizeof part->record);
-    const int is_whole = head->next_id >= 0 && st_part_is_record(file + at) && part->record.head == head->check &&
-                         part->record.size == at + (int64_t)sizeof part->record - begin;
-    return is_whole && has_sound_runs(part) ? ST_PART_WHOLE : ST_PART_DAMAGED;
+    if (shape->has_names && part->head.rows > 0 && (part->head.text_bytes == 0 || part->text[part->head.text_bytes - 1] != '\0'))
+        return ST_PART_DAMAGED;
+    return has_sound_runs(part) ? ST_PART_WHOLE : ST_PART_DAMAGED;
+}
+
+st_index_block st_part_block(const st_row_shape *shape, const st_part_view *part, char *bytes) {
+    const char *const begin = part->begin;
+    st_index_block block = {.room = part->head.rows,
+                            .text_room = (size_t)part->head.text_bytes,
+                            .text_used = (size_t)part->head.text_bytes,
+                            .vectors = bytes + (part->vectors - begin),
+                            .ids = (int64_t *)(void *)(bytes + ((const char *)part->ids - begin)),
+                            .text = bytes + (part->text - begin)};
+    if (part->squares != NULL) block.squares = (double *)(void *)(bytes + ((const char *)part->squares - begin));
+    if (part->places != NULL) block.places = (uint64_t *)(void *)(bytes + ((const char *)part->places - begin));
+    if (part->codes != NULL && shape->wants_codes)
+        block.codes = (st_index_codes){.rows = (uint8_t *)bytes + ((const char *)part->codes - begin),
+                                       .starts = (int64_t *)(void *)(bytes + ((const char *)part->starts - begin)),
+                                       .centers = (float *)(void *)(bytes + ((const char *)part->centers - begin)),
+                                       .run_room = part->head.runs,
+                                       .runs = part->head.runs};
+    return block;
+}
+
+void st_index_file_add_part(st_index_file *file, const st_part_head *head, const st_part_record *record) {
+    if (file->end > (int64_t)sizeof(st_index_header) && record->size < ST_LARGE_PART) {
+        file->small_parts++;
+        file->small_bytes += record->size;
+    }
+    file->end += record->size;
+    file->check = record->check;
+    file->rows += head->rows;
+    file->gone += head->removed;
 }
 
 static int has_sound_names(const st_part_view *part) {

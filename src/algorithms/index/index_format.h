@@ -19,7 +19,7 @@
  *
  * The first part is created with the file, by an atomic rename. For later parts, the record is a commit marker, written after the rest is
  * on disk. A crash therefore leaves at most one incomplete part, with zeros for unwritten data, and that part is ignored. Anything else is
- * corruption.
+ * corruption. Complete parts never change, so readers may map them. Parts are merged by writing a new file.
  */
 #ifndef ST_INDEX_INDEX_FORMAT_H
 #define ST_INDEX_INDEX_FORMAT_H
@@ -101,6 +101,26 @@ typedef enum st_part_finding {
 /* Inspects the part at offset `at` of a file of `size` bytes. *part is valid only if the part is complete. */
 st_part_finding st_part_find(const st_row_shape *shape, st_file_format format, const char *file, int64_t size, int64_t at, uint64_t before,
                              st_part_view *part);
+
+/* Reads bytes of a file that may shrink at any time. `read` returns 0 on failure, and gives zeros for what is after the end. */
+typedef struct st_file_reader {
+    int (*read)(const void *user, int64_t at, void *to, size_t count);
+    const void *user;
+    int64_t size;
+} st_file_reader;
+
+/* st_part_find by the head and the record only. These are the only members of *part that it sets. */
+st_part_finding st_part_find_frame(const st_row_shape *shape, st_file_format format, const st_file_reader *reader, int64_t at,
+                                   uint64_t before, st_part_view *part);
+
+/* Whether a file has no more from byte `at` on than a crash leaves, given what was found there. */
+int st_part_is_left_by_crash(const st_file_reader *reader, int64_t at, st_part_finding found);
+
+/* Describes a complete part as a block that cannot be written to. `bytes` is the part's `begin`. */
+st_index_block st_part_block(const st_row_shape *shape, const st_part_view *part, char *bytes);
+
+/* Records that a complete part follows the known ones of a file. */
+void st_index_file_add_part(st_index_file *file, const st_part_head *head, const st_part_record *record);
 
 /* Whether these 64 bytes are the record of a part. */
 int st_part_is_record(const char *bytes);

@@ -131,7 +131,7 @@ int32_t st_index_get(st_index *index, int64_t id, void *elements) {
     st_index_place place = {0, 0};
     const int found = st_index_need_table(host, state, 0) == ST_OK && st_index_find_id(state, id, &place);
     if (found && elements != NULL)
-        memcpy(elements, state->spans[place.span].block->vectors + (size_t)place.at * state->shape.row_bytes, state->shape.row_bytes);
+        memcpy(elements, st_index_vector(&state->shape, state->spans[place.span].block, place.at), state->shape.row_bytes);
     st_index_state_release(host, state);
     return found;
 }
@@ -143,7 +143,7 @@ static void copy_vectors(const st_index_state *state, const int64_t *ids, int64_
         const int exists = st_index_find_id(state, ids[i], &place);
         if (found != NULL) found[i] = (uint8_t)exists;
         if (exists && elements != NULL)
-            memcpy(elements + (size_t)i * size, state->spans[place.span].block->vectors + (size_t)place.at * size, size);
+            memcpy(elements + (size_t)i * size, st_index_vector(&state->shape, state->spans[place.span].block, place.at), size);
     }
 }
 

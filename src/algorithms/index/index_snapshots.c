@@ -81,7 +81,7 @@ void st_index_set_state(st_index *index, st_index_state *state) {
 
 /* ---- changes --------------------------------------------------------------------------------------------------------------------- */
 
-st_status st_index_begin_change(st_index *index) {
+st_status st_index_begin_reload(st_index *index) {
     if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; get one from st_index_open");
     if (index->is_snapshot) return st_fail(ST_E_STATE, "this is a snapshot, which is read-only; change the original index");
     begin_looking(index);
@@ -97,7 +97,13 @@ st_status st_index_begin_change(st_index *index) {
         return st_fail(ST_E_STATE, "another thread was changing this index when the process was forked: here it can only be searched");
     }
     index->is_changing = 1;
-    const st_status status = st_index_check_mapping(index->state);
+    return ST_OK;
+}
+
+st_status st_index_begin_change(st_index *index) {
+    st_status status = st_index_begin_reload(index);
+    if (status != ST_OK) return status;
+    status = st_index_check_mapping(index->state);
     if (status != ST_OK) st_index_end_change(index);
     return status;
 }
@@ -159,6 +165,7 @@ st_status st_index_open(st_context *context, const st_index_options *options, st
         return ST_E_MEMORY;
     }
     made->file = file;
+    made->checks = own.checks;
     return ST_OK;
 }
 

@@ -39,15 +39,20 @@ typedef struct st_row_shape {
 /* The number of the change that removed a row, or 0 if the row is live. */
 typedef _Atomic uint64_t st_mark;
 
-/* A memory-mapped file, kept as long as blocks point into it. */
-typedef struct st_index_mapping {
+/* The bytes of a file in memory, kept as long as blocks point into them. */
+typedef struct st_index_mapping st_index_mapping;
+struct st_index_mapping {
     atomic_int holders;
     char *bytes;
     size_t size;
-    st_source source; /* the file, open once a block points into it */
-    int64_t end;      /* of the last part that a block points into */
-    uint64_t check;   /* of that part's record, which depends on all bytes before it */
-} st_index_mapping;
+    int64_t settled;  /* bytes that no writer removes. Reading an unfinished part after them may raise SIGBUS */
+    st_source source; /* the file; only its name if there is none */
+    /* Reads the file itself, as st_source_read does. NULL if there is none; `settled` is then unused. */
+    st_status (*read)(const st_source *source, int64_t at, void *to, size_t count, int stop_file, size_t *got);
+    void (*close)(const st_host *host, st_index_mapping *mapping); /* frees the bytes and this struct */
+    int64_t end;                                                   /* of the last part that a block points into */
+    uint64_t check;                                                /* of that part's record, which depends on all bytes before it */
+};
 
 /* The int8 codes of a block. Rows from starts[i] to the next start form run i, and share center i. The first run starts at row 0. */
 typedef struct st_index_codes {
@@ -63,16 +68,21 @@ typedef struct st_index_block {
     int64_t room;                /* capacity in rows */
     size_t text_room, text_used; /* bytes of all names */
     char *vectors;
-    double *squares; /* each vector's squared norm for cosine; otherwise NULL */
+    const char **table; /* in a scattered block, the address of each vector in the mapping, in place of `vectors` */
+    double *squares;    /* each vector's squared norm for cosine; otherwise NULL */
     int64_t *ids;
     uint64_t *places; /* offset of each name in text; NULL without names */
     char *text;       /* NUL-terminated names */
     st_index_codes codes;
     _Atomic(st_mark *) marks;  /* one per row; NULL until a row is removed */
-    st_index_mapping *mapping; /* NULL if it owns its memory; otherwise it is read-only and full */
+    st_index_mapping *mapping; /* NULL if it owns its vectors; otherwise it is read-only and full */
     void *memory;
     size_t bytes;
 } st_index_block;
+
+static inline const char *st_index_vector(const st_row_shape *shape, const st_index_block *block, int64_t row) {
+    return block->table != NULL ? block->table[row] : block->vectors + (size_t)row * shape->row_bytes;
+}
 
 /* Rows [first, first + count) of a state: the first `count` rows of a block. count is at least 1. */
 typedef struct st_index_span {
@@ -106,11 +116,13 @@ typedef struct st_index_file {
     char *path; /* NULL without a file */
     size_t path_bytes;
     st_file_format format;
-    int64_t end;        /* end of its last complete part */
-    uint64_t check;     /* of that part's record; or of the header */
-    int64_t rows, gone; /* rows in all of its parts, and how many of them later parts remove */
-    int64_t known;      /* how many of the index's leading rows it contains */
-    int64_t *dropped;   /* ids of its vectors that were removed since */
+    int64_t end;                      /* end of its last complete part */
+    uint64_t check;                   /* of that part's record; or of the header */
+    int64_t rows, gone;               /* rows in all of its parts, and how many of them later parts remove */
+    int64_t small_parts, small_bytes; /* the appended parts below ST_LARGE_PART */
+    int64_t unmerged_bytes;           /* small_bytes when a merge last failed */
+    int64_t known;                    /* how many of the index's leading rows it contains */
+    int64_t *dropped;                 /* ids of its vectors that were removed since */
     int64_t dropped_count;
     size_t dropped_bytes;
 } st_index_file;
@@ -121,6 +133,7 @@ struct st_index {
     _Atomic uint32_t looking;      /* briefly locks `state`: 0, or the holder's fork count + 1 */
     st_index_state *state;
     int32_t is_snapshot;
+    int32_t checks;               /* as in st_index_options */
     const st_index *origin;       /* itself, or the index that it is a snapshot of; only compared, since that may be closed */
     pthread_mutex_t changing;     /* held for a whole change; guards all fields below */
     uint32_t forks;               /* fork count of the process that owns the mutex */
@@ -136,6 +149,10 @@ struct st_index {
  */
 st_status st_index_block_create(const st_host *host, const st_row_shape *shape, int64_t room, size_t text_room, int64_t runs,
                                 st_index_block **block);
+
+/* The same for a scattered block, which takes a reference to the mapping. Copying rows to it leaves their vectors where they are. */
+st_status st_index_block_create_scattered(const st_host *host, const st_row_shape *shape, int64_t rows, size_t text_bytes, int64_t runs,
+                                          st_index_mapping *mapping, st_index_block **block);
 void st_index_block_release(const st_host *host, st_index_block *block); /* NULL is allowed */
 
 /* Allocates a block's marks if it has none. Can return ST_E_MEMORY. */
@@ -150,6 +167,10 @@ const char *st_index_block_name(const st_index_block *block, int64_t row);
  */
 void st_index_block_copy(const st_row_shape *shape, const st_index_block *source, int64_t from, int64_t count, st_index_block *target,
                          int64_t to);
+
+/* The same, except for the codes. */
+void st_index_block_copy_rows(const st_row_shape *shape, const st_index_block *source, int64_t from, int64_t count, st_index_block *target,
+                              int64_t to);
 
 /* Sets a row's name. `bytes` includes the NUL, and the block must have enough capacity. */
 void st_index_block_set_name(st_index_block *block, int64_t row, const char *name, size_t bytes);
@@ -197,6 +218,7 @@ st_status st_index_state_copy(const st_host *host, const st_index_state *state, 
 
 /* Begins a change by taking the writer lock. Returns ST_E_STATE if the index is read-only, or an error of st_index_check_mapping. */
 st_status st_index_begin_change(st_index *index);
+st_status st_index_begin_reload(st_index *index); /* the same without that check */
 void st_index_end_change(st_index *index);
 
 /* During a change, publishes a new state, and takes ownership of it. */
@@ -233,6 +255,17 @@ uint64_t st_index_key_of(const st_index_state *state, st_index_place place);
 int st_index_find_id(const st_index_state *state, int64_t id, st_index_place *place);
 int st_index_find_name(const st_index_state *state, const char *name, st_index_place *place);
 
+/* ---- index_add.c ---- */
+
+/*
+ * Gives the last span of an unpublished state capacity for `count` more rows and `text` bytes of names. If it adds a span, that is empty
+ * until st_index_commit_rows. Can return ST_E_MEMORY.
+ */
+st_status st_index_reserve_rows(const st_host *host, st_index_state *next, int64_t count, size_t text);
+
+/* Adds the `count` rows that were written after the last span to the state and its lookup table, and computes their codes. */
+void st_index_commit_rows(st_index_state *next, int64_t count);
+
 /* ---- index_compact.c ------------------------------------------------------------------------------------------------------------ */
 
 /* Marks a live row as removed by its state's change. The row's block must have marks. */
@@ -247,7 +280,7 @@ void st_index_drop(st_index *index, const st_index_state *state, st_index_place 
 /* At the end of a change, compacts the index if a quarter of its rows are removed. Does nothing if out of memory. */
 void st_index_compact_rows(st_index *index);
 
-/* ---- index_load.c and index_save.c ------------------------------------------------------------------------------------------- */
+/* ---- index_load.c ------------------------------------------------------------------------------------------------------------- */
 
 void st_index_mapping_release(const st_host *host, st_index_mapping *mapping); /* NULL is allowed */
 
@@ -257,20 +290,36 @@ st_status st_index_check_mapping(const st_index_state *state);
 /* Verifies the checksums of a state's mapped parts, which loading may have skipped. Returns ST_E_FORMAT if one is corrupt. */
 st_status st_index_verify_mapping(const st_index_state *state);
 
-/* Parts of at least this many bytes stay memory-mapped. A search scans this much in about 0.1 ms. */
+/* A part of at least this many bytes becomes a block of its own. A search scans this much in about 0.1 ms. */
 enum { ST_LARGE_PART = 1 << 20 };
 
 /*
- * Loads the index file at options->path into *state, and its metadata into *file, which st_index_file_forget frees. large is normally
- * ST_LARGE_PART. Can return ST_E_IO, ST_E_FORMAT or ST_E_MEMORY.
+ * Builds *state from the bytes of an index file, and describes them in *file, which gets no path. options->path is ignored, and large is
+ * normally ST_LARGE_PART. Blocks may take references to the mapping. Can return ST_E_FORMAT or ST_E_MEMORY.
  */
-st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file);
+st_status st_index_parse(const st_host *host, st_index_mapping *mapping, const st_index_options *options, int64_t large,
+                         st_index_state **state, st_index_file *file);
 
-/* Stores the file's resolved path, which survives a change of working directory. Can return ST_E_ARGUMENT, ST_E_IO or ST_E_MEMORY. */
-st_status st_index_keep_path(const st_host *host, const char *path, st_index_file *file);
 void st_index_file_forget(const st_host *host, st_index_file *file);
 
-/* Whether an open file of `size` bytes has more data after the last known part than a crash could leave. */
-int st_index_goes_on(const st_host *host, const st_row_shape *shape, int opened, int64_t size, const st_index_file *file);
+/* ---- index_file.c ------------------------------------------------------------------------------------------------------------- */
+
+/* st_index_parse for the file at options->path. st_index_file_forget frees *file. Can also return ST_E_IO. */
+st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file);
+
+/* Stores the file's resolved path, which survives a change of working directory. Can return ST_E_MEMORY. */
+st_status st_index_keep_path(const st_host *host, const char *path, st_index_file *file);
+
+typedef enum st_file_change {
+    ST_FILE_SAME,     /* nothing follows the known parts, except what a crash or a save in progress leaves */
+    ST_FILE_EXTENDED, /* more follows them */
+    ST_FILE_OTHER     /* it does not begin with them */
+} st_file_change;
+
+/* Compares an open file with what an index knows of it. */
+st_file_change st_index_compare_file(const st_index *index, const st_source *source);
+
+/* During a change, replaces the state and the file by what st_index_load gave, and takes ownership of both. */
+void st_index_adopt(st_index *index, st_index_state *state, st_index_file *file);
 
 #endif

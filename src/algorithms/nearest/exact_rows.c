@@ -33,7 +33,7 @@ static const char *pack_vector(const st_nearest_search *search, st_dtype dtype, 
 static const char *pack_row(const st_searcher *searcher, uint32_t number) {
     const st_part *part = searcher->part;
     const st_nearest_request *request = &part->search->request;
-    const char *from = part->rows + (int64_t)number * request->row_stride * st_dtype_size(request->dtype);
+    const char *from = st_part_row(part, number, request->row_stride * st_dtype_size(request->dtype));
     return pack_vector(part->search, request->dtype, from, request->col_stride, searcher->packed);
 }
 
@@ -58,7 +58,7 @@ void st_rows_at(const st_searcher *searcher, const uint32_t *numbers, size_t cou
     const st_part *part = searcher->part;
     const st_nearest_search *search = part->search;
     const int is_moved = origin != NULL || search->is_wide;
-    if (!is_moved && search->request.dtype == ST_F32 &&
+    if (!is_moved && search->request.dtype == ST_F32 && part->table == NULL &&
         search->request.col_stride == 1) { /* asking for each takes as long as a short row */
         for (size_t i = 0; i < count; i++) rows[i] = (const float *)(const void *)part->rows + numbers[i] * search->request.row_stride;
         return;

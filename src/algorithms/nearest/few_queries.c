@@ -186,12 +186,12 @@ static void plan_prefetch(size_t row_bytes, size_t block_rows, tile *tiles, size
 
 /* Writes the addresses of a block of rows from position `first` of the chunk on. Positions past the end repeat its last row. */
 static void point_at_rows(const st_searcher *searcher, size_t first, size_t rows, int64_t stride_bytes, const void **to) {
-    const char *all = searcher->part->rows;
+    const st_part part = {.rows = searcher->part->rows, .table = searcher->part->table}; /* writes to `to` cannot change a copy */
     const size_t block = searcher->part->search->filter->cols;
     const uint32_t *numbers = searcher->numbers;
     const size_t here = first >= rows ? 0 : rows - first < block ? rows - first : block;
-    for (size_t i = 0; i < here; i++) to[i] = all + (int64_t)numbers[first + i] * stride_bytes;
-    for (size_t i = here; i < block; i++) to[i] = all + (int64_t)numbers[rows - 1] * stride_bytes;
+    for (size_t i = 0; i < here; i++) to[i] = st_part_row(&part, numbers[first + i], stride_bytes);
+    for (size_t i = here; i < block; i++) to[i] = st_part_row(&part, numbers[rows - 1], stride_bytes);
 }
 
 static void convert_rows(st_searcher *searcher, const tile *of, size_t first, size_t count, const void **to) {
@@ -211,7 +211,8 @@ static void search_tiles(st_searcher *searcher, tile *tiles, size_t count, size_
     const size_t row_bytes = search->cols * (size_t)size, rows_ahead = 2 + AHEAD_BYTES / row_bytes;
     const int is_in_place = tiles[0].form != ST_QUERY_ORIGIN && dtype_in_place(search) != 0;
     /* Fetching the gaps that a filter leaves would take as long as searching them. */
-    const int has_gaps = searcher->numbers[rows - 1] - searcher->numbers[0] >= rows + rows / 8 || stride != (int64_t)row_bytes;
+    const int has_gaps = searcher->numbers[rows - 1] - searcher->numbers[0] >= rows + rows / 8 || stride != (int64_t)row_bytes ||
+                         searcher->part->table != NULL;
     const void *pointers[ST_FILTER_COLS], *ahead[ST_FILTER_COLS];
     st_few_found found[ST_FEW_QUERIES / ST_FEW_TILE];
     if (is_in_place && !has_gaps) plan_prefetch(row_bytes, kernel->cols, tiles, count);

@@ -21,9 +21,16 @@ struct st_coded_rows {
     const float *center;
 };
 
-/* st_nearest_add_measured for contiguous rows that have codes, if st_first_pass_pays. Defined in search.c. */
-st_status st_nearest_add_coded(st_nearest_search *search, int64_t first, int64_t rows, const void *block, const double *squares,
-                               const st_coded_rows *coded);
+/* Rows of an index. Each has contiguous elements. */
+struct st_stored_rows {
+    const char *vectors;      /* one row after the other */
+    const char *const *table; /* alternatively, the address of each of fewer than 2^31 rows */
+    const double *squares;    /* as for st_nearest_add_measured */
+    st_coded_rows coded;      /* NULL pointers unless st_first_pass_pays */
+};
+
+/* st_nearest_add for such rows. Defined in search.c. */
+st_status st_nearest_add_stored(st_nearest_search *search, int64_t first, int64_t rows, const st_stored_rows *stored);
 
 /* Fewer rows do not repay quantizing the queries. */
 enum { ST_LEAST_CODED_ROWS = 512 };

@@ -52,14 +52,14 @@ void st_compare_bits(st_searcher *searcher, size_t query, const uint32_t *number
                         .stride = request->row_stride,
                         .numbers = numbers};
     searcher->taken = query;
-    if (request->col_stride == 1) {
+    if (request->col_stride == 1 && part->table == NULL) {
         compare_rows(searcher, &rows, numbers, best);
         return;
     }
     rows.count = 1;
     rows.numbers = &only_row;
     for (size_t i = 0; i < count; i++) {
-        rows.rows = contiguous(part->rows + (int64_t)numbers[i] * request->row_stride, request->col_stride, bytes, searcher->packed);
+        rows.rows = contiguous(st_part_row(part, numbers[i], request->row_stride), request->col_stride, bytes, searcher->packed);
         compare_rows(searcher, &rows, numbers + i, best);
     }
 }

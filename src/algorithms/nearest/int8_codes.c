@@ -79,11 +79,12 @@ static double inverse_norm(double squares) { return squares >= 0x1p-200 && squar
 
 /* Loads the strip of y that starts at `col`, and returns its padded length. */
 static size_t load_strip(const st_code_source *source, int64_t row, size_t col, double *y) {
-    const size_t width = strip_width(source->cols, col), at = (size_t)row * source->cols + col;
+    const size_t width = strip_width(source->cols, col), size = source->dtype == ST_F32 ? sizeof(float) : sizeof(double);
+    const char *from = (source->table != NULL ? source->table[row] : source->vectors + (size_t)row * source->cols * size) + col * size;
     if (source->dtype == ST_F32)
-        (void)widen(width, (const float *)(const void *)source->vectors + at, y);
+        (void)widen(width, (const float *)(const void *)from, y);
     else
-        memcpy(y, source->vectors + at * sizeof *y, width * sizeof *y);
+        memcpy(y, from, width * sizeof *y);
     if (source->metric == ST_NEAREST_COSINE) {
         const double factor = source->squares[row] == 0 ? 0 : inverse_norm(source->squares[row]);
         for (size_t i = 0; i < width; i++) y[i] *= factor;

@@ -66,13 +66,14 @@ static inline int st_codes_suit(st_dtype dtype, int32_t metric, int64_t cols) {
     return (dtype == ST_F32 || dtype == ST_F64) && metric <= ST_NEAREST_COSINE && cols >= 32 && cols <= 1 << 15;
 }
 
-/* Contiguous rows for which st_codes_suit is true. */
+/* Rows for which st_codes_suit is true. */
 typedef struct st_code_source {
     st_dtype dtype;
     int32_t metric;
     size_t cols;
     const char *vectors;
-    const double *squares; /* for cosine, the squared norms from st_nearest_measure */
+    const double *squares;    /* for cosine, the squared norms from st_nearest_measure */
+    const char *const *table; /* NULL if the rows are contiguous; otherwise the address of each, in place of `vectors` */
 } st_code_source;
 
 /*

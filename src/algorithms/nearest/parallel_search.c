@@ -179,11 +179,11 @@ static size_t count_searched(const st_part *part) {
     return to - from;
 }
 
-static st_status search_part(st_nearest_search *search, int64_t first, int64_t rows, const void *data, const void *bias,
-                             const double *squares, const st_coded_rows *coded) {
+/* `rows` says where the rows are; the rest of the part is planned here. */
+static st_status search_part(const st_part *rows) {
+    st_nearest_search *search = rows->search;
     const st_host *host = &search->resources->host;
-    gone_through of = {
-        .part = {.search = search, .rows = data, .bias = bias, .squares = squares, .coded = coded, .first = first, .end = first + rows}};
+    gone_through of = {.part = *rows};
     st_part *part = &of.part;
     st_searcher none;
     size_t frame = 0, bytes = 0, used = 0;
@@ -231,17 +231,26 @@ st_status st_search_rows(st_nearest_search *search, int64_t first, int64_t rows,
     if (search->request.queries == 0 || search->k == 0) return ST_OK;
     for (int64_t done = 0; done < rows;) {
         const int64_t now = rows - done < MOST_ROWS ? rows - done : MOST_ROWS;
-        const st_status status = search_part(search, first + done, now, from + done * search->request.row_stride * size,
-                                             added == NULL ? NULL : added + done * size, squares == NULL ? NULL : squares + done, NULL);
+        const st_status status = search_part(&(st_part){.search = search,
+                                                        .rows = from + done * search->request.row_stride * size,
+                                                        .bias = added == NULL ? NULL : added + done * size,
+                                                        .squares = squares == NULL ? NULL : squares + done,
+                                                        .first = first + done,
+                                                        .end = first + done + now});
         if (status != ST_OK) return status;
         done += now;
     }
     return ST_OK;
 }
 
-st_status st_search_coded_rows(st_nearest_search *search, int64_t first, int64_t rows, const void *data, const double *squares,
-                               const st_coded_rows *coded) {
-    if (search->request.queries == 0 || search->k == 0 || rows < ST_LEAST_CODED_ROWS || rows > MOST_ROWS)
-        return st_search_rows(search, first, rows, data, NULL, squares);
-    return search_part(search, first, rows, data, NULL, squares, coded);
+st_status st_search_stored_rows(st_nearest_search *search, int64_t first, int64_t rows, const st_stored_rows *stored) {
+    if (search->request.queries == 0 || search->k == 0 || rows == 0) return ST_OK;
+    if (rows > MOST_ROWS) return st_search_rows(search, first, rows, stored->vectors, NULL, stored->squares);
+    return search_part(&(st_part){.search = search,
+                                  .rows = stored->vectors,
+                                  .table = stored->table,
+                                  .squares = stored->squares,
+                                  .coded = stored->coded.codes != NULL ? &stored->coded : NULL,
+                                  .first = first,
+                                  .end = first + rows});
 }

@@ -177,13 +177,12 @@ st_status st_nearest_add_measured(st_nearest_search *search, int64_t first, int6
     return st_stoppable_end(&call, st_search_rows(search, first, rows, block, NULL, squares));
 }
 
-st_status st_nearest_add_coded(st_nearest_search *search, int64_t first, int64_t rows, const void *block, const double *squares,
-                               const st_coded_rows *coded) {
+st_status st_nearest_add_stored(st_nearest_search *search, int64_t first, int64_t rows, const st_stored_rows *stored) {
     const st_status status = check_state(search);
     if (status != ST_OK) return status;
     st_stoppable call;
     st_stoppable_begin(&call, &search->resources->stops);
-    return st_stoppable_end(&call, st_search_coded_rows(search, first, rows, block, squares, coded));
+    return st_stoppable_end(&call, st_search_stored_rows(search, first, rows, stored));
 }
 
 static void write_query(const st_nearest_search *search, const st_best *best, int64_t *indices, double *values) {

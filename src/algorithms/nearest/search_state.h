@@ -26,6 +26,7 @@
 #include "rank/order.h"
 
 typedef struct st_coded_rows st_coded_rows;
+typedef struct st_stored_rows st_stored_rows;
 typedef struct st_first_pass st_first_pass;
 
 /* A query's best rows so far, at most k, as keys of v and row numbers. Once there are k, they form a heap with the worst on top. */
@@ -75,6 +76,7 @@ struct st_nearest_search {
 typedef struct st_part {
     st_nearest_search *search;
     const char *rows, *bias;    /* both start at row `first`; bias is NULL, or has one element per row */
+    const char *const *table;   /* NULL, or the address of each row, in place of `rows` */
     const double *squares;      /* NULL, or each row's squared norm from the exact kernels */
     const st_coded_rows *coded; /* NULL without the int8 first pass */
     int64_t first, end;
@@ -89,6 +91,11 @@ typedef struct st_part {
     int64_t range_rows; /* rows per range */
     int is_for_few;     /* few queries: rows are compared in place, without centering */
 } st_part;
+
+/* The address of row `number` of a part. stride is that of the request, in bytes. */
+static inline const char *st_part_row(const st_part *part, uint32_t number, int64_t stride) {
+    return part->table != NULL ? part->table[number] : part->rows + (int64_t)number * stride;
+}
 
 /* A duplicated row, and a lower bound on its count. */
 typedef struct st_repeated {
@@ -210,9 +217,8 @@ st_status st_search_within(const st_resources *resources, const st_nearest_reque
  */
 st_status st_search_rows(st_nearest_search *search, int64_t first, int64_t rows, const void *data, const void *bias, const double *squares);
 
-/* The same without a bias, for rows that have codes. */
-st_status st_search_coded_rows(st_nearest_search *search, int64_t first, int64_t rows, const void *data, const double *squares,
-                               const st_coded_rows *coded);
+/* The same without a bias, for rows of an index. */
+st_status st_search_stored_rows(st_nearest_search *search, int64_t first, int64_t rows, const st_stored_rows *stored);
 
 /* pack_panels.c ------------------------------------------------------------------------------------------------------------------- */
 

@@ -50,8 +50,8 @@ double st_read_vector(const st_device_rows *rows, st_dtype dtype, const char *fr
 }
 
 /* Returns 0 if the row cannot be used. */
-static int read_row(const st_device_rows *rows, const char *data, int64_t row, double *to) {
-    const char *from = data + row * rows->row_stride * st_dtype_size(rows->dtype);
+static int read_row(const st_device_rows *rows, st_host_rows data, int64_t row, double *to) {
+    const char *from = data.table != NULL ? data.table[row] : data.first + row * rows->row_stride * st_dtype_size(rows->dtype);
     return isfinite(st_read_vector(rows, rows->dtype, from, rows->col_stride, rows->metric == ST_NEAREST_COSINE, to));
 }
 
@@ -63,7 +63,7 @@ static void insert_sorted(double *sorted, size_t count, double number) {
 }
 
 /* The center is the sample's median in each column, and the scale comes from a high quantile of its distances. Outliers move neither. */
-static void choose_frame(const st_device_rows *rows, const char *data, int64_t count, double *sample, st_slab *slab) {
+static void choose_frame(const st_device_rows *rows, st_host_rows data, int64_t count, double *sample, st_slab *slab) {
     const size_t cols = (size_t)rows->cols;
     const int64_t tried = count < SAMPLE ? count : SAMPLE;
     double sorted[SAMPLE] = {0};
@@ -85,7 +85,7 @@ static void choose_frame(const st_device_rows *rows, const char *data, int64_t c
 
 /* ---- rows ---- */
 
-static void place_row(const st_device_rows *rows, const char *data, int64_t row, double *space, st_slab *slab, float *to) {
+static void place_row(const st_device_rows *rows, st_host_rows data, int64_t row, double *space, st_slab *slab, float *to) {
     double squares = (double)INFINITY;
     if (read_row(rows, data, row, space)) {
         for (int64_t col = 0; col < rows->cols; col++) space[col] = (space[col] - slab->center[col]) * slab->scale;
@@ -103,7 +103,7 @@ static void place_row(const st_device_rows *rows, const char *data, int64_t row,
 }
 
 /* Uploads the rows that the slab lacks. If it is empty, it first gets a center and a scale. */
-static st_status upload_rows(const st_device_rows *rows, const char *data, int64_t count, st_slab *slab) {
+static st_status upload_rows(const st_device_rows *rows, st_host_rows data, int64_t count, st_slab *slab) {
     const int64_t cols = rows->cols, first = slab->count, fit = UPLOAD_ELEMENTS / cols + 1,
                   step = count - first < fit ? count - first : fit;
     const int64_t doubles = (first == 0 ? SAMPLE : 1) * cols;
@@ -125,7 +125,7 @@ static st_status upload_rows(const st_device_rows *rows, const char *data, int64
     return status;
 }
 
-static st_status rebuild(const st_device_rows *rows, const char *data, int64_t count, int64_t most, st_slab *slab) {
+static st_status rebuild(const st_device_rows *rows, st_host_rows data, int64_t count, int64_t most, st_slab *slab) {
     const st_host *host = &rows->resources->host;
     st_slab_free(rows, slab);
     slab->room = 2 * count < most ? 2 * count : most;
@@ -138,7 +138,7 @@ static st_status rebuild(const st_device_rows *rows, const char *data, int64_t c
     return status == ST_OK ? upload_rows(rows, data, count, slab) : status;
 }
 
-st_status st_slab_extend(const st_device_rows *rows, const char *data, int64_t count, int64_t most, st_slab *slab) {
+st_status st_slab_extend(const st_device_rows *rows, st_host_rows data, int64_t count, int64_t most, st_slab *slab) {
     if (count <= slab->count) return ST_OK;
     const int fits = count <= slab->room;
     st_status status = fits ? upload_rows(rows, data, count, slab) : ST_OK;

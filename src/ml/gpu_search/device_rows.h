@@ -21,6 +21,12 @@ typedef struct st_device_rows {
     int64_t cols, row_stride, col_stride; /* of the host's rows, in elements */
 } st_device_rows;
 
+/* The host's rows of one slab. */
+typedef struct st_host_rows {
+    const char *first;
+    const char *const *table; /* NULL, or the address of each row, in place of `first` and the row stride */
+} st_host_rows;
+
 typedef struct st_slab {
     int64_t count, room;
     st_accel_buffer *vectors, *offsets;
@@ -34,10 +40,10 @@ typedef struct st_slab {
 int64_t st_slab_most_rows(int64_t cols);
 
 /*
- * Makes a slab, zeroed at first, hold `count` rows from `data` on. Those that it already has must not have changed. It will never need more
+ * Makes a slab, zeroed at first, hold `count` rows of `data`. Those that it already has must not have changed. It will never need more
  * than `most`. After a failure it is empty. Can return ST_E_MEMORY or ST_E_DEVICE.
  */
-st_status st_slab_extend(const st_device_rows *rows, const char *data, int64_t count, int64_t most, st_slab *slab);
+st_status st_slab_extend(const st_device_rows *rows, st_host_rows data, int64_t count, int64_t most, st_slab *slab);
 void st_slab_free(const st_device_rows *rows, st_slab *slab);
 
 /* Reads a vector as doubles, divided by its norm if is_unit is set. Returns the squared norm, or NaN if that division is unsafe. */

@@ -64,12 +64,15 @@ static int make_list(const st_device_rows *rows, size_t count, slab_list *list) 
     return 0;
 }
 
-/* Uploads what slab `number` lacks. `data` is row 0 of its block or matrix, which has room for `room` rows. */
-static st_status extend(const st_device_rows *rows, const char *data, int64_t room, const slab_list *list, size_t number) {
+/* Uploads what slab `number` lacks. `data` is its block or matrix, which has a capacity of `room` rows. */
+static st_status extend(const st_device_rows *rows, st_host_rows data, int64_t room, const slab_list *list, size_t number) {
     placed_slab *placed = &list->slabs[number];
     const int64_t most = st_slab_most_rows(rows->cols), left = room - placed->start;
-    return st_slab_extend(rows, data + placed->start * rows->row_stride * st_dtype_size(rows->dtype), list->ranges[number].count,
-                          left < most ? left : most, &placed->slab);
+    if (data.table != NULL)
+        data.table += placed->start;
+    else
+        data.first += placed->start * rows->row_stride * st_dtype_size(rows->dtype);
+    return st_slab_extend(rows, data, list->ranges[number].count, left < most ? left : most, &placed->slab);
 }
 
 /* Assigns `count` rows, numbered from `first`, to the slabs from *number on, which it advances. */
@@ -101,7 +104,7 @@ static st_status upload_and_search(st_context *context, const st_device_rows *ro
     st_status status = ST_OK;
     if (!make_list(rows, slabs_for(rows, count), &list)) return st_fail(ST_E_MEMORY, "no memory for the parts of a database");
     divide(rows, NULL, 0, count, &list, &number);
-    for (size_t i = 0; i < number && status == ST_OK; i++) status = extend(rows, arrays->database, count, &list, i);
+    for (size_t i = 0; i < number && status == ST_OK; i++) status = extend(rows, (st_host_rows){arrays->database, NULL}, count, &list, i);
     const st_mirrored database = {rows, list.ranges, list.count, search_matrix, arrays->database};
     if (status == ST_OK) status = st_mirrored_search(context, &database, arguments, arrays->indices, arrays->values, proved);
     free_list(rows, &list);
@@ -155,8 +158,10 @@ static st_status follow(st_gpu_index *copy, const st_index_state *state) {
     free_list(rows, &copy->list);
     copy->list = list;
     st_status status = ST_OK;
-    for (size_t i = 0; i < number && status == ST_OK; i++)
-        status = extend(rows, list.slabs[i].block->vectors, list.slabs[i].block->room, &list, i);
+    for (size_t i = 0; i < number && status == ST_OK; i++) {
+        const st_index_block *block = list.slabs[i].block;
+        status = extend(rows, (st_host_rows){block->vectors, block->table}, block->room, &list, i);
+    }
     return status;
 }
 

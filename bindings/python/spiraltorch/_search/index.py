@@ -100,10 +100,10 @@ class Index:
 
     @classmethod
     def load(cls, path: str | os.PathLike[str], check: bool = False, *, first_pass: bool = True, device: str | None = None) -> Index:
-        """Open an index that save wrote. This takes milliseconds at any size, because large parts are read only when searched.
+        """Open an index that save wrote. The file is memory-mapped, and its large segments are read only when searched.
 
         check: read the whole file now, and verify its checksums.
-        first_pass: as for Index. Loading computes no int8 codes: if the file has none, save to a new path to add them.
+        first_pass: as for Index. Loading computes no int8 codes: if the file has none, compact adds them.
         device: as for Index. The vectors are then read and uploaded at once.
 
         If a crash interrupted the last save, the index has the contents of the save before it. Raises Error if the file is not an index or
@@ -121,11 +121,30 @@ class Index:
     def save(self, path: str | os.PathLike[str] | None = None) -> None:
         """Write the index to a file. The data is on disk when this returns.
 
-        Without a path, the changes are appended to the file that the index was loaded from or last saved to.
+        Without a path, the changes are appended to the file that the index was loaded from or last saved to. Occasionally, a save
+        rewrites the file instead, to merge small changes or to drop removed vectors.
 
         Raises Error if another process is saving to the file or has changed it, or if vectors would be copied from a corrupt file.
         """
         _engine.index_save(self._index, path)
+
+    def compact(self) -> None:
+        """Save the index by rewriting its file, so that nothing of removed or replaced vectors and their ids remains in it.
+
+        The new file replaces the old one atomically. Other processes keep reading the old one until they call refresh.
+
+        Raises Error if the index has no file, and in the same cases as save.
+        """
+        _engine.index_compact(self._index)
+
+    def refresh(self) -> bool:
+        """Update the index with what other processes have saved to its file, and return whether it has changed.
+
+        Searches in other threads continue meanwhile, and each sees one complete save. Filters stay valid.
+
+        Raises Error if the index has no file, if both have changed, or if the file now has another metric, dtype, dim or kind of ids.
+        """
+        return _engine.index_refresh(self._index)
 
     def add(self, vectors: Any, ids: Any = None, replace: bool = False) -> Any:
         """Copy vectors into the index, and return their ids.

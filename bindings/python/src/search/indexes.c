@@ -131,6 +131,25 @@ static PyObject *save(PyObject *module, PyObject *arguments) {
     return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(st_py_state_of(module), status);
 }
 
+static PyObject *compact(PyObject *module, PyObject *handle) {
+    st_index *index = st_py_handle_object(handle, type);
+    if (index == NULL) return NULL;
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = st_index_compact(index);
+    PyEval_RestoreThread(thread);
+    return status == ST_OK ? Py_NewRef(Py_None) : st_py_raise(st_py_state_of(module), status);
+}
+
+static PyObject *refresh(PyObject *module, PyObject *handle) {
+    st_index *index = st_py_handle_object(handle, type);
+    int32_t changed;
+    if (index == NULL) return NULL;
+    PyThreadState *thread = PyEval_SaveThread();
+    const st_status status = st_index_refresh(index, &changed);
+    PyEval_RestoreThread(thread);
+    return status == ST_OK ? PyBool_FromLong(changed) : st_py_raise(st_py_state_of(module), status);
+}
+
 static PyObject *snapshot(PyObject *module, PyObject *handle) {
     st_index *index = st_py_handle_object(handle, type), *taken;
     if (index == NULL) return NULL;
@@ -503,6 +522,8 @@ PyMethodDef st_py_index_functions[] = {
     {"index_open", open_index, METH_VARARGS, "A handle of a new index for a metric."},
     {"index_load", load, METH_VARARGS, "Load an index from a file, optionally verifying all of it."},
     {"index_save", save, METH_VARARGS, "Saves to a path, or where the index was saved before."},
+    {"index_compact", compact, METH_O, "Rewrite an index's file without its removed vectors."},
+    {"index_refresh", refresh, METH_O, "Update an index from its file, and return whether it has changed."},
     {"index_snapshot", snapshot, METH_O, "Return an immutable snapshot of an index."},
     {"index_add", add, METH_VARARGS, "Add vectors with ids (None, int64 or a list of str), and return their integer ids."},
     {"index_remove", remove_ids, METH_VARARGS, "Remove integer ids, and return how many were present."},
