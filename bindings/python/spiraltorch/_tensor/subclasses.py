@@ -6,14 +6,13 @@ Tensor itself knows nothing of the protocol, so its methods stay fast. Instead, 
 """
 from __future__ import annotations
 
-import contextlib
 import functools
 import threading
 import typing
 from collections.abc import Callable, Iterable, Mapping
 
-from .._engine import Value
-from .fallback import with_retry
+from .._engine import Error, Value
+from .fallback import retry, with_retry
 
 if typing.TYPE_CHECKING:
     from .tensor import Tensor
@@ -31,7 +30,7 @@ class _State(threading.local):
 _state = _State()
 
 
-class DisableTorchFunctionSubclass(contextlib.ContextDecorator):
+class DisableTorchFunctionSubclass:
     """Within this block, operators treat instances of subclasses as plain tensors. It applies to the calling thread."""
 
     def __enter__(self) -> None:
@@ -119,7 +118,10 @@ def _intercepting_base(tensor: type[Tensor], names: tuple[str, ...]) -> type:
             if not all(issubclass(cls, each) for each in types):
                 return NotImplemented
             with DisableTorchFunctionSubclass():
-                return _converted(func(*args, **kwargs or {}), cls)
+                try:
+                    return _converted(func(*args, **kwargs or {}), cls)
+                except Error as error:  # the methods of Tensor leave the meta device to those of its subclass
+                    return _converted(retry(error, func.__name__, func, tuple(args), kwargs or {}), cls)
 
         def __repr__(self) -> str:
             name = type(self).__name__

@@ -35,7 +35,8 @@ def _marked_copy(cls: type, flag: str, data: Tensor | None, requires_grad: bool)
     if "_flag" not in vars(cls):
         with_class(tensor, cls)
     setattr(tensor, flag, True)
-    return tensor.requires_grad_(requires_grad)
+    tensor.requires_grad = requires_grad
+    return tensor
 
 
 class Parameter(Tensor, metaclass=_Marked):
