@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""A semantic search service with reranking and streamed answers. Clients add and delete notes while others search them.
+"""An example of a semantic search service with reranking and streamed answers. Clients add and delete notes while others search.
     python3 examples/python/search_server.py notes &
     curl -X PUT localhost:8000/notes/cat -d 'Our cat is called Miso. She sleeps by the stove.'
     curl 'localhost:8000/search?q=pets&k=3'
@@ -8,11 +8,13 @@
     curl -X DELETE localhost:8000/notes/cat
 
 An embedding model finds candidates, a cross-encoder orders them, and a chat model answers from the best ones in server-sent events. The
-texts are stored in the SQLite database notes.db, and their vectors in notes.index, under the same names.
+texts are stored in the SQLite database notes.db, and their vectors in notes.index, under the same names. A change goes to the database
+first, and a start repairs what a crash kept from reaching the index. There is no authentication or TLS.
 
 The models, 450 MB, are downloaded once. Needs: pip install numpy huggingface_hub tokenizers jinja2, and spiraltorch.
 """
 import argparse
+import hashlib
 import json
 import os
 import sqlite3
@@ -38,6 +40,10 @@ class Models(NamedTuple):
     generator: Any
 
 
+def digest(text: str) -> bytes:
+    return hashlib.sha256(text.encode()).digest()
+
+
 class Notes:
     """Texts by name, and an index of their vectors."""
 
@@ -46,40 +52,49 @@ class Notes:
         self.changing = threading.Lock()  # guards the table and the index together; searches do not take it
         with closing(self.connect()) as table, table:
             table.execute("CREATE TABLE IF NOT EXISTS notes (name TEXT PRIMARY KEY, text TEXT)")
-            self.index = self.open_index(table.execute("SELECT name, text FROM notes").fetchall())
+            table.execute("CREATE TABLE IF NOT EXISTS indexed (name TEXT PRIMARY KEY, digest BLOB)")  # the texts whose vectors are saved
+            texts = dict(table.execute("SELECT name, text FROM notes"))
+            self.index = self.open_index(texts, dict(table.execute("SELECT name, digest FROM indexed")))
+            table.execute("DELETE FROM indexed")
+            table.executemany("INSERT INTO indexed VALUES (?, ?)", ((name, digest(text)) for name, text in texts.items()))
 
     def connect(self) -> sqlite3.Connection:
         return sqlite3.connect(self.table, timeout=60)
 
-    def open_index(self, notes: list[tuple[str, str]]) -> st.Index:
-        """Load the index, or rebuild it if it lacks notes or comes from another model."""
-        if notes and os.path.exists(self.path):
-            index = st.Index.load(self.path)
-            with suppress(ValueError):  # the vectors have another size
-                if len(index) == len(notes) and index.search(self.models.embedder.embed(notes[0][1]), 1)[0][0] > 0.999:
-                    return index
-        index = st.Index(metric="cosine")
-        if notes:
-            index.add(self.models.embedder.embed([text for _, text in notes], progress=True), [name for name, _ in notes])
-            index.save(self.path)
+    def open_index(self, texts: dict[str, str], digests: dict[str, bytes]) -> st.Index:
+        """Load the index, and make it agree with the texts. Rebuild it if it comes from another model."""
+        index = st.Index.load(self.path) if os.path.exists(self.path) else st.Index(metric="cosine")
+        current = {name for name in index if name in texts and digests.get(name) == digest(texts[name])}
+        if not current or not self.has_vector(index, name := min(current), texts[name]):
+            index, current = st.Index(metric="cosine"), set()
+        index.remove([name for name in index if name not in current])
+        if missing := [name for name in texts if name not in current]:
+            index.add(self.models.embedder.embed([texts[name] for name in missing], progress=True), missing)
+        index.save(self.path)
         return index
+
+    def has_vector(self, index: st.Index, name: str, text: str) -> bool:
+        vector = self.models.embedder.embed(text)
+        return len(vector) == index.dim and bool(index.search(vector, 1, search=[name]).values[0] > 0.999)
 
     def put(self, name: str, text: str) -> None:
         vector = self.models.embedder.embed(text)
         with self.changing, closing(self.connect()) as table:
             with table:
                 table.execute("INSERT OR REPLACE INTO notes VALUES (?, ?)", (name, text))
+                table.execute("DELETE FROM indexed WHERE name = ?", (name,))
             self.index.add(vector, name, replace=True)
-            self.index.save(self.path)
+            self.index.save()
+            with table:
+                table.execute("INSERT INTO indexed VALUES (?, ?)", (name, digest(text)))
 
     def delete(self, name: str) -> bool:
         with self.changing, closing(self.connect()) as table:
-            if not len(self.index) or not self.index.remove(name):
-                return False
-            self.index.save(self.path)
             with table:
-                table.execute("DELETE FROM notes WHERE name = ?", (name,))
-        return True
+                existed = table.execute("DELETE FROM notes WHERE name = ?", (name,)).rowcount > 0
+            self.index.remove(name)
+            self.index.save()
+        return existed
 
     def search(self, query: str, k: int) -> list[dict[str, Any]]:
         found = []

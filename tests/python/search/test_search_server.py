@@ -142,6 +142,32 @@ def test_notes_outlast_a_restart_and_a_change_of_model(example, tmp_path):
             assert find(server.server_port, STAYING["stays 4"], 1) == ["stays 4"]
 
 
+@pytest.mark.parametrize("saves", [False, True], ids=["before the save", "after the save"])
+@pytest.mark.parametrize(("name", "text"), [("stays 4", "another text"), ("new", "a new text"), ("stays 4", None)])
+def test_a_start_repairs_what_a_crash_left(example, tmp_path, name, text, saves):
+    embedder, path = Trigrams(), str(tmp_path / "notes")
+    notes = example.Notes(path, example.Models(embedder, None, None))
+    for note in STAYING.items():
+        notes.put(*note)
+    save = notes.index.save
+
+    def crash():
+        if saves:
+            save()
+        raise SystemExit
+
+    notes.index.save = crash
+    with pytest.raises(SystemExit):
+        notes.delete(name) if text is None else notes.put(name, text)
+    embedded = []
+    watched = types.SimpleNamespace(embed=lambda texts, **options: embedded.append(texts) or embedder.embed(texts))
+    for _ in range(2):
+        index = example.Notes(path, example.Models(watched, None, None)).index
+        assert {one: index[one].tolist() for one in index} == {
+            one: embedder.embed(wanted).tolist() for one, wanted in {**STAYING, name: text}.items() if wanted is not None}
+    assert [texts for texts in embedded if isinstance(texts, list)] == ([] if text is None else [[text]])
+
+
 def test_a_query_may_be_unescaped_utf8(example, tmp_path):
     with serving(example, tmp_path / "notes") as server:
         ask(server.server_port, "PUT", "/notes/cat", "猫".encode())
