@@ -136,6 +136,13 @@ static void count_runs(loading *of, placed_part *part) {
     of->center = view->centers + (view->head.runs - 1) * of->shape.cols;
 }
 
+/* Small parts are too short for the processor to detect a stream. Addresses after the mapping are harmless. */
+static void prefetch(const void *base, int64_t offset, int64_t count) {
+    enum { MAX_BYTES = 8192 };
+    for (int64_t at = 0; at < count && at < MAX_BYTES; at += ST_INDEX_ALIGNMENT)
+        __builtin_prefetch((const void *)((uintptr_t)base + (uintptr_t)(offset + at))); /* NOLINT(performance-no-int-to-ptr) */
+}
+
 static st_status find_parts(loading *of) {
     for (;; of->count++) {
         void *parts = of->parts;
@@ -145,6 +152,7 @@ static st_status find_parts(loading *of) {
         placed_part *part = &of->parts[of->count];
         const st_part_finding found = find_next_part(of, &part->view);
         if (found != ST_PART_WHOLE) return check_end(of, found);
+        prefetch(part->view.begin, part->view.record.size, part->view.record.size); /* the next part is probably like this one */
         const int is_lazy = !of->is_checked && is_large(of, &part->view) && part->view.head.rows > 0;
         if (!is_lazy && !st_part_is_sound(&part->view)) return fail_damaged(of->name, of->file->end, &part->view);
         if (!is_large(of, &part->view)) of->small_bytes += part->view.record.size;
@@ -196,7 +204,13 @@ static st_status add_small(const loading *of, int32_t first, int32_t *end, st_in
     if (block->mapping != NULL) watch_part(&of->parts[*end - 1].view, of->mapping);
     int64_t to = 0;
     for (int32_t i = first; i < *end; i++) {
-        const st_index_block source = describe(of, &of->parts[i].view);
+        const st_part_view *ahead = &of->parts[*end - i > 4 ? i + 4 : i].view;
+        const char *copied = ahead->squares != NULL ? (const char *)ahead->squares : (const char *)ahead->ids;
+        prefetch(copied, 0, (const char *)ahead->starts - copied);
+        st_index_block source = describe(of, &of->parts[i].view);
+        /* Two centers at one address need no second comparison. */
+        if (of->parts[i].runs == 0 && block->codes.runs > 0)
+            source.codes.centers = block->codes.centers + (block->codes.runs - 1) * stored.cols;
         if (source.room > 0) st_index_block_copy(&of->shape, &source, 0, source.room, block, to);
         of->parts[i].place = (st_index_place){state->span_count, to};
         to += source.room;

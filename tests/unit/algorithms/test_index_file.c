@@ -346,12 +346,53 @@ static void test_no_memory(void **state) {
     st_index_close(index);
 }
 
+/* Whichever allocation fails, the index has one complete save, and the next refresh and compaction succeed. */
+static void test_no_memory_to_refresh_or_compact(void **state) {
+    (void)state;
+    for (int64_t fail_at = 1, failures = 1; failures > 0; fail_at++) {
+        st_failing_host failing;
+        st_failing_host_open(&failing, 0);
+        const st_context_options options = {
+            .struct_size = sizeof options, .host = &failing.host, .threads = 1, .wgpu_library = "none", .cuda_library = "none"};
+        const st_index_options from = {.struct_size = sizeof from, .path = path};
+        st_context *context;
+        st_index *writer = make(ST_NEAREST_L2), *reader;
+        add(writer, 1, SMALL, 100, 0);
+        save(writer, path);
+        assert_int_equal(st_context_create(&options, &context), ST_OK);
+        assert_int_equal(st_index_open(context, &from, &reader), ST_OK);
+        add(writer, 2, SMALL, 72, 0);
+        save(writer, NULL);
+        failing.fail_at = failing.events + fail_at;
+        int32_t changed;
+        const st_status status = st_index_refresh(reader, &changed);
+        assert_true(status == ST_OK ? changed : status == ST_E_MEMORY && !changed);
+        assert_int_equal(info_of(reader).count, changed ? 2 * SMALL - 2 : SMALL);
+        if (status == ST_OK) (void)st_index_compact(reader);
+        failing.fail_at = 0;
+        assert_int_equal(st_index_refresh(reader, NULL), ST_OK);
+        assert_int_equal(st_index_compact(reader), ST_OK);
+        expect_same(reader, writer);
+        expect_saved(writer);
+        st_index_close(reader);
+        st_index_close(writer);
+        failures = failing.failures;
+        st_context_destroy(context);
+        assert_true(st_failing_host_close(&failing));
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_hash),          cmocka_unit_test(test_saves),
-        cmocka_unit_test(test_new_file),      cmocka_unit_test(test_cut_files),
-        cmocka_unit_test(test_damaged_files), cmocka_unit_test(test_one_writer_at_a_time),
-        cmocka_unit_test(test_no_memory),     cmocka_unit_test(test_crashes_and_damage),
+        cmocka_unit_test(test_hash),
+        cmocka_unit_test(test_saves),
+        cmocka_unit_test(test_new_file),
+        cmocka_unit_test(test_cut_files),
+        cmocka_unit_test(test_damaged_files),
+        cmocka_unit_test(test_one_writer_at_a_time),
+        cmocka_unit_test(test_no_memory),
+        cmocka_unit_test(test_crashes_and_damage),
+        cmocka_unit_test(test_no_memory_to_refresh_or_compact),
     };
     return cmocka_run_group_tests(tests, make_folder, remove_folder);
 }
