@@ -54,6 +54,7 @@
 #include "quantile.h"
 #include "rank.h"
 #include "ranking_loss.h"
+#include "recording.h"
 #include "rolling.h"
 #include "rule_fit.h"
 #include "sample.h"

@@ -9,10 +9,11 @@ from ._core import placement
 from ._core.devices import DeviceLike, device as _device
 from ._core.placement import FallbackWarning as FallbackWarning
 from ._tensor import self_check
+from ._tensor.replay import Replay as Replay
 
 __all__ = [
-    "Counts", "FallbackWarning", "allow_fallback", "counts", "current_accelerator", "device_count", "empty_cache", "is_available",
-    "synchronize",
+    "Counts", "FallbackWarning", "Replay", "allow_fallback", "counts", "current_accelerator", "device_count", "empty_cache",
+    "is_available", "synchronize",
 ]
 
 

@@ -21,6 +21,7 @@ typedef struct st_launch {
     const st_launch_kernel *kernel;
     uint32_t groups[2];
     st_gpu_span spans[ST_LAUNCH_SPANS]; /* a writable buffer must not appear twice */
+    void *bindings;                     /* NULL, or the result of `bind` */
 } st_launch;
 
 typedef struct st_launch_batch {
@@ -37,6 +38,13 @@ typedef struct st_launcher {
 
     /* Like `record` of gpu_calls.h. */
     st_status (*record)(void *device, st_launch_batch *batch, void *commands, st_gpu_buffer **uniforms);
+
+    /*
+     * For a launch that will be repeated: sets its `bindings` to the driver's object for its spans, and for the parameters in a uniform
+     * buffer, which then replace those of a batch. Both are NULL if the driver has no such objects.
+     */
+    st_status (*bind)(void *device, st_launch *launch, st_gpu_span parameters);
+    void (*unbind)(void *device, void *bindings);
 } st_launcher;
 
 /* Each exists only if its backend is built. */

@@ -9,6 +9,7 @@
 #define ST_AUTOGRAD_HIGHER_ORDER_H
 
 #include "autograd/tape.h"
+#include "primitives/accelerator.h"
 #include "spiraltorch/selection.h"
 
 /* ---- building blocks for rules, in higher_order_parts.c ---- */
@@ -50,9 +51,6 @@ st_value *st_scatter_add(st_value *x, st_value *places, const st_value *like);
 
 /* The weight gradient of conv2d, from its input and output gradient; in convolution_gradients.c. */
 st_value *st_convolution_by_weight(st_value *image, st_value *dy, const st_value *weight, int64_t stride, int64_t padding);
-
-/* The state of splitmix64 before element 0 of a dropout mask. */
-static inline uint64_t st_dropout_start(uint64_t seed, uint64_t draw) { return seed + 0xd1b54a32d192ed03 * draw; }
 
 static inline struct st_dropout_params st_dropout_of(double probability, uint64_t draw) {
     return (struct st_dropout_params){draw, (uint64_t)(probability * 0x1p32), probability < 1 ? 1 / (1 - probability) : 0};

@@ -18,6 +18,7 @@
 #include "primitives/strided.h"
 #include "spiraltorch/context.h"
 #include "spiraltorch/device.h"
+#include "spiraltorch/recording.h"
 
 /* ---- devices ---- */
 
@@ -82,6 +83,22 @@ st_status st_accel_trim(st_accelerator *device);
 st_status st_accel_upload(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, const void *host);
 st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, void *host);
 
+/* ---- recordings ---- */
+
+/* st_recording_begin for a device. */
+st_status st_accel_record(st_accelerator *device, st_recording **recording);
+
+/* These concern the calling thread. `obstacle` is a string constant that says why its recording, if it has one, cannot be replayed. */
+int st_accel_is_recording(void);
+void st_accel_spoil_recording(const char *obstacle);
+#define ST_READS_ON_HOST "it reads a tensor on the CPU"
+
+/* Which copies of some elements are current. */
+enum { ST_ON_HOST = 1, ST_ON_DEVICE = 2 };
+
+/* Says where these bits are for a buffer's elements, until it is given back. A replay checks and updates them. */
+void st_accel_track_copies(st_accel_buffer *buffer, _Atomic int *copies);
+
 /* ---- arrays ---- */
 
 /*
@@ -127,6 +144,9 @@ st_status st_accel_map(st_accelerator *device, const st_accel_map_call *call);
 
 /* Converts and broadcasts `from`, which may be a number or a ramp, into `to`. */
 st_status st_accel_copy(st_accelerator *device, const st_accel_array *from, const st_accel_array *to);
+
+/* The state of splitmix64 before element 0 of a dropout mask. */
+static inline uint64_t st_dropout_start(uint64_t seed, uint64_t draw) { return seed + 0xd1b54a32d192ed03 * draw; }
 
 /*
  * out (+)= x * scale where the high word of splitmix64's output for the state start + 0x9e3779b97f4a7c15 * (row-major position + 1) is at

@@ -106,6 +106,7 @@ def hooks_of(x: Tensor, method: str) -> Hooks:
 
 class _Pass(threading.local):
     callbacks: list[typing.Callable[[], None]] | None = None  # None outside a backward pass
+    count = 0
 
 
 _pass = _Pass()
@@ -118,12 +119,18 @@ def run_pass(backward: typing.Callable[..., None], *arguments: typing.Any) -> No
         return
     callbacks: list[typing.Callable[[], None]] = []
     _pass.callbacks = callbacks
+    _pass.count += 1
     try:
         backward(*arguments)
     finally:
         _pass.callbacks = None
     for callback in callbacks:
         callback()
+
+
+def count_passes() -> int:
+    """Return how many backward passes of this thread have accumulated gradients in leaves."""
+    return _pass.count
 
 
 def after_pass(callback: typing.Callable[[], None]) -> None:

@@ -9,6 +9,7 @@ from typing import Any, Iterator, Sequence
 
 from .. import _engine
 from .._core.dtypes import numpy
+from .._tensor import replay
 from .._tensor.tensor import Tensor
 from ..nn import _hooks
 from ..nn.module import Module
@@ -38,6 +39,10 @@ def _attributes(modules: Sequence[Module]) -> Iterator[Any]:
     return itertools.chain.from_iterable(map(dict.values, map(vars, modules)))
 
 
+def _writes(tensors: list[Tensor]) -> tuple[int, int]:
+    return _engine.fingerprint(tensors, False), replay.writing_replays
+
+
 class Snapshot:
     """The identities of a model's modules and their attributes, and the fingerprints of its tensors. It keeps no weight alive."""
 
@@ -47,7 +52,7 @@ class Snapshot:
         self._modules, self._tensors = ([weakref.ref(each) for each in objects] for objects in (modules, tensors))
         self._ids = list(map(id, attributes))
         self._settings = [each for each in attributes if isinstance(each, (int, float, str, tuple, numpy.ndarray))]  # pins their ids
-        self._writes = _engine.fingerprint(tensors, False)
+        self._writes = _writes(tensors)
         self._contents = (_engine.fingerprint(tensors, True), [(type(each), type(each).forward) for each in modules])
 
     @classmethod
@@ -63,7 +68,7 @@ class Snapshot:
         tensors: list[Any] = [reference() for reference in self._tensors]
         if any(map(operator.is_, modules + tensors, itertools.repeat(None))) or list(map(id, _attributes(modules))) != self._ids:
             return False
-        return not _has_hooks(modules) and _engine.fingerprint(tensors, False) == self._writes
+        return not _has_hooks(modules) and _writes(tensors) == self._writes
 
     def matches(self, later: Snapshot | None) -> bool:
         """Whether a snapshot that was just taken is of the same model, down to the bytes that other libraries can write to."""

@@ -26,7 +26,8 @@ void st_py_tape_close(st_py_state *state);
 /* The name of an opcode of st_py_operate, or NULL beyond the last. */
 const char *st_py_fused_name(int32_t operation);
 
-/* Adds the functions of tensor_devices.c to the module. */
+/* Add the functions of tensor_devices.c and recordings.c to the module. */
 int st_py_add_device_functions(PyObject *module);
+int st_py_add_recording_functions(PyObject *module);
 
 #endif

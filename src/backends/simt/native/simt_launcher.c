@@ -45,4 +45,4 @@ static st_status record(void *argument, st_launch_batch *batch, void *commands, 
     return st_simt_answer(device, error, "a launch");
 }
 
-const st_launcher st_simt_launcher = {compile, release, record};
+const st_launcher st_simt_launcher = {.compile = compile, .release = release, .record = record};

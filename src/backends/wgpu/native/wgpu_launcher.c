@@ -55,6 +55,22 @@ static WGPUBindGroup bind(st_wgpu_device *device, const st_launch *launch, st_gp
     return device->opened.call->DeviceCreateBindGroup(device->opened.device, &descriptor);
 }
 
+static void unbind(void *argument, void *bindings) {
+    const st_wgpu_device *device = argument;
+    if (!st_wgpu_is_left_behind(device->connection)) device->opened.call->BindGroupRelease(bindings);
+}
+
+static st_status bind_once(void *device, st_launch *launch, st_gpu_span parameters) {
+    st_wgpu_scope_enter(device);
+    WGPUBindGroup group = bind(device, launch, parameters);
+    const st_status status = st_wgpu_scope_leave(device, "binding");
+    if (status == ST_OK)
+        launch->bindings = group;
+    else if (group != NULL)
+        unbind(device, group);
+    return status;
+}
+
 static st_status record(void *argument, st_launch_batch *batch, void *commands, st_gpu_buffer **uniforms) {
     st_wgpu_device *device = argument;
     const st_wgpu_table *call = device->opened.call;
@@ -67,16 +83,17 @@ static st_status record(void *argument, st_launch_batch *batch, void *commands, 
     WGPUComputePassEncoder pass = call->CommandEncoderBeginComputePass(commands, NULL);
     for (uint32_t i = 0; i < batch->count; i++) {
         const st_launch *launch = &batch->launches[i];
-        WGPUBindGroup group = bind(device, launch, (st_gpu_span){(*uniforms)->handle, i * block, block});
+        WGPUBindGroup group = launch->bindings;
+        if (group == NULL) group = bind(device, launch, (st_gpu_span){(*uniforms)->handle, i * block, block});
         if (group == NULL) break;
         call->ComputePassEncoderSetPipeline(pass, launch->kernel->handles[PIPELINE]);
         call->ComputePassEncoderSetBindGroup(pass, 0, group, 0, NULL);
         call->ComputePassEncoderDispatchWorkgroups(pass, launch->groups[0], launch->groups[1], 1);
-        call->BindGroupRelease(group);
+        if (launch->bindings == NULL) call->BindGroupRelease(group);
     }
     call->ComputePassEncoderEnd(pass);
     call->ComputePassEncoderRelease(pass);
     return st_wgpu_scope_leave(device, "recording");
 }
 
-const st_launcher st_wgpu_launcher = {compile, release, record};
+const st_launcher st_wgpu_launcher = {compile, release, record, bind_once, unbind};

@@ -64,6 +64,7 @@ static st_status download(mirror *m, const void *block) {
 
 st_status st_mirror_fetch(const void *block) {
     mirror *m = mirror_of(block);
+    st_accel_spoil_recording(ST_READS_ON_HOST);
     if (m == NULL) return ST_OK;
     const int is_taken = lock(m);
     const st_status status = download(m, block);
@@ -116,6 +117,7 @@ static st_status acquire(mirror *m, const st_ndarray *array, int access, st_acce
         m->dtype = array->dtype;
         m->count = (int64_t)array->block_bytes / st_tensor_dtype_size(array->dtype);
         status = st_accel_take(m->device, m->dtype, m->count, access != ST_OVERWRITE, &m->buffer);
+        if (status == ST_OK) st_accel_track_copies(m->buffer, &m->state);
     }
     if (status != ST_OK || access != ST_KEEP || (m->state & ST_ON_DEVICE)) return status;
     status = st_accel_upload(m->device, m->buffer, m->dtype, 0, m->count, array->block);

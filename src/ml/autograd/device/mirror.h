@@ -21,9 +21,6 @@
 #include "autograd/tape.h"
 #include "primitives/accelerator.h"
 
-/* Which copies of a block are current. */
-enum { ST_ON_HOST = 1, ST_ON_DEVICE = 2 };
-
 /* Zeroed blocks that outlive tapes: parameters, their gradients and optimizer state. Returns NULL if size is 0 or memory runs out. */
 void *st_block_allocate(const st_host *host, size_t size);
 void st_block_release(const st_host *host, void *block, size_t size);
@@ -31,6 +28,7 @@ void st_block_release(const st_host *host, void *block, size_t size);
 /* Frees the attachment of a block (arena.h). */
 void st_mirror_free(const st_host *host, void *mirror);
 
+/* Which copies of a block are current: ST_ON_HOST, ST_ON_DEVICE or both. */
 int st_mirror_state(const void *block);
 
 /* Sets the state of a block that has been acquired. */

@@ -20,11 +20,12 @@ void st_place_array(const st_value *x, st_ndarray *array) {
     array->block_bytes = storage != NULL ? storage->bytes : st_bytes_of(x);
 }
 
-int st_is_on_host(const st_ndarray *array) {
-    return array->device == NULL || st_strided_count(array) == 0 || (st_mirror_state(array->block) & ST_ON_HOST);
-}
+/* A recording must see every read of a device's elements, since they may differ in a replay. */
+static int host_may_read(const void *block) { return (st_mirror_state(block) & ST_ON_HOST) && !st_accel_is_recording(); }
 
-int st_value_is_on_host(const st_value *x) { return x->device == NULL || (st_mirror_state(st_block_of(x)) & ST_ON_HOST); }
+int st_is_on_host(const st_ndarray *array) { return array->device == NULL || st_strided_count(array) == 0 || host_may_read(array->block); }
+
+int st_value_is_on_host(const st_value *x) { return x->device == NULL || host_may_read(st_block_of(x)); }
 
 int st_fills_block(const st_ndarray *array) {
     return (size_t)(st_strided_count(array) * st_tensor_dtype_size(array->dtype)) == array->block_bytes && !st_strided_may_repeat(array);
@@ -68,6 +69,7 @@ int st_check_target(st_tape *tape, const char *name, const st_value *target, int
 
 int st_count_fallback(st_tape *tape, const char *name) {
     st_graph *graph = tape->graph;
+    st_accel_spoil_recording("an operation falls back to the CPU");
     const st_status status = graph->on_fallback != NULL ? graph->on_fallback(graph->fallback_user, name) : ST_OK;
     if (status == ST_OK)
         atomic_fetch_add(&graph->fallbacks, 1);

@@ -21,6 +21,7 @@ static st_accel_update_call update_of(const st_optimiser_options *o, int64_t ste
 
 st_status st_device_update(st_value *parameter, const st_optimiser_options *options, int64_t steps, int32_t count,
                            const st_ndarray *state) {
+    st_accel_spoil_recording("it takes an optimizer step; do that after the call");
     if (options->kind == ST_OPTIMISER_SPARSE_ADAM) return ST_E_UNSUPPORTED;
     st_task task = st_task_open(parameter->tensor.resources, parameter->device);
     st_accel_update_call call = update_of(options, steps);

@@ -54,6 +54,15 @@ st_value *st_tape_space_on(st_tape *tape, const char *name, st_dtype dtype, int3
     return value;
 }
 
+st_status st_value_upload(st_value *value) {
+    ST_PLAIN_FLOATS;
+    if (value == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is NULL, or the result of a failed operation");
+    if (value->device == NULL) return ST_OK;
+    st_task task = st_task_open(value->tensor.resources, value->device);
+    st_task_input(&task, value);
+    return st_task_close(&task);
+}
+
 /* ---- models ---- */
 
 st_status st_model_to(st_model *model, const char *name) {
@@ -88,6 +97,16 @@ st_status st_tape_finish(st_tape *tape, const char *name) {
     st_accelerator *device;
     const st_status status = device_of_tape(tape, name, &device);
     return device != NULL && status == ST_OK ? st_accel_finish(device) : status;
+}
+
+st_status st_recording_begin(st_tape *tape, const char *name, st_recording **recording) {
+    ST_PLAIN_FLOATS;
+    st_accelerator *device;
+    if (recording == NULL) return st_fail(ST_E_ARGUMENT, "recording is NULL; give the address of a pointer");
+    *recording = NULL;
+    const st_status status = device_of_tape(tape, name, &device);
+    if (status != ST_OK) return status;
+    return device != NULL ? st_accel_record(device, recording) : st_fail(ST_E_ARGUMENT, "device: only a GPU's work can be recorded");
 }
 
 st_status st_tape_trim(st_tape *tape, const char *name) {

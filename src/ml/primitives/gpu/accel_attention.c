@@ -172,6 +172,7 @@ st_status st_accel_attention(st_accelerator *device, const st_accel_attention_ca
     bind_all(&job, call);
     st_job_set_scale(&job, call->scale);
     job.flags = call->add ? ST_JOB_ADD : 0;
+    job.is_random = call->dropout.bound != 0;
     job.args[ARG_START] = (uint32_t)call->dropout.start;
     job.args[ARG_START + 1] = (uint32_t)(call->dropout.start >> 32);
     job.args[ARG_BOUND] = call->dropout.bound;

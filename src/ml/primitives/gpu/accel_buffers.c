@@ -10,7 +10,7 @@
 #include "base/fork_detection.h"
 #include "base/memory.h"
 #include "primitives/cursor.h"
-#include "primitives/gpu/accel_queue.h"
+#include "primitives/gpu/accel_recording.h"
 
 /* The pool is emptied before it would hold more than twice the peak and this. */
 static const uint64_t SPARE_BYTES = (uint64_t)256 << 20;
@@ -93,7 +93,15 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
                        device->info.id, (long long)count, (unsigned long long)most);
     uint64_t bytes = (uint64_t)count * size;
     const int32_t size_class = size_class_of(&bytes);
-    st_accel_buffer **link = &device->idle[size_class];
+    st_recording *recording = st_recording_on(device);
+    st_accel_buffer **link = recording != NULL ? st_recording_idle(recording, size_class) : NULL;
+    if (link != NULL && *link != NULL) { /* it still counts as used */
+        *buffer = *link;
+        *link = (*buffer)->next;
+        (*buffer)->is_given = 0;
+        return ST_OK;
+    }
+    link = &device->idle[size_class];
     while (for_upload && *link != NULL && (*link)->batch == device->batch) link = &(*link)->next;
     if (*link != NULL) {
         *buffer = *link;
@@ -104,16 +112,28 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
     }
     device->counts.used_bytes += (*buffer)->bytes;
     if (device->counts.used_bytes > device->counts.peak_bytes) device->counts.peak_bytes = device->counts.used_bytes;
+    if (recording != NULL) st_recording_adopt(recording, *buffer);
     return ST_OK;
 }
 
 void st_accel_pool_give(st_accelerator *device, st_accel_buffer *buffer) {
     if (buffer == NULL) return;
-    device->counts.used_bytes -= buffer->bytes;
+    st_accel_buffer **list = &device->idle[buffer->size_class];
     buffer->provenance = (st_provenance){0};
-    buffer->next = device->idle[buffer->size_class];
-    device->idle[buffer->size_class] = buffer;
+    buffer->copies = NULL;
+    buffer->is_given = buffer->pins > 0;
+    if (buffer->is_given) {
+        st_recording *recording = buffer->pins == 1 ? st_recording_that_owns(buffer) : NULL;
+        if (recording == NULL) return;
+        list = st_recording_idle(recording, buffer->size_class);
+    } else {
+        device->counts.used_bytes -= buffer->bytes;
+    }
+    buffer->next = *list;
+    *list = buffer;
 }
+
+void st_accel_track_copies(st_accel_buffer *buffer, _Atomic int *copies) { buffer->copies = copies; }
 
 st_status st_accel_take(st_accelerator *device, st_dtype dtype, int64_t count, int for_upload, st_accel_buffer **buffer) {
     *buffer = NULL;
@@ -169,8 +189,16 @@ st_status st_accel_upload(st_accelerator *device, st_accel_buffer *buffer, st_dt
                           const void *host) {
     if (st_accel_size(dtype) == 0) return no_storage(dtype);
     if (offset * st_accel_size(dtype) % WORD != 0) return st_fail(ST_E_ARGUMENT, "an upload of two-byte elements needs an even offset");
-    const st_status status = st_accel_lock(device);
-    return status != ST_OK ? status : st_accel_unlock(device, upload(device, buffer, dtype, offset, count, host));
+    st_status status = st_accel_lock(device);
+    if (status != ST_OK) return status;
+    st_recording *recording = st_recording_that_owns(buffer);
+    if (recording == NULL) return st_accel_unlock(device, upload(device, buffer, dtype, offset, count, host));
+
+    st_accel_array from = st_accel_contiguous(NULL, dtype, 1, &count), to = st_accel_contiguous(buffer, dtype, 1, &count);
+    to.offset = offset;
+    status = st_recording_take_constant(recording, dtype, count, host, &from.buffer);
+    if (status == ST_OK) status = upload(device, from.buffer, dtype, 0, count, host);
+    return st_accel_unlock(device, status) == ST_OK ? st_accel_copy(device, &from, &to) : status;
 }
 
 typedef struct download_piece {
@@ -192,6 +220,7 @@ static void store_piece(void *argument, const void *memory) {
 st_status st_accel_download(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, void *host) {
     const int64_t size = st_accel_size(dtype);
     if (size == 0) return no_storage(dtype);
+    if (st_recording_on(device) != NULL) st_accel_spoil_recording(ST_READS_ON_HOST);
     st_status status = st_accel_lock(device);
     if (status != ST_OK) return status;
     for (int64_t done = 0; done < count && status == ST_OK; done += PIECE) {

@@ -47,6 +47,7 @@ st_status st_accel_dropout(st_accelerator *device, const st_accel_array *x, uint
     st_job_read_position(&job, 1, ST_JOB_AXES);
     st_job_set_scale(&job, scale);
     job.flags = add ? ST_JOB_ADD : 0;
+    job.is_random = 1;
     job.args[0] = (uint32_t)start;
     job.args[1] = (uint32_t)(start >> 32);
     job.args[2] = bound;

@@ -230,6 +230,7 @@ st_status st_job_dispatch(const st_accel_job *job, const st_accel_group groups[4
     st_launch launch = {.groups = {(uint32_t)st_divide_up(workgroups, down), (uint32_t)down},
                         .spans = {{device->faults, 0, sizeof(st_fault_words)}}};
     st_accel_parameters parameters = {.count = (uint32_t)count, .groups_x = launch.groups[0], .flags = job->flags, .two = 2};
+    parameters.flags |= (job->checks_for != ST_FAULT_NONE ? ST_JOB_CHECKS : 0u) | (job->is_random ? ST_JOB_RANDOM : 0u);
     for (int i = 0; i < 4; i++) encode_group(job, groups[i], i, &parameters);
 
     /* Products and row kernels decode a position only once per row, which is not worth a variant. */

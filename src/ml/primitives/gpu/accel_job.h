@@ -21,6 +21,9 @@ enum { ST_LONGEST_LOOP = 4096 };
 /* The flags of a job. The number of its check (accel_faults.h) is in the bits from ST_JOB_CHECK_SHIFT on. */
 enum { ST_JOB_ADD = 1, ST_JOB_BIAS = 2, ST_JOB_CHECK_SHIFT = 8 };
 
+/* Flags that tell a replay what to update. st_job_dispatch derives them from `checks_for` and `is_random`. */
+enum { ST_JOB_CHECKS = 64, ST_JOB_RANDOM = 128 };
+
 typedef struct st_accel_slot {
     st_accel_buffer *buffer;
     int64_t offset; /* of a number: its bits */
@@ -45,6 +48,7 @@ struct st_accel_job {
     uint32_t whole;                 /* the axes that must not be halved */
     uint32_t flags;
     st_fault checks_for; /* what the kernel may find in its inputs */
+    int is_random;       /* the first two args are a result of st_dropout_start, plus a constant */
     uint64_t scale;      /* the bits of a number of the compute type */
     uint32_t args[12];
     st_accel_slot slots[ST_SLOTS];

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "gpu/self_check.h"
+#include "primitives/gpu/accel_recording.h"
 
 /* A batch with this many multiply-adds is submitted early. That keeps the GPU busy, and far from the watchdogs of operating systems. */
 static const double BATCH_WORK = 4e9;
@@ -116,6 +117,8 @@ st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, cons
     device->work += work;
     device->counts.dispatches++;
     for (int i = 0; i < count; i++) buffers[i]->batch = device->batch;
+    st_recording *recording = st_recording_on(device);
+    if (recording != NULL) st_recording_add_launch(recording, launch, parameters, work, count, buffers);
     return ST_OK;
 }
 

@@ -40,6 +40,12 @@ struct st_accel_buffer {
     st_accel_buffer *next;          /* in the pool */
     st_accel_buffer *older, *newer; /* among all that are allocated */
     st_provenance provenance;
+    /* For recordings (accel_recording.h), which go by their numbers. */
+    _Atomic int *copies; /* see st_accel_track_copies */
+    uint32_t pins;
+    int is_given; /* it will return to the pool with its last pin */
+    uint64_t taken_by, pinned_by;
+    size_t pin; /* its position among the pins of `pinned_by` */
 };
 
 typedef struct st_accel_kernel {
@@ -109,6 +115,9 @@ st_status st_accel_kernel_for(st_accelerator *device, const st_accel_variant *va
 /* Appends a dispatch. `buffers` are the `count` that it uses. */
 st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, const st_accel_parameters *parameters, double work, int count,
                            st_accel_buffer *const *buffers);
+
+/* Submits a program of the selection engine at once, and fills in the binding of its scratch. In accel_select.c. */
+st_status st_accel_submit_program(st_accelerator *device, const st_gpu_program *program, st_gpu_bindings *bindings);
 
 /* Submits the open batch, if it has any dispatches. After ST_E_MEMORY, the batch is still open. */
 st_status st_accel_flush(st_accelerator *device);

@@ -10,7 +10,7 @@
 #include "device/gpu_rules.h"
 #include "gpu/fit.h"
 #include "gpu/self_check.h"
-#include "primitives/gpu/accel_queue.h"
+#include "primitives/gpu/accel_recording.h"
 
 /*
  * lavapipe ends long loops early. Beyond the first two limits, only radix select and sort by many workgroups keep their loops short enough.
@@ -18,7 +18,7 @@
  */
 enum { MAX_RANKS_PER_WORKGROUP = 4096, MAX_COLUMNS_PER_WORKGROUP = 1 << 20, MAX_RANKS_IN_SOFTWARE = 1 << 22 };
 
-static st_status submit_program(st_accelerator *device, const st_gpu_program *program, st_gpu_bindings *bindings) {
+st_status st_accel_submit_program(st_accelerator *device, const st_gpu_program *program, st_gpu_bindings *bindings) {
     const st_gpu_calls *calls = device->calls;
     st_gpu_buffer *scratch = NULL, *uniforms = NULL;
     void *commands = NULL;
@@ -70,7 +70,9 @@ static st_status run_plan(st_accelerator *device, const st_plan *plan, const st_
     for (; layout.first_row < (uint64_t)request->rows && status == ST_OK; layout.first_row += layout.output_rows) {
         layout.output_rows = (uint64_t)request->rows - layout.first_row;
         status = st_gpu_compose_some(request, &choice, &device->opened, 0, &layout, &program);
-        if (status == ST_OK) status = submit_program(device, &program, &bindings);
+        if (status == ST_OK) status = st_accel_submit_program(device, &program, &bindings);
+        st_recording *recording = status == ST_OK ? st_recording_on(device) : NULL;
+        if (recording != NULL) st_recording_add_selection(recording, &program, &bindings, x->buffer, positions->buffer);
     }
     return st_accel_unlock(device, status);
 }

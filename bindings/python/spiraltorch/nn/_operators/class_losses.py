@@ -10,6 +10,7 @@ from ..._core.dtypes import int64
 from ..._core.errors import ArgumentError
 from ..._tensor import functions as T, ops
 from ..._tensor.operators.primitives import as_tensor, positions
+from ..._tensor.replay import is_recording
 from ..._tensor.tensor import Tensor
 from .arguments import OptionalTensor, Sizes, check_axes, functional, rounds_once
 from .linear import linear
@@ -20,7 +21,9 @@ _IMPOSSIBLE = -1e30  # stands for log(0), whose gradients would be NaN
 
 
 def _warn_of_negative_labels(target: Tensor, ignore_index: int) -> None:
-    if target.numel() and target.amin().item() < 0 and (lowest := target.masked_fill(target == ignore_index, 0).amin().item()) < 0:
+    if not target.numel() or is_recording():  # a replay cannot read the labels
+        return
+    if target.amin().item() < 0 and (lowest := target.masked_fill(target == ignore_index, 0).amin().item()) < 0:
         torch_mode.warn_of_extension(f"ignoring the label {lowest}, although ignore_index is {ignore_index},")
 
 
