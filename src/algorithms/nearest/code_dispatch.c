@@ -13,5 +13,10 @@ const st_code_kernel *st_code_kernel_for(const st_resources *resources) {
 #elif (ST_BUILT_ISAS & ST_BIT_SIMD128) && defined(__aarch64__)
     if (resources->isa == ST_ISA_SIMD128 && (resources->features & ST_FEATURE_DOTPROD)) return &st_code_neon_dot;
 #endif
+#if defined(__wasm_simd128__)
+    (void)resources;
+    return &st_code_wasm;
+#else
     return ST_FOR_ISA(resources->isa, &st_code_portable, &st_code_portable, &st_code_avx2, &st_code_avx512);
+#endif
 }

@@ -44,6 +44,7 @@ static inline st_query_layout st_code_layout(const st_code_kernel *kernel, int u
 /* Returns the best kernel for a context. */
 const st_code_kernel *st_code_kernel_for(const st_resources *resources);
 
-extern const st_code_kernel st_code_portable, st_code_neon_dot, st_code_avx2, st_code_avx2_vnni, st_code_avx512, st_code_avx512_vnni;
+extern const st_code_kernel st_code_portable, st_code_neon_dot, st_code_avx2, st_code_avx2_vnni, st_code_avx512, st_code_avx512_vnni,
+    st_code_wasm;
 
 #endif

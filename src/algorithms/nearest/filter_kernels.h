@@ -88,7 +88,7 @@ typedef struct st_filter_kernel {
 
 const st_filter_kernel *st_filter_kernel_for(st_isa isa);
 
-extern const st_filter_kernel st_filter_portable, st_filter_neon, st_filter_avx2, st_filter_avx512;
+extern const st_filter_kernel st_filter_portable, st_filter_neon, st_filter_avx2, st_filter_avx512, st_filter_wasm;
 
 /* Map a float's bits to an order-preserving key, and back. */
 static inline uint32_t st_filter_key(uint32_t bits) { return bits ^ ((bits >> 31) != 0 ? UINT32_MAX : 0x80000000u); }

@@ -24,15 +24,7 @@ typedef struct gone_through {
 
 static size_t least(size_t a, size_t b) { return a < b ? a : b; }
 
-/* Browser builds have no st_index, which makes the codes, so the linker can drop the first pass. */
-static int is_coded(const st_part *part) {
-#ifdef __wasm__
-    (void)part;
-    return 0;
-#else
-    return part->coded != NULL;
-#endif
-}
+static int is_coded(const st_part *part) { return part->coded != NULL; }
 
 /* ---- memory --------------------------------------------------------------------------------------------------------------------- */
 
