@@ -35,14 +35,20 @@ cmp -s "$work/texts.new" "$work/texts.c" || cp "$work/texts.new" "$work/texts.c"
 library=$(find src -name '*.c' | sort | grep -vE '^src/(core/windows|runtime/online|algorithms)/|/(random_seed|fft_calls|window_run|online_tuning|fft_online_tuning)\.c$|/native/|_(avx2|avx512|neon)(_[a-z0-9_]+)?\.c$' |
     grep -vE '^src/ml/(autograd|bilevel|checkpoint|gpu_search|mesh|primitives|pure|rule_fit|select_ops)/')
 fast='/backends/cpu/|/rank/entry\.c|/spectral/fft_kernels_' # optimized for speed; everything else for size
+planning='/cpu/(cpu_backend|cpu_fft_model|model|row_history|run_room|run_statistics|switch_report)\.c$' # also for size
+quantiles='/(run_quantiles|quantile_kernels_[a-z0-9]+)\.c$'
 # Sources that differ by module. ST_BROWSER omits file access, ST_SMALL keeps only CPU selection, and ST_JANSSON enables tuning tables.
 differing=$(grep -rlE 'ST_(BROWSER|SMALL|JANSSON)\b' src --include='*.c' | sort)
-kernels=$(echo "$library" | grep -E "$fast")
-common=$(echo "$library" | grep -vE "$fast|^($(echo "$differing" | tr ' \n' '||'))\$")
+kernels=$(echo "$library" | grep -E "$fast" | grep -vE "$planning")
+common=$(echo "$library" | grep -vxF "$kernels
+$differing")
 # CPU selection needs none of these files, so ST_SMALL builds skip them to save compile time.
 large='^src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)|ml)/|/(base/view|engine/gpus)\.c$|/(cpu|gpu)_fft_model\.c$'
-# Vector search, for spiraltorch-threads and spiraltorch-all. Its portable kernels use WebAssembly's four-float vectors.
-search=$(find src/algorithms/nearest src/algorithms/index/index_format.c src/algorithms/index/wasm_exports.c -name '*.c' | sort | grep -vE '_(avx2|avx512|neon)(_[a-z]+)?\.c$')
+core='web/src/selection.c web/src/quantiles.c'
+# The vector index without its files.
+search=$(find src/algorithms/nearest src/algorithms/index -name '*.c' | sort |
+    grep -vE '_(avx2|avx512|neon)(_[a-z]+)?\.c$|/(code|filter)_kernels_portable\.c$|/index_(file|save|refresh)\.c$')
+rolling=$(find src/algorithms/rolling -name '*.c' ! -name '*_avx2.c' | sort)
 # shellcheck disable=SC2089 # the quotes are passed to zig literally
 flags="-std=gnu17 -include web/src/posix_stubs.h -ffp-contract=off -DST_VERSION_TEXT=\"$version\" -DST_ISAS_TEXT=\"portable\"
     -DST_COMPONENTS_TEXT=\"browser\""
@@ -51,6 +57,8 @@ flags="-std=gnu17 -include web/src/posix_stubs.h -ffp-contract=off -DST_VERSION_
 processor=mvp+mutable_globals+sign_ext+nontrapping_fptoint+bulk_memory+atomics
 simd='-Xclang -target-feature -Xclang +simd128'
 alone='-Xclang -target-feature -Xclang -atomics'
+# Unrolling loops of unknown length makes the modules a twentieth larger, and no faster.
+for_speed='-O3 -fno-slp-vectorize -fno-math-errno -mllvm -unroll-runtime=false -mllvm -unroll-allow-partial=false'
 linking=
 
 # Jansson parses tuning tables. Its configuration is written here instead of by its configure script.
@@ -72,8 +80,10 @@ link() {
     case $definition in *ST_SMALL*) left_out=$large definition="$definition -DST_WITHOUT_GPU=\"absent\"" ;; esac
     # A module has the 128-bit selection kernels or the portable ones.
     case $all_flags in *+simd128*) unused='/cpu/kernels/.*_portable\.c$' ;; *) unused='_simd128\.c$' ;; esac
-    own_kernels=$(echo "$sources" | tr ' ' '\n' | grep '/filter_kernels_' || true)
-    sources=$(echo "$sources" | tr ' ' '\n' | grep -v '/filter_kernels_')
+    own_kernels=$(echo "$sources" | tr ' ' '\n' | grep -E '/(code|filter|slide)_kernels_' || true)
+    sources=$(echo "$sources" | tr ' ' '\n' | grep -vE '/(code|filter|slide)_kernels_')
+    # Only modules with rolling windows have the sorting networks for quantiles.
+    case $sources in *rolling*) networks= ;; *) networks=-DST_WITHOUT_NETWORKS ;; esac
     say "$name.wasm"
     mkdir -p "$work/named"
     # shellcheck disable=SC2046,SC2086,SC2090 # word splitting is intended
@@ -81,7 +91,8 @@ link() {
         -O ReleaseSmall -fno-strip -lc $linking --stack 1048576 -mexec-model=reactor \
         -I include -I src/core -I src/backends -I src/runtime -I src/algorithms -I src/ml -I web/src \
         -cflags $all_flags -- $sources web/src/posix_stubs.c web/src/printf_strtod.c "$work/texts.c" $(echo "$common" | grep -vE "$left_out") \
-        -cflags $all_flags -O3 -fno-slp-vectorize -fno-math-errno -- $(echo "$kernels" | grep -vE "$left_out|$unused") $own_kernels \
+        -cflags $all_flags $for_speed -- $(echo "$kernels" | grep -vE "$left_out|$unused|$quantiles") $own_kernels \
+        -cflags $all_flags $for_speed $networks -- $(echo "$kernels" | grep -E "$quantiles" | grep -vE "$unused") \
         -cflags $all_flags $definition -- $(echo "$differing" | grep -vE "$left_out") \
         ${others:+-cflags $other_flags -- $others}
     node tools/strip_wasm.mjs "$work/named/$name.wasm" "$work/$name.wasm"
@@ -102,28 +113,30 @@ pack() {
     rm -rf "$work/site"
     mkdir "$work/site"
     cp -r "$package" "$work/site/spiraltorch"
-    cp -r web/index.html web/style.css web/icon.svg web/canvas web/mammals web/mesh web/pictures web/tuner "$work/site/"
+    cp -r web/index.html web/style.css web/icon.svg web/canvas web/mammals web/mesh web/names web/pictures web/tuner "$work/site/"
     node tools/pack_pictures.mjs "$work/site/pictures/fashion.bin"
     archive=$work/spiraltorch-$version.tgz
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$(git log -1 --format=%ct)" --mode=a+r -czf "$archive" package
     say "$archive: $(wc -c <"$archive") bytes"
 }
 
-[ $# -gt 0 ] || set -- spiraltorch spiraltorch-plain spiraltorch-threads spiraltorch-all spiraltorch-mesh
-# spiraltorch selects on the CPU; spiraltorch-plain does so without SIMD, and spiraltorch-threads with threads. spiraltorch-all adds the GPU
-# kernels, vector search, images and the tuner. spiraltorch-mesh has the agent of mesh.js.
+[ $# -gt 0 ] || set -- spiraltorch spiraltorch-plain spiraltorch-threads spiraltorch-threads-extra spiraltorch-all spiraltorch-mesh
+# spiraltorch selects on the CPU; spiraltorch-plain does so without SIMD, and spiraltorch-threads with threads. spiraltorch-threads-extra adds
+# the vector index and rolling windows. spiraltorch-all has these without threads, and the GPU kernels, FFTs, images and the tuner.
+# spiraltorch-mesh has the agent of mesh.js.
 for module in "$@"; do
     case $module in
-    spiraltorch) link "$module" "$simd $alone" "-DST_BROWSER -DST_SMALL" "web/src/selection.c" ;;
-    spiraltorch-plain) link "$module" "$alone" "-DST_BROWSER -DST_SMALL" "web/src/selection.c" ;;
-    spiraltorch-threads)
+    spiraltorch) link "$module" "$simd $alone" "-DST_BROWSER -DST_SMALL" "$core" ;;
+    spiraltorch-plain) link "$module" "$alone" "-DST_BROWSER -DST_SMALL" "$core" ;;
+    spiraltorch-threads | spiraltorch-threads-extra)
+        case $module in *-extra) extra="web/src/rolling.c $search $rolling" ;; *) extra= ;; esac
         # threads.js creates the memory with this size. threads.c is linked first, so that its locks override those of libc.
         linking='--import-memory --shared-memory --initial-memory=4194304 --max-memory=4294967296 --export=__stack_pointer'
-        link "$module" "$simd" "-DST_BROWSER -DST_SMALL" "web/src/threads.c web/src/selection.c $search"
+        link "$module" "$simd" "-DST_BROWSER -DST_SMALL" "web/src/threads.c $core $extra"
         linking=
         ;;
     spiraltorch-all)
-        link "$module" "$simd $alone" "-DST_BROWSER -DST_JANSSON=\"2.14\" -I $jansson" "$(echo web/src/*.c | sed 's/web.src.\(posix_stubs\|printf_strtod\|threads\|mesh\).c//g') $search" \
+        link "$module" "$simd $alone" "-DST_BROWSER -DST_JANSSON=\"2.14\" -I $jansson" "$(echo web/src/*.c | sed 's/web.src.\(posix_stubs\|printf_strtod\|threads\|mesh\).c//g') $search $rolling" \
             "$alone $jansson_flags -I $jansson" "$(find "$jansson" -name '*.c' | sort)"
         ;;
     spiraltorch-mesh)

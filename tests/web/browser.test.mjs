@@ -11,7 +11,7 @@ import { missing, open } from './browser.mjs';
 
 const { SPIRALTORCH: program, ST_TEST_GPU_SEQUENCES: sequences = 3, ST_TEST_GPU_INPUTS: inputs = 4 } = process.env;
 const seed = process.env.ST_TEST_SEED ?? Date.now() % 1e9;
-const tests = `package.html?tests=package.test.mjs,random.test.mjs&ST_TEST_CONFIGS=100&ST_TEST_SEED=${seed}`;
+const tests = `package.html?tests=package.test.mjs,statistics.test.mjs,store.test.mjs,random.test.mjs&ST_TEST_CONFIGS=100&ST_TEST_SEED=${seed}`;
 const threads = ['threads.html', 'threads.html?isolated=0'];
 
 function checkTests({ passed, failed }) {

@@ -70,7 +70,7 @@ test('an array may change after the call', async () => {
 test('wrong arguments are named, and the next call works', async () => {
     const x = new Float64Array(12);
     for (const [call, name, message] of [
-        [() => st.fft([1, 2]), 'TypeError', /^x: expected a typed array/],
+        [() => st.fft('12'), 'TypeError', /^x: expected an array/],
         [() => st.fft(new Int32Array(2)), 'TypeError', 'x: expected a Float32Array or a Float64Array, got an Int32Array'],
         [() => st.fft(new Float32Array(5)), 'RangeError', /^x: has 5 elements, and complex numbers are pairs/],
         [() => st.fft({ data: x, shape: [2, 6] }), 'RangeError', /^x.shape: 2 x 6/],
@@ -78,7 +78,7 @@ test('wrong arguments are named, and the next call works', async () => {
         [() => st.fft(x, { axes: [0, -1] }), 'RangeError', /^axes: /],
         [() => st.fft(x, { norm: 'unitary' }), 'TypeError', /^norm: "unitary" is not one of/],
         [() => st.fft({ data: x, shape: [6, 1] }, { axis: 0 }), 'TypeError', 'options: "axis" is not one of axes, norm, inverse'],
-        [() => st.fft({ data: x, shape: [6, 1], axes: 0 }), 'TypeError', 'x: "axes" is not one of data, shape, dtype'],
+        [() => st.fft({ data: x, shape: [6, 1], axes: 0 }), 'TypeError', 'x: "axes" is not one of data, shape, dims, dtype'],
         [() => st.fft(x, { inverse: 1 }), 'TypeError', 'inverse: expected true or false, got 1'],
         [() => st.rfft(x, { length: 3 }), 'TypeError', 'options: "length" is not one of axes, norm'],
         [() => st.irfft(x, { n: 10 }), 'TypeError', 'options: "n" is not one of axes, norm, length'],

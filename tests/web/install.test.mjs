@@ -76,6 +76,12 @@ const spectrum: { data: Float32Array; shape: number[] } = await st.rfft({ data: 
 console.log((await st.irfft(spectrum, { length: 5 })).data, (await st.fft(x, { inverse: true })).shape);
 console.log(top, wide, counts, rest, held, st.features.simd.on, st.features.threads.count);
 const near: { values: Float64Array; indices: Int32Array } = (await st.index({ data: x, shape: [2, 5] }, { metric: 'dot' })).search(x, 1, { keep: (row) => row > 0 });
+const middle: number = st.median([1, null, 3], { nan: 'omit' }), tails: number[] = st.quantile(x, [0.1, 0.9], { method: 'hazen' });
+const perRow: Float32Array = st.median({ data: x, dims: [2, 5] }), nested: Float64Array[] = st.quantile([[1], [2]], [0.5]);
+const smooth: Float32Array = await st.rollingMedian(x, 3, { minCount: 1 }), bands: Float64Array[] = await st.rollingQuantile([1], [0, 1], 9, { times: [new Date()] });
+const best: Float64Array = st.topk([1, 2], 1).values, held32: number | Float32Array = st.median(st.array('f32', 3));
+const store = await st.index([[1, 2]], { ids: ['a'], firstPass: false }), file: Uint8Array = store.toBytes();
+console.log(store.add([3, 4], { ids: 'b', replace: true }), store.search([1, 1], 1, { search: store.filter(new Set(['a'])), leaveOut: ['b'] }).ids, store.remove('a'));
 await load({ wasm: new URL('https://example.org/a.wasm') });
 st.close();
 `);
@@ -84,12 +90,13 @@ st.close();
     run(tsc, '--noEmit', '--strict', '--module', 'node16', '--lib', 'es2022', 'bare.cts'); // without the DOM's types
     writeFileSync(path.join(project, 'bad.ts'), `import { load } from 'spiraltorch';
 const st = await load();
-st.topk([1, 2], 1);
+st.topk(['1', '2'], 1);
 st.topk(new Float32Array(3), 1, { nan: 'first' });
 st.array('f8', 3);
+st.median([1, 2], { nan: 'last' });
 `);
     assert.throws(() => run(tsc, ...words, 'bad.ts'), ({ stdout }) => {
-        assert.deepEqual([...new Set(Array.from(stdout.matchAll(/^bad\.ts\((\d+)/gm), (match) => match[1]))], ['3', '4', '5'], stdout);
+        assert.deepEqual([...new Set(Array.from(stdout.matchAll(/^bad\.ts\((\d+)/gm), (match) => match[1]))], ['3', '4', '5', '6'], stdout);
         return true;
     });
 });
@@ -168,7 +175,7 @@ load({ threads: 2 }).then(({ features }) => features.threads, String).then((body
 `);
     run(path.join(peers, 'node_modules/vite/bin/vite.js'), 'build', '--base', './', '--target', 'es2022', '--logLevel', 'warn');
     const built = readdirSync(path.join(project, 'dist/assets'));
-    assert.equal(built.filter((name) => /^spiraltorch(-plain|-threads|-all)?-.*\.wasm$/.test(name)).length, 4, built.join());
+    assert.equal(built.filter((name) => /^spiraltorch(-plain|-threads|-all)?-.*\.wasm$/.test(name)).length, 5, built.join());
     if (missing('chromium')) context.skip(missing('chromium'));
     else assert.deepEqual((await open('chromium', ['../project/index.html'], { project: path.join(project, 'dist/') }))[0], { on: true, count: 2, reason: '' });
 });

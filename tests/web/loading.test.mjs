@@ -44,3 +44,11 @@ test('calls work past 2 GB, where addresses come as negative numbers', async () 
     assert.deepEqual(select(instance, context, rowsOf(new Float32Array([3, 1, 4])), request), { values: new Float32Array([4, 3]), indices: new Int32Array([2, 0]) });
     assert.throws(() => instance.allocate(2e9), { name: 'RangeError', message: 'no memory for 2000000000 bytes' });
 });
+
+test('a page that only selects stays within its download budget', async () => {
+    const sizeOf = async (name) => (await readFile(new URL(name, file))).length, script = await sizeOf('spiraltorch.global.js');
+    for (const [name, budget] of [['spiraltorch.wasm', 519000], ['spiraltorch-plain.wasm', 491000], ['spiraltorch-threads.wasm', 578000]]) {
+        const size = script + await sizeOf(name);
+        assert.ok(size <= budget, `${name} and the script have ${size} bytes`);
+    }
+});

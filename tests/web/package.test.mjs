@@ -80,7 +80,7 @@ test('wrong arguments are named, and the next call works', () => {
     const x = new Float32Array([2, NaN, 1]), gone = new Float32Array(4);
     structuredClone(gone.buffer, { transfer: [gone.buffer] });
     for (const [call, name, message] of [
-        [() => st.topk([1, 2], 1), 'TypeError', 'x: expected a typed array, or { data, shape, dtype } with one, got an Array'],
+        [() => st.topk(new Set([1, 2]), 1), 'TypeError', 'x: expected an array, or { data, shape, dtype } with one, got a Set'],
         [() => st.topk(undefined, 1), 'TypeError', /^x: .* got undefined/],
         [() => st.topk(x, 4), 'RangeError', /^k is 4/],
         [() => st.topk(x, -1), 'RangeError', /^k is -1/],
@@ -102,7 +102,7 @@ test('wrong arguments are named, and the next call works', () => {
         [() => st.topk(x, 1, { sorted: 'no' }), 'TypeError', 'sorted: expected true or false, got "no"'],
         [() => st.compact(x, 0, 1, { sorted: false }), 'TypeError', 'options: "sorted" is not one of indices'],
         [() => st.stream({ k: 1 }), 'TypeError', /^options: "k" is not one of dtype, lo, hi, /],
-        [() => st.topk({ data: x, dims: [3, 1] }, 1), 'TypeError', 'x: "dims" is not one of data, shape, dtype'],
+        [() => st.topk({ data: x, size: [3, 1] }, 1), 'TypeError', 'x: "size" is not one of data, shape, dims, dtype'],
         [() => st.topk(gone, 1), 'TypeError', /^x: its memory is detached/],
         [() => st.compact(x, NaN, 1), 'RangeError', /^lower: is NaN/],
         [() => st.array('f32', -1), 'RangeError', /negative/],

@@ -6,6 +6,8 @@ import { isDetached } from './module.js';
 export const kinds = { topk: 1, midk: 2, bottomk: 3, window: 4 };
 export const DESCENDING = 1;
 const UNSORTED = 2, WIDE_INDICES = 4, NAN_SHIFT = 3;
+/** The nesting of plain arrays is followed this far, which stops at one that contains itself. */
+const MAX_AXES = 32;
 const nanRules = ['greatest', 'least', 'last', 'error'];
 const selectOptions = ['sorted', 'nan', 'indices'];
 export const windowOptions = [...selectOptions, 'descending'];
@@ -38,6 +40,8 @@ export function dtypeOf(name, argument = 'dtype') {
     throw new TypeError(`${argument}: ${show(name)} is not one of ${Object.keys(dtypes).join(', ')}`);
 }
 
+export const dtypeByNumber = (number) => Object.values(dtypes)[number - 1];
+
 /** A value in a message: short, whatever it is. */
 export function show(value) {
     if (typeof value === 'string') return `"${value.slice(0, 40)}"`;
@@ -58,7 +62,7 @@ export function whole(value, argument) {
 export const atMost31Bits = (value) => (typeof value === 'number' ? Math.min(value, 2 ** 31 - 1) : value);
 
 /** One word of a list, by its position. */
-function word(value, words, argument) {
+export function word(value, words, argument) {
     const position = words.indexOf(value);
     if (position < 0) throw new TypeError(`${argument}: ${show(value)} is not one of ${words.join(', ')}`);
     return position;
@@ -116,35 +120,58 @@ export function shapeOf(shape, length, argument) {
     return { rows: whole(rows, `${argument}.shape`), cols };
 }
 
-/** Checks the keys of an object that wraps an array. Objects from other packages may have extra keys, but plain literals may not. */
-export function checkNames(x, argument) {
-    if (x.constructor === Object) optionsOf(x, ['data', 'shape', 'dtype'], argument);
+/**
+ * Returns the shape of an object that wraps an array. Tensors of ONNX Runtime and Transformers.js call it `dims`. Objects from other
+ * packages may have extra keys, but plain literals may not.
+ */
+export function declaredShape(x, argument) {
+    if (x.constructor === Object) optionsOf(x, ['data', 'shape', 'dims', 'dtype'], argument);
+    return x.shape ?? x.dims;
 }
 
-/** A typed array, its dtype and its type, which answers have: it comes alone, or as `data` of an object with its `dtype` and `shape`. */
+export const isList = (value) => Array.isArray(value) || ArrayBuffer.isView(value);
+
+/** Converts a plain array of numbers, or of rows of equal length, to float64. null and undefined become NaN. */
+function flatten(x, argument) {
+    const shape = [];
+    for (let list = x; isList(list) && shape.length < MAX_AXES; list = list[0]) shape.push(list.length);
+    const data = new Float64Array(shape.reduce((product, size) => product * size));
+    const copy = (list, axis, first) => {
+        const size = shape[axis];
+        if (!isList(list) || list.length !== size) throw new RangeError(`${argument}: its rows must all have ${size} elements, like the first`);
+        if (axis + 1 < shape.length) for (let i = 0; i < size; i++) copy(list[i], axis + 1, first * size + i);
+        else for (let i = 0, at = first * size; i < size; i++) {
+            const value = list[i] ?? NaN;
+            if (typeof value !== 'number') throw new TypeError(`${argument}: expected numbers, got ${show(value)} at position ${at + i}`);
+            data[at + i] = value;
+        }
+    };
+    copy(x, 0, 0);
+    return { data, shape };
+}
+
+/** Returns an array's typed elements, dtype, type and shape, if it has one. It comes alone, or as `data` of an object. */
 export function arrayOf(x, argument = 'x') {
-    const isPlain = ArrayBuffer.isView(x);
-    const data = isPlain ? x : x?.data;
+    const isBare = isList(x), given = isBare ? x : x?.data;
+    const flat = Array.isArray(given) ? flatten(given, argument) : undefined, data = flat?.data ?? given;
     const own = ArrayBuffer.isView(data) ? natural.get(data[Symbol.toStringTag]) : undefined;
-    if (!own) {
-        throw new TypeError(`${argument}: expected a typed array, or { data, shape, dtype } with one, got ${show(isPlain || data === undefined ? x : data)}`);
-    }
+    if (!own) throw new TypeError(`${argument}: expected an array, or { data, shape, dtype } with one, got ${show(data ?? x)}`);
     if (isDetached(data)) throw new TypeError(`${argument}: its memory is detached; it was transferred, or belongs to an older view of an array of this package`);
-    if (!isPlain) checkNames(x, argument);
-    const dtype = isPlain || x.dtype === undefined ? own.dtype : dtypeOf(x.dtype, `${argument}.dtype`);
+    const shape = (isBare ? undefined : declaredShape(x, argument)) ?? flat?.shape;
+    const dtype = isBare ? own.dtype : x.dtype !== undefined ? dtypeOf(x.dtype, `${argument}.dtype`) : x.type === 'float16' ? dtypes.f16 : own.dtype;
     if (dtype !== own.dtype && dtype.Type !== own.Type) {
         throw new TypeError(`${argument}.dtype: ${dtype.name} must be stored in a ${dtype.Type.name}, not in a ${own.Type.name}`);
     }
-    return { data, dtype, Type: own.Type };
+    return { data, dtype, Type: own.Type, shape };
 }
 
 /**
- * A typed array, or an object with one, as rows: the last axis is ranked.
- * @returns {{ data: ArrayBufferView, dtype: object, Type: Function, rows: number, cols: number }}
+ * An array, or an object with one, as rows: the last axis is ranked.
+ * @returns {{ data: ArrayBufferView, dtype: object, Type: Function, shape?: number[], rows: number, cols: number }}
  */
 export function rowsOf(x, argument = 'x') {
-    const { data, dtype, Type } = arrayOf(x, argument), { rows, cols } = shapeOf(data === x ? undefined : x.shape, data.length, argument);
-    return { data, dtype, Type, rows, cols }; // spreading the two would take as long as a small selection
+    const { data, dtype, Type, shape } = arrayOf(x, argument), { rows, cols } = shapeOf(shape, data.length, argument);
+    return { data, dtype, Type, shape, rows, cols }; // spreading the two would take as long as a small selection
 }
 
 /** The bits of a number in half precision, rounded to nearest, ties to even: f16 has 10 bits of fraction, and bf16 7. */

@@ -19,6 +19,9 @@ enum { WEB_DESCENDING = 1, WEB_UNSORTED = 2, WEB_WIDE_INDICES = 4, WEB_NAN_SHIFT
 /* Builds a request for ranks [lo, hi) of contiguous rows. For TopK, MidK and BottomK, hi is k. */
 void web_request(int32_t kind, int32_t how, st_dtype dtype, int32_t rows, int32_t cols, int32_t lo, int32_t hi, st_rank_request *request);
 
+/* Converts `count` half-precision results to float32, for which `values` has space. Returns their dtype, or a failed call's status. */
+int32_t web_results(st_status status, st_dtype dtype, void *values, int32_t count);
+
 /* Defined in threads.c, in the threaded module only. */
 extern const st_host web_host;
 

@@ -13,12 +13,12 @@ const MOST_KEPT = 8;
 
 /** An array of real or complex numbers, with its shape and the axes that are transformed. */
 function signalOf(x, isComplex, { axes = -1, norm = 'backward' }) {
-    const { data, dtype } = arrayOf(x);
+    const { data, dtype, shape: given } = arrayOf(x), declared = Array.isArray(x) && given.length === 1 ? undefined : given;
     if (dtype.name !== 'f32' && dtype.name !== 'f64') throw new TypeError(`x: expected a Float32Array or a Float64Array, got ${show(data)}`);
     if (isComplex && data.length % 2) throw new RangeError(`x: has ${data.length} elements, and complex numbers are pairs; rfft takes real ones`);
     const length = isComplex ? data.length / 2 : data.length;
-    shapeOf(x.shape, length, 'x');
-    const shape = x.shape ? [...x.shape] : [length];
+    shapeOf(declared, length, 'x');
+    const shape = declared ? [...declared] : [length];
     if (shape.length > MOST_AXES) throw new RangeError(`x.shape: has ${shape.length} axes, and a transform takes at most ${MOST_AXES}`);
     const along = [axes].flat().map((axis) => whole(axis, 'axes') + (axis < 0 ? shape.length : 0));
     const wrong = along.findIndex((axis, at) => axis < 0 || axis >= shape.length || along.indexOf(axis) !== at);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // gpu.js - selection on WebGPU. The C library generates a plan's dispatches and WGSL (include/spiraltorch/dispatch.h). This file compiles,
 // binds and submits them, and reads back the results. The first call fetches the module that contains the kernel sources.
-import { atMost31Bits, checkNames, dtypeOf, howOf, indexTypeOf, kinds, optionsFor, ranksOf, rowsOf, shapeOf, whole } from './arrays.js';
+import { atMost31Bits, declaredShape, dtypeOf, howOf, indexTypeOf, kinds, optionsFor, ranksOf, rowsOf, shapeOf, whole } from './arrays.js';
 import { closed, compile, Instance } from './module.js';
 
 const BINDINGS = { input: 0, numbers: 1, lists: 2, values: 3, indices: 4, scratch: 5, state: 6 };
@@ -308,11 +308,11 @@ export class Gpu {
     #rowsOf(x) {
         const data = isBuffer(x) ? x : x?.data;
         if (!isBuffer(data)) return rowsOf(x);
-        checkNames(x, 'x');
+        const shape = declaredShape(x, 'x');
         const dtype = dtypeOf((data === x ? undefined : x.dtype) ?? 'f32', 'x.dtype');
-        const length = Array.isArray(x.shape) ? x.shape.reduce((product, size) => product * size, 1) : Math.floor(data.size / dtype.size);
-        if (length * dtype.size > data.size) throw new RangeError(`x.shape: ${x.shape.join(' x ')} needs ${length * dtype.size} bytes, and the buffer has ${data.size}`);
-        return { data, dtype, Type: dtype.Type, ...shapeOf(x.shape, length, 'x') };
+        const length = Array.isArray(shape) ? shape.reduce((product, size) => product * size, 1) : Math.floor(data.size / dtype.size);
+        if (length * dtype.size > data.size) throw new RangeError(`x.shape: ${shape.join(' x ')} needs ${length * dtype.size} bytes, and the buffer has ${data.size}`);
+        return { data, dtype, Type: dtype.Type, ...shapeOf(shape, length, 'x') };
     }
 
     async #select(kind, x, first, end, given) {

@@ -121,7 +121,9 @@ export function systemOf(module, memoryOf) {
 }
 
 /** Jest's jsdom hides TextDecoder. */
-export const textOf = (bytes) => (typeof TextDecoder === 'function' ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes) : globalThis.Buffer.from(bytes).toString());
+const decoder = typeof TextDecoder === 'function' ? new TextDecoder('utf-8', { ignoreBOM: true }) : undefined;
+export const textOf = (bytes) => decoder?.decode(bytes) ?? globalThis.Buffer.from(bytes).toString();
+export const bytesOf = (text) => (typeof TextEncoder === 'function' ? new TextEncoder().encode(text) : globalThis.Buffer.from(text));
 
 /** Whether an array's memory was transferred or grew away. A detached array looks like an empty one, but nothing can be made on it. */
 export function isDetached(array) {
@@ -138,6 +140,8 @@ export function isDetached(array) {
 export class Instance {
     #block = 0;
     #blockBytes = 0;
+    /** Receives the pieces of a file that the module writes: their offset, and a view of their bytes. */
+    onBytes;
 
     /**
      * @param {WebAssembly.Module} module
@@ -146,6 +150,7 @@ export class Instance {
     static async create(module, memory) {
         const made = new Instance();
         const system = systemOf(module, () => made.memory);
+        system.write_bytes = (at, address, count) => made.onBytes(at, made.view(Uint8Array, address, count));
         let instance;
         try {
             instance = await WebAssembly.instantiate(module, { wasi_snapshot_preview1: system, env: { memory } });
@@ -164,6 +169,12 @@ export class Instance {
         return new Type(this.memory.buffer, address >>> 0, length);
     }
 
+    /** Copies a typed array to an address, and returns that. */
+    put(array, address) {
+        this.view(Uint8Array, address, array.byteLength).set(new Uint8Array(array.buffer, array.byteOffset, array.byteLength));
+        return address;
+    }
+
     text(address) {
         const bytes = this.view(Uint8Array, address);
         return textOf(bytes.slice(0, bytes.indexOf(0)));
@@ -172,6 +183,12 @@ export class Instance {
     /** Throws what a status other than ST_OK stands for, in the library's words. */
     check(status) {
         if (status !== 0) throw this.failure(status);
+    }
+
+    /** Checks what an export returns that gives either a status or a count or address. No address is within 256 bytes of 4 GiB. */
+    result(returned) {
+        if (returned < 0 && returned >= -256) throw this.failure(returned);
+        return returned;
     }
 
     isStatus(status, name) {
@@ -188,9 +205,8 @@ export class Instance {
 
     /** Has a context go by a measured table, the text of a tuner.json. */
     useTable(context, table) {
-        const bytes = typeof TextEncoder === 'function' ? new TextEncoder().encode(table) : globalThis.Buffer.from(table), [address] = this.lay([bytes.length]);
-        this.view(Uint8Array, address, bytes.length).set(bytes);
-        this.check(this.exports.use_table(context, address, bytes.length));
+        const bytes = bytesOf(table);
+        this.check(this.exports.use_table(context, this.put(bytes, this.lay([bytes.length])[0]), bytes.length));
     }
 
     /** Memory that stays until it is released. */

@@ -18,7 +18,7 @@ export function bring(instance, { data, dtype }, sizes) {
 }
 
 /** The same input with some of its elements alone. */
-function partOf(input, from, to, rows) {
+export function partOf(input, from, to, rows) {
     return from === 0 && to >= input.data.length ? input : { ...input, rows, data: input.data.subarray(from, to) };
 }
 

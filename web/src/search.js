@@ -1,157 +1,305 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// search.js - exact nearest-neighbor search over vectors in WebAssembly memory, loaded from an array or a saved index.
-import { arrayOf, atMost31Bits, dtypes, optionsOf, rowsOf, show, whole } from './arrays.js';
-import { compile, Instance, released, textOf } from './module.js';
-import { bring } from './pieces.js';
+// search.js - the vector index of include/spiraltorch/index.h, in WebAssembly memory.
+import { arrayOf, atMost31Bits, dtypeByNumber, dtypes, flag, optionsOf, rowsOf, show, whole, word } from './arrays.js';
+import { bytesOf, released } from './module.js';
+import { bring, partOf } from './pieces.js';
 
 /** As include/spiraltorch/nearest.h numbers them. */
 const metrics = ['l2', 'dot', 'cosine', 'hamming'];
 
-function vectorsOf(x, argument) {
-    const found = rowsOf(x, argument);
-    if (found.dtype.name.match(/^[iu]64$/)) throw new TypeError(`${argument}: expected floats, or integers of up to 32 bits, got ${found.dtype.name}`);
-    return found;
+/** A large matrix is copied in pieces of this size, so that the module does not need memory for it twice. */
+const PIECE_BYTES = 1 << 25;
+
+/** The state of each result of Index.filter. */
+const filterStates = new WeakMap();
+
+/** Validates vectors. A plain array is converted to the dtype `plain`. */
+function vectorsOf(x, argument, plain) {
+    const found = rowsOf(x, argument), { data, dtype } = found;
+    if (dtype.name.endsWith('64') && dtype !== dtypes.f64) throw new TypeError(`${argument}: expected floats, or integers of up to 32 bits, got ${dtype.name}`);
+    if (Array.isArray(x) && x.length === 0) found.rows = 0;
+    if (!Array.isArray(x.data ?? x) || plain === dtype) return found;
+    const narrow = new plain.Type(data), lost = narrow.findIndex((value, i) => (plain === dtypes.f32 ? isFinite(value) !== isFinite(data[i]) : value !== data[i]));
+    if (lost >= 0) throw new RangeError(`${argument}: ${data[lost]} does not fit ${plain.name}`);
+    return { ...found, data: narrow, dtype: plain, Type: plain.Type };
 }
 
-/** The parts of a file, which the module has checked. */
-function partsOf(instance, bytes) {
-    const file = instance.allocate(bytes.length), parts = [];
+/** Validates one id or an iterable of them. `data` has their int64 values, or their NUL-terminated UTF-8. */
+function idsOf(given, argument) {
+    const list = typeof given === 'object' && given?.[Symbol.iterator] ? Array.from(given) : [given], isText = typeof list[0] === 'string';
+    for (const id of list) {
+        if (isText ? typeof id === 'string' && !/[\0\p{Cs}]/u.test(id) : Number.isSafeInteger(id) || (typeof id === 'bigint' && BigInt.asIntN(64, id) === id)) continue;
+        throw new TypeError(`${argument}: expected ${isText ? 'only strings, without NUL or lone surrogates' : 'only integers, or only strings'}, got ${show(id)}`);
+    }
+    const count = list.length, data = isText ? bytesOf(`${list.join('\0')}\0`) : BigInt64Array.from(list, BigInt);
+    return { count, isText, data, bytes: 8 * count + (isText ? data.length : 0) };
+}
+
+/** Writes the result of idsOf to `address`, and returns the C arguments `ids` and `names`, of which one is NULL. */
+function putIds(instance, { count, isText, data }, address) {
+    if (!isText) return [instance.put(data, address), 0];
+    const text = instance.put(data, address + 8 * count), names = instance.view(Uint32Array, address, count);
+    for (let i = 0, at = 0; i < count; i++, at = data.indexOf(0, at) + 1) names[i] = text + at;
+    return [0, address];
+}
+
+/** Returns a function that closes an index and its filters. It is made here so that it does not keep the index from being collected. */
+const closerOf = (exports, context, handle, filters) => () => {
+    filters.forEach((filter) => filter.close());
+    if (isOpen(context)) exports.index_close(handle);
+};
+
+/** Once an engine is closed, its memory is released as a whole. */
+function isOpen(context) {
     try {
-        const [words] = instance.lay([44]);
-        instance.view(Uint8Array, file, bytes.length).set(bytes);
-        instance.view(Uint32Array, words, 11).fill(0);
-        for (;;) {
-            instance.check(instance.exports.index_part(file, bytes.length, words));
-            const [dtype, metric, cols, end, rows, vectors, ids, text, textBytes, removed, removedCount] = instance.view(Uint32Array, words, 11);
-            if (end === (parts.at(-1)?.end ?? 0)) return { dtype, metric, cols, parts };
-            const numbers = (at, count) => instance.view(BigInt64Array, file + at, count).slice();
-            const names = text === 0 ? undefined : textOf(bytes.slice(text, text + textBytes)).split('\0');
-            parts.push({ end, vectors, names, ids: numbers(ids, rows), removed: numbers(removed, removedCount) });
-        }
-    } finally {
-        instance.exports.release(file);
+        return context() !== 0;
+    } catch {
+        return false;
     }
 }
 
-/** The vectors that a file has and no later part removes, in the order in which they were added. */
-function readIndex(instance, bytes) {
-    const { dtype: number, metric, cols, parts } = partsOf(instance, bytes), gone = new Set(), live = [];
-    const dtype = Object.values(dtypes).find((each) => each.number === number) ?? dtypes.f32, rowBytes = cols * dtype.size;
-    for (const { vectors, names, ids, removed } of parts.reverse()) {
-        for (let row = ids.length - 1; row >= 0; row--) {
-            const id = names?.[row] ?? (Number.isSafeInteger(Number(ids[row])) ? Number(ids[row]) : ids[row]);
-            if (!gone.has(ids[row])) live.push({ at: vectors + row * rowBytes, id });
-        }
-        for (const id of removed) gone.add(id);
-    }
-    const data = new Uint8Array(live.length * rowBytes);
-    live.reverse().forEach(({ at }, row) => data.set(bytes.subarray(at, at + rowBytes), row * rowBytes));
-    return { data, dtype, rows: live.length, cols, metric: metrics[metric], ids: live.map(({ id }) => id) };
+/** Adds the state of a filter to the open `filters` of its index, and returns it. */
+function trackFilter(exports, context, handle, filters) {
+    const state = { handle, close: () => void (filters.delete(state) && isOpen(context) && exports.filter_close(handle)) };
+    filters.add(state);
+    return state;
 }
 
 class Index {
     #instance;
     #context;
-    #dtype;
-    #address;
-    #squares = 0;
+    #handle;
+    #close;
+    #filters = new Set();
+    #info = { cols: 0 };
+    #ids;
+    /** Whether it is an unchanged matrix, whose ids are its row numbers. */
+    #isMatrix = false;
 
-    /** context: gives the module's, unless the engine is closed. */
-    constructor(instance, context, { data, dtype, rows, cols, metric, ids }) {
-        const bytes = Math.ceil(data.byteLength / 8) * 8, isMeasured = metric === 'cosine' && rows > 0;
-        const address = instance.allocate(bytes + (isMeasured ? rows * 8 : 0)), { release, measure } = instance.exports;
-        released?.register(this, () => release(address), this);
-        instance.view(Uint8Array, address, data.byteLength).set(new Uint8Array(data.buffer, data.byteOffset, data.byteLength));
-        if (isMeasured) instance.check(measure(context(), dtype.number, address, rows, cols, (this.#squares = address + bytes)));
-        [this.#instance, this.#context, this.#dtype, this.#address] = [instance, context, dtype, address];
-        Object.freeze(Object.assign(this, { rows, cols, metric, ids }));
+    static async open(extension, x, options) {
+        const { metric, ids, firstPass = true } = optionsOf(options, ['metric', 'ids', 'firstPass']);
+        const code = word(metric ?? 'l2', metrics, 'metric'), noFirstPass = !flag(firstPass, 'firstPass');
+        const bytes = Object.prototype.toString.call(x) === '[object ArrayBuffer]' ? new Uint8Array(x) : x;
+        const isFile = ArrayBuffer.isView(bytes) && arrayOf(bytes).dtype === dtypes.u8;
+        const input = isFile ? arrayOf(bytes) : x && vectorsOf(x, 'x', metric === 'hamming' ? dtypes.u8 : dtypes.f32);
+        if (!isFile && !(input?.shape?.length >= 2) && input?.rows !== 0) {
+            throw new TypeError(`x: expected { data, shape: [rows, cols] }, an array of vectors, or the bytes of a saved index, got ${show(x)}`);
+        }
+        if (input.shape?.length >= 2 && input.cols === 0) throw new RangeError('x.shape: vectors have at least 1 column');
+        if (isFile && ids !== undefined) throw new TypeError('ids: a saved index has its own; leave them out');
+        const given = ids === undefined ? undefined : idsOf(ids, 'ids');
+        const { instance, context } = extension.ready('index_open') ?? await extension.open('index_open', input), { exports } = instance;
+        if (input.data.buffer === instance.memory.buffer) input.data = input.data.slice(); // the memory may grow, which detaches it
+        const index = new Index(instance, context, instance.result(isFile
+            ? exports.index_load(context(), instance.put(input.data, instance.allocate(input.data.length)), input.data.length, noFirstPass)
+            : exports.index_open(context(), code, noFirstPass)));
+        try {
+            if (!isFile) index.#fill(input, given);
+            else if (metric !== undefined && metric !== index.metric) throw new RangeError(`metric: the index was saved with ${index.metric}; leave it out`);
+            else void index.ids; // they stay readable after free()
+        } catch (error) {
+            index.free();
+            throw error;
+        }
+        return index;
     }
 
-    /** The k nearest rows of each query, the nearest first; as many as there are, where there are fewer. */
-    search(queries, k, options) {
-        const { keep } = optionsOf(options, ['keep']), instance = this.#instance, { rows, cols, ids } = this;
-        if (whole(atMost31Bits(k), 'k') < 0) throw new RangeError(`k: ${k} is negative`);
-        if (keep !== undefined && typeof keep !== 'function') throw new TypeError(`keep: expected a function of a row's number, got ${show(keep)}`);
-        const kept = keep && this.#rowsKept(keep); // before all else: it may call the engine, or free this
-        const input = vectorsOf(queries, 'queries'), context = this.#context(), width = Math.min(k, kept?.length ?? rows), count = input.rows * width;
-        if (this.#address === 0) throw new Error('index: it has been freed');
-        if (input.cols !== cols && cols > 0) {
-            throw new RangeError(`queries: have ${input.cols} columns, and the index has ${cols}; give several as { data, shape: [count, ${cols}] }`);
-        }
-        const found = { values: new Float64Array(count), indices: new Int32Array(count) };
-        if (count > 0) instance.within(() => {
-            const [at, list, indices, values] = bring(instance, input, [(kept?.length ?? 0) * 8, count * 8, count * 8]);
-            const words = instance.view(Int32Array, list, 2 * (kept?.length ?? 0)).fill(0); // the lower word of each first
-            kept?.forEach((row, i) => (words[2 * i] = row));
-            instance.check(instance.exports.nearest(context, metrics.indexOf(this.metric), this.#dtype.number, this.#address, this.#squares, rows, cols,
-                input.dtype.number, at, input.rows, width, kept ? list : 0, kept?.length ?? 0, indices, values));
-            found.values.set(instance.view(Float64Array, values, count));
-            const wide = instance.view(Int32Array, indices, 2 * count);
-            for (let i = 0; i < count; i++) found.indices[i] = wide[2 * i];
+    constructor(instance, context, handle) {
+        [this.#instance, this.#context, this.#handle] = [instance, context, handle];
+        this.#close = closerOf(instance.exports, context, handle, this.#filters);
+        released?.register(this, this.#close, this);
+        this.#changed();
+        Object.freeze(this);
+    }
+
+    get rows() {
+        return this.#info.rows;
+    }
+
+    get cols() {
+        return this.#info.cols;
+    }
+
+    get metric() {
+        return this.#info.metric;
+    }
+
+    get ids() {
+        if (this.#isMatrix) return undefined;
+        return (this.#ids ??= this.#call([8 * this.rows], (exports, handle, [ids]) => {
+            this.#instance.check(exports.index_ids(handle, ids, this.rows));
+            return this.#idsAt(ids, this.rows);
+        }));
+    }
+
+    add(vectors, options) {
+        const { ids, replace = false } = optionsOf(options, ['ids', 'replace']), given = ids === undefined ? undefined : idsOf(ids, 'ids');
+        const plain = this.metric === 'hamming' ? this.#info.dtype ?? dtypes.u8 : this.#info.dtype ? dtypes.f64 : dtypes.f32;
+        return this.#add(vectorsOf(vectors, 'vectors', plain), given, flag(replace, 'replace'), (address, count) => this.#idsAt(address, count));
+    }
+
+    remove(ids) {
+        const removed = this.#withIds(ids, 'ids', 0, (exports, handle, list, found) => this.#instance.result(exports.index_remove(handle, ...list, found)));
+        if (removed > 0) this.#changed();
+        return removed;
+    }
+
+    has(id) {
+        return this.get(id) !== undefined;
+    }
+
+    get(id) {
+        const { dtype, cols, hasNames } = this.#info;
+        if (typeof id === 'object') throw new TypeError(`id: expected one integer or string, got ${show(id)}`);
+        if (this.#open && (!dtype || (typeof id === 'string') !== hasNames)) return undefined;
+        return this.#withIds(id, 'id', cols * dtype.size, (exports, handle, [ids, names], elements) => {
+            const found = this.#instance.result(exports.index_get(handle, ids, names, elements));
+            return found ? this.#instance.view(dtype.Type, elements, cols).slice() : undefined;
         });
-        return ids ? { ...found, ids: Array.from(found.indices, (row) => ids[row]) } : found;
     }
 
-    #rowsKept(keep) {
-        const kept = new Int32Array(this.rows);
-        let count = 0;
-        for (let row = 0; row < this.rows; row++) {
-            const counts = keep(row);
-            if (typeof counts?.then === 'function') throw new TypeError('keep: returned a promise; the filter must be synchronous');
-            if (counts) kept[count++] = row;
+    filter(ids) {
+        const state = this.#openFilter(ids, 'ids'), filter = Object.freeze({ free: state.close });
+        filterStates.set(filter, state);
+        released?.register(filter, state.close);
+        return filter;
+    }
+
+    search(queries, k, options) {
+        const { keep, search, leaveOut } = optionsOf(options, ['keep', 'search', 'leaveOut']), temporary = [];
+        if (whole(atMost31Bits(k), 'k') < 0) throw new RangeError(`k: ${k} is negative`);
+        const mask = keep === undefined ? undefined : this.#maskOf(keep), { dtype, metric } = this.#info;
+        const isWide = [dtypes.f64, dtypes.i32, dtypes.u32].includes(dtype);
+        const input = vectorsOf(queries, 'queries', metric === 'hamming' ? dtype ?? dtypes.u8 : isWide ? dtypes.f64 : dtypes.f32);
+        if (input.data.buffer === this.#instance.memory.buffer) input.data = input.data.slice();
+        this.#checkCols(input, 'queries');
+        try {
+            const filters = Object.entries({ search, leaveOut }).map(([name, ids]) => {
+                if (ids === undefined) return 0;
+                const state = filterStates.get(ids) ?? this.#openFilter(ids, name);
+                if (!filterStates.has(ids)) temporary.push(state);
+                if (this.#open && !this.#filters.has(state)) throw new TypeError(`${name}: the filter has been freed, or belongs to another index`);
+                return state.handle;
+            });
+            return this.#search(input, Math.min(k, this.rows), mask, filters);
+        } finally {
+            temporary.forEach((state) => state.close());
         }
-        return kept.subarray(0, count);
     }
 
-    /** Gives the memory back; else that happens some time after the last use. */
+    toBytes() {
+        const instance = this.#instance, pieces = [];
+        let size = 0;
+        instance.onBytes = (at, bytes) => {
+            pieces.push([bytes.slice(), at]);
+            size = Math.max(size, at + bytes.length);
+        };
+        try {
+            instance.check(instance.exports.index_write(this.#open));
+        } finally {
+            instance.onBytes = undefined;
+        }
+        const file = new Uint8Array(size);
+        for (const piece of pieces) file.set(...piece);
+        return file;
+    }
+
     free() {
-        if (this.#address === 0) return;
+        if (this.#handle === 0) return;
         released?.unregister(this);
-        this.#instance.exports.release(this.#address);
-        this.#address = 0;
-    }
-}
-
-/** The indexes of an engine. They use its own module if that supports search; otherwise the first index fetches one that does. */
-export class Indexes {
-    #instance;
-    #wasm;
-    #opening;
-
-    /** wasm: that module, as compile takes it. */
-    constructor(instance, wasm) {
-        this.#instance = instance;
-        this.#wasm = wasm;
+        this.#close();
+        this.#handle = 0;
     }
 
-    async #open() {
-        const instance = await Instance.create(await compile(this.#wasm)), context = instance.exports.open(1);
-        if (!instance.exports.nearest) throw new TypeError('wasm: this module cannot search; give spiraltorch-all.wasm as gpu: { wasm }');
-        if (context === 0) throw instance.failure();
-        return { instance, context };
+    get #open() {
+        this.#context();
+        if (this.#handle === 0) throw new Error('index: it has been freed');
+        return this.#handle;
     }
 
-    /** engines: gives the engine's context, unless that is closed. */
-    async make(x, options, engines) {
-        const { metric } = optionsOf(options, ['metric']), isBuffer = Object.prototype.toString.call(x) === '[object ArrayBuffer]';
-        const file = isBuffer ? new Uint8Array(x) : ArrayBuffer.isView(x) && arrayOf(x).dtype === dtypes.u8 ? x : undefined;
-        if (metric !== undefined && !metrics.includes(metric)) throw new TypeError(`metric: ${show(metric)} is not one of ${metrics.join(', ')}`);
-        if (!file && !(x?.shape?.length >= 2)) throw new TypeError(`x: expected { data, shape: [rows, cols] }, or the bytes of a saved index, got ${show(x)}`);
-        const given = file ? { data: file } : vectorsOf(x, 'x');
-        if (given.cols === 0) throw new RangeError('x.shape: vectors have at least 1 column');
-        let instance = this.#instance, context = engines;
-        engines();
-        // A copy, where the caller may change it while the module comes, or this one's memory may grow away under it.
-        if (!instance.exports.nearest || given.data.buffer === instance.memory.buffer) given.data = new Uint8Array(given.data.buffer, given.data.byteOffset, given.data.byteLength).slice();
-        if (!instance.exports.nearest) {
-            const opened = await (this.#opening ??= this.#open().catch((error) => {
-                this.#opening = undefined; // the next call tries again
-                throw error;
-            }));
-            [instance, context] = [opened.instance, () => engines() && opened.context];
+    /** Calls use(exports, handle, addresses) with scratch memory of these sizes. */
+    #call(sizes, use) {
+        const instance = this.#instance, handle = this.#open;
+        return instance.within(() => use(instance.exports, handle, instance.lay(sizes)));
+    }
+
+    #changed() {
+        const [metric, dtype, hasNames, rows, cols] = [0, 1, 2, 3, 4].map((field) => this.#instance.exports.index_info(this.#handle, field));
+        this.#info = { metric: metrics[metric], dtype: dtypeByNumber(dtype), hasNames: hasNames === 1, rows, cols: cols || this.cols };
+        this.#ids = undefined;
+        this.#isMatrix = false;
+    }
+
+    #checkCols({ rows, cols }, argument) {
+        if (cols === this.cols || this.cols === 0 || rows + cols === 0) return;
+        throw new RangeError(`${argument}: have ${cols} columns, and the index has ${this.cols}; give several as { data, shape: [count, ${this.cols}] }`);
+    }
+
+    /** Reads int64 ids, and returns them as callers know them. */
+    #idsAt(address, count) {
+        const instance = this.#instance;
+        return Array.from(instance.view(BigInt64Array, address, count).slice(), (id) => {
+            if (this.#info.hasNames) return instance.text(instance.result(instance.exports.index_name(this.#handle, id)));
+            return Number.isSafeInteger(Number(id)) ? Number(id) : id;
+        });
+    }
+
+    /** Calls use(exports, handle, [ids, names, count], scratch). The scratch memory has `bytes`, and at least 8 per id. */
+    #withIds(ids, argument, bytes, use) {
+        const given = idsOf(ids, argument), { dtype, hasNames } = this.#info;
+        if (dtype && given.count > 0 && given.isText !== hasNames) throw new TypeError(`${argument}: the ids of this index are ${hasNames ? 'strings' : 'integers'}`);
+        return this.#call([given.bytes, Math.max(bytes, 8 * given.count)], (exports, handle, [list, scratch]) =>
+            use(exports, handle, [...putIds(this.#instance, given, list), given.count], scratch));
+    }
+
+    #openFilter(ids, argument) {
+        const filter = this.#withIds(ids, argument, 0, (exports, handle, list) => exports.filter_open(handle, ...list));
+        return trackFilter(this.#instance.exports, this.#context, this.#instance.result(filter), this.#filters);
+    }
+
+    #fill(input, ids) {
+        const { rows, cols, dtype } = input, step = ids ? rows : Math.ceil(PIECE_BYTES / (cols * dtype.size));
+        this.#info.cols = cols;
+        for (let row = 0; row === 0 || row < rows; row += step || 1) {
+            this.#add(partOf(input, row * cols, (row + step) * cols, Math.min(step, rows - row)), ids, false);
         }
-        const vectors = file ? readIndex(instance, given.data) : { ...given, metric: metric ?? 'l2' };
-        if (metric !== undefined && metric !== vectors.metric) throw new RangeError(`metric: the index was saved with ${vectors.metric}; leave it out`);
-        return new Index(instance, context, vectors);
+        this.#isMatrix = !ids && cols > 0;
+    }
+
+    #add(input, ids, replace, read) {
+        const instance = this.#instance, handle = this.#open, { dtype, rows, cols } = input;
+        this.#checkCols(input, 'vectors');
+        if (ids && ids.count !== rows) throw new RangeError(`ids: has ${ids.count} elements, and there are ${rows} vectors`);
+        return rows === 0 ? [] : instance.within(() => {
+            const [at, list, added] = bring(instance, input, [ids?.bytes ?? 0, 8 * rows]);
+            instance.check(instance.exports.index_add(handle, dtype.number, at, rows, cols, ...(ids ? putIds(instance, ids, list) : [0, 0]), replace, added));
+            this.#changed();
+            return read?.(added, rows);
+        });
+    }
+
+    #maskOf(keep) {
+        if (typeof keep !== 'function') throw new TypeError(`keep: expected a function of a row's number, got ${show(keep)}`);
+        const info = this.#info, mask = new Uint8Array(info.rows);
+        for (let row = 0; row < mask.length; row++) {
+            const isKept = keep(row);
+            if (typeof isKept?.then === 'function') throw new TypeError('keep: returned a promise; the filter must be synchronous');
+            if (isKept) mask[row] = 1;
+        }
+        if (info !== this.#info) throw new Error('keep: it changed the index');
+        return mask;
+    }
+
+    #search(input, k, mask, filters) {
+        const instance = this.#instance, handle = this.#open, size = input.rows * k;
+        return instance.within(() => {
+            const [at, kept, ids, values, indices] = bring(instance, input, [mask?.length ?? 0, 8 * size, 8 * size, 4 * size]);
+            const count = size && instance.result(instance.exports.index_search(handle, input.dtype.number, at, input.rows, k,
+                mask ? instance.put(mask, kept) : 0, ...filters, ids, values, indices));
+            const found = { values: instance.view(Float64Array, values, count).slice(), indices: instance.view(Int32Array, indices, count).slice() };
+            return this.#isMatrix ? found : { ...found, ids: this.#idsAt(ids, count) };
+        });
     }
 }
+
+export const openIndex = Index.open;

@@ -10,8 +10,67 @@ export type Elements =
 /** An array with a shape. Selection is along the last axis. For f16 and bf16, pass a Uint16Array and set `dtype`. */
 export interface Rows<T extends Elements = Elements> {
     readonly data: T;
-    readonly shape?: readonly number[];
+    readonly shape?: readonly number[] | SeveralAxes;
+    /** Another name for shape, which tensors of ONNX Runtime and Transformers.js have. */
+    readonly dims?: readonly number[] | SeveralAxes;
     readonly dtype?: DType;
+}
+
+/** A plain array, which is read as float64. null and undefined count as NaN. */
+export type Numbers = readonly (number | null | undefined)[];
+
+/** Plain rows of equal length, which are read as float64. */
+export type NumberRows = readonly (Numbers | Elements | NumberRows)[];
+
+/** An input of plain numbers. */
+export type PlainInput = Numbers | NumberRows | (Omit<Rows, 'data'> & { readonly data: Numbers });
+
+/** Any input. */
+export type Input = Elements | Rows | PlainInput;
+
+/** The methods of NumPy's quantile. */
+export type QuantileMethod =
+    | 'linear' | 'lower' | 'higher' | 'midpoint' | 'nearest' | 'inverted_cdf' | 'averaged_inverted_cdf' | 'closest_observation'
+    | 'interpolated_inverted_cdf' | 'hazen' | 'weibull' | 'median_unbiased' | 'normal_unbiased';
+
+export interface MedianOptions {
+    /** A row with NaN gives NaN (the default), is ranked without them, or throws a RangeError. A row without numbers gives NaN. */
+    nan?: 'propagate' | 'omit' | 'error';
+}
+
+export interface QuantileOptions extends MedianOptions {
+    /** 'linear' by default, as in NumPy and d3. */
+    method?: QuantileMethod;
+}
+
+/** An array of quantiles of X. Half precision gives float32. Integers give float64, or their own type if the method never interpolates. */
+export type Statistics<X> =
+    X extends Float32Array | { readonly data: Float32Array } ? Float32Array
+    : X extends Float64Array | readonly unknown[] | { readonly data: Float64Array | Numbers } ? Float64Array
+    : Elements;
+
+/** A quantile of X: a number for an input with one axis, and otherwise an array with one value per row. */
+export type Statistic<X> =
+    X extends BigInt64Array | BigUint64Array ? number | bigint
+    : X extends Elements | Numbers ? number
+    : X extends NumberRows | { readonly shape: SeveralAxes } | { readonly dims: SeveralAxes } ? Statistics<X>
+    : number | Statistics<X> | (X extends { readonly data: BigInt64Array | BigUint64Array } ? bigint : never);
+
+/** A shape with at least two axes. */
+export type SeveralAxes = readonly [number, number, ...number[]];
+
+/** How windows are placed along the last axis, as in pandas. */
+export interface RollingOptions {
+    /** NaN is omitted, and a window with fewer numbers than this gives NaN. The default is window, or 1 with times or a window of Infinity. */
+    minCount?: number;
+    /** Centers each window on its element. By default, the window ends there. */
+    center?: boolean;
+    /** Which ends of its interval a window includes; 'right' by default. */
+    closed?: 'right' | 'left' | 'both' | 'neither';
+    /** The time of each column, as integers or Dates, sorted within each group. window is then a duration: milliseconds for Dates. */
+    times?: Elements | readonly (number | bigint | Date)[];
+    /** A key for each column. A window has only elements with the same key. Keys are compared as in a Map, and Dates by their time. */
+    by?: Elements | readonly unknown[];
 }
 
 export type IndexType = Int32ArrayConstructor | BigInt64ArrayConstructor;
@@ -56,7 +115,7 @@ export interface StreamOptions<I extends IndexType = Int32ArrayConstructor> exte
 
 export interface Stream<I extends IndexType = Int32ArrayConstructor> {
     readonly pushed: number;
-    push(chunk: Elements | Rows): this;
+    push(chunk: Input): this;
     /** Ends the stream and returns the window. Indices refer to the whole row. */
     finish(): Selection<Elements, Indices<I>>;
     /** Ends the stream without a result. */
@@ -97,23 +156,69 @@ export type Metric = 'l2' | 'dot' | 'cosine' | 'hamming';
 export interface Neighbours {
     /** Squared distances for l2 and bit counts for hamming (ascending); otherwise dot products or cosines (descending). Computed in double precision. */
     values: Float64Array;
-    /** Row numbers in the index. */
+    /** Row numbers: positions among the index's current vectors, in the order in which they were added. */
     indices: Int32Array;
-    /** The ids of these rows, if the index was loaded from a file. */
+    /** The ids of these rows, if the index has `ids`. */
     ids?: Id[];
 }
 
-/** Integer ids of 2^53 and above are bigints. */
+/** The ids of an index are all strings, or all 64-bit integers other than -1. Integers of 2^53 and above are bigints. */
 export type Id = number | bigint | string;
 
+/** One id or several. */
+export type Ids = Id | Iterable<Id>;
+
+/** A set of ids that is looked up once, for many searches. An id matches whenever the index has it, also if it is added later. */
+export interface IndexFilter {
+    /** Frees the memory now, instead of at garbage collection or with the index. */
+    free(): void;
+}
+
+export interface IndexOptions {
+    /** l2 by default. A saved index has its own. */
+    metric?: Metric;
+    /** An id for each vector; by default, its row number. */
+    ids?: Ids;
+    /**
+     * true (the default) also stores float32 and float64 vectors as int8, which makes searches faster and never changes a result. It takes
+     * one more byte per element.
+     */
+    firstPass?: boolean;
+}
+
+/** A vector must pass all of these filters. Unknown ids are ignored. */
+export interface SearchOptions {
+    /** The ids to search. */
+    search?: Ids | IndexFilter;
+    /** The ids to exclude. */
+    leaveOut?: Ids | IndexFilter;
+    /** Is called with each row number, and returns whether to search that row. It must not change the index. */
+    keep?: (row: number) => unknown;
+}
+
 export interface Index {
+    /** The number of vectors. */
     readonly rows: number;
+    /** The length of a vector; 0 until that is known. */
     readonly cols: number;
     readonly metric: Metric;
-    /** The id of each row, if the index was loaded from a file. */
+    /** The id of each row. It is undefined for an index that was created from a matrix without ids, until that is changed. */
     readonly ids?: readonly Id[];
-    /** Finds the k nearest rows for one query vector or a batch. keep filters the rows; if fewer than k pass, fewer are returned. */
-    search(queries: Elements | Rows, k: number, options?: { keep?: (row: number) => unknown }): Neighbours;
+    /** Finds the k nearest rows for one query vector or a batch. If fewer than k pass the filters, fewer are returned. */
+    search(queries: Input, k: number, options?: SearchOptions): Neighbours;
+    /**
+     * Copies one vector or several into the index, converted to its dtype, and returns their ids. By default, ids continue from the highest
+     * one ever used. An existing id throws a RangeError unless replace is true. After an error, nothing has been added.
+     */
+    add(vectors: Input, options?: { ids?: Ids; replace?: boolean }): Id[];
+    /** Removes vectors, and returns how many existed. The row numbers of later vectors decrease; their ids stay. */
+    remove(ids: Ids): number;
+    has(id: Id): boolean;
+    /** Returns a copy of a vector, or undefined. */
+    get(id: Id): Elements | undefined;
+    filter(ids: Ids): IndexFilter;
+    /** Returns the index as a file for SpiralTorch.index and Python's Index.load. It contains no removed vectors. */
+    toBytes(): Uint8Array;
     /** Frees the memory now, instead of at garbage collection. */
     free(): void;
 }
@@ -147,12 +252,16 @@ export interface Gpu {
     /** The number of compute dispatches in the last call. */
     readonly dispatches: number;
     topk<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, k: number, options?: SelectOptions<I>): Promise<Selection<T, Indices<I>>>;
+    topk<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, k: number, options?: SelectOptions<I>): Promise<Selection<Float64Array, Indices<I>>>;
     topk<I extends IndexType = Int32ArrayConstructor>(x: GpuBuffer | GpuRows, k: number, options?: SelectOptions<I>): Promise<Selection<Elements, Indices<I>>>;
     midk<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, k: number, options?: SelectOptions<I>): Promise<Selection<T, Indices<I>>>;
+    midk<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, k: number, options?: SelectOptions<I>): Promise<Selection<Float64Array, Indices<I>>>;
     midk<I extends IndexType = Int32ArrayConstructor>(x: GpuBuffer | GpuRows, k: number, options?: SelectOptions<I>): Promise<Selection<Elements, Indices<I>>>;
     bottomk<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, k: number, options?: SelectOptions<I>): Promise<Selection<T, Indices<I>>>;
+    bottomk<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, k: number, options?: SelectOptions<I>): Promise<Selection<Float64Array, Indices<I>>>;
     bottomk<I extends IndexType = Int32ArrayConstructor>(x: GpuBuffer | GpuRows, k: number, options?: SelectOptions<I>): Promise<Selection<Elements, Indices<I>>>;
     window<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, lo: number, hi: number, options?: WindowOptions<I>): Promise<Selection<T, Indices<I>>>;
+    window<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, lo: number, hi: number, options?: WindowOptions<I>): Promise<Selection<Float64Array, Indices<I>>>;
     window<I extends IndexType = Int32ArrayConstructor>(x: GpuBuffer | GpuRows, lo: number, hi: number, options?: WindowOptions<I>): Promise<Selection<Elements, Indices<I>>>;
 }
 
@@ -163,22 +272,44 @@ export interface SpiralTorch {
 
     /** The k largest elements of each row, largest first. In all selections, ties go to the lowest index. */
     topk<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, k: number, options?: SelectOptions<I>): Selection<T, Indices<I>>;
+    topk<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, k: number, options?: SelectOptions<I>): Selection<Float64Array, Indices<I>>;
     /** The k middle elements of each row, in ascending order. k = 1 gives the lower median. */
     midk<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, k: number, options?: SelectOptions<I>): Selection<T, Indices<I>>;
+    midk<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, k: number, options?: SelectOptions<I>): Selection<Float64Array, Indices<I>>;
     /** The k smallest elements of each row, smallest first. */
     bottomk<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, k: number, options?: SelectOptions<I>): Selection<T, Indices<I>>;
+    bottomk<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, k: number, options?: SelectOptions<I>): Selection<Float64Array, Indices<I>>;
     /** The elements at ranks lo to hi - 1 of each row. As with slice, the range is clipped to the row. */
     window<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, lo: number, hi: number, options?: WindowOptions<I>): Selection<T, Indices<I>>;
+    window<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, lo: number, hi: number, options?: WindowOptions<I>): Selection<Float64Array, Indices<I>>;
     /** The elements x with lower <= x <= upper of each row, by ascending index. */
     compact<T extends Elements, I extends IndexType = Int32ArrayConstructor>(x: T | Rows<T>, lower: number | bigint, upper: number | bigint, options?: { indices?: I }): Band<T, Indices<I>>;
+    compact<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, lower: number | bigint, upper: number | bigint, options?: { indices?: I }): Band<Float64Array, Indices<I>>;
     /** Selects a window from one long row that arrives in chunks. Memory use depends on the window, not on the row's length. */
     stream<I extends IndexType = Int32ArrayConstructor>(options: StreamOptions<I>): Stream<I>;
+    /** The median of each row. Of an even number of elements, it is the mean of the middle two. */
+    median<X extends Input>(x: X, options?: MedianOptions): Statistic<X>;
+    /** The quantile q, from 0 to 1, of each row, as NumPy computes it. A list of q gives a list of results. */
+    quantile<X extends Input>(x: X, q: number, options?: QuantileOptions): Statistic<X>;
+    quantile<X extends Input>(x: X, q: readonly number[] | Float64Array, options?: QuantileOptions): Statistic<X>[];
     /**
-     * Creates an exact nearest-neighbor index from a copy of the vectors, which are floats or integers of up to 32 bits. The default
-     * metric is l2. x may also be the bytes of a file from Python's Index.save, which stores its own metric. Without threads, the first
-     * call fetches the search module.
+     * The median of a window that moves along each row. The result has one value per element of x. window is a number of elements, a
+     * duration if options.times is given, or Infinity for all elements so far. The first rolling call fetches the second module.
      */
-    index(x: (Rows & { readonly shape: readonly number[] }) | ArrayBuffer | Uint8Array, options?: { metric?: Metric }): Promise<Index>;
+    rollingMedian<X extends Input>(x: X, window: number, options?: RollingOptions & { method?: QuantileMethod }): Promise<Statistics<X>>;
+    /** Like rollingMedian, for any quantile. A list of q gives a list of results. */
+    rollingQuantile<X extends Input>(x: X, q: number, window: number, options?: RollingOptions & { method?: QuantileMethod }): Promise<Statistics<X>>;
+    rollingQuantile<X extends Input>(x: X, q: readonly number[] | Float64Array, window: number, options?: RollingOptions & { method?: QuantileMethod }): Promise<Statistics<X>[]>;
+    /** The median absolute deviation of each window, divided by scale. 'normal' estimates the standard deviation of normal data. */
+    rollingMad<X extends Input>(x: X, window: number, options?: RollingOptions & { scale?: number | 'normal' }): Promise<Statistics<X>>;
+    /** The rank of each element in its window, from 1. method ranks ties; pct divides by the count of numbers in the window. */
+    rollingRank(x: Input, window: number, options?: RollingOptions & { method?: 'average' | 'min' | 'max'; descending?: boolean; pct?: boolean }): Promise<Float64Array>;
+    /**
+     * Creates an exact nearest-neighbor index from a copy of the rows of x, which are floats or integers of up to 32 bits. Plain arrays are
+     * stored as float32, or as bytes for hamming, and [] gives an empty index. x may also be the bytes of a file from toBytes or Python's
+     * Index.save. The first call fetches the second module.
+     */
+    index(x: (Exclude<Input, Elements | Numbers | NumberRows> & ({ readonly shape: readonly number[] } | { readonly dims: readonly number[] })) | NumberRows | ArrayBuffer | Uint8Array, options?: IndexOptions): Promise<Index>;
     /** The FFT of complex input of any length. The first transform fetches the FFT module. */
     fft<T extends Float32Array | Float64Array>(x: T | Signal<T>, options?: TransformOptions & { inverse?: boolean }): Promise<Spectrum<T>>;
     /** The FFT of n real numbers. Returns the first floor(n / 2) + 1 results along the last transformed axis; the rest are conjugates. */
@@ -201,7 +332,7 @@ export interface LoadOptions {
     wasm?: string | { readonly href: string } | ArrayBuffer | ArrayBufferView | object;
     /** A tuning table exported by the tuner page, as the text of tuner.json or the parsed array. It applies to both CPU and GPU. */
     table?: string | readonly object[];
-    /** false disables WebGPU. Pass a device to share buffers with it. wasm locates the module for WebGPU, FFTs and indexes. */
+    /** false disables WebGPU. Pass a device to share buffers with it. wasm locates the second module: WebGPU, FFTs, indexes and rolling windows. */
     gpu?: boolean | { device?: GpuDevice; wasm?: LoadOptions['wasm'] };
 }
 

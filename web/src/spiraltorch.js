@@ -2,11 +2,13 @@
 // spiraltorch.js - exact top-k and related selections on typed arrays. load() returns an engine. See spiraltorch.d.ts for the API, and
 // docs/getting-started/javascript.md for examples.
 import { atMost31Bits, boundsOf, dtypeOf, dtypes, howOf, indexTypeOf, kinds, optionsFor, optionsOf, ranksOf, rowsOf, show, whole, windowOptions } from './arrays.js';
+import { Extension } from './extension.js';
 import { Transforms } from './fft.js';
 import { findAdapter, Gpu } from './gpu.js';
 import { closed, locate, locateAll, released } from './module.js';
 import { bring, select } from './pieces.js';
-import { Indexes } from './search.js';
+import { openIndex } from './search.js';
+import { quantile, rollingMad, rollingQuantile, rollingRank } from './statistics.js';
 import { openCpu } from './threads.js';
 
 /** ST_E_CAPACITY: a band has more elements than there was room for. */
@@ -137,9 +139,9 @@ class Engine {
     #handle;
     #end;
     #transforms;
-    #indexes;
+    #extension;
 
-    constructor({ instance, threads, end }, { features, gpu, table, transforms, indexes }) {
+    constructor({ instance, threads, end }, { features, gpu, table, transforms, more }) {
         this.#instance = instance;
         this.#end = end;
         released?.register(this, end, this);
@@ -151,7 +153,7 @@ class Engine {
         /** The same selections on the GPU; null where there is none. */
         this.gpu = gpu;
         this.#transforms = transforms;
-        this.#indexes = indexes;
+        this.#extension = new Extension(instance, () => this.#context, more, threads);
     }
 
     get #context() {
@@ -203,6 +205,30 @@ class Engine {
         });
     }
 
+    median(x, options) {
+        return this.quantile(x, 0.5, optionsOf(options, ['nan']));
+    }
+
+    quantile(x, q, options) {
+        return quantile(this.#instance, this.#context, x, q, options);
+    }
+
+    rollingMedian(x, window, options) {
+        return this.rollingQuantile(x, 0.5, window, options);
+    }
+
+    rollingQuantile(x, q, window, options) {
+        return rollingQuantile(this.#extension, x, q, window, options);
+    }
+
+    rollingMad(x, window, options) {
+        return rollingMad(this.#extension, x, window, options);
+    }
+
+    rollingRank(x, window, options) {
+        return rollingRank(this.#extension, x, window, options);
+    }
+
     /** A selection over one row that arrives in chunks, in memory for the window alone. */
     stream(options) {
         return new Stream(this.#instance, () => this.#context, options);
@@ -218,7 +244,7 @@ class Engine {
 
     /** Vectors to be searched: a copy of an array's rows, or those of a saved index. */
     index(x, options) {
-        return this.#indexes.make(x, options, () => this.#context);
+        return openIndex(this.#extension, x, options);
     }
 
     /** The Fourier transform of complex numbers, or its inverse. */
@@ -243,6 +269,7 @@ class Engine {
         this.#instance.exports.close(this.#handle);
         this.#handle = 0;
         this.#transforms.close();
+        this.#extension.close();
         this.gpu?.close();
         this.#end();
     }
@@ -302,5 +329,5 @@ export async function load(options) {
         gpu: { on: gpu !== null, reason },
     };
     const more = asked.wasm ?? all;
-    return new Engine(cpu, { features, gpu, table, transforms: new Transforms({ wasm: more, table }), indexes: new Indexes(cpu.instance, more) });
+    return new Engine(cpu, { features, gpu, table, transforms: new Transforms({ wasm: more, table }), more });
 }

@@ -14,6 +14,7 @@ const NOT_ISOLATED = 'the page is not isolated: its server must send Cross-Origi
 const UNLOADED = 'worker.js is missing, comes without Cross-Origin-Embedder-Policy: require-corp (from another origin: Access-Control-Allow-Origin), or is forbidden by the page\'s worker-src';
 
 const locateShared = () => locate('spiraltorch-threads.wasm', () => new URL('./spiraltorch-threads.wasm', import.meta.url));
+export const locateExtra = () => locate('spiraltorch-threads-extra.wasm', () => new URL('./spiraltorch-threads-extra.wasm', import.meta.url));
 
 async function countProcessors() {
     if (typeof Worker === 'function') return globalThis.navigator?.hardwareConcurrency ?? 1;
@@ -103,12 +104,12 @@ async function openShared(module, threads) {
 /**
  * Opens the module that selects on the CPU.
  * @param {() => URL} own gives the package's file that has one thread
- * @param {{ wasm?: unknown, threads: number, against?: string }} options wasm: a module to take instead; threads: how many are wanted, the
- *   caller's among them; against: why there can be but one
+ * @param {{ wasm?: unknown, threads: number, against?: string, shared?: () => URL }} options wasm: a module to take instead; threads: how many are wanted, the
+ *   caller's among them; against: why there can be but one; shared: gives the package's file that has threads
  * @returns {Promise<{ instance: Instance, threads: number, reason: string, end: () => void }>} reason: why there is but one; end: to be
  *   called when the instance's context is closed
  */
-export async function openCpu(own, { wasm, threads, against }) {
+export async function openCpu(own, { wasm, threads, against, shared = locateShared }) {
     const given = wasm === undefined ? undefined : await compile(wasm);
     const isShared = given && WebAssembly.Module.imports(given).some(({ kind }) => kind === 'memory'), none = missing();
     if (isShared && none) throw new TypeError(`wasm: this module needs shared memory, and ${none}`);
@@ -116,7 +117,7 @@ export async function openCpu(own, { wasm, threads, against }) {
     let reason = threads === 1 ? ONE_WANTED : given ? 'wasm: the module that was given has one thread' : against || none;
     if (!reason) {
         try {
-            return await openShared(await compile(locateShared), threads);
+            return await openShared(await compile(shared), threads);
         } catch (error) {
             reason = error.message; // one thread gives the same answers
         }

@@ -1,71 +1,196 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* wasm_exports.c - nearest-neighbor search and index file parsing for web/src/search.js. Browser builds have no st_index. */
+/*
+ * wasm_exports.c - the index for web/src/search.js. Browser builds have no files, so it is loaded from bytes and written to JavaScript.
+ *
+ * Functions that return a count or an address return a negative status on failure. `ids` and `names` are those of st_index_vectors.
+ */
+#include <stdlib.h>
+
 #include "base/fail.h"
-#include "base/resources.h"
-#include "index/index_format.h"
-#include "nearest/row_norms.h"
+#include "index/index_write.h"
 
 #ifdef __wasm__
 #define WEB_EXPORT(name) __attribute__((export_name(#name)))
 
-/* What cosine would find out of each row in every search. */
-WEB_EXPORT(measure)
-st_status web_measure(st_context *context, st_dtype dtype, const void *vectors, int32_t rows, int32_t cols, double *squares) {
-    return st_nearest_measure(st_resources_of(context), dtype, rows, cols, vectors, squares);
+/* ---- Opening and saving ---- */
+
+/* Stands in for index_file.c. */
+st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file) {
+    (void)host, (void)options, (void)large, (void)state, (void)file;
+    return st_fail(ST_E_UNSUPPORTED, "options.path: this build has no files");
 }
 
-/* squares: of web_measure, or NULL. kept: `kept_count` rows that count; NULL: all do. */
-WEB_EXPORT(nearest)
-st_status web_nearest(st_context *context, int32_t metric, st_dtype dtype, const void *vectors, const double *squares, int32_t rows,
-                      int32_t cols, st_dtype query_dtype, const void *queries, int32_t count, int32_t k, const int64_t *kept,
-                      int32_t kept_count, int64_t *indices, double *values) {
-    const st_nearest_options options = {.struct_size = sizeof options, .query_dtype = query_dtype};
-    st_nearest_request request;
-    st_nearest_search *search = NULL;
-    st_nearest_request_init(&request, count, rows, cols, k);
-    request.dtype = dtype;
-    request.metric = metric;
-    request.search = kept;
-    request.search_count = kept_count;
-    st_status status = st_nearest_open_with(context, &request, &options, queries, &search);
-    if (status == ST_OK) status = st_nearest_add_measured(search, 0, rows, vectors, squares);
-    if (status == ST_OK) status = st_nearest_finish(search, indices, values);
-    st_nearest_close(search);
-    return status;
+WEB_EXPORT(index_open) intptr_t web_index_open(st_context *context, int32_t metric, int32_t no_first_pass) {
+    const st_index_options options = {.struct_size = sizeof options, .metric = metric, .no_first_pass = no_first_pass};
+    st_index *index;
+    const st_status status = st_index_open(context, &options, &index);
+    return status == ST_OK ? (intptr_t)index : status;
 }
 
-/* What search.js reads of a file, and of its next part: numbers, and places from the file's first byte on. 0: there is none. */
-enum { DTYPE, METRIC, COLS, END, ROWS, VECTORS, IDS, TEXT, TEXT_BYTES, REMOVED, REMOVED_COUNT };
+WEB_EXPORT(index_close) void web_index_close(st_index *index) { st_index_close(index); }
 
-/* Whether no more follows than a crash leaves. */
-static int is_over(const char *file, uint32_t size, uint32_t at, st_part_finding found) {
-    for (; found == ST_PART_HEADLESS && size - at >= ST_INDEX_ALIGNMENT; at += ST_INDEX_ALIGNMENT)
-        if (st_part_is_record(file + at)) return 0;
-    return found != ST_PART_DAMAGED;
+static void free_mapping(const st_host *host, st_index_mapping *mapping) {
+    (void)host;
+    free(mapping->bytes);
+    free(mapping);
 }
 
-/* Checks the part that begins at words[END], which is 0 at first, and tells of it; that stays where there is none. ST_E_FORMAT. */
-WEB_EXPORT(index_part) st_status web_index_part(const char *file, uint32_t size, uint32_t *words) {
-    st_index_header header;
-    st_part_view part;
-    const st_status status = st_index_header_read("index", file, size, &header);
-    if (status != ST_OK) return status;
-    const st_row_shape shape = st_row_shape_of(&header);
-    const uint32_t at = words[END] == 0 ? sizeof header : words[END];
-    const st_part_finding found =
-        st_part_find(&shape, st_file_format_of(&header), file, size, at, ((const uint64_t *)(const void *)(file + at))[-1], &part);
-    words[DTYPE] = (uint32_t)header.dtype, words[METRIC] = (uint32_t)header.metric, words[COLS] = (uint32_t)header.cols;
-    if (found != ST_PART_WHOLE && (words[END] != 0 || header.dtype == 0) && is_over(file, size, at, found)) return ST_OK;
-    if (found != ST_PART_WHOLE || !st_part_is_sound(&part))
-        return st_fail(ST_E_FORMAT, "index: is truncated or damaged after byte %u; use another copy of it", at);
-    words[END] = at + (uint32_t)part.record.size;
-    words[ROWS] = (uint32_t)part.head.rows;
-    words[VECTORS] = (uint32_t)(part.vectors - file);
-    words[IDS] = (uint32_t)((const char *)part.ids - file);
-    words[TEXT] = header.has_names ? (uint32_t)(part.text - file) : 0;
-    words[TEXT_BYTES] = (uint32_t)part.head.text_bytes;
-    words[REMOVED] = (uint32_t)((const char *)part.removed - file);
-    words[REMOVED_COUNT] = (uint32_t)part.head.removed;
+/* Loads a file, and verifies all its checksums. Takes ownership of `bytes`, which come from malloc; large parts are searched in place. */
+WEB_EXPORT(index_load) intptr_t web_index_load(st_context *context, char *bytes, uint32_t size, int32_t no_first_pass) {
+    const st_host *host = &st_resources_of(context)->host;
+    const st_index_options options = {.struct_size = sizeof options, .checks = 1, .no_first_pass = no_first_pass};
+    st_index_mapping *mapping = malloc(sizeof *mapping);
+    st_index_state *state = NULL;
+    st_index_file file;
+    st_index *index = NULL;
+    if (mapping == NULL) {
+        free(bytes);
+        return st_fail(ST_E_MEMORY, "no memory for an index");
+    }
+    *mapping = (st_index_mapping){.holders = 1, .bytes = bytes, .size = size, .source = {.name = "index"}, .close = free_mapping};
+    st_status status = st_index_open(context, NULL, &index);
+    if (status == ST_OK) status = st_index_parse(host, mapping, &options, ST_LARGE_PART, &state, &file);
+    st_index_mapping_release(host, mapping);
+    if (status != ST_OK) {
+        st_index_close(index);
+        return status;
+    }
+    st_index_set_state(index, state);
+    return (intptr_t)index;
+}
+
+/* Defined in module.js. */
+__attribute__((import_module("wasi_snapshot_preview1"), import_name("write_bytes"))) void web_write_bytes(double at, const void *bytes,
+                                                                                                          uint32_t count);
+
+static st_status write_to_javascript(void *user, int64_t at, const void *bytes, size_t count) {
+    (void)user;
+    web_write_bytes((double)at, bytes, count);
     return ST_OK;
+}
+
+WEB_EXPORT(index_write) st_status web_index_write(st_index *index) {
+    const st_index_state *state = index->state;
+    const st_index_sink sink = {.write = write_to_javascript, .name = "index"};
+    const st_file_format format = {ST_INDEX_VERSION, st_index_has_codes(&state->shape)};
+    const int has_removals = state->gone > 0 || state->compactions > 0; /* the centers of the codes would reveal removed vectors */
+    st_index_file file;
+    return st_index_write_file(&index->resources->host, state, format, has_removals, &sink, &file);
+}
+
+/* ---- Contents ---- */
+
+WEB_EXPORT(index_info) int32_t web_index_info(const st_index *index, int32_t field) {
+    const st_index_state *state = index->state;
+    const int64_t fields[] = {state->shape.metric, state->shape.dtype, state->shape.has_names, state->rows - state->gone,
+                              state->shape.cols};
+    return (int32_t)fields[field];
+}
+
+WEB_EXPORT(index_ids) st_status web_index_ids(st_index *index, int64_t *ids, int32_t capacity) {
+    int64_t count;
+    return st_index_ids(index, ids, capacity, &count);
+}
+
+WEB_EXPORT(index_name) intptr_t web_index_name(st_index *index, int64_t id) {
+    const char *name = st_index_name(index, id);
+    return name != NULL ? (intptr_t)name : st_fail(ST_E_FORMAT, "index: vector %lld has no name", (long long)id);
+}
+
+WEB_EXPORT(index_get) int32_t web_index_get(st_index *index, const int64_t *ids, const char *const *names, void *elements) {
+    const st_status status = st_index_need_table(&index->resources->host, index->state, 0);
+    return status != ST_OK ? status : st_index_get(index, ids != NULL ? ids[0] : st_index_find(index, names[0]), elements);
+}
+
+WEB_EXPORT(index_add)
+st_status web_index_add(st_index *index, st_dtype dtype, const void *elements, int32_t count, int32_t cols, const int64_t *ids,
+                        const char *const *names, int32_t replaces, int64_t *added) {
+    const st_index_vectors vectors = {.struct_size = sizeof vectors,
+                                      .dtype = dtype,
+                                      .count = count,
+                                      .cols = cols,
+                                      .elements = elements,
+                                      .ids = ids,
+                                      .names = names,
+                                      .replaces = replaces};
+    return st_index_add(index, &vectors, added);
+}
+
+/* `found` is scratch space for the integer ids of `count` names. */
+WEB_EXPORT(index_remove)
+int32_t web_index_remove(st_index *index, const int64_t *ids, const char *const *names, int32_t count, int64_t *found) {
+    int64_t removed = 0;
+    st_status status = st_index_need_table(&index->resources->host, index->state, 0);
+    for (int32_t i = 0; i < count && names != NULL; i++) found[i] = st_index_find(index, names[i]);
+    if (status == ST_OK) status = st_index_remove(index, names != NULL ? found : ids, count, &removed);
+    return status == ST_OK ? (int32_t)removed : status;
+}
+
+/* ---- Searching ---- */
+
+WEB_EXPORT(filter_open) intptr_t web_filter_open(st_index *index, const int64_t *ids, const char *const *names, int32_t count) {
+    st_index_filter *filter;
+    const st_status status = st_index_filter_open(index, ids, names, count, &filter);
+    return status == ST_OK ? (intptr_t)filter : status;
+}
+
+WEB_EXPORT(filter_close) void web_filter_close(st_index_filter *filter) { st_index_filter_close(filter); }
+
+/* Lists the ids of the live rows whose byte in `mask` equals `wanted`, and returns their count. ids has space for all live rows. */
+static int64_t list_masked(st_index *index, const uint8_t *mask, uint8_t wanted, int64_t *ids) {
+    int64_t live = 0, count = 0;
+    st_index_ids(index, ids, INT64_MAX, &live);
+    for (int64_t i = 0; i < live; i++)
+        if (mask[i] == wanted) ids[count++] = ids[i];
+    return count;
+}
+
+/*
+ * Removes the padding from `count` results, and writes the position of each among the live rows. Returns how many remain. `scratch` has an
+ * element for each row if any is removed.
+ */
+static int32_t place_results(const st_index_state *state, int32_t count, int64_t *ids, double *values, int32_t *positions,
+                             int64_t *scratch) {
+    st_index_place place = {0, 0};
+    int32_t kept = 0;
+    for (int64_t row = 0, live = 0; state->gone > 0 && place.span < state->span_count; place.span++)
+        for (place.at = 0; place.at < state->spans[place.span].count; place.at++, row++) {
+            scratch[row] = live;
+            live += !st_index_is_gone(state, place);
+        }
+    for (int32_t i = 0; i < count; i++) {
+        place = (st_index_place){0, 0};
+        if (ids[i] == -1 || !st_index_find_id(state, ids[i], &place)) continue;
+        const int64_t row = state->spans[place.span].first + place.at;
+        positions[kept] = (int32_t)(state->gone > 0 ? scratch[row] : row);
+        ids[kept] = ids[i];
+        values[kept++] = values[i];
+    }
+    return kept;
+}
+
+/* mask is NULL, or has 0 or 1 for each live row. The filters may be NULL. Returns the number of results, for all queries together. */
+WEB_EXPORT(index_search)
+int32_t web_index_search(st_index *index, st_dtype dtype, const void *queries, int32_t count, int32_t k, const uint8_t *mask,
+                         st_index_filter *search, st_index_filter *leave_out, int64_t *ids, double *values, int32_t *positions) {
+    st_index_state *state = index->state;
+    const st_index_search_options options = {.struct_size = sizeof options, .search = search, .leave_out = leave_out};
+    int64_t *scratch = malloc((mask != NULL || state->gone > 0 ? (size_t)state->rows : 1) * sizeof *scratch);
+    st_nearest_request request;
+    if (scratch == NULL) return st_fail(ST_E_MEMORY, "no memory to search %lld vectors", (long long)state->rows);
+    st_nearest_request_init(&request, count, 0, state->shape.cols, k);
+    request.dtype = dtype;
+    if (mask != NULL && search == NULL) {
+        request.search = scratch;
+        request.search_count = list_masked(index, mask, 1, scratch);
+    } else if (mask != NULL) {
+        request.leave_out = scratch;
+        request.leave_out_count = list_masked(index, mask, 0, scratch);
+    }
+    st_status status = st_index_need_table(&index->resources->host, state, 0);
+    if (status == ST_OK) status = st_index_search_with(NULL, index, &request, &options, queries, ids, values);
+    const int32_t result = status == ST_OK ? place_results(state, count * k, ids, values, positions, scratch) : status;
+    free(scratch);
+    return result;
 }
 #endif

@@ -14,6 +14,13 @@
 #include "cpu/quantile_kernels.h"
 #include "cpu/sample_select.h"
 
+/* The smallest browser modules omit the networks, which would be a tenth of their size. They have no rolling windows either. */
+#ifdef ST_WITHOUT_NETWORKS
+enum { HAS_NETWORKS = 0 };
+#else
+enum { HAS_NETWORKS = 1 };
+#endif
+
 /* Elements that make waking another thread worthwhile, and about as many as a thread takes at a time. */
 enum { MIN_SHARED = 1 << 16, ITEM_ELEMENTS = 1 << 15 };
 
@@ -95,7 +102,7 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
     char *const band = (char *)(header + 1), *const memory = band + job->band_bytes;
     const size_t first = (size_t)item * job->item_rows, rows = min_size(job->item_rows, (size_t)request->rows - first);
     int has_nan;
-    if (job->uses_network) {
+    if (HAS_NETWORKS && job->uses_network) {
         const st_network_output output = {output_row(job, first), (ptrdiff_t)request->value_row_stride, (ptrdiff_t)request->value_stride};
         if (header->network == NULL) header->network = st_network_init(&job->network, memory);
         has_nan = st_network_run_matrix(header->network, input_row(job, first), (ptrdiff_t)request->row_stride,
@@ -134,7 +141,7 @@ static size_t row_cost(const st_quantile_request *request, size_t size) {
 
 /* Vectors of more than 32 bytes speed up a network no more than they speed up sampling. */
 static int prefers_network(const st_quantile_request *request, size_t size, size_t vector_bytes) {
-    if (request->cols > ST_NETWORK_MAX_COLS) return 0;
+    if (!HAS_NETWORKS || request->cols > ST_NETWORK_MAX_COLS) return 0;
     const int64_t points = request->count * (request->nan == ST_QUANTILE_NAN_OMITTED ? request->cols : 1);
     const size_t lanes = min_size(vector_bytes, 32) >> st_size_class(size);
     return points <= MAX_NETWORK_POINTS &&

@@ -54,8 +54,13 @@ DEFINE_TRANSPOSE(4)
 DEFINE_TRANSPOSE(8)
 
 const st_quantile_kernels KERNELS = {.vector_bytes = VECTOR_BYTES,
+#ifndef ST_WITHOUT_NETWORKS /* see run_quantiles.c */
                                      .network = {NETWORK(i8), NETWORK(i16), NETWORK(i32), NETWORK(i64)},
                                      .network_f64 = NETWORK(f64),
+                                     .interpolate = interpolate,
+                                     .interpolate_evenly = interpolate_evenly,
+                                     .list_changes = list_changes,
+#endif
                                      .filter_i32 = FILTER(i32),
                                      .filter_u32 = FILTER(u32),
                                      .filter_f32 = FILTER(f32),
@@ -63,7 +68,4 @@ const st_quantile_kernels KERNELS = {.vector_bytes = VECTOR_BYTES,
                                      .filter_u64 = FILTER(u64),
                                      .filter_f64 = FILTER(f64),
                                      .transpose = {transpose_1, transpose_2, transpose_4, transpose_8},
-                                     .widen = widen,
-                                     .interpolate = interpolate,
-                                     .interpolate_evenly = interpolate_evenly,
-                                     .list_changes = list_changes};
+                                     .widen = widen};
