@@ -9,41 +9,9 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { load } from '../build/web/package/spiraltorch.js';
 import { printSummary, printTable } from './report.mjs';
+import { timeAll } from './timing.mjs';
 
 const shapes = [[1, 131072, 100], [1, 1048576, 64], [8, 65536, 1024], [1024, 4096, 64], [10000, 128, 32], [1, 32000, 50]];
-const WARM_MS = 100, LEAST_MS = 4, TURNS = 5;
-
-function median(times) {
-    return times.sort((a, b) => a - b)[times.length >> 1];
-}
-
-/** Milliseconds of processor time so far: other programs on the machine matter little to it. */
-function spent() {
-    const { user, system } = process.cpuUsage();
-    return (user + system) / 1000;
-}
-
-/** Runs until the runtime has compiled for speed what is run; returns about how long one takes. */
-async function warm(run) {
-    const start = spent();
-    let runs = 0;
-    for (; runs < 2 || spent() - start < WARM_MS; runs++) await run();
-    return (spent() - start) / runs;
-}
-
-/** The median time of each, in turns, so that a slow moment of the machine meets all of them; short ones are repeated within a sample. */
-async function timeAll(all) {
-    const repetitions = [], times = all.map(() => []);
-    for (const run of all) repetitions.push(Math.max(1, Math.ceil(LEAST_MS / (await warm(run)))));
-    for (let turn = 0; turn < TURNS; turn++) {
-        for (const [i, run] of all.entries()) {
-            const from = spent();
-            for (let j = 0; j < repetitions[i]; j++) await run();
-            times[i].push((spent() - from) / repetitions[i]);
-        }
-    }
-    return times.map(median);
-}
 
 /** The k largest by a heap of positions whose root is the least that is kept. */
 function byHeap(x, rows, cols, k) {

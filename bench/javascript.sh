@@ -9,9 +9,13 @@ mkdir -p "$peers"
 
 tools/build_web.sh >&2
 npm install --prefix "$peers" --save-exact --ignore-scripts --no-audit --no-fund \
-    onnxruntime-web@1.31.1 @tensorflow/tfjs@4.22.0 @tensorflow/tfjs-backend-wasm@4.22.0 >&2
+    onnxruntime-web@1.31.1 @tensorflow/tfjs@4.22.0 @tensorflow/tfjs-backend-wasm@4.22.0 d3-array@3.2.4 >&2
 
 node bench/browser.mjs "$peers"
+printf '## Index\n\n'
+node bench/browser_index.mjs
+printf '## Medians\n\n'
+node bench/browser_statistics.mjs "$peers"
 printf '## Threads\n\n'
 node bench/browser_threads.mjs
 printf '## Download sizes\n\n'
