@@ -34,6 +34,26 @@ def cnn(torch: typing.Any) -> tuple[typing.Any, tuple[int, ...], int]:
     return nn.Sequential(*layers, nn.Flatten(), nn.Linear(32 * 49, 10)), (64, 1, 28, 28), 10
 
 
+def mobilenet(torch: typing.Any) -> tuple[typing.Any, tuple[int, ...], int]:
+    nn = torch.nn
+    module: typing.Any = nn.Module
+
+    def unit(inputs: int, outputs: int, size: int, stride: int = 1, groups: int = 1) -> list[typing.Any]:
+        return [nn.Conv2d(inputs, outputs, size, stride, size // 2, groups=groups, bias=False), nn.BatchNorm2d(outputs), nn.ReLU6()]
+
+    class InvertedResidual(module):  # type: ignore[misc]
+        def __init__(self, inputs: int, outputs: int, stride: int) -> None:
+            super().__init__()
+            wide, self.is_residual = 6 * inputs, inputs == outputs and stride == 1
+            self.layers = nn.Sequential(*unit(inputs, wide, 1), *unit(wide, wide, 3, stride, wide), *unit(wide, outputs, 1)[:2])
+
+        def forward(self, x: typing.Any) -> typing.Any:
+            return x + self.layers(x) if self.is_residual else self.layers(x)
+
+    blocks = [InvertedResidual(*sizes) for sizes in ((16, 16, 1), (16, 24, 2), (24, 24, 1), (24, 32, 2), (32, 32, 1))]
+    return nn.Sequential(*unit(3, 16, 3, 2), *blocks, nn.AdaptiveAvgPool2d(1), nn.Flatten(), nn.Linear(32, 10)), (32, 3, 32, 32), 10
+
+
 def gpt(torch: typing.Any) -> tuple[typing.Any, tuple[int, ...], int]:
     nn, functional = torch.nn, torch.nn.functional
     module: typing.Any = nn.Module
@@ -64,10 +84,11 @@ def gpt(torch: typing.Any) -> tuple[typing.Any, tuple[int, ...], int]:
     return Letters(), (12, 64), 80
 
 
-DENSE = {"mlp": mlp, "cnn": cnn, "gpt": gpt}
+DENSE = {"mlp": mlp, "cnn": cnn, "mobilenet": mobilenet, "gpt": gpt}
 MODELS = {
     "mlp": "MLP 784-256-10, batch 64",
     "cnn": "CNN with 16 and 32 channels, batch 64",
+    "mobilenet": "5 MobileNetV2 blocks, batch 32 of 32 x 32",
     "gpt": "GPT with 4 layers of width 128, batch 12 x 64",
     "experts": "Mixture of experts, 2 of 16 active, batch 256",
     "autoencoder": "Sparse autoencoder, 32 of 8,192 features active, batch 256",

@@ -246,6 +246,13 @@ ST_API st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, 
  * 0 to s - 1. weight is channels x outputs x rows x columns.
  */
 ST_API st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding, int64_t more);
+/*
+ * The same two with the channels and outputs split into `groups`, which are convolved separately. Axis 1 of weight is that of one group. If
+ * each channel is a group, the convolution is depthwise.
+ */
+ST_API st_value *st_value_grouped_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding, int64_t groups);
+ST_API st_value *st_value_grouped_conv_transpose2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding,
+                                                   int64_t more, int64_t groups);
 /* Max pooling over the last two axes, with size x size windows that are `stride` apart. */
 ST_API st_value *st_value_max_pool2d(st_value *x, int64_t size, int64_t stride);
 /* Max pooling with `padding` at each edge, at most half of the window size. Padded positions are ignored. */

@@ -61,6 +61,8 @@ int main(int count, char **words) {
         snprintf(name, sizeof name, "rows-%d", kind);
         is_ok &= save(name, VARIANT(ROWS, kind % 2 ? 256 : 32, .kind = (uint8_t)kind), row_slots[kind]);
     }
+    is_ok &= save("depthwise", VARIANT(DEPTHWISE, 256, .kind = 0), "fff...F");
+    is_ok &= save("depthwise-transposed", VARIANT(DEPTHWISE, 256, .kind = 1), "ff....F");
     /* Each pass of attention for 64 features, and for 128 with a bool mask and dropout. */
     static const char *const attention_slots[] = {"fff.nFF", "fff.ffF", "fff.ffF", "ff..ffF", "fffiiFF", "fffiffF", "fffiffF", "ff.iffF"};
     for (int i = 0; i < 8; i++) {

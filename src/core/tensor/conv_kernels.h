@@ -9,6 +9,23 @@
 #include "base/processor.h"
 #include "spiraltorch/dtype.h"
 
+/* The results of a row for which one column of the window is inside the image. */
+typedef struct st_tap_span {
+    size_t first, count;
+} st_tap_span;
+
+/*
+ * Rows of an image and of its depthwise convolution, in which each pixel is a register of channels. Tap (i, j) of result (r, c) meets the
+ * image's pixel (r * stride + i + top, c * stride + j - padding), if it has one.
+ */
+typedef struct st_depthwise_band {
+    size_t height, width, out_height, out_width, rows, cols, stride, padding; /* rows x cols: the window */
+    int64_t top;
+    const st_tap_span *spans; /* for each column of the window */
+} st_depthwise_band;
+
+enum { ST_DEPTHWISE_FORWARD, ST_DEPTHWISE_TO_IMAGE, ST_DEPTHWISE_TO_WEIGHTS };
+
 /* Pointers refer to elements of the kernel's type. Steps, strides and offsets count elements. */
 typedef struct st_image_kernels {
     size_t rows;  /* of the largest tile */
@@ -31,6 +48,11 @@ typedef struct st_image_kernels {
      */
     void (*correlate)(size_t rows, size_t vectors, size_t height, size_t width, const void *x, size_t x_line, size_t x_step, const void *dy,
                       size_t dy_step, void *sums, size_t sums_stride);
+    /*
+     * Computes `results` from the other two, or adds a gradient to `image` or `weights`, with the results' gradient in `results`. `weights`
+     * has a register for each tap, and then one for the bias.
+     */
+    void (*depthwise)(int pass, const st_depthwise_band *band, void *image, void *results, void *weights);
     /*
      * 2 x 2 max pooling of a (2 rows) x (2 cols) image; NaN propagates. Also stores the argmax: 0 or 1 in the top row, 2 or 3 in the bottom
      * row. The backward pass writes dy there and 0 elsewhere, or accumulates into dx if `add` is set.

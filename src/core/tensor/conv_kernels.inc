@@ -119,6 +119,57 @@ static void F(correlate)(size_t rows, size_t vectors, size_t height, size_t widt
     }
 }
 
+/* ---- depthwise -------------------------------------------------------------------------------------------------------- */
+
+/* One tap for `count` results of a row. The gradient of the weight has two partial sums, which hide the latency of additions. */
+INLINE void F(apply_tap)(const int pass, size_t count, size_t stride, F(loose_vector) * x, F(loose_vector) * y, F(loose_vector) * tap) {
+    F(vector) weight = *tap, other = {0};
+    if (pass == ST_DEPTHWISE_FORWARD) {
+#pragma GCC unroll 2
+        for (size_t i = 0; i < count; i++) y[i] = MULTIPLY_ADD(weight, x[i * stride], y[i]);
+    } else if (pass == ST_DEPTHWISE_TO_IMAGE) {
+#pragma GCC unroll 2
+        for (size_t i = 0; i < count; i++) x[i * stride] = MULTIPLY_ADD(weight, y[i], x[i * stride]);
+    } else {
+        size_t i = 0;
+        for (; i + 2 <= count; i += 2) {
+            weight = MULTIPLY_ADD(x[i * stride], y[i], weight);
+            other = MULTIPLY_ADD(x[(i + 1) * stride], y[i + 1], other);
+        }
+        if (i < count) weight = MULTIPLY_ADD(x[i * stride], y[i], weight);
+        *tap = weight + other;
+    }
+}
+
+INLINE void F(depthwise_pass)(const int pass, const st_depthwise_band b, F(loose_vector) * image, F(loose_vector) * y,
+                              F(loose_vector) * weights) {
+    F(vector) bias = weights[b.rows * b.cols];
+    for (size_t row = 0; row < b.out_height; row++, y += b.out_width) {
+        for (size_t col = 0; pass == ST_DEPTHWISE_FORWARD && col < b.out_width; col++) y[col] = bias;
+        for (size_t col = 0; pass == ST_DEPTHWISE_TO_WEIGHTS && col < b.out_width; col++) bias += y[col];
+        for (size_t i = 0; i < b.rows; i++) {
+            const uint64_t line = (uint64_t)((int64_t)(row * b.stride + i) + b.top); /* above the image it wraps around */
+            for (size_t j = 0; line < b.height && j < b.cols; j++) {
+                const st_tap_span span = b.spans[j];
+                if (span.count > 0)
+                    F(apply_tap)
+                    (pass, span.count, b.stride, image + ((size_t)line * b.width + span.first * b.stride + j - b.padding), y + span.first,
+                     weights + i * b.cols + j);
+            }
+        }
+    }
+    weights[b.rows * b.cols] = bias;
+}
+
+static void F(depthwise)(int pass, const st_depthwise_band *band, void *image, void *results, void *weights) {
+    if (pass == ST_DEPTHWISE_FORWARD)
+        F(depthwise_pass)(ST_DEPTHWISE_FORWARD, *band, image, results, weights);
+    else if (pass == ST_DEPTHWISE_TO_IMAGE)
+        F(depthwise_pass)(ST_DEPTHWISE_TO_IMAGE, *band, image, results, weights);
+    else
+        F(depthwise_pass)(ST_DEPTHWISE_TO_WEIGHTS, *band, image, results, weights);
+}
+
 /* ---- pooling ---------------------------------------------------------------------------------------------------------- */
 
 typedef WHOLE F(mask) __attribute__((vector_size(LANES * sizeof(REAL))));
@@ -201,6 +252,7 @@ const st_image_kernels KERNELS = {.rows = ROWS,
                                   .convolve = F(convolve),
                                   .convolve_outputs = F(convolve_outputs),
                                   .correlate = F(correlate),
+                                  .depthwise = F(depthwise),
                                   .pool = F(pool),
                                   .unpool = F(unpool)};
 

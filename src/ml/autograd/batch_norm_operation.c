@@ -9,104 +9,75 @@
 #include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
-#include "base/inline.h"
 
 typedef struct channels {
-    size_t images, count, inner; /* a channel's numbers are `images` runs of `inner` */
-    const void *x, *weight, *bias, *dy;
+    const st_tape *tape;
+    size_t count;
+    st_channel layout;
+    const char *x, *dy;
+    const st_value *weight, *bias;
     double *means, *scales, *residuals; /* one per channel, in this order in `kept` */
-    void *y, *dx;
+    char *y, *dx;
     double *by_weight, *by_bias;
     int add, fixed; /* fixed: the statistics are not the batch's, and do not move with x */
 } channels;
 
-/* NOLINTBEGIN(bugprone-macro-parentheses): a type cannot stand in parentheses. */
-#define DEFINE_CHANNELS(NAME, REAL)                                                                                                        \
-    /* Sets the channel's mean and residual, and returns its standard deviation. `prescale` is a power of two. */                          \
-    INLINE double measure_##NAME(const channels *c, size_t channel, double prescale) {                                                     \
-        const REAL *x = (const REAL *)c->x + channel * c->inner;                                                                           \
-        const double count = (double)(c->images * c->inner);                                                                               \
-        double sum = 0, residual = 0, squares = 0;                                                                                         \
-        for (size_t image = 0; image < c->images; image++)                                                                                 \
-            for (size_t i = 0; i < c->inner; i++) sum += (double)x[image * c->count * c->inner + i] * prescale;                            \
-        const double mean = (double)(REAL)(sum / count);                                                                                   \
-        for (size_t image = 0; image < c->images; image++)                                                                                 \
-            for (size_t i = 0; i < c->inner; i++) {                                                                                        \
-                const double apart = (double)x[image * c->count * c->inner + i] * prescale - mean;                                         \
-                residual += apart;                                                                                                         \
-                squares += apart * apart;                                                                                                  \
-            }                                                                                                                              \
-        residual /= count;                                                                                                                 \
-        c->means[channel] = mean / prescale;                                                                                               \
-        c->residuals[channel] = residual / prescale;                                                                                       \
-        return sqrt(fabs(squares / count - residual * residual)) / prescale;                                                               \
-    }                                                                                                                                      \
-    static void norm_channels_##NAME(void *argument, size_t first, size_t end) {                                                           \
-        const channels *c = argument;                                                                                                      \
-        for (size_t channel = first; channel < end; channel++) {                                                                           \
-            const REAL weight = c->weight != NULL ? ((const REAL *)c->weight)[channel] : 1, factor = (REAL)c->scales[channel] * weight;    \
-            const REAL bias = (c->bias != NULL ? ((const REAL *)c->bias)[channel] : 0) - (REAL)c->residuals[channel] * factor;             \
-            const REAL mean = (REAL)c->means[channel];                                                                                     \
-            for (size_t image = 0; image < c->images; image++) {                                                                           \
-                const size_t at = (image * c->count + channel) * c->inner;                                                                 \
-                for (size_t i = at; i < at + c->inner; i++) ((REAL *)c->y)[i] = (((const REAL *)c->x)[i] - mean) * factor + bias;          \
-            }                                                                                                                              \
-        }                                                                                                                                  \
-    }                                                                                                                                      \
-    static void back_channels_##NAME(void *argument, size_t first, size_t end) {                                                           \
-        const channels *c = argument;                                                                                                      \
-        const double count = (double)(c->images * c->inner);                                                                               \
-        for (size_t channel = first; channel < end; channel++) {                                                                           \
-            const REAL *x = c->x, *dy = c->dy, mean = (REAL)c->means[channel], scale = (REAL)c->scales[channel];                           \
-            double sum = 0, product = 0;                                                                                                   \
-            for (size_t image = 0; image < c->images; image++) {                                                                           \
-                const size_t at = (image * c->count + channel) * c->inner;                                                                 \
-                for (size_t i = at; i < at + c->inner; i++) {                                                                              \
-                    sum += (double)dy[i];                                                                                                  \
-                    product += (double)(dy[i] * ((x[i] - mean) * scale));                                                                  \
-                }                                                                                                                          \
-            }                                                                                                                              \
-            const double shift = c->residuals[channel] * c->scales[channel];                                                               \
-            product -= shift * sum;                                                                                                        \
-            c->by_weight[channel] = product;                                                                                               \
-            c->by_bias[channel] = sum;                                                                                                     \
-            if (c->dx == NULL) continue;                                                                                                   \
-            const REAL factor = (c->weight != NULL ? ((const REAL *)c->weight)[channel] : 1) * scale;                                      \
-            const REAL less = c->fixed ? 0 : (REAL)((sum - shift * product) / count);                                                      \
-            const REAL along = c->fixed ? 0 : (REAL)(product / count) * scale;                                                             \
-            REAL *dx = c->dx;                                                                                                              \
-            for (size_t image = 0; image < c->images; image++) {                                                                           \
-                const size_t at = (image * c->count + channel) * c->inner;                                                                 \
-                for (size_t i = at; i < at + c->inner; i++)                                                                                \
-                    dx[i] = (c->add ? dx[i] : 0) + factor * (dy[i] - less - (x[i] - mean) * along);                                        \
-            }                                                                                                                              \
-        }                                                                                                                                  \
-    }
-/* NOLINTEND(bugprone-macro-parentheses) */
-DEFINE_CHANNELS(f32, float)
-DEFINE_CHANNELS(f64, double)
-
-static channels channels_of(const st_value *x, double *means) {
-    channels c = {.images = (size_t)x->tensor.shape[0], .count = (size_t)x->tensor.shape[1], .x = x->tensor.elements, .means = means};
-    c.inner = st_count_of(x) / (c.images * c.count);
+static channels channels_of(const st_tape *tape, const st_value *x, double *means) {
+    channels c = {.tape = tape, .count = (size_t)x->tensor.shape[1], .x = x->tensor.elements, .means = means};
+    const size_t images = (size_t)x->tensor.shape[0];
+    c.layout = (st_channel){images, st_count_of(x) / (images * c.count), st_count_of(x) / images};
     c.scales = means + c.count;
     c.residuals = c.scales + c.count;
     return c;
 }
 
+static double elements_of(const channels *c) { return (double)(c->layout.runs * c->layout.length); }
+static size_t offset_of(const channels *c, size_t channel) { return channel * c->layout.length * c->tape->size; }
+
+static double number_at(const st_value *value, size_t i) {
+    return value->tensor.dtype == ST_F32 ? (double)value->tensor.data[i] : ((const double *)value->tensor.elements)[i];
+}
+
+static st_channel_norm norm_of(const channels *c, size_t channel) {
+    return (st_channel_norm){c->means[channel], c->residuals[channel], c->scales[channel],
+                             c->weight != NULL ? number_at(c->weight, channel) : 1, c->bias != NULL ? number_at(c->bias, channel) : 0};
+}
+
+static void norm_channels(void *argument, size_t first, size_t end) {
+    const channels *c = argument;
+    for (size_t channel = first; channel < end; channel++) {
+        const st_channel_norm norm = norm_of(c, channel);
+        c->tape->kernels->channel_norm(&c->layout, &norm, c->x + offset_of(c, channel), c->y + offset_of(c, channel));
+    }
+}
+
+static void back_channels(void *argument, size_t first, size_t end) {
+    const channels *c = argument;
+    for (size_t channel = first; channel < end; channel++) {
+        const st_channel_norm norm = norm_of(c, channel);
+        const size_t at = offset_of(c, channel);
+        double slopes[2];
+        c->tape->kernels->channel_slopes(&c->layout, c->x + at, c->dy + at, norm.mean, norm.scale, slopes);
+        const double shift = norm.residual * norm.scale, sum = slopes[0], product = slopes[1] - shift * sum;
+        const double means[] = {c->fixed ? 0 : (sum - shift * product) / elements_of(c), c->fixed ? 0 : product / elements_of(c)};
+        c->by_weight[channel] = product;
+        c->by_bias[channel] = sum;
+        if (c->dx != NULL) c->tape->kernels->channel_norm_back(&c->layout, &norm, means, c->x + at, c->dy + at, c->dx + at, c->add);
+    }
+}
+
 static void back_batch_norm(st_value *value) {
     st_tape *tape = value->tape;
     if (st_count_of(value) == 0) return;
-    channels c = channels_of(value->inputs[0], value->kept);
-    c.weight = value->inputs[1] != NULL ? value->inputs[1]->tensor.elements : NULL;
+    channels c = channels_of(tape, value->inputs[0], value->kept);
+    c.weight = value->inputs[1];
     c.fixed = value->params.batch_norm.uses_running_statistics;
     c.dy = value->gradient.elements;
     c.dx = st_gradient_of(value, 0, &c.add);
     c.by_weight = st_tape_alloc(tape, "batch_norm", 2 * c.count * sizeof(double));
     if (c.by_weight == NULL) return;
     c.by_bias = c.by_weight + c.count;
-    st_tape_parallel_for(tape, c.count, 3 * (double)(c.images * c.inner),
-                         tape->size == sizeof(float) ? back_channels_f32 : back_channels_f64, &c);
+    st_tape_parallel_for(tape, c.count, elements_of(&c), back_channels, &c);
     for (int32_t i = 1; i < 3; i++) {
         int add;
         char *to = st_gradient_of(value, i, &add);
@@ -118,21 +89,37 @@ static void back_batch_norm(st_value *value) {
 
 static const st_operation batch_norm_operation = {.name = "batch_norm", .back = back_batch_norm, .formula = st_batch_norm_formula};
 
-static double number_at(const st_value *value, size_t i) {
-    return value->tensor.dtype == ST_F32 ? (double)value->tensor.data[i] : ((const double *)value->tensor.elements)[i];
+/* Sets a channel's mean and residual, and returns its standard deviation. `prescale` is a power of two. */
+static double measure_scaled(const channels *c, size_t channel, double prescale) {
+    const char *x = c->x + offset_of(c, channel);
+    double moments[2];
+    c->tape->kernels->channel_moments(&c->layout, x, prescale, 0, moments);
+    const double exact = moments[0] / elements_of(c), mean = c->tape->size == sizeof(float) ? (double)(float)exact : exact;
+    c->tape->kernels->channel_moments(&c->layout, x, prescale, mean, moments);
+    const double residual = moments[0] / elements_of(c);
+    c->means[channel] = mean / prescale;
+    c->residuals[channel] = residual / prescale;
+    return sqrt(fabs(moments[1] / elements_of(c) - residual * residual)) / prescale;
 }
 
-static double measure(const st_tape *tape, const channels *c, size_t channel) {
-    if (tape->size == sizeof(float)) return measure_f32(c, channel, 1);
-    const double deviation = measure_f64(c, channel, 1);
-    if (!isfinite(deviation)) return measure_f64(c, channel, 0x1p-560); /* squares overflowed */
-    return deviation < 0x1p-480 && fabs(c->means[channel]) < 0x1p-400 ? measure_f64(c, channel, 0x1p560) : deviation; /* or underflowed */
+/* Leaves the standard deviations in `scales`. */
+static void measure_channels(void *argument, size_t first, size_t end) {
+    const channels *c = argument;
+    for (size_t channel = first; channel < end; channel++) {
+        double deviation = measure_scaled(c, channel, 1);
+        if (c->tape->size == sizeof(double) && !isfinite(deviation))
+            deviation = measure_scaled(c, channel, 0x1p-560); /* squares overflowed */
+        else if (c->tape->size == sizeof(double) && deviation < 0x1p-480 && fabs(c->means[channel]) < 0x1p-400)
+            deviation = measure_scaled(c, channel, 0x1p560); /* or underflowed */
+        c->scales[channel] = deviation;
+    }
 }
 
 /* In training, these are the batch's statistics, which also move the running ones. Otherwise they are the running ones. */
-static void find_statistics(st_tape *tape, const channels *c, st_value *running_mean, st_value *running_variance, double momentum,
+static void find_statistics(st_tape *tape, channels *c, st_value *running_mean, st_value *running_variance, double momentum,
                             double epsilon) {
-    const double count = (double)(c->images * c->inner);
+    const double count = elements_of(c);
+    if (st_tape_is_training(tape)) st_tape_parallel_for(tape, c->count, count, measure_channels, c);
     for (size_t channel = 0; channel < c->count; channel++) {
         const double mean = number_at(running_mean, channel), variance = number_at(running_variance, channel);
         if (!st_tape_is_training(tape)) {
@@ -141,7 +128,7 @@ static void find_statistics(st_tape *tape, const channels *c, st_value *running_
             c->scales[channel] = 1 / sqrt(variance + epsilon);
             continue;
         }
-        const double deviation = measure(tape, c, channel), own_mean = c->means[channel] + c->residuals[channel];
+        const double deviation = c->scales[channel], own_mean = c->means[channel] + c->residuals[channel];
         /* The running variance is an estimate for all data, hence count - 1. */
         const double unbiased = deviation * deviation * (count > 1 ? count / (count - 1) : 1);
         char *to_mean = running_mean->tensor.elements, *to_variance = running_variance->tensor.elements;
@@ -176,13 +163,12 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
     if (result->device != NULL && st_run_on_device(&st_device_batch_norm, result, 5, all)) return st_result_or_error(result);
     double *means = result->kept = st_tape_alloc(tape, "batch_norm", 3 * (size_t)x->tensor.shape[1] * sizeof(double));
     if (means == NULL) return st_error_value(tape);
-    channels c = channels_of(x, means);
+    channels c = channels_of(tape, x, means);
     find_statistics(tape, &c, running_mean, running_variance, momentum, epsilon);
     for (int i = 1; i < 3 && st_tape_is_training(tape); i++) st_write_back(all[i]);
-    c.weight = weight != NULL ? weight->tensor.elements : NULL;
-    c.bias = bias != NULL ? bias->tensor.elements : NULL;
+    c.weight = weight;
+    c.bias = bias;
     c.y = result->tensor.elements;
-    st_tape_parallel_for(tape, c.count, (double)(c.images * c.inner), tape->size == sizeof(float) ? norm_channels_f32 : norm_channels_f64,
-                         &c);
+    st_tape_parallel_for(tape, c.count, elements_of(&c) / 2, norm_channels, &c);
     return st_finish(result);
 }

@@ -10,28 +10,43 @@ typedef struct st_convolution {
     const st_tape *tape;
     const st_image_kernels *kernels;
     size_t images, channels, height, width, outputs, rows, cols; /* rows x cols: the kernel size */
-    size_t out_height, out_width, stride, padding, size;         /* size: bytes per element */
+    size_t out_height, out_width, stride, padding, groups, size; /* size: bytes per element */
+    size_t x_image, y_image;                                     /* elements from one image to the next, also within a group */
     const char *x, *weight, *dy;                                 /* dy: the output gradient */
 } st_convolution;
 
 /* Describes a convolution with input x, and an output shaped like y. */
-st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const st_value *weight, const st_value *y, int64_t stride,
-                                 int64_t padding);
+st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const st_value *weight, const st_value *y,
+                                 struct st_convolution_params params);
+
+/* ---- any convolution, in convolution_groups.c ---- */
 
 /* Computes y from x; bias may be NULL. Returns 0 if memory runs out, and stores the error on the tape. */
-int st_convolve(st_tape *tape, const st_convolution *c, const void *bias, char *y);
+int st_convolve(st_tape *tape, const st_convolution *c, const char *bias, char *y);
 
 /* Like st_convolve without a bias. With `add`, it accumulates into y. */
 void st_convolve_into(st_tape *tape, const st_convolution *c, char *y, int add);
-
-/* A bit-identical kernel that is vectorized across output channels, and the test for when it is faster. */
-int st_is_better_by_outputs(const st_convolution *c);
-int st_convolve_by_outputs(st_tape *tape, const st_convolution *c, const void *bias, char *y);
 
 /* Computes dx from dy. With `add`, it accumulates into dx. */
 void st_convolve_back(st_tape *tape, const st_convolution *c, char *dx, int add);
 
 /* Computes the weight and bias gradients from x and dy. Either output may be NULL. */
 void st_convolve_for_weights(st_tape *tape, const st_convolution *c, char *dw, int add_dw, char *db, int add_db);
+
+/* ---- the same for one group, in convolution_operation.c ---- */
+
+int st_convolve_group(st_tape *tape, const st_convolution *c, const char *bias, char *y);
+void st_convolve_group_back(st_tape *tape, const st_convolution *c, char *dx, int add);
+void st_convolve_group_for_weights(st_tape *tape, const st_convolution *c, char *dw, int add_dw, char *db, int add_db);
+
+/* A bit-identical kernel that is vectorized across output channels, and the test for when it is faster. */
+int st_is_better_by_outputs(const st_convolution *c);
+int st_convolve_by_outputs(st_tape *tape, const st_convolution *c, const void *bias, char *y);
+
+/* ---- the same for groups of one input channel, in depthwise_convolution.c ---- */
+
+int st_convolve_depthwise(st_tape *tape, const st_convolution *c, const char *bias, char *y);
+void st_convolve_depthwise_back(st_tape *tape, const st_convolution *c, char *dx, int add);
+void st_convolve_depthwise_for_weights(st_tape *tape, const st_convolution *c, char *dw, int add_dw, char *db, int add_db);
 
 #endif

@@ -83,7 +83,7 @@ static void convolve_block(const work *w, const piece *p, size_t first_output) {
     const size_t plane = c->out_height * c->out_width;
     for (size_t image = 0; image < p->images; image++)
         st_turn(w->turning, c->size, places, outputs, p->sums + image * places * row, w->block,
-                w->y + (((p->image + image) * c->outputs + first_output) * plane + p->line * c->out_width) * c->size, plane);
+                w->y + ((p->image + image) * c->y_image + first_output * plane + p->line * c->out_width) * c->size, plane);
 }
 
 static void convolve_item(void *argument, int64_t item, int32_t worker) {
@@ -97,9 +97,10 @@ static void convolve_item(void *argument, int64_t item, int32_t worker) {
     p.weights = p.copy + w->copy_bytes;
     p.sums = p.weights + w->weight_bytes;
     st_padded_planes copy = w->copy;
-    copy.planes *= p.images;
     copy.top += (int64_t)(p.line * c->stride);
-    st_copy_planes(&copy, c->size, c->x + p.image * c->channels * c->height * c->width * c->size, p.copy);
+    for (size_t image = 0; image < p.images; image++)
+        st_copy_planes(&copy, c->size, c->x + (p.image + image) * c->x_image * c->size,
+                       p.copy + image * copy.planes * copy.lines * copy.pitch * c->size);
     for (size_t block = st_part_begin(group, w->groups, blocks); block < st_part_begin(group + 1, w->groups, blocks); block++)
         convolve_block(w, &p, block * w->block);
 }

@@ -33,8 +33,8 @@ static size_t least(size_t a, size_t b) { return a < b ? a : b; }
 static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / most; }
 static size_t lines_of_cache(size_t bytes) { return parts_of(bytes, CACHE_LINE) * CACHE_LINE; }
 
-st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const st_value *weight, const st_value *y, int64_t stride,
-                                 int64_t padding) {
+st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const st_value *weight, const st_value *y,
+                                 struct st_convolution_params params) {
     const int64_t *in = x->tensor.shape, *by = weight->tensor.shape, *out = y->tensor.shape;
     return (st_convolution){.tape = tape,
                             .kernels = st_image_kernels_for(tape->resources->isa, tape->options.dtype),
@@ -42,13 +42,16 @@ st_convolution st_convolution_of(const st_tape *tape, const st_value *x, const s
                             .channels = (size_t)in[1],
                             .height = (size_t)in[2],
                             .width = (size_t)in[3],
-                            .outputs = (size_t)by[0],
+                            .outputs = (size_t)out[1],
                             .rows = (size_t)by[2],
                             .cols = (size_t)by[3],
                             .out_height = (size_t)out[2],
                             .out_width = (size_t)out[3],
-                            .stride = (size_t)stride,
-                            .padding = (size_t)padding,
+                            .stride = (size_t)params.stride,
+                            .padding = (size_t)params.padding,
+                            .groups = (size_t)params.groups,
+                            .x_image = (size_t)(in[1] * in[2] * in[3]),
+                            .y_image = (size_t)(out[1] * out[2] * out[3]),
                             .size = tape->size,
                             .x = x->tensor.elements,
                             .weight = weight->tensor.elements};
@@ -167,7 +170,7 @@ static void convolve_band(void *argument, int64_t item, int32_t worker) {
     const forward *f = argument;
     const st_convolution *c = &f->c;
     const size_t image = (size_t)item / f->bands, first = (size_t)item % f->bands * f->band;
-    const char *x = c->x + image * c->channels * c->height * c->width * c->size;
+    const char *x = c->x + image * c->x_image * c->size;
     char *seen = f->workspaces + (size_t)worker * f->workspace, *to = seen;
     st_padded_planes copy = f->copy;
     for (size_t i = 0; i < f->row_phases; i++)
@@ -177,11 +180,8 @@ static void convolve_band(void *argument, int64_t item, int32_t worker) {
             st_copy_planes(&copy, c->size, x, to);
         }
     memset(to, 0, 2 * c->kernels->lanes * c->size);
-    const placed result = {.height = c->out_height,
-                           .width = c->out_width,
-                           .stride = 1,
-                           .top = (int64_t)first,
-                           .to = f->y + image * c->outputs * c->out_height * c->out_width * c->size};
+    const placed result = {
+        .height = c->out_height, .width = c->out_width, .stride = 1, .top = (int64_t)first, .to = f->y + image * c->y_image * c->size};
     convolve(c, &f->by, least(f->band, c->out_height - first), c->out_width, copy.pitch, seen, f->start, &result, seen + f->copy_bytes);
 }
 
@@ -208,7 +208,7 @@ static int multiply_images(st_tape *tape, const st_convolution *c, const char *b
     for (size_t plane = 0; bias != NULL && plane < c->images * c->outputs; plane++) {
         const void *number = bias + plane % c->outputs * c->size;
         tape->kernels->fill(places, c->size == sizeof(float) ? (double)*(const float *)number : *(const double *)number,
-                            y + plane * places * c->size, 0);
+                            y + (plane / c->outputs * c->y_image + plane % c->outputs * places) * c->size, 0);
     }
     const st_product product = {.dtype = tape->options.dtype,
                                 .add = bias != NULL,
@@ -217,14 +217,14 @@ static int multiply_images(st_tape *tape, const st_convolution *c, const char *b
                                 .cols = places,
                                 .terms = c->channels,
                                 .a = {c->weight, c->channels, 1, 0},
-                                .b = {c->x, places, 1, c->channels * places},
+                                .b = {c->x, places, 1, c->x_image},
                                 .out = y,
                                 .out_row = places,
-                                .out_batch = c->outputs * places};
+                                .out_batch = c->y_image};
     return st_multiply(tape, "conv2d", &product);
 }
 
-int st_convolve(st_tape *tape, const st_convolution *c, const void *bias, char *y) {
+int st_convolve_group(st_tape *tape, const st_convolution *c, const char *bias, char *y) {
     if (c->rows * c->cols * c->stride == 1 && c->padding == 0 && c->height * c->width >= MANY_PLACES)
         return multiply_images(tape, c, bias, y);
     if (st_is_better_by_outputs(c)) return st_convolve_by_outputs(tape, c, bias, y);
@@ -284,7 +284,7 @@ static void backward_to_band(void *argument, int64_t item, int32_t worker) {
     char *seen = f->workspaces + (size_t)worker * f->workspace;
     st_padded_planes copy = f->copy;
     copy.top += (int64_t)first;
-    st_copy_planes(&copy, c->size, c->dy + image * c->outputs * c->out_height * c->out_width * c->size, seen);
+    st_copy_planes(&copy, c->size, c->dy + image * c->y_image * c->size, seen);
     memset(seen + copy.planes * copy.lines * copy.pitch * c->size, 0, 2 * c->kernels->lanes * c->size);
     for (size_t i = 0; i < f->row_phases; i++)
         for (size_t j = 0; j < f->col_phases; j++) {
@@ -294,7 +294,7 @@ static void backward_to_band(void *argument, int64_t item, int32_t worker) {
                                    .top = (int64_t)((f->first_line + first) * c->stride + i) - (int64_t)c->padding,
                                    .left = (int64_t)(f->first_col * c->stride + j) - (int64_t)c->padding,
                                    .add = f->add,
-                                   .to = f->dx + image * c->channels * c->height * c->width * c->size};
+                                   .to = f->dx + image * c->x_image * c->size};
             convolve(c, &f->by[i * f->col_phases + j], least(f->band, f->lines - first), f->cols, copy.pitch, seen, f->start, &result,
                      seen + f->copy_bytes);
         }
@@ -319,7 +319,7 @@ static char *open_phase(const to_images *f, size_t i, size_t j, char *memory) {
     return memory + filter_bytes(c, c->channels, by->terms);
 }
 
-void st_convolve_back(st_tape *tape, const st_convolution *c, char *dx, int add) {
+void st_convolve_group_back(st_tape *tape, const st_convolution *c, char *dx, int add) {
     to_images whole = {.c = *c, .dx = dx, .add = add}, *const f = &whole;
     const size_t last_row = (c->rows - 1) / c->stride, last_col = (c->cols - 1) / c->stride;
     f->row_phases = least(c->stride, c->rows);
@@ -356,7 +356,8 @@ void st_convolve_back(st_tape *tape, const st_convolution *c, char *dx, int add)
     for (size_t i = 0; i < f->row_phases; i++)
         for (size_t j = 0; j < f->col_phases; j++) next = open_phase(f, i, j, next);
     f->workspaces = next;
-    if (c->stride > 1 && !f->add) memset(f->dx, 0, c->images * c->channels * c->height * c->width * c->size);
+    for (size_t image = 0; c->stride > 1 && !add && image < c->images; image++)
+        memset(dx + image * c->x_image * c->size, 0, c->channels * c->height * c->width * c->size);
     st_resources_run(st_tape_workers(tape), (int64_t)(c->images * f->bands), backward_to_band, f);
     st_tape_free(tape, memory);
 }
@@ -402,10 +403,10 @@ static void backward_through_group(void *argument, int64_t group, int32_t worker
     for (size_t output = 0; f->bias_sums != NULL && output < c->outputs; output++) f->bias_sums[(size_t)group * c->outputs + output] = 0;
     for (size_t item = st_part_begin((size_t)group, f->groups, items); item < st_part_begin((size_t)group + 1, f->groups, items); item++) {
         const size_t image = item / f->bands, first = item % f->bands * f->band, lines = least(f->band, c->out_height - first);
-        const char *dy = c->dy + (image * c->outputs * places + first * c->out_width) * c->size;
+        const char *dy = c->dy + (image * c->y_image + first * c->out_width) * c->size;
         st_padded_planes by = f->copy;
         by.top += (int64_t)(first * c->stride);
-        st_copy_planes(&by, c->size, c->x + image * c->channels * c->height * c->width * c->size, copy);
+        st_copy_planes(&by, c->size, c->x + image * c->x_image * c->size, copy);
         if (c->channels > 1) turn(f, c->channels, by.lines * by.pitch, copy, by.lines * by.pitch, turned, c->channels);
         turn(f, c->outputs, lines * c->out_width, dy, places, dy_turned, f->lanes);
         correlate_band(f, lines, c->channels > 1 ? turned : copy, dy_turned, sums);
@@ -437,9 +438,8 @@ static void gather_groups(const to_weights *f, char *dw, int add_dw, char *db, i
     }
 }
 
-void st_convolve_for_weights(st_tape *tape, const st_convolution *c, char *dw, int add_dw, char *db, int add_db) {
+void st_convolve_group_for_weights(st_tape *tape, const st_convolution *c, char *dw, int add_dw, char *db, int add_db) {
     to_weights whole = {.c = *c}, *const f = &whole;
-    if (dw == NULL && db == NULL) return;
     const size_t line_run = least(c->stride, c->rows), run = least(c->stride, c->cols), pitch = (c->out_width - 1) * run + c->cols;
     f->turning = st_product_kernels_for(tape->resources->isa);
     f->lanes = parts_of(c->outputs, c->kernels->lanes) * c->kernels->lanes;
@@ -472,16 +472,8 @@ void st_convolve_for_weights(st_tape *tape, const st_convolution *c, char *dw, i
 
 /* ---- the operation ---------------------------------------------------------------------------------------------------- */
 
-void st_convolve_into(st_tape *tape, const st_convolution *c, char *y, int add) {
-    const size_t count = c->images * c->outputs * c->out_height * c->out_width;
-    char *found = add ? st_tape_alloc(tape, "conv2d", count * c->size) : y;
-    if (found != NULL && st_convolve(tape, c, NULL, found) && add) tape->kernels->add_scaled(count, 1, found, y, 1);
-    if (add) st_tape_free(tape, found);
-}
-
 static void back_conv2d(st_value *value) {
-    st_convolution c = st_convolution_of(value->tape, value->inputs[0], value->inputs[1], value, value->params.convolution.stride,
-                                         value->params.convolution.padding);
+    st_convolution c = st_convolution_of(value->tape, value->inputs[0], value->inputs[1], value, value->params.convolution);
     int add_dw, add_db, add_dx;
     c.dy = value->gradient.elements;
     char *dw = st_gradient_of(value, 1, &add_dw), *db = st_gradient_of(value, 2, &add_db);
@@ -492,14 +484,17 @@ static void back_conv2d(st_value *value) {
 
 static const st_operation conv2d_operation = {.name = "conv2d", .back = back_conv2d, .rule = st_conv2d_rule};
 
-st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding) {
+st_value *st_value_grouped_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding, int64_t groups) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias};
     char first[ST_SHAPE_TEXT], second[ST_SHAPE_TEXT];
     if (!st_inputs_fused("conv2d", 2, 3, inputs, 0, &tape, &result)) return result;
     const int64_t *in = x->tensor.shape, *by = weight->tensor.shape;
-    if (x->tensor.axes != 4 || weight->tensor.axes != 4 || in[1] != by[1] || by[2] < 1 || by[3] < 1)
+    if (groups < 1 || (x->tensor.axes == 4 && weight->tensor.axes == 4 && (in[1] % groups != 0 || by[0] % groups != 0)))
+        return st_tape_set_error(tape, "conv2d", ST_E_ARGUMENT, "%lld groups; their number must divide the channels and the outputs",
+                                 (long long)groups);
+    if (x->tensor.axes != 4 || weight->tensor.axes != 4 || in[1] / groups != by[1] || by[2] < 1 || by[3] < 1)
         return st_tape_set_error(
             tape, "conv2d", ST_E_ARGUMENT,
             "x is %s and weight %s; expected images x channels x height x width, and outputs x channels x rows x columns",
@@ -518,10 +513,13 @@ st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t
     result = st_record(tape, &conv2d_operation, 3, inputs, 0, 4, shape);
     result->reads = ST_READS_FACTORS;
     if (st_is_error_value(result) || st_count_of(result) == 0) return result;
-    result->params.convolution.stride = stride;
-    result->params.convolution.padding = padding;
+    result->params.convolution = (struct st_convolution_params){stride, padding, groups};
     if (result->device != NULL && st_run_on_device(&st_device_conv2d, result, 3, inputs)) return st_result_or_error(result);
-    const st_convolution c = st_convolution_of(tape, x, weight, result, stride, padding);
+    const st_convolution c = st_convolution_of(tape, x, weight, result, result->params.convolution);
     return st_convolve(tape, &c, bias != NULL ? bias->tensor.elements : NULL, result->tensor.elements) ? st_finish(result)
                                                                                                        : st_error_value(tape);
+}
+
+st_value *st_value_conv2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding) {
+    return st_value_grouped_conv2d(x, weight, bias, stride, padding, 1);
 }

@@ -50,7 +50,7 @@ st_value *st_rows_or_zeros(st_value *table, const st_value *indices);
 st_value *st_scatter_add(st_value *x, st_value *places, const st_value *like);
 
 /* The weight gradient of conv2d, from its input and output gradient; in convolution_gradients.c. */
-st_value *st_convolution_by_weight(st_value *image, st_value *dy, const st_value *weight, int64_t stride, int64_t padding);
+st_value *st_convolution_by_weight(st_value *image, st_value *dy, const st_value *weight, struct st_convolution_params params);
 
 static inline struct st_dropout_params st_dropout_of(double probability, uint64_t draw) {
     return (struct st_dropout_params){draw, (uint64_t)(probability * 0x1p32), probability < 1 ? 1 / (1 - probability) : 0};

@@ -60,7 +60,7 @@ typedef union st_operation_params {
         int64_t rows, cols, terms;
     } matmul;
     struct st_convolution_params {
-        int64_t stride, padding;
+        int64_t stride, padding, groups;
     } convolution; /* also its transpose and its gradient by the weight */
     struct {
         int64_t window, stride, padding;

@@ -33,6 +33,16 @@ typedef struct st_row_statistics {
     double prescale, mean, residual, scale;
 } st_row_statistics;
 
+/* The elements of one channel of a batch: `runs` of `length`, which begin `stride` apart. */
+typedef struct st_channel {
+    size_t runs, length, stride;
+} st_channel;
+
+/* How batch norm maps a channel: to ((x - mean) - residual) * scale * weight + bias. */
+typedef struct st_channel_norm {
+    double mean, residual, scale, weight, bias;
+} st_channel_norm;
+
 /* A mask of attention scores: bools that are true for the visible keys, or numbers to add. `elements` is NULL if there is none. */
 typedef struct st_score_mask {
     const void *elements;
@@ -71,6 +81,15 @@ typedef struct st_real_kernels {
     /* Computes dx, and adds the weight and bias gradients to by_weight and by_bias, which may be NULL. */
     void (*norm_back)(size_t rows, size_t cols, int centred, const void *x, const void *weight, const st_row_statistics *statistics,
                       const void *dy, void *dx, int add, double *by_weight, double *by_bias);
+
+    /* The sums of x * prescale - mean, and of its square. */
+    void (*channel_moments)(const st_channel *channel, const void *x, double prescale, double mean, double moments[2]);
+    /* The sums of dy, and of dy * (x - mean) * scale. */
+    void (*channel_slopes)(const st_channel *channel, const void *x, const void *dy, double mean, double scale, double slopes[2]);
+    void (*channel_norm)(const st_channel *channel, const st_channel_norm *norm, const void *x, void *y);
+    /* dx (+)= weight * scale * (dy - means[0] - (x - mean) * scale * means[1]). */
+    void (*channel_norm_back)(const st_channel *channel, const st_channel_norm *norm, const double means[2], const void *x, const void *dy,
+                              void *dx, int add);
 
     /* Max pooling of `count` windows of lines x cols, `stride` apart. Also writes the index of each maximum; x is at index `from`. */
     void (*pool)(size_t count, size_t lines, size_t cols, size_t stride, size_t width, const void *x, int32_t from, void *y,

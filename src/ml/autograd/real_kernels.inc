@@ -253,6 +253,7 @@ static void F(scaled_exp)(size_t count, const void *from, double factor, void *t
     for (size_t i = 0; i < count; i++) y[i] += F(exp)(x[i]) * scale;
 }
 
+#include "autograd/channel_kernels.inc"
 #include "autograd/norm_kernels.inc"
 
 INLINE void F(mask_row)(size_t count, const st_score_mask *mask, int64_t first, const int64_t stride, REAL *restrict scores) {
@@ -392,6 +393,10 @@ const st_real_kernels KERNELS = {
     .scaled_exp = F(scaled_exp),
     .norm = F(norm),
     .norm_back = F(norm_back),
+    .channel_moments = F(channel_moments),
+    .channel_slopes = F(channel_slopes),
+    .channel_norm = F(channel_norm),
+    .channel_norm_back = F(channel_norm_back),
     .pool = F(pool),
     .attend = F(attend),
     .divide_rows = F(divide_rows),

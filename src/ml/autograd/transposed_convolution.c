@@ -12,8 +12,7 @@
 
 static void back_conv_transpose2d(st_value *value) {
     const st_real_kernels *kernels = value->tape->kernels;
-    st_convolution c = st_convolution_of(value->tape, value, value->inputs[1], value->inputs[0], value->params.convolution.stride,
-                                         value->params.convolution.padding);
+    st_convolution c = st_convolution_of(value->tape, value, value->inputs[1], value->inputs[0], value->params.convolution);
     int add;
     c.x = value->gradient.elements;
     c.dy = value->inputs[0]->tensor.elements;
@@ -33,7 +32,8 @@ static void back_conv_transpose2d(st_value *value) {
 static const st_operation conv_transpose2d_operation = {
     .name = "conv_transpose2d", .back = back_conv_transpose2d, .rule = st_conv_transpose2d_rule};
 
-st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding, int64_t more) {
+st_value *st_value_grouped_conv_transpose2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding, int64_t more,
+                                            int64_t groups) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {x, weight, bias};
@@ -45,15 +45,19 @@ st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bia
             tape, "conv_transpose2d", ST_E_ARGUMENT,
             "x is %s and weight %s; expected images x channels x height x width, and channels x outputs x rows x columns",
             st_shape_text(x->tensor.axes, in, first), st_shape_text(weight->tensor.axes, by, second));
-    if (bias != NULL && (bias->tensor.axes != 1 || bias->tensor.shape[0] != by[1]))
+    if (groups < 1 || in[1] % groups != 0 || by[1] > INT64_MAX / groups)
+        return st_tape_set_error(tape, "conv_transpose2d", ST_E_ARGUMENT, "%lld groups; their number must divide the %lld channels",
+                                 (long long)groups, (long long)in[1]);
+    const int64_t outputs = by[1] * groups;
+    if (bias != NULL && (bias->tensor.axes != 1 || bias->tensor.shape[0] != outputs))
         return st_tape_set_error(tape, "conv_transpose2d", ST_E_ARGUMENT, "bias is %s; weight has %lld outputs",
-                                 st_shape_text(bias->tensor.axes, bias->tensor.shape, first), (long long)by[1]);
+                                 st_shape_text(bias->tensor.axes, bias->tensor.shape, first), (long long)outputs);
     if (stride < 1 || padding < 0 || stride > INT32_MAX || padding > INT32_MAX || more < 0 || more >= stride)
         return st_tape_set_error(
             tape, "conv_transpose2d", ST_E_ARGUMENT,
             "stride %lld, padding %lld, output padding %lld; they are at least 1, at least 0, and from 0 to the stride - 1",
             (long long)stride, (long long)padding, (long long)more);
-    const int64_t shape[] = {in[0], by[1], (in[2] - 1) * stride - 2 * padding + by[2] + more,
+    const int64_t shape[] = {in[0], outputs, (in[2] - 1) * stride - 2 * padding + by[2] + more,
                              (in[3] - 1) * stride - 2 * padding + by[3] + more};
     if (shape[2] < 1 || shape[3] < 1)
         return st_tape_set_error(tape, "conv_transpose2d", ST_E_ARGUMENT, "a padding of %lld leaves nothing of the result",
@@ -61,10 +65,9 @@ st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bia
     result = st_record(tape, &conv_transpose2d_operation, 3, inputs, 0, 4, shape);
     result->reads = ST_READS_FACTORS;
     if (st_is_error_value(result) || st_count_of(result) == 0) return result;
-    result->params.convolution.stride = stride;
-    result->params.convolution.padding = padding;
+    result->params.convolution = (struct st_convolution_params){stride, padding, groups};
     if (result->device != NULL && st_run_on_device(&st_device_conv_transpose2d, result, 3, inputs)) return st_result_or_error(result);
-    st_convolution c = st_convolution_of(tape, result, weight, x, stride, padding);
+    st_convolution c = st_convolution_of(tape, result, weight, x, result->params.convolution);
     char *y = result->tensor.elements;
     const size_t plane = c.height * c.width;
     for (size_t i = 0; bias != NULL && i < c.images * c.channels; i++)
@@ -73,4 +76,8 @@ st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bia
     c.dy = x->tensor.elements;
     st_convolve_back(tape, &c, y, bias != NULL);
     return !st_tape_failed(tape) ? st_finish(result) : st_error_value(tape);
+}
+
+st_value *st_value_conv_transpose2d(st_value *x, st_value *weight, st_value *bias, int64_t stride, int64_t padding, int64_t more) {
+    return st_value_grouped_conv_transpose2d(x, weight, bias, stride, padding, more, 1);
 }

@@ -220,6 +220,21 @@ typedef struct st_accel_product_call {
 
 st_status st_accel_product(st_accelerator *device, const st_accel_product_call *call);
 
+/*
+ * out (+)= the 2-D convolution of each plane of `source` with a plane of `weight`, or its transpose, + bias. The planes are the last two
+ * axes, and are contiguous in `out`. The other axes are broadcast to those of `out`.
+ */
+typedef struct st_accel_depthwise_call {
+    const st_accel_array *source, *weight, *out;
+    const st_accel_array *bias; /* has planes of one element; may be NULL */
+    int64_t stride, padding;
+    int is_transposed, add;
+} st_accel_depthwise_call;
+
+/* The caller must check that the kernel takes a call: its planes are not empty and fit in a binding, and its window is not huge. */
+int st_accel_takes_depthwise(const st_accelerator *device, const st_accel_depthwise_call *call);
+st_status st_accel_depthwise(st_accelerator *device, const st_accel_depthwise_call *call);
+
 /* ---- rows ---- */
 
 /*

@@ -78,6 +78,11 @@ static st_value *turned_b(st_tape *t, st_value **x) { return (void)t, st_value_m
 static st_value *turned_both(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 1, x[1], 1); }
 static st_value *linear(st_tape *t, st_value **x) { return (void)t, st_value_linear(x[0], x[1], x[2]); }
 static st_value *conv2d(st_tape *t, st_value **x) { return (void)t, st_value_conv2d(x[0], x[1], x[2], 2, 1); }
+static st_value *grouped(st_tape *t, st_value **x) { return (void)t, st_value_grouped_conv2d(x[0], x[1], x[2], 2, 1, 2); }
+static st_value *depthwise(st_tape *t, st_value **x) { return (void)t, st_value_grouped_conv2d(x[0], x[1], x[2], 2, 1, 17); }
+static st_value *grouped_transpose(st_tape *t, st_value **x) {
+    return (void)t, st_value_grouped_conv_transpose2d(x[0], x[1], x[2], 2, 1, 1, 2);
+}
 static st_value *conv_transpose2d(st_tape *t, st_value **x) {
     return (void)t,
            st_value_add(st_value_conv_transpose2d(x[0], x[1], x[2], 3, 1, 1), st_value_conv_transpose2d(x[0], x[1], NULL, 3, 1, 1));
@@ -304,6 +309,9 @@ static const operation operations[] = {
     {"matmul_turned both", turned_both, {{3, 2, 5, 7}, {3, 2, 4, 5}}, 2, 0},
     {"linear", linear, {{3, 2, 3, 4}, {2, 5, 4}, {1, 5}}, 3, 0},
     {"conv2d", conv2d, {{4, 9, 2, 6, 5}, {4, 3, 2, 3, 2}, {1, 3}}, 3, 0},
+    {"conv2d in groups", grouped, {{4, 2, 4, 4, 3}, {4, 6, 2, 3, 2}, {1, 6}}, 3, 0},
+    {"conv2d, depthwise", depthwise, {{4, 2, 17, 3, 2}, {4, 17, 1, 3, 2}, {1, 17}}, 3, 0},
+    {"conv_transpose2d in groups", grouped_transpose, {{4, 2, 4, 3, 2}, {4, 4, 3, 3, 2}, {1, 6}}, 3, 0},
     {"conv_transpose2d", conv_transpose2d, {{4, 9, 2, 3, 2}, {4, 2, 3, 4, 2}, {1, 3}}, 3, 0},
     {"conv_transpose2d, stride 1", conv_transpose2d_by_one, {{4, 2, 2, 4, 5}, {4, 2, 3, 3, 3}}, 2, 0},
     {"recurrent", recurrent, {{3, 4, 2, 3}, {2, 3, 3}, {1, 3}, {2, 2, 3}}, 4, 0},

@@ -37,6 +37,7 @@ _PRODUCTS: dict[int, tuple[str, _Count]] = {
     ops._ATTENTION: ("attention", lambda result, operands, _: (operands[0].numel() + result.numel()) * operands[1]._shape[-2]),
     ops._RECURRENT: ("recurrent", lambda _, operands, __: operands[0].numel() * operands[1]._shape[1]),
 }
+_PRODUCTS[ops._SCALED_ATTENTION] = _PRODUCTS[ops._ATTENTION]
 _BACKWARD_PASSES = ("_backward", "_backward_recorded", "_differentiate", "_differentiate_since")
 
 

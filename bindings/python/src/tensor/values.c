@@ -97,8 +97,8 @@ static st_value *scaled_attention(const call *c) {
     X(rows, st_value_rows(x[0], x[1]))                                                                                                     \
     X(matmul, st_value_matmul_turned(x[0], order[0], x[1], order[1]))                                                                      \
     X(linear, st_value_linear(x[0], x[1], x[2]))                                                                                           \
-    X(conv2d, st_value_conv2d(x[0], x[1], x[2], c->i[0], c->i[1]))                                                                         \
-    X(conv_transpose2d, st_value_conv_transpose2d(x[0], x[1], x[2], c->i[0], c->i[1], c->i[2]))                                            \
+    X(conv2d, st_value_grouped_conv2d(x[0], x[1], x[2], c->i[0], c->i[1], c->integers > 2 ? c->i[2] : 1))                                  \
+    X(conv_transpose2d, st_value_grouped_conv_transpose2d(x[0], x[1], x[2], c->i[0], c->i[1], c->i[2], c->integers > 3 ? c->i[3] : 1))     \
     X(max_pool2d, st_value_max_pool2d_padded(x[0], c->i[0], c->i[1], c->i[2]))                                                             \
     X(attention, st_value_attention(x[0], x[1], x[2], order[0], order[1]))                                                                 \
     X(scaled_attention, scaled_attention(c))                                                                                               \

@@ -2,8 +2,9 @@
 /*
  * images.c - convolutions, max pooling and batch norm on a device.
  *
- * None has a kernel of its own. The windows of an image are overlapping strides of a padded copy, so a convolution is one product, and
- * pooling one reduction. Their input gradients add overlapping windows, which takes one dispatch for each position in the window.
+ * The windows of an image are overlapping strides of a padded copy, so a convolution is one product, with its groups as the batch, and
+ * pooling is one reduction. Only depthwise convolutions have a kernel of their own. Input gradients add overlapping windows, which takes
+ * one dispatch for each position in the window.
  */
 #include <math.h>
 #include <string.h>
@@ -67,49 +68,96 @@ static st_accel_array per_channel(st_task *task, st_accel_array x, int64_t chann
 
 /* ---- convolutions ---- */
 
-static windows sliding(const st_value *y, const st_accel_array *weight) {
-    return (windows){
-        {weight->shape[2], weight->shape[3]}, {y->params.convolution.padding, y->params.convolution.padding}, y->params.convolution.stride};
+/* Splits an axis into groups, and the positions within each. */
+static st_accel_array by_groups(st_task *task, const st_value *y, st_accel_array x, int32_t axis) {
+    x = st_task_unsqueeze(task, x, x.axes - axis);
+    x.shape[axis] = y->params.convolution.groups;
+    x.shape[axis + 1] /= x.shape[axis];
+    x.strides[axis] = x.shape[axis + 1] * x.strides[axis + 1];
+    return x;
 }
 
-/* The three arrays of a convolution on the axes (image, output channel, input channel, y, x, row, column). */
-typedef struct terms {
+/*
+ * The arrays of a convolution from `image` to `out`: (image, group, channel, y, x), and the weight (group, output, channel, row, column).
+ * For a transposed convolution, the result is `image`.
+ */
+typedef struct convolution {
     st_accel_array image, weight, out;
-} terms;
+    windows windows;
+} convolution;
 
-static terms terms_of(st_task *task, st_accel_array image, st_accel_array weight, st_accel_array out, const windows *w) {
-    return (terms){.image = st_task_unsqueeze(task, windows_of(task, padded(task, image, w, 0), w, &out), 5),
-                   .weight = st_task_unsqueeze(task, st_task_unsqueeze(task, weight, 2), 2),
-                   .out = st_task_unsqueeze(task, st_task_unsqueeze(task, st_task_unsqueeze(task, out, 2), 0), 0)};
+static convolution convolution_of(st_task *task, const st_value *y, st_accel_array image, st_accel_array weight, st_accel_array out) {
+    const int64_t padding = y->params.convolution.padding;
+    return (convolution){by_groups(task, y, image, 1),
+                         by_groups(task, y, weight, 0),
+                         by_groups(task, y, out, 1),
+                         {{weight.shape[2], weight.shape[3]}, {padding, padding}, y->params.convolution.stride}};
 }
 
-/* out (+)= conv2d(image, weight) + bias. The bias may be NULL. */
-static void convolve(st_task *task, st_accel_array image, st_accel_array weight, const st_value *bias, st_accel_array out, const windows *w,
-                     int add) {
-    const terms t = terms_of(task, image, weight, out, w);
-    const st_accel_array shift = per_channel(task, st_task_optional(task, bias, 0), out.shape[1], t.out.axes);
+/* A bias on the axes of `out`, which begin with (image, group, channel). */
+static st_accel_array bias_for(st_task *task, const st_value *bias, const st_accel_array *out) {
+    const int64_t shape[ST_TENSOR_AXES] = {1, out->shape[1], out->shape[2], 1, 1, 1, 1, 1};
+    return st_task_reshape(task, st_task_optional(task, bias, 0), out->axes, shape);
+}
+
+/* Runs the depthwise kernel if each result reads one plane, and returns whether it did. */
+static int convolve_planes(st_task *task, const convolution *c, const st_value *bias, int is_transposed, int add) {
+    const st_accel_array *source = is_transposed ? &c->out : &c->image, *out = is_transposed ? &c->image : &c->out;
+    if (task->status != ST_OK || source->shape[1] == 1 || source->shape[2] != 1) return 0;
+    st_accel_array weight = is_transposed ? st_swap_axes(c->weight, 1, 2) : c->weight;
+    weight = st_swap_axes(st_swap_axes(weight, 1, 2), 0, 1); /* the axis of size 1 stands for the images */
+    st_accel_depthwise_call call = {source, &weight, out, NULL, c->windows.stride, c->windows.padding[0], is_transposed, add};
+    if (!st_accel_takes_depthwise(task->device, &call)) return 0;
+    const st_accel_array shift = bias_for(task, bias, out);
+    call.bias = bias != NULL ? &shift : NULL;
+    ST_TASK_RUN(task, st_accel_depthwise, &call);
+    return 1;
+}
+
+/* Puts the three arrays on the axes (image, group, output, channel, y, x, row, column). */
+static convolution terms_of(st_task *task, convolution c) {
+    c.image = st_task_unsqueeze(task, windows_of(task, padded(task, c.image, &c.windows, 0), &c.windows, &c.out), 5);
+    c.weight = st_task_unsqueeze(task, st_task_unsqueeze(task, c.weight, 2), 2);
+    c.out = st_task_unsqueeze(task, st_task_unsqueeze(task, st_task_unsqueeze(task, c.out, 2), 0), 0);
+    return c;
+}
+
+static void multiply_windows(st_task *task, convolution c, const st_value *bias, int add) {
+    const convolution t = terms_of(task, c);
+    const st_accel_array shift = bias_for(task, bias, &t.out);
     st_task_product(
         task, &(st_accel_product_call){.a = &t.weight, .b = &t.image, .out = &t.out, .bias = bias != NULL ? &shift : NULL, .add = add});
 }
 
-static void convolve_for_weight(st_task *task, st_accel_array image, st_accel_array weight, st_accel_array out, const windows *w, int add) {
-    const terms t = terms_of(task, image, weight, out, w);
+/* out (+)= conv2d(image, weight) + bias. The bias may be NULL. */
+static void convolve(st_task *task, convolution c, const st_value *bias, int add) {
+    if (!convolve_planes(task, &c, bias, 0, add)) multiply_windows(task, c, bias, add);
+}
+
+static void convolve_for_weight(st_task *task, convolution c, int add) {
+    const convolution t = terms_of(task, c);
     st_task_product(task, &(st_accel_product_call){.a = &t.out, .b = &t.image, .out = &t.weight, .add = add});
 }
 
-/* image (+)= the transpose of the convolution, applied to `out`. With a stride of 1, that is a convolution with the flipped weights. */
-static void convolve_back(st_task *task, st_accel_array image, st_accel_array weight, st_accel_array out, const windows *w, int add) {
+/*
+ * image (+)= the transpose of the convolution, applied to `out`, + bias. With a stride of 1, that is a convolution with the flipped
+ * weights. A bias excludes `add`.
+ */
+static void convolve_back(st_task *task, convolution c, const st_value *bias, int add) {
+    if (convolve_planes(task, &c, bias, 1, add)) return;
+    const windows *w = &c.windows;
     const windows full = {{w->size[0], w->size[1]}, {w->size[0] - 1 - w->padding[0], w->size[1] - 1 - w->padding[1]}, 1};
     if (w->stride == 1 && full.padding[0] >= 0 && full.padding[1] >= 0) {
-        for (int32_t i = 0; i < 2; i++) weight = st_narrow_axis(weight, 2 + i, w->size[i] - 1, w->size[i], -1);
-        convolve(task, out, st_swap_axes(weight, 0, 1), NULL, image, &full, add);
+        for (int32_t i = 0; i < 2; i++) c.weight = st_narrow_axis(c.weight, 3 + i, w->size[i] - 1, w->size[i], -1);
+        multiply_windows(task, (convolution){c.out, st_swap_axes(c.weight, 1, 2), c.image, full}, bias, add);
         return;
     }
-    if (!add) st_task_fill(task, 0, &image);
+    const st_accel_array start = bias_for(task, bias, &c.image);
+    if (!add) ST_TASK_RUN(task, st_accel_copy, &start, &c.image);
     for (int64_t position = 0; position < w->size[0] * w->size[1]; position++) {
-        st_accel_array to = image, from = out;
+        st_accel_array to = c.image, from = c.out;
         if (!at_position(w, position, &to, 1, &from)) continue;
-        const st_accel_array by = st_narrow_axis(st_narrow_axis(weight, 2, position / w->size[1], 1, 1), 3, position % w->size[1], 1, 1);
+        const st_accel_array by = st_narrow_axis(st_narrow_axis(c.weight, 3, position / w->size[1], 1, 1), 4, position % w->size[1], 1, 1);
         from = st_task_unsqueeze(task, from, 2);
         to = st_task_unsqueeze(task, to, 3);
         st_task_product(task, &(st_accel_product_call){.a = &by, .b = &from, .out = &to, .add = 1});
@@ -126,35 +174,29 @@ static void back_to_bias(st_task *task, st_value *y, const st_accel_array *dy) {
 
 static void conv2d(st_task *task, st_value *y, st_value *const *x) {
     const st_accel_array image = st_task_input(task, x[0]), weight = st_task_input(task, x[1]);
-    const windows w = sliding(y, &weight);
-    convolve(task, image, weight, x[2], st_task_result(task, y), &w, 0);
+    convolve(task, convolution_of(task, y, image, weight, st_task_result(task, y)), x[2], 0);
 }
 
 static void back_conv2d(st_task *task, st_value *y) {
     const st_accel_array image = st_task_input(task, y->inputs[0]), weight = st_task_input(task, y->inputs[1]), dy = st_task_dy(task, y);
-    const windows w = sliding(y, &weight);
     st_accel_array to;
     int add;
-    if (st_task_gradient(task, y, 0, &to, &add)) convolve_back(task, to, weight, dy, &w, add);
-    if (st_task_gradient(task, y, 1, &to, &add)) convolve_for_weight(task, image, to, dy, &w, add);
+    if (st_task_gradient(task, y, 0, &to, &add)) convolve_back(task, convolution_of(task, y, to, weight, dy), NULL, add);
+    if (st_task_gradient(task, y, 1, &to, &add)) convolve_for_weight(task, convolution_of(task, y, image, to, dy), add);
     back_to_bias(task, y, &dy);
 }
 
 static void conv_transpose2d(st_task *task, st_value *y, st_value *const *x) {
-    const st_accel_array in = st_task_input(task, x[0]), weight = st_task_input(task, x[1]), image = st_task_result(task, y);
-    const st_accel_array bias = per_channel(task, st_task_optional(task, x[2], 0), image.shape[1], 4);
-    const windows w = sliding(y, &weight);
-    if (x[2] != NULL) ST_TASK_RUN(task, st_accel_copy, &bias, &image);
-    convolve_back(task, image, weight, in, &w, x[2] != NULL);
+    const st_accel_array in = st_task_input(task, x[0]), weight = st_task_input(task, x[1]);
+    convolve_back(task, convolution_of(task, y, st_task_result(task, y), weight, in), x[2], 0);
 }
 
 static void back_conv_transpose2d(st_task *task, st_value *y) {
     const st_accel_array in = st_task_input(task, y->inputs[0]), weight = st_task_input(task, y->inputs[1]), dy = st_task_dy(task, y);
-    const windows w = sliding(y, &weight);
     st_accel_array to;
     int add;
-    if (st_task_gradient(task, y, 0, &to, &add)) convolve(task, dy, weight, NULL, to, &w, add);
-    if (st_task_gradient(task, y, 1, &to, &add)) convolve_for_weight(task, dy, to, in, &w, add);
+    if (st_task_gradient(task, y, 0, &to, &add)) convolve(task, convolution_of(task, y, dy, weight, to), NULL, add);
+    if (st_task_gradient(task, y, 1, &to, &add)) convolve_for_weight(task, convolution_of(task, y, dy, to, in), add);
     back_to_bias(task, y, &dy);
 }
 
@@ -255,9 +297,10 @@ static void batch_norm(st_task *task, st_value *y, st_value *const *x) {
     if (y->params.batch_norm.uses_running_statistics) {
         const st_accel_array mean = channel_input(task, y, x[1], 0), variance = channel_input(task, y, x[2], 1);
         const st_accel_array epsilon = st_accel_real(y->params.batch_norm.epsilon);
+        st_task_map(task, "(a - b) * (RSQRT(c + d) * e) + f", ST_OPERANDS(&in, &mean, &variance, &epsilon, &weight, &bias), &out, 0);
+        if (!y->wants_gradient) return;
         st_task_map(task, "RSQRT(a + b)", ST_OPERANDS(&variance, &epsilon), &scales, 0);
-        st_task_map(task, "(a - b) * (c * d) + e", ST_OPERANDS(&in, &mean, &scales, &weight, &bias), &out, 0);
-        if (y->wants_gradient) ST_TASK_RUN(task, st_accel_copy, &mean, &means);
+        ST_TASK_RUN(task, st_accel_copy, &mean, &means);
         return;
     }
     const double count = per_channel_count(y);

@@ -352,7 +352,7 @@ static st_status copy_input(st_accel_job *job, int slot, st_accel_buffer **tempo
         axes |= (uint32_t)(input->strides[axis] != 0) << axis;
     }
     const int64_t elements = st_job_count(job, axes);
-    const int takes_all = input->is_windowed || input->reach[1] != 0 || all.count <= elements || elements == 0;
+    const int takes_all = input->is_windowed || input->reach[0] != input->reach[1] || all.count <= elements || elements == 0;
     if (takes_all) {
         from = st_accel_contiguous(input->buffer, dtype, 1, &all.count);
         from.offset = all.first;

@@ -118,6 +118,19 @@ static st_status probe_attention(trial *t) {
     return status;
 }
 
+/* One plane, a window of 3 x 3 and a padding of 1. */
+static st_status probe_depthwise(trial *t) {
+    const st_accel_array a = array_of(t, A, 1, SIDE, SIDE), b = array_of(t, B, 1, 3, 3), out = array_of(t, OUT, 1, SIDE, SIDE);
+    for (int i = 0; i < ELEMENTS; i++) {
+        t->expected[i] = 0;
+        for (int tap = 0; tap < 9; tap++) {
+            const int row = i / SIDE + tap / 3 - 1, column = i % SIDE + tap % 3 - 1;
+            if (row >= 0 && row < SIDE && column >= 0 && column < SIDE) t->expected[i] += (double)t->a[row * SIDE + column] * t->b[tap];
+        }
+    }
+    return st_accel_depthwise(t->device, &(st_accel_depthwise_call){.source = &a, .weight = &b, .out = &out, .stride = 1, .padding = 1});
+}
+
 /* Gathers or scatters the first LONG_ROW elements in reverse order. */
 static st_status probe_indexing(trial *t) {
     const int is_gather = t->variant->kernel == ST_ACCEL_KERNEL_GATHER;
@@ -138,6 +151,7 @@ static st_status (*const probes[])(trial *t) = {[ST_ACCEL_KERNEL_ATTENTION_TILES
                                                 [ST_ACCEL_KERNEL_REDUCE] = probe_reduce,
                                                 [ST_ACCEL_KERNEL_PRODUCT] = probe_product,
                                                 [ST_ACCEL_KERNEL_ROWS] = probe_rows,
+                                                [ST_ACCEL_KERNEL_DEPTHWISE] = probe_depthwise,
                                                 [ST_ACCEL_KERNEL_GATHER] = probe_indexing,
                                                 [ST_ACCEL_KERNEL_SCATTER] = probe_indexing};
 

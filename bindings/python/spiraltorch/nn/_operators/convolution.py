@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Convolutions with one to three spatial axes, and sliding windows.
 
-The fused kernel takes 2-D convolutions with one group, no dilation and one stride. Most others in one or two dimensions are reduced to it.
+The fused kernel takes 2-D convolutions with no dilation and one stride. Most others in one or two dimensions are reduced to it.
 The rest are a matrix product with the windows of the input as columns (im2col). A transposed convolution is the reverse: a matrix product
 gives the windows, which are added up (col2im).
 """
@@ -65,7 +65,7 @@ def _check_channels(x: Tensor, weight: Tensor, bias: OptionalTensor, groups: int
 
 
 def _fused(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Shape, margins: Margins, dilation: Shape, groups: int) -> Tensor:
-    """Reduce a 2-D convolution to calls of the fused kernel. A stride that it cannot take discards some of its outputs."""
+    """Reduce a 2-D convolution to a call of the fused kernel. A stride that it cannot take discards some of its outputs."""
     step = math.gcd(*stride) if dilation == (1, 1) else 1
     if stride != (step, step):
         return _fused(x, weight, bias, (step, step), margins, dilation, groups)[:, :, ::stride[0] // step, ::stride[1] // step].contiguous()
@@ -73,10 +73,7 @@ def _fused(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Shape, margi
         return _dilated(padded(x, margins), weight, bias, dilation, groups)
     common = min(map(min, margins))
     x = padded(x, [(before - common, after - common) for before, after in margins])
-    if groups == 1:
-        return ops._run(ops._CONV2D, x, weight, bias, integers=(step, common))
-    parts = zip(x.chunk(groups, 1), weight.chunk(groups), [None] * groups if bias is None else bias.chunk(groups), strict=True)
-    return T.cat([ops._run(ops._CONV2D, *part, integers=(step, common)) for part in parts], 1)
+    return ops._run(ops._CONV2D, x, weight, bias, integers=(step, common, groups))
 
 
 def _dilated(x: Tensor, weight: Tensor, bias: OptionalTensor, dilation: Shape, groups: int) -> Tensor:
@@ -151,8 +148,9 @@ def _transposed(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Sizes, 
     _check_channels(x, weight, bias, groups, inputs, outputs)
     steps, apart = per_axis("stride", stride, dims, 1), per_axis("dilation", dilation, dims, 1)
     around, more = per_axis("padding", padding, dims), per_axis("output_padding", output_padding, dims)
-    if dims == 2 and groups == 1 and apart == (1, 1) and all(a == b for a, b in (steps, around, more)) and x._kind in FUSED:
-        return ops._run(ops._CONV_TRANSPOSE2D, x, weight, bias, integers=(steps[0], around[0], more[0]))
+    is_uniform = dims == 2 and apart == (1, 1) and all(a == b for a, b in (steps, around, more))
+    if is_uniform and x._kind in FUSED and (groups == 1 or (x.numel() and more[0] < steps[0])):
+        return ops._run(ops._CONV_TRANSPOSE2D, x, weight, bias, integers=(steps[0], around[0], more[0], groups))
     rows = x.reshape(len(x), groups, inputs // groups, math.prod(x._shape[2:]))
     columns = weight.reshape(groups, inputs // groups, math.prod(weight._shape[1:])).mT @ rows
     sizes = [(size - 1) * step + span for size, step, span in zip(x._shape[2:], steps, _spans(kernel, apart), strict=True)]
