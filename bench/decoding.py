@@ -57,12 +57,31 @@ def tokens_of(model: Any, count: int) -> Callable[[], Any]:
     return stream.__next__
 
 
+def training_steps() -> dict[str, Callable[[], Any]]:
+    """Return steps of AdamW for a small transformer, on 64 tokens."""
+    layers = [st.nn.TransformerEncoderLayer(64, 4, 256, batch_first=True) for _ in range(4)]
+    model = st.nn.Sequential(st.nn.Embedding(64, 64), *layers, st.nn.Linear(64, 64)).to("wgpu")
+    optimizer, labels = st.optim.AdamW(model.parameters()), st.arange(64, device="wgpu")
+
+    def loss_of(tokens: Any) -> Any:
+        return st.nn.functional.cross_entropy(model(tokens[None])[0], tokens)
+
+    def step(differentiate: Callable[[Any], Any]) -> None:
+        optimizer.zero_grad()
+        differentiate(labels)
+        optimizer.step()
+        st.synchronize()
+
+    replay = st.accelerator.Replay(loss_of, model.parameters())
+    return {"A training step": lambda: step(lambda x: loss_of(x).backward()), "The same with `Replay`": lambda: step(replay)}
+
+
 def host(rounds: int) -> None:
     path = str(report.ROOT / "build" / "release" / "tests" / "libidle_driver.so")
     os.environ["ST_WGPU_LIBRARY"], os.environ["ST_SELF_CHECK"] = path, "0"
     ctypes.c_int.in_dll(ctypes.CDLL(path), "st_test_is_idle").value = 1
-    model, count = st.models.load(SMOLLM2, device="wgpu"), (rounds + 1) * REPEATS
-    tasks = {"A token": tokens_of(model, count)}
+    model, count = st.models.load(SMOLLM2, device="wgpu", dtype="bfloat16"), (rounds + 1) * REPEATS
+    tasks = {"A token after 512": tokens_of(model, count), **training_steps()}
     costs: dict[str, list[tuple[float, float, float]]] = {name: [] for name in tasks}
     for _ in range(rounds + 1):
         for name, task in tasks.items():
@@ -83,6 +102,7 @@ def main() -> None:
     given = parser.parse_args()
     if not set(given.tables) <= set(tables):
         parser.error(f"TABLE is one of {', '.join(tables)}")
+    st.use_torch_semantics()
     st.set_num_threads(1)
     for name, table in tables.items():
         if name in (given.tables or tables):

@@ -14,6 +14,7 @@
 #include "complex_tensor.h"
 #include "conjugate_gradient.h"
 #include "context.h"
+#include "decoding.h"
 #include "delimited.h"
 #include "device.h"
 #include "dispatch.h"

@@ -55,6 +55,8 @@ int main(int count, char **words) {
     is_ok &= save("update-adam", VARIANT(UPDATE, 256, .kind = ST_ACCEL_ADAM), "f...FFF");
     is_ok &= save("reduce-dot", VARIANT(REDUCE, 64, .kind = ST_REDUCE_SUM, .formula = "a * b"), "ff...fF");
     is_ok &= save("reduce-argmax", VARIANT(REDUCE, 64, .kind = ST_REDUCE_ARGMAX, .formula = "a"), "f...rFI");
+    is_ok &= save("cache_tokens", VARIANT(CACHE_TOKENS, 64, .kind = 1), "ffffiFF");
+    is_ok &= save("gated_row", VARIANT(GATED_ROW, 64, .kind = 0), "fff...F");
     is_ok &= save("gather", VARIANT(GATHER, 256, .kind = 0), "fi....F");
     is_ok &= save("scatter", VARIANT(SCATTER, 64, .kind = ST_REDUCE_SUM), "fi....F");
     for (int kind = 0; kind <= ST_ROWS_NORM_BACK; kind++) {

@@ -298,6 +298,22 @@ typedef struct st_accel_attention_call {
 /* ST_E_UNSUPPORTED for more than 4096 features or 2^28 positions. */
 st_status st_accel_attention(st_accelerator *device, const st_accel_attention_call *call);
 
+/* ---- generating tokens ---- */
+
+/* The operands of st_value_cache_tokens (decoding.h). `out` has the shape of `query`, and `rotation` may have no buffer. */
+typedef struct st_accel_cache_call {
+    st_accel_array cache, query, key, value, length, rotation, out;
+} st_accel_cache_call;
+
+st_status st_accel_cache_tokens(st_accelerator *device, const st_accel_cache_call *call);
+
+/*
+ * out = silu(sum(row * gate)) * sum(row * weight), for one contiguous row, two contiguous matrices of (outputs, terms), and an `out` of
+ * (outputs, 1). ST_E_UNSUPPORTED unless the terms and the inputs' offsets are multiples of 4.
+ */
+st_status st_accel_gated_product(st_accelerator *device, const st_accel_array *row, const st_accel_array *gate,
+                                 const st_accel_array *weight, const st_accel_array *out);
+
 /* ---- order ---- */
 
 /*

@@ -14,6 +14,7 @@ import pytest
 
 import spiraltorch as st
 from spiraltorch.models import GPT2, Llama, decoder
+from spiraltorch.models._generation import Generation
 
 CONFIGS = {GPT2: {"model_type": "gpt2", "n_embd": 32, "n_head": 2, "n_layer": 2, "n_positions": 200, "vocab_size": 256},
            Llama: {"model_type": "llama", "hidden_size": 32, "num_attention_heads": 4, "num_key_value_heads": 2, "num_hidden_layers": 2,
@@ -32,8 +33,8 @@ def small(family=Llama):
 @pytest.fixture(name="run")
 def fixture_run(monkeypatch):
     """A function that continues a prompt, and returns the number of its tokens that were computed, its logits and the result."""
-    counts, logits, step, sample = [], [], decoder.Decoder._st_step, decoder.sample
-    monkeypatch.setattr(decoder.Decoder, "_st_step", lambda self, caches, new: (counts.append(len(new[0])), step(self, caches, new))[1])
+    counts, logits, inputs, sample = [], [], Generation._inputs, decoder.sample
+    monkeypatch.setattr(Generation, "_inputs", lambda self, caches, new: (counts.append(len(new[0])), inputs(self, caches, new))[1])
     monkeypatch.setattr(decoder, "sample", lambda rows, **options: (logits.append(rows.copy()), sample(rows, **options))[1])
 
     def run(model, prompt, tokens=1, **options):

@@ -76,6 +76,7 @@ static st_value *matmul(st_tape *t, st_value **x) { return (void)t, st_value_mat
 static st_value *turned_a(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 1, x[1], 0); }
 static st_value *turned_b(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 0, x[1], 1); }
 static st_value *turned_both(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 1, x[1], 1); }
+static st_value *gated_linear(st_tape *t, st_value **x) { return (void)t, st_value_gated_linear(x[0], x[1], x[2]); }
 static st_value *linear(st_tape *t, st_value **x) { return (void)t, st_value_linear(x[0], x[1], x[2]); }
 static st_value *conv2d(st_tape *t, st_value **x) { return (void)t, st_value_conv2d(x[0], x[1], x[2], 2, 1); }
 static st_value *grouped(st_tape *t, st_value **x) { return (void)t, st_value_grouped_conv2d(x[0], x[1], x[2], 2, 1, 2); }
@@ -307,6 +308,7 @@ static const operation operations[] = {
     {"matmul_turned b", turned_b, {{3, 2, 7, 5}, {3, 2, 4, 5}}, 2, 0},
     {"matmul_turned b of one", turned_b, {{3, 2, 7, 5}, {2, 4, 5}}, 2, 0},
     {"matmul_turned both", turned_both, {{3, 2, 5, 7}, {3, 2, 4, 5}}, 2, 0},
+    {"gated_linear", gated_linear, {{2, 3, 4}, {2, 5, 4}, {2, 5, 4}}, 3, 0},
     {"linear", linear, {{3, 2, 3, 4}, {2, 5, 4}, {1, 5}}, 3, 0},
     {"conv2d", conv2d, {{4, 9, 2, 6, 5}, {4, 3, 2, 3, 2}, {1, 3}}, 3, 0},
     {"conv2d in groups", grouped, {{4, 2, 4, 4, 3}, {4, 6, 2, 3, 2}, {1, 6}}, 3, 0},

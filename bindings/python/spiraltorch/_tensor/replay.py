@@ -14,7 +14,7 @@ from .backward import grad
 from .tensor import Tensor
 
 _MAX_RECORDINGS = 5  # without a replay; the first ones may upload weights or fill caches
-writing_replays = 0  # those that wrote to existing tensors, whose versions do not show it
+writing_replays = 0  # the calls of a Replay that wrote to existing tensors, whose versions do not show it
 
 
 class _Thread(threading.local):
@@ -34,6 +34,7 @@ class Recorder:
 
     The function gets copies of the arguments on `device`, a GPU's id. A replay overwrites the tensors that it returned last.
     obstacle: None, or why the function will never be replayed.
+    writes_older: whether it writes to tensors that existed before it ran.
     """
 
     def __init__(self, function: Callable[..., Any], device: str) -> None:
@@ -42,12 +43,11 @@ class Recorder:
         self._recording: object = None
         self._hash: int | None = None
         self._result: Any = None
-        self._attempts = self._writes = self._has_dropout = 0
+        self._attempts = self.writes_older = self._has_dropout = 0
         self._is_confirmed = False
         self.obstacle: str | None = None
 
     def __call__(self, arguments: Sequence[Tensor]) -> Any:
-        global writing_replays
         if not self._inputs:
             self._inputs = [each._share()._to(self._device) for each in arguments]
         with no_grad():
@@ -61,7 +61,6 @@ class Recorder:
         if not self._is_confirmed or not _engine.replay_recording(self._recording, self._has_dropout and random.next_dropout_seed()):
             return self._record()
         self._attempts = 0
-        writing_replays += self._writes
         return self._result
 
     def _record(self) -> Any:
@@ -80,7 +79,7 @@ class Recorder:
         if hooks.count_passes() != passes:
             outcome = "it calls backward(); return the loss, and pass `parameters`"
         if not isinstance(outcome, str):
-            self._hash, self._writes, self._has_dropout = outcome
+            self._hash, self.writes_older, self._has_dropout = outcome
             self._is_confirmed = self._hash == earlier
         if self._is_confirmed:
             self._recording, self._result = recording, result
@@ -119,6 +118,7 @@ class Replay:
 
     def __call__(self, *arguments: Tensor) -> Any:
         """Return the function's results for these arguments."""
+        global writing_replays
         for number, each in enumerate(arguments):
             if not isinstance(each, Tensor):
                 raise TypeError(f"argument {number}: is {type(each).__name__}; a replay takes only tensors")
@@ -131,6 +131,7 @@ class Replay:
                 results, gradients = _differentiate(self._function, trained, arguments)
             else:
                 results, gradients = recorder(arguments)
+                writing_replays += recorder.writes_older
                 if recorder.obstacle is not None:
                     warnings.warn(f"the function runs without a replay, because {recorder.obstacle}", RuntimeWarning, stacklevel=2)
             for parameter, gradient in zip(trained, gradients, strict=True):

@@ -16,7 +16,7 @@ from ..nn.module import Module
 
 _PACKAGE = __name__.partition(".")[0] + "."
 _FORWARD_HOOKS = operator.itemgetter("_forward_hooks", "_forward_pre_hooks")
-_MODEL_METHODS = ("_st_decode", "_st_logits")
+_MODEL_METHODS = ("_st_positions", "_st_decode", "_st_logits")
 
 
 def _is_builtin(module: Module, method: str) -> bool:

@@ -6,15 +6,14 @@ import operator
 from typing import Any, Generator, Iterator, Mapping, Sequence
 
 from .._core.dtypes import ArrayLike, numpy
-from .._core.grad_mode import no_grad
 from .._engine import sample
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from . import _chat_template
-from ._causal_attention import Attention, Batch, Cache, KVCache, Step, cached_length
-from ._prefix_cache import MIN_TOKENS, PrefixCache
+from ._causal_attention import Attention, Batch, Cache, cached_length
+from ._generation import Generation
+from ._prefix_cache import PrefixCache
 from ._reply import Reply, ReplyStream
-from ._snapshot import Snapshot
 from ._source import Source
 from ._special_tokens import SpecialTokens
 from ._text_models import TextModel, tokens_of
@@ -22,7 +21,6 @@ from ._tokenization import Detokenizer, encode_start, tokenize
 
 __all__ = ["Decoder"]
 
-_PREFILL_TOKENS = 512  # of a prompt in one forward pass, which bounds the memory of the activations
 _CHAT_TOKENS = 512
 
 
@@ -100,6 +98,10 @@ class Decoder(TextModel):
     def _st_vocabulary(self) -> int:
         raise NotImplementedError
 
+    def _st_positions(self, positions: Any) -> Tensor:
+        """Encode an int64 array of positions on the CPU, for `_st_decode`."""
+        return _wrap(positions)
+
     def _st_decode(self, tokens: Tensor, attention: Attention) -> Tensor:
         """Return the last hidden state for tokens of (batch, sequence)."""
         raise NotImplementedError
@@ -132,7 +134,7 @@ class Decoder(TextModel):
         Raises ValueError for an unknown token id, or if the context length is exceeded.
         """
         tokens = tokens_of("input_ids", input_ids, self._st_vocabulary, self.context_length - cached_length(cache))
-        return self._st_logits(self._st_decode(tokens, Batch(cache, tokens.shape[1])))
+        return self._st_logits(self._st_decode(tokens, Batch(cache, tokens.shape[1], self._st_positions)))
 
     def generate(self, text: object, tokens: int = 40, *, use_cache: bool = True, stop: str | Sequence[str] | None = None,
                  **options: object) -> Any:
@@ -239,26 +241,6 @@ class Decoder(TextModel):
 
         return ReplyStream(pieces())
 
-    @no_grad()
-    def _st_step(self, caches: Sequence[KVCache], tokens: Sequence[list[int]]) -> Tensor:
-        """Append tokens to their sequences' caches, and return their hidden states."""
-        step = Step(caches, [len(new) for new in tokens])
-        hidden = self._st_decode(_wrap(numpy.array([[token for new in tokens for token in new]], "int64")), step)
-        step.commit()
-        return hidden
-
-    @no_grad()
-    def _st_next_logits(self, caches: Sequence[KVCache], sequences: Sequence[list[int]]) -> Any:
-        """Run the tokens that the caches lack, and return the logits after each sequence."""
-        if all(cache.length == len(sequence) - 1 for cache, sequence in zip(caches, sequences, strict=True)):
-            return self._st_logits(self._st_step(caches, [sequence[-1:] for sequence in sequences])).numpy(force=True)[0]
-        logits = []
-        for cache, sequence in zip(caches, sequences, strict=True):
-            for first in range(cache.length, len(sequence), _PREFILL_TOKENS):
-                hidden = self._st_step([cache], [sequence[first:first + _PREFILL_TOKENS]])
-            logits.append(self._st_logits(hidden[0, -1]).numpy(force=True))
-        return numpy.stack(logits)
-
     def _st_continue(self, prompts: Sequence[list[int]], count: int, decoders: Sequence[Detokenizer | None], use_cache: bool,
                      options: Mapping[str, Any], reasons: list[str]) -> Iterator[tuple[int, Any]]:
         """Yield (row, piece) for each generated token. A piece is text if the row has a decoder, and else a list of the token.
@@ -268,27 +250,16 @@ class Decoder(TextModel):
         configured = self.config.get("eos_token_id", self._st_default_marker)
         ends = [*self.end_tokens, *(configured if isinstance(configured, list) else [configured])]
         sequences = [list(prompt) for prompt in prompts]
-        all_caches = [KVCache(len(prompt) + count) for prompt in prompts]
-        caches = dict(enumerate(all_caches))  # of the unfinished rows
-        prefixes, snapshot = self._st_prefix_cache(), None
-        if use_cache and count and self.prefix_cache_bytes and max(cache.capacity for cache in all_caches) > MIN_TOKENS:
-            snapshot = prefixes.drop_outdated(Snapshot.of(self))
-        if snapshot is not None:
-            for prompt, cache in zip(prompts, all_caches, strict=True):
-                prefixes.restore(snapshot, prompt, cache)
+        generation, unfinished = Generation(self, prompts, count, use_cache), list(range(len(prompts)))
         padded, generated = numpy.full((len(prompts), max(map(len, prompts))), -1), numpy.full((len(prompts), count), -1)
         for row, prompt in enumerate(prompts):
             padded[row, :len(prompt)] = prompt
         logits = None
         for step in range(count):
-            rows = list(caches)
+            rows = list(unfinished)
             if not rows:
                 break
-            if step and snapshot is not None and not snapshot.is_current():  # the reader of a stream may do anything between tokens
-                snapshot = None
-            for cache in () if use_cache else caches.values():
-                cache.length = 0
-            new = self._st_next_logits(list(caches.values()), [sequences[row] for row in rows])
+            new = generation.next_logits(rows, sequences)
             if logits is None or len(rows) == len(prompts):
                 logits = new
             else:  # finished rows keep their places, because options and random streams belong to rows
@@ -300,11 +271,9 @@ class Decoder(TextModel):
                     sequences[row].append(token)
                     yield row, [token] if decoder is None else decoder.add(token)
                 if token in ends or (decoder is not None and decoder.is_stopped):
-                    del caches[row]
+                    unfinished.remove(row)
                     reasons[row] = "stop"
-        if snapshot is not None and snapshot.matches(Snapshot.of(self)):
-            for sequence, cache in zip(sequences, all_caches, strict=True):
-                prefixes.store(snapshot, sequence, cache, self.prefix_cache_bytes)
+        generation.keep(sequences)
         for row, decoder in enumerate(decoders):
             if decoder is not None:
                 yield row, decoder.finish()

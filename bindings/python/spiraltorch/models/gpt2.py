@@ -8,7 +8,7 @@ import typing
 from .. import nn
 from .._core.dtypes import ArrayLike
 from .._tensor.functions import zeros
-from .._tensor.ops import _MATMUL, _SLICE, _run, _wrap
+from .._tensor.ops import _MATMUL, _SLICE, _run
 from .._tensor.tensor import Tensor
 from .._tensor.views import view
 from ..nn.linear import linear
@@ -72,7 +72,7 @@ class _Transformer(nn.Module):
 
     def decode(self, tokens: Tensor, attention: Attention) -> Tensor:
         dtype = typing.cast(Tensor, self.ln_f.weight).dtype  # the tables may be narrower
-        x = self.drop(self.wte(tokens).to(dtype) + self.wpe(_wrap(attention.positions)).to(dtype))
+        x = self.drop(self.wte(tokens).to(dtype) + self.wpe(attention.positions).to(dtype))
         for block in self.h:
             x = block(x, attention)
         return typing.cast(Tensor, self.ln_f(x))

@@ -5,12 +5,12 @@ from __future__ import annotations
 import math
 from typing import Any, Mapping, cast
 
-from .. import nn
+from .. import _engine, nn
 from .._core.dtypes import numpy
-from .._tensor.ops import _wrap
+from .._tensor.ops import _GATED_LINEAR, _wrap
 from .._tensor.tensor import Tensor
 from ..nn.linear import linear
-from ._causal_attention import Attention
+from ._causal_attention import Attention, Rotation
 from ._text_models import activation_of
 from .decoder import Decoder
 from .family import Config
@@ -45,17 +45,15 @@ def _frequencies(config: Config) -> Any:
     return frequencies.astype("float32")
 
 
-class _Rotation:
-    """Rotates features i and i + width / 2 of each head together, by an angle that is proportional to the token's position."""
+def _is_plain(layer: nn.Module) -> bool:
+    return type(layer) is nn.Linear and layer.bias is None
 
-    def __init__(self, frequencies: Any, positions: Any, like: Tensor) -> None:
-        angles = (positions.astype("float32")[:, None] * frequencies)[:, None, None]
-        sines, cosines = numpy.sin(angles), numpy.cos(angles)
-        self._cos, self._sin = (_wrap(numpy.concatenate(pair, 2)).to(like) for pair in ((cosines, cosines), (-sines, sines)))
 
-    def __call__(self, x: Tensor) -> Tensor:
-        halves = x.reshape(*x._shape[:2], -1, *self._cos._shape[2:])
-        return (halves * self._cos + halves._flip((3,)) * self._sin).reshape(*x._shape[:2], -1)
+def _add_projection(residual: Tensor, layer: nn.Linear, x: Tensor) -> Tensor:
+    """Return ``residual + layer(x)``. A single row is a bias, which the product's kernel adds."""
+    if residual._shape[1] == 1 and _is_plain(layer):
+        return linear(x, layer.weight, residual.reshape(-1))
+    return cast(Tensor, residual + layer(x))
 
 
 class _SelfAttention(nn.Module):
@@ -72,13 +70,15 @@ class _SelfAttention(nn.Module):
         self.o_proj = nn.Linear(self.heads * head_width, width, has_bias)
         self.q_norm, self.k_norm = (nn.RMSNorm(head_width, config.share("rms_norm_eps", 1e-6)) if kind == "qwen3" else None for _ in "qk")
 
-    def forward(self, x: Tensor, rotate: _Rotation, attention: Attention) -> Tensor:
+    def forward(self, x: Tensor, rotate: Rotation, attention: Attention) -> Tensor:
+        return cast(Tensor, self.o_proj(self._st_mix(x, rotate, attention)))
+
+    def _st_mix(self, x: Tensor, rotate: Rotation, attention: Attention) -> Tensor:
         query, key = self.q_proj(x), self.k_proj(x)
         if self.q_norm is not None and self.k_norm is not None:
             by_heads = (*x._shape[:2], -1, query._shape[2] // self.heads)
-            query, key = self.q_norm(query.reshape(by_heads)), self.k_norm(key.reshape(by_heads))
-        mixed = attention.attend(self.number, rotate(query), rotate(key), self.v_proj(x), self.heads, self.dropout * self.training)
-        return cast(Tensor, self.o_proj(mixed))
+            query, key = self.q_norm(query.reshape(by_heads)).flatten(2), self.k_norm(key.reshape(by_heads)).flatten(2)
+        return attention.attend(self.number, query, key, self.v_proj(x), self.heads, self.dropout * self.training, rotate)
 
 
 class _GatedMLP(nn.Module):
@@ -91,6 +91,12 @@ class _GatedMLP(nn.Module):
     def forward(self, x: Tensor) -> Tensor:
         return cast(Tensor, self.down_proj(self.act_fn(self.gate_proj(x)) * self.up_proj(x)))
 
+    def _st_fused_inner(self, x: Tensor) -> Tensor:
+        gate, up = self.gate_proj, self.up_proj
+        if type(self.act_fn) is nn.SiLU and _is_plain(gate) and _is_plain(up):
+            return cast(Tensor, _engine.operate(_GATED_LINEAR, (x, gate.weight, up.weight), (), (), False))
+        return cast(Tensor, self.act_fn(gate(x)) * up(x))
+
 
 class _Layer(nn.Module):
     def __init__(self, config: Config, number: int, width: int) -> None:
@@ -98,7 +104,10 @@ class _Layer(nn.Module):
         self.self_attn, self.mlp = _SelfAttention(config, number, width), _GatedMLP(config, width)
         self.input_layernorm, self.post_attention_layernorm = (nn.RMSNorm(width, config.share("rms_norm_eps", 1e-6)) for _ in range(2))
 
-    def forward(self, x: Tensor, rotate: _Rotation, attention: Attention) -> Tensor:
+    def forward(self, x: Tensor, rotate: Rotation, attention: Attention) -> Tensor:
+        if attention.may_fuse and type(self.self_attn) is _SelfAttention and type(self.mlp) is _GatedMLP:
+            x = _add_projection(x, self.self_attn.o_proj, self.self_attn._st_mix(self.input_layernorm(x), rotate, attention))
+            return _add_projection(x, self.mlp.down_proj, self.mlp._st_fused_inner(self.post_attention_layernorm(x)))
         x = x + self.self_attn(self.input_layernorm(x), rotate, attention)
         return cast(Tensor, x + self.mlp(self.post_attention_layernorm(x)))
 
@@ -137,10 +146,14 @@ class Llama(Decoder):
         return {f"model.{name}" if name.startswith(("embed_tokens.", "layers.", "norm.")) else name: weight
                 for name, weight in weights.items() if not name.endswith(dropped)}
 
+    def _st_positions(self, positions: Any) -> Tensor:
+        angles = positions.astype("float32")[:, None] * self._frequencies
+        return _wrap(numpy.concatenate((numpy.cos(angles), numpy.sin(angles)), 1))
+
     def _st_decode(self, tokens: Tensor, attention: Attention) -> Tensor:
         norm = self.model["norm"]
         x = self.model["embed_tokens"](tokens).to(norm.weight.dtype)
-        rotate = _Rotation(self._frequencies, attention.positions, x)
+        rotate = Rotation(attention.positions.to(x))
         for layer in self.model["layers"].children():
             x = layer(x, rotate, attention)
         return cast(Tensor, norm(x))

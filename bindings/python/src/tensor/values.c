@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "spiraltorch/attention.h"
+#include "spiraltorch/decoding.h"
 #include "tensor/tensor_errors.h"
 #include "tensor/value_object.h"
 
@@ -102,6 +103,8 @@ static st_value *scaled_attention(const call *c) {
     X(max_pool2d, st_value_max_pool2d_padded(x[0], c->i[0], c->i[1], c->i[2]))                                                             \
     X(attention, st_value_attention(x[0], x[1], x[2], order[0], order[1]))                                                                 \
     X(scaled_attention, scaled_attention(c))                                                                                               \
+    X(cache_tokens, st_value_cache_tokens(x[0], x[1], x[2], x[3], x[4], x[5]))                                                             \
+    X(gated_linear, st_value_gated_linear(x[0], x[1], x[2]))                                                                               \
     X(recurrent, st_value_recurrent(x[0], x[1], x[2], x[3], order[0], order[1]))                                                           \
     X(softmax, st_value_softmax(x[0]))                                                                                                     \
     X(log_softmax, st_value_log_softmax(x[0]))                                                                                             \

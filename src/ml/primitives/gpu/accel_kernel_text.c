@@ -24,7 +24,7 @@ extern const char st_primitives_parameters[], st_primitives_bits[], st_primitive
     st_primitives_reduce[], st_primitives_product[], st_primitives_rows[], st_primitives_indices[], st_primitives_gather[],
     st_primitives_scatter[], st_primitives_partials[], st_primitives_partial_norms[], st_primitives_map_pairs[];
 extern const char st_primitives_blocks[], st_primitives_random[], st_primitives_attention_scores[], st_primitives_attention_tiles[],
-    st_primitives_attention_pieces[], st_primitives_depthwise[];
+    st_primitives_attention_pieces[], st_primitives_depthwise[], st_primitives_cache_tokens[], st_primitives_gated_row[];
 
 enum { MOST_FILES = 4 };
 
@@ -44,6 +44,8 @@ static const struct {
                                           st_primitives_attention_tiles}},
     [ST_ACCEL_KERNEL_ATTENTION_PIECES] = {"decoding attention", {st_primitives_attention_scores, st_primitives_attention_pieces}},
     [ST_ACCEL_KERNEL_DEPTHWISE] = {"depthwise", {st_primitives_depthwise}},
+    [ST_ACCEL_KERNEL_CACHE_TOKENS] = {"KV cache", {st_primitives_cache_tokens}},
+    [ST_ACCEL_KERNEL_GATED_ROW] = {"gated product", {st_primitives_gated_row}, .wide = 7},
     [ST_ACCEL_KERNEL_GATHER] = {"gather", {st_primitives_indices, st_primitives_gather}},
     [ST_ACCEL_KERNEL_SCATTER] = {"scatter", {st_primitives_indices, st_primitives_combine, st_primitives_scatter}},
 };

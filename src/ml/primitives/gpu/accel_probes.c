@@ -143,6 +143,39 @@ static st_status probe_indexing(trial *t) {
     return is_gather ? st_accel_gather(t->device, &indexed, &other) : st_accel_scatter(t->device, ST_REDUCE_SUM, &indexed, &other);
 }
 
+static st_status probe_gated_row(trial *t) {
+    enum { LENGTH = 100 };
+    const int64_t shape[] = {SIDE, LENGTH};
+    const st_accel_array gate = st_accel_contiguous(t->buffers[A], ST_F32, 2, shape), row = array_of(t, A, 1, 1, LENGTH);
+    const st_accel_array weight = st_accel_contiguous(t->buffers[B], ST_F32, 2, shape), out = array_of(t, OUT, 1, SIDE, 1);
+    for (int i = 0; i < SIDE; i++) {
+        double opening = 0, sum = 0;
+        for (int k = 0; k < LENGTH; k++) {
+            opening += (double)t->a[k] * t->a[i * LENGTH + k];
+            sum += (double)t->a[k] * t->b[i * LENGTH + k];
+        }
+        t->expected[i] = opening / (1 + exp(-opening)) * sum;
+    }
+    return st_accel_gated_product(t->device, &row, &gate, &weight, &out);
+}
+
+/* The cache is `out`, and all inputs are rows of `a`. */
+static st_status probe_cache_tokens(trial *t) {
+    enum { TOKENS = 3, WIDTH = 40, CAPACITY = 9, FIRST = 4 };
+    const st_accel_array rows = st_accel_contiguous(t->buffers[A], ST_F32, 2, (const int64_t[]){TOKENS, WIDTH});
+    st_accel_cache_call call = {.cache = st_accel_contiguous(t->buffers[OUT], ST_F32, 4, (const int64_t[]){1, 2, CAPACITY, WIDTH}),
+                                .length = {.offset = FIRST + TOKENS, .dtype = ST_I64}};
+    call.query = call.key = call.value = call.rotation = call.out = rows;
+    call.out.buffer = t->buffers[B];
+    for (int i = 0; i < TOKENS * WIDTH; i++) { /* a complex number is multiplied by itself */
+        const int is_real = i % WIDTH < WIDTH / 2;
+        const double own = t->a[i], partner = t->a[is_real ? i + WIDTH / 2 : i - WIDTH / 2];
+        t->expected[FIRST * WIDTH + i] = is_real ? own * own - partner * partner : 2 * own * partner;
+        t->expected[(CAPACITY + FIRST) * WIDTH + i] = own;
+    }
+    return st_accel_cache_tokens(t->device, &call);
+}
+
 static st_status (*const probes[])(trial *t) = {[ST_ACCEL_KERNEL_ATTENTION_TILES] = probe_attention,
                                                 [ST_ACCEL_KERNEL_ATTENTION_PIECES] = probe_attention,
                                                 [ST_ACCEL_KERNEL_MAP] = probe_map,
@@ -152,6 +185,8 @@ static st_status (*const probes[])(trial *t) = {[ST_ACCEL_KERNEL_ATTENTION_TILES
                                                 [ST_ACCEL_KERNEL_PRODUCT] = probe_product,
                                                 [ST_ACCEL_KERNEL_ROWS] = probe_rows,
                                                 [ST_ACCEL_KERNEL_DEPTHWISE] = probe_depthwise,
+                                                [ST_ACCEL_KERNEL_GATED_ROW] = probe_gated_row,
+                                                [ST_ACCEL_KERNEL_CACHE_TOKENS] = probe_cache_tokens,
                                                 [ST_ACCEL_KERNEL_GATHER] = probe_indexing,
                                                 [ST_ACCEL_KERNEL_SCATTER] = probe_indexing};
 
