@@ -21,10 +21,9 @@ enum { CACHE, QUERY, KEY, VALUE, LENGTH, ROTATION, INPUTS };
 /* Returns what is wrong with the arguments, or NULL. */
 static const char *check_tokens(const st_tape *tape, st_value *const *x) {
     const st_tensor *cache = &x[CACHE]->tensor, *q = &x[QUERY]->tensor, *k = &x[KEY]->tensor;
-    if (needs_gradients(tape, INPUTS, x)) return "it has no gradient; detach the operands";
     if (x[LENGTH]->tensor.dtype != ST_I64 || st_count_of(x[LENGTH]) != 1) return "length must be one i64";
     for (int i = 0; i < INPUTS; i++) {
-        if (i == LENGTH || x[i] == NULL) continue;
+        if (i == LENGTH || (i == ROTATION && x[i] == NULL)) continue;
         if (x[i]->tensor.dtype != ST_F32 || x[i]->device != x[CACHE]->device) return "the operands must be f32, and on one device";
         if (i != CACHE && (x[i]->tensor.axes != 2 || x[i]->tensor.shape[0] != q->shape[0]))
             return "q, k, v and rotation need a row per token";
@@ -38,7 +37,7 @@ static const char *check_tokens(const st_tape *tape, st_value *const *x) {
     if (q->shape[0] > cache->shape[2]) return "there are more tokens than the cache's capacity";
     if (x[ROTATION] != NULL && (x[ROTATION]->tensor.cols != cache->cols || cache->cols % 2 != 0))
         return "rotation must have as many columns as a head has features, an even number";
-    return NULL;
+    return needs_gradients(tape, INPUTS, x) ? "it has no gradient; detach the operands" : NULL;
 }
 
 static void rotate_head(const float *from, const float *rotation, size_t width, float *to) {

@@ -142,7 +142,8 @@ class Step:
             buffer, end = cache.buffer(layer, key._shape[2] // width, width, key), cache.length + count
             queries, *new = (_rows(x, first, count) for x in (query, key, value))
             if is_float32:
-                queries = ops._run(ops._CACHE_TOKENS, buffer, queries, *new, length, rotate and _rows(rotate.table, first, count))
+                table = None if rotate is None else _rows(rotate.table, first, count)
+                queries = ops._run(ops._CACHE_TOKENS, buffer, queries, *new, length, table)
             else:
                 for which, rows in enumerate(new):
                     _part(buffer, which, cache.length, end)._store(_by_heads(rows, width), None)
