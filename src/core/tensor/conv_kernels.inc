@@ -151,10 +151,9 @@ INLINE void F(depthwise_pass)(const int pass, const st_depthwise_band b, F(loose
             const uint64_t line = (uint64_t)((int64_t)(row * b.stride + i) + b.top); /* above the image it wraps around */
             for (size_t j = 0; line < b.height && j < b.cols; j++) {
                 const st_tap_span span = b.spans[j];
-                if (span.count > 0)
-                    F(apply_tap)
-                    (pass, span.count, b.stride, image + ((size_t)line * b.width + span.first * b.stride + j - b.padding), y + span.first,
-                     weights + i * b.cols + j);
+                if (span.count == 0) continue;
+                const size_t at = (size_t)line * b.width + span.first * b.stride + j - b.padding;
+                F(apply_tap)(pass, span.count, b.stride, image + at, y + span.first, weights + i * b.cols + j);
             }
         }
     }

@@ -22,7 +22,8 @@ CASES = [
 
 
 def one_by_one(function, x, weight, bias, groups, **options):
-    return st.cat([function(*part, **options) for part in zip(x.chunk(groups, 1), weight.chunk(groups), bias.chunk(groups), strict=True)], 1)
+    parts = zip(x.chunk(groups, 1), weight.chunk(groups), bias.chunk(groups), strict=True)
+    return st.cat([function(*part, **options) for part in parts], 1)
 
 
 def with_gradients(result, inputs):

@@ -12,7 +12,7 @@ import typing
 
 from ... import _engine
 from ..._core.errors import ArgumentError
-from ..._tensor import functions as T, ops
+from ..._tensor import ops
 from ..._tensor.operators.primitives import SUM, positions
 from ..._tensor.tensor import Tensor
 from .arguments import FUSED, OptionalTensor, Shape, Sizes, check_axes, functional, one_of, per_axis, per_channel, rounds_once
