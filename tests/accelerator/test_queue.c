@@ -137,7 +137,7 @@ static void test_min_max_and_clamp_keep_their_type(void **state) {
     const float wanted[] = {0.75f, 2.5f, 0, 0.75f, 1, -1.5f, 0.75f, 2.25f, -1, 0, 2, -1};
     const twin x = twin_of(ST_F32, (float[12]){0.75f, 2.5f, -1.5f}, SHAPE(12));
     st_launch_kernel kernel = {.threads = 3, .writable = 1, .spans = 1};
-    const st_launch launch = {&kernel, {1, 1}, {{x.array.buffer->handle, 0, sizeof wanted}}};
+    const st_launch launch = {.kernel = &kernel, .groups = {1, 1}, .spans = {{x.array.buffer->handle, 0, sizeof wanted}}};
     OK(gpu->launcher->compile(gpu->driver, "test", wgsl, &kernel));
     OK(st_accel_lock(gpu));
     OK(st_accel_unlock(gpu, st_accel_enqueue(gpu, &launch, &(st_accel_parameters){0}, 1, 1, &x.array.buffer)));
