@@ -137,7 +137,7 @@ static st_value *classify(st_model *model, st_value *x) {
     return st_layer_linear(model, "last", st_value_gelu(st_layer_linear(model, "second", hidden, 64)), 3);
 }
 
-/* Trains for some steps and copies a layer's weights; returns the last loss. *events: what was asked of the host after the third step. */
+/* Trains for some steps and copies a layer's weights; returns the last loss. *events: what was asked of the host from the third step on. */
 static double train(int threads, int steps, float weights[64 * 64], int64_t *events) {
     static float points[2 * POINTS];
     static int64_t labels[POINTS];
@@ -165,7 +165,7 @@ static double train(int threads, int steps, float weights[64 * 64], int64_t *eve
     st_tensor *x = shaped(ST_F32, 2, (int64_t[]){POINTS, 2}, points), *y = shaped(ST_I64, 1, (int64_t[]){POINTS}, labels);
     int64_t before = 0;
     for (int step = 0; step < steps; step++) {
-        if (step == 3) before = host.events;
+        if (step == 2) before = host.events;
         st_tape_clear(tape);
         st_value *wrong = st_value_cross_entropy(classify(model, st_tape_input(tape, x)), st_tape_input(tape, y));
         if (st_value_backward(wrong) != ST_OK || st_optimiser_step(optimiser) != ST_OK) fail_msg("%s", st_last_message());
