@@ -5,7 +5,7 @@ set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
 ci_parts="oldest examples mpi dask models package web docs lint syntax nvrtc asan minimal"
-other_parts="isa swiftshader firefox windows macos tsan fuzz arm selection avx512"
+other_parts="isa swiftshader firefox openmpi spark windows macos tsan fuzz arm selection avx512"
 
 usage() {
     cat <<EOF
@@ -48,6 +48,7 @@ for ST_PYTHON in /usr/bin/python3 "$(command -v python3)" ''; do "$ST_PYTHON" -c
 export ST_PYTHON ST_TEST_SEED="${ST_TEST_SEED:-$(($(date +%s) % 1000000000))}"
 peers=
 if wanted peers; then peers=$(sh tools/get_python_peers.sh) || give_up "tests/requirements.txt could not be installed."; fi
+if wanted windows; then PATH=$(sh tools/get_naga.sh):$PATH || give_up "naga could not be installed."; fi
 mkdir -p build
 sh tools/get_wgpu.sh "$ST_CACHE/wgpu" >/dev/null && { diff -r "$ST_CACHE/wgpu" build/wgpu >/dev/null 2>&1 || cp -R "$ST_CACHE/wgpu" build/; }
 with_python=$("$ST_PYTHON" -c 'import os, sysconfig; print(os.path.isfile(sysconfig.get_path("include") + "/Python.h"))')

@@ -176,7 +176,15 @@ endif()
 # ---- examples, MPI, packaging ------------------------------------------------------------------------------------------
 st_add_pytest(examples/programs ARGS tests/examples tests/pure SIZE ci COST 20)
 st_add_pytest(examples/quickstart ARGS tests/package/test_quickstart.py PYTHON bare SIZE ci PARALLEL)
-st_add_pytest(mpi/programs ARGS tests/mpi SIZE ci PARALLEL)
+st_add_pytest(mpi/programs ARGS tests/mpi -k "not openmpi" SIZE ci PARALLEL)
+set(clusters "${test_cache}/clusters")
+st_add_test(setup/clusters COMMAND sh tools/get_clusters.sh SETUP clusters)
+st_add_pytest(openmpi/library ARGS tests/mpi/test_mpi.py -k openmpi PYTHON bare NEEDS clusters PARALLEL ENV "ST_TEST_OPENMPI=${clusters}")
+if(TARGET spiraltorch_python)
+    st_report_path(spark/example report)
+    st_add_test(spark/example COMMAND "${clusters}/bin/python" -m pytest -q "--junitxml=${report}" tests/spark
+        REPORT "${report}" NEEDS clusters)
+endif()
 st_add_test(setup/zig COMMAND sh tools/get_zig.sh SETUP zig)
 st_add_pytest_files(package tests/package/test_*.py EXCEPT "^test_(minimal|quickstart|wheel)$" PYTHON system SIZE ci NEEDS zig)
 

@@ -21,7 +21,11 @@ for part in "$@"; do
     oldest | asan) more="python3-torch python3-scipy python3-matplotlib python3-dask python3-distributed python3-pandas python3-xarray
         python3-zmq" ;;
     cli) more="valgrind xz-utils zstd" ;;
-    mpi) more="mpich libmpich-dev" ;;
+    mpi | openmpi) more="mpich libmpich-dev" ;;
+    spark)
+        more=
+        command -v java >/dev/null || more=default-jre-headless
+        ;;
     lint) more="clang-format-14 clang-tidy-14 shellcheck" ;;
     web | firefox)
         more=chromium
@@ -31,7 +35,10 @@ for part in "$@"; do
     swiftshader) more=chromium ;;
     fuzz) more="clang-14 libclang-rt-14-dev" ;;
     arm | macos) more="gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static" ;;
-    windows) more="wine wine64 xvfb xauth" ;;
+    windows)
+        more="wine wine64 xvfb xauth"
+        command -v cargo >/dev/null || more="$more cargo-web" # for naga
+        ;;
     *) more= ;;
     esac
     packages="$packages $more"

@@ -26,7 +26,7 @@ jobs:
           - { name: webgpu, parts: wgpu swiftshader }
           - { name: cuda-and-hip, parts: gpu-sim nvrtc }
           - { name: browsers, parts: web firefox }
-          - { name: mpi, parts: mpi }
+          - { name: clusters, parts: mpi openmpi spark }
           - { name: packages, parts: examples models package }
           - { name: emulators, parts: arm macos windows }
     runs-on: ubuntu-24.04

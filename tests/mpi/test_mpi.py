@@ -64,6 +64,8 @@ def test_random_requests_by_mpis_own_calls():
 @pytest.mark.parametrize("family", ["mpich", "openmpi"])
 def test_the_library_alone_against_an_installed_one(family, tmp_path):
     compiler, launcher = shutil.which(f"mpicc.{family}"), shutil.which(f"mpiexec.{family}")
+    if family == "openmpi" and (prefix := os.environ.get("ST_TEST_OPENMPI")):
+        compiler, launcher = f"{prefix}/bin/mpicc", f"{prefix}/bin/mpiexec"
     if compiler is None or launcher is None:
         pytest.skip(f"no mpicc.{family} (Debian: lib{family}-dev)")
     core, own = tmp_path / "core", tmp_path / "own"

@@ -17,7 +17,7 @@ PACKAGE = "slangpy==0.43.1"  # DXC 1.9.2602
 GENERATORS = [BUILD / "tests" / name for name in ("nvrtc/tensor_texts", "unit/test_gpu_program", "unit/test_transform_program")]
 pytestmark = [
     pytest.mark.skipif(not PYTHON.is_file(), reason="no Python for Windows: set ST_WINDOWS_PYTHON, or install micromamba"),
-    pytest.mark.skipif(shutil.which("naga") is None, reason="naga is not on PATH (cargo install naga-cli)"),
+    pytest.mark.skipif(shutil.which("naga") is None, reason="naga is not on PATH (tools/get_naga.sh)"),
     pytest.mark.skipif(not all(path.is_file() for path in GENERATORS), reason="the Linux build's tests are not built"),
 ]
 

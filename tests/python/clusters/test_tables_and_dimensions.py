@@ -159,13 +159,3 @@ def test_the_results_of_xarrays_methods(heat, chunks):
 
 def test_the_pages_example_for_xarray(heat):
     assert run_examples(page_examples("xarray"), {"st": st, "pd": pandas}) == (0, 5) and doctest.testmod(st.xarray) == (0, 3)
-
-
-def test_the_pages_example_for_spark():
-    pyspark = pytest.importorskip("pyspark", reason="pyspark is not installed")
-    names = {}
-    exec(next(block.text for block in page_examples("spark") if "mapPartitions" in block.text), names)
-    whole = np.sin(np.arange(10_000.0))
-    options = [("spark.driver.host", "127.0.0.1"), ("spark.driver.bindAddress", "127.0.0.1"), ("spark.ui.enabled", "false")]
-    with pyspark.SparkContext("local[1]", conf=pyspark.SparkConf().setAll(options)) as spark:
-        assert names["quantile"](spark.parallelize(whole.tolist(), 3), 0.99) == st.quantile(whole, 0.99)
