@@ -26,7 +26,7 @@ def without_case(names, text):
 
 
 def test_each_has_a_case():
-    text = (ROOT / "tests/unit/ml/gradient_cases.inc").read_text(encoding="utf-8")
+    text = "".join((ROOT / "tests/unit/ml" / name).read_text(encoding="utf-8") for name in ("gradient_cases.inc", "test_gradients.c"))
     assert len(operations()) >= 35
     assert without_case(operations(), text) == []
     assert without_case({"st_value_forgotten"}, text) == ["st_value_forgotten"]
