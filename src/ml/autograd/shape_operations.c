@@ -308,9 +308,9 @@ st_value *st_value_rows(st_value *table, st_value *indices) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {table, indices};
-    const int is_half = table != NULL && table->device != NULL && (table->tensor.dtype == ST_F16 || table->tensor.dtype == ST_BF16);
-    if (!(is_half ? st_inputs_placed("rows", 2, 2, inputs, &tape, &result) : st_inputs_fused("rows", 2, 2, inputs, 2, &tape, &result)))
-        return result;
+    if (!st_inputs_placed("rows", 2, 2, inputs, &tape, &result)) return result;
+    const int is_half = table->device != NULL && (table->tensor.dtype == ST_F16 || table->tensor.dtype == ST_BF16);
+    if (!is_half && !st_inputs_fused("rows", 2, 2, inputs, 2, &tape, &result)) return result;
     const int32_t axes = indices->tensor.axes;
     if (table->tensor.axes != 2 || indices->tensor.dtype != ST_I64 || axes == ST_TENSOR_AXES)
         return st_tape_set_error(tape, "rows", ST_E_ARGUMENT,
