@@ -33,21 +33,21 @@ static const struct {
     const char *files[MOST_FILES];
     uint32_t wide; /* the slots that are bound as vectors of four, as bits. They are inputs of floats. */
 } kernels[] = {
-    [ST_ACCEL_KERNEL_MAP] = {"map", {st_primitives_expression, st_primitives_map}},
-    [ST_ACCEL_KERNEL_DROPOUT] = {"dropout", {st_primitives_dropout, st_primitives_map, st_primitives_random}},
-    [ST_ACCEL_KERNEL_UPDATE] = {"update", {st_primitives_update}},
-    [ST_ACCEL_KERNEL_REDUCE] = {"reduce", {st_primitives_expression, st_primitives_combine, st_primitives_reduce}},
-    [ST_ACCEL_KERNEL_PRODUCT] = {"product", {st_primitives_blocks, st_primitives_product}},
-    [ST_ACCEL_KERNEL_ROWS] = {"rows", {st_primitives_rows}},
+    [ST_ACCEL_KERNEL_MAP] = {"map", .files = {st_primitives_expression, st_primitives_map}},
+    [ST_ACCEL_KERNEL_DROPOUT] = {"dropout", .files = {st_primitives_dropout, st_primitives_map, st_primitives_random}},
+    [ST_ACCEL_KERNEL_UPDATE] = {"update", .files = {st_primitives_update}},
+    [ST_ACCEL_KERNEL_REDUCE] = {"reduce", .files = {st_primitives_expression, st_primitives_combine, st_primitives_reduce}},
+    [ST_ACCEL_KERNEL_PRODUCT] = {"product", .files = {st_primitives_blocks, st_primitives_product}},
+    [ST_ACCEL_KERNEL_ROWS] = {"rows", .files = {st_primitives_rows}},
     [ST_ACCEL_KERNEL_ATTENTION_TILES] = {"attention",
-                                         {st_primitives_random, st_primitives_blocks, st_primitives_attention_scores,
-                                          st_primitives_attention_tiles}},
-    [ST_ACCEL_KERNEL_ATTENTION_PIECES] = {"decoding attention", {st_primitives_attention_scores, st_primitives_attention_pieces}},
-    [ST_ACCEL_KERNEL_DEPTHWISE] = {"depthwise", {st_primitives_depthwise}},
-    [ST_ACCEL_KERNEL_CACHE_TOKENS] = {"KV cache", {st_primitives_cache_tokens}},
-    [ST_ACCEL_KERNEL_GATED_ROW] = {"gated product", {st_primitives_gated_row}, .wide = 7},
-    [ST_ACCEL_KERNEL_GATHER] = {"gather", {st_primitives_indices, st_primitives_gather}},
-    [ST_ACCEL_KERNEL_SCATTER] = {"scatter", {st_primitives_indices, st_primitives_combine, st_primitives_scatter}},
+                                         .files = {st_primitives_random, st_primitives_blocks, st_primitives_attention_scores,
+                                                   st_primitives_attention_tiles}},
+    [ST_ACCEL_KERNEL_ATTENTION_PIECES] = {"decoding attention", .files = {st_primitives_attention_scores, st_primitives_attention_pieces}},
+    [ST_ACCEL_KERNEL_DEPTHWISE] = {"depthwise", .files = {st_primitives_depthwise}},
+    [ST_ACCEL_KERNEL_CACHE_TOKENS] = {"KV cache", .files = {st_primitives_cache_tokens}},
+    [ST_ACCEL_KERNEL_GATED_ROW] = {"gated product", .files = {st_primitives_gated_row}, .wide = 7},
+    [ST_ACCEL_KERNEL_GATHER] = {"gather", .files = {st_primitives_indices, st_primitives_gather}},
+    [ST_ACCEL_KERNEL_SCATTER] = {"scatter", .files = {st_primitives_indices, st_primitives_combine, st_primitives_scatter}},
 };
 
 const char *st_accel_kernel_name(const st_accel_variant *variant) { return kernels[variant->kernel].name; }
