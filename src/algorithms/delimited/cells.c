@@ -234,6 +234,11 @@ static int read_other(const st_cell_rules *rules, const char *text, size_t lengt
         *rest = 0;
         return ST_CELL_NUMBER;
     }
+    if (st_is_accounting_zero(whole, whole_length, rules->measure)) {
+        *value = 0;
+        *rest = 0;
+        return ST_CELL_NUMBER;
+    }
     return rules->thousands == 0 && has_two_readings(rules->decimal, text, length) ? ST_CELL_AMBIGUOUS : ST_CELL_TEXT;
 }
 

@@ -38,12 +38,17 @@ static int is_code(const char *text, size_t length) {
     return length == 3;
 }
 
-/* Signs stand on either side of a number, words behind it. Units that have multiples are those of size_units.h. */
-static int is_measure(const char *text, size_t length, int is_behind) {
-    static const char *const signs[] = {"%", "$", "\u20ac", "\u00a3", "\u00a5", "\u20b9", "\x80", "\xa3", "\xa5"};
-    static const char *const words[] = {"s", "ms", "us", "\u00b5s", "\u03bcs", "ns", "\u00b0C", "\u00b0F", "\u2030"};
+static int is_currency_sign(const char *text, size_t length) {
+    static const char *const signs[] = {"$", "\u20ac", "\u00a3", "\u00a5", "\u20b9", "\x80", "\xa3", "\xa5"};
     for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++)
         if (strlen(signs[i]) == length && memcmp(text, signs[i], length) == 0) return 1;
+    return 0;
+}
+
+/* Signs stand on either side of a number, words behind it. Units that have multiples are those of size_units.h. */
+static int is_measure(const char *text, size_t length, int is_behind) {
+    static const char *const words[] = {"s", "ms", "us", "\u00b5s", "\u03bcs", "ns", "\u00b0C", "\u00b0F", "\u2030"};
+    if ((length == 1 && text[0] == '%') || is_currency_sign(text, length)) return 1;
     for (size_t i = 0; is_behind && i < sizeof words / sizeof words[0]; i++)
         if (strlen(words[i]) == length && memcmp(text, words[i], length) == 0) return 1;
     return is_code(text, length);
@@ -81,6 +86,15 @@ int st_measure_is_physical(uint64_t measure) {
     char name[ST_MEASURE_BYTES];
     st_measure_name(measure, name);
     return !is_measure(name, strlen(name), 1) && is_physical(name, strlen(name), 1);
+}
+
+int st_is_accounting_zero(const char *text, size_t length, uint64_t measure) {
+    trim(&text, &length);
+    if (length < 2 || (text[0] != '-' && text[length - 1] != '-')) return 0;
+    text += text[0] == '-';
+    length--;
+    trim(&text, &length);
+    return is_currency_sign(text, length) || (is_code(text, length) && number_of(text, length) == measure);
 }
 
 /* Removes an accountant's minus: parentheses around the text, or a minus after it. Returns whether there was one. */

@@ -16,6 +16,9 @@ enum { ST_MEASURED_BYTES = 64, ST_MEASURE_BYTES = 8 };
  */
 size_t st_measure_take(const char *text, size_t length, char bare[ST_MEASURED_BYTES], uint64_t *measure);
 
+/* Whether text is zero in Excel's accounting format: a dash beside a currency sign, or beside the currency code `measure`. */
+int st_is_accounting_zero(const char *text, size_t length, uint64_t measure);
+
 /* Convert between a measure's name and its number. "" and 0 mean none. */
 uint64_t st_measure_number(const char *name);
 void st_measure_name(uint64_t measure, char name[ST_MEASURE_BYTES]);
