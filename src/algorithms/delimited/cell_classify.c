@@ -96,6 +96,17 @@ int st_is_complex(const char *text, size_t length) {
     return at > 0 && at + 1 == length && is_one_of(text[at], "ijIJ") && is_digit(text[at - 1]);
 }
 
+int st_has_apostrophe_groups(const char *text, size_t length) {
+    char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
+    uint64_t measure;
+    double value;
+    uint32_t rest;
+    const size_t used = st_measure_take(text, length, bare, &measure);
+    if (strpbrk(bare, "'\x99\x92") == NULL) return 0; /* also the last byte of U+2019, in UTF-8 and in Windows-1252 */
+    const st_cell_rules rules = {.cells = ST_CELLS_NUMBERS, .decimal = strchr(bare, ',') != NULL ? ',' : '.', .thousands = '\''};
+    return st_cell_read(&rules, bare, used, &value, &rest) == ST_CELL_NUMBER;
+}
+
 /* A number with a measure: SIZE beside a sign, MEASURED beside a word; -1: none. */
 static int look_at_measure(const char *text, size_t length) {
     char bare[ST_MEASURED_BYTES], groups;

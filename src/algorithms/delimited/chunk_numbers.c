@@ -118,7 +118,7 @@ static int is_number_with_marks(const st_record_rules *rules, const char *cell, 
     st_number_unquote(rules->dialect, &cell, &length);
     if (length > 0 && cell[length - 1] == ',') return 0; /* of a sentence or a list: "retry 1, waiting" */
     const int marks = st_number_marks(&(st_plain_field){.text = cell, .length = length}, &groups);
-    return marks != ST_MARKS_NO_NUMBER && marks != ST_MARKS_NONE;
+    return (marks != ST_MARKS_NO_NUMBER && marks != ST_MARKS_NONE) || st_has_apostrophe_groups(cell, length);
 }
 
 /* Whether options name the cell as missing. */

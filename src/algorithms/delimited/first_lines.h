@@ -58,6 +58,9 @@ int st_cell_classify(const st_cell_rules *rules, const st_plain_field *cell);
 /* Whether a cell is a complex number such as 1+2j, which the reader does not support. */
 int st_is_complex(const char *text, size_t length);
 
+/* Whether a cell is a number with apostrophes between its groups of digits, as in Switzerland: 11'373.94. */
+int st_has_apostrophe_groups(const char *text, size_t length);
+
 /*
  * The separators in a number. DECIMAL_COMMA: the comma must be a decimal separator, as in 1,5 and 1.234,5, and *groups is the thousands
  * separator, if any. EITHER: 1,234. THOUSANDS_COMMA: 1,234.5 and 1,234,567.

@@ -76,6 +76,8 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
     const int marks = st_number_marks(&field, &groups);
     if (st_is_complex(cell, length)) return "a complex number; spiraltorch fft reads those from .npy files";
     if (marks == ST_MARKS_THOUSANDS_COMMA && dialect->cells.decimal != ',') return "not a number by itself; --thousands , reads it";
+    if (dialect->cells.thousands != '\'' && st_has_apostrophe_groups(cell, length))
+        return "not a number by itself; --thousands \"'\" reads it";
     if (st_duration_is_period(cell, length) && !st_duration_read(cell, length, '.', 0, &value))
         return "not a duration of fixed length; write years and months as days, as in P30D; --missing any skips such cells";
     if (length > 0 && cell[length - 1] == ',') return "not a number, because it ends with a comma; --missing any skips such cells";
