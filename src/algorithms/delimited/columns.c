@@ -291,10 +291,12 @@ static st_status find_only_column(const table *in, st_dialect *dialect) {
     return ST_OK;
 }
 
-/* Whether text names a column otherwise than by digits. */
+/* Whether text names a column of line 1. Digits do only if they cannot be a position, as a year cannot in a narrow table. */
 static int is_name(const table *in, const char *text, size_t length) {
-    int64_t found[2];
-    return !is_digits(text, length) && find_name(in, text, length, found) > 0;
+    int64_t found[2], filled;
+    const int may_be_position =
+        is_digits(text, length) && (length < 4 || read_position(text, length) <= st_first_lines_count(in->dialect, in->lines, 0, &filled));
+    return !may_be_position && find_name(in, text, length, found) > 0;
 }
 
 /* options->column as a list, if it may name a date column and a time column; otherwise NULL. */

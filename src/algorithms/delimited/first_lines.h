@@ -102,7 +102,7 @@ int st_units_row_remove(const st_plain_text *text, st_first_lines *lines, st_dia
 /* Sets dialect->column_unit from the row of units, or from the preamble if `units` is NULL. The columns must be resolved first. */
 void st_column_unit_find(const st_first_lines *lines, const st_plain_record *units, st_dialect *dialect);
 
-/* Whether an option gives a non-numeric column name that occurs in line 1. */
+/* Whether an option gives a column name that occurs in line 1, and cannot be a position. */
 int st_columns_stand_in(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect);
 
 /*
