@@ -151,6 +151,32 @@ static int are_fractions(st_dialect *dialect, const st_plain_text *text) {
     return found.is_even && found.numbers == found.cells && found.numbers_with_comma > 0;
 }
 
+/* Whether a line's first comma is that of a logger's time, as in 12:00:00,123 INFO. */
+static int has_millisecond_comma(const char *line, size_t length) {
+    static const char pattern[] = "0:00:00,000";
+    enum { BEFORE = 7, SIZE = sizeof pattern - 1 };
+    const char *const comma = memchr(line, ',', length);
+    if (comma == NULL || comma - line < BEFORE || (size_t)(comma - line) - BEFORE + SIZE >= length) return 0;
+    const char *const time = comma - BEFORE;
+    for (int i = 0; i < SIZE; i++)
+        if (pattern[i] == '0' ? time[i] < '0' || time[i] > '9' : time[i] != pattern[i]) return 0;
+    return time[SIZE] != '\0' && strchr(" ]Z;|", time[SIZE]) != NULL;
+}
+
+/* Whether the first lines are such a log. A stack trace may outnumber its records, but has no times. */
+static int is_log_with_commas(st_dialect *dialect, const st_plain_text *text) {
+    st_first_lines lines;
+    dialect->delimiter = 0;
+    dialect->quotes = ST_QUOTES_NONE;
+    st_first_lines_read(dialect, text, &lines);
+    for (int i = 0; i < lines.count; i++) {
+        const char *const line = lines.text + lines.records[i].start;
+        const int begins_alike = i == 0 || (line[0] >= '0' && line[0] <= '9');
+        if (begins_alike && !has_millisecond_comma(line, lines.records[i].length)) return 0;
+    }
+    return lines.count > 0;
+}
+
 static char choose(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect) {
     static const char candidates[] = {',', ';', '|'};
     const int is_list = options->column == NULL;
@@ -161,8 +187,10 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     char chosen = 0, loosely = 0;
     int is_parted = 0;
     if (has_tab(dialect, text) && !has_lone_tab(dialect, text)) return '\t';
+    /* With a numeric column, st_blanks_try decides this from its cells. */
+    const int comma_in_times = !st_cells_are_numbers(options->cells) && is_log_with_commas(dialect, text);
     for (size_t i = 0; i < sizeof candidates; i++) {
-        if (comma_in_numbers && is_list && candidates[i] == ',') continue;
+        if (((comma_in_numbers && is_list) || comma_in_times) && candidates[i] == ',') continue;
         const parting found = part(dialect, text, candidates[i]);
         /* A comma yields to another mark between which all commas stand within numbers, as in 7,5;ann;2021-03-04. */
         const int yields = chosen == ',' && (comma_in_numbers || (found.numbers_with_comma > 0 && found.texts_with_comma == 0));
@@ -180,6 +208,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     if (chosen == ',' && !comma_in_numbers && options->thousands != ' ' && best.numbers < best.cells && are_fractions(dialect, text))
         return ' ';
     if (chosen != 0 && !(comma_in_numbers && chosen == ',')) return chosen;
+    if (comma_in_times) return ' ';
     const int may_be_blanks = !is_parted && !(is_list && is_list_of_cells(dialect, text));
     if (may_be_blanks && options->thousands != ' ' && has_blanks_within(dialect, text)) return ' ';
     if (chosen != 0) return chosen;
