@@ -17,6 +17,7 @@
 
 #include <string.h>
 
+#include "base/digits.h"
 #include "delimited/date_fields.h"
 
 typedef struct parser {
@@ -276,7 +277,43 @@ static int apply_order(parser *state, int order) {
     return ST_DATE;
 }
 
+/* Whether eight characters match a pattern, in which 0 is any digit. *pairs gets the two-digit number that starts at each byte. */
+static inline int match_digits(const char *text, const char pattern[9], uint64_t *pairs) {
+    const uint64_t word = st_digits_load(text, 8, 1) ^ st_digits_load(pattern, 8, 1);
+    uint64_t marks = 0;
+    for (int i = 0; i < 8; i++) marks |= (uint64_t)(pattern[i] != '0' ? 0xff : 0) << 8 * i;
+    *pairs = 10 * word + (word >> 8);
+    return st_digits_count(word) == 8 && (word & marks) == 0;
+}
+
+static inline int byte_of(uint64_t word, int at) { return (int)(word >> 8 * at & 0xff); }
+
+/* A shortcut for the commonest timestamps: 2024-03-01, or 2024-03-01T22:58:03 with an optional fraction and zone. Returns 0 for others. */
+static int read_iso(const char *text, size_t length, st_date *date) {
+    uint64_t century, day, time;
+    if ((length != 10 && length < 19) || text[4] != '-') return 0;
+    if (!match_digits(text, "0000-00-", &century) || !match_digits(text + 2, "00-00-00", &day)) return 0;
+    st_date_fields fields = {.year = 100 * byte_of(century, 0) + byte_of(day, 0),
+                             .month = byte_of(day, 3),
+                             .day = byte_of(day, 6),
+                             .parts = ST_TIME_HAS_CENTURY | ST_TIME_HAS_YEAR | ST_TIME_HAS_DAY};
+    if (length > 10) {
+        st_date_cursor in = {text + 19, text + length};
+        if ((text[10] != 'T' && text[10] != ' ') || !match_digits(text + 11, "00:00:00", &time)) return 0;
+        if (st_take(&in, '.') && !st_take_fraction(&in, &fields.nanoseconds)) return 0;
+        fields.parts |= st_take(&in, 'Z') ? ST_TIME_HAS_CLOCK | ST_TIME_HAS_ZONE : ST_TIME_HAS_CLOCK;
+        if (in.at != in.end && ((fields.parts & ST_TIME_HAS_ZONE) != 0 || !st_take_zone(&in, &fields) || in.at != in.end)) return 0;
+        fields.hour = byte_of(time, 0);
+        fields.minute = byte_of(time, 3);
+        fields.second = byte_of(time, 6);
+    }
+    date->nanoseconds = fields.nanoseconds;
+    date->parts = fields.parts;
+    return st_date_fields_to_seconds(&fields, &date->seconds);
+}
+
 int st_date_read(const char *text, size_t length, int order, st_date *date) {
+    if (read_iso(text, length, date)) return ST_DATE;
     parser state = start(text, length, 0);
     parse(&state);
     if (state.accepted != text + length) return ST_NO_DATE;
