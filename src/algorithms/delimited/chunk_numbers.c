@@ -63,6 +63,12 @@ static int repeats_header(const st_record_rules *rules, const char *record, size
     return 0;
 }
 
+/* Whether a comment is a #Fields line with other names than the header, as after a server was reconfigured. */
+static int changes_fields(const st_record_rules *rules, const char *comment, size_t length) {
+    if (rules->directive == NULL || length < ST_DIRECTIVE_BYTES || memcmp(comment, rules->directive, ST_DIRECTIVE_BYTES) != 0) return 0;
+    return length != rules->dialect->header_length || memcmp(comment, rules->directive, length) != 0;
+}
+
 /* Whether a record has fewer fields than the first one, or ends the file without a line break. */
 static int is_cut_short(const st_text_chunk *piece, const st_record_rules *rules, size_t row) {
     const st_scan *scan = &piece->scan;
@@ -212,7 +218,7 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
     const size_t at = (size_t)(record - text);
     if (length > rules->limit) return stop_at(piece, ST_TROUBLE_LONG, at, 0), 0;
     if (is_empty_line(rules, record, length)) return piece->column.record_count += dialect->counts_empty_lines, 1;
-    if (st_is_comment(rules, record, length)) return 1;
+    if (st_is_comment(rules, record, length)) return !changes_fields(rules, record, length) || (stop_at(piece, ST_TROUBLE_DIRECTIVE, at, 0), 0);
     if (!rules->takes_wide && (int64_t)(piece->scan.ends[row + 1] - piece->scan.ends[row]) > dialect->fields) {
         const int64_t fields = count_fields(piece, rules, row);
         if (fields > dialect->fields && repeats_header(rules, record, length)) return piece->repeated_headers++, 1;

@@ -127,8 +127,10 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
     name_units(reader);
     for (int i = 0; i < ST_DIALECT_COLUMNS; i++) reader->name_pointers[i] = dialect->names[i];
     if (!dialect->has_header) return ST_OK;
+    if (dialect->comment != NULL) reader->rules.comment_length = strlen(dialect->comment);
     const char *const start = (const char *)piece->text + piece->next - dialect->first;
     const st_status status = copy_text(reader, &reader->header, &reader->header_room, start + dialect->header, dialect->header_length);
+    if (dialect->directive_length > 0) reader->rules.directive = reader->header;
     return status == ST_OK ? keep_header_lines(reader, start) : status;
 }
 

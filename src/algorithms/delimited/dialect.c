@@ -3,6 +3,7 @@
 #include "delimited/dialect.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "base/fail.h"
 #include "delimited/first_lines.h"
@@ -213,6 +214,58 @@ static int find_table(const st_delimited_options *options, const char *file, con
     return 1;
 }
 
+/* Takes the line at `from` as the header if it has all named columns. */
+static int try_header(const st_delimited_options *options, const char *file, const st_plain_text *from, st_first_lines *lines,
+                      st_dialect *dialect) {
+    st_plain_text text = *from;
+    st_first_lines later = {0};
+    st_dialect other = *dialect;
+    other.note[0] = '\0';
+    if (read_first(options, file, &text, &later, &other) != ST_OK || later.count == 0) return 0;
+    if (!st_columns_are_there(options, &later, &other) || !st_columns_stand_in(options, &later, &other)) return 0;
+    *lines = later;
+    *dialect = other;
+    return 1;
+}
+
+/* Looks for the named columns at the end of the comments, however many there are. */
+static int skip_comments(const st_delimited_options *options, const char *file, const st_comments *comments, st_first_lines *lines,
+                         st_dialect *dialect) {
+    if (comments->count == 0 || options->header == ST_HEADER_NO || st_columns_are_there(options, lines, dialect)) return 0;
+    return try_header(options, file, &comments->after, lines, dialect) || try_header(options, file, &comments->last, lines, dialect);
+}
+
+/* Takes a #Fields line as the header. With options.comment, only if it has a named column. */
+static int try_directive(const st_delimited_options *options, const st_comments *comments, st_first_lines *lines, st_dialect *dialect) {
+    st_dialect other = *dialect;
+    if (comments->directive.length == 0 || options->header == ST_HEADER_NO) return 0;
+    st_directive_read(options, comments, lines, &other);
+    if (options->comment != NULL && !st_columns_stand_in(options, lines, &other)) return 0;
+    *dialect = other;
+    return 1;
+}
+
+/* After the error that a column is missing: if a later line has the named columns, adds the option that selects it. */
+static st_status suggest_later_header(const st_delimited_options *options, const char *file, st_plain_text text, st_dialect dialect) {
+    enum { MAX_TRIES = 8 };
+    const char *const name = options->column != NULL ? options->column : options->by;
+    char message[ST_MESSAGE_BYTES];
+    st_first_lines lines;
+    if (name == NULL || options->header == ST_HEADER_NO) return ST_E_ARGUMENT;
+    st_message_copy(message);
+    const size_t length = strcspn(name, ",");
+    for (int tries = 0; tries < MAX_TRIES && st_plain_skip_line(&dialect, &text);) {
+        const char *at = text.text + text.next, *const end = text.text + text.length;
+        while (at + length <= end && *at != dialect.line_end && strncasecmp(at, name, length) != 0) at++;
+        if (at + length > end || *at == dialect.line_end) continue;
+        if (try_header(options, file, &text, &lines, &dialect))
+            return st_fail(ST_E_ARGUMENT, "%s; line %lld has it: add options.skip_lines %lld", message, (long long)text.line,
+                           (long long)text.line - 1);
+        tries++;
+    }
+    return st_message_set(ST_E_ARGUMENT, message);
+}
+
 /*
  * Names and cells with blanks in them, as docker and kubectl print them: takes columns by their place in the line, where a column was named
  * that is not there otherwise, or whose cells are not all below its name.
@@ -270,20 +323,33 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     dialect->cells = (st_cell_rules){
         cells, options->decimal != 0 ? (char)options->decimal : '.', (char)options->thousands, 0, options->day, options->time_format};
     for (int64_t i = 0; i < options->skip_lines; i++) st_plain_skip_line(dialect, &text);
-    status = read_first(options, file, &text, &lines, dialect);
+    st_comments comments;
+    if (!st_comments_find(dialect, &text, &comments) && length < ST_MAX_READ_AHEAD)
+        return st_fail(ST_E_STATE, "%s: the comments do not end in the text read so far", file);
+    const int has_directive = try_directive(options, &comments, &lines, dialect);
+    if (comments.is_vcf) text = comments.last;
+    if (!has_directive) status = read_first(options, file, &text, &lines, dialect);
     if (status != ST_OK) return status;
     if (lines.count == 0) return find_empty(options, file, &text, dialect);
-    if (options->skip_lines == 0 && find_table(options, file, &text, &lines, dialect))
+    const int is_declared = has_directive || (comments.is_vcf && options->comment == NULL);
+    if (options->skip_lines == 0 && !is_declared &&
+        (find_table(options, file, &text, &lines, dialect) || skip_comments(options, file, &comments, &lines, dialect)))
         st_dialect_note(dialect, "the table was taken to begin at line %lld; options.skip_lines overrides this",
                         (long long)lines.records[0].line);
     st_plain_record units;
     const int has_units =
-        options->header != ST_HEADER_NO && !skips_any_text(options) && st_units_row_remove(&text, &lines, dialect, &units);
-    try_places(options, &lines, dialect);
-    st_header_find(options, &lines, has_units || st_columns_stand_in(options, &lines, dialect), dialect);
+        !is_declared && options->header != ST_HEADER_NO && !skips_any_text(options) && st_units_row_remove(&text, &lines, dialect, &units);
+    if (has_directive) {
+        dialect->has_header = 1;
+    } else {
+        try_places(options, &lines, dialect);
+        st_header_find(options, &lines, is_declared || has_units || st_columns_stand_in(options, &lines, dialect), dialect);
+    }
     dialect->is_padded = dialect->delimiter == '|' && is_padded(content, &lines);
     locate_records(options, &lines, dialect);
     status = st_columns_find(options, file, &lines, dialect);
+    if (status == ST_E_ARGUMENT && !st_columns_are_there(options, &lines, dialect))
+        return suggest_later_header(options, file, text, *dialect);
     if (status == ST_OK) st_column_unit_find(&lines, has_units ? &units : NULL, dialect);
     if (status == ST_OK) st_number_marks_find(options, &lines, dialect);
     if (!st_cells_are_numbers(options->cells)) dialect->cells.cells = options->cells;

@@ -32,13 +32,21 @@ enum { ST_TAKES_FIELD = 0, ST_TAKES_REST, ST_TAKES_AS_IT_STANDS, ST_TAKES_OFFSET
 
 enum { ST_DIALECT_COLUMNS = 64, ST_DIALECT_NAME_BYTES = 64, ST_DIALECT_UNIT_BYTES = 32, ST_DIALECT_NOTE_BYTES = 512 };
 
+/* The length of "#Fields:" in a W3C log, and of "#fields" with its tab in Zeek's. */
+enum { ST_DIRECTIVE_BYTES = 8 };
+
+/* Detection reads at most this far to get past comments, or to find a field of a log. */
+enum { ST_MAX_READ_AHEAD = 16 << 20 };
+
 typedef struct st_dialect {
     char delimiter;      /* ' ' for runs of whitespace; 0 if a record is one field */
     char line_end;       /* '\n', including any carriage returns before it, or a lone '\r' */
     int32_t quotes;      /* ST_QUOTES_* */
-    const char *comment; /* prefix of lines to skip, borrowed from the options; or NULL */
+    const char *comment; /* prefix of lines to skip, borrowed from the options or static; or NULL */
     int64_t fields;      /* in line 1. More are an error, and fewer are missing cells. With whitespace, the last takes the rest */
     int32_t has_header;
+    size_t directive_length; /* of the "#Fields: " before the header's names; 0 if there is none */
+    int32_t has_spaced_names; /* whitespace separates those names, although the records have another delimiter */
     int32_t is_padded;       /* '|'-delimited fields are padded with spaces, as in database output and Markdown */
     int32_t has_row_names;   /* R's tables: the header names all fields but the first */
     int64_t doubtful_header; /* as in st_delimited_info */

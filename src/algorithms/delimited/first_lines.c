@@ -27,7 +27,9 @@ void st_first_lines_read(st_dialect *dialect, const st_plain_text *from, st_firs
 
 st_plain_fields st_first_lines_fields(const st_dialect *dialect, const st_first_lines *lines, int at) {
     const char *record = lines->text + lines->records[at].start;
-    st_plain_fields fields = st_plain_fields_of(dialect, record, lines->records[at].length);
+    static const st_dialect words = {.delimiter = ' ', .line_end = '\n'};
+    st_plain_fields fields = st_plain_fields_of(at == 0 && dialect->has_spaced_names ? &words : dialect, record, lines->records[at].length);
+    if (at == 0) fields.at = dialect->directive_length < fields.length ? dialect->directive_length : fields.length;
     /* numpy.savetxt puts "# " before names between blanks. */
     if (at == 0 && dialect->delimiter == ' ' && fields.length > 2 && record[0] == '#' && record[1] == ' ') fields.at = 2;
     return fields;

@@ -93,6 +93,20 @@ void st_header_find(const st_delimited_options *options, const st_first_lines *l
 /* Advances `text` past a preamble, to the header or to data without one. Otherwise returns 0, and adds a note if there may be one. */
 int st_preamble_skip(const st_delimited_options *options, st_dialect *dialect, st_plain_text *text);
 
+/* The lines that begin with # at the start of a text. */
+typedef struct st_comments {
+    int64_t count;
+    st_plain_text last, after; /* positioned at the last of them, and at the first other line */
+    st_plain_record directive; /* the last #Fields line; its length is 0 if there is none */
+    int is_vcf;
+} st_comments;
+
+/* Returns 0 if more text is needed to see a complete line after the comments. */
+int st_comments_find(const st_dialect *dialect, const st_plain_text *text, st_comments *comments);
+
+/* Reads the first lines with comments->directive as their header. */
+void st_directive_read(const st_delimited_options *options, const st_comments *comments, st_first_lines *lines, st_dialect *dialect);
+
 /* Whether line 1 has a name for each of several columns. The first may be empty. */
 int st_first_line_has_names(const st_dialect *dialect, const st_first_lines *lines, int64_t columns);
 

@@ -185,6 +185,9 @@ st_status st_text_chunk_fail(const st_text_chunk *piece, const st_record_rules *
         case ST_TROUBLE_AFTER_QUOTE:
             return st_fail(ST_E_FORMAT, "%s, line %lld: text follows a closing quote; double the quotes inside a quoted field", file, line);
         case ST_TROUBLE_FIELDS: return fail_fields(piece, rules, file, line);
+        case ST_TROUBLE_DIRECTIVE:
+            return st_fail(ST_E_FORMAT, "%s, line %lld: declares other fields than line %lld; split the file there, and pass both parts",
+                           file, line, (long long)rules->dialect->table_line);
         default: return fail_cell(piece, rules, file, line);
     }
 }

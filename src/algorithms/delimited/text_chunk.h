@@ -30,6 +30,7 @@ typedef struct st_record_rules {
     int is_series, allows_cut_lines; /* see st_delimited_options.is_series */
     const char *header_lines;        /* the lines that are skipped if they recur, each with its line break */
     size_t header_lines_length;
+    const char *directive; /* the header, if it is a #Fields line; otherwise NULL */
     st_nulls nulls;
     int takes_wide; /* records may have more fields than line 1 */
     const st_scan_kernels *kernels;
@@ -42,6 +43,7 @@ enum {
     ST_TROUBLE_OPEN_QUOTE,
     ST_TROUBLE_AFTER_QUOTE, /* text follows a closing quote */
     ST_TROUBLE_FIELDS,      /* more fields than in line 1 */
+    ST_TROUBLE_DIRECTIVE,   /* a #Fields line differs from the header */
     ST_TROUBLE_TEXT,
     ST_TROUBLE_MISSING,
     ST_TROUBLE_AMBIGUOUS
