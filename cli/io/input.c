@@ -14,6 +14,7 @@
 #include "io/conversion_hint.h"
 #include "io/first_bytes.h"
 #include "io/input_files.h"
+#include "io/reading_notes.h"
 #include "io/spill.h"
 #include "io/total_row.h"
 #include "support/interrupt.h"
@@ -387,6 +388,7 @@ static st_status count_text(st_input *input, const st_delimited_block *text) {
         st_progress_hide(&input->progress);
         st_input_note(input, NULL, "lines that repeat the header were skipped");
     }
+    st_reading_notes_print(input, &info, text->count == 0);
     int64_t known = input->before.bytes + info.bytes - input->progress.done;
     st_progress_add(&input->progress, input->about.size < 0 ? text->count : known);
     if (text->count > 0) {

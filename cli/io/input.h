@@ -52,6 +52,8 @@ typedef struct st_input {
     const char *unread_in;        /* several files: the one that first_unread is a line of */
     int64_t beyond;               /* integers that 64 bits do not hold */
     int64_t repeated_headers;     /* nonzero once a note has reported one */
+    int32_t noted_files;          /* files whose notes are all printed */
+    size_t noted_bytes;           /* how much of the current file's late_note is printed */
     st_input_units units;
     int32_t cells; /* how text is read, and in which unit: as the first file says that has one */
     char unit[8];

@@ -126,6 +126,7 @@ typedef struct st_delimited_info {
     const char *column_unit;  /* for display, in UTF-8: the unit of the values, from the cells, a row of units or the preamble; or "" */
     double sample_interval;   /* seconds from one record to the next, if the header gives them; otherwise 0 */
     int32_t time_parts;       /* with ST_CELLS_DATES: the ST_TIME_HAS_* flags of the first timestamp */
+    const char *late_note;    /* like `note`, for doubtful cells that detection did not see; it grows while the file is read */
 } st_delimited_info;
 
 /* A block of numbers, in file order. The pointers are valid until the next call of st_delimited_next, _rewind or _close. */

@@ -159,19 +159,13 @@ static void find_units(const st_first_lines *lines, st_dialect *dialect) {
 
 /* A lone "-" before a number is usually an empty field of a log. If other lines have "+" there, both are probably signs. */
 static void note_signs(const st_first_lines *lines, st_dialect *dialect) {
-    int pluses = 0, minuses = 0;
+    st_doubt_set signs = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
-        const char *record = lines->text + lines->records[at].start;
         st_plain_field cell;
-        if (!st_first_lines_ranked(dialect, lines, at, &cell)) continue;
-        size_t end = (size_t)(cell.text - record);
-        while (end > 0 && record[end - 1] == ' ') end--;
-        if (end == 0 || (end > 1 && record[end - 2] != ' ' && record[end - 2] != '\t')) continue;
-        pluses += record[end - 1] == '+';
-        minuses += record[end - 1] == '-';
+        if (st_first_lines_ranked(dialect, lines, at, &cell)) signs |= st_doubts_of_sign(lines->text + lines->records[at].start, cell.text);
     }
-    if (pluses > 0 && minuses > 0)
-        st_dialect_note(dialect, "the + and - before the numbers were read as a separate field; if they are signs, remove the space");
+    if ((signs & ST_DOUBT_BIT(MINUS)) != 0) st_dialect_doubt(dialect, ST_DOUBT_PLUS, (signs & ST_DOUBT_BIT(PLUS)) != 0 ? "+" : "");
+    if (signs == ST_DOUBT_BIT(PLUS)) st_dialect_doubt(dialect, ST_DOUBT_MINUS, "");
 }
 
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "base/show_text.h"
 #include "delimited/first_lines.h"
 #include "delimited/text_chunk.h"
 #include "delimited/unit_affixes.h"
@@ -191,9 +192,36 @@ int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rule
     return is_null(rules, *cell, *length, kind, *value, *rest) ? ST_CELL_MISSING : kind;
 }
 
-static void count_unit(st_text_chunk *piece, const st_dialect *dialect, const char *cell, size_t length, double value) {
-    st_number_unquote(dialect, &cell, &length);
-    st_unit_counts_add_cell(&piece->units, dialect, cell, length, value);
+/* Keeps the first cell that raises each doubt. `cell` is unquoted, and `at` is its record's offset. */
+static void check_doubts(st_text_chunk *piece, const char *cell, size_t length, double value, size_t at, st_doubt_set raised) {
+    st_column *const column = &piece->column;
+    raised = (raised | st_doubts_of_cell(column->watched, column->cells, cell, length, value)) & column->watched;
+    column->watched &= ~raised;
+    piece->doubts.set |= raised;
+    for (; raised != 0; raised &= raised - 1) {
+        st_trim_blanks(&cell, &length);
+        piece->doubts.offsets[__builtin_ctz(raised)] = at;
+        st_show_text(piece->doubts.examples[__builtin_ctz(raised)], ST_DOUBT_EXAMPLE_BYTES, cell, length);
+    }
+}
+
+/* What only some numbers need: their units are counted, their doubts raised, and their size noted. */
+static void inspect_number(st_text_chunk *piece, const st_record_rules *rules, size_t row, const char *cell, size_t length, double value) {
+    const st_dialect *const dialect = rules->dialect;
+    const st_doubt_set watched = piece->column.watched;
+    const char *const stop = cell + length, *const record = (const char *)piece->text + (uint32_t)(piece->scan.marks[piece->scan.ends[row]] + 1);
+    const st_doubt_set signs = (watched & (ST_DOUBT_BIT(PLUS) | ST_DOUBT_BIT(MINUS))) != 0 ? st_doubts_of_sign(record, cell) & watched : 0;
+    if (length > 0 && stop[-1] == '"') st_number_unquote(dialect, &cell, &length);
+    if (piece->counts_units) {
+        const char *text;
+        size_t record_length;
+        st_text_chunk_record(piece, rules, row, &text, &record_length);
+        st_unit_counts_add_cell(&piece->units, dialect, cell, length, value);
+        st_unit_counts_add_word(&piece->units, dialect, stop, text + record_length);
+    }
+    piece->column.has_large |= st_is_large(value);
+    if (length > 0 && (signs != 0 || (length > 4 && st_is_extreme(value)) || st_may_raise_doubt(watched, &dialect->cells, cell, length, value)))
+        check_doubts(piece, cell, length, value, (size_t)(record - (const char *)piece->text), signs);
 }
 
 /* Reads records from `row` on as long as they are plain, and returns the first that is not. */
@@ -230,12 +258,8 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
     uint32_t *rest = &column->rests[column->count];
     const int kind = st_text_chunk_number(piece, rules, row, &cell, &cell_length, value, rest);
     if (kind == ST_CELL_NUMBER) {
-        if (piece->counts_units) {
-            count_unit(piece, dialect, cell, cell_length, *value);
-            st_unit_counts_add_word(&piece->units, dialect, cell + cell_length, record + length);
-        }
+        if (piece->inspects_all || st_is_extreme(*value)) inspect_number(piece, rules, row, cell, cell_length, *value);
         column->has_rests |= *rest != 0;
-        column->has_large |= st_is_large(*value);
         column->rows[column->count] = (uint32_t)row;
         column->records[column->count++] = column->record_count++;
         return 1;
@@ -257,6 +281,9 @@ st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules
     piece->units = (st_unit_counts){0};
     piece->counts_units = st_units_are_counted(dialect);
     piece->column = (st_column){.cells = &dialect->cells, .marks = scan->marks, .ends = scan->ends};
+    piece->column.watched = rules->watched;
+    piece->inspects_all = piece->counts_units || (rules->watched & ~ST_DOUBT_BIT(RANGE)) != 0;
+    piece->doubts.set = 0;
     piece->column.fields = (uint32_t)dialect->fields;
     piece->column.position = (uint32_t)dialect->column;
     const st_status status = reserve_numbers(piece, rules);

@@ -2,6 +2,7 @@
 /* delimited.c - the delimited-text reader: returns a column's numbers in blocks, and the text of their records. */
 #include "spiraltorch/delimited.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,6 +45,7 @@ struct st_delimited {
     int64_t records, missing, unread, first_unread, beyond, repeated_headers;
     int is_cut_counted; /* the last line, if it ends within quotes */
     st_unit_counts units;
+    char late_note[ST_DOUBT_COUNT * ST_DOUBT_NOTE_BYTES];
     st_status failed;
     char message[ST_MESSAGE_BYTES];
 };
@@ -124,6 +126,7 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
     reader->first_place = reader->pieces.place = (int64_t)piece->next;
     reader->first_line = reader->line = dialect->first_line;
     reader->line_end = find_line_end(dialect, (const char *)piece->text, piece->length);
+    reader->rules.watched = dialect->watched;
     name_units(reader);
     for (int i = 0; i < ST_DIALECT_COLUMNS; i++) reader->name_pointers[i] = dialect->names[i];
     if (!dialect->has_header) return ST_OK;
@@ -271,6 +274,7 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .column_unit = dialect->column_unit,
         .sample_interval = dialect->sample_interval,
         .time_parts = dialect->time_parts,
+        .late_note = reader->late_note,
     };
     ST_SIZED_WRITE(st_delimited_info, info, &own);
     return ST_OK;
@@ -303,6 +307,22 @@ static int64_t count_beyond(st_delimited *reader) {
     return count;
 }
 
+static void add_late_note(st_delimited *reader, int64_t line, const char *note) {
+    const size_t used = strlen(reader->late_note);
+    snprintf(reader->late_note + used, sizeof reader->late_note - used, "%sline %lld: %s", used > 0 ? "; " : "", (long long)line, note);
+}
+
+/* Notes the doubts that a chunk is the first to raise. No other thread runs now, so later chunks can stop watching for them. */
+static void note_doubts(st_delimited *reader, const st_text_chunk *piece) {
+    char note[ST_DOUBT_NOTE_BYTES];
+    for (st_doubt_set raised = piece->doubts.set & reader->rules.watched; raised != 0; raised &= raised - 1) {
+        const st_doubt doubt = (st_doubt)__builtin_ctz(raised);
+        add_late_note(reader, reader->line + st_text_chunk_lines(piece, &reader->rules, piece->doubts.offsets[doubt]),
+                      st_doubt_describe(doubt, piece->doubts.examples[doubt], note));
+    }
+    reader->rules.watched &= ~piece->doubts.set;
+}
+
 /* Takes the next piece that has numbers. */
 static st_status read_block(st_delimited *reader) {
     st_text_chunk *piece;
@@ -317,6 +337,7 @@ static st_status read_block(st_delimited *reader) {
             reader->first_unread = reader->line + st_text_chunk_lines(piece, &reader->rules, piece->first_unread);
         reader->unread += piece->unread;
         reader->repeated_headers += piece->repeated_headers;
+        note_doubts(reader, piece);
         st_unit_counts_add(&reader->units, &piece->units);
         reader->line += piece->lines;
     } while (piece->column.count == 0 && piece->scan.end_count > 1);

@@ -71,8 +71,9 @@ static void look_at(const st_plain_field *field, int is_own, seen *found) {
     if (points == EITHER && found->own_either++ == 0) st_show_text(found->example, sizeof found->example, field->text, field->length);
 }
 
-/* Whether a number is below 1: 0.3, ,25. */
-static int is_below_1(const st_plain_field *field) {
+int st_point_may_group(const st_plain_field *number) { return judge_points(number) == EITHER; }
+
+int st_is_below_1(const st_plain_field *field) {
     size_t at = field->length > 0 && (field->text[0] == '-' || field->text[0] == '+') ? 1 : 0;
     while (at < field->length && field->text[at] == '0') at++;
     char groups;
@@ -142,7 +143,7 @@ static seen look(const st_first_lines *lines, st_dialect *dialect) {
             if (is_own && dialect->cells.measure == 0) dialect->cells.measure = measure;
             found.own_mixed += is_own && measure != 0 && measure != dialect->cells.measure;
             found.own_bare += is_own && length > 0 && measure == 0 && strpbrk(bare, "123456789") != NULL;
-            if (is_own && measure == 0 && found.fraction[0] == '\0' && is_below_1(&field))
+            if (is_own && measure == 0 && found.fraction[0] == '\0' && st_is_below_1(&field))
                 st_show_text(found.fraction, sizeof found.fraction, field.text, field.length);
         }
     }
@@ -180,14 +181,13 @@ static void describe_dates(const st_delimited_options *options, const st_first_l
         if (!find_timestamp(dialect, lines, at, &cell)) continue;
         if (st_cell_read_date(&dialect->cells, cell.text, cell.length, &date) == ST_DATE) dialect->time_parts = date.parts;
     }
-    if (dialect->time_parts == 0) return;
-    if (dialect->has_time_column) dialect->time_parts |= ST_TIME_HAS_CLOCK;
+    if (dialect->time_parts != 0 && dialect->has_time_column) dialect->time_parts |= ST_TIME_HAS_CLOCK;
     if (options->time_format != NULL) return;
     st_show_text(shown, sizeof shown, cell.text, cell.length);
-    if ((date.parts & ST_TIME_HAS_YEAR) == 0)
-        st_dialect_note(dialect, "%s has no year, so %d was assumed", shown, ST_ASSUMED_YEAR);
-    else if ((date.parts & ST_TIME_HAS_CENTURY) == 0 && options->day == ST_DAY_AUTO && dialect->cells.day == ST_DAY_FIRST)
-        st_dialect_note(dialect, "%s was read as day, month and year; --type ymd reads the year first", shown);
+    const int has_year = (date.parts & ST_TIME_HAS_YEAR) != 0, has_century = (date.parts & ST_TIME_HAS_CENTURY) != 0;
+    st_dialect_doubt(dialect, ST_DOUBT_YEAR, has_year || date.parts == 0 ? "" : shown);
+    if (options->day == ST_DAY_AUTO && dialect->cells.day != ST_MONTH_FIRST)
+        st_dialect_doubt(dialect, ST_DOUBT_CENTURY, has_year && !has_century && dialect->cells.day == ST_DAY_FIRST ? shown : "");
 }
 
 /* A physical unit applies only if no number in the first lines lacks it. */
@@ -217,12 +217,12 @@ static void note_short_clocks(const st_first_lines *lines, st_dialect *dialect) 
         if (colon + 3 != cell.text + cell.length) return;
         if (example[0] == '\0' && seconds != 0) st_show_text(example, sizeof example, cell.text, cell.length);
     }
-    if (example[0] != '\0')
-        st_dialect_note(dialect, "%s was read as minutes and seconds; write hours and minutes as %s:00", example, example);
+    st_dialect_doubt(dialect, ST_DOUBT_CLOCK, example);
 }
 
 void st_number_marks_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     st_cell_rules *const cells = &dialect->cells;
+    if (st_cells_are_numbers(options->cells) && options->cells != ST_CELLS_DATES) st_dialect_doubt(dialect, ST_DOUBT_RANGE, "");
     if (options->cells == ST_CELLS_DATES && cells->day == ST_DAY_AUTO) cells->day = find_day_order(lines, dialect);
     if (options->cells == ST_CELLS_DATES) describe_dates(options, lines, dialect);
     if (options->unit != NULL) cells->measure = st_measure_number(options->unit);
@@ -235,20 +235,15 @@ void st_number_marks_find(const st_delimited_options *options, const st_first_li
     seen found = look(lines, dialect);
     check_physical_unit(options, &found, dialect);
     if (found.own_commas == 0) found.own_points += found.own_exponents;
-    if (cells->measure == '%' && found.fraction[0] != '\0')
-        st_dialect_note(dialect, "%s appears among percentages, and was taken as %s%%", found.fraction, found.fraction);
+    if (cells->measure == '%') st_dialect_doubt(dialect, ST_DOUBT_PERCENT, found.fraction);
+    if ((cells->measure & 0xff) == 's') st_dialect_doubt(dialect, ST_DOUBT_CLOCK, ""); /* such a column converts other durations */
     const int is_free = options->decimal == 0 && options->thousands == 0 && found.own_points == 0;
     /* Between other marks than semicolons, a comma within a field may part a list. */
     const int has_commas =
         dialect->delimiter == ';' && found.decimal_commas > 0 && found.thousands_commas == 0 && options->thousands != ',';
     if (options->decimal == 0 && found.own_points == 0 && (has_commas || (is_free && found.own_groups > 0))) cells->decimal = ',';
     if (cells->decimal == ',' && cells->thousands == 0 && found.own_points == 0) cells->thousands = found.groups != 0 ? found.groups : '.';
-    if (!is_free || found.own_either == 0 || found.own_groups > 0) return;
-    if (cells->decimal == ',' && found.groups == 0)
-        st_dialect_note(
-            dialect,
-            "%s was read with . as the thousands separator, as the file has decimal commas; options.decimal . takes it as a fraction",
-            found.example);
-    if (cells->decimal == '.' && dialect->delimiter == ';' && found.points == 0)
-        st_dialect_note(dialect, "%s was taken as a fraction; if . is its thousands separator, options.decimal , reads it", found.example);
+    if (!is_free || found.own_groups > 0) return;
+    if (cells->decimal == ',' && found.groups == 0) st_dialect_doubt(dialect, ST_DOUBT_THOUSANDS, found.example);
+    if (cells->decimal == '.' && dialect->delimiter == ';' && found.points == 0) st_dialect_doubt(dialect, ST_DOUBT_FRACTION, found.example);
 }

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "delimited/cells.h"
+#include "delimited/doubts.h"
 #include "spiraltorch/delimited.h"
 #include "spiraltorch/host.h"
 #include "spiraltorch/status.h"
@@ -51,6 +52,7 @@ typedef struct st_dialect {
     int32_t has_row_names;   /* R's tables: the header names all fields but the first */
     int64_t doubtful_header; /* as in st_delimited_info */
     st_cell_rules cells;
+    st_doubt_set watched; /* doubts that apply to this file, but that its first lines did not raise */
     double next_unit; /* if a unit follows most ranked numbers as a separate word, st_unit_factor of the first; otherwise 0 */
 
     /* Fixed-width tables whose names or cells contain spaces: the character at which each column starts. The count is 0 otherwise. */

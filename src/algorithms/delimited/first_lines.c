@@ -83,3 +83,11 @@ void st_dialect_note(st_dialect *dialect, const char *format, ...) {
     vsnprintf(dialect->note + used, sizeof dialect->note - used, format, arguments);
     va_end(arguments);
 }
+
+void st_dialect_doubt(st_dialect *dialect, st_doubt doubt, const char *example) {
+    char note[ST_DOUBT_NOTE_BYTES];
+    if (*example != '\0')
+        st_dialect_note(dialect, "%s", st_doubt_describe(doubt, example, note));
+    else
+        dialect->watched |= (st_doubt_set)1 << doubt;
+}

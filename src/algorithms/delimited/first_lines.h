@@ -69,11 +69,20 @@ enum { ST_MARKS_NONE = 0, ST_MARKS_EITHER, ST_MARKS_DECIMAL_COMMA, ST_MARKS_THOU
 
 int st_number_marks(const st_plain_field *field, char *groups);
 
+/* Whether a number has one point, which may separate a fraction or thousands: 2.500. */
+int st_point_may_group(const st_plain_field *number);
+
+/* Whether a number is below 1: 0.3 or ,25. */
+int st_is_below_1(const st_plain_field *number);
+
 /* Detects cells.measure, and cells.decimal and cells.thousands unless options set them. The columns must be resolved first. */
 void st_number_marks_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
 
 /* Appends to the note, with printf formatting. */
 void st_dialect_note(st_dialect *dialect, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Declares that a doubt applies. Adds its note if `example` is a cell, and has the reader watch for one if it is "". */
+void st_dialect_doubt(st_dialect *dialect, st_doubt doubt, const char *example);
 
 /* Finds dialect->delimiter and quotes. */
 void st_separator_find(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect);

@@ -18,6 +18,7 @@
 
 #include "base/processor.h"
 #include "delimited/cells.h"
+#include "delimited/doubts.h"
 
 /* This many bytes after the scanned text must be readable. Their contents do not matter. */
 enum { ST_SCAN_SLACK = 64 };
@@ -41,6 +42,7 @@ typedef struct st_column {
     const st_cell_rules *cells;
     const uint32_t *marks, *ends; /* from a scan, after a virtual line break before the first record */
     uint32_t fields, position;
+    st_doubt_set watched; /* the doubts that no cell has raised yet */
     /* Output arrays with one element per number, and their count. */
     double *values;
     int64_t *records; /* numbered from 0 within the chunk */
@@ -59,8 +61,8 @@ typedef struct st_scan_kernels {
     /* Scans text[from, to), continuing from the last call. marks and ends need space for to - from + ST_SCAN_SLACK more elements. */
     void (*scan)(st_scan *scan, const char *text, size_t from, size_t to);
     /*
-     * Parses records from `row` on while each has as many fields as line 1 and an unquoted number. Returns the first row that does not, or
-     * `rows`.
+     * Parses records from `row` on while each has as many fields as line 1 and an unquoted number that raises no watched doubt. Returns
+     * the first row that does not, or `rows`.
      */
     size_t (*read_numbers)(st_column *column, const char *text, size_t row, size_t rows);
 } st_scan_kernels;

@@ -90,8 +90,9 @@ static void scan(st_scan *scan, const char *text, size_t from, size_t to) {
     *scan = own;
 }
 
-/* Nearly all text is read here. */
-static size_t read_numbers(st_column *column, const char *text, size_t row, size_t rows) {
+/* Nearly all text is read here. `possible` is a constant superset of the watched doubts, so that the tests of the others vanish. */
+INLINE size_t read_watching(st_column *column, const char *text, size_t row, size_t rows, const st_doubt_set possible) {
+    const st_doubt_set watched = column->watched & possible;
     const st_cell_rules cells = *column->cells;
     const uint32_t fields = column->fields, position = column->position, *marks = column->marks, *ends = column->ends;
     double *const values = column->values;
@@ -111,8 +112,14 @@ static size_t read_numbers(st_column *column, const char *text, size_t row, size
 #endif
         {
             if (st_cell_read(&cells, text + from, end - from, &values[count], &rests[count]) != ST_CELL_NUMBER) break;
-            any_large |= st_is_large(values[count]);
+            if (__builtin_expect(st_is_extreme(values[count]), 0)) {
+                if (end - from > 4 && st_doubts_of_cell(column->watched, column->cells, text + from, end - from, values[count]) != 0) break;
+                any_large |= st_is_large(values[count]);
+            }
         }
+        if (possible != 0 && st_may_raise_doubt(watched, &cells, text + from, end - from, values[count]) &&
+            st_doubts_of_cell(watched, column->cells, text + from, end - from, values[count]) != 0)
+            break;
         any_rest |= rests[count];
         column->rows[count] = (uint32_t)row;
         column->records[count++] = record++;
@@ -122,6 +129,13 @@ static size_t read_numbers(st_column *column, const char *text, size_t row, size
     column->has_rests |= any_rest != 0;
     column->has_large |= any_large;
     return row;
+}
+
+static size_t read_numbers(st_column *column, const char *text, size_t row, size_t rows) {
+    const st_doubt_set watched = column->watched & ~ST_DOUBT_BIT(RANGE), points = ST_DOUBT_BIT(FRACTION) | ST_DOUBT_BIT(THOUSANDS);
+    if (watched == 0) return read_watching(column, text, row, rows, 0);
+    if ((watched & ~points) == 0) return read_watching(column, text, row, rows, points);
+    return read_watching(column, text, row, rows, ~(st_doubt_set)0);
 }
 
 const st_scan_kernels KERNELS = {scan, read_numbers};

@@ -31,6 +31,7 @@ typedef struct st_record_rules {
     const char *header_lines;        /* the lines that are skipped if they recur, each with its line break */
     size_t header_lines_length;
     const char *directive; /* the header, if it is a #Fields line; otherwise NULL */
+    st_doubt_set watched; /* the dialect's, without those that earlier chunks raised */
     st_nulls nulls;
     int takes_wide; /* records may have more fields than line 1 */
     const st_scan_kernels *kernels;
@@ -74,8 +75,9 @@ typedef struct st_text_chunk {
     size_t first_unread;
     int64_t repeated_headers;
     int is_cut_in_quotes; /* the source ends within a quoted field of a line that was cut short, which is not among the records */
+    st_raised_doubts doubts;
     st_unit_counts units;
-    int counts_units;
+    int counts_units, inspects_all; /* the latter: each number needs a check of its unit or of a doubt */
     st_column column;
     void *numbers;
     size_t number_room;
