@@ -158,3 +158,27 @@ def test_counting_the_first_words_of_phrases():
 def test_an_error_names_why_a_cell_is_not_a_number(cell, cause):
     message = error("topk", "-k", 1, "-c", "v", "-", input=column(cell, cell), status=1)
     assert cause in message and "with a point" not in message
+
+
+@pytest.mark.parametrize(("zero", "amount"), [(" $-   ", "$9"), ("$ -", "$9"), ("-   €", "9 €"), ("CHF -", "CHF 9")])
+def test_the_accounting_zero(zero, amount):
+    assert run("bottomk", "-c", "cost", input=f"item,cost\na,{zero}\nb,{amount}\n", check=0).out == "0\t0\t0\t0\n0\t1\t1\t9\n"
+
+
+@pytest.mark.parametrize("options", [(), ("--missing", "any")])
+@pytest.mark.parametrize("amount", ["11'373.94", "CHF 11\u2019373.94"])
+def test_swiss_thousands_name_their_option(amount, options):
+    text = f"day;balance\n31.03.2019;{amount}\n"
+    assert "--thousands \"'\" reads it" in error("topk", "-c", "balance", *options, input=text, status=1)
+    assert run("topk", "-c", "balance", "--thousands", "'", input=text, check=0).out == "0\t0\t0\t11373.94\n"
+
+
+def test_one_column_named_by_a_year():
+    assert run("topk", "-k", 1, "-c", 2022, "--show", 1, input="country,2022\nAT,9.8\nBE,5.6\n", check=0).out == "0\t0\tAT\t9.8\n"
+    assert "there is no field 5" in error("topk", "-c", 5, input="AT,5\nBE,7\n", status=2)
+
+
+@pytest.mark.parametrize(("line", "key"), [("2024-03-01 12:00:00,123 INFO GET /a", "/a"), ("[12:00:00,123] a, b /a", "/a"),
+                                           ("12:00:00,123|INFO|GET /a", "GET /a"), ("12:00:00,123,GET /a", "GET /a")])
+def test_the_comma_before_milliseconds_is_no_delimiter(line, key):
+    assert run("topk", "--by", -1, "--each", "count", input=f"{line}\n" * 3, check=0).out == f"0\t0\t{key}\t3\n"
