@@ -284,6 +284,7 @@ int st_input_open(st_input *input, const st_input_options *options) {
     if (st_input_has_files(options)) {
         input->file = st_input_files_first(options);
         input->options.path = options->paths[input->file];
+        input->options.text.is_part = 1;
     }
     options = &input->options;
     int is_standard = strcmp(options->path, "-") == 0;

@@ -6,6 +6,7 @@
 #ifndef ST_CLI_INPUT_H
 #define ST_CLI_INPUT_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 #include "spiraltorch/delimited.h"

@@ -66,6 +66,7 @@ static int keep_about(st_input *input) {
     about->note = keep_text(&to, about->note, strlen(about->note));
     about->unit = keep_text(&to, about->unit, strlen(about->unit));
     about->column_unit = keep_text(&to, about->column_unit, strlen(about->column_unit));
+    about->late_note = "";
     if (about->header) about->header = keep_text(&to, about->header, (size_t)about->header_length);
     input->kept = names;
     return ST_CLI_OK;
@@ -135,7 +136,7 @@ static int check_records(const st_input *input, const char *path, const st_delim
     if (!input->options.lines || (about->fields == 0 && !about->has_header)) return ST_CLI_OK;
     const int is_header = about->has_header == found->has_header && about->header_length == found->header_length &&
                           (!about->has_header || memcmp(about->header, found->header, (size_t)about->header_length) == 0);
-    if (is_header && about->delimiter == found->delimiter) return ST_CLI_OK;
+    if (is_header && about->delimiter == found->delimiter && about->format == found->format) return ST_CLI_OK;
     return st_cli_fail(input->options.command,
                        "--lines: %s has a different %s than %s, so the records would not form one table; --show prints columns", path,
                        is_header ? "separator" : "header", input->name);

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * delimited.h - a streaming reader for CSV, TSV, whitespace-separated columns and plain lists of numbers.
+ * delimited.h - a streaming reader for CSV, TSV, whitespace-separated columns, plain lists of numbers, JSON Lines and logfmt.
  *
  * The reader detects the dialect from the first lines, and returns the numbers of one column in blocks. Other columns and whole records of
  * the current block are parsed only on request. Files are treated as untrusted. No function needs a context. `host` supplies the host
  * services; NULL means libc.
+ *
+ * JSON Lines and logfmt are detected if all columns are given by name. A nested key's name is its path, as in http.route. Names are
+ * case-sensitive and have at most 255 bytes; at most 64 can be given. Lines that are not records are skipped and counted, unless missing
+ * cells are rejected. So are records nested more than 256 deep.
  */
 #ifndef SPIRALTORCH_DELIMITED_H
 #define SPIRALTORCH_DELIMITED_H
@@ -43,6 +47,8 @@ enum { ST_TIME_HAS_CENTURY = 1, ST_TIME_HAS_YEAR = 2, ST_TIME_HAS_DAY = 4, ST_TI
 enum { ST_ASSUMED_YEAR = 2000 };
 /* Skip missing cells, or reject them. ST_MISSING_ANY also skips non-numeric cells and records with more fields than the first line. */
 enum { ST_MISSING_LEFT_OUT = 0, ST_MISSING_REFUSED = 1, ST_MISSING_ANY = 2 };
+/* The formats of st_delimited_info. */
+enum { ST_TEXT_FORMAT_TABLE = 0, ST_TEXT_FORMAT_JSON_LINES = 1, ST_TEXT_FORMAT_LOGFMT = 2 };
 
 typedef struct st_delimited_options {
     uint32_t struct_size; /* sizeof(st_delimited_options) */
@@ -81,6 +87,7 @@ typedef struct st_delimited_options {
      * doing, the input ends after the last complete line.
      */
     int32_t (*is_cut)(void);
+    int32_t is_part; /* nonzero: the file is one of several. A field that no record of a log has is then a late note, not an error */
 } st_delimited_options;
 
 /* The detected format, and running counts. The reader owns the strings, which are valid until it is closed. */
@@ -127,6 +134,10 @@ typedef struct st_delimited_info {
     double sample_interval;   /* seconds from one record to the next, if the header gives them; otherwise 0 */
     int32_t time_parts;       /* with ST_CELLS_DATES: the ST_TIME_HAS_* flags of the first timestamp */
     const char *late_note;    /* like `note`, for doubtful cells that detection did not see; it grows while the file is read */
+    int32_t format;           /* ST_TEXT_FORMAT_*. A log has no delimiter, header or position */
+    int64_t non_records;      /* lines of a log so far that are neither records nor empty */
+    int64_t first_non_record; /* line number of the first; 0: none */
+    int64_t without_key;      /* numbers of a log so far whose record lacks a field of `by`, or has null there; its text is empty */
 } st_delimited_info;
 
 /* A block of numbers, in file order. The pointers are valid until the next call of st_delimited_next, _rewind or _close. */
@@ -152,7 +163,8 @@ ST_API st_status st_delimited_get_info(const st_delimited *reader, st_delimited_
 
 /*
  * Reads the next block, of at most 65,536 numbers. ST_E_FORMAT names the file, line and field. Its causes are a non-numeric cell, more
- * fields than the first line has, a line over the limit, or an unclosed quote. After an error, every later call returns the same error.
+ * fields than the first line has, a line over the limit, or an unclosed quote. ST_E_ARGUMENT at the end of a log names a field
+ * that no record has. After an error, every later call returns the same error.
  */
 ST_API st_status st_delimited_next(st_delimited *reader, st_delimited_block *block);
 

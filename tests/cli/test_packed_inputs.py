@@ -214,16 +214,13 @@ def test_other_kinds_are_named(tmp_path):
 
 
 @pytest.mark.parametrize("text, command", [
-    ('{"name": "ann", "score": 7}\n{"name": "bob", "score": 9}\n', "read_json('FILE', lines=True)"),
-    ('{"score": 7}\r\n{"score": 9}\r\n', "read_json('FILE', lines=True)"),
     ('[\n  {"name": "ann", "score": 7},\n  {"name": "bob", "score": 9}\n]\n', "read_json('FILE')"),
     ('{\n  "name": ["ann"],\n  "score": [7]\n}\n', "read_json('FILE')"),
 ])
 def test_json_that_cannot_be_read_gets_a_hint(text, command):
     for options in (["--column", "score"], ["--column", 1], []):
         said = error("topk", "-k", 1, *options, "-", input=text, status=1)
-        is_filtered = "lines" in command and "score" in options
-        assert "JSON" in said and ("' score | " if is_filtered else command) in said
+        assert "JSON" in said and command in said
 
 
 def test_what_begins_like_json_may_be_a_table():

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/show_text.h"
 #include "delimited/first_lines.h"
+#include "delimited/log_chunk.h"
 #include "delimited/text_chunk.h"
 #include "delimited/unit_affixes.h"
 #include "delimited/unquote.h"
@@ -22,8 +23,7 @@ static st_status reserve_numbers(st_text_chunk *piece, const st_record_rules *ru
     return ST_OK;
 }
 
-/* From the first record that is wrong on nothing is handed out. */
-static void stop_at(st_text_chunk *piece, int trouble, size_t at, size_t length) {
+void st_text_chunk_stop(st_text_chunk *piece, int trouble, size_t at, size_t length) {
     piece->trouble = trouble;
     piece->trouble_at = at;
     piece->trouble_length = length;
@@ -192,9 +192,9 @@ int st_text_chunk_number(const st_text_chunk *piece, const st_record_rules *rule
     return is_null(rules, *cell, *length, kind, *value, *rest) ? ST_CELL_MISSING : kind;
 }
 
-/* Keeps the first cell that raises each doubt. `cell` is unquoted, and `at` is its record's offset. */
-static void check_doubts(st_text_chunk *piece, const char *cell, size_t length, double value, size_t at, st_doubt_set raised) {
+void st_text_chunk_inspect(st_text_chunk *piece, const char *cell, size_t length, double value, size_t at, st_doubt_set raised) {
     st_column *const column = &piece->column;
+    column->has_large |= st_is_large(value);
     raised = (raised | st_doubts_of_cell(column->watched, column->cells, cell, length, value)) & column->watched;
     column->watched &= ~raised;
     piece->doubts.set |= raised;
@@ -209,7 +209,8 @@ static void check_doubts(st_text_chunk *piece, const char *cell, size_t length, 
 static void inspect_number(st_text_chunk *piece, const st_record_rules *rules, size_t row, const char *cell, size_t length, double value) {
     const st_dialect *const dialect = rules->dialect;
     const st_doubt_set watched = piece->column.watched;
-    const char *const stop = cell + length, *const record = (const char *)piece->text + (uint32_t)(piece->scan.marks[piece->scan.ends[row]] + 1);
+    const char *const stop = cell + length, *const record =
+                                                (const char *)piece->text + (uint32_t)(piece->scan.marks[piece->scan.ends[row]] + 1);
     const st_doubt_set signs = (watched & (ST_DOUBT_BIT(PLUS) | ST_DOUBT_BIT(MINUS))) != 0 ? st_doubts_of_sign(record, cell) & watched : 0;
     if (length > 0 && stop[-1] == '"') st_number_unquote(dialect, &cell, &length);
     if (piece->counts_units) {
@@ -219,9 +220,9 @@ static void inspect_number(st_text_chunk *piece, const st_record_rules *rules, s
         st_unit_counts_add_cell(&piece->units, dialect, cell, length, value);
         st_unit_counts_add_word(&piece->units, dialect, stop, text + record_length);
     }
-    piece->column.has_large |= st_is_large(value);
-    if (length > 0 && (signs != 0 || (length > 4 && st_is_extreme(value)) || st_may_raise_doubt(watched, &dialect->cells, cell, length, value)))
-        check_doubts(piece, cell, length, value, (size_t)(record - (const char *)piece->text), signs);
+    if (length > 0 &&
+        (signs != 0 || (length > 3 && st_is_extreme(value)) || st_may_raise_doubt(watched, &dialect->cells, cell, length, value)))
+        st_text_chunk_inspect(piece, cell, length, value, (size_t)(record - (const char *)piece->text), signs);
 }
 
 /* Reads records from `row` on as long as they are plain, and returns the first that is not. */
@@ -237,6 +238,17 @@ static size_t read_plain(st_text_chunk *piece, const st_record_rules *rules, siz
     return row;
 }
 
+int st_text_chunk_reject(st_text_chunk *piece, const st_record_rules *rules, size_t row, int kind, size_t at, size_t cell_at,
+                         size_t length) {
+    const char *const cell = (const char *)piece->text + cell_at;
+    if (kind == ST_CELL_MISSING && !rules->refuses_missing) return count_missing(piece);
+    if (kind == ST_CELL_TEXT && rules->skips_unread && !is_number_with_marks(rules, cell, length)) return pass_over(piece, at);
+    const int trouble = kind == ST_CELL_MISSING ? ST_TROUBLE_MISSING : kind == ST_CELL_TEXT ? ST_TROUBLE_TEXT : ST_TROUBLE_AMBIGUOUS;
+    st_text_chunk_stop(piece, trouble, cell_at, length);
+    piece->trouble_row = row;
+    return 0;
+}
+
 /* Reads the number of a record. Returns 0 where the record is wrong. */
 static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_t row) {
     const st_dialect *dialect = rules->dialect;
@@ -244,14 +256,15 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
     size_t length, cell_length;
     st_text_chunk_record(piece, rules, row, &record, &length);
     const size_t at = (size_t)(record - text);
-    if (length > rules->limit) return stop_at(piece, ST_TROUBLE_LONG, at, 0), 0;
+    if (length > rules->limit) return st_text_chunk_stop(piece, ST_TROUBLE_LONG, at, 0), 0;
     if (is_empty_line(rules, record, length)) return piece->column.record_count += dialect->counts_empty_lines, 1;
-    if (st_is_comment(rules, record, length)) return !changes_fields(rules, record, length) || (stop_at(piece, ST_TROUBLE_DIRECTIVE, at, 0), 0);
+    if (st_is_comment(rules, record, length))
+        return !changes_fields(rules, record, length) || (st_text_chunk_stop(piece, ST_TROUBLE_DIRECTIVE, at, 0), 0);
     if (!rules->takes_wide && (int64_t)(piece->scan.ends[row + 1] - piece->scan.ends[row]) > dialect->fields) {
         const int64_t fields = count_fields(piece, rules, row);
         if (fields > dialect->fields && repeats_header(rules, record, length)) return piece->repeated_headers++, 1;
         if (fields > dialect->fields && rules->skips_unread) return pass_over(piece, at);
-        if (fields > dialect->fields) return stop_at(piece, ST_TROUBLE_FIELDS, at, (size_t)fields), 0;
+        if (fields > dialect->fields) return st_text_chunk_stop(piece, ST_TROUBLE_FIELDS, at, (size_t)fields), 0;
     }
     st_column *column = &piece->column;
     double *value = &column->values[column->count];
@@ -259,19 +272,12 @@ static int read_record(st_text_chunk *piece, const st_record_rules *rules, size_
     const int kind = st_text_chunk_number(piece, rules, row, &cell, &cell_length, value, rest);
     if (kind == ST_CELL_NUMBER) {
         if (piece->inspects_all || st_is_extreme(*value)) inspect_number(piece, rules, row, cell, cell_length, *value);
-        column->has_rests |= *rest != 0;
-        column->rows[column->count] = (uint32_t)row;
-        column->records[column->count++] = column->record_count++;
+        st_column_append(column, row);
         return 1;
     }
     if ((kind != ST_CELL_MISSING || rules->is_series) && repeats_header(rules, record, length)) return piece->repeated_headers++, 1;
-    if (kind == ST_CELL_MISSING && !rules->refuses_missing) return count_missing(piece);
     if (rules->allows_cut_lines && is_cut_short(piece, rules, row)) return count_missing(piece);
-    if (kind == ST_CELL_TEXT && rules->skips_unread && !is_number_with_marks(rules, cell, cell_length)) return pass_over(piece, at);
-    const int trouble = kind == ST_CELL_MISSING ? ST_TROUBLE_MISSING : kind == ST_CELL_TEXT ? ST_TROUBLE_TEXT : ST_TROUBLE_AMBIGUOUS;
-    stop_at(piece, trouble, (size_t)(cell - text), cell_length);
-    piece->trouble_row = row;
-    return 0;
+    return st_text_chunk_reject(piece, rules, row, kind, at, (size_t)(cell - text), cell_length);
 }
 
 st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules *rules) {
@@ -290,6 +296,7 @@ st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules
     if (status != ST_OK) return status;
     const size_t rows = piece->scan.end_count - 1;
     piece->lines = piece->scan.has_quotes ? st_text_chunk_lines(piece, rules, piece->next) : (int64_t)rows;
+    if (rules->log != NULL) return st_log_chunk_read(piece, rules, rows);
     const int is_plain = dialect->delimiter != ST_DELIMITER_BLANKS && st_cells_are_numbers(dialect->cells.cells) &&
                          !dialect->has_time_column && rules->comment_length == 0 && !rules->nulls.has_numbers &&
                          piece->length <= rules->limit;

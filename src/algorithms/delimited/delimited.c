@@ -14,6 +14,7 @@
 #include "base/struct_compat.h"
 #include "delimited/chunk_reader.h"
 #include "delimited/delimited_internal.h"
+#include "delimited/log_chunk.h"
 #include "delimited/name_encodings.h"
 #include "delimited/record_errors.h"
 #include "delimited/scalar_records.h"
@@ -29,12 +30,13 @@ struct st_delimited {
     st_host host;
     st_source source;
     st_dialect dialect;
+    st_log log;
     st_record_rules rules;
     st_chunk_reader pieces;
     const char *name_pointers[ST_DIALECT_COLUMNS];
     const char *line_end;
     char unit[ST_MEASURE_BYTES];
-    int records_kind; /* ST_RECORDS_* */
+    int is_json_document, is_part;
     void *path, *comment, *null, *time_format, *header, *header_lines, *copy;
     size_t path_room, comment_room, null_room, time_format_room, header_room, header_lines_room, copy_room;
     int64_t first_record;
@@ -44,6 +46,9 @@ struct st_delimited {
     int64_t line;               /* where the next piece begins */
     int64_t records, missing, unread, first_unread, beyond, repeated_headers;
     int is_cut_counted; /* the last line, if it ends within quotes */
+    int64_t non_records, first_non_record, without_key;
+    st_log_set seen; /* the fields of a log that some record has had, or that were reported as absent */
+    int is_cut_noted;
     st_unit_counts units;
     char late_note[ST_DOUBT_COUNT * ST_DOUBT_NOTE_BYTES];
     st_status failed;
@@ -112,9 +117,11 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
         if (status != ST_OK) return status;
         const char *text = piece->text;
         if ((status = st_refuse_tar(reader->source.name, text, piece->length)) != ST_OK) return status;
-        reader->records_kind = st_records_kind(text, piece->length);
+        reader->is_json_document = st_records_kind(text, piece->length) == ST_RECORDS_JSON;
         const size_t mark = piece->length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-        status = st_dialect_find(options, reader->source.name, text + mark, piece->length - mark, piece->is_last, &reader->dialect);
+        status = st_log_or_dialect_find(options, reader->source.name, text + mark, piece->length - mark, piece->is_last, &reader->dialect,
+                                        &reader->log);
+        reader->is_json_document &= dialect->format == ST_TEXT_FORMAT_TABLE;
         const int is_long = status == ST_E_STATE ? piece->length > reader->rules.limit : dialect->header_length > reader->rules.limit;
         if (status == ST_E_STATE && !is_long && !piece->is_last) continue;
         const size_t first = status == ST_OK ? mark + dialect->first : piece->length;
@@ -127,6 +134,7 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
     reader->first_line = reader->line = dialect->first_line;
     reader->line_end = find_line_end(dialect, (const char *)piece->text, piece->length);
     reader->rules.watched = dialect->watched;
+    if (dialect->format != ST_TEXT_FORMAT_TABLE) reader->rules.log = &reader->log;
     name_units(reader);
     for (int i = 0; i < ST_DIALECT_COLUMNS; i++) reader->name_pointers[i] = dialect->names[i];
     if (!dialect->has_header) return ST_OK;
@@ -159,6 +167,7 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
     st_status status = set_rules(reader, options, tuning->isa);
     if (status == ST_OK) status = st_source_open_cuttable(&reader->host, path, ST_DATA_TEXT, options->is_cut, &reader->source);
     if (status != ST_OK) return status;
+    reader->is_part = options->is_part != 0;
     reader->first_record = reader->records = options->first_record;
     if (options->comment != NULL) {
         status = copy_text(reader, &reader->comment, &reader->comment_room, options->comment, reader->rules.comment_length);
@@ -183,10 +192,10 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
     return status == ST_OK ? st_nulls_read(&reader->dialect.cells, reader->null, &reader->rules.nulls) : status;
 }
 
-/* If JSON or logfmt failed to parse as a table, the format is the cause to report. */
+/* If a JSON document failed to parse as a table, the format is the cause to report. */
 static st_status explain(const st_delimited *reader, st_status status) {
     const int is_unread = status == ST_E_FORMAT || status == ST_E_ARGUMENT;
-    return is_unread && reader->records_kind != ST_RECORDS_TABLE ? st_refuse_records(reader->source.name, reader->records_kind) : status;
+    return is_unread && reader->is_json_document ? st_refuse_json(reader->source.name) : status;
 }
 
 /* As a context has it where its options say nothing. */
@@ -269,12 +278,16 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .other_spans = reader->units.other_spans,
         .doubtful_header = dialect->doubtful_header,
         .table_line = dialect->table_line,
-        .position = dialect->column + 1,
+        .position = reader->rules.log != NULL ? 0 : dialect->column + 1,
         .repeated_headers = reader->repeated_headers,
         .column_unit = dialect->column_unit,
         .sample_interval = dialect->sample_interval,
         .time_parts = dialect->time_parts,
         .late_note = reader->late_note,
+        .format = dialect->format,
+        .non_records = reader->non_records,
+        .first_non_record = reader->first_non_record,
+        .without_key = reader->without_key,
     };
     ST_SIZED_WRITE(st_delimited_info, info, &own);
     return ST_OK;
@@ -300,16 +313,25 @@ static int64_t count_beyond(st_delimited *reader) {
         if (column->values[i] < 0x1p64 && column->values[i] >= -0x1p63) continue;
         const char *text;
         size_t length, digits = 0;
-        find_field(reader, column->rows[i], ST_TEXT_NUMBER, &text, &length);
+        if (reader->rules.log != NULL) {
+            const st_log_value field = st_log_chunk_value(reader->piece, &reader->rules, i, ST_TEXT_NUMBER);
+            text = field.text;
+            length = field.length;
+        } else {
+            find_field(reader, column->rows[i], ST_TEXT_NUMBER, &text, &length);
+        }
         while (digits < length && strchr(".eEiI", text[digits]) == NULL) digits++;
         count += digits == length;
     }
     return count;
 }
 
+/* A line of 0 is left out. */
 static void add_late_note(st_delimited *reader, int64_t line, const char *note) {
     const size_t used = strlen(reader->late_note);
-    snprintf(reader->late_note + used, sizeof reader->late_note - used, "%sline %lld: %s", used > 0 ? "; " : "", (long long)line, note);
+    char where[32] = "";
+    if (line > 0) snprintf(where, sizeof where, "line %lld: ", (long long)line);
+    snprintf(reader->late_note + used, sizeof reader->late_note - used, "%s%s%s", used > 0 ? "; " : "", where, note);
 }
 
 /* Notes the doubts that a chunk is the first to raise. No other thread runs now, so later chunks can stop watching for them. */
@@ -321,6 +343,27 @@ static void note_doubts(st_delimited *reader, const st_text_chunk *piece) {
                       st_doubt_describe(doubt, piece->doubts.examples[doubt], note));
     }
     reader->rules.watched &= ~piece->doubts.set;
+}
+
+static void count_log_lines(st_delimited *reader, const st_text_chunk *piece) {
+    if (reader->non_records == 0 && piece->log.non_records > 0)
+        reader->first_non_record = reader->line + st_text_chunk_lines(piece, &reader->rules, piece->log.first_non_record);
+    reader->non_records += piece->log.non_records;
+    reader->without_key += piece->log.without_key;
+    reader->seen |= piece->log.seen;
+    if (!piece->log.may_be_cut || reader->is_cut_noted) return;
+    reader->is_cut_noted = 1;
+    add_late_note(reader, reader->line + piece->lines - 1, "has no line break, so its last value may be cut short");
+}
+
+/* At the end of a log, reports a field that no record has had. */
+static st_status check_log_fields(st_delimited *reader) {
+    const st_status status =
+        st_log_check_fields(&reader->log, &reader->dialect, reader->is_part ? "it" : reader->source.name, reader->seen);
+    if (status == ST_OK || !reader->is_part) return status;
+    add_late_note(reader, 0, st_last_message());
+    reader->seen = reader->log.required;
+    return ST_OK;
 }
 
 /* Takes the next piece that has numbers. */
@@ -338,6 +381,7 @@ static st_status read_block(st_delimited *reader) {
         reader->unread += piece->unread;
         reader->repeated_headers += piece->repeated_headers;
         note_doubts(reader, piece);
+        if (reader->rules.log != NULL) count_log_lines(reader, piece);
         st_unit_counts_add(&reader->units, &piece->units);
         reader->line += piece->lines;
     } while (piece->column.count == 0 && piece->scan.end_count > 1);
@@ -348,7 +392,7 @@ static st_status read_block(st_delimited *reader) {
     }
     reader->piece = piece;
     reader->beyond += count_beyond(reader);
-    return ST_OK;
+    return piece->column.count == 0 && reader->rules.log != NULL ? check_log_fields(reader) : ST_OK;
 }
 
 st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
@@ -392,6 +436,16 @@ st_status st_delimited_text(st_delimited *reader, int64_t at, int32_t which, con
     *text = "";
     if (which == ST_TEXT_RECORD) {
         st_text_chunk_record(piece, &reader->rules, piece->column.rows[at], text, &bytes);
+    } else if (reader->rules.log != NULL) {
+        const st_log_value field = st_log_chunk_value(piece, &reader->rules, at, which);
+        *text = field.text;
+        bytes = field.length;
+        if (field.kind == ST_LOG_ESCAPED) {
+            const st_status status = st_grow(&reader->host, &reader->copy, &reader->copy_room, bytes);
+            if (status != ST_OK) return status;
+            bytes = st_log_unescape(field.text, bytes, reader->copy);
+            *text = reader->copy;
+        }
     } else if (which == ST_TEXT_NUMBER && dialect->has_time_column) {
         const st_status status = st_grow(&reader->host, &reader->copy, &reader->copy_room, ST_JOINED_BYTES);
         if (status != ST_OK) return status;
@@ -453,6 +507,7 @@ st_status st_delimited_rewind(st_delimited *reader) {
     reader->line = reader->first_line;
     reader->records = reader->first_record;
     reader->missing = reader->unread = reader->first_unread = reader->beyond = reader->repeated_headers = 0;
+    reader->non_records = reader->first_non_record = reader->without_key = 0;
     reader->is_cut_counted = 0;
     reader->units = (st_unit_counts){0};
     reader->failed = ST_OK;

@@ -245,5 +245,6 @@ void st_number_marks_find(const st_delimited_options *options, const st_first_li
     if (cells->decimal == ',' && cells->thousands == 0 && found.own_points == 0) cells->thousands = found.groups != 0 ? found.groups : '.';
     if (!is_free || found.own_groups > 0) return;
     if (cells->decimal == ',' && found.groups == 0) st_dialect_doubt(dialect, ST_DOUBT_THOUSANDS, found.example);
-    if (cells->decimal == '.' && dialect->delimiter == ';' && found.points == 0) st_dialect_doubt(dialect, ST_DOUBT_FRACTION, found.example);
+    if (cells->decimal == '.' && dialect->delimiter == ';' && found.points == 0)
+        st_dialect_doubt(dialect, ST_DOUBT_FRACTION, found.example);
 }

@@ -256,7 +256,7 @@ static st_status suggest_later_header(const st_delimited_options *options, const
     const size_t length = strcspn(name, ",");
     for (int tries = 0; tries < MAX_TRIES && st_plain_skip_line(&dialect, &text);) {
         const char *at = text.text + text.next, *const end = text.text + text.length;
-        while (at + length <= end && *at != dialect.line_end && strncasecmp(at, name, length) != 0) at++;
+        while (at + length <= end && *at != dialect.line_end && ((*at | ' ') != (*name | ' ') || strncasecmp(at, name, length) != 0)) at++;
         if (at + length > end || *at == dialect.line_end) continue;
         if (try_header(options, file, &text, &lines, &dialect))
             return st_fail(ST_E_ARGUMENT, "%s; line %lld has it: add options.skip_lines %lld", message, (long long)text.line,
@@ -309,6 +309,14 @@ static void locate_records(const st_delimited_options *options, const st_first_l
         options->is_series && options->missing != ST_MISSING_REFUSED && dialect->fields == 1 && 5 * (span - records) <= records;
 }
 
+st_cell_rules st_cell_rules_of(const st_delimited_options *options) {
+    return (st_cell_rules){.cells = st_cells_are_numbers(options->cells) ? options->cells : ST_CELLS_NUMBERS,
+                           .decimal = (char)(options->decimal != 0 ? options->decimal : '.'),
+                           .thousands = (char)options->thousands,
+                           .day = options->day,
+                           .time_format = options->time_format};
+}
+
 st_status st_dialect_find(const st_delimited_options *options, const char *file, const char *content, size_t length, int is_whole,
                           st_dialect *dialect) {
     st_first_lines lines = {0};
@@ -318,10 +326,7 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     if (status != ST_OK) return status;
     dialect->comment = options->comment;
     dialect->line_end = find_line_end(content, length, is_whole);
-    /* Whether line 1 has names shows in columns of numbers, also where text is what is wanted. */
-    const int32_t cells = st_cells_are_numbers(options->cells) ? options->cells : ST_CELLS_NUMBERS;
-    dialect->cells = (st_cell_rules){
-        cells, options->decimal != 0 ? (char)options->decimal : '.', (char)options->thousands, 0, options->day, options->time_format};
+    dialect->cells = st_cell_rules_of(options);
     for (int64_t i = 0; i < options->skip_lines; i++) st_plain_skip_line(dialect, &text);
     st_comments comments;
     if (!st_comments_find(dialect, &text, &comments) && length < ST_MAX_READ_AHEAD)

@@ -40,20 +40,21 @@ enum { ST_DIRECTIVE_BYTES = 8 };
 enum { ST_MAX_READ_AHEAD = 16 << 20 };
 
 typedef struct st_dialect {
+    int32_t format;      /* ST_TEXT_FORMAT_* */
     char delimiter;      /* ' ' for runs of whitespace; 0 if a record is one field */
     char line_end;       /* '\n', including any carriage returns before it, or a lone '\r' */
     int32_t quotes;      /* ST_QUOTES_* */
     const char *comment; /* prefix of lines to skip, borrowed from the options or static; or NULL */
     int64_t fields;      /* in line 1. More are an error, and fewer are missing cells. With whitespace, the last takes the rest */
     int32_t has_header;
-    size_t directive_length; /* of the "#Fields: " before the header's names; 0 if there is none */
+    size_t directive_length;  /* of the "#Fields: " before the header's names; 0 if there is none */
     int32_t has_spaced_names; /* whitespace separates those names, although the records have another delimiter */
-    int32_t is_padded;       /* '|'-delimited fields are padded with spaces, as in database output and Markdown */
-    int32_t has_row_names;   /* R's tables: the header names all fields but the first */
-    int64_t doubtful_header; /* as in st_delimited_info */
+    int32_t is_padded;        /* '|'-delimited fields are padded with spaces, as in database output and Markdown */
+    int32_t has_row_names;    /* R's tables: the header names all fields but the first */
+    int64_t doubtful_header;  /* as in st_delimited_info */
     st_cell_rules cells;
     st_doubt_set watched; /* doubts that apply to this file, but that its first lines did not raise */
-    double next_unit; /* if a unit follows most ranked numbers as a separate word, st_unit_factor of the first; otherwise 0 */
+    double next_unit;     /* if a unit follows most ranked numbers as a separate word, st_unit_factor of the first; otherwise 0 */
 
     /* Fixed-width tables whose names or cells contain spaces: the character at which each column starts. The count is 0 otherwise. */
     int32_t place_count;
@@ -81,6 +82,9 @@ typedef struct st_dialect {
     int32_t time_parts;
     char note[ST_DIALECT_NOTE_BYTES]; /* what was assumed if the evidence was mixed; otherwise "" */
 } st_dialect;
+
+/* The cell rules that detection starts with. Whether line 1 has names shows in columns of numbers, even if only text is wanted. */
+st_cell_rules st_cell_rules_of(const st_delimited_options *options);
 
 /*
  * Detects the dialect from the first `length` bytes of a file in UTF-8 or any 8-bit encoding, without a byte-order mark. ST_CELL_SLACK more

@@ -31,9 +31,7 @@ const char *st_doubt_describe(st_doubt doubt, const char *example, char note[ST_
             snprintf(note, SIZE, "%s was read as minutes and seconds; write hours and minutes as %s:00", example, example);
             break;
         case ST_DOUBT_YEAR: snprintf(note, SIZE, "%s has no year, so %d was assumed", example, ST_ASSUMED_YEAR); break;
-        case ST_DOUBT_CENTURY:
-            snprintf(note, SIZE, "%s was read as day, month and year; --type ymd reads the year first", example);
-            break;
+        case ST_DOUBT_CENTURY: snprintf(note, SIZE, "%s was read as day, month and year; --type ymd reads the year first", example); break;
         default: snprintf(note, SIZE, "the + and - before the numbers were read as a separate field; if they are signs, remove the space");
     }
     return note;

@@ -154,6 +154,7 @@ static st_status fail_cell(const st_text_chunk *piece, const st_record_rules *ru
     if (dialect->column != ST_COLUMN_LAST) snprintf(field, sizeof field, "field %lld", position);
     snprintf(where, sizeof where, "%s, line %lld, %s%s%s%s", file, line, field, is_named ? " (" : "", is_named ? name : "",
              is_named ? ")" : "");
+    if (rules->log != NULL) snprintf(where, sizeof where, "%s, line %lld, field %s", file, line, name);
     if (piece->trouble == ST_TROUBLE_MISSING)
         return st_fail(ST_E_FORMAT, "%s: is missing, which is not allowed; fill it in%s", where,
                        rules->is_series ? ", or interpolate it with --missing skip" : "");
@@ -185,6 +186,9 @@ st_status st_text_chunk_fail(const st_text_chunk *piece, const st_record_rules *
         case ST_TROUBLE_AFTER_QUOTE:
             return st_fail(ST_E_FORMAT, "%s, line %lld: text follows a closing quote; double the quotes inside a quoted field", file, line);
         case ST_TROUBLE_FIELDS: return fail_fields(piece, rules, file, line);
+        case ST_TROUBLE_NO_RECORD:
+            return st_fail(ST_E_FORMAT, "%s, line %lld: is not %s; remove the line, or allow missing values", file, line,
+                           rules->dialect->format == ST_TEXT_FORMAT_LOGFMT ? "a logfmt record" : "a complete JSON object");
         case ST_TROUBLE_DIRECTIVE:
             return st_fail(ST_E_FORMAT, "%s, line %lld: declares other fields than line %lld; split the file there, and pass both parts",
                            file, line, (long long)rules->dialect->table_line);

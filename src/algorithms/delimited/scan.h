@@ -54,6 +54,13 @@ typedef struct st_column {
     int has_large;        /* some magnitude is at least 2^63 */
 } st_column;
 
+/* Keeps the number that was parsed into element `count` of values and rests. */
+static inline void st_column_append(st_column *column, size_t row) {
+    column->has_rests |= column->rests[column->count] != 0;
+    column->rows[column->count] = (uint32_t)row;
+    column->records[column->count++] = column->record_count++;
+}
+
 /* Whether an integer of this magnitude may exceed 64 bits. */
 static inline int st_is_large(double value) { return value >= 0x1p63 || value <= -0x1p63; }
 

@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "delimited/durations.h"
+#include "delimited/log_chunk.h"
 #include "delimited/quoted_records.h"
 #include "delimited/scalar_records.h"
 #include "delimited/unit_words.h"
@@ -79,7 +80,8 @@ st_status st_text_chunk_find_records(st_text_chunk *piece, const st_record_rules
     st_status status = begin_scan(piece, rules);
     /* So that nothing needs to know that the last line may have no end. */
     if (piece->is_last && end > piece->start && text[end - 1] != rules->dialect->line_end) text[end++] = rules->dialect->line_end;
-    for (size_t at = piece->start; at < end && status == ST_OK; at += SCANNED_AT_ONCE) {
+    if (rules->log != NULL && status == ST_OK) status = st_log_chunk_find_lines(piece, rules, end);
+    for (size_t at = piece->start; rules->log == NULL && at < end && status == ST_OK; at += SCANNED_AT_ONCE) {
         status = st_text_chunk_reserve(piece, rules, SCANNED_AT_ONCE + ST_SCAN_SLACK);
         if (status == ST_OK) rules->kernels->scan(&piece->scan, text, at, end - at < SCANNED_AT_ONCE ? end : at + SCANNED_AT_ONCE);
     }
@@ -247,5 +249,6 @@ void st_text_chunk_release(st_text_chunk *piece, const st_host *host) {
     st_release(host, piece->text, piece->room);
     st_release(host, piece->scan.marks, piece->mark_room);
     st_release(host, piece->scan.ends, piece->end_room);
+    st_release(host, piece->log.values, piece->log.capacity);
     st_release(host, piece->numbers, piece->number_room);
 }

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "delimited/detect_log.h"
 #include "delimited/dialect.h"
 #include "delimited/nulls.h"
 #include "delimited/scan.h"
@@ -23,6 +24,7 @@
 typedef struct st_record_rules {
     const st_host *host;
     const st_dialect *dialect;
+    const st_log *log;     /* NULL for a table */
     size_t comment_length; /* of dialect->comment; 0 without comments */
     size_t limit;          /* longest record in bytes */
     int refuses_missing;
@@ -31,7 +33,7 @@ typedef struct st_record_rules {
     const char *header_lines;        /* the lines that are skipped if they recur, each with its line break */
     size_t header_lines_length;
     const char *directive; /* the header, if it is a #Fields line; otherwise NULL */
-    st_doubt_set watched; /* the dialect's, without those that earlier chunks raised */
+    st_doubt_set watched;  /* the dialect's, without those that earlier chunks raised */
     st_nulls nulls;
     int takes_wide; /* records may have more fields than line 1 */
     const st_scan_kernels *kernels;
@@ -45,6 +47,7 @@ enum {
     ST_TROUBLE_AFTER_QUOTE, /* text follows a closing quote */
     ST_TROUBLE_FIELDS,      /* more fields than in line 1 */
     ST_TROUBLE_DIRECTIVE,   /* a #Fields line differs from the header */
+    ST_TROUBLE_NO_RECORD,   /* a line of a log is not a record */
     ST_TROUBLE_TEXT,
     ST_TROUBLE_MISSING,
     ST_TROUBLE_AMBIGUOUS
@@ -52,6 +55,16 @@ enum {
 
 /* Maximum records per chunk, as promised by delimited.h. */
 enum { ST_PIECE_RECORDS = 65536 };
+
+/* What only the chunks of a structured log have. */
+typedef struct st_log_chunk {
+    void *values; /* for each number of the column, one st_log_value per field */
+    size_t capacity;
+    st_log_set seen; /* the fields that some record has */
+    int64_t non_records, without_key;
+    size_t first_non_record;
+    int may_be_cut; /* the file ends in the value of a field */
+} st_log_chunk;
 
 typedef struct st_text_chunk {
     void *text;
@@ -78,6 +91,7 @@ typedef struct st_text_chunk {
     st_raised_doubts doubts;
     st_unit_counts units;
     int counts_units, inspects_all; /* the latter: each number needs a check of its unit or of a doubt */
+    st_log_chunk log;
     st_column column;
     void *numbers;
     size_t number_room;
@@ -97,6 +111,19 @@ void st_text_chunk_cut(st_text_chunk *piece, size_t stop);
 
 /* Parses the column's numbers. Can return ST_E_MEMORY. */
 st_status st_text_chunk_read_numbers(st_text_chunk *piece, const st_record_rules *rules);
+
+/* Records an error. The numbers before it are not returned either. */
+void st_text_chunk_stop(st_text_chunk *piece, int trouble, size_t at, size_t length);
+
+/*
+ * Handles a record at offset `at` whose cell has no number, but is `kind` (ST_CELL_*): counts it as missing and returns 1, or records an
+ * error and returns 0.
+ */
+int st_text_chunk_reject(st_text_chunk *piece, const st_record_rules *rules, size_t row, int kind, size_t at, size_t cell_at,
+                         size_t length);
+
+/* Checks the range of a number, and keeps its unquoted cell if it is the first to raise a doubt. `raised` has doubts found elsewhere. */
+void st_text_chunk_inspect(st_text_chunk *piece, const char *cell, size_t length, double value, size_t at, st_doubt_set raised);
 
 int st_is_comment(const st_record_rules *rules, const char *line, size_t length);
 

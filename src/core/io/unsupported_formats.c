@@ -100,10 +100,4 @@ int st_records_kind(const char *text, size_t length) {
     return end == NULL || end[-1] == '}' ? ST_RECORDS_JSON_LINES : ST_RECORDS_JSON;
 }
 
-st_status st_refuse_records(const char *name, int kind) {
-    if (kind == ST_RECORDS_LOGFMT) return refuse(name, "a logfmt file", "sed -n 's/.* KEY=\\([^ ]*\\).*/\\1/p' FILE");
-    if (kind == ST_RECORDS_JSON_LINES)
-        return refuse(name, "a file of JSON lines",
-                      "python3 -c \"import pandas; pandas.read_json('FILE', lines=True).to_csv('FILE.csv', index=False)\"");
-    return refuse(name, "a JSON file", PANDAS("read_json"));
-}
+st_status st_refuse_json(const char *name) { return refuse(name, "a JSON file", PANDAS("read_json")); }

@@ -16,9 +16,11 @@ st_status st_refuse_foreign_archive(const char *name, const char *member);
 /* The same for a tar archive, whose magic bytes are at offset 257. */
 st_status st_refuse_tar(const char *name, const char *text, size_t length);
 
-/* JSON and logfmt may also parse as delimited text, so they are detected from the first bytes but reported only if parsing fails. */
+/* What the first line of a text looks like. Any of these may also parse as delimited text. */
 enum { ST_RECORDS_TABLE = 0, ST_RECORDS_JSON_LINES, ST_RECORDS_JSON, ST_RECORDS_LOGFMT };
 int st_records_kind(const char *text, size_t length);
-st_status st_refuse_records(const char *name, int kind);
+
+/* Returns the error for a JSON document that is not JSON Lines. */
+st_status st_refuse_json(const char *name);
 
 #endif

@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* detect_log.c - decides between a table and a structured log, and detects the format of a log's numbers. */
+#include "delimited/detect_log.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/fail.h"
+#include "base/show_text.h"
+#include "delimited/first_lines.h"
+#include "io/unsupported_formats.h"
+
+enum { SAMPLE_BYTES = 64 };
+
+/* What the start of a text holds if it is read in one format. */
+typedef struct survey {
+    int32_t format;
+    int lines, records; /* among the first ST_FIRST_RECORDS lines */
+    st_log_set seen;
+    st_log_keys keys;
+    /* The first values of the last field, each as a line for number format detection. */
+    st_first_lines samples;
+    char sample_text[ST_FIRST_RECORDS * SAMPLE_BYTES + ST_CELL_SLACK];
+} survey;
+
+static int is_position(const char *name, size_t length) { return strspn(name, "-0123456789") >= length; }
+
+/* Returns 0 if the name cannot be that of a field. */
+static int add_name(st_log *log, const char *name, size_t length) {
+    st_trim_blanks(&name, &length);
+    if (is_position(name, length) || length > ST_LOG_MAX_NAME || log->fields.count == ST_LOG_MAX_FIELDS) return 0;
+    st_log_fields_add(&log->fields, name, length);
+    return 1;
+}
+
+static int add_list(st_log *log, const char *list) {
+    for (size_t length; list != NULL; list = list[length] == ',' ? list + length + 1 : NULL)
+        if (!add_name(log, list, length = strcspn(list, ","))) return 0;
+    return 1;
+}
+
+/* Returns whether the options name fields, all of them by name. */
+static int read_names(const st_delimited_options *options, st_log *log, int32_t *show_count) {
+    if (!add_list(log, options->show)) return 0;
+    *show_count = log->fields.count;
+    if (!add_list(log, options->by)) return 0;
+    if (options->column == NULL) return options->cells == ST_CELLS_NONE && log->fields.count > 0;
+    return add_name(log, options->column, strlen(options->column));
+}
+
+static void add_sample(survey *found, const st_log_value *value) {
+    st_first_lines *const samples = &found->samples;
+    if (value->kind < ST_LOG_BARE || value->length > SAMPLE_BYTES || samples->count == ST_FIRST_RECORDS) return;
+    const size_t start = (size_t)samples->count * SAMPLE_BYTES;
+    samples->records[samples->count++] =
+        (st_plain_record){.start = start, .length = st_log_unescape(value->text, value->length, found->sample_text + start)};
+}
+
+/* Prose and the cells of a table can have one key=value too. So a line of logfmt is evidence only with two, or with a named field. */
+static int read_line(const st_log *log, const char *at, const char *end, survey *found) {
+    st_log_value values[ST_LOG_MAX_FIELDS] = {0};
+    st_json_shape shape;
+    st_log_keys keys = found->keys, *const wanted = found->records < ST_FIRST_RECORDS ? &keys : NULL;
+    st_log_set seen = 0;
+    shape.count = 0;
+    const int is_json = found->format == ST_TEXT_FORMAT_JSON_LINES;
+    const int count = is_json      ? st_json_line_read(&log->fields, at, end, &shape, wanted, values)
+                      : *at == '{' ? 0
+                                   : st_logfmt_line_read(&log->fields, at, end, wanted, values);
+    for (int i = 0; count > 0 && i < log->fields.count; i++) seen |= (st_log_set)(values[i].kind != ST_LOG_ABSENT) << i;
+    if (count < (is_json || seen != 0 ? 1 : 2)) return 0;
+    found->seen |= seen;
+    found->keys = keys;
+    if (log->fields.count > 0) add_sample(found, &values[log->fields.count - 1]);
+    return 1;
+}
+
+/* Reads the first lines. With reads_all, goes on until it has seen every field and enough values. */
+static void take_survey(const st_log *log, const st_dialect *lines, st_plain_text text, int32_t format, int reads_all, survey *found) {
+    st_plain_record line;
+    memset(found, 0, sizeof *found);
+    found->format = format;
+    found->samples.text = found->sample_text;
+    while (st_plain_next(lines, &text, &line) == ST_PLAIN_RECORD) {
+        const char *const end = text.text + line.start + line.length;
+        const int is_record = read_line(log, st_log_line_start(text.text + line.start, end), end, found);
+        if (found->lines < ST_FIRST_RECORDS) {
+            found->lines++;
+            found->records += is_record;
+        } else if (!reads_all || (found->samples.count == ST_FIRST_RECORDS && __builtin_popcountll(found->seen) == log->fields.count)) {
+            return;
+        }
+    }
+}
+
+/* Surveys the text in the format that shows more of the named fields, or else more records. */
+static void choose_format(const st_log *log, const st_dialect *lines, const st_plain_text *text, int reads_all, survey *found) {
+    take_survey(log, lines, *text, ST_TEXT_FORMAT_JSON_LINES, reads_all, found);
+    const int fields = __builtin_popcountll(found->seen), samples = found->samples.count, records = found->records;
+    if (2 * records > found->lines && fields > 0) return;
+    take_survey(log, lines, *text, ST_TEXT_FORMAT_LOGFMT, reads_all, found);
+    const int more_fields = __builtin_popcountll(found->seen) - fields, more_samples = found->samples.count - samples;
+    if (more_fields != 0 ? more_fields > 0 : more_samples != 0 ? more_samples > 0 : found->records > records) return;
+    take_survey(log, lines, *text, ST_TEXT_FORMAT_JSON_LINES, reads_all, found);
+}
+
+/* Fills in a dialect in which every line is one field. */
+static void describe(const st_delimited_options *options, const survey *found, int32_t show_count, st_log *log, st_dialect *dialect) {
+    const int text_count = log->fields.count - (options->column != NULL);
+    dialect->format = found->format;
+    dialect->fields = dialect->record_fields = 1;
+    dialect->show_count = show_count;
+    dialect->by_count = text_count - show_count;
+    dialect->cells = st_cell_rules_of(options);
+    for (int i = 0; i < log->fields.count; i++) {
+        const char *const name = log->fields.names[i];
+        const int is_path = i < text_count && (found->seen >> i & 1) == 0 && strcmp(name, "file") == 0;
+        st_show_text(dialect->names[i < text_count ? i : ST_DIALECT_COLUMNS], ST_DIALECT_NAME_BYTES, name, strlen(name));
+        if (is_path) dialect->columns[i] = ST_COLUMN_FILE;
+        log->required |= (st_log_set)!is_path << i;
+    }
+    log->keys = found->keys;
+    st_number_marks_find(options, &found->samples, dialect);
+    if (!st_cells_are_numbers(options->cells)) dialect->cells.cells = options->cells;
+}
+
+st_status st_log_check_fields(const st_log *log, const st_dialect *dialect, const char *file, st_log_set seen) {
+    if ((log->required & ~seen) == 0) return ST_OK;
+    const int field = 63 - __builtin_clzll(log->required & ~seen), text_count = dialect->show_count + dialect->by_count;
+    return st_fail(ST_E_ARGUMENT, "options.%s: %s has no record with the field \"%s\"; its first records have: %s",
+                   field == text_count           ? "column"
+                   : field < dialect->show_count ? "show"
+                                                 : "by",
+                   file, dialect->names[field < text_count ? field : ST_DIALECT_COLUMNS], log->keys.list);
+}
+
+st_status st_log_or_dialect_find(const st_delimited_options *options, const char *file, const char *content, size_t length, int is_whole,
+                                 st_dialect *dialect, st_log *log) {
+    const st_status table = st_dialect_find(options, file, content, length, is_whole, dialect);
+    const int is_table = table == ST_OK, kind = st_records_kind(content, length);
+    /* The line ending is not set if an option is invalid. */
+    if (table == ST_E_STATE || dialect->line_end == 0 || options->delimiter != ST_DELIMITER_AUTO || options->header == ST_HEADER_YES)
+        return table;
+    if (is_table && dialect->delimiter != ' ' && kind == ST_RECORDS_TABLE) return table;
+    st_dialect lines = {.line_end = memchr(content, '\n', length) != NULL ? '\n' : dialect->line_end, .comment = options->comment};
+    st_plain_text text = {.text = content, .length = length, .is_whole = is_whole, .line = 1};
+    for (int64_t i = 0; i < options->skip_lines && st_plain_skip_line(&lines, &text); i++) continue;
+    survey found;
+    int32_t show_count = 0;
+    memset(log, 0, sizeof *log);
+    const int has_names = read_names(options, log, &show_count);
+    if (is_table && !has_names) return table;
+    choose_format(log, &lines, &text, !is_table, &found);
+    const int are_records = 2 * found.records > found.lines;
+    /* A JSON document may have objects on lines of their own, but most of those lines end in a comma. */
+    const int is_likely = are_records || (kind != ST_RECORDS_JSON && (kind != ST_RECORDS_TABLE || found.seen != 0));
+    if (is_table ? !are_records || found.seen == 0 : !is_likely) return table;
+    if (found.lines == 0 && !is_whole) return st_fail(ST_E_STATE, "%s: line 1 does not end in the text read so far", file);
+    if (!has_names)
+        return st_fail(ST_E_ARGUMENT, "options.column: %s is %s; name its fields, as in options.column NAME; its first records have: %s",
+                       file, found.format == ST_TEXT_FORMAT_LOGFMT ? "a logfmt file" : "a file of JSON lines", found.keys.list);
+    if (is_table) choose_format(log, &lines, &text, 1, &found);
+    if (found.samples.count == 0 && !is_whole && length < ST_MAX_READ_AHEAD)
+        return st_fail(ST_E_STATE, "%s: no record has the field in the text read so far", file);
+    *dialect = lines;
+    dialect->first = text.next;
+    dialect->first_line = dialect->table_line = text.line;
+    describe(options, &found, show_count, log, dialect);
+    /* A name with a comma is usually a list, so a caller that tries it as one name needs the answer now. */
+    const int is_list = options->column != NULL && strchr(options->column, ',') != NULL;
+    return (is_whole || is_list) && !options->is_part ? st_log_check_fields(log, dialect, file, found.seen) : ST_OK;
+}

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * json_lines.c - parses a line that holds one JSON object.
+ *
+ * The whole structure is checked, so that a line that was cut short or overwritten is not taken for a record. Bare words are not checked,
+ * which admits the NaN and Infinity that Python writes.
+ */
+#include "delimited/log_scan.h"
+
+/* The length of a path that no name can match: it is too long, or leads through an array. */
+enum { NO_PATH = ST_LOG_MAX_NAME + 1 };
+
+/* An object or array that is open. */
+typedef struct container {
+    const char *start;
+    st_log_set fields; /* whose value it is */
+    size_t path_length;
+    char closer;
+} container;
+
+typedef struct parser {
+    const st_log_fields *fields;
+    const char *end;
+    char path[3 * NO_PATH]; /* of the current value */
+    size_t path_length;
+    st_log_set named; /* the fields that have this path */
+    int depth;
+    container open[ST_LOG_MAX_DEPTH];
+} parser;
+
+INLINE const char *skip_space(const char *at, const char *end) {
+    while ((unsigned char)*at <= ' ' && at < end) at++;
+    return at;
+}
+
+/* Whether a character is a letter, a digit, or one of + - . */
+INLINE int is_in_word(char c) {
+    static const uint64_t members[4] = {0x03ff680000000000u, 0x07fffffe07fffffeu};
+    return (int)(members[(unsigned char)c / 64] >> (unsigned char)c % 64 & 1);
+}
+
+/* Reads a string, a number or a word. Returns the position after it, or NULL. */
+INLINE const char *read_scalar(const char *at, const char *end, st_log_value *value) {
+    if (*at == '"') return st_log_read_string(at, end, value);
+    value->text = at;
+    at += st_digits_count(st_digits_load(at, 8, 1));
+    while (is_in_word(*at)) at++;
+    value->length = (uint32_t)(at - value->text);
+    value->kind = value->length == 4 && memcmp(value->text, "null", 4) == 0 ? ST_LOG_NULL : ST_LOG_BARE;
+    return value->length > 0 ? at : NULL;
+}
+
+/* ---- a record with the shape of the last one ---- */
+
+/* Compares texts of nonzero length. It may read seven bytes more. */
+INLINE int are_equal(const char *a, const char *b, size_t length) {
+    for (; length > 8; a += 8, b += 8, length -= 8)
+        if (st_load_characters(a) != st_load_characters(b)) return 0;
+    return (st_load_characters(a) ^ st_load_characters(b)) << (64 - 8 * length) == 0;
+}
+
+static int read_known(const st_json_shape *shape, const char *at, const char *end, st_log_value *values) {
+    for (const struct st_json_step *step = shape->steps, *const last = step + shape->count - 1;; step++) {
+        st_log_value value;
+        if (step->length > (size_t)(end - at) || !are_equal(at, step->gap, step->length)) return 0;
+        at += step->length;
+        if (step == last) return at == end;
+        if ((at = read_scalar(at, end, &value)) == NULL) return 0;
+        st_log_store(values, step->fields, value);
+    }
+}
+
+/* ---- any record ---- */
+
+static void extend_path(parser *state, const st_log_value *key) {
+    size_t length = state->open[state->depth - 1].path_length;
+    state->path_length = NO_PATH;
+    if (length + key->length >= sizeof state->path || length >= NO_PATH) return;
+    if (state->depth > 1) state->path[length++] = '.';
+    if (key->kind == ST_LOG_ESCAPED) {
+        length += st_log_unescape(key->text, key->length, state->path + length);
+    } else {
+        memcpy(state->path + length, key->text, key->length);
+        length += key->length;
+    }
+    if (length < NO_PATH) state->path_length = length;
+}
+
+/* Moves to the value of the next member or element. Returns NULL if the text is malformed. */
+static const char *begin_member(parser *state, const char *at) {
+    st_log_value key;
+    state->path_length = NO_PATH;
+    state->named = 0;
+    if (state->open[state->depth - 1].closer == ']') return at;
+    if (*at != '"' || (at = st_log_read_string(at, state->end, &key)) == NULL) return NULL;
+    extend_path(state, &key);
+    state->named = st_log_fields_named(state->fields, state->path, state->path_length);
+    at = skip_space(at, state->end);
+    return *at == ':' ? skip_space(at + 1, state->end) : NULL;
+}
+
+/* Closes the containers that end at `at`, and returns the position after them. */
+static const char *close_containers(parser *state, const char *at, st_log_value *values) {
+    while (state->depth > 0 && *at == state->open[state->depth - 1].closer) {
+        const container *const closed = &state->open[--state->depth];
+        st_log_store(values, closed->fields, (st_log_value){closed->start, (uint32_t)(at + 1 - closed->start), ST_LOG_BARE});
+        at = skip_space(at + 1, state->end);
+    }
+    return at;
+}
+
+static int read_any(const st_log_fields *fields, const char *at, const char *end, st_json_shape *shape, st_log_keys *keys,
+                    st_log_value *values) {
+    parser state; /* too large to zero for every line */
+    state.fields = fields;
+    state.end = end;
+    state.path_length = state.named = 0;
+    state.depth = 0;
+    const char *gap = at;
+    int steps = 0, can_repeat = 1;
+    while (at != NULL) {
+        if (keys != NULL && *at != '{' && state.path_length < NO_PATH) st_log_keys_add(keys, state.path, state.path_length);
+        if (*at == '{' || *at == '[') {
+            if (state.depth == ST_LOG_MAX_DEPTH) return 0;
+            const char closer = *at == '{' ? '}' : ']';
+            state.open[state.depth++] = (container){at, state.named, state.path_length, closer};
+            can_repeat &= state.named == 0;
+            at = skip_space(at + 1, end);
+            if (*at != closer) {
+                at = begin_member(&state, at);
+                continue;
+            }
+        } else {
+            st_log_value value;
+            can_repeat &= steps + 1 < ST_JSON_MAX_STEPS;
+            if (can_repeat) shape->steps[steps++] = (struct st_json_step){gap, (size_t)(at - gap), state.named};
+            if ((gap = read_scalar(at, end, &value)) == NULL) return 0;
+            st_log_store(values, state.named, value);
+            at = skip_space(gap, end);
+        }
+        at = close_containers(&state, at, values);
+        if (state.depth == 0) break;
+        at = *at == ',' ? begin_member(&state, skip_space(at + 1, end)) : NULL;
+    }
+    if (at != end) return 0;
+    shape->steps[steps] = (struct st_json_step){gap, (size_t)(end - gap), 0};
+    shape->count = can_repeat ? steps + 1 : 0;
+    return 1;
+}
+
+int st_json_line_read(const st_log_fields *fields, const char *at, const char *end, st_json_shape *shape, st_log_keys *keys,
+                      st_log_value *values) {
+    if (*at != '{') return 0;
+    if (shape->count > 0 && keys == NULL) {
+        if (read_known(shape, at, end, values)) return 1;
+        memset(values, 0, (size_t)fields->count * sizeof *values);
+    }
+    shape->count = 0;
+    return read_any(fields, at, end, shape, keys, values);
+}

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* log_records.c - names, keys and escapes of structured logs. */
+#include "delimited/log_records.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/show_text.h"
+
+const char *st_log_line_start(const char *at, const char *end) {
+    for (;; at += 3) {
+        while (at < end && (unsigned char)*at <= ' ') at++;
+        if (end - at < 3 || memcmp(at, "\xef\xbb\xbf", 3) != 0) return at;
+    }
+}
+
+void st_log_fields_add(st_log_fields *fields, const char *name, size_t length) {
+    memcpy(fields->names[fields->count], name, length);
+    fields->names[fields->count][length] = '\0';
+    fields->by_length[length] |= (st_log_set)1 << fields->count++;
+}
+
+void st_log_keys_add(st_log_keys *keys, const char *key, size_t length) {
+    char shown[64];
+    if (keys->is_full || length == 0) return;
+    const size_t size = strlen(st_show_text(shown, sizeof shown, key, length)), used = strlen(keys->list);
+    for (const char *at = keys->list; (at = strstr(at, shown)) != NULL; at++)
+        if ((at == keys->list || at[-1] == ' ') && (at[size] == '\0' || at[size] == ',')) return;
+    keys->is_full = used + size + sizeof ", , ..." > sizeof keys->list;
+    snprintf(keys->list + used, sizeof keys->list - used, "%s%s", used > 0 ? ", " : "", keys->is_full ? "..." : shown);
+}
+
+/* The code unit of the \uXXXX at `at`, or -1. */
+static int32_t read_code_unit(const char *at, const char *end) {
+    int32_t code = 0;
+    if (end - at < 6 || at[0] != '\\' || at[1] != 'u') return -1;
+    for (int i = 2; i < 6; i++) {
+        const int letter = at[i] | ' ';
+        const int digit = at[i] >= '0' && at[i] <= '9' ? at[i] - '0' : letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
+        if (digit < 0) return -1;
+        code = 16 * code + digit;
+    }
+    return code;
+}
+
+static size_t write_utf8(int32_t code, char *to) {
+    static const unsigned char leads[] = {0, 0, 0xc0, 0xe0, 0xf0};
+    const size_t bytes = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+    for (size_t i = bytes - 1; i > 0; i--, code >>= 6) to[i] = (char)(0x80 | (code & 0x3f));
+    to[0] = (char)(leads[bytes] | code);
+    return bytes;
+}
+
+size_t st_log_unescape(const char *text, size_t length, char *copy) {
+    static const char escapes[] = "\"\\/bfnrt", meanings[] = "\"\\/\b\f\n\r\t";
+    size_t used = 0;
+    for (const char *at = text, *const end = text + length; at < end;) {
+        const char *const escape = *at == '\\' && at + 1 < end ? memchr(escapes, at[1], sizeof escapes - 1) : NULL;
+        int32_t code = read_code_unit(at, end);
+        if (code < 0) {
+            copy[used++] = *(escape != NULL ? &meanings[escape - escapes] : at);
+            at += escape != NULL ? 2 : 1;
+            continue;
+        }
+        at += 6;
+        const int32_t low = code >= 0xd800 && code < 0xdc00 ? read_code_unit(at, end) : -1;
+        if (low >= 0xdc00 && low < 0xe000) {
+            code = 0x10000 + (code - 0xd800) * 0x400 + (low - 0xdc00);
+            at += 6;
+        }
+        /* Callers keep text in C strings, so NUL is replaced like a lone surrogate. */
+        used += write_utf8(code == 0 || (code >= 0xd800 && code < 0xe000) ? 0xfffd : code, copy + used);
+    }
+    return used;
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* log_scan.h - the inner loops that the parsers of JSON Lines and logfmt share. */
+#ifndef ST_DELIMITED_LOG_SCAN_H
+#define ST_DELIMITED_LOG_SCAN_H
+
+#include <string.h>
+
+#include "base/digits.h"
+#include "base/inline.h"
+#include "delimited/log_records.h"
+
+/* Eight characters, the first in the low byte. */
+INLINE uint64_t st_load_characters(const char *text) { return st_digits_load(text, 8, 1) ^ 0x3030303030303030u; }
+
+/* Sets the top bit of the first byte of `word` that equals `wanted`, and of no earlier byte. */
+INLINE uint64_t st_mark_first(uint64_t word, unsigned char wanted) {
+    const uint64_t ones = 0x0101010101010101u, other = word ^ wanted * ones;
+    return (other - ones) & ~other & 0x80 * ones;
+}
+
+/* Reads the string whose opening quote is at `at`. Returns the position after its closing quote, or NULL if the line has none. */
+INLINE const char *st_log_read_string(const char *at, const char *end, st_log_value *value) {
+    value->text = ++at;
+    value->kind = ST_LOG_STRING;
+    while (at < end) {
+        const uint64_t word = st_load_characters(at), stops = st_mark_first(word, '"') | st_mark_first(word, '\\');
+        if (stops == 0) {
+            at += 8;
+            continue;
+        }
+        at += __builtin_ctzll(stops) / 8;
+        if (*at == '"') {
+            value->length = (uint32_t)(at - value->text);
+            return at < end ? at + 1 : NULL;
+        }
+        value->kind = ST_LOG_ESCAPED;
+        at += 2;
+    }
+    return NULL;
+}
+
+/* The fields that have this name. */
+INLINE st_log_set st_log_fields_named(const st_log_fields *fields, const char *name, size_t length) {
+    st_log_set found = 0;
+    for (st_log_set left = length <= ST_LOG_MAX_NAME ? fields->by_length[length] : 0; left != 0; left &= left - 1)
+        if (memcmp(fields->names[__builtin_ctzll(left)], name, length) == 0) found |= left & (0 - left);
+    return found;
+}
+
+INLINE void st_log_store(st_log_value *values, st_log_set fields, st_log_value value) {
+    for (; fields != 0; fields &= fields - 1) values[__builtin_ctzll(fields)] = value;
+}
+
+#endif
