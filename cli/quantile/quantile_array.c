@@ -24,10 +24,10 @@ static int take_part(results *found, const st_job_rows *rows) {
     st_quantile_job *job = found->job;
     st_rank_job *rank = &job->rank;
     st_quantile_request request;
-    st_quantile_request_init(&request, rows->rows, rows->cols, job->count);
+    st_quantile_request_init(&request, rows->rows, rows->cols, job->quantiles.count);
     request.dtype = rank->dtype;
-    request.method = job->method;
-    request.nan = job->nan;
+    request.method = job->quantiles.method;
+    request.nan = job->quantiles.nan;
     request.row_stride = rows->row_stride;
     request.col_stride = rows->col_stride;
     request.device = rank->device;
@@ -38,7 +38,7 @@ static int take_part(results *found, const st_job_rows *rows) {
         if (at >= 0) return st_quantile_refuse_nan(job, rows->first_row + row, at);
     }
     if (status != ST_OK) return st_job_fail(rank, status);
-    const int64_t size = st_dtype_size(job->out.options.dtype) * job->count;
+    const int64_t size = st_dtype_size(job->out.options.dtype) * job->quantiles.count;
     int went = ST_CLI_OK;
     for (int64_t row = 0; row < rows->rows && went == ST_CLI_OK; row++)
         went = st_quantile_out_row(&job->out, NULL, rows->cols, found->values + row * size, NULL);
@@ -103,7 +103,7 @@ static int next(void *argument, st_number_block *block) {
     const int status = rank->inner == 1 ? st_input_read_at(&rank->input, run->number * rank->cols + run->at, count, run->elements)
                                         : st_job_read_tile(rank, &tile, run->elements, run->scratch, run->room);
     if (status != ST_CLI_OK) return status;
-    const int64_t nan = run->job->nan == ST_QUANTILE_NAN_REFUSED ? st_input_first_nan(rank->dtype, run->elements, count, 1) : -1;
+    const int64_t nan = run->job->quantiles.nan == ST_QUANTILE_NAN_REFUSED ? st_input_first_nan(rank->dtype, run->elements, count, 1) : -1;
     if (nan >= 0) return st_quantile_refuse_nan(run->job, run->number, run->at + nan);
     block->rests = st_elements_to_numbers(rank->dtype, run->elements, count, run->values, run->rests) ? run->rests : NULL;
     block->values = run->values;
@@ -121,17 +121,17 @@ static int long_rows(st_quantile_job *job) {
     run.scratch = st_job_allocate(rank, room, 8);
     run.values = st_job_allocate(rank, room, 8);
     run.rests = st_job_allocate(rank, room, 4);
-    double *values = st_job_allocate(rank, job->count, 8);
-    uint32_t *rests = st_job_allocate(rank, job->count, 4);
+    double *values = st_job_allocate(rank, job->quantiles.count, 8);
+    uint32_t *rests = st_job_allocate(rank, job->quantiles.count, 4);
     int status = run.elements && run.scratch && run.values && run.rests && values && rests ? ST_CLI_OK : ST_CLI_FAILED;
     const st_number_source source = {begin, next, &run};
     for (; run.number < rank->outer * rank->inner && status == ST_CLI_OK; run.number++) {
         int64_t numbers = 0;
         st_progress_restart(&rank->input.progress, rank->quiet, "reading", "B", rank->cols * rank->size);
-        status = st_quantile_of_source(job, &source, values, rests, &numbers);
+        status = st_quantile_of_source(&job->quantiles, &source, values, rests, &numbers);
         if (status != ST_CLI_OK) break;
         /* Elements are no wider than doubles, and take the places of those that were read. */
-        for (int32_t i = 0; i < job->count; i++)
+        for (int32_t i = 0; i < job->quantiles.count; i++)
             st_number_to_element(values[i], rests[i], dtype, (char *)values + i * st_dtype_size(dtype));
         status = st_quantile_out_row(&job->out, NULL, numbers, values, NULL);
     }
@@ -176,7 +176,7 @@ static int hold_pipe(st_rank_job *rank) {
 int st_quantile_array(st_quantile_job *job) {
     st_rank_job *rank = &job->rank;
     if (rank->outer == 0 || rank->inner == 0) return ST_CLI_OK;
-    const int64_t most = ST_JOB_BUDGET / rank->size, row_results = job->count * st_dtype_size(job->out.options.dtype);
+    const int64_t most = ST_JOB_BUDGET / rank->size, row_results = job->quantiles.count * st_dtype_size(job->out.options.dtype);
     const int is_small = rank->cols <= most / rank->inner;
     int status = is_small || rank->input.again ? ST_CLI_OK : hold_pipe(rank);
     if (status != ST_CLI_OK) return status;

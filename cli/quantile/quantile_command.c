@@ -5,13 +5,13 @@
 #include <unistd.h>
 
 #include "commands.h"
-#include "quantile/percentages.h"
 #include "quantile/quantile_job.h"
 #include "rank/rank_setup.h"
 #include "rank/rank_text.h"
 #include "rank/unit_warnings.h"
 #include "support/interrupt.h"
 #include "support/options.h"
+#include "support/percentages.h"
 
 #define DEFAULT_PERCENTILES "0,25,50,75,90,95,99,100"
 
@@ -39,6 +39,12 @@ static const char examples[] = "  spiraltorch quantile -p 50,95,99 --column ms l
                                "  spiraltorch quantile -p 5,95 --axis 0 samples.npy -o bounds      # bounds.values.npy\n";
 
 static const char *const nan_words[] = {"propagate", "omit", "error", NULL}; /* as ST_QUANTILE_NAN_* */
+
+int st_quantile_refuse_nan(st_quantile_job *job, int64_t row, int64_t index) {
+    st_progress_hide(&job->rank.input.progress);
+    return st_cli_fail(job->rank.command, "%s: row %lld, index %lld is NaN; --nan omit skips NaNs", job->rank.input.name, (long long)row,
+                       (long long)index);
+}
 
 static int by_number(const void *left, const void *right) {
     const double a = *(const double *)left, b = *(const double *)right;
@@ -75,11 +81,11 @@ static int find_axis(st_quantile_job *job, const st_setup *setup, st_quantile_ou
     job->rank.inner = axes.inner;
     job->rank.dtype = input->dtype;
     job->rank.size = st_dtype_size(input->dtype);
-    out->dtype = st_quantile_dtype(input->dtype, job->method);
+    out->dtype = st_quantile_dtype(input->dtype, job->quantiles.method);
     out->is_numbered = input->info.dims > 1 && !(axes.rows == 1 && isatty(STDOUT_FILENO));
     out->dims = input->info.dims;
     memcpy(out->shape, input->info.shape, sizeof out->shape);
-    out->shape[axes.along] = job->count;
+    out->shape[axes.along] = job->quantiles.count;
     out->inner = axes.inner;
     return ST_CLI_OK;
 }
@@ -89,8 +95,8 @@ static int execute(st_quantile_job *job, const st_setup *setup) {
     int status = st_setup_open(setup, rank->command, rank->device, &rank->input, &rank->context);
     if (status != ST_CLI_OK) return status;
     st_quantile_out_options out = {
-        .prefix = setup->prefix, .json = setup->json, .names = setup->names, .count = job->count, .percents = job->percents};
-    out.method = st_quantile_method_name(job->method);
+        .prefix = setup->prefix, .json = setup->json, .names = setup->names, .count = job->quantiles.count, .percents = job->percents};
+    out.method = st_quantile_method_name(job->quantiles.method);
     out.dtype = ST_F64;
     if (!rank->input.is_text)
         status = find_axis(job, setup, &out);
@@ -106,22 +112,26 @@ static int execute(st_quantile_job *job, const st_setup *setup) {
     if (status == ST_CLI_OK) status = st_quantile_out_finish(&job->out);
     if (status == ST_CLI_OK && rank->input.is_text) st_text_note_missing(rank);
     if (status == ST_CLI_OK && rank->input.is_text) st_text_note_units(rank, 1);
-    if (status == ST_CLI_OK && rank->input.is_text && job->nans > 0)
+    if (status == ST_CLI_OK && rank->input.is_text && job->quantiles.nans > 0)
         st_job_note(rank,
-                    job->nan == ST_QUANTILE_NAN_OMITTED ? "left out %lld NaN" : "%lld NaN make the result nan; --nan omit leaves them out",
-                    (long long)job->nans);
+                    job->quantiles.nan == ST_QUANTILE_NAN_OMITTED ? "left out %lld NaN"
+                                                                  : "%lld NaN make the result nan; --nan omit leaves them out",
+                    (long long)job->quantiles.nans);
     return status;
 }
 
 static int check(st_quantile_job *job, st_setup *setup, const char *percents, const char *method) {
-    int status = st_percentages_read(job->rank.command, percents, ST_QUANTILE_MOST, job->percents, &job->count);
-    if (status == ST_CLI_OK) status = read_method(method, &job->method);
+    int status = st_percentages_read(job->rank.command, percents, ST_MAX_QUANTILES, job->percents, &job->quantiles.count);
+    if (status == ST_CLI_OK) status = read_method(method, &job->quantiles.method);
     if (status == ST_CLI_OK) status = st_setup_check(setup);
     if (status != ST_CLI_OK) return status;
     if (setup->text.options.by && setup->prefix)
         return st_cli_usage(job->rank.command, "--by: names groups, but -o writes numbers to files; leave one of them out");
-    for (int32_t i = 0; i < job->count; i++) job->q[i] = job->sorted[i] = job->percents[i] / 100;
-    qsort(job->sorted, (size_t)job->count, sizeof *job->sorted, by_number);
+    for (int32_t i = 0; i < job->quantiles.count; i++) job->q[i] = job->sorted[i] = job->percents[i] / 100;
+    job->quantiles.job = &job->rank;
+    job->quantiles.q = job->q;
+    job->quantiles.sorted = job->sorted;
+    qsort(job->sorted, (size_t)job->quantiles.count, sizeof *job->sorted, by_number);
     return ST_CLI_OK;
 }
 
@@ -150,7 +160,7 @@ int st_cli_quantile(int argc, char **argv) {
         {"method", 0, ST_OPTION_TEXT, "METHOD", "interpolation method; default: linear; the others are listed below", &method, 0, 0,
          method_names(), NULL},
         {"nan", 0, ST_OPTION_WORD, "RULE", "NaN handling: propagate (default) gives nan for the row, omit skips\nNaNs, error fails",
-         &job.nan, 0, 0, nan_words, NULL},
+         &job.quantiles.nan, 0, 0, nan_words, NULL},
         {"by", 0, ST_OPTION_TEXT, "COLUMN[,...]", "text: percentiles of each group, in order of first appearance", &setup.text.options.by,
          0, 0, NULL, NULL},
         {"device", 0, ST_OPTION_TEXT, "ID", "where to run: auto (default), or an id from spiraltorch devices", &job.rank.device, 0, 0, NULL,

@@ -24,7 +24,7 @@ static int next(void *argument, st_number_block *block) {
     st_input_block read;
     int status = st_input_next(input, &read);
     *block = (st_number_block){.count = read.count, .values = read.elements, .rests = read.rests};
-    if (status == ST_CLI_OK && run->job->nan == ST_QUANTILE_NAN_REFUSED) {
+    if (status == ST_CLI_OK && run->job->quantiles.nan == ST_QUANTILE_NAN_REFUSED) {
         const int64_t nan = st_input_first_nan(ST_F64, block->values, block->count, 1);
         if (nan >= 0) return st_quantile_refuse_nan(run->job, 0, read.records[nan]);
     }
@@ -35,13 +35,13 @@ static int next(void *argument, st_number_block *block) {
 int st_quantile_text(st_quantile_job *job) {
     text run = {.job = job};
     const st_number_source source = {begin, next, &run};
-    double *values = malloc((size_t)job->count * sizeof *values);
-    uint32_t *rests = malloc((size_t)job->count * sizeof *rests);
+    double *values = malloc((size_t)job->quantiles.count * sizeof *values);
+    uint32_t *rests = malloc((size_t)job->quantiles.count * sizeof *rests);
     int64_t numbers = 0;
     int status = values && rests ? ST_CLI_OK : st_cli_fail(job->rank.command, "out of memory");
     if (status == ST_CLI_OK && !job->rank.input.again) status = st_number_spill_start(&run.kept, job->rank.command, 0, 1 << 20);
-    if (status == ST_CLI_OK) status = st_quantile_of_source(job, &source, values, rests, &numbers);
-    if (status == ST_CLI_OK && numbers + job->nans == 0)
+    if (status == ST_CLI_OK) status = st_quantile_of_source(&job->quantiles, &source, values, rests, &numbers);
+    if (status == ST_CLI_OK && numbers + job->quantiles.nans == 0)
         status = st_cli_usage(job->rank.command, "%s has no numbers, and so no percentiles", job->rank.input.name);
     if (status == ST_CLI_OK) status = st_quantile_out_row(&job->out, NULL, numbers, values, rests);
     st_number_spill_end(&run.kept);

@@ -39,11 +39,13 @@ static int read_batch(st_group_numbers *numbers, const st_input_block *block, in
     const double *values = (const double *)block->elements + first;
     for (int i = 0; i < count; i++) __builtin_prefetch(&tallies[groups[i]], 1);
     for (int i = 0; i < count && status == ST_CLI_OK; i++) {
+        st_group_tally *tally = &tallies[groups[i]];
+        if (tally->numbers + tally->nans == 0) tally->first_record = block->records[first + i];
         if (isnan(values[i])) {
-            tallies[groups[i]].nans++;
+            tally->nans++;
             if (nan) status = nan(argument, block->records[first + i]);
         } else {
-            tallies[groups[i]].numbers++;
+            tally->numbers++;
             status = st_number_spill_one(&numbers->all, values[i], block->rests ? block->rests[first + i] : 0, (uint32_t)groups[i]);
         }
     }
@@ -94,7 +96,7 @@ static int visit_held(const st_group_numbers *numbers, st_number_spill *from, in
     for (int64_t i = first; i < last && status == ST_CLI_OK; i++) {
         const int64_t count = numbers->tallies[i].numbers, at = starts[i - first] - count;
         if (count > 0) status = visitor->held(visitor->argument, i, values + at, has_rests ? rests + at : NULL, count);
-        if (status == ST_CLI_OK) status = visitor->end(visitor->argument, i);
+        if (status == ST_CLI_OK && visitor->end) status = visitor->end(visitor->argument, i);
     }
     free(starts);
     free(values);
@@ -105,7 +107,7 @@ static int visit_held(const st_group_numbers *numbers, st_number_spill *from, in
 static int visit_long(st_number_spill *from, int64_t group, const st_group_visitor *visitor) {
     const st_number_source source = st_number_spill_source(from);
     const int status = visitor->gone_through(visitor->argument, group, &source);
-    return status == ST_CLI_OK ? visitor->end(visitor->argument, group) : status;
+    return status == ST_CLI_OK && visitor->end ? visitor->end(visitor->argument, group) : status;
 }
 
 /* Parts groups [first, last) so that each part has about as many numbers; part i ends before group ends[i]. Returns how many parts. */

@@ -13,6 +13,7 @@
 
 typedef struct st_group_tally {
     int64_t numbers, nans; /* numbers excludes NaNs */
+    int64_t first_record;
 } st_group_tally;
 
 typedef struct st_group_numbers {
@@ -31,7 +32,7 @@ typedef struct st_group_numbers {
 typedef struct st_group_visitor {
     int (*held)(void *argument, int64_t group, const double *values, const uint32_t *rests, int64_t count);
     int (*gone_through)(void *argument, int64_t group, const st_number_source *source);
-    int (*end)(void *argument, int64_t group); /* called after either, and also for an empty group */
+    int (*end)(void *argument, int64_t group); /* called after either, and also for an empty group; may be NULL */
     void *argument;
 } st_group_visitor;
 

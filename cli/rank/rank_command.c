@@ -9,6 +9,7 @@
 #include "rank/rank_text.h"
 #include "support/interrupt.h"
 #include "support/options.h"
+#include "support/percentages.h"
 
 /* ---- what each command says about itself ------------------------------------------------------------------------- */
 
@@ -28,6 +29,7 @@ static const page pages[] = {
      "  du -ah /usr/share | spiraltorch topk -k 10 --column 1 --show 2 --units\n"
      "  spiraltorch topk -k 5 --column price --lines list.csv     # whole records, header first\n"
      "  spiraltorch topk -k 10 --column price --by city --each sum sales.csv\n"
+     "  spiraltorch topk -k 10 --column ms --by path --each p99 log.csv\n"
      "  spiraltorch topk -k 1 --column 2 --delimiter ';' --decimal , --header no list.txt\n"
      "  spiraltorch topk -k 5 --column total --thousands , --skip-lines 3 --comment '#' report.csv\n"
      "  spiraltorch topk -k 100 --dtype f32 --cols 1000000 samples.bin --json\n"},
@@ -105,7 +107,8 @@ static int run(st_rank_job *job) {
 
 static int execute_text(st_rank_job *job, const st_setup *setup) {
     const st_text_out_options options = {.prefix = setup->prefix, .json = setup->json, .lines = setup->lines, .names = setup->names,
-                                         .is_computed = job->each != ST_EACH_NONE, .is_count = job->each == ST_EACH_COUNT, .k = job->width};
+                                         .is_computed = job->each != ST_EACH_NONE, .is_count = job->each == ST_EACH_COUNT,
+                                         .has_group_counts = job->each == ST_EACH_PERCENTILE, .k = job->width};
     int status = st_setup_text(setup, &job->input);
     if (status == ST_CLI_OK) {
         status = st_text_out_open(&job->text_out, &job->input, &options);
@@ -182,7 +185,7 @@ static int check_each(const st_rank_job *job, st_setup *setup) {
         return st_cli_usage(job->command, "--each: ranks groups, which are not records; leave %s%s out", record ? "--" : "-o",
                             record ? record : "");
     }
-    if (text->cells == ST_CELLS_DATES && job->each != ST_EACH_COUNT) {
+    if (text->cells == ST_CELLS_DATES && (job->each == ST_EACH_SUM || job->each == ST_EACH_MEAN)) {
         return st_cli_usage(job->command, "--each: adds numbers up, and --type date has none; --each count counts them");
     }
     if (job->each == ST_EACH_COUNT && !text->column) {
@@ -192,7 +195,21 @@ static int check_each(const st_rank_job *job, st_setup *setup) {
 }
 
 static const char *const ties[] = {"first", "all", NULL};
-static const char *const eaches[] = {"sum", "mean", "count", NULL}; /* as ST_EACH_*, from 1 */
+static const char *const eaches[] = {"sum", "mean", "count", "median", "min", "max", "p99", NULL}; /* as ST_EACH_*, from 1 */
+
+static int read_each(st_rank_job *job, const char *word) {
+    for (job->each = ST_EACH_SUM; job->each < ST_EACH_PERCENTILE; job->each++) {
+        if (strcmp(word, eaches[job->each - 1]) == 0) {
+            return ST_CLI_OK;
+        }
+    }
+    if (st_percentage_parse(word, &job->percent)) {
+        return st_percentage_check(job->command, "--each", word, job->percent);
+    }
+    const char *nearest = st_options_nearest(word, eaches);
+    return st_cli_usage(job->command, "--each: '%s' is not one of sum, mean, count, median, min, max, or a percentile such as p99.9%s%s%s",
+                        word, nearest ? "; did you mean '" : "", nearest ? nearest : "", nearest ? "'?" : "");
+}
 
 int st_cli_rank(int argc, char **argv) {
     const page *about = find_page(argv[0]);
@@ -200,7 +217,8 @@ int st_cli_rank(int argc, char **argv) {
     st_rank_job job = {.command = about->name, .kind = about->kind};
     st_setup setup;
     st_setup_start(&setup, about->name);
-    int32_t unsorted = 0, has_k = 0, has_lo = 0, has_hi = 0, each = 0, has_each = 0;
+    int32_t unsorted = 0, has_k = 0, has_lo = 0, has_hi = 0;
+    const char *each = NULL;
     const st_option rank_options[] = {
         {"k", 'k', ST_OPTION_NUMBER, "K", "number of elements to select per row; default: 10, or all of a shorter row",
          &job.k, 0, INT64_MAX, NULL, &has_k},
@@ -211,8 +229,9 @@ int st_cli_rank(int argc, char **argv) {
          st_setup_nan_rules, &job.nan_given},
         {"by", 0, ST_OPTION_TEXT, "NAME|N", "text: select within each group of records that agree in these columns, such as host,day",
          &setup.text.options.by, 0, 0, NULL, NULL},
-        {"each", 0, ST_OPTION_WORD, "sum|mean|count", "text: with --by, rank the groups by their sum, mean or count",
-         &each, 0, 0, eaches, &has_each},
+        {"each", 0, ST_OPTION_TEXT, "STATISTIC",
+         "text: with --by, rank the groups by their sum, mean, count, median,\nmin, max, or a percentile such as p99 or p99.9",
+         &each, 0, 0, eaches, NULL},
         {"ties", 0, ST_OPTION_WORD, "first|all", "text: if several numbers tie for the last rank, return the first ones in the file "
                                                  "(default), or all of them; not for midk",
          &job.ties, 0, 0, ties, NULL},
@@ -245,6 +264,9 @@ int st_cli_rank(int argc, char **argv) {
                           .operands_low = 0,
                           .operands_high = 1};
     int status = st_setup_read(&setup, &command, argc, argv);
+    if (status == ST_CLI_OK && each) {
+        status = read_each(&job, each);
+    }
     if (status != ST_CLI_OK) {
         return status;
     }
@@ -259,7 +281,6 @@ int st_cli_rank(int argc, char **argv) {
     if (status == ST_CLI_OK && job.kind == ST_MIDK && job.ties) {
         status = st_cli_usage(job.command, "--ties: is for topk, bottomk and window; midk gives K elements");
     }
-    job.each = has_each ? each + 1 : ST_EACH_NONE;
     if (status == ST_CLI_OK && job.each) {
         status = check_each(&job, &setup);
     }

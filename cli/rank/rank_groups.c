@@ -4,10 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "rank/group_numbers.h"
 #include "rank/group_sums.h"
-#include "rank/group_table.h"
 #include "rank/padded_keys.h"
 #include "rank/rank_text.h"
+#include "rank/row_quantiles.h"
 #include "support/options.h"
 
 typedef struct group_count {
@@ -15,11 +16,18 @@ typedef struct group_count {
     int64_t record; /* its first */
 } group_count;
 
+typedef struct group_percentile {
+    double value;
+    uint32_t rest;
+} group_percentile;
+
 typedef struct grouping {
     st_rank_job *job;
     st_groups groups;
     group_count *counts; /* by group */
-    st_sum *sums;        /* by group; NULL for --each count */
+    st_sum *sums;        /* by group, for sum and mean */
+    group_percentile *percentiles; /* by group, for a percentile */
+    st_row_quantiles quantiles;
     int64_t count_capacity, sum_capacity;
     int64_t first; /* the group of the first record */
 } grouping;
@@ -75,6 +83,50 @@ static int read_all(grouping *run) {
     }
 }
 
+/* ---- percentiles ---------------------------------------------------------------------------------------------------------- */
+
+static int reject_nan(void *argument, int64_t record) { return st_job_nan(argument, 0, record); }
+
+static int percentile_in_memory(void *argument, int64_t group, const double *values, const uint32_t *rests, int64_t count) {
+    grouping *run = argument;
+    return st_quantile_of_numbers(&run->quantiles, values, rests, count, &run->percentiles[group].value, &run->percentiles[group].rest);
+}
+
+static int percentile_in_passes(void *argument, int64_t group, const st_number_source *source) {
+    grouping *run = argument;
+    int64_t count;
+    return st_quantile_of_source(&run->quantiles, source, &run->percentiles[group].value, &run->percentiles[group].rest, &count);
+}
+
+static int find_percentiles(grouping *run, st_group_numbers *numbers) {
+    const double q = run->job->percent / 100;
+    const st_group_visitor visitor = {percentile_in_memory, percentile_in_passes, NULL, run};
+    run->quantiles = (st_row_quantiles){.job = run->job, .count = 1, .q = &q, .sorted = &q, .method = ST_QUANTILE_LINEAR};
+    run->counts = st_job_allocate(run->job, numbers->groups.count, sizeof *run->counts);
+    run->percentiles = run->counts ? st_job_allocate(run->job, numbers->groups.count, sizeof *run->percentiles) : NULL;
+    const int status = run->percentiles ? st_group_numbers_visit(numbers, &visitor) : ST_CLI_FAILED;
+    for (int64_t i = 0; i < numbers->groups.count && status == ST_CLI_OK; i++) {
+        const st_group_tally *tally = &numbers->tallies[i];
+        run->counts[i] = (group_count){tally->numbers + tally->nans, tally->first_record};
+        if (tally->nans > 0) run->percentiles[i] = (group_percentile){(double)NAN, 0};
+    }
+    return status;
+}
+
+static int read_percentiles(grouping *run) {
+    st_rank_job *job = run->job;
+    st_group_numbers numbers;
+    int status = st_group_numbers_start(&numbers, job->command, &job->input);
+    if (status == ST_CLI_OK) status = st_group_numbers_read(&numbers, job->nan_rule == ST_NAN_ERROR ? reject_nan : NULL, job);
+    if (status == ST_CLI_OK) status = find_percentiles(run, &numbers);
+    run->groups = numbers.groups;
+    numbers.groups = (st_groups){0};
+    st_group_numbers_end(&numbers);
+    return status;
+}
+
+/* ---- ranking -------------------------------------------------------------------------------------------------------------- */
+
 /* The reader looks at the first lines only. A header that may be a record is counted if its key turned up further down. */
 static int count_doubtful_header(grouping *run) {
     st_delimited_info *about = &run->job->input.about;
@@ -121,10 +173,30 @@ static void note_first_words(const grouping *run) {
 }
 
 static int number_of(const grouping *run, int64_t group, double *value, uint32_t *rest) {
-    *value = (double)run->counts[group].count;
-    *rest = 0;
-    if (run->job->each == ST_EACH_COUNT) return ST_SUM_OK;
-    return run->job->each == ST_EACH_SUM ? st_sum_total(&run->sums[group], value, rest) : st_sum_mean(&run->sums[group], value, rest);
+    if (run->job->each == ST_EACH_SUM) return st_sum_total(&run->sums[group], value, rest);
+    if (run->job->each == ST_EACH_MEAN) return st_sum_mean(&run->sums[group], value, rest);
+    *value = run->percentiles ? run->percentiles[group].value : (double)run->counts[group].count;
+    *rest = run->percentiles ? run->percentiles[group].rest : 0;
+    return ST_SUM_OK;
+}
+
+static int ranks_dates(const st_rank_job *job) {
+    return job->each == ST_EACH_PERCENTILE && job->input.options.text.cells == ST_CELLS_DATES;
+}
+
+/* Returns the texts to print for a group, in a new buffer: its key, its value if that is a date, and its count. NULL if out of memory. */
+static char *texts_of(const grouping *run, int64_t group, double value, uint32_t rest) {
+    const st_group_name key = st_groups_name(&run->groups, group);
+    st_texts texts = {malloc(key.bytes), key.bytes, key.bytes};
+    char digits[32];
+    if (texts.bytes == NULL) return NULL;
+    memcpy(texts.bytes, key.fields, key.bytes);
+    int failed = ranks_dates(run->job) && st_texts_append(&texts, digits, st_format_date(value, rest, digits)) != 0;
+    if (!failed && run->job->text_out.options.has_group_counts)
+        failed = st_texts_append(&texts, digits, st_format_element(ST_I64, &run->counts[group].count, digits)) != 0;
+    if (!failed) return texts.bytes;
+    free(texts.bytes);
+    return NULL;
 }
 
 /* Keeps a group with its name, if it is among the best so far. */
@@ -137,18 +209,16 @@ static int keep(grouping *run, const st_running_topk_rules *rules, st_running_to
     if (!st_running_topk_wants(rules, keeper, value, rest)) return ST_CLI_OK;
     const int status = st_running_topk_add(rules, keeper, value, rest, run->counts[at].record);
     if (status != ST_CLI_OK || list->count == 0 || list->records[list->count - 1] != run->counts[at].record) return status;
-    const st_group_name key = st_groups_name(&run->groups, at);
-    char *name = malloc(key.bytes);
-    if (!name) return no_memory(run);
-    memcpy(name, key.fields, key.bytes);
-    return st_entries_set_text(list, list->count - 1, name) == 0 ? ST_CLI_OK : no_memory(run);
+    char *texts = texts_of(run, at, value, rest);
+    return texts && st_entries_set_text(list, list->count - 1, texts) == 0 ? ST_CLI_OK : no_memory(run);
 }
 
-/* The columns that name groups are now those that are shown, and what comes out is a number in any case. */
-static void show_names(st_input *input) {
+/* The columns that name groups are now those that are shown, and what comes out is a number, unless it is a percentile of dates. */
+static void show_names(st_rank_job *job) {
+    st_input *input = &job->input;
     input->about.show_count = input->about.by_count;
     input->about.by_count = 0;
-    input->options.text.cells = input->about.cells = ST_CELLS_NUMBERS;
+    input->options.text.cells = input->about.cells = ranks_dates(job) ? ST_CELLS_DATES : ST_CELLS_NUMBERS;
 }
 
 static int give(grouping *run) {
@@ -167,7 +237,7 @@ static int give(grouping *run) {
     if (status == ST_CLI_OK) status = st_running_topk_cut(&rules, &keeper);
     int64_t *order = status == ST_CLI_OK ? st_running_topk_order(&rules, &keeper, lo, job->order == ST_SORTED, &count, &status) : NULL;
     if (order) {
-        show_names(&job->input);
+        show_names(job);
         status = st_text_out_piece(&job->text_out, NULL, &keeper.entries, order, count);
         if (status == ST_CLI_OK) status = st_text_out_end_row(&job->text_out, NULL);
         if (status == ST_CLI_OK) st_text_notes(job, count > 0 && rules.is_nan_first && isnan(keeper.entries.values[order[0]]));
@@ -179,7 +249,7 @@ static int give(grouping *run) {
 
 int st_job_groups(st_rank_job *job) {
     grouping run = {.job = job};
-    int status = read_all(&run);
+    int status = job->each == ST_EACH_PERCENTILE ? read_percentiles(&run) : read_all(&run);
     if (status == ST_CLI_OK) note_first_words(&run);
     if (status == ST_CLI_OK) status = count_doubtful_header(&run);
     if (status == ST_CLI_OK) status = st_note_padded_keys(job, &run.groups);
@@ -188,5 +258,6 @@ int st_job_groups(st_rank_job *job) {
     st_groups_free(&run.groups);
     free(run.counts);
     free(run.sums);
+    free(run.percentiles);
     return status;
 }

@@ -18,7 +18,7 @@ enum { ST_JOB_BUDGET = 16 << 20 };
 #define ST_JOB_MOST_NUMBERS (INT64_C(1) << 56)
 
 /* What is ranked of text with groups: the numbers of each, or one number for each. */
-enum { ST_EACH_NONE = 0, ST_EACH_SUM, ST_EACH_MEAN, ST_EACH_COUNT };
+enum { ST_EACH_NONE = 0, ST_EACH_SUM, ST_EACH_MEAN, ST_EACH_COUNT, ST_EACH_PERCENTILE };
 
 typedef struct st_rank_job {
     const char *command;
@@ -28,6 +28,7 @@ typedef struct st_rank_job {
     int64_t k, lo, hi; /* k for all kinds but ST_WINDOW, lo and hi for that */
     int32_t ties;      /* text: all that equal the last come out too */
     int32_t each;      /* ST_EACH_* */
+    double percent;    /* of ST_EACH_PERCENTILE */
     int32_t lines;     /* text: whole records come out */
     int32_t has_default_k; /* -k was not given, so a shorter row lowers it */
     int32_t nan_given; /* the person said where NaN ranks */

@@ -18,7 +18,7 @@ static void start_list(st_text_list *list) {
 }
 
 void st_text_json_start(st_text_out *out) {
-    st_text_list *lists[] = {&out->counts, &out->groups, &out->indices, &out->values, &out->labels};
+    st_text_list *lists[] = {&out->counts, &out->groups, &out->indices, &out->values, &out->labels, &out->group_counts};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) start_list(lists[i]);
 }
 
@@ -29,6 +29,7 @@ static void begin_row(st_text_out *out) {
     st_json_begin_array(&out->indices.json);
     st_json_begin_array(&out->values.json);
     st_json_begin_array(&out->labels.json);
+    st_json_begin_array(&out->group_counts.json);
 }
 
 /* JSON is UTF-8, and a string of C ends at a NUL: what cannot be said so is said on standard error. */
@@ -69,6 +70,13 @@ static void write_number(st_json_writer *json, double value, uint32_t rest) {
     }
 }
 
+static void write_count(st_json_writer *json, const char **texts) {
+    int64_t length, count = 0;
+    const char *digits = st_texts_next(texts, &length);
+    for (int64_t i = 0; i < length; i++) count = 10 * count + (digits[i] - '0');
+    st_json_integer(json, count);
+}
+
 int st_text_json_piece(st_text_out *out, const st_entries *list, const int64_t *order, int64_t count) {
     const int32_t labels = out->options.lines ? 1 : out->input->about.show_count;
     begin_row(out);
@@ -82,6 +90,7 @@ int st_text_json_piece(st_text_out *out, const st_entries *list, const int64_t *
         } else {
             write_number(&out->values.json, list->values[at], list->rests ? list->rests[at] : 0);
         }
+        if (out->options.has_group_counts) write_count(&out->group_counts.json, &texts);
         if (out->indices.json.failed || out->values.json.failed || out->labels.json.failed) return st_text_spill_failed(out);
     }
     return ST_CLI_OK;
@@ -93,6 +102,7 @@ void st_text_json_row(st_text_out *out, const char *group) {
     st_json_end_array(&out->indices.json);
     st_json_end_array(&out->values.json);
     st_json_end_array(&out->labels.json);
+    st_json_end_array(&out->group_counts.json);
     st_json_integer(&out->counts.json, out->position);
     if (group) write_texts(out, &out->groups.json, &group, out->input->about.by_count);
 }
@@ -140,6 +150,7 @@ static int print_object(st_text_out *out) {
     if (status == ST_CLI_OK && options->lines && out->input->about.has_header) status = print_header(out);
     if (status == ST_CLI_OK && (options->lines || out->input->about.show_count > 0))
         status = print_list(out, options->lines ? "lines" : "labels", &out->labels);
+    if (status == ST_CLI_OK && options->has_group_counts) status = print_list(out, "group_counts", &out->group_counts);
     if (status != ST_CLI_OK) return status;
     fputs("}\n", stdout);
     return ferror(stdout) ? st_sink_stdout_failed() : ST_CLI_OK;

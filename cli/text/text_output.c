@@ -14,8 +14,8 @@
 #include "text/output_formats.h"
 
 static st_spill *spill_of(st_text_out *out, int which) {
-    st_spill *const spills[] = {&out->counts.spill, &out->groups.spill, &out->indices.spill, &out->values.spill,
-                                &out->labels.spill, &out->numbers,      &out->records};
+    st_spill *const spills[] = {&out->counts.spill, &out->groups.spill,       &out->indices.spill, &out->values.spill,
+                                &out->labels.spill, &out->group_counts.spill, &out->numbers,       &out->records};
     return which < (int)(sizeof spills / sizeof spills[0]) ? spills[which] : NULL;
 }
 

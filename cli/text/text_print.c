@@ -19,7 +19,7 @@ typedef struct one_cell {
 /* One line of a table or of lines; numbers are written into `digits`. */
 typedef struct one_line {
     int count;
-    one_cell cells[ST_MOST_TEXTS + 3];
+    one_cell cells[ST_MOST_TEXTS + 4];
     char digits[4][32];
 } one_line;
 
@@ -34,6 +34,18 @@ static void add_integer(one_line *line, int place, int64_t number) {
     line->cells[line->count++] = (one_cell){.text = digits, .length = st_format_element(ST_I64, &number, digits)};
 }
 
+static void add_right_aligned(one_line *line, const char **texts) {
+    add_text(line, texts);
+    line->cells[line->count - 1].is_text = -1;
+}
+
+static void add_value(const st_text_out *out, one_line *line, const st_entries *list, int64_t at) {
+    char *digits = line->digits[3];
+    int32_t length = st_format_exact(list->values[at], list->rests ? list->rests[at] : 0, digits);
+    if (out->form == ST_TEXT_AS_TABLE && out->options.is_computed) length = st_terminal_round(digits);
+    line->cells[line->count++] = (one_cell){.text = digits, .length = length};
+}
+
 static void fill(const st_text_out *out, const char *group, const st_entries *list, int64_t at, int64_t position, one_line *line) {
     const st_delimited_info *about = &out->input->about;
     const char *texts = list->texts ? list->texts[at] : NULL;
@@ -43,15 +55,11 @@ static void fill(const st_text_out *out, const char *group, const st_entries *li
     add_integer(line, 1, position);
     for (int32_t i = 0; i < about->show_count; i++) add_text(line, &texts);
     if (about->show_count == 0) add_integer(line, 2, list->records[at]);
-    if (about->cells != ST_CELLS_NUMBERS) {
-        add_text(line, &texts);
-        line->cells[line->count - 1].is_text = -1; /* at the right, as numbers are */
-        return;
-    }
-    char *digits = line->digits[3];
-    int32_t length = st_format_exact(list->values[at], list->rests ? list->rests[at] : 0, digits);
-    if (out->form == ST_TEXT_AS_TABLE && out->options.is_computed) length = st_terminal_round(digits);
-    line->cells[line->count++] = (one_cell){.text = digits, .length = length};
+    if (about->cells == ST_CELLS_NUMBERS)
+        add_value(out, line, list, at);
+    else
+        add_right_aligned(line, &texts);
+    if (out->options.has_group_counts) add_right_aligned(line, &texts);
 }
 
 /* ---- a table ------------------------------------------------------------------------------------------------------ */
@@ -99,7 +107,7 @@ static void print_line(const one_line *line) {
 
 static void print_names(st_text_out *out) {
     const st_delimited_info *about = &out->input->about;
-    const char *names[ST_MOST_TEXTS + 3];
+    const char *names[ST_MOST_TEXTS + 4];
     one_line line = {.count = 0};
     char heading[ST_HEADING_BYTES];
     int texts_from = 0;
@@ -116,6 +124,7 @@ static void print_names(st_text_out *out) {
     if (about->show_count == 0) names[line.count++] = "index";
     const int has_unit = out->form == ST_TEXT_AS_TABLE && about->cells == ST_CELLS_NUMBERS && !out->options.is_count;
     names[line.count++] = st_terminal_heading(heading, "value", has_unit ? about->column_unit : NULL);
+    if (out->options.has_group_counts) names[line.count++] = "count";
     for (int i = 0; i < line.count; i++) {
         const int is_text = i >= texts_from && i != position && i < last;
         line.cells[i] = (one_cell){.text = names[i], .length = (int64_t)strlen(names[i]), .is_text = is_text};

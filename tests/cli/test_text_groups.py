@@ -4,8 +4,9 @@ import json
 import math
 import random
 
+import numpy as np
 import pytest
-from cli_program import answer, error, run
+from cli_program import answer, error, on_a_terminal, run
 
 LOG = "host,day,ms\nb,1,5\na,1,9\nb,2,7\na,1,9\nb,1,\na,2,3\n"
 
@@ -99,6 +100,58 @@ def test_groups_in_other_orders_and_forms():
     assert run("topk", "-k", 2, *ask, input=sizes, check=0).out == "0\t0\tb\t1048576\n0\t1\ta\t1048\n"
 
 
+@pytest.mark.parametrize("each, percent", [("p99", 99), ("p99.9", 99.9), ("5%", 5), ("median", 50), ("min", 0), ("max", 100)])
+def test_groups_are_ranked_by_a_percentile(each, percent):
+    """There are more groups than the running top-k holds before its first cut."""
+    source = random.Random(7)
+    rows = [(f"g{source.randrange(1500)}", source.uniform(-9, 9)) for _ in range(6000)]
+    groups = {}
+    for name, value in rows:
+        groups.setdefault(name, []).append(value)
+    wanted = {name: np.percentile(values, percent) for name, values in groups.items()}
+    ascending, names = sorted(wanted, key=wanted.get), [name for name, _ in rows]
+    text, middle = "g,n\n" + "".join(f"{name},{value!r}\n" for name, value in rows), (len(groups) - 9) // 2
+    for command, best in (("topk", ascending[:-10:-1]), ("bottomk", ascending[:9]), ("midk", ascending[middle:middle + 9])):
+        found = answer(command, "-k", 9, "-c", "n", "--by", "g", "--each", each, "-", input=text)
+        assert found["labels"] == [best] and found["values"][0] == pytest.approx([wanted[name] for name in best], rel=1e-12)
+        assert found["group_counts"] == [[len(groups[name]) for name in best]] and found["indices"] == [list(map(names.index, best))]
+
+
+def test_a_percentile_is_followed_by_the_count(tmp_path):
+    (tmp_path / "s.csv").write_text(SALES)
+    ask = ["topk", "-k", 2, "-c", "price", "--by", "city", "--each", "median", tmp_path / "s.csv"]
+    assert run(*ask, "--names", check=0).out == "row\tposition\tcity\tvalue\tcount\n0\t0\tOslo\t617.25\t2\n0\t1\tBern\t7\t1\n"
+    assert on_a_terminal(*ask).splitlines() == [
+        "position  city   value  count",
+        "       0  Oslo  617.25      2",
+        "       1  Bern       7      1"]
+
+
+@pytest.mark.parametrize("cells, options, wanted", [
+    (["9007199254740993", "1", "9007199254740992"], ["max"], "a 9007199254740993 2 b 9007199254740992 1"),
+    (["1", "inf", "-inf"], ["max"], "a inf 2 b -inf 1"),
+    (["3", "1", "3"], ["max"], "a 3 2 b 3 1"),
+    (["9", "nan", "3"], ["min", "--nan", "last"], "b 3 1 a nan 2"),
+    (["1s", "500ms", "2min"], ["median"], "b 120 1 a 0.75 2"),
+    (["2024-01-01", "2024-01-02", "2023-05-06"], ["median", "--type", "date"], "a 2024-01-01T12:00:00Z 2 b 2023-05-06 1"),
+])
+def test_percentiles_of_special_values(cells, options, wanted):
+    text = "g,n\na,{}\na,{}\nb,{}\n".format(*cells)
+    lines = run("topk", "-c", "n", "--by", "g", "--each", *options, "-", input=text, check=0).out.splitlines()
+    assert [field for line in lines for field in line.split("\t")[2:]] == wanted.split()
+    assert answer("topk", "-c", "n", "--by", "g", "--each", *options, "-q", "-", input=text)["group_counts"] == [
+        [int(count) for count in wanted.split()[2::3]]]
+
+
+def test_percentiles_of_a_huge_group_of_nan_and_of_nothing():
+    ask = ["topk", "-c", "n", "--by", "g", "--each", "p99", "-q", "-"]
+    text = "g,n\nb,5\n" + "".join(f"a,{i}\n" for i in range(100)) * 11000
+    assert run(*ask, input=text, check=0).out.split()[2:] == ["a", run("quantile", "-p", 99, *ask[1:5], input=text).out.split()[3],
+                                                              "1100000", "0", "1", "b", "5", "1"]
+    assert "index 1 is NaN" in error(*ask, "--nan", "error", input="g,n\na,1\nb,nan\n", status=1)
+    assert answer(*ask, input="g,n\n")["group_counts"] == [[]]
+
+
 def test_sums_are_exact():
     """Whole ones to 64 bits; others as Python's fsum has them, in 15 digits."""
     source = random.Random(6)
@@ -129,7 +182,12 @@ def test_sums_are_exact():
     (["--each", "sum", "--by", "city", "--show", "price"], ["--show"]),
     (["--each", "sum", "--by", "city", "-o", "x"], ["-o"]),
     (["--each", "sum", "--by", "city", "--type", "date"], ["--type date", "count"]),
-    (["--each", "median", "--by", "city"], ["sum, mean, count"]),
+    (["--each", "mode", "--by", "city"], ["sum, mean, count"]),
+    (["--each", "medain", "--by", "city"], ["did you mean 'median'"]),
+    (["--each", "0.99", "--by", "city"], ["--each", "p99.9"]),
+    (["--each", "p50,p99", "--by", "city"], ["--each", "p99.9"]),
+    (["--each", "p999", "--by", "city"], ["--each: p999 is outside of 0 to 100"]),
+    (["--each", "p99"], ["--by"]),
 ])
 def test_what_ranks_no_groups(options, words):
     message = error("topk", "-k", 1, "--column", "price", *options, "-", input=SALES, status=2)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* percentages.c - parses percentages, and catches fractions given by mistake. */
-#include "quantile/percentages.h"
+#include "support/percentages.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "spiraltorch/number.h"
@@ -35,7 +36,20 @@ static int read_item(char *item, double *percent, int *is_sure) {
            st_parse_element(digits, ST_F64, percent) == ST_OK;
 }
 
-int st_percentages_read(const char *command, const char *text, int32_t most, double *percents, int32_t *count) {
+int st_percentage_parse(const char *text, double *percent) {
+    char item[64];
+    int is_sure = 0;
+    if (snprintf(item, sizeof item, "%s", text) >= (int)sizeof item) return 0;
+    return read_item(item, percent, &is_sure) && is_sure;
+}
+
+int st_percentage_check(const char *command, const char *option, const char *text, double percent) {
+    if (percent >= 0 && percent <= 100) return ST_CLI_OK;
+    return st_cli_usage(command, "%s: %s is outside of 0 to 100%s", option, text,
+                        percent > 100 && percent < 1000 ? "; 99.9 needs its decimal point" : "");
+}
+
+int st_percentages_read(const char *command, const char *text, int32_t max_count, double *percents, int32_t *count) {
     const char *fraction = NULL; /* the first that may be one */
     char shown[64];
     int is_sure = 0;
@@ -50,15 +64,14 @@ int st_percentages_read(const char *command, const char *text, int32_t most, dou
         memcpy(item, at, length);
         item[length] = 0;
         memcpy(shown, item, sizeof item);
-        if (*count == most) return st_cli_usage(command, "-p: names more than %d percentages", (int)most);
+        if (*count == max_count) return st_cli_usage(command, "-p: names more than %d percentages", (int)max_count);
         double *percent = &percents[*count];
         if (length == 0)
             return st_cli_usage(command, "-p: '%s' has an empty item; give percentages from 0 to 100, as in -p 50,95,99", text);
         if (!read_item(item, percent, &is_percent))
             return st_cli_usage(command, "-p: '%s' is not a percentage; give numbers from 0 to 100, as in -p 50,95,99", shown);
-        if (!(*percent >= 0 && *percent <= 100))
-            return st_cli_usage(command, "-p: %s is outside of 0 to 100%s", shown,
-                                *percent > 100 && *percent < 1000 ? "; 99.9 needs its decimal point" : "");
+        const int status = st_percentage_check(command, "-p", shown, *percent);
+        if (status != ST_CLI_OK) return status;
         if (*percent > 0 && *percent < 1 && !is_percent && !fraction) fraction = at;
         is_sure |= is_percent || *percent > 1;
         ++*count;
