@@ -5,7 +5,7 @@
 
 #include "quantile/quantile_job.h"
 #include "rank/group_numbers.h"
-#include "rank/padded_keys.h"
+#include "rank/similar_keys.h"
 #include "support/options.h"
 
 typedef struct grouping {
@@ -54,7 +54,7 @@ int st_quantile_groups(st_quantile_job *job) {
     int status = run.values && run.rests ? ST_CLI_OK : st_cli_fail(job->rank.command, "out of memory");
     if (status == ST_CLI_OK) status = st_group_numbers_start(&run.numbers, job->rank.command, &job->rank.input);
     if (status == ST_CLI_OK) status = st_group_numbers_read(&run.numbers, refuse, &run);
-    if (status == ST_CLI_OK) status = st_note_padded_keys(&job->rank, &run.numbers.groups);
+    if (status == ST_CLI_OK) status = st_note_similar_keys(&job->rank, &run.numbers.groups);
     if (status == ST_CLI_OK) status = st_group_numbers_visit(&run.numbers, &visitor);
     st_group_numbers_end(&run.numbers);
     free(run.values);

@@ -6,9 +6,9 @@
 
 #include "rank/group_numbers.h"
 #include "rank/group_sums.h"
-#include "rank/padded_keys.h"
 #include "rank/rank_text.h"
 #include "rank/row_quantiles.h"
+#include "rank/similar_keys.h"
 #include "support/options.h"
 
 typedef struct group_count {
@@ -24,8 +24,8 @@ typedef struct group_percentile {
 typedef struct grouping {
     st_rank_job *job;
     st_groups groups;
-    group_count *counts; /* by group */
-    st_sum *sums;        /* by group, for sum and mean */
+    group_count *counts;           /* by group */
+    st_sum *sums;                  /* by group, for sum and mean */
     group_percentile *percentiles; /* by group, for a percentile */
     st_row_quantiles quantiles;
     int64_t count_capacity, sum_capacity;
@@ -252,7 +252,7 @@ int st_job_groups(st_rank_job *job) {
     int status = job->each == ST_EACH_PERCENTILE ? read_percentiles(&run) : read_all(&run);
     if (status == ST_CLI_OK) note_first_words(&run);
     if (status == ST_CLI_OK) status = count_doubtful_header(&run);
-    if (status == ST_CLI_OK) status = st_note_padded_keys(job, &run.groups);
+    if (status == ST_CLI_OK) status = st_note_similar_keys(job, &run.groups);
     if (status == ST_CLI_OK) status = give(&run);
     for (int64_t i = 0; i < run.sum_capacity; i++) st_sum_free(&run.sums[i]);
     st_groups_free(&run.groups);

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 
 #include "rank/group_numbers.h"
-#include "rank/padded_keys.h"
 #include "rank/rank_text.h"
+#include "rank/similar_keys.h"
 #include "rank/window_bounds.h"
 #include "support/options.h"
 
@@ -74,7 +74,7 @@ static int find_ends(middle *run) {
     const st_group_visitor visitor = {held, gone_through, end_group, run};
     int status = st_group_numbers_start(&run->numbers, job->command, &job->input);
     if (status == ST_CLI_OK) status = st_group_numbers_read(&run->numbers, refuse_nan, run);
-    if (status == ST_CLI_OK) status = st_note_padded_keys(job, &run->numbers.groups);
+    if (status == ST_CLI_OK) status = st_note_similar_keys(job, &run->numbers.groups);
     if (status != ST_CLI_OK) return status;
     run->ends = calloc((size_t)run->numbers.groups.count + 1, sizeof *run->ends);
     if (run->ends == NULL || st_groups_reserve_keepers(&run->numbers.groups) != 0) return fail_memory(run);

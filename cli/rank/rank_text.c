@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "rank/group_table.h"
-#include "rank/padded_keys.h"
+#include "rank/similar_keys.h"
 #include "rank/unit_warnings.h"
 #include "support/options.h"
 
@@ -153,7 +153,7 @@ int st_job_text(st_rank_job *job) {
     run.has_groups = job->input.about.by_count > 0;
     run.rules.least = run.has_groups ? 4 : 1024;
     int status = read_all(&run);
-    if (status == ST_CLI_OK) status = st_note_padded_keys(job, &run.groups);
+    if (status == ST_CLI_OK) status = st_note_similar_keys(job, &run.groups);
     if (status == ST_CLI_OK) status = give_all(&run);
     if (status == ST_CLI_OK) st_text_notes(job, run.nan_first);
     st_entries_free(&run.keeper.entries);

@@ -200,6 +200,12 @@ ST_API void st_delimited_close(st_delimited *reader);
 ST_API int32_t st_delimited_same_name(const char *a, int64_t a_length, const char *b, int64_t b_length);
 
 /*
+ * Writes the decomposed UTF-8 form that st_delimited_same_name compares, without a NUL, for use as a hash key. Returns its length in bytes.
+ * If that exceeds capacity, the output is incomplete. Returns -1 if an argument is NULL or negative; decomposed may be NULL at capacity 0.
+ */
+ST_API int64_t st_delimited_decompose_name(const char *name, int64_t length, char *decomposed, int64_t capacity);
+
+/*
  * Formats a number from a block in its shortest round-trip form, and returns the length. The output matches st_format_element for a
  * double, except that 64-bit integers of 2^53 and above are written in full.
  */

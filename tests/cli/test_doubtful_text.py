@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """A guess about a table is right, prints a note, or asks for an option."""
+import itertools
+import unicodedata
+
 import pytest
 from cli_program import error, run
 
@@ -119,6 +122,17 @@ def test_keys_that_differ_by_surrounding_spaces(command):
     assert '"mo,web " and another key differ only by surrounding spaces' in said("web", "web ")
     assert "surrounding spaces" in said(" web", "web\t") and "surrounding spaces" in said("web\N{NO-BREAK SPACE}", "web")
     assert said(" web", " db") == said("w eb", "web") == said("web", "web ", "--quiet") == ""
+    assert '"mo,Zürich" and another key differ only in Unicode normalization form' in said("Zürich", "Zu\u0308rich")
+    assert said("Zürich", "Zo\u0308rich") == said("Zurich", "Zu\u0308rich") == said("Zürich", "Zu\u0308rich", "--quiet") == ""
+
+
+@pytest.mark.parametrize("key", ["Việt", "йод", "ガス", "서울", "ά", "\N{ANGSTROM SIGN}", "\N{KELVIN SIGN}", "\N{GRINNING FACE}é",
+                                 "é" * 200])
+def test_keys_that_differ_in_normalization_form(key):
+    forms = sorted({key, unicodedata.normalize("NFC", key), unicodedata.normalize("NFD", key)})
+    for first, second in itertools.permutations(forms, 2):
+        done = run("topk", "--by", "g", "--each", "count", "-", input=f"g,n\n{first},1\nö,2\n{second},3\n", check=0)
+        assert len(done.out.splitlines()) == 3 and done.err.count("normalization form") == 1 and done.err.rstrip().isprintable()
 
 
 def column(*cells):

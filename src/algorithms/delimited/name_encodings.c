@@ -12,6 +12,7 @@
 
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/show_text.h"
 #include "base/utf8.h"
@@ -95,16 +96,32 @@ int32_t st_delimited_same_name(const char *a, int64_t a_length, const char *b, i
     return a != NULL && b != NULL && a_length >= 0 && b_length >= 0 && st_names_match(a, (size_t)a_length, b, (size_t)b_length, 0);
 }
 
+/* Returns the number of bytes written, from 1 to 4. */
+static size_t encode_utf8(uint32_t code, char *bytes) {
+    static const unsigned char leads[] = {0, 0xc0, 0xe0, 0xf0};
+    const int tail = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
+    for (int i = tail; i > 0; i--, code >>= 6) bytes[i] = (char)(0x80 | (code & 0x3f));
+    bytes[0] = (char)(leads[tail] | code);
+    return (size_t)tail + 1;
+}
+
+int64_t st_delimited_decompose_name(const char *name, int64_t length, char *decomposed, int64_t capacity) {
+    if (name == NULL || length < 0 || capacity < 0 || (decomposed == NULL && capacity > 0)) return -1;
+    int64_t size = 0;
+    for (decoder in = open_decoder(name, (size_t)length); has_more(&in);) {
+        char bytes[4];
+        const size_t count = encode_utf8(next_decomposed(&in), bytes);
+        if (size + (int64_t)count <= capacity) memcpy(decomposed + size, bytes, count);
+        size += (int64_t)count;
+    }
+    return size;
+}
+
 const char *st_show_name(char *shown, size_t size, const char *text, size_t length) {
     char utf8[256];
     size_t used = 0;
     decoder in = open_decoder(text, length);
     if (in.is_utf8) return st_show_text(shown, size, text, length);
-    while (in.at < in.end && used + 3 <= sizeof utf8) {
-        const uint32_t code = next_character(&in);
-        if (code >= 0x800) utf8[used++] = (char)(0xe0 | code >> 12);
-        if (code >= 0x80) utf8[used++] = (char)(code >= 0x800 ? 0x80 | (code >> 6 & 0x3f) : 0xc0 | code >> 6);
-        utf8[used++] = (char)(code >= 0x80 ? 0x80 | (code & 0x3f) : code);
-    }
+    while (in.at < in.end && used + 3 <= sizeof utf8) used += encode_utf8(next_character(&in), utf8 + used);
     return st_show_text(shown, size, utf8, used);
 }
