@@ -123,6 +123,7 @@ static int read_signal(const wish *want, st_input *input, st_signal *signal) {
         signal->rate = want->rate;
         signal->is_in_seconds = input->is_wav;
         signal->time.unit[0] = '\0';
+        signal->time.is_dates = 0;
     }
     warn_of_channels(signal);
     tell_of_times(want, signal);

@@ -2,6 +2,7 @@
 /* fft_output.c - writes a signal or its peaks as columns, JSON or a .npy file. */
 #include "fft/fft_output.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,11 @@
 #include "io/sink_forms.h"
 #include "support/options.h"
 
+typedef struct calendar_unit {
+    double seconds;
+    const char *frequency, *period;
+} calendar_unit;
+
 /* What is printed: a signal after its transform, or its peaks. */
 typedef struct results {
     const st_results *how;
@@ -18,15 +24,27 @@ typedef struct results {
     int32_t is_numbered; /* lines begin with the row's number */
     int64_t rows;
     const st_peaks *found;
-    int64_t *printed; /* of each line of peaks, its place among them */
+    int64_t *printed;              /* of each line of peaks, its place among them */
+    const calendar_unit *calendar; /* replaces seconds; may be NULL */
 } results;
 
 /* ---- numbers as text ------------------------------------------------------------------------------------------------------- */
 
+/* Picks days or years for a terminal's table of dates, from the shortest and the longest period in it, in seconds. NULL keeps seconds. */
+static const calendar_unit *calendar_unit_for(const st_signal *signal, double min_period, double max_period) {
+    static const calendar_unit day = {86400, "1/day", "days"}, year = {365.25 * 86400, "1/year", "years"};
+    if (!signal->time.is_dates || !isatty(STDOUT_FILENO) || max_period < day.seconds / 4) return NULL;
+    return min_period >= 56 * day.seconds && max_period >= 300 * day.seconds ? &year : &day;
+}
+
+/* The printed unit of time, in the signal's unit. */
+static double time_scale(const results *all) { return all->calendar != NULL ? all->calendar->seconds : 1; }
+
 /* The second half of an ordinary transform has the frequencies below 0. */
 static double frequency_at(const results *all, int64_t place) {
     const int64_t cols = all->signal->cols, length = all->how->segment > 0 ? all->how->segment : cols;
-    return (double)(2 * place >= cols && all->how->segment == 0 ? place - cols : place) * st_signal_rate(all->signal) / (double)length;
+    const int64_t bin = 2 * place >= cols && all->how->segment == 0 ? place - cols : place;
+    return (double)bin * st_signal_rate(all->signal) / (double)length * time_scale(all);
 }
 
 /* A terminal's table has no column for the number of the only row. */
@@ -42,7 +60,7 @@ static const char *shared_unit(const st_signal *signal) {
 }
 
 static double frequency_of(const results *all, const st_peak *peak) {
-    return peak->cycles * st_signal_rate(all->signal) / all->found->span;
+    return peak->cycles * st_signal_rate(all->signal) / all->found->span * time_scale(all);
 }
 
 static void write_number(st_dtype dtype, double number, char text[32]) {
@@ -63,6 +81,7 @@ static void write_result(const void *of, int64_t line, int32_t column, char text
         st_format_element(ST_I64, &place, text);
     } else {
         st_signal_at(all->signal, row, place, &real, &imaginary);
+        if (all->how->segment > 0) real /= time_scale(all); /* a density is per unit of frequency */
         write_number(all->signal->dtype, column == 2 ? real : imaginary, text);
     }
 }
@@ -94,7 +113,9 @@ static void use_names(const results *all, st_columns *columns) {
     columns->label = label_line;
 }
 
-static const char *frequency_unit(const st_signal *signal, char unit[ST_HEADING_BYTES]) {
+static const char *frequency_unit(const results *all, char unit[ST_HEADING_BYTES]) {
+    const st_signal *signal = all->signal;
+    if (all->calendar != NULL) return all->calendar->frequency;
     if (signal->time.unit[0] == '\0') return signal->is_in_seconds ? "Hz" : NULL;
     snprintf(unit, ST_HEADING_BYTES, "1/%s", signal->time.unit);
     return unit;
@@ -179,9 +200,11 @@ static int write_file(const st_results *how, const st_signal *signal) {
 }
 
 int st_results_put_signal(const st_results *how, const st_signal *signal) {
-    const results all = {.how = how, .signal = signal, .is_numbered = is_numbered(signal), .rows = signal->outer * signal->inner};
+    results all = {.how = how, .signal = signal, .is_numbered = is_numbered(signal), .rows = signal->outer * signal->inner};
     if (how->output) return write_file(how, signal);
     if (how->json) return print_json(&all);
+    const double step = 1 / st_signal_rate(signal), span = step * (double)(how->segment > 0 ? how->segment : signal->cols);
+    if (how->has_frequencies) all.calendar = calendar_unit_for(signal, 2 * step, span);
     const char *const names[] = {"row", how->has_frequencies ? "frequency" : "position",
                                  signal->is_complex ? "real"
                                  : how->segment > 0 ? "density"
@@ -191,12 +214,23 @@ int st_results_put_signal(const st_results *how, const st_signal *signal) {
         .count = 2 + signal->is_complex + all.is_numbered, .lines = all.rows * signal->cols, .write = write_result, .of = &all};
     memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
     char unit[ST_HEADING_BYTES];
-    columns.units[all.is_numbered] = how->has_frequencies ? frequency_unit(signal, unit) : NULL;
+    columns.units[all.is_numbered] = how->has_frequencies ? frequency_unit(&all, unit) : NULL;
     use_names(&all, &columns);
     return st_columns_print(&columns);
 }
 
 /* ---- peaks ----------------------------------------------------------------------------------------------------------------- */
+
+static const calendar_unit *calendar_unit_of_peaks(const results *all) {
+    double min_period = HUGE_VAL, max_period = 0;
+    for (int64_t row = 0; row < all->rows; row++)
+        for (int64_t i = 0; i < all->found->counts[row]; i++) {
+            const double period = 1 / frequency_of(all, &all->found->peaks[row * all->found->k + i]);
+            min_period = fmin(min_period, period);
+            max_period = fmax(max_period, period);
+        }
+    return calendar_unit_for(all->signal, min_period, max_period);
+}
 
 int st_results_put_peaks(const st_results *how, const st_signal *signal, const st_peaks *peaks) {
     static const char *const names[] = {"row", "frequency", "period", "amplitude"};
@@ -205,7 +239,9 @@ int st_results_put_peaks(const st_results *how, const st_signal *signal, const s
     st_columns columns = {.count = 3 + all.is_numbered, .write = write_peak, .of = &all};
     memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
     char unit[ST_HEADING_BYTES];
-    const char *const units[] = {frequency_unit(signal, unit), signal->is_in_seconds ? "s" : signal->time.unit, shared_unit(signal)};
+    all.calendar = calendar_unit_of_peaks(&all);
+    const char *const period = all.calendar != NULL ? all.calendar->period : signal->is_in_seconds ? "s" : signal->time.unit;
+    const char *const units[] = {frequency_unit(&all, unit), period, shared_unit(signal)};
     use_names(&all, &columns);
     memcpy(columns.units + all.is_numbered, units, sizeof units);
     all.printed = calloc((size_t)(all.rows * peaks->k) + 1, sizeof *all.printed);

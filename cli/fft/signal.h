@@ -30,6 +30,7 @@ typedef struct st_signal {
         char unit[ST_SIGNAL_NAME]; /* the rate is per this unit, if the file gives one other than seconds; otherwise empty */
         double step;               /* in the time column's unit; 0 without a time column */
         int32_t is_in_seconds;
+        int32_t is_dates; /* the rate comes from a column of dates */
     } time;
     char names[ST_SIGNAL_COLUMNS][ST_SIGNAL_NAME]; /* column names if the rows come from a table; otherwise empty */
     char units[ST_SIGNAL_COLUMNS][ST_SIGNAL_NAME]; /* the units of rows from text, if known; otherwise empty */

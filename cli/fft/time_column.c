@@ -347,6 +347,7 @@ static int read_and_settle(st_signal *signal, const st_input *table, timeline *l
     if ((column != NULL || line->is_sequence) && signal->time.step > 0) {
         signal->rate = 1 / signal->time.step;
         signal->is_in_seconds = signal->time.is_in_seconds;
+        signal->time.is_dates = line->is_dates;
         if (!signal->is_in_seconds) snprintf(signal->time.unit, sizeof signal->time.unit, "%s", line->column.unit);
     }
     return status;

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 
 import numpy as np
 import pytest
-from cli_program import error, run
+from cli_program import error, on_a_terminal, run
 
 ROWS = np.arange(480)
 MINUTE, HOUR, DAY = 60, 3600, 86400
@@ -125,3 +125,24 @@ def test_a_lost_hour_is_not_daylight_saving_time(day, zone, arguments):
     text = table(stamps(datetime(2024, 3, day, 0), HOUR, "%Y-%m-%dT%H:%M" + zone), ROWS[ROWS != 2])
     frequency, said = peak(text, "--time", "t", *arguments)
     assert frequency == pytest.approx(1 / (20 * HOUR), rel=1e-9) and "daylight" not in said
+
+
+@pytest.mark.parametrize("step, units, period", [
+    (1, "(Hz) period (s)", 20), (72 * MINUTE, "(1/day) period (days)", 1), (7 * DAY, "(1/day) period (days)", 140),
+    (365.25 * DAY / 20, "(1/year) period (years)", 1),
+])
+def test_a_terminal_shows_slow_cycles_in_days_or_years(tmp_path, step, units, period):
+    (tmp_path / "t.csv").write_text(table(stamps(datetime(2001, 1, 1), step, "%Y-%m-%dT%H:%M:%SZ")))
+    ask = ["fft", "-c", "x", "--time", "t", "--peaks", 1, tmp_path / "t.csv"]
+    header, row = on_a_terminal(*ask).splitlines()
+    assert units in " ".join(header.split()) and list(map(float, row.split())) == pytest.approx([1 / period, period, 1], rel=1e-5)
+    assert float(run(*ask, check=0).out.split()[1]) == pytest.approx(20 * step, rel=1e-5)
+    assert json.loads(on_a_terminal(*ask, "--json"))["peaks"][0][0]["period"] == pytest.approx(20 * step, rel=1e-5)
+    assert on_a_terminal(*ask, "--rate", 20).split() == ["frequency", "period", "amplitude", "1", "1", "1"]
+
+
+def test_a_density_per_day_has_the_same_integral(tmp_path):
+    (tmp_path / "t.csv").write_text(table(stamps(datetime(2001, 1, 1), HOUR, "%Y-%m-%dT%H:%M:%SZ")))
+    ask = ["fft", "-c", "x", "--time", "t", "--density", "--segment", 40, tmp_path / "t.csv"]
+    header, *rows = on_a_terminal(*ask).splitlines()
+    assert "(1/day)" in header and np.loadtxt(rows) == pytest.approx(np.loadtxt(run(*ask).out.splitlines()) * [DAY, 1 / DAY], rel=1e-5)
