@@ -6,8 +6,9 @@ import contextlib
 import contextvars
 import typing
 
+from .._core import dtypes
 from .._core.devices import DeviceLike, or_default
-from .._core.dtypes import DTypeLike, dtype_of, float32
+from .._core.dtypes import DTypeLike, dtype_of
 from .._tensor.creation import zeros
 from .._tensor.ops import _empty
 from .._tensor.subclasses import CLASSES, meta_class, with_class
@@ -141,7 +142,8 @@ def empty(shape: typing.Sequence[int], device: DeviceLike = None, dtype: DTypeLi
     """Return a parameter that is yet to be initialized, on `device` or else on the default device."""
     device = or_default(device)
     is_untouched = _are_unset.get() and device in (None, "cpu")
-    tensor = _empty(tuple(shape), dtype_of(dtype) or float32) if is_untouched else zeros(tuple(shape), dtype=dtype, device=device)
+    kind = dtype_of(dtype) or dtypes.default_float
+    tensor = _empty(tuple(shape), kind) if is_untouched else zeros(tuple(shape), dtype=kind, device=device)
     tensor._is_parameter = True
     return tensor.requires_grad_()
 
