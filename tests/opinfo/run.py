@@ -92,6 +92,11 @@ def brief(x):
     return f"({', '.join(map(brief, x))})" if isinstance(x, (tuple, list)) else repr(x)
 
 
+def is_absence(error):
+    """Whether a call failed because the operator does not exist. Under torch.ops, every name exists, and only a call raises."""
+    return isinstance(error, AttributeError) or (isinstance(error, NotImplementedError) and str(error).startswith("torch.ops."))
+
+
 def check(torch, name, cases, tolerances, verbose=False, device="cpu"):
     """Return the verdict on an operator, and a description of one failing call for each kind of failure."""
     wrong, rejected, fallbacks, exists = {}, {}, [], False
@@ -104,7 +109,7 @@ def check(torch, name, cases, tolerances, verbose=False, device="cpu"):
             try:
                 outcome = run(torch, case.form, case.function, case.sample, canonical_form(name), strided, device)
             except Exception as error:
-                exists |= not isinstance(error, AttributeError)
+                exists |= not is_absence(error)
                 notes, note = rejected, f"{type(error).__name__}: {error}"[:150] if case.dtype in MAIN_DTYPES else None
                 kind, details = (note or "")[:32], "\n" + traceback.format_exc(-4) if verbose and note else ""
             else:
