@@ -31,7 +31,7 @@ def is_short(weights: Tensor, count: int) -> bool:
 
 def downloaded(weights: Tensor, count: int) -> Tensor:
     """Return the weights on the CPU. That counts as a fallback unless the rows are short."""
-    return to_device(weights, None) if is_short(weights, count) else on_host("multinomial", weights)
+    return to_device(weights, None) if is_short(weights, count) else typing.cast(Tensor, on_host("multinomial", weights))
 
 
 def has_block_sums(weights: Tensor, count: int, is_independent: bool) -> bool:

@@ -66,7 +66,10 @@ class Generator:
         return source_of(self).state()
 
     def set_state(self, new_state: Tensor) -> Generator:
-        """Restore a state from ``get_state`` of any release or of PyTorch, and return this generator. Raises ValueError for other tensors."""
+        """Restore a state from ``get_state`` of any release or of PyTorch, and return this generator.
+
+        Raises ValueError for other tensors.
+        """
         given = numpy.asarray(new_state)
         if (source := Twister.restored(given) or Pcg.restored(given)) is None:
             raise ArgumentError("new_state: is not a result of get_state or get_rng_state of a CPU generator")

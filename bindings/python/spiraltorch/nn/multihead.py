@@ -121,7 +121,7 @@ class MultiheadAttention(Module):
         return self._st_output(found), shares if needs_shares else None
 
     def _st_output(self, found: Tensor) -> Tensor:
-        """Project (batch, sequence, embed_dim). A dropout mask follows the memory, so on the CPU the result lies there as PyTorch's does."""
+        """Project (batch, sequence, embed_dim). Dropout draws in memory order, so on the CPU the result has PyTorch's strides."""
         if self.batch_first and not (self.training and found._device is None):
             return typing.cast(Tensor, self.out_proj(found))
         output: Tensor = self.out_proj(found.transpose(0, 1))

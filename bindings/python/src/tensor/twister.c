@@ -148,6 +148,7 @@ static void transform_groups(double *block, int count, int is_double) {
         memcpy(first + i * HALF_GROUP, block + i * GROUP, size);
         memcpy(second + i * HALF_GROUP, block + i * GROUP + HALF_GROUP, size);
     }
+    /* NOLINTBEGIN(clang-analyzer-core.CallAndMessage): the loop above has written these elements */
     for (int64_t i = 0; is_double && i < groups * HALF_GROUP; i++) {
         const point both = box_muller(first[i], second[i], 1);
         first[i] = both.x, second[i] = both.y;
@@ -156,6 +157,7 @@ static void transform_groups(double *block, int count, int is_double) {
         const point both = box_muller(first[i], second[i], 0);
         first[i] = both.x, second[i] = both.y;
     }
+    /* NOLINTEND(clang-analyzer-core.CallAndMessage) */
     for (int64_t i = 0; i < groups; i++) {
         memcpy(block + i * GROUP, first + i * HALF_GROUP, size);
         memcpy(block + i * GROUP + HALF_GROUP, second + i * HALF_GROUP, size);
@@ -182,38 +184,38 @@ static void scale_and_shift(double *block, int count, int is_double, double scal
 static void draw_block(st_py_twister *g, request r, int64_t start, double *restrict block, int count) {
     const double a = rounded(r.a, r.is_double), b = rounded(r.b, r.is_double);
     switch ((distribution)r.distribution) {
-    case UNIFORM: /* in [a, b), even after rounding */
-        draw_fractions(g, r.is_double, block, count);
-        if (a == 0 && b == 1) break;
-        scale_and_shift(block, count, r.is_double, rounded(b - a, r.is_double), a);
-        for (int i = 0; i < count; i++) block[i] = block[i] == b ? a : block[i];
-        break;
-    case NORMAL_IN_GROUPS: /* with the mean a and the standard deviation b, like NORMAL */
-        draw_fractions(g, r.is_double, block, count);
-        transform_groups(block, count, r.is_double);
-        scale_and_shift(block, count, r.is_double, b, a);
-        break;
-    case NORMAL:
-        for (int i = 0; i < count; i++) block[i] = st_py_twister_normal(g);
-        scale_and_shift(block, count, 1, r.b, r.a);
-        break;
-    case EXPONENTIAL: /* with the mean a */
-        draw_fractions(g, 1, block, count);
-        for (int i = 0; i < count; i++) block[i] = r.a * (0 - logarithm(1 - block[i], 1));
-        break;
-    case BERNOULLI: /* b with the probability a, or else 0 */
-        draw_fractions(g, 1, block, count);
-        for (int i = 0; i < count; i++) block[i] = block[i] < r.a ? r.b : 0;
-        break;
-    case GAMMA:
-        for (int i = 0; i < count; i++) block[i] = st_py_twister_gamma(g, r.first[start + i]);
-        break;
-    case POISSON:
-        for (int i = 0; i < count; i++) block[i] = st_py_twister_poisson(g, r.first[start + i]);
-        break;
-    case BINOMIAL:
-        for (int i = 0; i < count; i++) block[i] = st_py_twister_binomial(g, r.first[start + i], r.second[start + i]);
-        break;
+        case UNIFORM: /* in [a, b), even after rounding */
+            draw_fractions(g, r.is_double, block, count);
+            if (a == 0 && b == 1) break;
+            scale_and_shift(block, count, r.is_double, rounded(b - a, r.is_double), a);
+            for (int i = 0; i < count; i++) block[i] = block[i] == b ? a : block[i];
+            break;
+        case NORMAL_IN_GROUPS: /* with the mean a and the standard deviation b, like NORMAL */
+            draw_fractions(g, r.is_double, block, count);
+            transform_groups(block, count, r.is_double);
+            scale_and_shift(block, count, r.is_double, b, a);
+            break;
+        case NORMAL:
+            for (int i = 0; i < count; i++) block[i] = st_py_twister_normal(g);
+            scale_and_shift(block, count, 1, r.b, r.a);
+            break;
+        case EXPONENTIAL: /* with the mean a */
+            draw_fractions(g, 1, block, count);
+            for (int i = 0; i < count; i++) block[i] = r.a * (0 - logarithm(1 - block[i], 1));
+            break;
+        case BERNOULLI: /* b with the probability a, or else 0 */
+            draw_fractions(g, 1, block, count);
+            for (int i = 0; i < count; i++) block[i] = block[i] < r.a ? r.b : 0;
+            break;
+        case GAMMA:
+            for (int i = 0; i < count; i++) block[i] = st_py_twister_gamma(g, r.first[start + i]);
+            break;
+        case POISSON:
+            for (int i = 0; i < count; i++) block[i] = st_py_twister_poisson(g, r.first[start + i]);
+            break;
+        case BINOMIAL:
+            for (int i = 0; i < count; i++) block[i] = st_py_twister_binomial(g, r.first[start + i], r.second[start + i]);
+            break;
     }
 }
 
@@ -243,6 +245,7 @@ static void fill_permutation(st_py_twister *g, int64_t *to, int64_t count) {
     const int is_wide = count >= (int64_t)(UINT32_MAX / 20);
     for (int64_t i = 0; i < count; i++) to[i] = i;
     for (int64_t i = 0; i < count - !is_wide; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): count - i is at least 2, and fits in 32 bits unless is_wide */
         const int64_t other = is_wide ? (int64_t)(next_pair(g) % (uint64_t)(i + 1)) : i + next_word(g) % (uint32_t)(count - i);
         const int64_t moved = to[other];
         to[other] = to[i], to[i] = moved;
@@ -270,7 +273,8 @@ PyObject *st_py_twister_floats(PyObject *module, PyObject *arguments) {
     st_py_twister *g = open_state(&views, state);
     int is_ready = g && (r.out = st_py_views_open(&views, out, "out", count, r.is_double ? sizeof(double) : sizeof(float), 1));
     if (is_ready && r.distribution >= GAMMA) is_ready = !!(r.first = st_py_views_open(&views, first, "first", count, sizeof(double), 0));
-    if (is_ready && r.distribution == BINOMIAL) is_ready = !!(r.second = st_py_views_open(&views, second, "second", count, sizeof(double), 0));
+    if (is_ready && r.distribution == BINOMIAL)
+        is_ready = !!(r.second = st_py_views_open(&views, second, "second", count, sizeof(double), 0));
     if (is_ready) {
         PyThreadState *saved = count >= MIN_WITHOUT_GIL ? PyEval_SaveThread() : NULL;
         fill(g, r, count);
