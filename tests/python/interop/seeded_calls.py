@@ -43,11 +43,13 @@ CLOSE = [
     "T.randn(70001, dtype=T.float16)", "T.normal(x, 2.0)", "T.normal(1.0, x.abs())", "T.normal(x, x.abs())", "T.normal(1, 2, (40,))",
     "F.dropout(x, 0.3)", "F.alpha_dropout(x, 0.3, True)", "F.feature_alpha_dropout(cube, 0.3, True)", "F.rrelu(x, training=True)",
     "F.gumbel_softmax(x)", "F.fractional_max_pool2d(cube[None], 2, (3, 4))",
-    "F.scaled_dot_product_attention(cube, cube, cube, dropout_p=0.2)",
+    *(f"F.scaled_dot_product_attention({inputs}, dropout_p=0.2, is_causal={is_causal})" for is_causal in (False, True) for inputs in (
+        "cube, cube, cube", "cube[:, :2], cube, cube", "*[cube[None].transpose(1, 2)] * 3", "*[cube.bfloat16()] * 3",
+        "cube[None], *[cube[None, :2]] * 2, enable_gqa=True")),
     *(f"T.nn.init.{call}" for call in (
-        "uniform_(x, -1, 2)", "normal_(x, 1, 2)", "xavier_uniform_(cube)", "xavier_normal_(x)", "kaiming_uniform_(x)", "kaiming_normal_(cube)",
-        "orthogonal_(x)", "orthogonal_(x.t().contiguous(), 2)", "sparse_(x, 0.5)", "trunc_normal_(x, std=0.02)", "trunc_normal_(x)",
-        "trunc_normal_(x, 0, 1, 1, 2)")),
+        "uniform_(x, -1, 2)", "normal_(x, 1, 2)", "xavier_uniform_(cube)", "xavier_normal_(x)", "kaiming_uniform_(x)",
+        "kaiming_normal_(cube)", "orthogonal_(x)", "orthogonal_(x.t().contiguous(), 2)", "sparse_(x, 0.5)", "trunc_normal_(x, std=0.02)",
+        "trunc_normal_(x)", "trunc_normal_(x, 0, 1, 1, 2)")),
     *(f"weights(T.nn.{call})" for call in (
         "Linear(5, 7)", "Bilinear(3, 4, 5)", "Conv1d(4, 6, 3, groups=2)", "Conv2d(3, 4, 3)", "Conv3d(2, 3, 2)", "ConvTranspose2d(4, 6, 3)",
         "Embedding(9, 5, 0)", "EmbeddingBag(9, 5)", "RNN(3, 4, 2)", "LSTM(3, 4, 2, bidirectional=True, proj_size=2)", "GRU(3, 4)",

@@ -110,6 +110,9 @@ class Pcg:
     def dropout_seed(self) -> int:
         return next(self.draws)
 
+    def is_dropout_fused(self, x: Tensor) -> bool:
+        return True
+
     def dropout_factors(self, x: Tensor, p: float) -> None:
         return None
 

@@ -53,8 +53,11 @@ class Source(typing.Protocol):
     def dropout_seed(self) -> int:
         """Return a seed for the fused dropout kernel."""
 
+    def is_dropout_fused(self, x: Tensor) -> bool:
+        """Return whether the fused kernels draw the dropout masks for x, from ``dropout_seed``."""
+
     def dropout_factors(self, x: Tensor, p: float) -> Tensor | None:
-        """Return the factors for x, 0 with the probability `p` and ``1 / (1 - p)`` otherwise, or None if the fused kernel draws them."""
+        """Return the factors for x, 0 with the probability `p` and ``1 / (1 - p)`` otherwise, or None if ``is_dropout_fused``."""
 
     def uniform(self, shape: Shape, kind: dtype) -> Tensor: ...
     def normal(self, shape: Shape, kind: dtype) -> Tensor: ...

@@ -188,7 +188,7 @@ class Twister:
 
     def fill_bernoulli(self, x: Tensor, p: Operand) -> Tensor:
         if not isinstance(p, Tensor) and not numpy.ndim(p):
-            return _refill(x, lambda to: self._write(to, _BERNOULLI, float(p)))
+            return _refill(x, lambda to: self._write(to, _BERNOULLI, float(typing.cast(float, p))))
         probabilities = p if isinstance(p, Tensor) else _wrap(p)
         uniforms = empty_in_order_of(x, float64 if probabilities.dtype is float64 else float32)
         self._write(_flat(uniforms), _UNIFORM, 0)
@@ -213,9 +213,12 @@ class Twister:
     def dropout_seed(self) -> int:
         return self._next_seed() >> 1
 
-    def dropout_factors(self, x: Tensor, p: float) -> Tensor | None:
+    def is_dropout_fused(self, x: Tensor) -> bool:
         """A GPU would wait for the CPU's mask, so it draws its own, as it does in PyTorch."""
-        if x._device is not None or x.dtype._category < 2:
+        return x._device is not None or x.dtype._category < 2
+
+    def dropout_factors(self, x: Tensor, p: float) -> Tensor | None:
+        if self.is_dropout_fused(x):
             return None
         if p == 1:
             return x.new_zeros(x._shape)
@@ -235,7 +238,7 @@ class Twister:
         if not rows._shape[1] or not ((rows.amin(1) >= 0) & (rows.amax(1) > 0) & (rows.amax(1) < math.inf)).all():
             raise ArgumentError(gpu_multinomial.INVALID_WEIGHTS)
         if count > rows._shape[1]:
-            raise ArgumentError(f"num_samples: is {count}, but a row has only {rows._shape[1]} weights; draw fewer or pass replacement=True")
+            raise ArgumentError(f"num_samples: is {count}, but a row has {rows._shape[1]} weights; draw fewer or pass replacement=True")
         times = empty_in_order_of(rows, rows.dtype)
         self._write(_flat(times), _EXPONENTIAL, 1)
         speeds = (rows / times.to(rows.device)).where(rows > 0, -1)  # a short time may be rounded to 0

@@ -10,7 +10,7 @@ from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
 from ..._tensor import functions as T, ops
 from ..._tensor.operators.primitives import positions
-from ..._tensor.random import next_dropout_seed
+from ..._tensor.random import next_dropout_seed, source_of
 from ..._tensor.tensor import Tensor
 from .arguments import FUSED, HALVES, OptionalTensor, check_axes, functional, rounds_once
 from .dropout import dropout
@@ -94,7 +94,7 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
     """Return ``softmax(scale * query @ key.T) @ value`` over the last two axes.
 
     The inputs have the shape (..., sequence, features), and `scale` defaults to ``1 / sqrt(features)``. The scores are not stored,
-    unless `attn_mask` requires a gradient or a batch axis of the other inputs is broadcast.
+    unless `attn_mask` requires a gradient, a batch axis of the other inputs is broadcast, or the CPU draws PyTorch's dropout mask.
 
     A bool `attn_mask` is True for the keys to attend to, and a float mask is added to the scores. A query with all keys masked gives 0. For
     backward compatibility, a Python bool in this position means `is_causal`.
@@ -111,9 +111,10 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
         _check_shared_heads("key", key, query)
         _check_shared_heads("value", value, query)
     queries, keys = query._shape[-2], key._shape[-2]
-    if is_causal and _first_position(queries, keys) + queries < keys:  # no query attends to the later keys
+    has_stored_mask = dropout_p > 0 and not source_of().is_dropout_fused(query)  # it has a factor for every key, as in PyTorch
+    if is_causal and not has_stored_mask and _first_position(queries, keys) + queries < keys:  # no query attends to the later keys
         key, value, keys = key[..., :queries, :], value[..., :queries, :], queries
-    if 0 <= dropout_p <= 1 and _can_fuse(query, key, value, attn_mask, enable_gqa):
+    if 0 <= dropout_p <= 1 and not has_stored_mask and _can_fuse(query, key, value, attn_mask, enable_gqa):
         found = fused_attention(_with_heads(query), _with_heads(key), _with_heads(value), attn_mask, scale=scale, dropout_p=dropout_p,
                                 diagonal=_first_position(queries, keys) if is_causal else None)
         return found if query.ndim == 4 else found.reshape(*query._shape[:-1], -1)
