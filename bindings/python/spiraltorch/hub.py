@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import importlib
 import os
 import re
 import secrets
@@ -12,7 +13,6 @@ import warnings
 from pathlib import Path
 from urllib.parse import urlparse as urlparse  # timm imports it from here
 
-from ._core.placeholders import unsupported
 from ._io import serialization
 
 __all__ = ["download_url_to_file", "get_dir", "load", "load_state_dict_from_url", "set_dir"]
@@ -22,8 +22,6 @@ HASH_REGEX = re.compile(r"-([a-f0-9]*)\.")  # the start of the SHA-256 digest, i
 _TIMEOUT = 60  # seconds without an answer
 _folder: str | None = None
 
-load = unsupported("torch.hub.load")
-
 
 class _SilentProgress:
     """The part of tqdm's interface that downloads use."""
@@ -32,6 +30,7 @@ class _SilentProgress:
         self.n = 0
 
     def update(self, n: int = 1) -> None:
+        """Count `n` more bytes."""
         self.n += n
 
     def __enter__(self) -> _SilentProgress:
@@ -42,7 +41,7 @@ class _SilentProgress:
 
 
 try:
-    from tqdm import tqdm as tqdm
+    tqdm: typing.Any = importlib.import_module("tqdm").tqdm
 except ImportError:
     tqdm = _SilentProgress
 
@@ -87,6 +86,12 @@ def download_url_to_file(url: str, dst: _Path, hash_prefix: str | None = None, p
         partial.replace(os.path.expanduser(dst))
     finally:
         partial.unlink(missing_ok=True)
+
+
+def load(*args: object, **options: object) -> typing.NoReturn:
+    """Raise NotImplementedError. In PyTorch, this downloads the code of a repository and runs it."""
+    raise NotImplementedError("torch.hub.load: SpiralTorch does not download code; import the model's class, and load its weights with "
+                              "load_state_dict_from_url")
 
 
 def load_state_dict_from_url(url: str, model_dir: _Path | None = None, map_location: typing.Any = None, progress: bool = True,

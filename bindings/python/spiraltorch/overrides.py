@@ -5,14 +5,10 @@ from __future__ import annotations
 import typing
 from collections.abc import Callable, Iterable
 
-from ._core.placeholders import unsupported
 from ._tensor import subclasses
 from ._tensor.tensor import Tensor
 
-__all__ = ["TorchFunctionMode", "handle_torch_function", "has_torch_function", "has_torch_function_unary", "has_torch_function_variadic",
-           "is_tensor_like"]
-
-TorchFunctionMode = unsupported("torch.overrides.TorchFunctionMode")
+__all__ = ["handle_torch_function", "has_torch_function", "has_torch_function_unary", "has_torch_function_variadic", "is_tensor_like"]
 
 
 def has_torch_function(relevant_args: Iterable[object]) -> bool:

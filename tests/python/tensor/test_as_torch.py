@@ -52,6 +52,20 @@ def test_placeholders_hide_nothing_that_is_implemented():
     assert ran.returncode == 0, ran.stderr
 
 
+def test_placeholders_replace_no_global_of_any_module():
+    ran = run("-c", "import sys, spiraltorch as st, spiraltorch.distributions, spiraltorch.hub, spiraltorch.nn.parallel\n"
+              "from spiraltorch._core import placeholders\n"
+              "install, placeholders.install = placeholders.install, lambda: None\n"
+              "st.as_torch()\n"
+              "before = {module: dict(vars(module)) for name, module in sys.modules.items() if name.startswith('spiraltorch')}\n"
+              "install()\n"
+              "replaced = [(module, name) for module, old in before.items() for name in old if vars(module)[name] is not old[name]]\n"
+              "assert not replaced, replaced\n"
+              "from torch.nn.parallel.distributed import DistributedDataParallel\n"
+              "assert DistributedDataParallel(st.nn.Linear(2, 3))(st.ones(2)).shape == (3,)\n")
+    assert ran.returncode == 0, ran.stderr
+
+
 def test_pytorch_that_is_there_already_is_refused():
     ran = run("-c", "import sys, types; sys.modules['torch'] = real = types.ModuleType('torch')\n"
               "import spiraltorch\n"

@@ -155,6 +155,7 @@ UNSUPPORTED = {
     "jit": "ScriptFunction ScriptModule load save trace",
     "nn.attention.flex_attention": "AuxRequest BlockMask create_block_mask flex_attention",
     "onnx": "export",
+    "overrides": "TorchFunctionMode",
     "profiler": "ProfilerAction ProfilerActivity profile schedule tensorboard_trace_handler",
     "utils.checkpoint": "get_device_states set_device_states",
 }
@@ -207,7 +208,8 @@ INERT: dict[str, typing.Mapping[str, object]] = {
     "types": {"Number": typing.Union[int, float, bool], "Device": typing.Union[str, int, None],
               "_size": typing.Union[list[int], tuple[int, ...]]},
     "version": {"cuda hip xpu": None},
-    "xpu": {"is_available is_current_stream_capturing": _false, "device_count": lambda: 0, "empty_cache manual_seed manual_seed_all": _no_op},
+    "xpu": {"is_available is_current_stream_capturing": _false, "device_count": lambda: 0,
+            "empty_cache manual_seed manual_seed_all": _no_op},
 }
 
 
@@ -251,6 +253,8 @@ def _module(path: str) -> types.ModuleType:
     if getattr(parent, "__path__", None):
         with contextlib.suppress(ModuleNotFoundError):
             return importlib.import_module(name)
+    if hasattr(parent, own):
+        raise ImportError(f"the placeholder {name} would replace a global of {parent.__name__}; rename that global")
     module = sys.modules[name] = importlib.util.module_from_spec(importlib.machinery.ModuleSpec(name, None, is_package=True))
     setattr(parent, own, module)
     return module

@@ -7,7 +7,7 @@ import itertools
 import typing
 import weakref
 
-from .. import distributed
+from .. import distributed as dist  # under as_torch, `distributed` is a submodule of this one
 from .._core.devices import DeviceLike
 from .._core.dtypes import uint8
 from .._core.grad_mode import is_grad_enabled, no_grad
@@ -79,7 +79,7 @@ class DistributedDataParallel(DataParallel):
         self.broadcast_buffers = broadcast_buffers
         if bucket_cap_mb is not None:
             self.bucket_bytes_cap = int(bucket_cap_mb * 2**20)
-        if distributed.get_world_size(process_group) == 1:
+        if dist.get_world_size(process_group) == 1:
             return
         if unknown := [name for name, value in options.items() if name not in _IDLE_OPTIONS and value is not None]:
             raise TypeError(f"{unknown[0]}: this option is not supported; leave it out")
@@ -102,7 +102,7 @@ class DistributedDataParallel(DataParallel):
 
     def forward(self, *arguments: object, **words: object) -> typing.Any:
         """Call the module. This does not communicate, so one rank can evaluate alone."""
-        is_training = is_grad_enabled() and distributed.get_world_size() > 1
+        is_training = is_grad_enabled() and dist.get_world_size() > 1
         if is_training:
             if self.module.training:  # an evaluation has ended, and the other ranks may not have run it
                 self._st_pending -= {"eval"}
@@ -137,13 +137,13 @@ class DistributedDataParallel(DataParallel):
         with no_grad():
             is_used = tensor([each.requires_grad and each._share_gradient() is not None for each in parameters])
             try:
-                distributed.all_reduce(is_used, distributed.ReduceOp.MAX)
+                dist.all_reduce(is_used, dist.ReduceOp.MAX)
             except RuntimeError as error:
                 raise RuntimeError(f"DistributedDataParallel could not average the gradients: {error}. Each rank must run the same number "
                                    "of backward passes, and each pass must reach a parameter") from None
             for bucket in _buckets(itertools.compress(parameters, is_used.tolist()), self.bucket_bytes_cap):
                 flat = _flattened([zeros_like(each) if (gradient := each.grad) is None else gradient for each in bucket])
-                distributed.all_reduce(flat, distributed.ReduceOp.AVG)
+                dist.all_reduce(flat, dist.ReduceOp.AVG)
                 for each, average in _parts(flat, bucket):
                     if (own := each._st_own_grad()) is None:
                         each.grad = average.clone()
@@ -157,7 +157,7 @@ class DistributedDataParallel(DataParallel):
             for bucket in _buckets(tensors, self.bucket_bytes_cap):
                 flat = _flattened(bucket)
                 before = _bytes_of(flat)
-                distributed.broadcast(flat, 0)
+                dist.broadcast(flat, 0)
                 after, end = _bytes_of(flat), 0
                 for each, source in _parts(flat, bucket) if after != before else ():
                     start, end = end, end + each.nbytes
@@ -167,8 +167,8 @@ class DistributedDataParallel(DataParallel):
 
 def _check_replicas(named: typing.Iterable[tuple[str, Tensor]]) -> None:
     """Raise RuntimeError on all ranks unless they have the same tensors."""
-    layouts: list[typing.Any] = [None] * distributed.get_world_size()
-    distributed.all_gather_object(layouts, [f"{name} ({each.dtype}, shape {tuple(each.shape)})" for name, each in named])
+    layouts: list[typing.Any] = [None] * dist.get_world_size()
+    dist.all_gather_object(layouts, [f"{name} ({each.dtype}, shape {tuple(each.shape)})" for name, each in named])
     for rank, layout in enumerate(layouts):
         for expected, found in itertools.zip_longest(layouts[0], layout, fillvalue="nothing"):
             if found != expected:
