@@ -44,4 +44,5 @@ for _ in range(3):
     optimizer.step()
     losses.append(loss.item())
 
-Path(sys.argv[1], "results.pickle").write_bytes(pickle.dumps({"batch": batch.numpy(), "logits": logits.numpy(), "losses": numpy.array(losses)}))
+results = {"batch": batch.numpy(), "logits": logits.numpy(), "losses": numpy.array(losses)}
+Path(sys.argv[1], "results.pickle").write_bytes(pickle.dumps(results))

@@ -24,8 +24,8 @@ import torch
 import torchmetrics
 from results import plain
 
-NEEDS_MORE = re.compile(r"plot|bert|clip|\.fid|\.kid|mifid|inception|lpips|dists|perceptual|arniqa|infolm|rouge|dnsmos|nisqa|pesq|stoi|srmr|"
-                        r"mean_ap|\.map\b|vmaf|feature_share|coco|cluster_accuracy", re.IGNORECASE)
+NEEDS_MORE = re.compile(r"plot|bert|clip|\.fid|\.kid|mifid|inception|lpips|dists|perceptual|arniqa|infolm|rouge|dnsmos|nisqa|pesq|stoi|"
+                        r"srmr|mean_ap|\.map\b|vmaf|feature_share|coco|cluster_accuracy", re.IGNORECASE)
 
 
 def shown_values(test):

@@ -101,7 +101,8 @@ def resized_bytes():
 def types_of_results():
     x, boxes = sample()["image"], sample()["boxes"]
     results = [x + 1, 1 + x, x.clone(), x.to(torch.float32), x.float(), x.detach(), x[0], x.data, torch.stack([x, x]), x.sum(),
-               copy.deepcopy(boxes).canvas_size, pickle.loads(pickle.dumps(boxes)), x.add_(1), x, repr(x[:1, :1, :2].as_subclass(type(x)))[:6]]
+               copy.deepcopy(boxes).canvas_size, pickle.loads(pickle.dumps(boxes)), x.add_(1), x,
+               repr(x[:1, :1, :2].as_subclass(type(x)))[:6]]
     with tv_tensors.set_return_type("TVTensor"):
         return [*results, x + 1, torch.cat([x, x]), boxes * 2, x.chunk(2)]
 
@@ -122,7 +123,8 @@ def boxes(count, extent):
 
 def pooled(function, *options):
     rois = torch.cat([(torch.arange(12) % 2)[:, None].float(), boxes(12, 26)], 1)
-    return with_gradients(lambda x: function(x, rois, (2, 3), 0.5, *options), random(2, 12, 11, 13)), function(random(1, 6, 4, 4), rois[:0], 1)
+    pooled = with_gradients(lambda x: function(x, rois, (2, 3), 0.5, *options), random(2, 12, 11, 13))
+    return pooled, function(random(1, 6, 4, 4), rois[:0], 1)
 
 
 for function, *options in [(ops.roi_align, 2), (ops.roi_align, -1), (ops.roi_align, -1, True), (ops.roi_pool,),
@@ -168,7 +170,8 @@ def image_files():
 @call
 def drawings():
     torchvision.utils.save_image(random(5, 1, 6, 7), FOLDER / "grid.png", nrow=3, normalize=True)
-    return numpy.array(PIL.Image.open(FOLDER / "grid.png")), torchvision.utils.draw_bounding_boxes(image(), sample()["boxes"], colors="red"), \
+    return numpy.array(PIL.Image.open(FOLDER / "grid.png")), \
+        torchvision.utils.draw_bounding_boxes(image(), sample()["boxes"], colors="red"), \
         torchvision.utils.draw_segmentation_masks(image(), image()[:2] > 128, colors=["red", "blue"])
 
 

@@ -38,7 +38,8 @@ for _ in range(20):
 
 average.copy_to(model.parameters())
 DDPMPipeline(model, scheduler).save_pretrained(FOLDER / "pipeline")
-samples = [kind.from_pretrained(FOLDER / "pipeline")(2, generator=torch.Generator().manual_seed(1), num_inference_steps=5, output_type="np").images
+samples = [kind.from_pretrained(FOLDER / "pipeline")(2, generator=torch.Generator().manual_seed(1), num_inference_steps=5,
+                                                     output_type="np").images
            for kind in (DDPMPipeline, DDIMPipeline)]
 with accelerate.init_empty_weights():
     is_meta = [each.is_meta for each in UNet2DModel.from_config(model.config).parameters()]

@@ -21,9 +21,9 @@ def Tagged(torch_semantics):
 
 def test_results_have_the_subclass(Tagged):
     x, plain = Tagged([[1.0, 2.0], [3.0, 4.0]]), torch.ones(2, 2)
-    results = [x, x + 1, 1 - x, plain * x, x[0], x.T, x.data, x.detach(), x.sum(axis=0), x.max(0).indices, *x.chunk(2), *x, copy.deepcopy(x),
+    results = [x, x + 1, 1 - x, plain * x, x[0], x.T, x.data, x.detach(), x.sum(axis=0), x.max(0).indices, *x.chunk(2), *x,
                torch.cat([plain, x]), torch.add(plain, other=x), torch.zeros_like(x), nn.functional.relu(x), nn.Linear(2, 3)(x),
-               x.topk(1).values]
+               x.topk(1).values, copy.deepcopy(x)]
     assert [type(each) for each in results] == [Tagged] * len(results)
     assert (plain - x).tolist() == [[0, -1], [-2, -3]] and x.add_(1) is x and type(plain + 1) is torch.Tensor
     assert repr(x) == "Tagged([[2., 3.],\n        [4., 5.]])" and {x: 1}[x] == 1

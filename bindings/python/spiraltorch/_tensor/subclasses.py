@@ -91,7 +91,7 @@ def _converted(result: typing.Any, cls: type) -> object:
         return result if isinstance(result, cls) else typing.cast("Tensor", result).as_subclass(cls)
     if not isinstance(result, (tuple, list)):
         return result
-    parts = [_converted(each, cls) for each in result]
+    parts: list[typing.Any] = [_converted(each, cls) for each in result]
     return type(result)(*parts) if hasattr(result, "_fields") else type(result)(parts)
 
 
@@ -105,8 +105,8 @@ def _intercepted(method: _Function) -> _Function:
 
 
 @functools.cache
-def _intercepting_base(tensor: type[Tensor], names: tuple[str, ...]) -> type:
-    class Subclass(tensor):  # type: ignore[valid-type, misc]
+def _intercepting_base(tensor: typing.Any, names: tuple[str, ...]) -> type:
+    class Subclass(tensor):  # type: ignore[misc]
         """The base class that every subclass of Tensor is given."""
 
         _st_is_plain = True
@@ -135,7 +135,7 @@ def _intercepting_base(tensor: type[Tensor], names: tuple[str, ...]) -> type:
     return Subclass
 
 
-def adopt(cls: type, tensor: type[Tensor], methods: Iterable[str]) -> None:
+def adopt(cls: type, tensor: type, methods: Iterable[str]) -> None:
     """Let a new subclass intercept the named methods of Tensor, and the functions.
 
     As in PyTorch, subclasses of Parameter do so only if they define ``__torch_function__``.

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import collections.abc
 import itertools
-import itertools
 import operator
 import re
 import typing

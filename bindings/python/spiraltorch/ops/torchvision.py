@@ -116,7 +116,8 @@ def _weighted_sums(pixels: Tensor, at: Tensor, weights: Tensor) -> Tensor:
 
 def _maxima(pixels: Tensor, at: Tensor, weights: Tensor) -> Tensor:
     is_inside = weights[..., None] > 0
-    return pixels[at].where(is_inside, -float("inf")).max(1).values.where(is_inside.any(1), 0)
+    maxima: Tensor = pixels[at].where(is_inside, -float("inf")).max(1).values
+    return maxima.where(is_inside.any(1), 0)
 
 
 def _pooled(x: Tensor, rois: Tensor, axes: list[_Axis], bins: tuple[int, int], is_position_sensitive: bool,

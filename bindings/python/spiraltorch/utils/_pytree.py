@@ -12,7 +12,8 @@ import dataclasses
 import typing
 from collections.abc import Callable, Iterable, Iterator
 
-PyTree = Context = typing.Any
+PyTree: typing.TypeAlias = typing.Any
+Context: typing.TypeAlias = typing.Any
 _Flatten = Callable[[PyTree], tuple[list[PyTree], Context]]
 _Unflatten = Callable[[Iterable[PyTree], Context], PyTree]
 _IsLeaf = typing.Optional[Callable[[PyTree], bool]]
