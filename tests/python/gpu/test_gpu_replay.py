@@ -78,6 +78,38 @@ def test_both_passes_share_a_new_dropout_mask(device, is_attention):
     assert run() == run()
 
 
+@pytest.mark.usefixtures("both_semantics")
+def test_no_layer_gets_an_earlier_mask_of_another(device):
+    st.manual_seed(0)
+    step, x = Replay(lambda x: tuple(nn.functional.dropout(x) for _ in range(3))), st.ones(64, device=device)
+    assert len({str(mask.tolist()) for _ in range(8) for mask in step(x)}) == 24
+
+
+def test_gradients_outlive_the_next_call(device):
+    weight, gradients = st.ones(1, device=device, requires_grad=True), []
+    step = Replay(lambda x: (weight * x).sum(), [weight])
+    for number in range(7):
+        step(st.full((1,), float(number), device=device))
+        gradients.append(weight.grad)
+    assert [each.item() for each in gradients] == list(range(7))
+
+
+def test_a_frozen_parameter_stops_moving(device):
+    first, second = weights = [st.zeros(1, device=device, requires_grad=True) for _ in range(2)]
+    step, optimizer = Replay(lambda x: (x * (first + second)).sum(), weights), st.optim.SGD(weights, 1.0)
+    for number in range(10):
+        first.requires_grad_(number < 5)
+        step(st.ones(1, device=device))
+        optimizer.step()
+    assert (first.item(), second.item()) == (-5, -10)
+
+
+def test_every_call_gets_copies_of_the_arguments(device):
+    step = Replay(lambda x: x.add_(1))
+    for x in [st.zeros(2, device=device), *[st.zeros(1, device=device).expand(2)] * 5, st.zeros(2)]:
+        assert step(x).tolist() == [1, 1] and x.tolist() == [0, 0]
+
+
 def test_a_replay_follows_its_tensors(device):
     weight, offsets, total = st.ones(4, device=device), st.arange(4).to(device), st.zeros(4, device=device)
     function = counted(lambda x: total.add_(st.tensor([1.0, 2, 3, 4]).to(device).mul_(x) * weight + offsets))

@@ -29,6 +29,11 @@ def is_recording() -> bool:
     return _thread.is_recording
 
 
+def _next_shift() -> int:
+    """Return the shift of a replay's dropout draws. Seeds may be consecutive, and would give a layer the last mask of the next one."""
+    return (random.next_dropout_seed() + 1) * 0x9E3779B97F4A7C15 % 2**63
+
+
 class Recorder:
     """Runs a function of tensors whose shapes never change. Once two calls in a row have done the same work, later ones replay that.
 
@@ -58,7 +63,7 @@ class Recorder:
         for own in self._inputs:
             if own._kind not in ("float64", "complex64", "complex128"):  # these fall back to the host
                 _engine.upload(own)
-        if not self._is_confirmed or not _engine.replay_recording(self._recording, self._has_dropout and random.next_dropout_seed()):
+        if not self._is_confirmed or not _engine.replay_recording(self._recording, self._has_dropout and _next_shift()):
             return self._record()
         self._attempts = 0
         return self._result
@@ -97,10 +102,12 @@ class Replay:
 
     function: takes tensors, and returns a tensor or a tuple of them. It gets copies of the arguments, and the results are detached.
     parameters: if given, the first result is a loss, and each call replaces their ``grad`` by its gradient. Step the optimizer afterward.
+        A frozen or unused parameter gets None. Without parameters, the function runs under ``no_grad``.
 
     Replays begin at about the fourth call with the same shapes. They see in-place changes of GPU tensors, such as weights, and draw new
     dropout masks. They do not see changes of Python objects or CPU tensors: after ``model.eval()``, for example, use another Replay.
-    The memory of intermediate results stays reserved. Calls from several threads take turns.
+    The memory of intermediate results stays reserved. Calls from several threads take turns. A backward pass does not notice if a replay
+    has overwritten a tensor that it saved.
 
     If no argument is on a GPU, the function just runs. So does one that reads a result, falls back to the CPU, or does different work in
     each call, as with ``randn``; that causes a RuntimeWarning. Raises TypeError for arguments or results that are not tensors, and
@@ -128,12 +135,16 @@ class Replay:
         with self._lock:
             recorder = self._recorder_for(arguments, trained)
             if recorder is None:
-                results, gradients = _differentiate(self._function, trained, arguments)
+                results, gradients = _differentiate(self._function, trained, [each._share().clone() for each in arguments])
             else:
                 results, gradients = recorder(arguments)
+                gradients = [None if each is None else each.clone() for each in gradients]  # the next replay overwrites them
                 writing_replays += recorder.writes_older
                 if recorder.obstacle is not None:
                     warnings.warn(f"the function runs without a replay, because {recorder.obstacle}", RuntimeWarning, stacklevel=2)
+            for parameter in self._parameters:
+                if not parameter.requires_grad:
+                    parameter.grad = None  # or else the optimizer would keep applying the last one
             for parameter, gradient in zip(trained, gradients, strict=True):
                 parameter.grad = gradient
             return tuple(each.clone() for each in results) if isinstance(results, tuple) else results.clone()
