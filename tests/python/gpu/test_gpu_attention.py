@@ -81,3 +81,16 @@ def test_memory_is_linear_in_the_sequence(device):
     on_cpu = x.detach().cpu().requires_grad_()
     st.nn.functional.scaled_dot_product_attention(on_cpu, on_cpu, on_cpu, is_causal=True).sum().backward()
     numpy.testing.assert_allclose(x.grad.cpu().numpy(), on_cpu.grad.numpy(), 1e-4, 1e-4)
+
+
+def test_a_learned_mask_causes_no_wait(device):
+    x, bias = st.randn(1, 2, 5, 4), st.randn(2, 5, 5)
+    bias[1, 2] = -math.inf
+    results = []
+    for where in (device, "cpu"):
+        there, mask = x.to(where), bias.detach().to(where).requires_grad_()
+        before = st.accelerator.counts(device)
+        found = st.nn.functional.scaled_dot_product_attention(there, there, there, mask)
+        assert (st.accelerator.counts(device) - before).downloaded_bytes == 0
+        results.append(st.cat([found.flatten(), st.autograd.grad(found.square().sum(), mask)[0].flatten()]).detach().cpu().numpy())
+    numpy.testing.assert_allclose(*results, 0, 2e-5, equal_nan=False)

@@ -122,7 +122,7 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
         key, value = (x.repeat_interleave(query._shape[-3] // max(x._shape[-3], 1), -3) for x in (key, value))
     mask = causal_mask(queries, keys) if is_causal else attn_mask
     blind = None if mask is None else (~mask if mask.dtype is bool_ else mask == -math.inf).all(-1, keepdim=True)
-    if mask is None or blind is None or not blind.any():
+    if mask is None or blind is None or (blind._device is None and not blind.any()):  # a GPU would be waited for
         return attend(query, key, value, mask, dropout_p, scale)[0]
     return attend(query, key, value, mask.masked_fill(blind, True), dropout_p, scale)[0].masked_fill(blind, 0.0)
 
