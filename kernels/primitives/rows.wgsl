@@ -43,7 +43,7 @@ fn column_of(row: Places, column: u32) -> Places {
     return stepped(row, parameters.slowest[1], column);
 }
 
-// The maximum of the first columns, and the sum of exp(x - maximum). A NaN reaches the sum, whatever max makes of it. The logarithm of the
+// The maximum of a row, and the sum of exp(x - maximum). A NaN reaches the sum, whatever max makes of it. The logarithm of the
 // sum must never be added to the maximum: a large one would round it away.
 fn exponential_sum(row: Places, thread: u32, columns: u32) -> vec2<f32> {
     var largest = -3.4028234e38f;
@@ -59,8 +59,7 @@ fn exponential_sum(row: Places, thread: u32, columns: u32) -> vec2<f32> {
 }
 
 fn softmax(row: Places, thread: u32, columns: u32) {
-    let visible = u32(clamp(load1(row.low.y), 0.0f, f32(columns)));
-    let found = exponential_sum(row, thread, visible);
+    let found = exponential_sum(row, thread, columns);
     let log_sum = fn_log(found.y);
     let share = over(1.0f, found.y);
     for (var i = thread; i < columns; i += WG) {
@@ -69,7 +68,7 @@ fn softmax(row: Places, thread: u32, columns: u32) {
         if (KIND == LOG_SOFTMAX) {
             emit(at.high.z, shifted - log_sum);
         } else {
-            emit(at.high.z, select(0.0f, fn_exp(shifted) * share, i < visible));
+            emit(at.high.z, fn_exp(shifted) * share);
         }
     }
 }

@@ -29,14 +29,13 @@ static void test_softmax(void **state) {
     }
 }
 
-static void test_causal_softmax_with_special_values(void **state) {
+static void test_softmax_with_special_values(void **state) {
     (void)state;
-    const twin x = twin_of(ST_F32, (float[]){1e30f, NAN, 0, -INFINITY, 5, NAN, 1, NAN, 2}, SHAPE(3, 3));
+    const twin x = twin_of(ST_F32, (float[]){1e30f, -1e30f, 0, -INFINITY, 5, -INFINITY, 1, NAN, 2}, SHAPE(3, 3));
     const twin y = twin_of(ST_F32, (float[]){1, 0, 0, 0, 1, 0, NAN, NAN, NAN}, SHAPE(3, 3));
-    const st_accel_array visible = {.offset = 1, .dtype = ST_I64, .axes = 2, .shape = {3, 1}, .strides = {1, 0}};
-    OK(st_accel_rows(gpu, &(st_accel_rows_call){.kind = ST_ROWS_SOFTMAX, .inputs = {&x.array, &visible}, .outputs = {&x.array}}));
+    OK(st_accel_rows(gpu, &(st_accel_rows_call){.kind = ST_ROWS_SOFTMAX, .inputs = {&x.array}, .outputs = {&x.array}}));
     memcpy(x.memory, y.memory, 9 * sizeof(float));
-    expect_same("causal softmax", x, 1e-6, 0);
+    expect_same("softmax", x, 1e-6, 0);
 }
 
 static void test_cross_entropy(void **state) {
@@ -139,7 +138,7 @@ static void test_optimizers(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        DEVICE_TEST(test_softmax),       SMALL_BINDINGS(test_softmax),       DEVICE_TEST(test_causal_softmax_with_special_values),
+        DEVICE_TEST(test_softmax),       SMALL_BINDINGS(test_softmax),       DEVICE_TEST(test_softmax_with_special_values),
         DEVICE_TEST(test_cross_entropy), SMALL_BINDINGS(test_cross_entropy), DEVICE_TEST(test_norms),
         SMALL_BINDINGS(test_norms),      DEVICE_TEST(test_dropout),          SMALL_BINDINGS(test_dropout),
         DEVICE_TEST(test_optimizers),    SMALL_BINDINGS(test_optimizers)};

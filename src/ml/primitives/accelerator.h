@@ -246,7 +246,7 @@ st_status st_accel_depthwise(st_accelerator *device, const st_accel_depthwise_ca
  */
 enum {
     /*                               inputs                                     outputs                       `number` */
-    ST_ROWS_SOFTMAX,            /*   x, [visible columns] or NULL               y, 0 in the other columns              */
+    ST_ROWS_SOFTMAX,            /*   x                                          y                                      */
     ST_ROWS_LOG_SOFTMAX,        /*   x                                          y                                      */
     ST_ROWS_SOFTMAX_BACK,       /*   y, dy                                      dx                                     */
     ST_ROWS_LOG_SOFTMAX_BACK,   /*   y, dy                                      dx                                     */

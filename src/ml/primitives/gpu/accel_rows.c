@@ -12,11 +12,9 @@ static st_status plan_rows(st_accel_job *job) {
 }
 
 st_status st_accel_rows(st_accelerator *device, const st_accel_rows_call *call) {
-    const st_accel_array all_visible = st_accel_integer(LONGEST_ROW);
     st_accel_job job;
     st_job_begin(&job, device, ST_ACCEL_KERNEL_ROWS, call->kind, ST_F32, plan_rows);
     for (int i = 0; i < 5; i++) st_job_read(&job, i, call->inputs[i], 0);
-    if (call->kind <= ST_ROWS_LOG_SOFTMAX && call->inputs[1] == NULL) st_job_read(&job, 1, &all_visible, 0);
     for (int i = 0; i < 3; i++) st_job_write(&job, ST_SLOT_OUT - i, call->outputs[i]);
     if (st_job_count(&job, ST_LAST_AXIS) > LONGEST_ROW) return st_fail(ST_E_UNSUPPORTED, "GPU kernels take rows of at most 2^20 elements");
     st_job_set_scale(&job, call->number);
