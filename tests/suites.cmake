@@ -138,6 +138,10 @@ if(TARGET spiraltorch_python)
             st_add_pytest(wgpu/inexact_driver ARGS tests/python/gpu/test_gpu_accuracy.py SIZE ci COST 30 ${on_inexact_driver}
                 ST_TEST_INEXACT_DRIVER=1)
         endif()
+        if(TARGET idle_driver)
+            st_add_pytest(wgpu/idle_driver ARGS tests/python/gpu/test_gpu_model_costs.py SIZE ci COST 10 ENV ${lavapipe}
+                ST_TEST_DEVICE=wgpu:0 ST_SELF_CHECK=0 "ST_WGPU_LIBRARY=$<TARGET_FILE:idle_driver>")
+        endif()
         st_add_pytest(wgpu/data_parallel ARGS tests/mpi/test_data_parallel.py -k gpu SIZE ci ${tensors_on_wgpu})
         st_add_pytest(wgpu/opinfo_sample ARGS tests/opinfo/test_on_gpus.py -k sample SIZE ci COST 40 ${tensors_on_wgpu})
         st_add_pytest(wgpu/opinfo ARGS tests/opinfo/test_on_gpus.py -k every COST 600 ${tensors_on_wgpu})
