@@ -180,6 +180,23 @@ static void test_gather_and_scatter(void **state) {
     index_by(strided(halves, 1, SHAPE(101, 7), SHAPE(0, 1)), random_twin(ST_I64, 0, 999, SHAPE(101, 1)), 999, 9);
 }
 
+/* Sums of small integers are exact in any order, but only a stable order leaves the last value of a SET. */
+static void test_sorted_scatters(void **state) {
+    (void)state;
+    const twin table = random_twin(ST_I32, -9, 9, SHAPE(1500, 3));
+    index_by(strided(table, 0, SHAPE(2100, 3), SHAPE(0, 1)), random_twin(ST_I64, 5, 7, SHAPE(2100, 1)), 1500, 3);
+    index_by(strided(table, 0, SHAPE(33, 32, 3), SHAPE(0, 0, 1)), random_twin(ST_I64, -1500, 1500, SHAPE(33, 32, 1)), 1500, 3);
+    index_by(strided(table, 4497, SHAPE(700, 3), SHAPE(0, 1)), random_twin(ST_I64, 0, 20, SHAPE(700, 3)), 1500, -3);
+    index_by(strided(table, 0, SHAPE(2, 600, 3), SHAPE(60, 0, 1)), random_twin(ST_I64, 0, 20, SHAPE(2, 600, 1)), 20, 3);
+
+    const st_accel_array ramp = st_accel_contiguous(NULL, ST_I64, SHAPE(1100)), one = st_accel_integer(1);
+    const st_accel_indexed beyond = {strided(table, 0, SHAPE(1100), SHAPE(0)).array, 1, 0, {{&ramp, 1000, 1}}};
+    for (int i = 0; i < 1000; i++) ((int32_t *)(void *)table.memory)[i]++;
+    OK(st_accel_scatter(gpu, ST_REDUCE_SUM, &beyond, &one));
+    assert_int_equal(st_accel_finish(gpu), ST_E_RANGE);
+    expect_same("after bad indices", table, 0, 0);
+}
+
 static void test_several_indices_and_bad_ones(void **state) {
     (void)state;
     const twin table = twin_of(ST_I32, (int32_t[]){0, 1, 2, 10, 11, 12}, SHAPE(2, 3)),
@@ -263,6 +280,8 @@ int main(void) {
                                        DEVICE_TEST(test_selection),
                                        DEVICE_TEST(test_gather_and_scatter),
                                        SMALL_BINDINGS(test_gather_and_scatter),
+                                       DEVICE_TEST(test_sorted_scatters),
+                                       SMALL_BINDINGS(test_sorted_scatters),
                                        DEVICE_TEST(test_several_indices_and_bad_ones)};
     return run_on_device(tests, sizeof tests / sizeof tests[0]);
 }

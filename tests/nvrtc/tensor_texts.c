@@ -14,7 +14,7 @@ static int write_file(const char *name, const char *ending, const char *text) {
     return file != NULL && (fputs(text, file) >= 0) + (fclose(file) == 0) == 2;
 }
 
-/* `slots` has a letter per slot: f32 (f) and i64 (i) inputs, the same in upper case for outputs, a number (n), a ramp (r), or a dot. */
+/* `slots` has a letter per slot: an f32 (f), bf16 (b) or i64 (i) input, upper case for an output, a number (n), a ramp (r), or a dot. */
 static int save(const char *name, st_accel_variant variant, const char *slots) {
     static char wgsl[ST_ACCEL_TEXT_BYTES], translated[2 * ST_ACCEL_TEXT_BYTES];
     st_accel_text text = {wgsl, sizeof wgsl, 0};
@@ -27,7 +27,7 @@ static int save(const char *name, st_accel_variant variant, const char *slots) {
                                 : letter == 'r' ? ST_ROLE_RAMP
                                 : letter < 'a'  ? ST_ROLE_OUTPUT
                                                 : ST_ROLE_INPUT;
-        variant.slots[i].dtype = letter == 'f' || letter == 'F' ? ST_F32 : ST_I64;
+        variant.slots[i].dtype = letter == 'f' || letter == 'F' ? ST_F32 : letter == 'b' || letter == 'B' ? ST_BF16 : ST_I64;
     }
     if (st_accel_kernel_text(&variant, &text) == ST_OK && st_gpu_translate(wgsl, translated, sizeof translated, &length) == ST_OK)
         return write_file(name, "wgsl", wgsl) && write_file(name, "cu", translated);
@@ -51,14 +51,17 @@ int main(int count, char **words) {
     is_ok &= save("map-gelu_gradient", VARIANT(MAP, 256, .op = ST_MAP_GELU, .derivative = 0), "f....fF");
     is_ok &=
         save("map-integers", VARIANT(MAP, 256, .formula = "FLOOR_DIVIDE(a, b) + POW(a, b) * SHIFT_RIGHT(a, b)", .type = ST_I64), "fn....I");
+    is_ok &= save("map-halves", VARIANT(MAP, 256, .formula = "a * b"), "bb....B");
     is_ok &= save("dropout", VARIANT(DROPOUT, 256, .kind = 0), "fr....F");
     is_ok &= save("update-adam", VARIANT(UPDATE, 256, .kind = ST_ACCEL_ADAM), "f...FFF");
     is_ok &= save("reduce-dot", VARIANT(REDUCE, 64, .kind = ST_REDUCE_SUM, .formula = "a * b"), "ff...fF");
     is_ok &= save("reduce-argmax", VARIANT(REDUCE, 64, .kind = ST_REDUCE_ARGMAX, .formula = "a"), "f...rFI");
     is_ok &= save("cache_tokens", VARIANT(CACHE_TOKENS, 64, .kind = 1), "ffffiFF");
     is_ok &= save("gated_row", VARIANT(GATED_ROW, 64, .kind = 0), "fff...F");
+    is_ok &= save("gated_row-halves", VARIANT(GATED_ROW, 64, .kind = 0), "fbb...F");
     is_ok &= save("gather", VARIANT(GATHER, 256, .kind = 0), "fi....F");
     is_ok &= save("scatter", VARIANT(SCATTER, 64, .kind = ST_REDUCE_SUM), "fi....F");
+    is_ok &= save("scatter_sorted", VARIANT(SCATTER_SORTED, 64, .kind = ST_REDUCE_SUM), "fii..FF");
     for (int kind = 0; kind <= ST_ROWS_NORM_BACK; kind++) {
         snprintf(name, sizeof name, "rows-%d", kind);
         is_ok &= save(name, VARIANT(ROWS, kind % 2 ? 256 : 32, .kind = (uint8_t)kind), row_slots[kind]);

@@ -124,6 +124,11 @@ st_status st_job_reduce_halves(const st_accel_job *job, int axis);
 st_status st_job_divert(st_accel_job *job, int64_t pieces, st_accel_job *join);
 st_status st_job_join(st_accel_job *join, st_status status);
 
+/* Half of the elements of any dtype that fit in a binding. Axes that must stay whole may span that many. */
+static inline int64_t st_half_binding(const st_accelerator *device) {
+    return (int64_t)((device->binding_bytes - ST_BINDING_ALIGNMENT) / (2 * sizeof(int64_t)));
+}
+
 /* The cost of a memory access in multiply-adds. */
 enum { ST_ACCESS_WORK = 32 };
 

@@ -25,6 +25,7 @@ extern const char st_primitives_parameters[], st_primitives_bits[], st_primitive
     st_primitives_scatter[], st_primitives_partials[], st_primitives_partial_norms[], st_primitives_map_pairs[];
 extern const char st_primitives_blocks[], st_primitives_random[], st_primitives_attention_scores[], st_primitives_attention_tiles[],
     st_primitives_attention_pieces[], st_primitives_depthwise[], st_primitives_cache_tokens[], st_primitives_gated_row[];
+extern const char st_primitives_scatter_sorted[];
 
 enum { MOST_FILES = 4 };
 
@@ -39,15 +40,16 @@ static const struct {
     [ST_ACCEL_KERNEL_REDUCE] = {"reduce", .files = {st_primitives_expression, st_primitives_combine, st_primitives_reduce}},
     [ST_ACCEL_KERNEL_PRODUCT] = {"product", .files = {st_primitives_blocks, st_primitives_product}},
     [ST_ACCEL_KERNEL_ROWS] = {"rows", .files = {st_primitives_rows}},
-    [ST_ACCEL_KERNEL_ATTENTION_TILES] = {"attention",
-                                         .files = {st_primitives_random, st_primitives_blocks, st_primitives_attention_scores,
-                                                   st_primitives_attention_tiles}},
+    [ST_ACCEL_KERNEL_ATTENTION_TILES] = {"attention", .files = {st_primitives_random, st_primitives_blocks, st_primitives_attention_scores,
+                                                                st_primitives_attention_tiles}},
     [ST_ACCEL_KERNEL_ATTENTION_PIECES] = {"decoding attention", .files = {st_primitives_attention_scores, st_primitives_attention_pieces}},
     [ST_ACCEL_KERNEL_DEPTHWISE] = {"depthwise", .files = {st_primitives_depthwise}},
     [ST_ACCEL_KERNEL_CACHE_TOKENS] = {"KV cache", .files = {st_primitives_cache_tokens}},
     [ST_ACCEL_KERNEL_GATED_ROW] = {"gated product", .files = {st_primitives_gated_row}, .wide = 7},
     [ST_ACCEL_KERNEL_GATHER] = {"gather", .files = {st_primitives_indices, st_primitives_gather}},
     [ST_ACCEL_KERNEL_SCATTER] = {"scatter", .files = {st_primitives_indices, st_primitives_combine, st_primitives_scatter}},
+    [ST_ACCEL_KERNEL_SCATTER_SORTED] = {"sorted scatter",
+                                        .files = {st_primitives_indices, st_primitives_combine, st_primitives_scatter_sorted}},
 };
 
 const char *st_accel_kernel_name(const st_accel_variant *variant) { return kernels[variant->kernel].name; }

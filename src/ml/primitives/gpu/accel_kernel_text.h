@@ -19,7 +19,8 @@ enum {
     ST_ACCEL_KERNEL_CACHE_TOKENS,
     ST_ACCEL_KERNEL_GATED_ROW,
     ST_ACCEL_KERNEL_GATHER,
-    ST_ACCEL_KERNEL_SCATTER
+    ST_ACCEL_KERNEL_SCATTER,
+    ST_ACCEL_KERNEL_SCATTER_SORTED
 };
 
 /* A kernel has up to 7 arrays, each in a slot. Inputs count up from 0, and outputs down from 6. */
@@ -59,7 +60,10 @@ void st_accel_text_append(st_accel_text *text, const char *format, ...) __attrib
  */
 st_status st_accel_kernel_text(const st_accel_variant *variant, st_accel_text *text);
 
-/* Appends `fn evaluate` for a variant's expression, and the entries of elementwise_list.h that it uses. In accel_expression.c. */
+/*
+ * Appends `fn evaluate` for a variant's expression, and the entries of elementwise_list.h that it uses. It loads its operands, except in a
+ * scan, which passes a, b and c. In accel_expression.c.
+ */
 st_status st_accel_expression_text(const st_accel_variant *variant, st_accel_text *text);
 
 const char *st_accel_kernel_name(const st_accel_variant *variant);

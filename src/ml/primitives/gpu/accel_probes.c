@@ -131,16 +131,29 @@ static st_status probe_depthwise(trial *t) {
     return st_accel_depthwise(t->device, &(st_accel_depthwise_call){.source = &a, .weight = &b, .out = &out, .stride = 1, .padding = 1});
 }
 
-/* Gathers or scatters the first LONG_ROW elements in reverse order. */
+/* Gathers or scatters the first elements in reverse order. They are so few that a scatter does not sort them. */
 static st_status probe_indexing(trial *t) {
+    enum { COUNT = 499 };
     const int is_gather = t->variant->kernel == ST_ACCEL_KERNEL_GATHER;
-    const st_accel_array index = {.offset = LONG_ROW - 1, .dtype = ST_I64, .axes = 1, .shape = {LONG_ROW}, .strides = {-1}};
+    const st_accel_array index = {.offset = COUNT - 1, .dtype = ST_I64, .axes = 1, .shape = {COUNT}, .strides = {-1}};
     const st_accel_array other = st_accel_contiguous(t->buffers[is_gather ? OUT : A], ST_F32, 1, index.shape);
-    const st_accel_indexed indexed = {.frame = {.buffer = t->buffers[is_gather ? A : OUT], .dtype = ST_F32, .axes = 1, .shape = {LONG_ROW}},
+    const st_accel_indexed indexed = {.frame = {.buffer = t->buffers[is_gather ? A : OUT], .dtype = ST_F32, .axes = 1, .shape = {COUNT}},
                                       .count = 1,
-                                      .axes = {{&index, LONG_ROW, 1}}};
-    for (int i = 0; i < LONG_ROW; i++) t->expected[i] = t->a[LONG_ROW - 1 - i] + (is_gather ? 0 : t->out[i]);
+                                      .axes = {{&index, COUNT, 1}}};
+    for (int i = 0; i < COUNT; i++) t->expected[i] = t->a[COUNT - 1 - i] + (is_gather ? 0 : t->out[i]);
     return is_gather ? st_accel_gather(t->device, &indexed, &other) : st_accel_scatter(t->device, ST_REDUCE_SUM, &indexed, &other);
+}
+
+/* Adds to three elements, each of which gets a run that spans several levels. */
+static st_status probe_sorted_scatter(trial *t) {
+    enum { TARGETS = 3, RUN = 1100 };
+    const st_accel_array index = {.dtype = ST_I64, .axes = 2, .shape = {RUN, TARGETS}, .strides = {0, 1}};
+    const st_accel_array source = st_accel_contiguous(t->buffers[A], ST_F32, 2, index.shape);
+    const st_accel_indexed indexed = {.frame = {.buffer = t->buffers[OUT], .dtype = ST_F32, .axes = 2, .shape = {RUN, TARGETS}},
+                                      .count = 1,
+                                      .axes = {{&index, TARGETS, 1}}};
+    for (int i = 0; i < RUN * TARGETS; i++) t->expected[i % TARGETS] += t->a[i];
+    return st_accel_scatter(t->device, ST_REDUCE_SUM, &indexed, &source);
 }
 
 static st_status probe_gated_row(trial *t) {
@@ -188,7 +201,8 @@ static st_status (*const probes[])(trial *t) = {[ST_ACCEL_KERNEL_ATTENTION_TILES
                                                 [ST_ACCEL_KERNEL_GATED_ROW] = probe_gated_row,
                                                 [ST_ACCEL_KERNEL_CACHE_TOKENS] = probe_cache_tokens,
                                                 [ST_ACCEL_KERNEL_GATHER] = probe_indexing,
-                                                [ST_ACCEL_KERNEL_SCATTER] = probe_indexing};
+                                                [ST_ACCEL_KERNEL_SCATTER] = probe_indexing,
+                                                [ST_ACCEL_KERNEL_SCATTER_SORTED] = probe_sorted_scatter};
 
 enum { KERNELS = sizeof probes / sizeof probes[0] };
 
