@@ -132,6 +132,30 @@ static void test_scans(void **state) {
     }
 }
 
+static void scan(int32_t kind, twin x, const twin *factors, int32_t axis, int reverse, twin out) {
+    const twin result = random_twin(out.array.dtype, 0, 1, out.array.axes, out.array.shape);
+    st_strided_scan(cpu, kind, on_host(x), factors != NULL ? on_host(*factors) : NULL, axis, reverse, on_host(result));
+    st_strided_copy(cpu, on_host(result), on_host(out));
+    OK(st_accel_scan(gpu, kind, &x.array, factors != NULL ? &factors->array : NULL, axis, reverse, &out.array));
+    expect_same("scan", out, out.array.dtype == ST_F32 ? 1e-5 : 0, 0);
+}
+
+/* Lines of several pieces, contiguous or in columns, and in place. */
+static void test_long_scans(void **state) {
+    (void)state;
+    static const int64_t shapes[][3] = {{2, 4097, 1}, {1, 260, 19}, {1, 2048, 1}, {1, 3, 1700}};
+    for (int i = 0; i < 8; i++) {
+        const int64_t *shape = shapes[i / 2];
+        const twin x = random_twin(ST_F32, 0, 1, 3, shape), factors = random_twin(ST_F32, 0.99, 1, 3, shape);
+        const twin integers = random_twin(ST_I64, -1e12, 1e12, 3, shape);
+        scan(ST_SCAN_LINEAR, x, &factors, 1, i % 2, random_twin(ST_F32, 0, 1, 3, shape));
+        scan(ST_REDUCE_LOGSUMEXP, x, NULL, 1, i % 2, random_twin(ST_F32, 0, 1, 3, shape));
+        scan(ST_REDUCE_SUM, integers, NULL, 1, i % 2, integers);
+    }
+    const twin column = random_twin(ST_I64, -9, 9, SHAPE(5000));
+    scan(ST_REDUCE_SUM, strided(column, 0, SHAPE(2500), SHAPE(1)), NULL, 0, 0, strided(column, 4999, SHAPE(2500), SHAPE(-2)));
+}
+
 /* Neighbors in a word are written by different threads, or not at all. */
 static void test_two_byte_elements(void **state) {
     (void)state;
@@ -280,6 +304,8 @@ int main(void) {
                                        DEVICE_TEST(test_selection),
                                        DEVICE_TEST(test_gather_and_scatter),
                                        SMALL_BINDINGS(test_gather_and_scatter),
+                                       DEVICE_TEST(test_long_scans),
+                                       SMALL_BINDINGS(test_long_scans),
                                        DEVICE_TEST(test_sorted_scatters),
                                        SMALL_BINDINGS(test_sorted_scatters),
                                        DEVICE_TEST(test_several_indices_and_bad_ones)};

@@ -62,6 +62,10 @@ int main(int count, char **words) {
     is_ok &= save("gather", VARIANT(GATHER, 256, .kind = 0), "fi....F");
     is_ok &= save("scatter", VARIANT(SCATTER, 64, .kind = ST_REDUCE_SUM), "fi....F");
     is_ok &= save("scatter_sorted", VARIANT(SCATTER_SORTED, 64, .kind = ST_REDUCE_SUM), "fii..FF");
+    is_ok &= save("scan-sum", VARIANT(SCAN, 256, .op = ST_MAP_ADD, .derivative = ST_FORWARD), "f.f...F");
+    is_ok &= save("scan-integers", VARIANT(SCAN, 256, .op = ST_MAP_MUL, .derivative = ST_FORWARD, .type = ST_I64), "i.i...I");
+    is_ok &= save("scan-logsumexp", VARIANT(SCAN, 256, .op = ST_MAP_LOGADDEXP, .derivative = ST_FORWARD), "f.f...F");
+    is_ok &= save("scan-linear", VARIANT(SCAN, 256, .op = ST_MAP_ADD_SCALED, .derivative = ST_FORWARD, .kind = 1), "fff..FF");
     for (int kind = 0; kind <= ST_ROWS_NORM_BACK; kind++) {
         snprintf(name, sizeof name, "rows-%d", kind);
         is_ok &= save(name, VARIANT(ROWS, kind % 2 ? 256 : 32, .kind = (uint8_t)kind), row_slots[kind]);

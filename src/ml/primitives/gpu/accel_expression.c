@@ -180,12 +180,13 @@ st_status st_accel_expression_text(const st_accel_variant *variant, st_accel_tex
     p.at = variant->formula != NULL            ? variant->formula
            : variant->derivative == ST_FORWARD ? sources[variant->op].expression
                                                : item_of(sources[variant->op].derivatives, variant->derivative);
-    st_accel_text_append(text, "fn evaluate(at: Places) -> T { ");
+    const int has_arguments = variant->kernel == ST_ACCEL_KERNEL_SCAN;
+    st_accel_text_append(text, "fn evaluate(%s) -> T { ", has_arguments ? "a: T, b: T, c: T" : "at: Places");
     const size_t body = text->length;
     st_accel_text_append(text, "return ");
     if (parse_binary(&p, 0) || (*p.at != '\0' && *p.at != ',')) refuse(&p, "is malformed");
     st_accel_text_append(text, "; }\n");
-    for (int slot = 0; slot < ST_ACCEL_OPERANDS; slot++) {
+    for (int slot = 0; slot < ST_ACCEL_OPERANDS && !has_arguments; slot++) {
         if (!(p.operands >> slot & 1)) continue;
         if (variant->slots[slot].role == ST_ROLE_NONE) refuse(&p, "reads an operand that is missing");
         insert(text, body, loads[slot]);

@@ -20,7 +20,8 @@ enum {
     ST_ACCEL_KERNEL_GATED_ROW,
     ST_ACCEL_KERNEL_GATHER,
     ST_ACCEL_KERNEL_SCATTER,
-    ST_ACCEL_KERNEL_SCATTER_SORTED
+    ST_ACCEL_KERNEL_SCATTER_SORTED,
+    ST_ACCEL_KERNEL_SCAN
 };
 
 /* A kernel has up to 7 arrays, each in a slot. Inputs count up from 0, and outputs down from 6. */

@@ -156,6 +156,12 @@ static st_status probe_sorted_scatter(trial *t) {
     return st_accel_scatter(t->device, ST_REDUCE_SUM, &indexed, &source);
 }
 
+static st_status probe_scan(trial *t) {
+    const st_accel_array a = array_of(t, A, 1, LONG_ROWS, LONG_ROW), out = array_of(t, OUT, 1, LONG_ROWS, LONG_ROW);
+    for (int i = 0; i < LONG_ROWS * LONG_ROW; i++) t->expected[i] = t->a[i] + (i % LONG_ROW > 0 ? t->expected[i - 1] : 0);
+    return st_accel_scan(t->device, ST_REDUCE_SUM, &a, NULL, 2, 0, &out);
+}
+
 static st_status probe_gated_row(trial *t) {
     enum { LENGTH = 100 };
     const int64_t shape[] = {SIDE, LENGTH};
@@ -202,7 +208,8 @@ static st_status (*const probes[])(trial *t) = {[ST_ACCEL_KERNEL_ATTENTION_TILES
                                                 [ST_ACCEL_KERNEL_CACHE_TOKENS] = probe_cache_tokens,
                                                 [ST_ACCEL_KERNEL_GATHER] = probe_indexing,
                                                 [ST_ACCEL_KERNEL_SCATTER] = probe_indexing,
-                                                [ST_ACCEL_KERNEL_SCATTER_SORTED] = probe_sorted_scatter};
+                                                [ST_ACCEL_KERNEL_SCATTER_SORTED] = probe_sorted_scatter,
+                                                [ST_ACCEL_KERNEL_SCAN] = probe_scan};
 
 enum { KERNELS = sizeof probes / sizeof probes[0] };
 
