@@ -46,6 +46,19 @@ static void test_matrices(void **state) {
     }
 }
 
+/* With wide loads, on either side and in batches; then with an offset and a row length that forbid them. */
+static void test_few_rows(void **state) {
+    (void)state;
+    const twin a = random_twin(ST_F32, -1, 1, SHAPE(2, 8, 1, 140)), b = random_twin(ST_F32, -1, 1, SHAPE(2, 1, 37, 132));
+    const twin bias = random_twin(ST_F32, -1, 1, SHAPE(37, 1));
+    for (int64_t rows = 1; rows <= 8; rows++) {
+        const twin out = random_twin(ST_F32, -1, 1, SHAPE(2, rows, 37, 1));
+        const twin few = strided(a, rows == 6 ? 2 : 4, SHAPE(2, rows, 1, 132), SHAPE(1120, rows == 7 ? 139 : 140, 0, 1));
+        multiply(few, b, &bias, out, 0.5, by_shape);
+        multiply(b, few, NULL, strided(out, 0, SHAPE(2, rows, 37, 1), SHAPE(37 * rows, 1, rows, 0)), 1, by_shape);
+    }
+}
+
 /* Queries and keys are slices of one array, and the heads are strides. */
 static void test_attention_scores(void **state) {
     (void)state;
@@ -99,6 +112,8 @@ static void test_long_sums_are_not_cut_short(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {DEVICE_TEST(test_matrices),
                                        SMALL_BINDINGS(test_matrices),
+                                       DEVICE_TEST(test_few_rows),
+                                       SMALL_BINDINGS(test_few_rows),
                                        DEVICE_TEST(test_attention_scores),
                                        SMALL_BINDINGS(test_attention_scores),
                                        DEVICE_TEST(test_convolution_and_its_weight_gradient),

@@ -66,6 +66,8 @@ int main(int count, char **words) {
     is_ok &= save("scan-integers", VARIANT(SCAN, 256, .op = ST_MAP_MUL, .derivative = ST_FORWARD, .type = ST_I64), "i.i...I");
     is_ok &= save("scan-logsumexp", VARIANT(SCAN, 256, .op = ST_MAP_LOGADDEXP, .derivative = ST_FORWARD), "f.f...F");
     is_ok &= save("scan-linear", VARIANT(SCAN, 256, .op = ST_MAP_ADD_SCALED, .derivative = ST_FORWARD, .kind = 1), "fff..FF");
+    is_ok &= save("few_rows-1", VARIANT(FEW_ROWS, 64, .sums = 1), "fb...fF");
+    is_ok &= save("few_rows-8", VARIANT(FEW_ROWS, 64, .sums = 8), "fb...fF");
     for (int kind = 0; kind <= ST_ROWS_NORM_BACK; kind++) {
         snprintf(name, sizeof name, "rows-%d", kind);
         is_ok &= save(name, VARIANT(ROWS, kind % 2 ? 256 : 32, .kind = (uint8_t)kind), row_slots[kind]);

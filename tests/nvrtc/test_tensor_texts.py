@@ -14,7 +14,7 @@ PRODUCTS = [f"product-{tile}{terms}" for tile in ("256-8-8", "64-8-8", "64-4-16"
 OTHERS = ["map-reals", "map-gelu_gradient", "map-integers", "dropout", "update-adam", "reduce-dot", "reduce-argmax", "gather", "scatter"]
 OTHERS += ["depthwise", "depthwise-transposed"]
 OTHERS += ["cache_tokens", "gated_row", "gated_row-halves", "map-halves"]
-OTHERS += ["scatter_sorted", "scan-sum", "scan-integers", "scan-logsumexp", "scan-linear"]
+OTHERS += ["scatter_sorted", "scan-sum", "scan-integers", "scan-logsumexp", "scan-linear", "few_rows-1", "few_rows-8"]
 ATTENTION = [f"attention-{kind}{width}" for kind in range(4) for width in ("", "-widest")] + ["attention-pieces", "attention-merge"]
 NAMES = PRODUCTS + ATTENTION + OTHERS + [f"rows-{kind}" for kind in range(8)]
 

@@ -25,7 +25,7 @@ extern const char st_primitives_parameters[], st_primitives_bits[], st_primitive
     st_primitives_scatter[], st_primitives_partials[], st_primitives_partial_norms[], st_primitives_map_pairs[];
 extern const char st_primitives_blocks[], st_primitives_random[], st_primitives_attention_scores[], st_primitives_attention_tiles[],
     st_primitives_attention_pieces[], st_primitives_depthwise[], st_primitives_cache_tokens[], st_primitives_gated_row[];
-extern const char st_primitives_scatter_sorted[], st_primitives_scan[];
+extern const char st_primitives_scatter_sorted[], st_primitives_scan[], st_primitives_few_rows[];
 
 enum { MOST_FILES = 4 };
 
@@ -51,6 +51,7 @@ static const struct {
     [ST_ACCEL_KERNEL_SCATTER_SORTED] = {"sorted scatter",
                                         .files = {st_primitives_indices, st_primitives_combine, st_primitives_scatter_sorted}},
     [ST_ACCEL_KERNEL_SCAN] = {"scan", .files = {st_primitives_expression, st_primitives_scan}},
+    [ST_ACCEL_KERNEL_FEW_ROWS] = {"few-row product", .files = {st_primitives_few_rows}, .wide = 3},
 };
 
 const char *st_accel_kernel_name(const st_accel_variant *variant) { return kernels[variant->kernel].name; }

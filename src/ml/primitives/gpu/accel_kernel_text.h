@@ -21,7 +21,8 @@ enum {
     ST_ACCEL_KERNEL_GATHER,
     ST_ACCEL_KERNEL_SCATTER,
     ST_ACCEL_KERNEL_SCATTER_SORTED,
-    ST_ACCEL_KERNEL_SCAN
+    ST_ACCEL_KERNEL_SCAN,
+    ST_ACCEL_KERNEL_FEW_ROWS
 };
 
 /* A kernel has up to 7 arrays, each in a slot. Inputs count up from 0, and outputs down from 6. */

@@ -162,6 +162,16 @@ static st_status probe_scan(trial *t) {
     return st_accel_scan(t->device, ST_REDUCE_SUM, &a, NULL, 2, 0, &out);
 }
 
+static st_status probe_few_rows(trial *t) {
+    enum { ROWS = 3, LENGTH = 100 };
+    const st_accel_array a = array_of(t, A, ROWS, 1, LENGTH), b = array_of(t, B, 1, SIDE, LENGTH), out = array_of(t, OUT, ROWS, SIDE, 1);
+    for (int i = 0; i < ROWS * SIDE; i++) {
+        t->expected[i] = 0;
+        for (int k = 0; k < LENGTH; k++) t->expected[i] += (double)t->a[i / SIDE * LENGTH + k] * t->b[i % SIDE * LENGTH + k];
+    }
+    return st_accel_product(t->device, &(st_accel_product_call){.a = &a, .b = &b, .out = &out});
+}
+
 static st_status probe_gated_row(trial *t) {
     enum { LENGTH = 100 };
     const int64_t shape[] = {SIDE, LENGTH};
@@ -209,7 +219,8 @@ static st_status (*const probes[])(trial *t) = {[ST_ACCEL_KERNEL_ATTENTION_TILES
                                                 [ST_ACCEL_KERNEL_GATHER] = probe_indexing,
                                                 [ST_ACCEL_KERNEL_SCATTER] = probe_indexing,
                                                 [ST_ACCEL_KERNEL_SCATTER_SORTED] = probe_sorted_scatter,
-                                                [ST_ACCEL_KERNEL_SCAN] = probe_scan};
+                                                [ST_ACCEL_KERNEL_SCAN] = probe_scan,
+                                                [ST_ACCEL_KERNEL_FEW_ROWS] = probe_few_rows};
 
 enum { KERNELS = sizeof probes / sizeof probes[0] };
 

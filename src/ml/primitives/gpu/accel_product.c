@@ -2,8 +2,8 @@
 /*
  * accel_product.c - plans products for kernels/primitives/product.wgsl.
  *
- * A product with only a few rows or columns is bound by memory, and runs as a reduction. Many terms are cut into pieces. How that is done
- * depends on the shape alone, so the tile changes no bit.
+ * A product with only a few rows or columns is bound by memory. It runs as few_rows.wgsl if its layout allows wide loads, and otherwise
+ * as a reduction. Many terms are cut into pieces. None of this depends on the tile, so the tile changes no bit.
  */
 #include <string.h>
 
@@ -11,6 +11,7 @@
 #include "engine/planning.h"
 #include "primitives/cursor.h"
 #include "primitives/gpu/accel_job.h"
+#include "primitives/map_table.h"
 
 _Static_assert((int)ST_MATMUL_LONGEST_PIECE <= (int)ST_LONGEST_LOOP, "a piece is one loop");
 
@@ -74,6 +75,42 @@ static st_status run_as_reduction(st_accel_job *job) {
     return st_plan_reduction(job);
 }
 
+/* ---- few rows ---- */
+
+enum { MAX_FEW_ROWS = 8, FEW_ROWS_THREADS = 64, FEW_ROWS_LANES = 16, QUAD = 4 /* elements in a load */, MAX_FEW_ROWS_TERMS = 1 << 16 };
+
+/* Whether a factor consists of floats whose terms can be loaded four at a time. */
+static int has_wide_loads(const st_accel_job *job, int slot) {
+    const st_accel_slot *factor = &job->slots[slot];
+    int is_aligned = factor->offset % QUAD == 0;
+    for (int axis = 0; axis < ST_TENSOR_AXES; axis++)
+        is_aligned &=
+            job->reduced == 1u << axis ? factor->strides[axis] == 1 && job->shape[axis] % QUAD == 0 : factor->strides[axis] % QUAD == 0;
+    return is_aligned && job->variant.slots[slot].role == ST_ROLE_INPUT &&
+           st_category_of(job->variant.slots[slot].dtype) == ST_CATEGORY_FLOAT;
+}
+
+/* A thread's loop must not be longer than there are columns, or a reduction fills the device better. */
+static int has_few_rows(const st_accel_job *job, st_accel_group rows, int64_t columns) {
+    const int64_t terms = st_job_count(job, job->reduced);
+    return st_job_count(job, rows.axes) <= MAX_FEW_ROWS && __builtin_popcount(job->reduced) == 1 &&
+           terms >= (int64_t)QUAD * FEW_ROWS_LANES && terms <= st_least(MAX_FEW_ROWS_TERMS, columns * QUAD * FEW_ROWS_LANES) &&
+           has_wide_loads(job, 0) && has_wide_loads(job, 1) && !st_job_is_nested(job, rows);
+}
+
+static st_status run_few_rows(st_accel_job *job) {
+    st_accel_group groups[4];
+    find_groups(job, groups);
+    const int64_t columns = st_job_count(job, groups[COLUMNS].axes | groups[BATCHES].axes);
+    const int64_t sums = st_power_of_two_above(st_job_count(job, groups[ROWS].axes), MAX_FEW_ROWS);
+    job->variant.kernel = ST_ACCEL_KERNEL_FEW_ROWS;
+    set_tile(job, (st_accel_tile){.threads = FEW_ROWS_THREADS, .sums = (int32_t)sums});
+    return st_job_dispatch(job, groups, st_divide_up(columns, FEW_ROWS_THREADS / FEW_ROWS_LANES), 1,
+                           (double)columns * (double)st_job_count(job, job->reduced) * ST_ACCESS_WORK / QUAD);
+}
+
+/* ---- tiles ---- */
+
 /* Dispatches the terms from `first` to `end`, as `pieces` of `piece` terms side by side. */
 static st_status dispatch(st_accel_job *job, const st_accel_group groups[4], int64_t first, int64_t end, int64_t piece) {
     const int64_t rows = st_job_count(job, groups[ROWS].axes), columns = st_job_count(job, groups[COLUMNS].axes);
@@ -108,6 +145,10 @@ static st_status plan_product(st_accel_job *job) {
     }
     const int64_t results = st_job_count(job, ~job->reduced), terms = st_job_count(job, job->reduced);
     const int64_t rows = st_job_count(job, groups[ROWS].axes), columns = st_job_count(job, groups[COLUMNS].axes);
+    if (rows <= columns ? has_few_rows(job, groups[ROWS], columns) : has_few_rows(job, groups[COLUMNS], rows)) {
+        if (rows > columns) swap_factors(job);
+        return run_few_rows(job);
+    }
     if (st_matmul_is_thin(rows, columns, terms)) return run_as_reduction(job);
     st_status status = job->variant.threads != 0 ? ST_OK : plan_tile(job, rows, columns, terms, st_job_count(job, groups[BATCHES].axes));
     if (status != ST_OK) return status;
