@@ -4,6 +4,8 @@
 The squares of float32 values near 1e30 or 1e-30 are not representable, although their norm is. So if a sum of powers is extreme, it is
 computed again in float64. Standard deviations and norms are homogeneous, f(x) = s f(x / s), and the input is then also divided by a power
 of two s. That is exact, and since s is a constant, derivatives of every order stay correct.
+
+Looking at the sums would wait for a GPU, which also has no float64. So there the input is always divided, by 1 if it is moderate.
 """
 from __future__ import annotations
 
@@ -11,11 +13,11 @@ import math
 import typing
 
 from ... import _engine
-from ..._core.dtypes import DTypeLike, dtype, float64, numpy
+from ..._core.dtypes import DTypeLike, dtype, finfo, float32, float64, numpy
 from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
 from ..ops import Tensor, _wrap as _from_numpy_result
-from .primitives import COMPLEX, MAX, MEAN, MIN, SUM, Dims, Number, axes_of, computing_dtype, float_dtype, real_only
+from .primitives import COMPLEX, HALVES, MAX, MEAN, MIN, SUM, Dims, Number, axes_of, computing_dtype, float_dtype, real_only
 from .reductions import reduced_count
 from .table import op
 
@@ -39,16 +41,34 @@ def _rescaled(function: typing.Callable[[Tensor], Tensor], x: Tensor, axes: _Axe
     x = x.to("complex128" if x._kind in COMPLEX else float64)
     if not x.numel():
         return function(x)
-    dominant = _engine.reduce(MAX if by_largest else MIN, x.data.abs(), axes, True)
+    dominant = _extreme_magnitude(x, axes, by_largest)
     scale = dominant.log2().floor().clamp(max=1023).exp2().where(dominant.isfinite() & (dominant > 0), 1)
     result = function(x / scale)
     return result * scale.reshape(result._shape)
 
 
+def _is_on_gpu(x: Tensor) -> bool:
+    """Whether a GPU computes with the elements of x."""
+    return x._device is not None and (x._kind == "float32" or x._kind in HALVES)
+
+
+def _extreme_magnitude(x: Tensor, axes: _Axes, is_max: bool = True) -> Tensor:
+    """Return the largest or smallest magnitude in each slice as a constant, or 0 for an empty one."""
+    return _engine.reduce(SUM if not x.numel() else MAX if is_max else MIN, x.data.abs(), axes, True)
+
+
+def _scale_of_squares(x: Tensor, axes: _Axes, enlarges: bool) -> Tensor:
+    """Return for each slice the power of two that brings its largest magnitude below 2**31, and if it `enlarges`, above 2**-30."""
+    exponent = _extreme_magnitude(x, axes).log2().floor().clamp(-126, 127)
+    return (exponent - exponent.clamp(-30 if enlarges else None, 30)).exp2()
+
+
 def _root(x: Tensor, p: float = 2) -> Tensor:
     """Return the p-th root, with a gradient of 0 at 0, where it has no derivative."""
+    if p < 0 or not x.requires_grad:
+        return x**(1 / p)
     is_zero = x == 0
-    return x**(1 / p) if p < 0 else (x.masked_fill(is_zero, 1)**(1 / p)).masked_fill(is_zero, 0)
+    return (x.masked_fill(is_zero, 1)**(1 / p)).masked_fill(is_zero, 0)
 
 
 def _real_dtype(x: Tensor) -> dtype:
@@ -69,14 +89,19 @@ def _deviation(takes_root: bool, x: Tensor, dim: typing.Any, unbiased: bool | No
         dim, unbiased = None, dim
     axes = axes_of(x, dim)
     freedom = max(reduced_count(x, axes) - ((unbiased is None or bool(unbiased)) if correction is None else correction), 0)
-    if x._kind == "float32" or x._kind == "float64":
-        sums = _squared_deviations(x, axes, keepdim)
-        if _is_moderate(sums):
-            return (sums / freedom).sqrt() if takes_root else sums / freedom
 
     def variance(y: Tensor) -> Tensor:
         return _squared_deviations(y, axes, keepdim).clamp(min=0) / freedom
 
+    if _is_on_gpu(x):  # if the squares underflow, so does the variance, but not its root
+        scale = _scale_of_squares(x.float(), axes, enlarges=takes_root)
+        result = variance(x.float() / scale)
+        scale = scale.reshape(result._shape)
+        return ((_root(result) if takes_root else result * scale) * scale).to(x.dtype)
+    if x._kind == "float32" or x._kind == "float64":
+        sums = _squared_deviations(x, axes, keepdim)
+        if _is_moderate(sums):
+            return (sums / freedom).sqrt() if takes_root else sums / freedom
     if takes_root:
         return _rescaled(lambda y: _root(variance(y)), x, axes).to(_real_dtype(x))
     return variance(x.to("complex128" if x._kind in COMPLEX else float64)).to(_real_dtype(x))
@@ -150,6 +175,13 @@ def _vector_norm(x: Tensor, p: float, axes: _Axes, keepdim: bool) -> Tensor:
             powers = y.square() if p == 2 else y.abs()**p
         return _engine.reduce(SUM, powers, axes, keepdim)
 
+    if _is_on_gpu(x):
+        if p == 2:
+            scale = _scale_of_squares(x, axes, enlarges=True)
+        else:  # a high power of any number but 1 is extreme
+            scale = _extreme_magnitude(x, axes, p > 0).clamp(finfo(float32).tiny, finfo(float32).max)
+        result = _root(sum_of_powers(x / scale), p)
+        return result * scale.reshape(result._shape)
     sums = sum_of_powers(x)
     return sums**(1 / p) if _is_moderate(sums) else _rescaled(lambda y: _root(sum_of_powers(y), p), x, axes, p > 0)
 
