@@ -107,6 +107,14 @@ def _padding_row(padding_idx: int, weight: Tensor) -> int:
     return padding_idx % len(weight)
 
 
+def _scaled_by_frequency(rows: Tensor, indices: Tensor, is_counted: Tensor | int, size: int) -> Tensor:
+    """Return `rows`, with each gradient divided by the number of occurrences of its index."""
+    if not rows.requires_grad:
+        return rows
+    counts = _engine.put(indices.long().new_zeros(size), 0, (indices,), is_counted, SUM, False).clamp(min=1)
+    return with_gradient_of(rows, rows / _engine.take(counts, 0, (indices,)).unsqueeze(-1))
+
+
 @_lookup
 def embedding(indices: Tensor, weight: Tensor, padding_idx: int | None = None, max_norm: float | None = None,
               norm_type: float = 2.0, scale_grad_by_freq: bool = False, sparse: bool = False) -> Tensor:
@@ -119,9 +127,8 @@ def embedding(indices: Tensor, weight: Tensor, padding_idx: int | None = None, m
     if max_norm is not None:
         _limit_norms(weight, indices, max_norm, norm_type)
     rows = _rows(weight, indices)
-    if scale_grad_by_freq and rows.requires_grad:
-        counts = _engine.put(indices.long().new_zeros(len(weight)), 0, (indices,), 1, SUM, False)
-        rows = with_gradient_of(rows, rows / _engine.take(counts, 0, (indices,)).unsqueeze(-1))
+    if scale_grad_by_freq:
+        rows = _scaled_by_frequency(rows, indices, 1, len(weight))
     if padding_idx is None or not rows.requires_grad:
         return rows
     return rows.where(indices.unsqueeze(-1) != padding_idx % len(weight), rows.detach())
@@ -129,15 +136,25 @@ def embedding(indices: Tensor, weight: Tensor, padding_idx: int | None = None, m
 
 def _bags_of(indices: Tensor, offsets: OptionalTensor, include_last_offset: bool) -> tuple[Tensor, tuple[int, ...]]:
     """Return the bag of each index, and the shape of the bags. Indices after the last bag belong to one more."""
-    at = positions(indices.numel())
     if offsets is None:
-        return at // max(indices._shape[-1], 1), indices._shape[:-1]
+        return positions(indices.numel()) // max(indices._shape[-1], 1), indices._shape[:-1]
     check_axes("indices", indices, 1)
     check_axes("offsets", offsets, 1)
-    if (len(offsets) or include_last_offset) and not (len(offsets) and offsets[0] == 0 and offsets[-1] <= len(indices)
-                                                      and (offsets[1:] >= offsets[:-1]).all()):
+    if (len(offsets) or include_last_offset) and not (
+            len(offsets) and (offsets[0] == 0) & (offsets[-1] <= len(indices)) & (offsets[1:] >= offsets[:-1]).all()):
         raise ArgumentError(f"offsets: must start at 0, and ascend to at most the number of indices, {len(indices)}")
-    return (T.searchsorted(offsets, at, right=True) - 1).clamp(min=0), (len(offsets) - include_last_offset,)
+    starts = _engine.put(offsets.new_zeros(len(indices) + 1, dtype="int64"), 0, (offsets.long(),), 1, SUM, False)
+    return (starts[:-1].cumsum(0) - 1).clamp(min=0), (len(offsets) - include_last_offset,)
+
+
+def _masked_rows(weight: Tensor, indices: Tensor, is_used: Tensor, factors: OptionalTensor, scale_grad_by_freq: bool) -> Tensor:
+    """Return the rows at `indices` times their factors, and zeros for unused ones. Dropping those would wait for a GPU."""
+    indices = indices.where(is_used, 0)
+    rows = _rows(weight, indices).where(is_used.unsqueeze(-1), 0)
+    rows = rows.float() if rows._kind in ops._HALVES else rows
+    if scale_grad_by_freq:
+        rows = _scaled_by_frequency(rows, indices, is_used, len(weight))
+    return rows if factors is None else rows * factors.where(is_used, 0).unsqueeze(-1)
 
 
 @_lookup
@@ -156,20 +173,31 @@ def embedding_bag(indices: Tensor, weight: Tensor, offsets: OptionalTensor = Non
         _limit_norms(weight, indices[indices != -1], max_norm, norm_type)
     if padding_idx is not None:
         indices = indices.long().masked_fill(indices == _padding_row(padding_idx, weight), -1)
-    if offsets is None and mode != "max" and not scale_grad_by_freq:
+    is_on_gpu = getattr(weight, "_device", None) is not None and weight.ndim == 2 and len(weight) > 0 and indices.ndim > 0
+    is_plain_sum = offsets is None and mode != "max" and not scale_grad_by_freq
+    if is_plain_sum and not is_on_gpu:
         total = ops._run(ops._WEIGHTED_ROWS, weight, indices, per_sample_weights)
         return total if mode == "sum" else total / (indices >= 0).sum(-1, True).clamp(min=1)
     if per_sample_weights is not None and per_sample_weights._shape != indices._shape:
         raise ArgumentError(f"per_sample_weights: has shape {per_sample_weights._shape}, but indices has {indices._shape}")
+    if is_plain_sum:
+        total = _masked_rows(weight, indices, indices != -1, per_sample_weights, False).sum(-2)
+        return (total if mode == "sum" else total / (indices >= 0).sum(-1, True).clamp(min=1)).to(weight.dtype)
+
     bags, shape = _bags_of(indices, offsets, include_last_offset)
-    count = math.prod(shape)
-    used = ((indices.reshape(-1) != -1) & (bags < count)).nonzero().squeeze(1)
-    rows, bags = embedding(indices.reshape(-1)[used], weight, scale_grad_by_freq=scale_grad_by_freq), bags[used]
-    if per_sample_weights is not None:
-        rows = rows * per_sample_weights.reshape(-1, 1)[used]
-    start = rows.new_full((count, weight._shape[1]), -math.inf if mode == "max" else 0)
+    count, indices = math.prod(shape), indices.reshape(-1)
+    factors = None if per_sample_weights is None else per_sample_weights.reshape(-1)
+    is_used = (indices != -1) & (bags < count)
+    if is_on_gpu:  # the unused rows go to one more bag
+        rows, bags = _masked_rows(weight, indices, is_used, factors, scale_grad_by_freq), bags.where(is_used, count)
+    else:
+        used = is_used.nonzero().squeeze(1)
+        rows, bags = embedding(indices[used], weight, scale_grad_by_freq=scale_grad_by_freq), bags[used]
+        rows = rows if factors is None else rows * factors[used].unsqueeze(1)
+    start = rows.new_full((count + is_on_gpu, weight._shape[1]), -math.inf if mode == "max" else 0)
     result = _engine.put(start, 0, (bags,), rows, MAX if mode == "max" else SUM, False)
     if mode != "sum":
-        sizes = _engine.put(bags.new_zeros((count, 1)), 0, (bags,), 1, SUM, False)
+        sizes = _engine.put(bags.new_zeros((len(start), 1)), 0, (bags,), 1, SUM, False)
         result = result.where(sizes > 0, 0) if mode == "max" else result / sizes.clamp(min=1)
+    result = result[:count].to(weight.dtype, copy=True) if is_on_gpu else result
     return result.reshape(*shape, weight._shape[1])

@@ -14,6 +14,7 @@ from ... import _engine
 from ..._core.dtypes import dtype, float32, float64, int32, int64, uint8
 from ..._core.errors import ArgumentError, DtypeError
 from ..._tensor import functions as T
+from ..._tensor.fallback import to_device
 from ..._tensor.operators.primitives import elementwise, positions
 from ..._tensor.tensor import Tensor
 from .activations import hardtanh
@@ -103,9 +104,9 @@ def _resizing_plan(mode: str, size: int, count: int, scale: float, align_corners
 def _resampled(x: Tensor, dim: int, taps: _Taps) -> Tensor:
     (at, weights), *others = taps
     total = _engine.take(x, dim, (at,))
-    total = total * weights if others else total  # a single tap has the weight 1
+    total = total * to_device(weights, x._device) if others else total  # a single tap has the weight 1
     for at, weights in others:
-        total = elementwise("add_scaled", total, _engine.take(x, dim, (at,)), weights)
+        total = elementwise("add_scaled", total, _engine.take(x, dim, (at,)), to_device(weights, x._device))
     return total
 
 
