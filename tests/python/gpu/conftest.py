@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Tests of tensors on the GPU that ST_TEST_DEVICE names, such as wgpu:0. They are skipped without one."""
+import gc
 import os
 
 import pytest
@@ -12,5 +13,7 @@ def device():
     pytest.importorskip("numpy")
     st = pytest.importorskip("spiraltorch")
     st.manual_seed(0)
+    gc.freeze()  # collecting an earlier test's garbage would change this test's counts of bytes
     with st.accelerator.allow_fallback(False):
         yield name
+    gc.unfreeze()
