@@ -195,3 +195,20 @@ def test_threads_branch_from_one_prefix():
         found = list(pool.map(lambda prompt: model.generate(prompt, 6, seed=1), prompts))
     assert found == [model.generate(prompt, 6, seed=1, use_cache=False) for prompt in prompts]
     assert 0 < model._st_prefix_cache().nbytes <= model.prefix_cache_bytes
+
+
+@pytest.mark.parametrize("family", CONFIGS)
+@pytest.mark.parametrize("order", [(1,), (0, 1, 1)], ids=["pruned", "repeated"])
+def test_each_use_of_a_layer_has_its_own_cache(family, order, run):
+    model, cache = small(family), {}
+    run(model, PROMPT)
+    layers = next(each for each in model.modules() if isinstance(each, st.nn.ModuleList))
+    layers.extend([layers[number] for number in order])
+    del layers[:2]
+    expected = model([PROMPT]).detach().numpy()[:, -1]
+    model([PROMPT[:-1]], cache)
+    numpy.testing.assert_allclose(model([PROMPT[-1:]], cache).detach().numpy()[:, -1], expected, atol=1e-5)
+    for computed in (len(PROMPT), 1):
+        count, logits, _ = run(model, PROMPT)
+        assert count == computed
+        numpy.testing.assert_allclose(logits, expected, atol=1e-5)

@@ -6,10 +6,13 @@ A decoder's layers take an object with the tokens' `positions`, in the decoder's
     Batch    sequences of equal length, as in forward(). Differentiable.
     Step     new tokens of sequences of any lengths, concatenated, as in generation. Each sequence has its own KVCache, so there is no
              padding and no mask, while the linear layers read their weights once for all sequences.
+
+The n-th call of `attend` uses layer n of the cache, so users may remove or repeat a model's layers.
 """
 from __future__ import annotations
 
 import functools
+import itertools
 from typing import Any, Callable, Sequence, Union
 
 from .._core.dtypes import numpy
@@ -45,15 +48,15 @@ class Batch:
     may_fuse = False
 
     def __init__(self, cache: Cache | None, length: int, encode: Callable[[Any], Tensor] = ops._wrap) -> None:
-        self._cache = cache
+        self._cache, self._layers = cache, itertools.count()
         self.positions = encode(numpy.arange(length) + cached_length(cache))
 
-    def attend(self, layer: int, query: Tensor, key: Tensor, value: Tensor, heads: int, dropout: float,
-               rotate: Rotation | None = None) -> Tensor:
+    def attend(self, query: Tensor, key: Tensor, value: Tensor, heads: int, dropout: float, rotate: Rotation | None = None) -> Tensor:
         """The tensors are (batch, sequence, features). In grouped-query attention, key and value have fewer heads than query."""
         if rotate is not None:
             query, key = rotate(query), rotate(key)
         if self._cache is not None:
+            layer = next(self._layers)
             if layer in self._cache:
                 key, value = (cat(pair, 1) for pair in zip(self._cache[layer], (key, value), strict=True))
             self._cache[layer] = key, value
@@ -129,15 +132,14 @@ class Step:
     def __init__(self, caches: Sequence[KVCache], counts: Sequence[int], positions: Tensor, lengths: Tensor, may_fuse: bool) -> None:
         self._sequences = [(cache, count, lengths._as_strided((), (), row))
                            for row, (cache, count) in enumerate(zip(caches, counts, strict=True))]
-        self.positions, self.may_fuse = positions, may_fuse
+        self.positions, self.may_fuse, self._layers = positions, may_fuse, itertools.count()
 
-    def attend(self, layer: int, query: Tensor, key: Tensor, value: Tensor, heads: int, dropout: float,
-               rotate: Rotation | None = None) -> Tensor:
+    def attend(self, query: Tensor, key: Tensor, value: Tensor, heads: int, dropout: float, rotate: Rotation | None = None) -> Tensor:
         """As in Batch, for tensors of (1, tokens, features). Generation has no attention dropout."""
         width, is_float32 = query._shape[2] // heads, query._kind == key._kind == value._kind == "float32"
         if rotate is not None and not is_float32:
             query, key = rotate(query), rotate(key)
-        results, first = [], 0
+        results, first, layer = [], 0, next(self._layers)
         for cache, count, length in self._sequences:
             buffer, end = cache.buffer(layer, key._shape[2] // width, width, key), cache.length + count
             queries, *new = (_rows(x, first, count) for x in (query, key, value))

@@ -36,10 +36,10 @@ class _Projection(nn.Module):
 
 
 class _Block(nn.Module):
-    def __init__(self, config: Config, number: int, width: int, epsilon: float) -> None:
+    def __init__(self, config: Config, width: int, epsilon: float) -> None:
         super().__init__()
         inner = config.count("n_inner", 4 * width, 1 << 18)
-        self.number, self.heads, self.attention_dropout = number, heads_of(config, "n_head", width), config.share("attn_pdrop", 0.1)
+        self.heads, self.attention_dropout = heads_of(config, "n_head", width), config.share("attn_pdrop", 0.1)
         self.ln_1 = nn.LayerNorm(width, epsilon)
         self.attn = nn.ModuleDict({"c_attn": _Projection(width, 3 * width), "c_proj": _Projection(width, width)})
         self.ln_2 = nn.LayerNorm(width, epsilon)
@@ -50,7 +50,7 @@ class _Block(nn.Module):
     def forward(self, x: Tensor, attention: Attention) -> Tensor:
         fused, width = self.attn["c_attn"](self.ln_1(x)), x._shape[2]
         query, key, value = [view(_SLICE, fused, (2, first, first + width)) for first in (0, width, 2 * width)]
-        found = attention.attend(self.number, query, key, value, self.heads, self.attention_dropout * self.training)
+        found = attention.attend(query, key, value, self.heads, self.attention_dropout * self.training)
         x = x + self.dropout(self.attn["c_proj"](found))
         wide = self.mlp["act"](self.mlp["c_fc"](self.ln_2(x)))
         return typing.cast(Tensor, x + self.dropout(self.mlp["c_proj"](wide)))
@@ -63,7 +63,7 @@ class _Transformer(nn.Module):
         self.wte = nn.Embedding(config.count("vocab_size", 50257, 1 << 24), width)
         self.wpe = nn.Embedding(config.count("n_positions", 1024, 1 << 24), width)
         self.drop = nn.Dropout(config.share("embd_pdrop", 0.1))
-        self.h = nn.ModuleList([_Block(config, number, width, epsilon) for number in range(config.count("n_layer", 12, 256))])
+        self.h = nn.ModuleList([_Block(config, width, epsilon) for _ in range(config.count("n_layer", 12, 256))])
         self.ln_f = nn.LayerNorm(width, epsilon)
 
     def forward(self, input_ids: ArrayLike, cache: Cache | None = None) -> Tensor:

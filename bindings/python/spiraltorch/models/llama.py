@@ -57,9 +57,9 @@ def _add_projection(residual: Tensor, layer: nn.Linear, x: Tensor) -> Tensor:
 
 
 class _SelfAttention(nn.Module):
-    def __init__(self, config: Config, number: int, width: int) -> None:
+    def __init__(self, config: Config, width: int) -> None:
         super().__init__()
-        self.number, self.heads, self.dropout = number, config.count("num_attention_heads", 32), config.share("attention_dropout", 0)
+        self.heads, self.dropout = config.count("num_attention_heads", 32), config.share("attention_dropout", 0)
         kind, head_width = config.get("model_type"), _head_width(config)
         shared_heads = config.count("num_key_value_heads", self.heads)
         if self.heads % shared_heads:
@@ -78,7 +78,7 @@ class _SelfAttention(nn.Module):
         if self.q_norm is not None and self.k_norm is not None:
             by_heads = (*x._shape[:2], -1, query._shape[2] // self.heads)
             query, key = self.q_norm(query.reshape(by_heads)).flatten(2), self.k_norm(key.reshape(by_heads)).flatten(2)
-        return attention.attend(self.number, query, key, self.v_proj(x), self.heads, self.dropout * self.training, rotate)
+        return attention.attend(query, key, self.v_proj(x), self.heads, self.dropout * self.training, rotate)
 
 
 class _GatedMLP(nn.Module):
@@ -99,9 +99,9 @@ class _GatedMLP(nn.Module):
 
 
 class _Layer(nn.Module):
-    def __init__(self, config: Config, number: int, width: int) -> None:
+    def __init__(self, config: Config, width: int) -> None:
         super().__init__()
-        self.self_attn, self.mlp = _SelfAttention(config, number, width), _GatedMLP(config, width)
+        self.self_attn, self.mlp = _SelfAttention(config, width), _GatedMLP(config, width)
         self.input_layernorm, self.post_attention_layernorm = (nn.RMSNorm(width, config.share("rms_norm_eps", 1e-6)) for _ in range(2))
 
     def forward(self, x: Tensor, rotate: Rotation, attention: Attention) -> Tensor:
@@ -126,7 +126,7 @@ class Llama(Decoder):
         self._frequencies, self._context_length = _frequencies(config), config.count("max_position_embeddings", 2048, 1 << 24)
         if (kind == "mistral" or config.get("use_sliding_window")) and config.get("sliding_window", 4096) is not None:
             self._context_length = min(self._context_length, config.count("sliding_window", 4096, 1 << 24))
-        layers = [_Layer(config, number, width) for number in range(config.count("num_hidden_layers", 32, 256))]
+        layers = [_Layer(config, width) for _ in range(config.count("num_hidden_layers", 32, 256))]
         self.model = nn.ModuleDict({"embed_tokens": nn.Embedding(vocabulary, width), "layers": nn.ModuleList(layers),
                                     "norm": nn.RMSNorm(width, config.share("rms_norm_eps", 1e-6))})
         self.lm_head = None if config.choice("tie_word_embeddings", False, True) else nn.Linear(width, vocabulary, bias=False)
