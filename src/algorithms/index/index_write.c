@@ -287,6 +287,7 @@ st_status st_index_write_changes(const st_host *host, const st_index_state *stat
 st_status st_index_write_file(const st_host *host, const st_index_state *state, st_file_format format, int recodes,
                               const st_index_sink *sink, st_index_file *file) {
     const st_index_header header = st_index_header_of(&state->shape, format);
+    recodes |= state->gone > 0 || state->compactions > 0; /* a center may be a copy of a removed vector */
     *file = (st_index_file){.format = format, .end = (int64_t)sizeof header, .check = header.check};
     const st_status status = sink->write(sink->user, 0, &header, sizeof header);
     return status == ST_OK && state->shape.dtype != 0 ? write_part(host, state, recodes, sink, file) : status;

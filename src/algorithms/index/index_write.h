@@ -14,8 +14,8 @@ typedef struct st_index_sink {
 } st_index_sink;
 
 /*
- * Writes a header, and all live rows as one part. *file then describes these, and has no path. If `recodes` is set, the int8 codes are
- * computed again, with centers that depend only on the live rows. Can return ST_E_MEMORY or an error of the sink.
+ * Writes a header, and all live rows as one part. *file then describes these, and has no path. If `recodes` is set or rows have been
+ * removed, the int8 codes are computed again, with centers that depend only on the live rows. Can return ST_E_MEMORY or a sink's error.
  */
 st_status st_index_write_file(const st_host *host, const st_index_state *state, st_file_format format, int recodes,
                               const st_index_sink *sink, st_index_file *file);

@@ -73,9 +73,8 @@ WEB_EXPORT(index_write) st_status web_index_write(st_index *index) {
     const st_index_state *state = index->state;
     const st_index_sink sink = {.write = write_to_javascript, .name = "index"};
     const st_file_format format = {ST_INDEX_VERSION, st_index_has_codes(&state->shape)};
-    const int has_removals = state->gone > 0 || state->compactions > 0; /* the centers of the codes would reveal removed vectors */
     st_index_file file;
-    return st_index_write_file(&index->resources->host, state, format, has_removals, &sink, &file);
+    return st_index_write_file(&index->resources->host, state, format, 0, &sink, &file);
 }
 
 /* ---- Contents ---- */

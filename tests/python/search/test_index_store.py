@@ -98,6 +98,15 @@ def test_a_merge_keeps_the_format(tmp_path, first_pass):
     expect_same(st.Index.load(path, check=True), st.Index(ROWS[:600]))
 
 
+def test_a_merge_keeps_version_1(tmp_path):
+    path = tmp_path / "a.index"
+    shutil.copyfile(ROOT / "tests/released/3/stored/numbers.index", path)
+    header, index = path.read_bytes()[:64], st.Index.load(path)
+    save_in_steps(index, ROWS.reshape(-1, 4)[:20_000], 2000)
+    assert path.read_bytes()[:64] == header and segments(path) < 8
+    expect_same(st.Index.load(path, check=True), index, ROWS[:30, :4])
+
+
 def test_a_damaged_file_is_appended_to_but_not_merged(tmp_path):
     path = tmp_path / "a.index"
     st.Index(ROWS[:1000]).save(path)
@@ -129,6 +138,20 @@ def test_compact_erases(tmp_path, metric):
     assert b"secret" not in content and secret.tobytes() not in content and ROWS[7].tobytes() not in content
     assert index.search(ROWS[50], 2, search=kept).ids.tolist() == ["row 7", None] and "secret" in reader
     expect_same(st.Index.load(path, check=True), index)
+
+
+@pytest.mark.parametrize("removed", [1, 30])
+@pytest.mark.parametrize("loads", [False, True])
+def test_a_copy_has_nothing_of_a_removed_vector(tmp_path, removed, loads):
+    """The first vector is also the center of the int8 codes. Removing many vectors renumbers the rest."""
+    path, index = tmp_path / "a.index", st.Index(ROWS[0])
+    index.add(ROWS[1:50])
+    index.save(path)
+    index = st.Index.load(path) if loads else index
+    index.remove(range(removed))
+    index.save(tmp_path / "copy.index")
+    assert ROWS[0].tobytes() not in (tmp_path / "copy.index").read_bytes()
+    expect_same(st.Index.load(tmp_path / "copy.index", check=True), index)
 
 
 def test_compact_keeps_automatic_ids_and_refuses_a_changed_file(tmp_path):
