@@ -92,6 +92,7 @@ class Notes:
         with self.changing, closing(self.connect()) as table:
             with table:
                 existed = table.execute("DELETE FROM notes WHERE name = ?", (name,)).rowcount > 0
+                table.execute("DELETE FROM indexed WHERE name = ?", (name,))
             self.index.remove(name)
             self.index.save()
         return existed

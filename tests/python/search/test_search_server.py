@@ -168,6 +168,14 @@ def test_a_start_repairs_what_a_crash_left(example, tmp_path, name, text, saves)
     assert [texts for texts in embedded if isinstance(texts, list)] == ([] if text is None else [[text]])
 
 
+def test_a_deleted_note_leaves_no_row(example, tmp_path):
+    notes = example.Notes(str(tmp_path / "notes"), example.Models(Trigrams(), None, None))
+    notes.put("secret", "text")
+    assert notes.delete("secret")
+    with contextlib.closing(notes.connect()) as table:
+        assert not any("secret" in line for line in table.iterdump())
+
+
 def test_a_query_may_be_unescaped_utf8(example, tmp_path):
     with serving(example, tmp_path / "notes") as server:
         ask(server.server_port, "PUT", "/notes/cat", "猫".encode())
