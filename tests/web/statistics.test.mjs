@@ -77,6 +77,7 @@ test('wrong arguments of statistics are named', async () => {
         [() => st.median(x, { nan: 'last' }), 'TypeError', 'nan: "last" is not one of propagate, omit, error'],
         [() => st.median(x, (d) => d.value), 'TypeError', /^options: expected \{ nan \}/],
         [() => st.median([1, '2']), 'TypeError', 'x: expected numbers, got "2" at position 1'],
+        [() => st.median([1n]), 'TypeError', 'x: expected numbers, got 1n at position 0'],
         [() => st.median([[1], [2, 3]]), 'RangeError', /^x: its rows must all have 1 elements/],
         [() => st.median(cycle), 'TypeError', /^x: expected numbers, got an Array/],
         [() => st.rollingMedian(x, 0), 'RangeError', /^window: 0 is not/],

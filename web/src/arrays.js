@@ -45,6 +45,7 @@ export const dtypeByNumber = (number) => Object.values(dtypes)[number - 1];
 /** A value in a message: short, whatever it is. */
 export function show(value) {
     if (typeof value === 'string') return `"${value.slice(0, 40)}"`;
+    if (typeof value === 'bigint') return `${value}n`.slice(0, 40);
     if (value === null || typeof value !== 'object') return String(value).slice(0, 40);
     return `${/^[aeiou]/i.test(value.constructor?.name ?? '') ? 'an' : 'a'} ${value.constructor?.name ?? 'object'}`;
 }
