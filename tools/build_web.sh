@@ -18,7 +18,7 @@ zig=$(tools/get_zig.sh)
 version=$(sed -n 's/^project(spiraltorch VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
 
 # ---- modules --------------------------------------------------------------------------------------------------------
-# Embed the WGSL kernels as st_wgsl.cmake does, but without comments and indentation.
+# Embed the WGSL kernels as st_wgsl.cmake does, but also without empty lines.
 mkdir -p "$work/texts"
 for text in kernels/wgsl/*.wgsl; do
     name=$(basename "$text" .wgsl)
