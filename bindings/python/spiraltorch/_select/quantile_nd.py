@@ -40,7 +40,7 @@ def _of_times(rows: Any, q: Any, method: str, nan: Any, device: Any) -> Any:
 def _read_weights(data: Input, weights: Any, named: Any, axes: tuple[int, ...]) -> Any:
     """Return the weights as an array, after comparing their labels with those of the axes that they run along."""
     if hasattr(weights, "detach") and tensor_library(weights) is not None:  # the quantile is a step function of the weights
-        weights = weights.detach()
+        weights = weighted.downloaded(weights.detach())
     given = read(weights, "weights")
     check_labels(data, given, range(data.ndim) if given.shape == data.shape else named if isinstance(named, (tuple, list)) else axes)
     if given.nulls is not None:

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from .. import _engine
+from .._core import placement
 
 _LONG_ROW = 1 << 14  # shorter rows are sorted
 _MAX_QUANTILES = 5  # more of them share one sort
@@ -23,11 +24,20 @@ _MAX_ROUNDS = 8
 _CHUNK = 1 << 14  # elements whose temporaries stay in the cache
 
 
+def downloaded(x: Any) -> Any:
+    """Return a CPU copy of a SpiralTorch tensor that is on a GPU, which counts as a fallback. Anything else is returned as it is."""
+    if not isinstance(x, _engine.Value) or x._device is None:
+        return x
+    copy = x._to("cpu")
+    placement.count_fallback("quantile")
+    return copy
+
+
 def _by_sorting(rows: Any, q: list[float], weights: Any, nan: str, device: Any) -> Any:
     length = rows.shape[1]
     values, order = _engine.topk(rows, length, 1, False, device=device)  # NaN comes last
-    is_number = np.asarray(values == values)
-    sums = np.cumsum(np.take_along_axis(weights, np.asarray(order), 1) * is_number, axis=1)
+    is_number = np.asarray(downloaded(values == values))
+    sums = np.cumsum(np.take_along_axis(weights, np.asarray(downloaded(order)), 1) * is_number, axis=1)
     is_nan = ~is_number[:, 0 if nan == "omit" else -1]
     if not (is_nan | ((sums[:, -1] > 0) & (sums[:, -1] < np.inf))).all():
         raise ValueError("weights: their sum over a row is 0, or overflows")
