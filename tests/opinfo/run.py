@@ -19,7 +19,8 @@ tolerances.py says when values agree. The run fails if an operator is wrong, or 
 
 With --device, the tensors are on a GPU, where the sharing of memory is not compared. An operator that would be whole is then
 
-    host      if a call with float32, int64 or bool fell back to the CPU, which is an error in strict mode.
+    host      if a call with float32, int64 or bool fell back to the CPU, which is an error in strict mode. Calls that ask
+              for float64 or complex numbers do not count, since GPUs have neither.
 """
 import argparse
 import collections
@@ -30,6 +31,7 @@ import importlib.metadata
 import json
 import os
 import pickle
+import re
 import subprocess
 import sys
 import tempfile
@@ -47,6 +49,7 @@ HERE = Path(__file__).resolve().parent
 PASSING = HERE / "passing.txt"
 PASSING_ON_GPUS = HERE / "passing_on_gpus.txt"
 PAGE = HERE.parents[1] / "docs/ml/operators.md"
+GPU_PAGE = HERE.parents[1] / "docs/ml/gpu.md"
 TABLE_HEADER = "| Namespace | Complete | Reject some samples | Missing |\n|---|---|---|---|\n"
 VERDICTS = ("whole", "host", "partial", "wrong", "missing", "untested")
 
@@ -92,6 +95,12 @@ def brief(x):
     return f"({', '.join(map(brief, x))})" if isinstance(x, (tuple, list)) else repr(x)
 
 
+def names_a_host_dtype(case):
+    """Whether an argument is a dtype that GPUs lack, or a tensor of one, as in x.new_zeros(3, dtype=float64)."""
+    arguments = [*case.sample[0], *case.sample[1].values()]
+    return any(isinstance(each, (Name, Data)) and brief(each).startswith(("float64", "complex")) for each in arguments)
+
+
 def is_absence(error):
     """Whether a call failed because the operator does not exist. Under torch.ops, every name exists, and only a call raises."""
     return isinstance(error, AttributeError) or (isinstance(error, NotImplementedError) and str(error).startswith("torch.ops."))
@@ -116,7 +125,7 @@ def check(torch, name, cases, tolerances, verbose=False, device="cpu"):
                 exists = True
                 if device != "cpu":
                     outcome = outcome._replace(shares=case.expected.shares)
-                    if case.dtype in MAIN_DTYPES and torch.accelerator.counts().fallbacks > before:
+                    if case.dtype in MAIN_DTYPES and torch.accelerator.counts().fallbacks > before and not names_a_host_dtype(case):
                         fallbacks.append(f"fallback <- {'strided ' * strided}{case.form} {brief(case.sample)[:200]}")
                 notes, note = wrong, difference(name, case, outcome, strided, tolerances)
                 kind, details = ((note or "").partition(":")[0], case.dtype in MAIN_DTYPES), ""
@@ -195,11 +204,29 @@ def page_with(verdicts):
     return PAGE.read_text(encoding="utf-8").partition(TABLE_HEADER)[0] + TABLE_HEADER + "".join(rows)
 
 
+def listed_fallbacks():
+    """Return the operators that are whole on the CPU, but not on GPUs. A variant is named only if the plain operator is whole there."""
+    on_gpus = passing(PASSING_ON_GPUS)
+    return sorted({label if label.partition(":")[0] in on_gpus else label.partition(":")[0] for label in passing() - on_gpus})
+
+
+def updated_gpu_page():
+    """Return the manual's page on GPUs, with its paragraph of operators made from the two lists. Namespaces are written once."""
+    spaces = collections.defaultdict(list)
+    for space, _, name in (each.rpartition(".") for each in listed_fallbacks()):
+        spaces[space].append(f"`{name}`")
+    text = "; ".join(f"in `{space}`: " * bool(space) + ", ".join(names) for space, names in sorted(spaces.items()))
+    paragraph = textwrap.fill(f"{text}.", 140)
+    page, count = re.subn(r"(?<=for some or all arguments:\n\n)(.+\n)+", f"{paragraph}\n", GPU_PAGE.read_text(encoding="utf-8"))
+    assert count == 1
+    return page
+
+
 def main():
     parser = argparse.ArgumentParser(description=textwrap.dedent(__doc__), formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", metavar="PATTERN")
     parser.add_argument("-v", "--verbose", action="store_true", help="print a traceback for each error")
-    parser.add_argument("--update", action="store_true", help="add the whole operators to passing.txt, and rewrite the manual's table")
+    parser.add_argument("--update", action="store_true", help="add the whole operators to passing.txt, and rewrite the manual's lists")
     parser.add_argument("--json", type=Path, metavar="FILE", help="write each operator's verdict to FILE")
     parser.add_argument("--device", metavar="NAME", help="run on a GPU, such as wgpu; its list is passing_on_gpus.txt")
     parser.add_argument("--dtypes", type=lambda names: names.split(","), metavar="NAMES", help="only these dtypes, separated by commas")
@@ -217,10 +244,12 @@ def main():
     if options.update:
         whole = passing(path) | {label for label, verdict in verdicts.items() if verdict == "whole"}
         path.write_text("".join(f"{label}\n" for label in sorted(whole)), encoding="utf-8")
+        GPU_PAGE.write_text(updated_gpu_page(), encoding="utf-8")
     if options.update and options.device is None:
         PAGE.write_text(page_with(verdicts), encoding="utf-8")
     accepted = ("whole",) if options.dtypes is None else ("whole", "untested")  # an operator may have no sample with these dtypes
-    found = failures(verdicts, passing(path), options.patterns, accepted, is_exact=options.device is None and options.dtypes is None)
+    is_exact = options.dtypes is None or (options.device is not None and set(MAIN_DTYPES) <= set(options.dtypes))
+    found = failures(verdicts, passing(path), options.patterns, accepted, is_exact)
     if options.device is not None:  # what the CPU accepts must at least fall back
         found.update(failures(verdicts, passing(), options.patterns, (*accepted, "host"), is_exact=False))
     return exit_status(found)

@@ -10,7 +10,7 @@ import pytest
 pytest.importorskip("numpy")
 import run  # noqa: E402
 
-WHOLE_COUNT = 445
+WHOLE_COUNT = 491
 # One or two operators for each kind of kernel and view, and one that falls back.
 SAMPLE = """
     add amax argmax cat cumsum diagonal expand flip gather index_put linalg.inv matmul pow scatter_add sum tanh unfold where
@@ -33,6 +33,14 @@ def test_a_sample_of_operators():
 
 def test_every_operator():
     check("--dtypes", "float32")
+
+
+def test_every_listed_fallback_exists():
+    check("--dtypes", ",".join(run.MAIN_DTYPES), *(label.partition(":")[0] for label in run.listed_fallbacks()))
+
+
+def test_the_manual_lists_the_fallbacks():
+    assert run.GPU_PAGE.read_text(encoding="utf-8") == run.updated_gpu_page(), "run tests/opinfo/run.py --update --device wgpu"
 
 
 def test_the_list_for_gpus_only_grows():

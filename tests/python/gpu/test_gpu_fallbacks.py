@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The manual's list of fallbacks, apart from PyTorch's operators, which tests/opinfo lists. Run this file to update the manual."""
+
+import pathlib
+import re
+
+import pytest
+
+numpy = pytest.importorskip("numpy")
+st = pytest.importorskip("spiraltorch")
+nn, F = st.nn, st.nn.functional
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/ml/gpu.md"
+
+
+def step(optimizer, x):
+    table = (x / 9).requires_grad_()
+    F.embedding(st.tensor([0]), table).sum().backward()
+    optimizer([table], 0.1).step()
+    return table
+
+
+# Each line of the manual, with calls of a 3 x 8 tensor of positive numbers.
+FALLBACKS = {
+    "any operation on float64 or complex tensors": [lambda x: x.double() + 1, lambda x: x.cfloat() + 1],
+    "results whose shape depends on the data, as of `x[mask]`, `masked_select`, `to_sparse` and `repeat_interleave` with GPU counts": [
+        lambda x: x[x > 0.5],
+        lambda x: x.masked_select(x > 0.5),
+        lambda x: x.to_sparse().to_dense(),
+        lambda x: x.repeat_interleave(x.argmax(1), 0),
+    ],
+    "`quantile` and the function `st.median`, with weights or for dtypes other than float32": [
+        lambda x: st.quantile(x, 0.5, 1, weights=x),
+        lambda x: st.quantile(x, 0.5, 1, weights=x[0].cpu()),
+        lambda x: st.quantile(x.half(), 0.5),
+        lambda x: st.median((x * 9).long()),
+    ],
+    '`trimmed_mean`, and any selection with `lengths` or `nan="error"`': [
+        lambda x: st.trimmed_mean(x, 0.2),
+        lambda x: st.topk(x, 2, lengths=[8, 4, 2]).values,
+        lambda x: st.topk(x, 2, nan="error").values,
+    ],
+    "`candidates`, `logprobs`, `within`, and the rolling and streaming selections": [
+        lambda x: st.candidates(x, top_k=2)[0],
+        lambda x: st.logprobs(x, x.argmax(-1)),
+        lambda x: st.within(x, x[:2], 20.0)[0],
+        lambda x: st.rolling_median(x, 3),
+        lambda x: st.stream_topk(iter(x), 2)[0],
+    ],
+    "`poisson`, and `multinomial` of integer weights or with several draws without replacement from rows of fewer than 65,536 weights": [
+        st.poisson,
+        lambda x: st.multinomial((x * 9).long().repeat(1, 100), 1),
+        lambda x: st.multinomial(x.repeat(1, 100), 2),
+    ],
+    "recurrent layers, `Experts`, `soft_topk`, and `embedding_bag` with `max_norm`": [
+        lambda x: nn.LSTM(8, 2).to(x.device)(x)[0],
+        lambda x: nn.GRUCell(8, 2).to(x.device)(x),
+        lambda x: nn.Experts(2, 8, 3).to(x.device)(x, st.tensor([[0], [1], [0]])),
+        lambda x: F.soft_topk(x, 2),
+        lambda x: F.embedding_bag(x.argmax(0)[None], x, max_norm=1.0),
+    ],
+    "`st.poincare`, `Hypergrad` and `SparseAdam`": [
+        lambda x: st.poincare.exp(x),
+        lambda x: step(st.optim.Hypergrad, x),
+        lambda x: step(st.optim.SparseAdam, x),
+    ],
+}
+
+
+def updated_page():
+    lines = ";\n".join(f"- {line}" for line in FALLBACKS)
+    page, count = re.subn(r"(?<=These fall back:\n\n)(- .*\n)+", f"{lines}.\n", PAGE.read_text(encoding="utf-8"))
+    assert count == 1
+    return page
+
+
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+@pytest.mark.parametrize("line", FALLBACKS)
+def test_a_listed_call_falls_back_and_gives_the_cpus_result(device, line):
+    x = st.rand(3, 8) + 0.2
+    for number, call in enumerate(FALLBACKS[line]):
+        there, before = x.to(device) + 0, st.accelerator.counts()
+        st.manual_seed(1)
+        with st.accelerator.allow_fallback(True):
+            found = call(there)
+        assert (st.accelerator.counts() - before).fallbacks > 0 and found.device == device, number
+        st.manual_seed(1)
+        numpy.testing.assert_allclose(found.tolist(), call(x.clone()).tolist(), 1e-5, 1e-6, err_msg=str(number))
+
+
+def test_the_manual_has_the_list():
+    assert PAGE.read_text(encoding="utf-8") == updated_page(), f"run {__file__}"
+
+
+if __name__ == "__main__":
+    PAGE.write_text(updated_page(), encoding="utf-8")
