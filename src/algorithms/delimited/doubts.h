@@ -65,7 +65,8 @@ static inline int st_may_raise_doubt(st_doubt_set watched, const st_cell_rules *
     const char last = cell[length - 1];
     const int ends_in_digit = last >= '0' && last <= '9';
     if ((watched & (ST_DOUBT_BIT(FRACTION) | ST_DOUBT_BIT(THOUSANDS))) != 0) {
-        if (ends_in_digit && rules->measure == 0 ? length > 4 && cell[length - 4] == '.' : memchr(cell, '.', length) != NULL) return 1;
+        const size_t point = length - 1 - 3 * (size_t)(length > 4); /* a branch on the length would be unpredictable */
+        if (ends_in_digit && rules->measure == 0 ? cell[point] == '.' : memchr(cell, '.', length) != NULL) return 1;
     }
     if ((watched & ST_DOUBT_BIT(PERCENT)) != 0 && last != '%') return 1;
     if ((watched & ST_DOUBT_BIT(CLOCK)) != 0 && last < 'A' && memchr(cell, ':', length) != NULL) return 1;

@@ -5,11 +5,15 @@
  *   block             64 bytes of text
  *   load_block(text)  loads them
  *   find(block, a, b) a bit mask of the bytes equal to a or b, with the first byte in bit 0
- *   read_short(text, length, point, value) optional: parses common numbers, and returns 0 for others
+ *   read_short        optional: a function like st_short_number
  */
 #include "base/inline.h"
 #include "delimited/dialect.h"
 #include "delimited/scan.h"
+
+#ifndef read_short
+#define read_short(text, length, point, rejected_places, value) ((void)(rejected_places), 0)
+#endif
 
 /* Bit i: whether an odd number of bits is set up to i. */
 INLINE uint64_t count_odd(uint64_t bits) {
@@ -90,9 +94,13 @@ static void scan(st_scan *scan, const char *text, size_t from, size_t to) {
     *scan = own;
 }
 
-/* Nearly all text is read here. `possible` is a constant superset of the watched doubts, so that the tests of the others vanish. */
-INLINE size_t read_watching(st_column *column, const char *text, size_t row, size_t rows, const st_doubt_set possible) {
-    const st_doubt_set watched = column->watched & possible;
+/*
+ * Nearly all text is read here. With the constant checks_all, every number is checked for doubts. Otherwise only those are that read_short
+ * does not parse, and it leaves out the numbers with `doubtful_places` decimals.
+ */
+INLINE size_t read_watching(st_column *column, const char *text, size_t row, size_t rows, const int checks_all,
+                            const uint32_t doubtful_places) {
+    const st_doubt_set watched = column->watched & ~ST_DOUBT_BIT(RANGE);
     const st_cell_rules cells = *column->cells;
     const uint32_t fields = column->fields, position = column->position, *marks = column->marks, *ends = column->ends;
     double *const values = column->values;
@@ -106,18 +114,17 @@ INLINE size_t read_watching(st_column *column, const char *text, size_t row, siz
         const uint32_t from = marks[first + position] + 1, stop = marks[first + position + 1];
         if (stop == from) break;
         const uint32_t end = stop - (text[stop - 1] == '\r');
-#ifdef read_short
         rests[count] = 0;
-        if (cells.cells == ST_CELLS_DATES || !read_short(text + from, end - from, cells.decimal, &values[count]))
-#endif
-        {
+        const int is_short =
+            cells.cells != ST_CELLS_DATES && read_short(text + from, end - from, cells.decimal, doubtful_places, &values[count]);
+        if (!is_short) {
             if (st_cell_read(&cells, text + from, end - from, &values[count], &rests[count]) != ST_CELL_NUMBER) break;
             if (__builtin_expect(st_is_extreme(values[count]), 0)) {
                 if (end - from > 4 && st_doubts_of_cell(column->watched, column->cells, text + from, end - from, values[count]) != 0) break;
                 any_large |= st_is_large(values[count]);
             }
         }
-        if (possible != 0 && st_may_raise_doubt(watched, &cells, text + from, end - from, values[count]) &&
+        if ((checks_all || !is_short) && watched != 0 && st_may_raise_doubt(watched, &cells, text + from, end - from, values[count]) &&
             st_doubts_of_cell(watched, column->cells, text + from, end - from, values[count]) != 0)
             break;
         any_rest |= rests[count];
@@ -133,9 +140,9 @@ INLINE size_t read_watching(st_column *column, const char *text, size_t row, siz
 
 static size_t read_numbers(st_column *column, const char *text, size_t row, size_t rows) {
     const st_doubt_set watched = column->watched & ~ST_DOUBT_BIT(RANGE), points = ST_DOUBT_BIT(FRACTION) | ST_DOUBT_BIT(THOUSANDS);
-    if (watched == 0) return read_watching(column, text, row, rows, 0);
-    if ((watched & ~points) == 0) return read_watching(column, text, row, rows, points);
-    return read_watching(column, text, row, rows, ~(st_doubt_set)0);
+    if ((watched & ~points) != 0) return read_watching(column, text, row, rows, 1, 0);
+    if (watched != 0 && column->cells->decimal == '.') return read_watching(column, text, row, rows, 0, 3);
+    return read_watching(column, text, row, rows, 0, 0);
 }
 
 const st_scan_kernels KERNELS = {scan, read_numbers};

@@ -15,8 +15,11 @@
 #include "base/inline.h"
 #include "base/x86_intrinsics.h"
 
-/* Parses digits with an optional `point` and leading minus. Returns 0 for anything else. 16 bytes must be readable. */
-INLINE int st_short_number(const char *text, size_t length, char point, double *value) {
+/*
+ * Parses digits with an optional `point` and leading minus. Returns 0 for anything else, and for a number with exactly `rejected_places`
+ * digits after its point, unless that is 0. 16 bytes must be readable.
+ */
+INLINE int st_short_number(const char *text, size_t length, char point, uint32_t rejected_places, double *value) {
     static const double powers[17] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16};
     if (length - 1 >= 16) return 0;
     const __m128i characters = _mm_loadu_si128((const __m128i *)text);
@@ -29,6 +32,7 @@ INLINE int st_short_number(const char *text, size_t length, char point, double *
     if ((others & (others - 1)) != 0 || (others & ~points) != 0 || digits == 0) return 0;
 
     const uint32_t at = (uint32_t)__builtin_ctz(others | (uint32_t)1 << length), end = (uint32_t)length - has_point;
+    if (rejected_places > 0 && end - at == rejected_places) return 0;
     const __m128i places = _mm_setr_epi8(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15);
     const __m128i from = _mm_add_epi8(places, _mm_set1_epi8((char)(end - 16))); /* a negative index makes the shuffle give 0 */
     const __m128i over_point = _mm_cmpgt_epi8(from, _mm_set1_epi8((char)(at - 1)));
