@@ -157,7 +157,7 @@ int st_cell_is_missing(const char *text, size_t length) {
     while (dashes < length && text[dashes] == '-') dashes++;
     if (dashes == length) return 1;
     for (size_t i = 0; i < sizeof missing_words / sizeof missing_words[0]; i++)
-        if (strlen(missing_words[i]) == length && memcmp(text, missing_words[i], length) == 0) return 1;
+        if (missing_words[i][0] == text[0] && strlen(missing_words[i]) == length && memcmp(text, missing_words[i], length) == 0) return 1;
     return 0;
 }
 

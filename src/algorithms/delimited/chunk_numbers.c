@@ -138,6 +138,8 @@ static int is_null(const st_record_rules *rules, const char *cell, size_t length
 /* What a cell says by itself. */
 static int read_cell(const st_record_rules *rules, const char *cell, size_t length, double *value, uint32_t *rest) {
     if (rules->dialect->cells.cells == ST_CELLS_TEXT) return read_text(rules, cell, length, value, rest);
+    if (length > 2 && *cell == '"' && rules->dialect->cells.time_format == NULL && cell[length - 1] == '"')
+        return read_quoted(rules, cell, length, value, rest);
     const int kind = st_cell_read(&rules->dialect->cells, cell, length, value, rest);
     return kind == ST_CELL_TEXT ? read_quoted(rules, cell, length, value, rest) : kind;
 }
@@ -209,8 +211,8 @@ void st_text_chunk_inspect(st_text_chunk *piece, const char *cell, size_t length
 static void inspect_number(st_text_chunk *piece, const st_record_rules *rules, size_t row, const char *cell, size_t length, double value) {
     const st_dialect *const dialect = rules->dialect;
     const st_doubt_set watched = piece->column.watched;
-    const char *const stop = cell + length, *const record =
-                                                (const char *)piece->text + (uint32_t)(piece->scan.marks[piece->scan.ends[row]] + 1);
+    const char *const stop = cell + length;
+    const char *const record = (const char *)piece->text + (uint32_t)(piece->scan.marks[piece->scan.ends[row]] + 1);
     const st_doubt_set signs = (watched & (ST_DOUBT_BIT(PLUS) | ST_DOUBT_BIT(MINUS))) != 0 ? st_doubts_of_sign(record, cell) & watched : 0;
     if (length > 0 && stop[-1] == '"') st_number_unquote(dialect, &cell, &length);
     if (piece->counts_units) {
