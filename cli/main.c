@@ -87,7 +87,7 @@ static const char examples[] = "examples:\n"
                                "  spiraltorch topk -k 5 scores.npy -o best            # writes best.*.npy\n";
 
 static void print_overview(FILE *to) {
-    fprintf(to, "%sExact top-k, medians and percentiles of CSV, text and .npy files.\n\n%s\ncommands:\n", usage, examples);
+    fprintf(to, "%sExact top-k, medians and percentiles of CSV, logs, text and .npy files.\n\n%s\ncommands:\n", usage, examples);
     for (int i = 0; i < DESCRIBED_COMMANDS; i++) {
         fprintf(to, "  %-9s %s\n", entries[i].name, entries[i].about);
     }

@@ -34,6 +34,7 @@ static const char notes[] =
 
 static const char examples[] = "  spiraltorch quantile -p 50,95,99 --column ms log.csv\n"
                                "  spiraltorch quantile -p 50,95,99 --column ms --by host log.csv\n"
+                               "  spiraltorch quantile --column ms --by http.route app.log.gz  # JSON or logfmt\n"
                                "  spiraltorch quantile -p median --type date --column created users.csv\n"
                                "  seq 1000 | spiraltorch quantile -p 99.9 --method nearest\n"
                                "  spiraltorch quantile -p 5,95 --axis 0 samples.npy -o bounds      # bounds.values.npy\n";
