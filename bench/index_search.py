@@ -10,6 +10,7 @@ Peers that are not installed are skipped: pip install faiss-cpu usearch simsimd 
 Faiss's OpenBLAS can misjudge the processor and run several times slower. Its kernel is printed; set OPENBLAS_CORETYPE if that is wrong.
 
 With --worst-cases, compares the int8 first pass with a full scan on synthetic data that defeats its bound.
+With --within, compares radius searches of one query with Faiss's.
 """
 import argparse
 import importlib.util
@@ -122,6 +123,33 @@ def compare_with_peers(options: argparse.Namespace) -> list[dict[str, Any]]:
     return results
 
 
+def compare_radius_searches(options: argparse.Namespace) -> list[dict[str, Any]]:
+    import faiss
+    rows, queries = minilm_vectors.load("rows", options.rows), minilm_vectors.load("paragraph_queries", options.rounds)
+    coded, plain, flat = st.Index(rows, metric="dot"), st.Index(rows, metric="dot", first_pass=False), faiss.IndexFlatIP(rows.shape[1])
+    flat.add(rows)
+    searches: dict[str, Callable[[Any, float], Any]] = {
+        OURS: lambda query, radius: coded.within(query, radius).ids, FULL_SCAN: lambda query, radius: plain.within(query, radius).ids,
+        "faiss": with_faiss_blas(lambda query, radius: flat.range_search(query[None], radius)[2], False)}
+    results: list[dict[str, Any]] = []
+    for hits in (100, 1000, 10_000):
+        times: dict[str, list[float]] = {name: [] for name in searches}
+        for query in queries:
+            radius, found = float(coded.search(query, hits).values[-1]), {}
+            for name, search in searches.items():
+                start = time.process_time()
+                found[name] = search(query, radius)
+                times[name].append(time.process_time() - start)
+            if not np.array_equal(found[OURS], found[FULL_SCAN]) or len(np.setxor1d(found[OURS], found["faiss"])) > hits / 10:
+                sys.exit(f"the searches for {hits} hits disagree")
+        medians = {name: 1e3 * statistics.median(taken) for name, taken in times.items()}
+        results.append({"rows": len(rows), "hits": hits, "ms": medians, "speedup": medians["faiss"] / medians[OURS]})
+    print_versions("faiss-cpu")
+    print_table(["Hits", *(f"{TITLES[name]} (ms)" for name in searches), "Speedup"],
+                [(result["hits"], *result["ms"].values(), result["speedup"]) for result in results])
+    return results
+
+
 def hard_vectors(kind: str, count: int, random: Any) -> Any:
     noise = random.standard_normal((count, 384), dtype=np.float32)
     if kind == "tiny":
@@ -155,7 +183,9 @@ def compare_worst_cases(options: argparse.Namespace) -> list[dict[str, Any]]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--worst-cases", action="store_true")
+    modes = parser.add_mutually_exclusive_group()
+    modes.add_argument("--worst-cases", action="store_true")
+    modes.add_argument("--within", action="store_true")
     parser.add_argument("--rows", type=int, default=200_000)
     parser.add_argument("--queries", type=int, nargs="+", default=[1, 4, 16, 1000], help="batch sizes, up to 1000")
     parser.add_argument("--levels", type=int, nargs="+", default=[8, 16], help="settings to try for Panorama")
@@ -166,7 +196,7 @@ def main() -> None:
     if not all(1 <= count <= 1000 for count in options.queries):
         parser.error("--queries: must be between 1 and 1000")
     st.set_num_threads(1)
-    results = compare_worst_cases(options) if options.worst_cases else compare_with_peers(options)
+    results = (compare_worst_cases if options.worst_cases else compare_radius_searches if options.within else compare_with_peers)(options)
     if options.json:
         options.json.write_text(json.dumps({"results": results}, indent=1), encoding="utf-8")
 
