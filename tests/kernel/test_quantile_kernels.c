@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "base/memory.h"
+#include "base/splitmix.h"
 #include "cpu/network_quantiles.h"
 #include "cpu/run_quantiles.h"
 #include "cpu/sample_select.h"
@@ -48,12 +49,7 @@ typedef struct example {
 
 static uint64_t random_state;
 
-static uint64_t random_bits(void) {
-    uint64_t bits = random_state += 0x9e3779b97f4a7c15U;
-    bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9U;
-    bits = (bits ^ bits >> 27) * 0x94d049bb133111ebU;
-    return bits ^ bits >> 31;
-}
+static uint64_t random_bits(void) { return st_random_bits(&random_state); }
 
 static size_t random_below(size_t end) { return (size_t)(random_bits() % end); }
 

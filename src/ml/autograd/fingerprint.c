@@ -4,7 +4,7 @@
 
 #include "autograd/primitive_support.h"
 #include "autograd/storage.h"
-#include "tuner/random_bits.h"
+#include "tuner/hash_bytes.h"
 
 st_status st_value_fingerprint(st_value *value, int reads_lent, uint64_t *fingerprint) {
     if (value == NULL || value->tape == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is not on a tape");

@@ -6,6 +6,7 @@
 #include "autograd/device/placement.h"
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
+#include "base/splitmix.h"
 
 /* ---- softmax ---------------------------------------------------------------------------------------------------------- */
 
@@ -171,13 +172,8 @@ st_value *st_value_rms_norm(st_value *x, st_value *weight, double epsilon) {
 
 /* ---- dropout ---------------------------------------------------------------------------------------------------------- */
 
-/* Bits for element i of draw `draw`: splitmix64 (Steele, Lea, Flood 2014) as a function of the counter, so that threads do not matter. */
-static uint64_t bits_for(uint64_t seed, uint64_t draw, uint64_t i) {
-    uint64_t bits = st_dropout_start(seed, draw) + 0x9e3779b97f4a7c15 * (i + 1);
-    bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
-    bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
-    return bits ^ bits >> 31;
-}
+/* Bits for element i of draw `draw`: a function of the counter, so that threads do not matter. */
+static uint64_t bits_for(uint64_t seed, uint64_t draw, uint64_t i) { return st_random_bits_at(st_dropout_start(seed, draw), i); }
 
 void st_drop_elements(const st_tape *tape, const struct st_dropout_params *dropout, uint64_t position, size_t count, const void *from,
                       void *to, int add) {

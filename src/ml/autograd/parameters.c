@@ -7,6 +7,7 @@
 
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/splitmix.h"
 
 st_status st_model_create(st_context *context, uint64_t seed, st_model **model) {
     ST_PLAIN_FLOATS;
@@ -39,13 +40,8 @@ void st_parameter_options_init(st_parameter_options *options) {
 
 /* ---- first values ----------------------------------------------------------------------------------------------------- */
 
-/* A number in (0, 1) by a seed and a counter: splitmix64 (Steele, Lea, Flood 2014). */
-static double draw(uint64_t seed, uint64_t i) {
-    uint64_t bits = seed + 0x9e3779b97f4a7c15 * (i + 1);
-    bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
-    bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
-    return ((double)((bits ^ bits >> 31) >> 11) + 0.5) * 0x1p-53;
-}
+/* A number in (0, 1) by a seed and a counter. */
+static double draw(uint64_t seed, uint64_t i) { return ((double)(st_random_bits_at(seed, i) >> 11) + 0.5) * 0x1p-53; }
 
 /* FNV-1a of the name, mixed with the model's seed. */
 static uint64_t seed_of(const st_model *model, const char *name) {

@@ -6,7 +6,7 @@
 
 #include "base/fail.h"
 #include "base/resources.h"
-#include "embedding/splitmix.h"
+#include "base/splitmix.h"
 #include "spiraltorch/rank.h"
 
 static st_status no_memory(const st_hierarchy *of) {
@@ -114,7 +114,7 @@ static void hold_out(st_hierarchy *of, double share, uint64_t seed) {
         const int64_t first = of->above_start[i];
         int64_t end = of->above_start[i + 1];
         for (int64_t j = end - 1; share > 0 && j >= first && end - first > 1; j--)
-            if ((double)(st_draw(&random) >> 11) * 0x1p-53 < share) swap_pairs(of, j, --end);
+            if ((double)(st_random_bits(&random) >> 11) * 0x1p-53 < share) swap_pairs(of, j, --end);
         of->learned[i] = end - first;
         of->held += of->above_start[i + 1] - end;
     }

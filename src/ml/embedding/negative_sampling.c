@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "base/fail.h"
-#include "embedding/splitmix.h"
+#include "base/splitmix.h"
 #include "embedding/training.h"
 
 /* Of a node's second list: the most that are below it, and what they are compared with. */
@@ -166,7 +166,7 @@ void st_sampler_draw(const st_sampler *sampler, int64_t anchor, st_draw_turn tur
     const st_hierarchy *from = sampler->hierarchy;
     const int64_t *above = from->above + from->above_start[anchor], count = from->learned[anchor];
     uint64_t *kin = sampler->kin + turn.worker * sampler->words, begin = turn.key ^ (uint64_t)anchor;
-    drawing of = {sampler, anchor, turn.phase, st_draw(&begin), kin, lists}; /* streams with adjacent seeds would soon overlap */
+    drawing of = {sampler, anchor, turn.phase, st_random_bits(&begin), kin, lists}; /* streams with adjacent seeds would soon overlap */
     lists->count = 0;
     mark(kin, &anchor, 1);
     mark(kin, above, count);

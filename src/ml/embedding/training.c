@@ -18,7 +18,7 @@
 #include "base/clock.h"
 #include "base/fail.h"
 #include "base/memory.h"
-#include "embedding/splitmix.h"
+#include "base/splitmix.h"
 #include "spiraltorch/poincare.h"
 #include "zspace/hypergrad.h"
 
@@ -116,7 +116,7 @@ static st_status run_epoch(training *of, double *loss) {
     int64_t lists = 0;
     st_status status = ST_OK;
     shuffle(of);
-    of->turn.key = st_draw(&of->random);
+    of->turn.key = st_random_bits(&of->random);
     for (int64_t next = 0; next < of->anchors;) {
         status = ask(of);
         if (status != ST_OK) break;
@@ -168,7 +168,7 @@ static st_status start(training *of, st_context *context) {
     st_hypergrad_options_init(&tape_options, of->hierarchy->nodes, options->dimension, of->curvature, of->rate);
     tape_options.optimiser = ST_OPTIMISER_ADAM;
     for (int64_t i = 0; i < of->hierarchy->nodes * options->dimension; i++)
-        points[i] = (float)(unit * 1e-3 * ((double)(st_draw(&of->random) >> 11) * 0x1p-52 - 1));
+        points[i] = (float)(unit * 1e-3 * ((double)(st_random_bits(&of->random) >> 11) * 0x1p-52 - 1));
     return st_hypergrad_create(context, &tape_options, &of->tape);
 }
 

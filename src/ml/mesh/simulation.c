@@ -6,6 +6,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/splitmix.h"
 #include "base/struct_compat.h"
 #include "mesh/agent.h"
 
@@ -33,13 +34,8 @@ struct st_mesh {
     uint64_t draws;
 };
 
-/* From 0 to below 1: splitmix64 (Steele, Lea, Flood 2014). */
-static double draw(st_mesh *mesh) {
-    uint64_t bits = mesh->options.seed + 0x9e3779b97f4a7c15 * ++mesh->draws;
-    bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
-    bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
-    return (double)((bits ^ bits >> 31) >> 11) * 0x1p-53;
-}
+/* From 0 to below 1. */
+static double draw(st_mesh *mesh) { return (double)(st_random_bits_at(mesh->options.seed, mesh->draws++) >> 11) * 0x1p-53; }
 
 st_status st_mesh_create(st_context *context, const st_mesh_options *options, st_mesh **mesh) {
     ST_PLAIN_FLOATS;

@@ -8,6 +8,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "base/splitmix.h"
 #include "device/choice_fields.h"
 #include "device/normalise.h"
 #include "engine/context_state.h"
@@ -16,7 +17,6 @@
 #include "plan/learned_rule_lookup.h"
 #include "rank/request.h"
 #include "spiralk/prepare.h"
-#include "tuner/random_bits.h"
 
 /* One shape in this many is held out. */
 enum { HOLD_OUT_EVERY = 4 };

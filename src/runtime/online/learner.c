@@ -12,10 +12,10 @@
 #include "base/fail.h"
 #include "base/fork_detection.h"
 #include "base/memory.h"
+#include "base/splitmix.h"
 #include "online/learner_state.h"
 #include "online/trial_order.h"
 #include "rank/request.h"
-#include "tuner/random_bits.h"
 
 /*
  * Of all calls at most one in ten takes part, and trials may cost a fiftieth of the time that all calls take. Timing a call takes some

@@ -12,10 +12,10 @@
 #include "base/clock.h"
 #include "base/fail.h"
 #include "base/memory.h"
+#include "base/splitmix.h"
 #include "online/redis_link.h"
 #include "spiralk/learned_line.h"
 #include "spiraltorch/spiralk.h"
-#include "tuner/random_bits.h"
 
 static const int64_t second_ns = 1000000000, answer_ns = 1000000000, parting_ns = 30000000, longest_pause_ns = 300 * (int64_t)1000000000;
 

@@ -5,8 +5,8 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/splitmix.h"
 #include "spiraltorch/measure.h"
-#include "tuner/random_bits.h"
 
 /* The period of unsorted data. It is prime, so that rows do not repeat. */
 enum { PERIOD = 262147 };

@@ -5,9 +5,9 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "base/splitmix.h"
 #include "base/struct_compat.h"
 #include "spiraltorch/tune.h"
-#include "tuner/random_bits.h"
 #include "tuner/tuner_statistics.h"
 
 /* A sample lasts at least this long: the clock's own step and cost are below one part in a thousand of it. */

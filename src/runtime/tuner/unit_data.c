@@ -6,8 +6,8 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/narrow_float.h"
+#include "base/splitmix.h"
 #include "spiraltorch/measure.h"
-#include "tuner/random_bits.h"
 
 /* Offset by half of the range, so that integers with and without sign are clamped and rounded in one way. */
 static uint64_t scaled_integer(double number, int width, int has_sign) {

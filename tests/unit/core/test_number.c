@@ -13,14 +13,8 @@
 
 #include "base/decimal.h"
 #include "base/narrow_float.h"
+#include "base/splitmix.h"
 #include "spiraltorch/number.h"
-
-static uint64_t next_random(uint64_t *state) {
-    uint64_t z = (*state += 0x9e3779b97f4a7c15u);
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9u;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111ebu;
-    return z ^ (z >> 31);
-}
 
 static void assert_double_text(double value, const char *wanted) {
     char text[32];
@@ -123,7 +117,7 @@ static void random_bits_read_back(void **state) {
     (void)state;
     uint64_t random = 20240601;
     for (int i = 0; i < 60000; i++) {
-        uint64_t bits = next_random(&random), back = 0;
+        uint64_t bits = st_random_bits(&random), back = 0;
         if (i % 3 == 0) bits &= ~(((uint64_t)1 << (bits >> 60) * 3) - 1); /* many trailing zeros: short decimals */
         double value, plain;
         char text[32];
@@ -152,10 +146,10 @@ static void reading_equals_libc(void **state) {
     uint64_t random = 7;
     for (int i = 0; i < 200000; i++) {
         char text[64];
-        uint64_t digits = next_random(&random) >> (next_random(&random) % 60);
-        if (i % 5 == 0) digits = ((uint64_t)1 << 53) + (next_random(&random) % 5) - 2;
-        const int exponent = (int)(next_random(&random) % 61) - 30;
-        const int point = (int)(next_random(&random) % 3);
+        uint64_t digits = st_random_bits(&random) >> (st_random_bits(&random) % 60);
+        if (i % 5 == 0) digits = ((uint64_t)1 << 53) + (st_random_bits(&random) % 5) - 2;
+        const int exponent = (int)(st_random_bits(&random) % 61) - 30;
+        const int point = (int)(st_random_bits(&random) % 3);
         if (point == 0)
             snprintf(text, sizeof text, "%llue%d", (unsigned long long)digits, exponent);
         else if (point == 1)
@@ -187,18 +181,18 @@ static void hard_decimals(void **state) {
     uint64_t random = 99;
     char text[1200];
     for (int i = 0; i < 150000; i++) {
-        uint64_t bits = next_random(&random) >> 1;
+        uint64_t bits = st_random_bits(&random) >> 1;
         if (i % 4 == 1) bits &= ((uint64_t)1 << 53) - 1;                                          /* subnormal, or near it */
         if (i % 4 == 2) bits = (bits & ~((uint64_t)0x7ff << 52)) | (1000 + (bits >> 57)) << 52; /* near 1 */
         double value;
         memcpy(&value, &bits, sizeof value);
         if (!isfinite(value)) continue;
-        snprintf(text, sizeof text, "%.*e", 16 + (int)(next_random(&random) % 5), value);
+        snprintf(text, sizeof text, "%.*e", 16 + (int)(st_random_bits(&random) % 5), value);
         assert_as_libc(text);
         /* Half a unit more has one bit more: a long double that has no more than double makes this the double itself. */
         const long double middle = (long double)value + ((long double)nextafter(value, (double)INFINITY) - (long double)value) / 2;
         if (i % 10 != 0 || !isfinite(middle)) continue;
-        const int digits = 16 + (int)(next_random(&random) % 785);
+        const int digits = 16 + (int)(st_random_bits(&random) % 785);
         const int length = snprintf(text, sizeof text, "%.*Le", digits, middle);
         assert_true(length > 0 && length < (int)sizeof text);
         assert_as_libc(text);
@@ -207,8 +201,8 @@ static void hard_decimals(void **state) {
         assert_as_libc(text);
     }
     for (int i = 0; i < 300000; i++) { /* any integer of 64 bits, any exponent */
-        const uint64_t digits = next_random(&random) >> (next_random(&random) % 64);
-        snprintf(text, sizeof text, "%llue%d", (unsigned long long)digits, (int)(next_random(&random) % 700) - 360);
+        const uint64_t digits = st_random_bits(&random) >> (st_random_bits(&random) % 64);
+        snprintf(text, sizeof text, "%llue%d", (unsigned long long)digits, (int)(st_random_bits(&random) % 700) - 360);
         assert_as_libc(text);
     }
 }
@@ -372,7 +366,7 @@ static void nearest_decimals(void **state) {
     uint64_t random = 7;
     int64_t told = 0;
     for (int64_t i = 0; i < 100000; i++) {
-        const uint64_t bits = next_random(&random) >> 1;
+        const uint64_t bits = st_random_bits(&random) >> 1;
         const int count = 1 + (int)(i % 17);
         double value;
         int exponent;

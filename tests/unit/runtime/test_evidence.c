@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_evidence.c - plans that are no faster are not adopted, however often one looks; faster ones are, soon. */
+#include "base/splitmix.h"
 #include "online/sequential_test.h"
 
 #include <math.h>
@@ -10,8 +11,6 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
-
-#include "tuner/random_bits.h"
 
 enum { SERIES = 9, LENGTH = 1500, PAIRS = 1000 };
 

@@ -8,10 +8,10 @@
 
 #include <cmocka.h>
 
+#include "base/splitmix.h"
 #include "device/choice_fields.h"
 #include "spiralk/learned_line.h"
 #include "spiraltorch/spiralk.h"
-#include "tuner/random_bits.h"
 
 static const char example[] =
     "soft(mk, 1, 0.31, topk && eb == 4 && threads == 2 && band(r, 5, 8) && band(c, 32769, 65536) && band(k, 33, 64) "

@@ -17,13 +17,13 @@
 
 #include "base/default_json_parser.h"
 #include "base/memory.h"
+#include "base/splitmix.h"
 #include "engine/context_state.h"
 #include "online/learner_state.h"
 #include "online/observation.h"
 #include "spiraltorch/learn.h"
 #include "spiraltorch/plan.h"
 #include "temporary_file.h"
-#include "tuner/random_bits.h"
 
 static char folder[256];
 

@@ -12,12 +12,12 @@
 
 #include <cmocka.h>
 
+#include "base/splitmix.h"
 #include "engine/context_state.h"
 #include "online/learner_state.h"
 #include "spiraltorch/learn.h"
 #include "spiraltorch/plan.h"
 #include "temporary_file.h"
-#include "tuner/random_bits.h"
 
 enum { ROWS = 8, COLS = 4096, K = 10 };
 

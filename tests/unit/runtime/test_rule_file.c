@@ -18,10 +18,10 @@
 #include <cmocka.h>
 
 #include "base/memory.h"
+#include "base/splitmix.h"
 #include "device/choice_fields.h"
 #include "spiraltorch/spiralk.h"
 #include "temporary_file.h"
-#include "tuner/random_bits.h"
 
 enum { DAY = 86400, NOW = 1797848100 };
 static const st_rule_limits usual = {.cooldown = 3600, .expiry = 30 * DAY, .lines = 2000};

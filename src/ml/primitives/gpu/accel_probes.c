@@ -9,9 +9,9 @@
 #include <stdio.h>
 
 #include "base/memory.h"
+#include "base/splitmix.h"
 #include "gpu/self_check.h"
 #include "primitives/gpu/accel_queue.h"
-#include "tuner/random_bits.h"
 
 /* Rows and columns exceed the largest tile, and are no multiples of any. */
 enum { SIDE = 131, TERMS = 37, ELEMENTS = SIDE * SIDE, LONG_ROW = 4099, LONG_ROWS = ELEMENTS / LONG_ROW };

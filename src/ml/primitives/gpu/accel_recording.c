@@ -8,7 +8,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "primitives/gpu/accel_job.h"
-#include "tuner/random_bits.h"
+#include "tuner/hash_bytes.h"
 
 typedef struct selection {
     st_gpu_bindings bindings;
