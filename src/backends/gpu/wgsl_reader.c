@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/fnv.h"
 #include "gpu/translate.h"
 
 static bool is_word(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_'; }
@@ -60,8 +61,7 @@ st_wgsl_token st_wgsl_expect_name(st_wgsl *in) {
 
 /* Where a name's number stands, or would. */
 static uint32_t *slot_of(st_wgsl *in, st_wgsl_token name) {
-    uint32_t hash = 2166136261u;
-    for (size_t i = 0; i < name.length; i++) hash = (hash ^ (uint8_t)name.at[i]) * 16777619u;
+    const uint32_t hash = st_fnv32(name.at, name.length);
     for (uint32_t slot = hash % ST_WGSL_SLOTS;; slot = (slot + 1) % ST_WGSL_SLOTS) {
         if (in->slots[slot] == 0) return &in->slots[slot];
         const st_wgsl_token *other = &in->declarations[in->slots[slot] - 1].name;

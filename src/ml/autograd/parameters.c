@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/fnv.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/splitmix.h"
@@ -45,9 +46,7 @@ static double draw(uint64_t seed, uint64_t i) { return ((double)(st_random_bits_
 
 /* FNV-1a of the name, mixed with the model's seed. */
 static uint64_t seed_of(const st_model *model, const char *name) {
-    uint64_t hash = 0xcbf29ce484222325 ^ model->seed * 0x9e3779b97f4a7c15;
-    for (; *name != '\0'; name++) hash = (hash ^ (unsigned char)*name) * 0x100000001b3;
-    return hash;
+    return st_fnv64_extend(ST_FNV64_BASIS ^ model->seed * ST_SPLITMIX_GAMMA, name, strlen(name));
 }
 
 static double first_value(const st_parameter_options *options, uint64_t seed, uint64_t i) {

@@ -6,17 +6,11 @@
  * next st_agent_begin_step finds the local change as the difference between the two. Totals therefore change only inside a step.
  */
 #include "base/fail.h"
+#include "base/fnv.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/struct_compat.h"
 #include "mesh/agent.h"
-
-/* FNV-1a. */
-static uint64_t hash_of(const char *name) {
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
-    for (; *name != '\0'; name++) hash = (hash ^ (unsigned char)*name) * UINT64_C(0x100000001b3);
-    return hash;
-}
 
 /* ---- local changes ---- */
 
@@ -182,7 +176,7 @@ static st_status describe_arrays(st_agent *agent, size_t count, const st_shared_
     agent->has_names = arrays[0].name != NULL;
     for (size_t i = 0, first = 0, first_high = (size_t)elements; i < count; i++) {
         st_agent_array *array = &agent->arrays[i];
-        *array = (st_agent_array){.name = arrays[i].name != NULL ? hash_of(arrays[i].name) : 0,
+        *array = (st_agent_array){.name = arrays[i].name != NULL ? st_fnv64(arrays[i].name, strlen(arrays[i].name)) : 0,
                                   .checksum = arrays[i].checksum,
                                   .first = first,
                                   .first_high = first_high,

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fnv.h"
 #include "device/choice_fields.h"
 
 enum { CHECKSUM = 16 };
@@ -15,11 +16,7 @@ enum { PLAIN_NUMBERS = 6 + ST_FIELDS + 1 + 5 + 1, RIVAL_NUMBERS = ST_FIELDS + 1 
 enum { MOST_NUMBERS = PLAIN_NUMBERS + ST_SURVEY_RIVALS * RIVAL_NUMBERS };
 
 /* FNV-1a: for accidents. A file that was forged is held to what st_survey_record lets in. */
-static uint64_t checksum_of(const char *text, size_t bytes) {
-    uint64_t hash = 0xcbf29ce484222325u;
-    for (size_t i = 0; i < bytes; i++) hash = (hash ^ (unsigned char)text[i]) * 0x100000001b3u;
-    return hash;
-}
+static uint64_t checksum_of(const char *text, size_t bytes) { return st_fnv64(text, bytes); }
 
 /* ---- a finding as numbers of 64 bits, and back ---------------------------------------------------------------------- */
 

@@ -6,16 +6,12 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/fnv.h"
 #include "base/memory.h"
 #include "simt/native/compile.h"
 #include "simt/native/in_flight.h"
 
-static uint32_t bucket_of(const st_gpu_variant *variant) {
-    const unsigned char *bytes = (const unsigned char *)variant;
-    uint32_t hash = 2166136261u; /* FNV-1a */
-    for (size_t i = 0; i < sizeof *variant; i++) hash = (hash ^ bytes[i]) * 16777619u;
-    return hash % ST_SIMT_BUCKETS;
-}
+static uint32_t bucket_of(const st_gpu_variant *variant) { return st_fnv32(variant, sizeof *variant) % ST_SIMT_BUCKETS; }
 
 static void unload(st_simt_device *device, st_simt_kernel *kernel) {
     if (kernel->module != NULL) device->library->cuda.module_unload(kernel->module);

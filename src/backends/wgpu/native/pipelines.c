@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fnv.h"
 #include "wgpu/native/device_state.h"
 #include "gpu/gpu_kernels.h"
 #include "base/fail.h"
@@ -114,19 +115,12 @@ static st_status compile(st_wgpu_device *device, const st_gpu_variant *variant, 
     return status;
 }
 
-static uint32_t hash_of(const st_gpu_variant *variant) {
-    const unsigned char *bytes = (const unsigned char *)variant;
-    uint32_t hash = 2166136261u; /* FNV-1a */
-    for (size_t i = 0; i < sizeof *variant; i++) hash = (hash ^ bytes[i]) * 16777619u;
-    return hash;
-}
-
 /* A variant may stand in any of so many places from its hash on; where all are taken, the one longest not asked for goes. */
 enum { PLACES = 8 };
 
 /* Under the cache's lock. The variant's entry, or one that is free for it, or NULL where all its places are being compiled. */
 static st_wgpu_cached *find(st_wgpu_device *device, const st_gpu_variant *variant) {
-    const uint32_t start = hash_of(variant);
+    const uint32_t start = st_fnv32(variant, sizeof *variant);
     st_wgpu_cached *best = NULL;
     for (uint32_t i = 0; i < PLACES; i++) {
         st_wgpu_cached *entry = &device->pipelines[(start + i) % ST_WGPU_MOST_PIPELINES];
