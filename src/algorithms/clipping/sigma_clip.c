@@ -8,6 +8,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/overlap.h"
+#include "base/request_size.h"
 #include "clipping/clip_job.h"
 #include "rank/request.h"
 
@@ -170,8 +171,7 @@ st_status st_sigma_clip(st_context *context, const st_clip_request *request, con
                         uint8_t *clipped, st_clip_summary *summary) {
     ST_PLAIN_FLOATS;
     if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_clip_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_clip_request, request) != ST_OK) return ST_E_ARGUMENT;
     const st_resources *resources = st_resources_of(context);
     st_clip_job job = {.resources = resources, .request = *request, .input = input, .bounds = {lower, upper}, .clipped = clipped};
     st_clip_summary found = {0, 0};

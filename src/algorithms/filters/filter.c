@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/overlap.h"
+#include "base/request_size.h"
 #include "filters/filter_plan.h"
 #include "rank/element_number.h"
 #include "rank/order.h"
@@ -190,8 +191,7 @@ static st_status report_first_nan(const st_filter_request *request, const st_fil
 st_status st_quantile_filter(st_context *context, const st_filter_request *request, const void *input, double q, void *values) {
     ST_PLAIN_FLOATS;
     if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_filter_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_filter_request, request) != ST_OK) return ST_E_ARGUMENT;
     st_filter_job job = {.resources = st_resources_of(context), .input = input, .values = values};
     st_status status = read_options(request, q, &job);
     if (status == ST_OK) status = read_window(request, &job);

@@ -10,6 +10,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/overlap.h"
+#include "base/request_size.h"
 #include "base/struct_compat.h"
 #include "nearest/nearest_request.h"
 
@@ -220,8 +221,7 @@ static st_status read_arguments(const st_index *index, const st_nearest_request 
                                 st_index_search_options *own) {
     if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; get one from st_index_open");
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL; get one from st_nearest_request_init");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_nearest_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_nearest_request, request) != ST_OK) return ST_E_ARGUMENT;
     return options == NULL ? ST_OK : ST_SIZED_READ(st_index_search_options, own, options, "options");
 }
 

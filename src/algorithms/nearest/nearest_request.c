@@ -7,6 +7,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/overlap.h"
+#include "base/request_size.h"
 #include "base/struct_compat.h"
 #include "rank/request.h"
 
@@ -105,8 +106,7 @@ st_status st_nearest_check_with(const st_nearest_request *given, const st_neares
                                 const char *name, int32_t most_threads, st_nearest_request *resolved, st_nearest_options *own) {
     *own = (st_nearest_options){.struct_size = sizeof *own};
     if (given == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL; get one from st_nearest_request_init");
-    if (given->struct_size != sizeof *given)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_nearest_request_init", given->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_nearest_request, given) != ST_OK) return ST_E_ARGUMENT;
     st_nearest_request *const r = resolved;
     *r = *given;
     if (use == ST_NEAREST_PRODUCT) r->metric = ST_NEAREST_DOT;

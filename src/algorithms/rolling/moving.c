@@ -5,6 +5,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "base/request_size.h"
 #include "rank/element_number.h"
 #include "rolling/moving_job.h"
 #include "rolling/rolling_checks.h"
@@ -146,8 +147,7 @@ static st_status run(st_context *context, const st_moving_request *request, int3
 
 static st_status check_call(const st_context *context, const st_moving_request *request) {
     if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_moving_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_moving_request, request) != ST_OK) return ST_E_ARGUMENT;
     return check_windows(request);
 }
 

@@ -5,6 +5,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/request_size.h"
 #include "rank/element_number.h"
 #include "rolling/rolling_checks.h"
 
@@ -69,8 +70,7 @@ static st_status run(st_rolling_job *job) {
 st_status st_rolling_quantiles(st_context *context, const st_rolling_request *request, const void *input, const double *q, void *values) {
     ST_PLAIN_FLOATS;
     if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_rolling_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_rolling_request, request) != ST_OK) return ST_E_ARGUMENT;
     st_rolling_job job = {
         .resources = st_resources_of(context), .request = *request, .outputs = request->cols, .input = input, .q = q, .values = values};
     job.result = st_quantile_dtype(request->dtype, request->method);

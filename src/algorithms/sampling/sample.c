@@ -11,6 +11,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/overlap.h"
+#include "base/request_size.h"
 #include "base/resources.h"
 #include "base/struct_compat.h"
 #include "rank/element_number.h"
@@ -116,8 +117,7 @@ static st_status check(const st_context *context, const st_sample_request *reque
     int64_t down, across, reach;
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL; st_context_create makes one");
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_sample_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_sample_request, request) != ST_OK) return ST_E_ARGUMENT;
     if (!st_is_float(request->dtype)) return refuse_dtype(request->dtype);
     if (request->rows < 0 || request->cols < 0)
         return st_fail(ST_E_ARGUMENT, "rows is %lld and cols %lld; neither may be negative", (long long)request->rows,

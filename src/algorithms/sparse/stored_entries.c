@@ -4,6 +4,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/request_size.h"
 #include "base/resources.h"
 #include "sparse/csr.h"
 #include "spiraltorch/groups.h"
@@ -29,8 +30,7 @@ static st_status select_entries(st_context *context, st_rank_request request, co
 st_status st_sparse_rank(st_context *context, const st_rank_request *request, const st_csr *matrix, void *values, int64_t *columns) {
     ST_PLAIN_FLOATS;
     if (context == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "request");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_rank_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_rank_request, request) != ST_OK) return ST_E_ARGUMENT;
     st_status status = st_csr_check_fields(matrix, "matrix");
     if (status != ST_OK) return status;
     const int64_t first = request->kind == ST_WINDOW ? request->lo : 0, end = request->kind == ST_WINDOW ? request->hi : request->k;

@@ -7,6 +7,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/overlap.h"
+#include "base/request_size.h"
 #include "base/struct_compat.h"
 #include "rank/order.h"
 
@@ -166,9 +167,7 @@ static st_status check_matmul(const st_rank_request *request, st_rank_request *r
 
 static st_status check_start(const st_rank_request *request) {
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_rank_request_init", request->struct_size);
-    return ST_OK;
+    return ST_CHECK_REQUEST_SIZE(st_rank_request, request);
 }
 
 st_status st_selection_check(int32_t kind) {
@@ -440,8 +439,7 @@ st_status st_order_statistics_check(const st_order_statistics_request *request, 
     int64_t wanted, listed;
     st_status status;
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_order_statistics_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_order_statistics_request, request) != ST_OK) return ST_E_ARGUMENT;
     if ((status = check_dtype(request->dtype)) != ST_OK) return status;
     if ((status = check_nan_rule(request->nan_rule)) != ST_OK) return status;
     if ((status = check_threads(request->threads)) != ST_OK) return status;

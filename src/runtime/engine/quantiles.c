@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/request_size.h"
 #include "cpu/cpu_backend.h"
 #include "engine/quantiles.h"
 #include "rank/element_number.h"
@@ -172,8 +173,7 @@ st_status st_quantiles_check(const st_context *context, const st_quantile_reques
                              const void *values) {
     int64_t down, across, bytes;
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_quantile_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_quantile_request, request) != ST_OK) return ST_E_ARGUMENT;
     const st_status status = check_shape(context, request);
     if (status != ST_OK) return status;
     if (st_quantile_method_name(request->method) == NULL)

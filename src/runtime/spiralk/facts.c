@@ -6,6 +6,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "base/request_size.h"
 #include "base/struct_compat.h"
 #include "device/caps.h"
 #include "rank/request.h"
@@ -16,8 +17,7 @@ st_status st_spiralk_facts_of(const st_rank_request *request, const st_device_ca
     ST_PLAIN_FLOATS;
     if (request == NULL || caps == NULL || facts == NULL)
         return st_fail(ST_E_ARGUMENT, "%s is NULL", request == NULL ? "request" : caps == NULL ? "caps" : "facts");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; start from st_rank_request_init", request->struct_size);
+    if (ST_CHECK_REQUEST_SIZE(st_rank_request, request) != ST_OK) return ST_E_ARGUMENT;
     st_status status = ST_SIZED_CHECK(st_spiralk_facts, facts, "facts");
     if (status != ST_OK) return status;
     if (st_dtype_size(request->dtype) == 0) return st_fail(ST_E_ARGUMENT, "request.dtype: %d is invalid", request->dtype);
