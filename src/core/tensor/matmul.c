@@ -8,9 +8,9 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "tensor/matmul_blocks.h"
 #include "tensor/operands.h"
 #include "tensor/row_kernels.h"
+#include "tensor/strided_matmul.h"
 #ifdef ST_BLAS
 #include <cblas.h>
 #include <limits.h>
@@ -27,7 +27,10 @@ static st_status multiply(const st_resources *resources, const st_tensor *a, con
         return ST_OK;
     }
 #endif
-    return st_matmul_blocks(resources, a, b, out, out_stride);
+    const st_product product = {.dtype = ST_F32, .batches = 1, .rows = a->rows, .cols = b->cols, .terms = a->cols,
+                                .a = {a->data, a->row_stride, 1, 0}, .b = {b->data, b->row_stride, 1, 0},
+                                .out = out, .out_row = out_stride};
+    return st_product_run_blocked(resources, &product);
 }
 
 static double largest(const st_row_kernels *kernels, const st_tensor *tensor) {

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * strided_matmul.c - blocked matrix multiplication, as in matmul_blocks.c, for row-major or column-major operands.
+ * strided_matmul.c - blocked matrix multiplication, for row-major or column-major operands.
+ *
+ * As in BLIS (Van Zee and van de Geijn, 2015), a packed block of b stays in the L2 cache, a few packed rows of a in the L1 cache, and a
+ * tile of the result in registers. An element sums its terms in order, at most ST_MATMUL_DEPTH at a time, whatever the blocks and threads.
  *
  * Packing a column-major b requires a transpose. Since (a b)^T = b^T a^T, either operand can be the packed one, and the sizes determine
  * which is cheaper. A transposed result is transposed back tile by tile. Products with few rows go to unpacked_matmul.c.
@@ -9,6 +12,8 @@
 
 #include <string.h>
 
+#include "base/fail.h"
+#include "base/memory.h"
 #include "tensor/matmul_kernels.h"
 #include "tensor/pieces.h"
 #include "tensor/strided_matmul_kernels.h"
@@ -24,7 +29,7 @@ typedef struct work {
     const st_product_kernels *kernels;
     const st_unpacked_kernels *narrow;
     st_product p;
-    int turned;                        /* p is the product that was asked for, turned: its out is written turned back */
+    int transposed;                    /* p is the transpose of the requested product, so out is written transposed */
     size_t tile_rows, tile_cols, size; /* bytes of a number */
     size_t b_size;                     /* bytes of an element of b before it is packed */
     size_t block_rows, block_cols, row_blocks, col_blocks;
@@ -32,8 +37,8 @@ typedef struct work {
     size_t workspace; /* bytes for each worker */
 } work;
 
-static size_t least(size_t a, size_t b) { return a < b ? a : b; }
-static size_t parts_of(size_t count, size_t most) { return (count + most - 1) / most; }
+static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
+static size_t parts_of(size_t count, size_t size) { return (count + size - 1) / size; }
 
 /* ---- packing ---------------------------------------------------------------------------------------------------------- */
 
@@ -68,7 +73,7 @@ static void pack_block(const work *w, size_t depth, size_t cols, const char *fro
     const size_t step = w->p.b.col == 1 ? ROWS_AT_ONCE : depth;
     for (size_t term = 0; term < depth; term += step)
         for (size_t col = 0; col < cols; col += w->tile_cols)
-            pack_right(w, least(step, depth - term), least(cols - col, w->tile_cols),
+            pack_right(w, min_size(step, depth - term), min_size(cols - col, w->tile_cols),
                        from + (term * w->p.b.row + col * w->p.b.col) * w->b_size, to + (col * depth + term * w->tile_cols) * w->size);
 }
 
@@ -98,7 +103,7 @@ static void tile(const work *w, size_t rows, size_t depth, const char *left, con
 /* NOLINTBEGIN(bugprone-macro-parentheses): a type cannot stand in parentheses. */
 #define DEFINE_PLACE(NAME, REAL)                                                                                                           \
     static void place_##NAME(const work *w, size_t rows, size_t cols, const REAL *sums, REAL *out, int add) {                              \
-        const size_t row_stride = w->turned ? 1 : w->p.out_row, col_stride = w->turned ? w->p.out_row : 1;                                 \
+        const size_t row_stride = w->transposed ? 1 : w->p.out_row, col_stride = w->transposed ? w->p.out_row : 1;                         \
         for (size_t col = 0; col < cols; col++)                                                                                            \
             for (size_t row = 0; row < rows; row++) {                                                                                      \
                 REAL *to = out + row * row_stride + col * col_stride;                                                                      \
@@ -110,7 +115,7 @@ DEFINE_PLACE(f32, float)
 DEFINE_PLACE(f64, double)
 
 static void multiply_tile(const work *w, size_t rows, size_t cols, size_t depth, const char *left, const char *right, char *out, int add) {
-    if (!w->turned && cols >= w->tile_cols) {
+    if (!w->transposed && cols >= w->tile_cols) {
         tile(w, rows, depth, left, right, out, w->p.out_row, add);
         return;
     }
@@ -120,9 +125,9 @@ static void multiply_tile(const work *w, size_t rows, size_t cols, size_t depth,
     } sums;
     tile(w, rows, depth, left, right, (char *)&sums, w->tile_cols, 0);
     if (w->size == sizeof(float))
-        place_f32(w, rows, least(cols, w->tile_cols), sums.f32, (void *)out, add);
+        place_f32(w, rows, min_size(cols, w->tile_cols), sums.f32, (void *)out, add);
     else
-        place_f64(w, rows, least(cols, w->tile_cols), sums.f64, (void *)out, add);
+        place_f64(w, rows, min_size(cols, w->tile_cols), sums.f64, (void *)out, add);
 }
 
 /* Copies a part of the bias to rows of the result. */
@@ -142,11 +147,11 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_product *p = &w->p;
     const size_t batch = (size_t)item / (w->row_blocks * w->col_blocks), block = (size_t)item % (w->row_blocks * w->col_blocks);
-    const size_t first_row = block % w->row_blocks * w->block_rows, rows = least(p->rows - first_row, w->block_rows);
-    const size_t first_col = block / w->row_blocks * w->block_cols, cols = least(p->cols - first_col, w->block_cols);
+    const size_t first_row = block % w->row_blocks * w->block_rows, rows = min_size(p->rows - first_row, w->block_rows);
+    const size_t first_col = block / w->row_blocks * w->block_cols, cols = min_size(p->cols - first_col, w->block_cols);
     const size_t depths = parts_of(p->terms, ST_MATMUL_DEPTH), tiles = parts_of(rows, w->tile_rows);
     /* The columns of whole tiles of floats, whose kernel adds the bias. */
-    const size_t fused = p->bias != NULL && p->dtype == ST_F32 && !w->turned ? cols - cols % w->tile_cols : 0;
+    const size_t fused = p->bias != NULL && p->dtype == ST_F32 && !w->transposed ? cols - cols % w->tile_cols : 0;
     const size_t ahead = parts_of(w->tile_rows, parts_of(cols, w->tile_cols)); /* rows of a that are fetched with each tile */
     const char *a = (const char *)p->a.numbers + batch * p->a.batch * w->size;
     const char *b = (const char *)p->b.numbers + (batch * p->b.batch + first_col * p->b.col) * w->b_size;
@@ -158,11 +163,11 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
         for (size_t i = 0; i < tiles; i++) {
             const size_t top = first_row + st_part_begin(i, tiles, rows), height = first_row + st_part_begin(i + 1, tiles, rows) - top;
             pack_left(w, height, depth, a + (top * p->a.row + first * p->a.col) * w->size, left);
-            if (part == 0 && p->bias != NULL && !w->turned) fill_with_bias(p, batch, top, height, first_col + fused, cols - fused);
-            const size_t next_end = p->a.col == 1 ? least(top + 2 * height, first_row + rows) : 0;
+            if (part == 0 && p->bias != NULL && !w->transposed) fill_with_bias(p, batch, top, height, first_col + fused, cols - fused);
+            const size_t next_end = p->a.col == 1 ? min_size(top + 2 * height, first_row + rows) : 0;
             for (size_t col = 0, next = top + height; col < cols; col += w->tile_cols, next += ahead) {
-                fetch_left(w, next, least(next + ahead, next_end), depth, a + first * w->size);
-                const size_t at = w->turned ? (first_col + col) * p->out_row + top : top * p->out_row + first_col + col;
+                fetch_left(w, next, min_size(next + ahead, next_end), depth, a + first * w->size);
+                const size_t at = w->transposed ? (first_col + col) * p->out_row + top : top * p->out_row + first_col + col;
                 const char *panel = right + col * depth * w->size;
                 if (part == 0 && col < fused)
                     w->floats->tile(height, depth, (const void *)left, (const void *)panel, (const float *)p->bias + first_col + col,
@@ -189,7 +194,7 @@ static int is_by_vector(const st_product *p) {
 static void multiply_by_vector(void *argument, int64_t item, int32_t worker) {
     const work *w = argument;
     const st_product *p = &w->p;
-    const size_t first = (size_t)item * w->block_rows, rows = least(p->rows - first, w->block_rows);
+    const size_t first = (size_t)item * w->block_rows, rows = min_size(p->rows - first, w->block_rows);
     const size_t size = p->dtype == ST_F32 ? sizeof(float) : sizeof(double);
     const void *a = (const char *)p->a.numbers + first * p->a.row * size;
     void *out = (char *)p->out + first * size;
@@ -216,13 +221,17 @@ static void run_by_vector(const st_resources *resources, int32_t threads, const 
 /* ---- planning --------------------------------------------------------------------------------------------------------- */
 
 /*
- * About how many cycles a product takes: its tiles, whose columns are filled up; packing b, once; and what comes out turned. The parts
+ * About how many cycles a product takes: its tiles, whose columns are filled up; packing b, once; and what comes out transposed. The parts
  * were timed on AVX2 and AVX-512; all that matters is which way is cheaper.
  */
-static double cost_of(const work *w, size_t rows, size_t cols, size_t terms, int turning, int turned) {
+static double cost_of(const work *w, size_t rows, size_t cols, size_t terms, int is_b_transposed, int transposed) {
     const double lanes = (double)w->tile_cols, wide = (double)(parts_of(cols, w->tile_cols) * w->tile_cols);
-    return (double)rows * wide * (double)terms / lanes + (double)terms * (double)cols * (turning ? 0.6 : 0.1) +
-           (turned ? 1.5 : 0.1) * (double)rows * (double)cols * (double)parts_of(terms, ST_MATMUL_DEPTH);
+    return (double)rows * wide * (double)terms / lanes + (double)terms * (double)cols * (is_b_transposed ? 0.6 : 0.1) +
+           (transposed ? 1.5 : 0.1) * (double)rows * (double)cols * (double)parts_of(terms, ST_MATMUL_DEPTH);
+}
+
+static int is_parallel(const st_product *p, int32_t threads) {
+    return threads > 1 && (double)p->rows * (double)p->cols * (double)p->terms * (double)p->batches >= ALONE;
 }
 
 static work plan(const st_resources *resources, int32_t threads, const st_product *product) {
@@ -232,10 +241,10 @@ static work plan(const st_resources *resources, int32_t threads, const st_produc
     w.narrow = st_unpacked_kernels_for(resources->isa);
     w.tile_rows = product->dtype == ST_F32 ? w.floats->rows : ST_DOUBLE_ROWS;
     w.tile_cols = product->dtype == ST_F32 ? w.floats->cols : ST_DOUBLE_COLS;
-    /* b is packed: turned where its columns are not 1 apart. Turned around, a is. */
-    w.turned = product->b_dtype == 0 && cost_of(&w, product->cols, product->rows, product->terms, product->a.row != 1, 1) <
-                                            cost_of(&w, product->rows, product->cols, product->terms, product->b.col != 1, 0);
-    if (w.turned) {
+    /* b is packed: transposed where its columns are not 1 apart. In the transposed product, a is. */
+    w.transposed = product->b_dtype == 0 && cost_of(&w, product->cols, product->rows, product->terms, product->a.row != 1, 1) <
+                                                cost_of(&w, product->rows, product->cols, product->terms, product->b.col != 1, 0);
+    if (w.transposed) {
         w.p.rows = product->cols;
         w.p.cols = product->rows;
         w.p.a = (st_strided){product->b.numbers, product->b.col, product->b.row, product->b.batch};
@@ -243,19 +252,19 @@ static work plan(const st_resources *resources, int32_t threads, const st_produc
     }
     w.block_rows = w.p.rows;
     w.block_cols = threads > 1 ? SHARED_BLOCK_COLS : BLOCK_COLS;
-    if (threads > 1 && (double)w.p.rows * (double)w.p.cols * (double)w.p.terms * (double)w.p.batches >= ALONE) {
+    if (is_parallel(product, threads)) {
         /* Two blocks for each thread, where that leaves blocks worth packing for. */
         const size_t wanted = parts_of(2 * (size_t)threads, w.p.batches);
         while (w.block_cols > 2 * w.tile_cols && parts_of(w.p.cols, w.block_cols) < wanted) w.block_cols /= 2;
         const size_t parts = parts_of(wanted, parts_of(w.p.cols, w.block_cols)), even = parts_of(w.p.rows, parts);
-        w.block_rows = even > 4 * w.tile_rows ? even : least(w.p.rows, 4 * w.tile_rows);
+        w.block_rows = even > 4 * w.tile_rows ? even : min_size(w.p.rows, 4 * w.tile_rows);
     }
     /* One tile of rows uses a panel once, and does so while it is in the first cache. */
     if (w.p.rows <= w.tile_rows && w.p.b.col != 1) w.block_cols = w.tile_cols;
     w.row_blocks = parts_of(w.p.rows, w.block_rows);
     w.col_blocks = parts_of(w.p.cols, w.block_cols);
-    const size_t panels = parts_of(least(w.p.cols, w.block_cols), w.tile_cols);
-    w.workspace = (w.tile_rows * ST_MATMUL_PITCH + panels * w.tile_cols * least(w.p.terms, ST_MATMUL_DEPTH)) * w.size;
+    const size_t panels = parts_of(min_size(w.p.cols, w.block_cols), w.tile_cols);
+    w.workspace = (w.tile_rows * ST_MATMUL_PITCH + panels * w.tile_cols * min_size(w.p.terms, ST_MATMUL_DEPTH)) * w.size;
     w.workspace = parts_of(w.workspace, CACHE_LINE) * CACHE_LINE;
     return w;
 }
@@ -274,6 +283,20 @@ size_t st_product_workspace_up_to(const st_resources *resources, st_dtype dtype,
     return (packed > unpacked ? packed : unpacked) + CACHE_LINE;
 }
 
+static char *align_workspace(void *workspace) { return (char *)(((uintptr_t)workspace + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE); }
+
+static size_t count_blocks(const work *w) { return w->p.batches * w->row_blocks * w->col_blocks; }
+
+static void run_blocks(const st_resources *resources, int32_t threads, const st_product *product, work *w, void *workspace) {
+    const int64_t items = (int64_t)count_blocks(w);
+    w->workspaces = align_workspace(workspace);
+    if (w->transposed) fill_all_with_bias(product);
+    if (is_parallel(product, threads))
+        st_resources_run(resources, items, multiply_block, w);
+    else
+        for (int64_t item = 0; item < items; item++) multiply_block(w, item, 0);
+}
+
 void st_product_run(const st_resources *resources, int32_t threads, const st_product *product, void *workspace) {
     if (product->rows == 0 || product->cols == 0 || product->batches == 0) return;
     if (product->terms == 0 || is_by_vector(product)) fill_all_with_bias(product);
@@ -288,18 +311,21 @@ void st_product_run(const st_resources *resources, int32_t threads, const st_pro
         run_by_vector(resources, threads, product);
         return;
     }
-    char *const aligned = (char *)(((uintptr_t)workspace + CACHE_LINE - 1) / CACHE_LINE * CACHE_LINE);
     if (st_unpacked_suits(product)) {
-        st_unpacked_run(resources, threads, product, aligned);
+        st_unpacked_run(resources, threads, product, align_workspace(workspace));
         return;
     }
     work w = plan(resources, threads, product);
-    w.workspaces = aligned;
-    if (w.turned) fill_all_with_bias(product);
-    const int64_t items = (int64_t)(w.p.batches * w.row_blocks * w.col_blocks);
-    const double terms = (double)w.p.rows * (double)w.p.cols * (double)w.p.terms * (double)w.p.batches;
-    if (threads > 1 && terms >= ALONE)
-        st_resources_run(resources, items, multiply_block, &w);
-    else
-        for (int64_t item = 0; item < items; item++) multiply_block(&w, item, 0);
+    run_blocks(resources, threads, product, &w, workspace);
+}
+
+st_status st_product_run_blocked(const st_resources *resources, const st_product *product) {
+    work w = plan(resources, resources->threads, product);
+    const size_t workers = is_parallel(product, resources->threads) ? min_size((size_t)resources->threads, count_blocks(&w)) : 1;
+    const size_t bytes = workers * w.workspace + CACHE_LINE;
+    void *workspace = st_allocate(&resources->host, bytes);
+    if (workspace == NULL) return st_fail(ST_E_MEMORY, "no memory for the %zu bytes that a matrix product works in", bytes);
+    run_blocks(resources, resources->threads, product, &w, workspace);
+    st_release(&resources->host, workspace, bytes);
+    return ST_OK;
 }

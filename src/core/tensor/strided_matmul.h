@@ -35,4 +35,10 @@ size_t st_product_workspace(const st_resources *resources, int32_t threads, cons
 size_t st_product_workspace_up_to(const st_resources *resources, st_dtype dtype, size_t side);
 void st_product_run(const st_resources *resources, int32_t threads, const st_product *product, void *workspace);
 
+/*
+ * Computes a nonempty product by the blocked method, whatever its shape, so the order of a sum depends only on `terms`. Uses all threads,
+ * and allocates its workspace. ST_E_MEMORY leaves out unchanged.
+ */
+st_status st_product_run_blocked(const st_resources *resources, const st_product *product);
+
 #endif

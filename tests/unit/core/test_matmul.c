@@ -13,8 +13,9 @@
 
 #include "failing_host.h"
 #include "random_elements.h"
-#include "tensor/matmul_blocks.h"
 #include "tensor/matmul_kernels.h"
+#include "tensor/strided_matmul.h"
+#include "tensor/tensor.h"
 
 static st_context *context_without(const char *disabled, int32_t threads) {
     const st_context_options options = {.struct_size = sizeof options, .threads = threads, .cpu_disable = disabled};
@@ -49,7 +50,9 @@ static void check_shape(st_context *context, size_t rows, size_t terms, size_t c
     st_random_fill(random, ST_F32, ST_DATA_NORMAL, a.data, rows * a.row_stride);
     st_random_fill(random, ST_F32, ST_DATA_NORMAL, b.data, terms * b.row_stride);
     memset(out, 0x5a, rows * out_stride * sizeof(float));
-    assert_int_equal(st_matmul_blocks(resources, &a, &b, out, out_stride), ST_OK);
+    const st_product product = {.dtype = ST_F32, .batches = 1, .rows = rows, .cols = cols, .terms = terms,
+                                .a = {a.data, a.row_stride, 1, 0}, .b = {b.data, b.row_stride, 1, 0}, .out = out, .out_row = out_stride};
+    assert_int_equal(st_product_run_blocked(resources, &product), ST_OK);
     for (size_t row = 0; row < rows; row++)
         for (size_t col = 0; col < out_stride; col++) {
             float expected;
@@ -73,6 +76,7 @@ static void test_every_instruction_set(void **state) {
         check_shape(context, 3, ST_MATMUL_DEPTH, 5, &random);
         check_shape(context, 5, 2 * ST_MATMUL_DEPTH + 1, 33, &random);
         check_shape(context, 2, 9, 1030, &random);
+        check_shape(context, 200, 2 * ST_MATMUL_DEPTH + 1, 1, &random);
         st_context_destroy(context);
     }
 }
