@@ -178,7 +178,7 @@ static int show_near(const wish *want) {
     st_tensor *points = NULL;
     st_context *context = NULL;
     int status = st_coordinates_read(&want->input, &names, &points);
-    const int64_t node = status == ST_CLI_OK ? st_names_find(&names, want->near, strlen(want->near)) : -1;
+    const int64_t node = status == ST_CLI_OK ? st_names_find(&names, want->near) : -1;
     if (status == ST_CLI_OK && node < 0) status = refuse_name(want, &names);
     if (status == ST_CLI_OK) status = create_context(want, &context);
     if (status == ST_CLI_OK) status = print_neighbours(want, context, &names, points, node);

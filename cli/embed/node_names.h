@@ -6,25 +6,24 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "spiraltorch/keys.h"
+
 /* Zero-initialize before use. */
 typedef struct st_names {
-    char *text; /* all names, each NUL-terminated */
-    size_t used, room;
-    size_t *starts; /* offsets into text */
-    int64_t count, most;
-    int64_t *slots; /* hash table with linear probing: a name's number + 1, or 0 if free */
-    size_t slot_count;
+    st_key_encoder *encoder; /* its keys include the terminating NUL */
+    int64_t count, dropped;
 } st_names;
 
 /* Returns the number of a name, and adds the name if it is new. Returns -1 if out of memory. */
 int64_t st_names_add(st_names *names, const char *text, size_t length);
 
 /* Returns the number of a name, or -1 if it is unknown. If no name has these bytes, one in another encoding may match. */
-int64_t st_names_find(const st_names *names, const char *text, size_t length);
+int64_t st_names_find(const st_names *names, const char *name);
 
+/* The name is valid until another is added. */
 const char *st_names_at(const st_names *names, int64_t number);
 
-/* Removes the first `count` names, and renumbers the others from 0. */
+/* Removes the first `count` names, and renumbers the others from 0. Do not add names afterwards. */
 void st_names_drop(st_names *names, int64_t count);
 
 void st_names_free(st_names *names);
