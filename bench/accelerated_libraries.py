@@ -99,14 +99,14 @@ def values_of(result: Any) -> np.ndarray:
     return np.asarray(result.filled(np.nan) if isinstance(result, np.ma.MaskedArray) else result)
 
 
-def least_time(call: Callable[[], Any], budget: float) -> float:
+def min_time(call: Callable[[], Any], budget: float) -> float:
     """Return the least CPU time of as many calls as fit in `budget` seconds, and at least one."""
-    least, end = math.inf, time.thread_time() + budget
-    while least == math.inf or time.thread_time() < end:
+    best, end = math.inf, time.thread_time() + budget
+    while best == math.inf or time.thread_time() < end:
         start = time.thread_time()
         call()
-        least = min(least, time.thread_time() - start)
-    return least
+        best = min(best, time.thread_time() - start)
+    return best
 
 
 def compare(case: Case, size: int, repeats: int, budget: float) -> np.ndarray:
@@ -118,9 +118,9 @@ def compare(case: Case, size: int, repeats: int, budget: float) -> np.ndarray:
             sys.exit(f"{case.label}: accelerate() changes the result")
     pairs = np.empty((repeats, 2))
     for pair in pairs:
-        pair[0] = least_time(call, budget)
+        pair[0] = min_time(call, budget)
         with st.accelerate():
-            pair[1] = least_time(call, budget)
+            pair[1] = min_time(call, budget)
     return pairs
 
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // timing.mjs - interleaved CPU times for the JavaScript benchmarks.
-const WARM_MS = 100, LEAST_MS = 4, TURNS = 5;
+const WARM_MS = 100, MIN_MS = 4, TURNS = 5;
 
 function median(times) {
     return times.sort((a, b) => a - b)[times.length >> 1];
@@ -23,7 +23,7 @@ async function warm(run) {
 /** The median time of each, in turns, so that a slow moment of the machine meets all of them; short ones are repeated within a sample. */
 export async function timeAll(all) {
     const repetitions = [], times = all.map(() => []);
-    for (const run of all) repetitions.push(Math.max(1, Math.ceil(LEAST_MS / (await warm(run)))));
+    for (const run of all) repetitions.push(Math.max(1, Math.ceil(MIN_MS / (await warm(run)))));
     for (let turn = 0; turn < TURNS; turn++) {
         for (const [i, run] of all.entries()) {
             const from = spent();

@@ -63,17 +63,17 @@ def in_row_order(result: Any) -> np.ndarray:
 
 
 def measure(calls: Calls, repeats: int) -> dict[str, float]:
-    least, results = dict.fromkeys(calls, float("inf")), {}
+    min_times, results = dict.fromkeys(calls, float("inf")), {}
     for _ in range(repeats):
         for name, call in calls.items():
             start = time.process_time()
             result = call()
-            least[name] = min(least[name], time.process_time() - start)
+            min_times[name] = min(min_times[name], time.process_time() - start)
             results[name] = result
     for name, result in results.items():
         if not np.allclose(in_row_order(result), results["SpiralTorch"], rtol=0, atol=1e-14, equal_nan=True):
             sys.exit(f"{name} has another result")
-    return least
+    return min_times
 
 
 def report(part: Callable[[Columns, int], Calls], columns: Columns, repeats: int) -> None:

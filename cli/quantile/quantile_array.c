@@ -176,16 +176,16 @@ static int hold_pipe(st_rank_job *rank) {
 int st_quantile_array(st_quantile_job *job) {
     st_rank_job *rank = &job->rank;
     if (rank->outer == 0 || rank->inner == 0) return ST_CLI_OK;
-    const int64_t most = ST_JOB_BUDGET / rank->size, row_results = job->quantiles.count * st_dtype_size(job->out.options.dtype);
-    const int is_small = rank->cols <= most / rank->inner;
+    const int64_t max_elements = ST_JOB_BUDGET / rank->size, row_results = job->quantiles.count * st_dtype_size(job->out.options.dtype);
+    const int is_small = rank->cols <= max_elements / rank->inner;
     int status = is_small || rank->input.again ? ST_CLI_OK : hold_pipe(rank);
     if (status != ST_CLI_OK) return status;
-    if (rank->cols > most) return long_rows(job);
+    if (rank->cols > max_elements) return long_rows(job);
     results found = {.job = job, .rows = ST_JOB_BUDGET / 4 / row_results};
     found.values = st_job_allocate(rank, found.rows, row_results);
     if (!found.values) return ST_CLI_FAILED;
-    status =
-        is_small ? st_job_units(rank, rank->cols * rank->inner, take_slabs, &found) : st_job_tiles(rank, most / rank->cols, take, &found);
+    status = is_small ? st_job_units(rank, rank->cols * rank->inner, take_slabs, &found)
+                      : st_job_tiles(rank, max_elements / rank->cols, take, &found);
     free(found.values);
     return status;
 }

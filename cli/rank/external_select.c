@@ -451,14 +451,14 @@ int st_external_select_open(const st_external_select_options *options, st_extern
     if (!narrowing) return st_cli_fail(options->command, "out of memory");
     narrowing->options = *options;
     if (options->held <= 0) narrowing->options.held = HELD;
-    const int64_t least = (int64_t)LEAST_ROOM * (4 * options->most + 2); /* gaps: around each rank, and beside */
+    const int64_t least = (int64_t)LEAST_ROOM * (4 * options->max_ranks + 2); /* gaps: around each rank, and beside */
     if (narrowing->options.held < least) narrowing->options.held = least;
     narrowing->random = UINT64_C(0x9e3779b97f4a7c15);
     narrowing->numbers = -1;
     narrowing->is_first = 1;
-    narrowing->ranks = calloc((size_t)options->most + 1, sizeof *narrowing->ranks);
-    narrowing->found = calloc((size_t)options->most + 1, sizeof *narrowing->found);
-    narrowing->is_found = calloc((size_t)options->most + 1, 1);
+    narrowing->ranks = calloc((size_t)options->max_ranks + 1, sizeof *narrowing->ranks);
+    narrowing->found = calloc((size_t)options->max_ranks + 1, sizeof *narrowing->found);
+    narrowing->is_found = calloc((size_t)options->max_ranks + 1, 1);
     if (!narrowing->ranks || !narrowing->found || !narrowing->is_found) return fail_memory(narrowing);
     int status = make_pool(narrowing, &narrowing->pool);
     if (status == ST_CLI_OK) status = make_splitters(narrowing, 0, &narrowing->split);

@@ -16,12 +16,12 @@ typedef struct st_external_select_options {
     const char *command; /* for error messages */
     st_context *context;
     /*
-     * Writes the wanted ranks among n numbers, ascending and at most `most`, and returns their count. If is_guess is set, the first n
+     * Writes the wanted ranks among n numbers, ascending and at most max_ranks, and returns their count. If is_guess is set, the first n
      * numbers stand for a row of unknown length, and returning 0 means that its ranks are unknown too.
      */
     int32_t (*ranks)(const void *argument, int64_t n, int is_guess, int64_t *ranks);
     const void *argument;
-    int32_t most;
+    int32_t max_ranks;
     int32_t is_counted;      /* compute st_narrowed.before and .same */
     int32_t is_ended_by_nan; /* no result is needed for a row that contains NaN */
     int64_t held;            /* maximum numbers in memory; 0 for 2^20 */

@@ -90,7 +90,8 @@ static const st_narrowed *at_rank(const st_narrowed *found, int32_t count, int64
     return &found[first];
 }
 
-static void put_row(const st_row_quantiles *quantiles, const st_narrowed *found, int32_t count, int64_t n, double *values, uint32_t *rests) {
+static void put_row(const st_row_quantiles *quantiles, const st_narrowed *found, int32_t count, int64_t n, double *values,
+                    uint32_t *rests) {
     for (int32_t i = 0; i < quantiles->count; i++) {
         const place at = place_of(quantiles, quantiles->q[i], n);
         put_between(quantiles, at_rank(found, count, at.below), at_rank(found, count, at.above), at.way, &values[i], &rests[i]);
@@ -107,12 +108,13 @@ static void put_nan(const st_row_quantiles *quantiles, double *values, uint32_t 
 /* ---- rows ----------------------------------------------------------------------------------------------------------------- */
 
 /* held: numbers that may be held; 0: as many as fit in memory. */
-static int narrow(st_row_quantiles *quantiles, const st_number_source *source, int64_t held, double *values, uint32_t *rests, int64_t *numbers) {
+static int narrow(st_row_quantiles *quantiles, const st_number_source *source, int64_t held, double *values, uint32_t *rests,
+                  int64_t *numbers) {
     const st_external_select_options options = {.command = quantiles->job->command,
                                                 .context = quantiles->job->context,
                                                 .ranks = list_ranks,
                                                 .argument = quantiles,
-                                                .most = 2 * quantiles->count,
+                                                .max_ranks = 2 * quantiles->count,
                                                 .is_ended_by_nan = quantiles->nan == ST_QUANTILE_NAN_PROPAGATES,
                                                 .held = held};
     st_external_select *narrowing = NULL;

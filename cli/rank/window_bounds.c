@@ -86,7 +86,7 @@ int st_window_find(st_rank_job *job, const st_number_source *source, int64_t hel
                                                 .context = job->context,
                                                 .ranks = list_ends,
                                                 .argument = &wanted,
-                                                .most = 2,
+                                                .max_ranks = 2,
                                                 .is_counted = 1,
                                                 .held = held + 1};
     st_external_select *narrowing = NULL;

@@ -36,12 +36,12 @@ void st_entries_free(st_entries *list);
 
 /* ---- texts -------------------------------------------------------------------------------------------------------- */
 
-enum { ST_MOST_TEXTS = 130 };
+enum { ST_MAX_TEXTS = 130 };
 
 /* The fields to print with a number, as values of st_delimited_text's `which`. */
 typedef struct st_texts_wanted {
     int32_t count;
-    int32_t which[ST_MOST_TEXTS];
+    int32_t which[ST_MAX_TEXTS];
 } st_texts_wanted;
 
 /* Several strings in one growable, reusable buffer. A zeroed struct is empty. Release it with free(piece.bytes). */

@@ -16,12 +16,12 @@
 typedef struct st_text_out_options {
     const char *prefix; /* -o; NULL for standard output */
     int32_t json;
-    int32_t lines;       /* print whole records */
-    int32_t names;       /* print a header line, as for a table */
-    int32_t is_computed; /* the values are statistics of groups, so a table rounds them */
-    int32_t is_count;    /* the values are counts, which have no unit */
+    int32_t lines;            /* print whole records */
+    int32_t names;            /* print a header line, as for a table */
+    int32_t is_computed;      /* the values are statistics of groups, so a table rounds them */
+    int32_t is_count;         /* the values are counts, which have no unit */
     int32_t has_group_counts; /* the last text of each entry is the count of its group, in decimal */
-    int64_t k;           /* elements requested per row; -1 if each row has its own count (compact) */
+    int64_t k;                /* elements requested per row; -1 if each row has its own count (compact) */
 } st_text_out_options;
 
 /* A JSON list that is buffered while other lists are written, and copied out at the end. */
@@ -38,12 +38,12 @@ typedef struct st_text_out {
     int32_t is_in_row;            /* JSON: the current row's lists are open */
     int32_t is_terminal;          /* standard output is a terminal */
     int32_t header;               /* the header has been printed */
-    int widths[ST_MOST_TEXTS + 4];
+    int widths[ST_MAX_TEXTS + 4];
     st_text_list counts, groups, indices, values, labels, group_counts; /* JSON */
-    int32_t not_utf8;                                     /* some text was not valid UTF-8 */
-    st_spill numbers, records;                            /* for .npy files: (value, rest) pairs, and indices */
-    int64_t rounded;                                      /* count of numbers that a double would round */
-    int32_t is_signed, is_large, is_other;                /* some value is negative; above INT64_MAX; not a 64-bit integer */
+    int32_t not_utf8;                                                   /* some text was not valid UTF-8 */
+    st_spill numbers, records;                                          /* for .npy files: (value, rest) pairs, and indices */
+    int64_t rounded;                                                    /* count of numbers that a double would round */
+    int32_t is_signed, is_large, is_other;                              /* some value is negative; above INT64_MAX; not a 64-bit integer */
     char *folder;
 } st_text_out;
 

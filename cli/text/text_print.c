@@ -19,7 +19,7 @@ typedef struct one_cell {
 /* One line of a table or of lines; numbers are written into `digits`. */
 typedef struct one_line {
     int count;
-    one_cell cells[ST_MOST_TEXTS + 4];
+    one_cell cells[ST_MAX_TEXTS + 4];
     char digits[4][32];
 } one_line;
 
@@ -107,7 +107,7 @@ static void print_line(const one_line *line) {
 
 static void print_names(st_text_out *out) {
     const st_delimited_info *about = &out->input->about;
-    const char *names[ST_MOST_TEXTS + 4];
+    const char *names[ST_MAX_TEXTS + 4];
     one_line line = {.count = 0};
     char heading[ST_HEADING_BYTES];
     int texts_from = 0;

@@ -48,7 +48,7 @@ static double time_available(const st_schedule *schedule, const st_step *step, d
 /* The same, or 0 if that is too short for the stage's estimated latency. */
 static double budget_of(const st_schedule *schedule, const st_step *step, double left) {
     const double budget = time_available(schedule, step, left);
-    return budget >= 1 && budget >= ST_LEAST_SHARE * step->latency ? budget : 0;
+    return budget >= 1 && budget >= ST_MIN_SHARE * step->latency ? budget : 0;
 }
 
 static uint64_t candidates(const st_schedule *schedule) {
@@ -150,7 +150,7 @@ static double latest(const double *ends, uint64_t stages) {
 
 /* A rough chance of finishing. It falls from one half, if the budget is just below the median latency, to 0 at the least share. */
 static double chance(const st_step *step, double budget) {
-    return budget >= step->latency ? 1 : (budget / step->latency - ST_LEAST_SHARE) / (1 - ST_LEAST_SHARE) / 2;
+    return budget >= step->latency ? 1 : (budget / step->latency - ST_MIN_SHARE) / (1 - ST_MIN_SHARE) / 2;
 }
 
 /* Tries the stages in `open` in order, each with and then without it. Ties therefore go to running a stage. */
@@ -284,7 +284,7 @@ static int64_t probe_budget(const st_schedule *schedule, int32_t number, uint64_
  * stages. An erratic stage therefore gets the budget of a probe, but enough for the calls that did fit.
  */
 static int64_t erratic_budget(const st_schedule *schedule, int32_t number, uint64_t *best, int64_t budget) {
-    const double needed = schedule->steps[number].slowest / ST_LEAST_SHARE;
+    const double needed = schedule->steps[number].slowest / ST_MIN_SHARE;
     if (needed >= (double)budget || (chosen_stages(schedule, number, 1, best) & ~st_bit(number)) == 0) return budget;
     return (int64_t)fmax((double)probe_budget(schedule, number, best, budget), needed);
 }

@@ -139,12 +139,12 @@ void st_graph_update_blocked(st_causal *causal, int32_t number) {
 /* A call that gave up counts as twice its duration. If it had too little time to finish anyway, it must not lower the median. */
 static void learn_cut_short(st_stage *stage, int64_t ns) {
     const double median = st_times_median(&stage->own, 0);
-    st_times_add(&stage->own, (double)ns < ST_LEAST_SHARE * median ? (int64_t)median : bounded(2 * ns));
+    st_times_add(&stage->own, (double)ns < ST_MIN_SHARE * median ? (int64_t)median : bounded(2 * ns));
 }
 
 static void learn_time(const st_causal *causal, st_stage *stage, int64_t ns) {
     const int was_away = causal->runs - stage->last_run > st_trusted_runs(stage);
-    if (was_away && (double)ns < ST_LEAST_SHARE * st_times_median(&stage->own, 0)) st_times_forget(&stage->own); /* it is fast again */
+    if (was_away && (double)ns < ST_MIN_SHARE * st_times_median(&stage->own, 0)) st_times_forget(&stage->own); /* it is fast again */
     st_times_add(&stage->own, ns);
     stage->last_run = causal->runs;
 }

@@ -54,7 +54,7 @@ static void assume_recovery(const st_stage *stage, st_step *step, double deadlin
     step->latency = st_times_median(&stage->own, step->latency); /* without aging */
     if (healthy > 0 && healthy <= deadline) {
         step->latency = fmin(step->latency, healthy);
-    } else if (step->latency > ST_LEAST_SHARE * deadline) {
+    } else if (step->latency > ST_MIN_SHARE * deadline) {
         step->latency = deadline / 2;
         step->slowest = fmin(deadline, (double)ST_LONGEST_STAGE_NS);
     }
@@ -123,7 +123,7 @@ static void count_overruns(const st_causal *causal, int32_t number, const st_adm
 }
 
 static void conclude_probe(st_stage *stage, int is_in_time, int64_t ns) {
-    const int is_faster = (double)ns < ST_LEAST_SHARE * st_times_median(&stage->own, 0);
+    const int is_faster = (double)ns < ST_MIN_SHARE * st_times_median(&stage->own, 0);
     const int confirms = is_in_time && (is_faster || stage->failures != 0);
     stage->recovery.confirmations = confirms ? stage->recovery.confirmations + 1 : 0;
     if (stage->recovery.confirmations < RESTORING_PROBES) return;
@@ -164,6 +164,6 @@ void st_recovery_review_reserves(st_causal *causal) {
         st_stage *stage = causal->stages[st_lowest(rest)];
         if (has_served_recently(causal, stage)) continue;
         const double recent = st_times_recent_max(&stage->rest, runs < ST_REST_TIMES ? (int32_t)runs : ST_REST_TIMES);
-        st_times_remove_streaks(&stage->rest, recent / ST_LEAST_SHARE, MIN_RUNS_FOR_AN_OUTAGE);
+        st_times_remove_streaks(&stage->rest, recent / ST_MIN_SHARE, MIN_RUNS_FOR_AN_OUTAGE);
     }
 }

@@ -14,7 +14,7 @@
 #define ST_LONGEST_STAGE_NS (ST_LONGEST_NS >> 6)
 
 /* An optional stage starts only if this share of its estimated latency fits its budget. */
-#define ST_LEAST_SHARE 0.7
+#define ST_MIN_SHARE 0.7
 
 typedef struct st_step {
     const char *name;

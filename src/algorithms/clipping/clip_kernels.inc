@@ -108,7 +108,7 @@ INLINE vec_f64 sums(const sorted_rows *rows, int is_squared, vec_f64 center) {
 INLINE vec_f64 median_distances(const sorted_rows *rows, vec_f64 median) {
     const vec count = rows->end - rows->first, run = half(count + 1);
     vec start = rows->first, choices = count - run + 1;
-    for (size_t most = rows->cols / 2 + 1; most > 1; most -= most / 2) {
+    for (size_t size = rows->cols / 2 + 1; size > 1; size -= size / 2) {
         const vec step = half(choices), is_searching = ~v_same_bits(8, step, v_zero());
         const vec before = (start + step - 1) & is_searching, after = (before + run) & is_searching;
         start += step & (vec)(median - gather(rows, before) > gather(rows, after) - median);
@@ -156,7 +156,7 @@ INLINE vec shrink(sorted_rows *rows) {
 }
 
 static int64_t clip_sorted(const st_clip_request *request, const st_network_batch *batch, st_clip_bounds last, st_clip_bounds kept) {
-    int64_t most = 0;
+    int64_t max_used = 0;
     for (size_t at = 0; at < batch->vectors * LANES; at += LANES) {
         sorted_rows rows = {.tile = (const double *)(const void *)batch->tiles + at * batch->height,
                             .cols = batch->cols,
@@ -181,9 +181,9 @@ static int64_t clip_sorted(const st_clip_request *request, const st_network_batc
         v_store(last.upper + at, (vec)last_upper);
         v_store(kept.lower + at, (vec)rows.lower);
         v_store(kept.upper + at, (vec)rows.upper);
-        if (iterations > most) most = iterations;
+        if (iterations > max_used) max_used = iterations;
     }
-    return most;
+    return max_used;
 }
 
 /* ---- Parts of one row ---- */

@@ -54,8 +54,10 @@ static inline int64_t st_filter_max(int64_t a, int64_t b) { return a > b ? a : b
 static inline int64_t st_filter_parts(int64_t total, int64_t part) { return (total - 1) / part + 1; }
 static inline int64_t st_filter_round_up(int64_t total, int64_t part) { return st_filter_parts(total, part) * part; }
 
-/* The length of equal parts of at most `most` that cover `total`. */
-static inline int64_t st_filter_even_part(int64_t total, int64_t most) { return st_filter_parts(total, st_filter_parts(total, most)); }
+/* The length of equal parts of at most `max_size` that cover `total`. */
+static inline int64_t st_filter_even_part(int64_t total, int64_t max_size) {
+    return st_filter_parts(total, st_filter_parts(total, max_size));
+}
 
 /* Advances an index through a box in C order. After the last index it returns 0, and the index is all zero again. */
 static inline int st_filter_next(int32_t dimensions, const int64_t *extents, int64_t *index) {

@@ -22,7 +22,7 @@ INLINE void slide_ordinal_with(int has_nan, st_ordinal_window *window, const st_
             smaller = smaller + (in < base) - (out < base);
             if (has_nan) count = count + (in < numbers) - (out < numbers);
         }
-        if (has_nan && count < window->least) {
+        if (has_nan && count < window->min_count) {
             window->found[position] = (uint32_t)numbers;
             continue;
         }

@@ -121,7 +121,7 @@ static st_status run_tile(const st_filter_job *job, const st_ordinal_plan *plan,
                                 .numbers = has_nan ? unify_nan(&job->code, arrays->keys, keys) : keys,
                                 .has_nan = has_nan,
                                 .full = (size_t)job->count,
-                                .least = job->nan == ST_QUANTILE_NAN_OMITTED ? 1 : (size_t)job->count,
+                                .min_count = job->nan == ST_QUANTILE_NAN_OMITTED ? 1 : (size_t)job->count,
                                 .q = job->q};
     const st_rank_buffers buffers = {.struct_size = sizeof buffers,
                                      .input = arrays->keys,
@@ -159,8 +159,8 @@ static void lay_out(const st_filter_job *job, const int64_t *extents, st_tile_la
     }
     for (int32_t i = 0; i < job->dimensions; i++) {
         const int64_t size = job->axes[i].size;
-        const int64_t most = moving == 1 ? 3 * size + 64 : moving == 2 ? 2 * size + 12 : moving == 3 ? 2 * size + 2 : size;
-        layout->extents[i] = st_filter_even_part(extents[i], size > 1 ? most : i == job->x && box < 256 ? 8 : 1);
+        const int64_t max_extent = moving == 1 ? 3 * size + 64 : moving == 2 ? 2 * size + 12 : moving == 3 ? 2 * size + 2 : size;
+        layout->extents[i] = st_filter_even_part(extents[i], size > 1 ? max_extent : i == job->x && box < 256 ? 8 : 1);
     }
     for (st_layout_complete(job, layout); layout->keys > st_filter_max(4 * box, 1 << 20); st_layout_complete(job, layout))
         for (int32_t i = 0; i < job->dimensions; i++) layout->extents[i] = st_filter_parts(layout->extents[i], 2);

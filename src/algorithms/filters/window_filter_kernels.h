@@ -58,7 +58,7 @@ typedef struct st_ordinal_window {
     size_t numbers;       /* ranks from this one on belong to NaNs */
     int has_nan;          /* whether the tile has any */
     size_t count, full;   /* of the numbers in the window, and of all its elements */
-    size_t least;         /* a window with fewer numbers gives NaN; at least 1 */
+    size_t min_count;     /* a window with fewer numbers gives NaN; at least 1 */
     double q;
 } st_ordinal_window;
 

@@ -108,7 +108,7 @@ st_status st_index_search_span(st_nearest_search *search, const st_index_state *
     for (int64_t row = 0, end; uses_codes && row < span->count && status == ST_OK; row = end) {
         end = span->count;
         const float *center = st_index_center_at(&state->shape, span->block, row, &end);
-        if (end - row < ST_LEAST_CODED_ROWS) continue;
+        if (end - row < ST_MIN_CODED_ROWS) continue;
         status = search_rows(search, &state->shape, span, done, row, NULL);
         if (status == ST_OK) status = search_rows(search, &state->shape, span, row, end, center);
         done = end;

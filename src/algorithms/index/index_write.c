@@ -35,13 +35,14 @@ static void flush(part_writer *writer) {
 static void put(part_writer *writer, const void *bytes, size_t count) {
     const char *from = bytes;
     while (count > 0 && writer->status == ST_OK) {
-        const size_t room = BUFFER - (size_t)(writer->at % BUFFER), now = count < room - writer->used ? count : room - writer->used;
+        const size_t capacity = BUFFER - (size_t)(writer->at % BUFFER),
+                     now = count < capacity - writer->used ? count : capacity - writer->used;
         memcpy(writer->buffer + writer->used, from, now);
         writer->used += now;
         from += now;
         count -= now;
-        if (writer->used < room) continue;
-        st_hash64_add(&writer->hash, writer->buffer, room);
+        if (writer->used < capacity) continue;
+        st_hash64_add(&writer->hash, writer->buffer, capacity);
         flush(writer);
     }
 }

@@ -39,7 +39,7 @@ int st_first_pass_pays(const st_nearest_search *search, int64_t rows) {
     const st_code_kernel *kernel = st_code_kernel_for(search->resources);
     const size_t queries = (size_t)search->request.queries;
     const size_t searched = search->searched.has_search ? search->searched.search.count : (size_t)rows;
-    if (search->own_search != NULL || searched < ST_LEAST_CODED_ROWS) return 0;
+    if (search->own_search != NULL || searched < ST_MIN_CODED_ROWS) return 0;
     if (kernel->scan_panels == NULL && queries > kernel->most_few) return 0;
     return searched / rows_per_candidate(queries) / (2 * (size_t)LOOSENESS) >= search->k;
 }
@@ -124,11 +124,11 @@ static void compare_best(st_searcher *searcher, size_t query, size_t count, st_s
     raise_limit(searcher, query, best);
 }
 
-/* Decides up to `most` of a query's candidates exactly, and drops those that this eliminates. */
-static void prune(st_searcher *searcher, size_t query, size_t most, st_searcher *with) {
+/* Decides up to `max_count` of a query's candidates exactly, and drops those that this eliminates. */
+static void prune(st_searcher *searcher, size_t query, size_t max_count, st_searcher *with) {
     st_code_scan *scan = &searcher->first_pass->scan;
-    const int takes_all = scan->counts[query] < most || searcher->part->search->is_within; /* a radius eliminates no more */
-    const size_t count = takes_all ? scan->counts[query] : most;
+    const int takes_all = scan->counts[query] < max_count || searcher->part->search->is_within; /* a radius eliminates no more */
+    const size_t count = takes_all ? scan->counts[query] : max_count;
     compare_best(searcher, query, count, with, &searcher->best[query]);
     drop_candidates(scan, query, count);
 }
@@ -137,7 +137,7 @@ void st_first_pass_settle(st_searcher *searcher, size_t query, st_searcher *with
     st_code_scan *scan = &searcher->first_pass->scan;
     raise_limit(searcher, query, &searcher->best[query]);
     drop_candidates(scan, query, 0);
-    for (size_t most = searcher->part->search->k; scan->counts[query] > 0; most *= 2) prune(searcher, query, most, with);
+    for (size_t max_count = searcher->part->search->k; scan->counts[query] > 0; max_count *= 2) prune(searcher, query, max_count, with);
 }
 
 /* The next pruning is due when enough new candidates have arrived to raise the limit noticeably. */

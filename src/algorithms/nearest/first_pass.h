@@ -33,7 +33,7 @@ struct st_stored_rows {
 st_status st_nearest_add_stored(st_nearest_search *search, int64_t first, int64_t rows, const st_stored_rows *stored);
 
 /* Fewer rows do not repay quantizing the queries. */
-enum { ST_LEAST_CODED_ROWS = 512 };
+enum { ST_MIN_CODED_ROWS = 512 };
 
 /* Whether a search of this many rows in all can use codes, and is expected to be faster with them. */
 int st_first_pass_pays(const st_nearest_search *search, int64_t rows);

@@ -131,16 +131,16 @@ INLINE int has_all(const single_words *lanes) {
 }
 #endif
 #ifndef WITHIN
-#define WITHIN(v, least, below) lanes_within(&(v), least, below)
-INLINE uint32_t lanes_within(const singles *v, float least, float below) {
-    const single_words is_within = (*v >= least) & (*v < below);
+#define WITHIN(v, min, below) lanes_within(&(v), min, below)
+INLINE uint32_t lanes_within(const singles *v, float min, float below) {
+    const single_words is_within = (*v >= min) & (*v < below);
     uint32_t lanes = 0;
     for (int lane = 0; lane < SINGLES; lane++) lanes |= (uint32_t)(is_within[lane] & 1) << lane;
     return lanes;
 }
 #endif
 #ifndef FROM
-#define FROM(v, least) WITHIN(v, least, INFINITY)
+#define FROM(v, min) WITHIN(v, min, INFINITY)
 #endif
 #ifndef APPEND
 #define APPEND(bits, at, places, found)                                                                                                    \
@@ -148,21 +148,21 @@ INLINE uint32_t lanes_within(const singles *v, float least, float below) {
 #endif
 
 static float greatest_single(const float *logits, size_t count) {
-    singles most[AT_ONCE], logit;
+    singles max[AT_ONCE], logit;
     single_words is_nan = {0};
     float last[AT_ONCE * SINGLES], all = -INFINITY;
-    SIDE_BY_SIDE most[i] = (singles){0} - INFINITY;
+    SIDE_BY_SIDE max[i] = (singles){0} - INFINITY;
     for (size_t at = 0; at < count; at += AT_ONCE * SINGLES) {
         const float *here = singles_at(logits, at, count, last);
         SIDE_BY_SIDE {
             memcpy(&logit, here + i * SINGLES, sizeof logit);
-            most[i] = MOST(logit, most[i]);
+            max[i] = MOST(logit, max[i]);
             if (!MAX_KEEPS_NAN) is_nan |= logit != logit;
         }
     }
-    if (MAX_KEEPS_NAN) SIDE_BY_SIDE is_nan |= most[i] != most[i];
+    if (MAX_KEEPS_NAN) SIDE_BY_SIDE is_nan |= max[i] != max[i];
     int32_t has_nan = 0;
-    SIDE_BY_SIDE for (int lane = 0; lane < SINGLES; lane++) all = most[i][lane] > all ? most[i][lane] : all;
+    SIDE_BY_SIDE for (int lane = 0; lane < SINGLES; lane++) all = max[i][lane] > all ? max[i][lane] : all;
     for (int lane = 0; lane < SINGLES; lane++) has_nan |= is_nan[lane];
     return has_nan != 0 ? NAN : all;
 }
@@ -202,50 +202,50 @@ static int estimate(const float *logits, size_t count, float reference, float sc
     return is_below;
 }
 
-INLINE size_t pick_within(const int has_end, const float *logits, size_t count, float least, float below, uint32_t *places) {
+INLINE size_t pick_within(const int has_end, const float *logits, size_t count, float min, float below, uint32_t *places) {
     size_t found = 0;
     float last[AT_ONCE * SINGLES];
     for (size_t at = 0; at < count; at += AT_ONCE * SINGLES) {
         const float *here = singles_at(logits, at, count, last);
 #ifdef MAY_REACH
-        if (!MAY_REACH(here, least)) continue;
+        if (!MAY_REACH(here, min)) continue;
 #endif
         SIDE_BY_SIDE {
             singles logit;
             memcpy(&logit, here + i * SINGLES, sizeof logit);
-            APPEND(has_end ? WITHIN(logit, least, below) : FROM(logit, least), at + (size_t)i * SINGLES, places, found)
+            APPEND(has_end ? WITHIN(logit, min, below) : FROM(logit, min), at + (size_t)i * SINGLES, places, found)
         }
     }
     return found;
 }
 
-static size_t pick(const float *logits, size_t count, float least, float below, uint32_t *places) {
-    return below < INFINITY ? pick_within(1, logits, count, least, below, places) : pick_within(0, logits, count, least, below, places);
+static size_t pick(const float *logits, size_t count, float min, float below, uint32_t *places) {
+    return below < INFINITY ? pick_within(1, logits, count, min, below, places) : pick_within(0, logits, count, min, below, places);
 }
 
 /* ---- doubles --------------------------------------------------------------------------------------------------------------- */
 
 static double greatest(const double *logits, size_t count) {
-    doubles most[AT_ONCE], logit;
+    doubles max[AT_ONCE], logit;
     double_bits is_nan = {0};
     double last[AT_ONCE * DOUBLES], all = -INFINITY;
-    SIDE_BY_SIDE most[i] = (doubles){0} - INFINITY;
+    SIDE_BY_SIDE max[i] = (doubles){0} - INFINITY;
     for (size_t at = 0; at < count; at += AT_ONCE * DOUBLES) {
         const double *here = doubles_at(logits, at, count, last);
         SIDE_BY_SIDE {
             memcpy(&logit, here + i * DOUBLES, sizeof logit);
 #ifdef MAX_DOUBLE
-            most[i] = MAX_DOUBLE(logit, most[i]);
+            max[i] = MAX_DOUBLE(logit, max[i]);
 #else
-            const double_bits is_more = (double_bits)(logit > most[i]);
-            most[i] = (doubles)((is_more & (double_bits)logit) | (~is_more & (double_bits)most[i]));
+            const double_bits is_more = (double_bits)(logit > max[i]);
+            max[i] = (doubles)((is_more & (double_bits)logit) | (~is_more & (double_bits)max[i]));
 #endif
             if (!MAX_KEEPS_NAN) is_nan |= (double_bits)(logit != logit);
         }
     }
-    if (MAX_KEEPS_NAN) SIDE_BY_SIDE is_nan |= (double_bits)(most[i] != most[i]);
+    if (MAX_KEEPS_NAN) SIDE_BY_SIDE is_nan |= (double_bits)(max[i] != max[i]);
     uint64_t has_nan = 0;
-    SIDE_BY_SIDE for (int lane = 0; lane < DOUBLES; lane++) all = most[i][lane] > all ? most[i][lane] : all;
+    SIDE_BY_SIDE for (int lane = 0; lane < DOUBLES; lane++) all = max[i][lane] > all ? max[i][lane] : all;
     for (int lane = 0; lane < DOUBLES; lane++) has_nan |= is_nan[lane];
     return has_nan != 0 ? (double)NAN : all;
 }
@@ -316,9 +316,9 @@ static uint64_t weigh(const st_weighing *weighing, const double *logits, size_t 
 }
 
 #ifndef MASKED_LOOPS
-static uint64_t sum_from(const double *logits, const uint64_t *weights, size_t count, double least) {
+static uint64_t sum_from(const double *logits, const uint64_t *weights, size_t count, double min) {
     uint64_t sum = 0;
-    for (size_t i = 0; i < count; i++) sum += logits[i] >= least ? weights[i] : 0;
+    for (size_t i = 0; i < count; i++) sum += logits[i] >= min ? weights[i] : 0;
     return sum;
 }
 #endif

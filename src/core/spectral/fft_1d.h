@@ -74,7 +74,7 @@ typedef struct st_line_request {
  * call it without linking the FFT kernels.
  */
 static inline int st_line_is_smooth(size_t length) {
-    for (size_t factor = 2; factor <= ST_PASS_MOST_RADIX && length > 1; factor++)
+    for (size_t factor = 2; factor <= ST_PASS_MAX_RADIX && length > 1; factor++)
         while (length % factor == 0) length /= factor;
     return length == 1;
 }

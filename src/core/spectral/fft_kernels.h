@@ -12,14 +12,14 @@
 #include "base/processor.h"
 
 /* A radix-r butterfly takes r * r / 2 steps. Up to this radix, that is cheaper than Bluestein's algorithm. */
-enum { ST_PASS_MOST_RADIX = 61 };
+enum { ST_PASS_MAX_RADIX = 61 };
 
 /*
  * Butterfly (group, run, place) reads `radix` numbers from_step apart, and writes as many to_step apart. The butterflies of a group share
  * their twiddles, and those of a run are adjacent in memory. Input and output must not overlap.
  */
 typedef struct st_pass {
-    size_t radix; /* 2, 4, 8 or odd up to ST_PASS_MOST_RADIX */
+    size_t radix; /* 2, 4, 8 or odd up to ST_PASS_MAX_RADIX */
     size_t groups, runs, length;
     ptrdiff_t from_group, from_run, from_step;
     ptrdiff_t to_group, to_run, to_step;

@@ -60,7 +60,7 @@ INLINE void NAME(eight)(VECTOR x[8], VECTOR quarter) {
 
 /* Numbers j and radix - j meet the same cosines and opposite sines, so results k and radix - k come of one sum over the half. */
 INLINE void NAME(odd)(const size_t radix, VECTOR *x, VECTOR quarter, const REAL *own) {
-    VECTOR sums[ST_PASS_MOST_RADIX / 2 + 1], differences[ST_PASS_MOST_RADIX / 2 + 1];
+    VECTOR sums[ST_PASS_MAX_RADIX / 2 + 1], differences[ST_PASS_MAX_RADIX / 2 + 1];
     const VECTOR first = x[0];
     VECTOR total = first;
     for (size_t j = 1; j <= radix / 2; j++) {
@@ -102,15 +102,15 @@ INLINE VECTOR NAME(quarter_of)(const st_pass *pass) {
 }
 
 /* What becomes of results: nothing, a product with the group's twiddles, or one with the pass's scale. */
-enum { NAME(AS_IT_IS), NAME(TURNED), NAME(SCALED) };
+enum { NAME(AS_IT_IS), NAME(TWIDDLED), NAME(SCALED) };
 
 INLINE void NAME(one_across)(const st_pass *pass, const size_t radix, const int after, const REAL *twiddles, VECTOR quarter,
                              const REAL *from, REAL *to) {
-    VECTOR x[ST_PASS_MOST_RADIX];
+    VECTOR x[ST_PASS_MAX_RADIX];
     x[0] = LOAD(from);
     for (size_t j = 1; j < radix; j++) x[j] = LOAD(from + (ptrdiff_t)j * 2 * pass->from_step);
     NAME(butterfly)(radix, x, quarter, pass->own);
-    if (after == NAME(TURNED))
+    if (after == NAME(TWIDDLED))
         for (size_t k = 1; k < radix; k++) x[k] = NAME(product)(x[k], EACH(twiddles[2 * k - 2]), EACH(twiddles[2 * k - 1]));
     if (after == NAME(SCALED))
         for (size_t k = 0; k < radix; k++) x[k] = x[k] * EACH((REAL)pass->scale);
@@ -126,7 +126,7 @@ INLINE void NAME(group_across)(const st_pass *pass, const size_t radix, const in
 #if defined(__aarch64__) /* 32 registers hold the twiddles, if stores cannot change them; and stepping pointers saves a third of the loop  \
                           */
     REAL copied[2 * 7];
-    if (after == NAME(TURNED) && (radix <= 5 || radix == 8)) {
+    if (after == NAME(TWIDDLED) && (radix <= 5 || radix == 8)) {
         for (size_t i = 0; i < 2 * (radix - 1); i++) copied[i] = twiddles[i];
         twiddles = copied;
     }
@@ -158,7 +158,7 @@ INLINE void NAME(across_of)(const st_pass *given, const size_t radix, const REAL
         for (size_t group = 0; group < pass->groups; group++, from += 2 * pass->from_group, to += 2 * pass->to_group) {
             const REAL *twiddles = group == 0 ? NULL : (const REAL *)pass->twiddles + 2 * (radix - 1) * (group - 1);
             const int first_after = is_scaled ? NAME(SCALED) : NAME(AS_IT_IS);
-            NAME(group_across)(pass, radix, group == 0 ? first_after : NAME(TURNED), twiddles, quarter, from, to);
+            NAME(group_across)(pass, radix, group == 0 ? first_after : NAME(TWIDDLED), twiddles, quarter, from, to);
         }
         return;
     }
@@ -171,7 +171,7 @@ INLINE void NAME(across_of)(const st_pass *given, const size_t radix, const REAL
     for (size_t group = 1; group < pass->groups; group++, twiddles += 2 * (radix - 1)) {
         from += 2 * pass->from_group;
         to += 2 * pass->to_group;
-        NAME(group_across)(pass, radix, NAME(TURNED), twiddles, quarter, from, to);
+        NAME(group_across)(pass, radix, NAME(TWIDDLED), twiddles, quarter, from, to);
     }
 }
 
@@ -203,8 +203,8 @@ INLINE void NAME(along_of)(const st_pass *pass, const size_t radix, const REAL *
     const size_t groups = pass->groups;
     for (size_t group = 0; group < groups; group += LANES) {
         const size_t here = groups - group < LANES ? groups - group : LANES;
-        VECTOR x[ST_PASS_MOST_RADIX];
-        REAL padded[2 * ST_PASS_MOST_RADIX * 2 * LANES];
+        VECTOR x[ST_PASS_MAX_RADIX];
+        REAL padded[2 * ST_PASS_MAX_RADIX * 2 * LANES];
         const REAL *in = from + 2 * group, *twiddles = (const REAL *)pass->twiddles + 2 * group;
         ptrdiff_t in_step = pass->from_step, twiddle_step = (ptrdiff_t)groups;
         if (here < LANES) {
@@ -236,7 +236,7 @@ INLINE void NAME(along_of)(const st_pass *pass, const size_t radix, const REAL *
             }
             continue;
         }
-        REAL results[ST_PASS_MOST_RADIX][2 * LANES];
+        REAL results[ST_PASS_MAX_RADIX][2 * LANES];
         for (size_t k = 0; k < radix; k++) STORE(results[k], x[k]);
 #pragma GCC unroll 1
         for (size_t i = 0; i < here; i++)
@@ -300,7 +300,7 @@ static void NAME(transpose)(size_t rows, size_t columns, const void *from, ptrdi
 
 #if defined(__aarch64__)
 /* `turn` for LANES rows of whole vectors. */
-INLINE void NAME(turn_rows)(size_t columns, const REAL *from, const REAL *steps, const REAL *starts, REAL *to, size_t pitch) {
+INLINE void NAME(twiddle_rows)(size_t columns, const REAL *from, const REAL *steps, const REAL *starts, REAL *to, size_t pitch) {
     REAL start[2 * LANES];
     memcpy(start, starts, sizeof start);
     for (size_t column = 0; column < columns; column += LANES, from += 2 * LANES, steps += 2 * LANES, to += 2 * LANES * pitch) {
@@ -321,7 +321,7 @@ static void NAME(turn)(size_t rows, size_t columns, const void *from, const void
 #if defined(__aarch64__) /* a block has so few numbers that the tests for partial blocks would take half of the instructions */
     if (rows % LANES == 0 && columns % LANES == 0) {
         for (size_t row = 0; row < rows; row += LANES)
-            NAME(turn_rows)(columns, numbers + 2 * row * columns, step + 2 * row * pitch, start + 2 * row, out + 2 * row, pitch);
+            NAME(twiddle_rows)(columns, numbers + 2 * row * columns, step + 2 * row * pitch, start + 2 * row, out + 2 * row, pitch);
         return;
     }
 #endif

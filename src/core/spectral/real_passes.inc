@@ -18,7 +18,7 @@ INLINE void NAME(one_from_reals)(const st_real_pass *pass, const size_t radix, c
     const size_t half = (radix - 1) / 2;
     const REAL *own = pass->own;
     const ptrdiff_t step = (ptrdiff_t)pass->groups * pass->real_pitch;
-    VECTOR sums[ST_PASS_MOST_RADIX / 2 + 1], differences[ST_PASS_MOST_RADIX / 2 + 1];
+    VECTOR sums[ST_PASS_MAX_RADIX / 2 + 1], differences[ST_PASS_MAX_RADIX / 2 + 1];
     const VECTOR first = LOAD(from), scale = EACH((REAL)pass->scale);
     VECTOR middle = EACH(0);
     if (radix % 2 == 0) middle = LOAD(from + (ptrdiff_t)(radix / 2) * step);
@@ -46,7 +46,7 @@ INLINE void NAME(one_to_reals)(const st_real_pass *pass, const size_t radix, con
     const size_t half = (radix - 1) / 2;
     const REAL *own = pass->own;
     const ptrdiff_t step = (ptrdiff_t)pass->groups * pass->real_pitch;
-    VECTOR re[ST_PASS_MOST_RADIX / 2 + 1], im[ST_PASS_MOST_RADIX / 2 + 1];
+    VECTOR re[ST_PASS_MAX_RADIX / 2 + 1], im[ST_PASS_MAX_RADIX / 2 + 1];
     for (size_t k = 0; k <= radix / 2; k++, from += 2 * pass->complex_pitch) {
         const VECTOR first = LOAD(from), last = LOAD(from + 2 * LANES);
         const VECTOR a = REAL_PARTS(first, last), b = IMAGINARY_PARTS(first, last);

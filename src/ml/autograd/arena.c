@@ -199,8 +199,8 @@ void st_arena_trim(st_arena *arena) {
 
 static size_t chunk_size_for(const st_arena *arena, int tier, size_t size) {
     if (tier != MEDIUM) return tier == SMALL ? SMALL_CHUNK : size;
-    const size_t total = arena->tiers[MEDIUM].total, least = size > SMALL_CHUNK ? size : SMALL_CHUNK;
-    return total > MAX_MEDIUM_CHUNK ? MAX_MEDIUM_CHUNK : total > least ? total : least;
+    const size_t total = arena->tiers[MEDIUM].total, min_size = size > SMALL_CHUNK ? size : SMALL_CHUNK;
+    return total > MAX_MEDIUM_CHUNK ? MAX_MEDIUM_CHUNK : total > min_size ? total : min_size;
 }
 
 /* Returns the free block of a new idle chunk. */

@@ -30,20 +30,20 @@ static int check_factors(const char *name, int32_t count, st_value *const *input
 /* ---- matmul ----------------------------------------------------------------------------------------------------------- */
 
 /* A value as a batch of matrices, optionally transposed. A single matrix is broadcast over the batch. */
-static st_strided matrices(const st_tensor *tensor, const void *elements, int turned) {
+static st_strided matrices(const st_tensor *tensor, const void *elements, int transposed) {
     const size_t cols = tensor->cols, rows = tensor->axes > 1 ? (size_t)tensor->shape[tensor->axes - 2] : 1;
-    return (st_strided){elements, turned ? 1 : cols, turned ? cols : 1, tensor->axes > 2 ? rows * cols : 0};
+    return (st_strided){elements, transposed ? 1 : cols, transposed ? cols : 1, tensor->axes > 2 ? rows * cols : 0};
 }
 
 static void back_matmul(st_value *value) {
     st_tape *tape = value->tape;
-    const int turned[2] = {value->params.matmul.is_transposed[0], value->params.matmul.is_transposed[1]};
+    const int transposed[2] = {value->params.matmul.is_transposed[0], value->params.matmul.is_transposed[1]};
     const size_t rows = (size_t)value->params.matmul.rows, cols = (size_t)value->params.matmul.cols,
                  terms = (size_t)value->params.matmul.terms;
     const st_value *a = value->inputs[0], *b = value->inputs[1];
     const size_t batches = rows * cols > 0 ? st_count_of(value) / (rows * cols) : 0;
     const st_strided dy = matrices(&value->tensor, value->gradient.elements, 0),
-                     dy_turned = matrices(&value->tensor, value->gradient.elements, 1);
+                     dy_transposed = matrices(&value->tensor, value->gradient.elements, 1);
     /* d op(a) = dy op(b)^T and d op(b) = op(a)^T dy. For a transposed input, the product is transposed too. */
     for (int side = 0; side < 2; side++) {
         const st_value *input = side == 0 ? a : b;
@@ -53,18 +53,18 @@ static void back_matmul(st_value *value) {
         const int alone = input->tensor.axes == 2 && batches > 1; /* one matrix for all: its gradients are added up */
         st_product product = {.dtype = value->tensor.dtype, .batches = 1};
         if (side == 0) {
-            const st_strided by = matrices(&b->tensor, b->tensor.elements, !turned[1]);
-            product.a = turned[0] ? matrices(&b->tensor, b->tensor.elements, turned[1]) : dy;
-            product.b = turned[0] ? dy_turned : by;
-            product.rows = turned[0] ? terms : rows;
-            product.cols = turned[0] ? rows : terms;
+            const st_strided by = matrices(&b->tensor, b->tensor.elements, !transposed[1]);
+            product.a = transposed[0] ? matrices(&b->tensor, b->tensor.elements, transposed[1]) : dy;
+            product.b = transposed[0] ? dy_transposed : by;
+            product.rows = transposed[0] ? terms : rows;
+            product.cols = transposed[0] ? rows : terms;
             product.terms = cols;
         } else {
-            const st_strided by = matrices(&a->tensor, a->tensor.elements, !turned[0]);
-            product.a = turned[1] ? dy_turned : by;
-            product.b = turned[1] ? matrices(&a->tensor, a->tensor.elements, turned[0]) : dy;
-            product.rows = turned[1] ? cols : terms;
-            product.cols = turned[1] ? terms : cols;
+            const st_strided by = matrices(&a->tensor, a->tensor.elements, !transposed[0]);
+            product.a = transposed[1] ? dy_transposed : by;
+            product.b = transposed[1] ? matrices(&a->tensor, a->tensor.elements, transposed[0]) : dy;
+            product.rows = transposed[1] ? cols : terms;
+            product.cols = transposed[1] ? terms : cols;
             product.terms = rows;
         }
         product.out_row = product.cols;
@@ -158,7 +158,7 @@ static void back_linear(st_value *value) {
     const size_t rows = value->tensor.rows, outputs = value->tensor.cols, inputs = x->tensor.cols;
     int add;
     void *to = st_gradient_of(value, 0, &add);
-    const st_strided dy = {value->gradient.elements, outputs, 1, 0}, dy_turned = {value->gradient.elements, 1, outputs, 0};
+    const st_strided dy = {value->gradient.elements, outputs, 1, 0}, dy_transposed = {value->gradient.elements, 1, outputs, 0};
     if (to != NULL) {
         const st_product by_x = {.dtype = value->tensor.dtype,
                                  .add = add,
@@ -180,7 +180,7 @@ static void back_linear(st_value *value) {
                                       .rows = outputs,
                                       .cols = inputs,
                                       .terms = rows,
-                                      .a = dy_turned,
+                                      .a = dy_transposed,
                                       .b = {x->tensor.elements, inputs, 1, 0},
                                       .out = to,
                                       .out_row = inputs};

@@ -104,20 +104,20 @@ static int F(all_finite)(size_t count, const void *of) {
 #endif
 
 static REAL F(largest_of)(size_t count, const REAL *x) {
-    REAL most[F(LANES)], all = -INFINITY;
-    for (int i = 0; i < F(LANES); i++) most[i] = -INFINITY;
+    REAL max[F(LANES)], all = -INFINITY;
+    for (int i = 0; i < F(LANES); i++) max[i] = -INFINITY;
     size_t i = 0;
     for (; i + F(LANES) <= count; i += F(LANES))
-        for (size_t lane = 0; lane < F(LANES); lane++) most[lane] = LARGER(x[i + lane], most[lane]);
+        for (size_t lane = 0; lane < F(LANES); lane++) max[lane] = LARGER(x[i + lane], max[lane]);
     for (; i < count; i++) all = x[i] > all ? x[i] : all;
-    for (int lane = 0; lane < F(LANES); lane++) all = most[lane] > all ? most[lane] : all;
+    for (int lane = 0; lane < F(LANES); lane++) all = max[lane] > all ? max[lane] : all;
     return all;
 }
 
 /* Looks for the part that has it first, and then only there. */
 static size_t F(first_largest)(size_t count, const void *of) {
     const REAL *x = of;
-    REAL most = -INFINITY;
+    REAL max = -INFINITY;
     size_t place = 0;
     for (size_t at = 0; at < count; at += F(BLOCK)) {
         const size_t some = count - at < F(BLOCK) ? count - at : F(BLOCK);
@@ -128,12 +128,12 @@ static size_t F(first_largest)(size_t count, const void *of) {
             while (x[at] == x[at]) at++;
             return at;
         }
-        if (here > most) {
-            most = here;
+        if (here > max) {
+            max = here;
             place = at;
         }
     }
-    while (x[place] != most) place++;
+    while (x[place] != max) place++;
     return place;
 }
 
@@ -222,10 +222,10 @@ static void F(softmax)(size_t rows, size_t cols, const void *from, void *to, int
     const REAL *x = from;
     REAL *y = to;
     for (size_t row = 0; row < rows; row++, x += cols, y += cols) {
-        const REAL most = F(largest_of)(cols, x), total = F(powers)(cols, x, most, y);
+        const REAL max = F(largest_of)(cols, x), total = F(powers)(cols, x, max, y);
         if (logs) {
             const REAL log_total = F(log)(total); /* adding it to a large maximum would round it away */
-            for (size_t i = 0; i < cols; i++) y[i] = (x[i] - most) - log_total;
+            for (size_t i = 0; i < cols; i++) y[i] = (x[i] - max) - log_total;
         } else {
             const REAL share = 1 / total;
             for (size_t i = 0; i < cols; i++) y[i] *= share;

@@ -125,10 +125,10 @@ static st_status upload_rows(const st_device_rows *rows, st_host_rows data, int6
     return status;
 }
 
-static st_status rebuild(const st_device_rows *rows, st_host_rows data, int64_t count, int64_t most, st_slab *slab) {
+static st_status rebuild(const st_device_rows *rows, st_host_rows data, int64_t count, int64_t max_rows, st_slab *slab) {
     const st_host *host = &rows->resources->host;
     st_slab_free(rows, slab);
-    slab->room = 2 * count < most ? 2 * count : most;
+    slab->room = 2 * count < max_rows ? 2 * count : max_rows;
     slab->center = st_allocate(host, (size_t)rows->cols * sizeof *slab->center);
     slab->host_offsets = st_allocate(host, (size_t)slab->room * sizeof *slab->host_offsets);
     if (slab->center == NULL || slab->host_offsets == NULL)
@@ -138,12 +138,12 @@ static st_status rebuild(const st_device_rows *rows, st_host_rows data, int64_t 
     return status == ST_OK ? upload_rows(rows, data, count, slab) : status;
 }
 
-st_status st_slab_extend(const st_device_rows *rows, st_host_rows data, int64_t count, int64_t most, st_slab *slab) {
+st_status st_slab_extend(const st_device_rows *rows, st_host_rows data, int64_t count, int64_t max_rows, st_slab *slab) {
     if (count <= slab->count) return ST_OK;
     const int fits = count <= slab->room;
     st_status status = fits ? upload_rows(rows, data, count, slab) : ST_OK;
     if (status == ST_OK && (!fits || slab->outliers > 2 * slab->first_outliers + FEW_OUTLIERS))
-        status = rebuild(rows, data, count, most, slab);
+        status = rebuild(rows, data, count, max_rows, slab);
     if (status != ST_OK) st_slab_free(rows, slab);
     return status;
 }

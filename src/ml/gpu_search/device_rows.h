@@ -41,9 +41,9 @@ int64_t st_slab_most_rows(int64_t cols);
 
 /*
  * Makes a slab, zeroed at first, hold `count` rows of `data`. Those that it already has must not have changed. It will never need more
- * than `most`. After a failure it is empty. Can return ST_E_MEMORY or ST_E_DEVICE.
+ * than `max_rows`. After a failure it is empty. Can return ST_E_MEMORY or ST_E_DEVICE.
  */
-st_status st_slab_extend(const st_device_rows *rows, st_host_rows data, int64_t count, int64_t most, st_slab *slab);
+st_status st_slab_extend(const st_device_rows *rows, st_host_rows data, int64_t count, int64_t max_rows, st_slab *slab);
 void st_slab_free(const st_device_rows *rows, st_slab *slab);
 
 /* Reads a vector as doubles, divided by its norm if is_unit is set. Returns the squared norm, or NaN if that division is unsafe. */

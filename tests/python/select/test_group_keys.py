@@ -153,18 +153,18 @@ def test_duckdb_types():
             check(keys(expression))
 
 
-@pytest.mark.parametrize(("dtype", "least"), [("i1", -128), ("u1", 0), ("i2", -50), ("i8", -2**63), ("u8", 2**64 - 256), (">i4", 7)])
-def test_integer_columns_with_small_ranges(dtype, least):
+@pytest.mark.parametrize(("dtype", "minimum"), [("i1", -128), ("u1", 0), ("i2", -50), ("i8", -2**63), ("u8", 2**64 - 256), (">i4", 7)])
+def test_integer_columns_with_small_ranges(dtype, minimum):
     """These are not hashed. Most numbers of the first range are no key."""
     random = np.random.default_rng(0)
     x, months = random.normal(size=5000), random.integers(1, 13, 5000)
-    stores = np.array([least + 255, least, least + 130], dtype)[random.integers(0, 3, 5000)]
+    stores = np.array([minimum + 255, minimum, minimum + 130], dtype)[random.integers(0, 3, 5000)]
     expected = st.median(x, by=list(zip(stores.tolist(), months.tolist(), strict=True)))
     found = st.median(x, by=[stores, months])
     assert found.keys[0].dtype == np.dtype(dtype).newbyteorder("=") and found.values.tolist() == expected.values.tolist()
     assert list(zip(*(keys.tolist() for keys in found.keys), strict=True)) == expected.keys.tolist()
-    masked = st.median(x, by=[np.ma.array(stores, mask=stores == least), months])
-    assert masked.keys[0].tolist() == [None if key == least else key for key in found.keys[0].tolist()]
+    masked = st.median(x, by=[np.ma.array(stores, mask=stores == minimum), months])
+    assert masked.keys[0].tolist() == [None if key == minimum else key for key in found.keys[0].tolist()]
 
 
 @pytest.mark.parametrize(("package", "table"), [("pandas", "DataFrame"), ("polars", "DataFrame"), ("pyarrow", "table")])

@@ -71,9 +71,9 @@ def test_an_attribute_that_cannot_be_pickled(copier, both_semantics):
 
 def test_deepcopy_of_views_shares_memory(torch_semantics):
     base = st.arange(6.0).reshape(2, 3)
-    whole, column, turned, empty = copy.deepcopy([base, base[:, 1], base.T, base[:0]])
+    whole, column, transposed, empty = copy.deepcopy([base, base[:, 1], base.T, base[:0]])
     column += 10
-    assert whole.tolist() == [[0, 11, 2], [3, 14, 5]] == turned.T.tolist() and turned.stride() == (1, 3) and empty.shape == (0, 3)
+    assert whole.tolist() == [[0, 11, 2], [3, 14, 5]] == transposed.T.tolist() and transposed.stride() == (1, 3) and empty.shape == (0, 3)
     assert base.tolist() == [[0, 1, 2], [3, 4, 5]]
     array = numpy.arange(6.0)
     assert [copy.deepcopy(st.from_numpy(part)).tolist() for part in (array[1::2], array[::-2])] == [[1, 3, 5], [5, 3, 1]]

@@ -198,11 +198,11 @@ def assigned_gradients(torch):
 def views_of_a_gradient_follow_it(torch):
     w = ramp(torch, 2, 2)
     w.square().sum().backward()
-    turned = w.grad.t()
-    first = turned.softmax(1)
+    transposed = w.grad.t()
+    first = transposed.softmax(1)
     w.square().sum().backward()
     w.grad *= 1
-    return [first, turned.softmax(1)]
+    return [first, transposed.softmax(1)]
 
 
 @sharing
@@ -272,10 +272,10 @@ def test_a_conversion_frees_each_tensor_as_it_goes():
 def test_a_kept_copy_is_not_reused():
     """It would have the elements from before the optimizer's step."""
     w = ramp(st, 2, 2)
-    turned = w.t()
-    (turned * 3).sum().backward()
+    transposed = w.t()
+    (transposed * 3).sum().backward()
     with pytest.raises(RuntimeError, match="freed by an earlier backward pass"):
-        (turned * 3).sum().backward()
+        (transposed * 3).sum().backward()
 
 
 def test_earlier_releases_copied_assigned_tensors():

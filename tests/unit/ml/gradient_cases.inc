@@ -73,9 +73,9 @@ static st_value *mean(st_tape *t, st_value **x) { return (void)t, st_value_mean(
 static st_value *largest(st_tape *t, st_value **x) { return (void)t, st_value_max(x[0], 0); }
 static st_value *largest_rows(st_tape *t, st_value **x) { return (void)t, st_value_rows(x[0], st_value_argmax(x[0], 0)); }
 static st_value *matmul(st_tape *t, st_value **x) { return (void)t, st_value_matmul(x[0], x[1]); }
-static st_value *turned_a(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 1, x[1], 0); }
-static st_value *turned_b(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 0, x[1], 1); }
-static st_value *turned_both(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 1, x[1], 1); }
+static st_value *transposed_a(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 1, x[1], 0); }
+static st_value *transposed_b(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 0, x[1], 1); }
+static st_value *transposed_both(st_tape *t, st_value **x) { return (void)t, st_value_matmul_turned(x[0], 1, x[1], 1); }
 static st_value *gated_linear(st_tape *t, st_value **x) { return (void)t, st_value_gated_linear(x[0], x[1], x[2]); }
 static st_value *linear(st_tape *t, st_value **x) { return (void)t, st_value_linear(x[0], x[1], x[2]); }
 static st_value *conv2d(st_tape *t, st_value **x) { return (void)t, st_value_conv2d(x[0], x[1], x[2], 2, 1); }
@@ -94,7 +94,9 @@ static st_value *recurrent_relu(st_tape *t, st_value **x) {
     return (void)t, st_value_recurrent(x[0], x[1], x[2], x[3], ST_RECURRENT_RELU, 0);
 }
 static st_value *lstm(st_tape *t, st_value **x) { return (void)t, st_value_recurrent(x[0], x[1], x[2], x[3], ST_RECURRENT_LSTM, 0); }
-static st_value *lstm_turned(st_tape *t, st_value **x) { return (void)t, st_value_recurrent(x[0], x[1], NULL, x[2], ST_RECURRENT_LSTM, 1); }
+static st_value *lstm_transposed(st_tape *t, st_value **x) {
+    return (void)t, st_value_recurrent(x[0], x[1], NULL, x[2], ST_RECURRENT_LSTM, 1);
+}
 static st_value *gru(st_tape *t, st_value **x) { return (void)t, st_value_recurrent(x[0], x[1], x[2], x[3], ST_RECURRENT_GRU, 0); }
 static st_value *padded_pool(st_tape *t, st_value **x) { return (void)t, st_value_max_pool2d_padded(x[0], 3, 2, 1); }
 static st_value *max_pool2d(st_tape *t, st_value **x) { return (void)t, st_value_max_pool2d(x[0], 3, 2); }
@@ -303,11 +305,11 @@ static const operation operations[] = {
     {"matmul of stacks", matmul, {{3, 4, 2, 5}, {3, 4, 5, 3}}, 2, 0},
     {"matmul by one", matmul, {{3, 4, 2, 5}, {2, 5, 3}}, 2, 0},
     {"matmul of one", matmul, {{2, 2, 5}, {3, 4, 5, 3}}, 2, 0},
-    {"matmul_turned a", turned_a, {{3, 2, 5, 7}, {3, 2, 5, 4}}, 2, 0},
-    {"matmul_turned a of one", turned_a, {{2, 5, 7}, {3, 2, 5, 4}}, 2, 0},
-    {"matmul_turned b", turned_b, {{3, 2, 7, 5}, {3, 2, 4, 5}}, 2, 0},
-    {"matmul_turned b of one", turned_b, {{3, 2, 7, 5}, {2, 4, 5}}, 2, 0},
-    {"matmul_turned both", turned_both, {{3, 2, 5, 7}, {3, 2, 4, 5}}, 2, 0},
+    {"matmul_turned a", transposed_a, {{3, 2, 5, 7}, {3, 2, 5, 4}}, 2, 0},
+    {"matmul_turned a of one", transposed_a, {{2, 5, 7}, {3, 2, 5, 4}}, 2, 0},
+    {"matmul_turned b", transposed_b, {{3, 2, 7, 5}, {3, 2, 4, 5}}, 2, 0},
+    {"matmul_turned b of one", transposed_b, {{3, 2, 7, 5}, {2, 4, 5}}, 2, 0},
+    {"matmul_turned both", transposed_both, {{3, 2, 5, 7}, {3, 2, 4, 5}}, 2, 0},
     {"gated_linear", gated_linear, {{2, 3, 4}, {2, 5, 4}, {2, 5, 4}}, 3, 0},
     {"linear", linear, {{3, 2, 3, 4}, {2, 5, 4}, {1, 5}}, 3, 0},
     {"conv2d", conv2d, {{4, 9, 2, 6, 5}, {4, 3, 2, 3, 2}, {1, 3}}, 3, 0},
@@ -319,7 +321,7 @@ static const operation operations[] = {
     {"recurrent", recurrent, {{3, 4, 2, 3}, {2, 3, 3}, {1, 3}, {2, 2, 3}}, 4, 0},
     {"recurrent, relu", recurrent_relu, {{3, 4, 2, 3}, {2, 3, 3}, {1, 3}, {2, 2, 3}}, 4, 0},
     {"recurrent, LSTM", lstm, {{3, 4, 2, 12}, {2, 12, 3}, {1, 12}, {2, 2, 6}}, 4, 0},
-    {"recurrent, LSTM turned", lstm_turned, {{3, 4, 2, 12}, {2, 12, 3}, {2, 2, 6}}, 3, 0},
+    {"recurrent, LSTM turned", lstm_transposed, {{3, 4, 2, 12}, {2, 12, 3}, {2, 2, 6}}, 3, 0},
     {"recurrent, GRU", gru, {{3, 4, 2, 9}, {2, 9, 3}, {1, 9}, {2, 2, 3}}, 4, 0},
     {"max_pool2d_padded", padded_pool, {{4, 2, 2, 7, 6}}, 1, 0},
     {"max_pool2d", max_pool2d, {{4, 2, 2, 7, 6}}, 1, 0},

@@ -39,8 +39,8 @@ def content(tensors: typing.Mapping[str, Tensor], metadata: typing.Mapping[str, 
         yield from stored_dtypes.bytes_of(tensor)
 
 
-def _described(entry: typing.Any, room: int) -> tuple[str, tuple[int, ...], int, int]:
-    """Return (dtype, shape, offset, byte count) for a header entry. `room` is the number of bytes after the header."""
+def _described(entry: typing.Any, data_size: int) -> tuple[str, tuple[int, ...], int, int]:
+    """Return (dtype, shape, offset, byte count) for a header entry. `data_size` is the number of bytes after the header."""
     if not isinstance(entry, dict):
         raise ValueError("its entry is not a JSON object")
     for key in ("dtype", "shape", "data_offsets"):
@@ -52,7 +52,7 @@ def _described(entry: typing.Any, room: int) -> tuple[str, tuple[int, ...], int,
     if not isinstance(entry["data_offsets"], list) or len(entry["data_offsets"]) != 2:
         raise ValueError("its data_offsets are not a pair")
     shape, (begin, end) = stored_dtypes.counts("shape", entry["shape"]), stored_dtypes.counts("data_offsets", entry["data_offsets"])
-    if not begin <= end <= room:
+    if not begin <= end <= data_size:
         raise ValueError("extends past the file's end")
     if end - begin != math.prod(shape) * stored_dtypes.size_of(kind):
         raise ValueError(f"has {end - begin} bytes, which does not match {kind} with the shape {shape}")
@@ -73,15 +73,15 @@ def _reject_constant(name: str) -> typing.NoReturn:
     raise ValueError(f"its header has {name}, which is not JSON")
 
 
-def _check_ranges(ranges: typing.Iterable[tuple[int, int, str]], room: int) -> None:
+def _check_ranges(ranges: typing.Iterable[tuple[int, int, str]], data_size: int) -> None:
     """Every byte after the header must belong to exactly one tensor. ranges: the offset, byte count and name of each."""
     end = 0
     for begin, count, name in sorted(ranges):
         if begin != end:
             raise ValueError(f"tensor {name!r}: {'there is a gap before it' if begin > end else 'it overlaps the one before'}")
         end += count
-    if end != room:
-        raise ValueError(f"{room - end} bytes at the end belong to no tensor")
+    if end != data_size:
+        raise ValueError(f"{data_size - end} bytes at the end belong to no tensor")
 
 
 @contextlib.contextmanager
@@ -114,17 +114,17 @@ def read(file: typing.BinaryIO, size: int, metadata: dict[str, str] | None = Non
     stored = header.pop("__metadata__", None)
     if metadata is not None and isinstance(stored, dict):
         metadata.update(stored)
-    first, room = file.tell(), size - 8 - length
+    first, data_size = file.tell(), size - 8 - length
     entries, tensors = {}, {}
     for name, entry in header.items():
         with _naming(name):
             if not is_valid_name(name):
                 raise ValueError("its name is not valid Unicode")
-            entries[name] = _described(entry, room)
-    _check_ranges(((begin, count, name) for name, (_, _, begin, count) in entries.items()), room)
+            entries[name] = _described(entry, data_size)
+    _check_ranges(((begin, count, name) for name, (_, _, begin, count) in entries.items()), data_size)
     for name, (kind, shape, begin, _) in entries.items():
         with _naming(name):
             file.seek(first + begin)
             tensors[name] = reader(file, kind, shape)
-    file.seek(first + room)
+    file.seek(first + data_size)
     return tensors

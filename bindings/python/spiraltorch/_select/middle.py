@@ -9,9 +9,9 @@ import numpy as np
 from .. import _engine
 
 
-def middle_quantiles(most: int) -> tuple[float, float]:
-    """Return the quantiles whose nearest elements are the middle two, for any number of elements up to `most`."""
-    return 0.5 - 0.25 / most, 0.5 + 0.25 / most
+def middle_quantiles(max_count: int) -> tuple[float, float]:
+    """Return the quantiles whose nearest elements are the middle two, for any number of elements up to `max_count`."""
+    return 0.5 - 0.25 / max_count, 0.5 + 0.25 / max_count
 
 
 def middle_two(a: Any, axis: Any, keepdims: bool, nan: Any) -> Any:

@@ -35,13 +35,13 @@ class _Windows(NamedTuple):
     by: Any
 
 
-def _integer(value: Any, name: str, least: int) -> int:
+def _integer(value: Any, name: str, minimum: int) -> int:
     try:
         number = operator.index(value)
     except TypeError:
         raise TypeError(f"{name}: expected an integer, got {value!r}") from None
-    if not least <= number < 2**63:
-        raise ValueError(f"{name}: must be {f'at least {least}' if number < least else 'less than 2**63'}, got {number}")
+    if not minimum <= number < 2**63:
+        raise ValueError(f"{name}: must be {f'at least {minimum}' if number < minimum else 'less than 2**63'}, got {number}")
     return number
 
 

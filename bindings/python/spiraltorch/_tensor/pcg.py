@@ -14,7 +14,7 @@ from . import gpu_multinomial
 from .operators.primitives import Number, Operand
 from .ops import Tensor, _empty, _wrap
 from .source import Array, Draw, Shape, fill_in_blocks, of_parts
-from .streams import LEAST_NATIVE, Stream
+from .streams import MIN_NATIVE, Stream
 
 _STATE_WORDS = (2, 2, 4, 4, 1, 1)  # of 32 bits: the seed, dropout's count, and the four numbers of NumPy's PCG64
 _INDICES_AT_ONCE = 1 << 10
@@ -22,7 +22,7 @@ _INDICES_AT_ONCE = 1 << 10
 
 def draw_into(x: Tensor, draw: Draw) -> bool:
     """Fill x without a temporary, unseen by autograd, and return True. Return False if that is not possible for this tensor."""
-    is_long = isinstance(draw, Stream) and math.prod(x._shape) >= LEAST_NATIVE
+    is_long = isinstance(draw, Stream) and math.prod(x._shape) >= MIN_NATIVE
     if not (is_long and x._device is None and x._kind in ("float32", "float64") and typing.cast(Stream, draw).fill(x._stored())):
         return False
     x._changed()

@@ -317,11 +317,12 @@ def sparse_coo_tensor(indices: typing.Any, values: typing.Any, size: typing.Any 
     coordinates = as_tensor_(indices, int64, entries.device)
     if coordinates.ndim != 2 or not len(coordinates) or entries.shape[:1] != coordinates.shape[1:]:
         raise ArgumentError(f"indices: has shape {coordinates.shape}, and values {entries.shape}; expected (axes, n) and (n, ...)")
-    least = [end + 1 for end in coordinates.amax(1).tolist()] if len(entries) else [0] * len(coordinates)
-    shape = (*least, *entries.shape[1:]) if size is None else tuple(map(int, size))
-    if len(shape) < len(least) or shape[len(least):] != entries.shape[1:]:
-        raise ArgumentError(f"size: {shape}; expected {len(least)} sizes for the indices, followed by {entries.shape[1:]} for the values")
-    if any(map(int.__gt__, least, shape)) or (coordinates < 0).any():
+    min_shape = [end + 1 for end in coordinates.amax(1).tolist()] if len(entries) else [0] * len(coordinates)
+    shape = (*min_shape, *entries.shape[1:]) if size is None else tuple(map(int, size))
+    if len(shape) < len(min_shape) or shape[len(min_shape):] != entries.shape[1:]:
+        raise ArgumentError(f"size: {shape}; expected {len(min_shape)} sizes for the indices, "
+                            f"followed by {entries.shape[1:]} for the values")
+    if any(map(int.__gt__, min_shape, shape)) or (coordinates < 0).any():
         raise ArgumentError(f"indices: has coordinates that are negative or outside the size {shape}")
     result = SparseTensor(coordinates, entries, shape, bool(is_coalesced) or len(entries) < 2)
     return result.requires_grad_() if requires_grad else result

@@ -10,7 +10,7 @@ import typing
 from .. import _engine
 from .._core.dtypes import numpy
 
-LEAST_NATIVE = 1 << 11  # numbers for which it pays to convert the generator's state
+MIN_NATIVE = 1 << 11  # numbers for which it pays to convert the generator's state
 _CHECKED = 1 << 15  # numbers that are compared with NumPy's; about 500 lie in a wedge of the ziggurat, and 8 in its tail
 
 
@@ -56,7 +56,7 @@ class Stream:
 
     def __call__(self, count: int) -> typing.Any:
         """Return the next `count` numbers."""
-        if count >= LEAST_NATIVE and self.fill(numbers := numpy.empty(count)):
+        if count >= MIN_NATIVE and self.fill(numbers := numpy.empty(count)):
             return numbers
         return self._from_numpy(count)
 

@@ -61,15 +61,15 @@ class TextModel(Family):
         self._tokenizer, self._tokenizer_file = tokenizer, None
 
 
-def tokens_of(name: str, given: object, vocabulary: int, most: int) -> Tensor:
+def tokens_of(name: str, given: object, vocabulary: int, max_length: int) -> Tensor:
     """Validate token ids, and return an int64 tensor of shape (batch, sequence). most is the maximum sequence length."""
     if isinstance(given, str):
         raise TypeError(f"{name}: is a text; give [model.tokenizer.encode(text).ids]")
     tokens = given if isinstance(given, Tensor) else _wrap(given)
     if tokens.ndim != 2 or tokens.numel() == 0 or tokens.dtype is not int64:
         raise ValueError(f"{name}: is {tokens.dtype} of shape {tokens.shape}; expected nonempty int64 of shape (batch, sequence)")
-    if tokens.shape[1] > most:
-        raise ValueError(f"{name}: has {tokens.shape[1]} tokens per sequence; the model accepts at most {most}")
+    if tokens.shape[1] > max_length:
+        raise ValueError(f"{name}: has {tokens.shape[1]} tokens per sequence; the model accepts at most {max_length}")
     numbers = tokens.numpy(force=True)
     if numbers.min() < 0 or numbers.max() >= vocabulary:
         raise ValueError(f"{name}: has the token {numbers.min() if numbers.min() < 0 else numbers.max()}; there are 0 to {vocabulary - 1}")

@@ -193,8 +193,8 @@ class Encoder(WithOptionalChildren, TextModel):
         is_real = tokens != self._padding_position
         return is_real.cumsum(-1) * is_real + self._padding_position
 
-    def _tokens(self, name: str, given: object, most: int) -> Tensor:
-        return tokens_of(name, given, self.embeddings.word_embeddings.num_embeddings, most)
+    def _tokens(self, name: str, given: object, limit: int) -> Tensor:
+        return tokens_of(name, given, self.embeddings.word_embeddings.num_embeddings, limit)
 
     def forward(self, input_ids: ArrayLike, attention_mask: ArrayLike | None = None, token_type_ids: ArrayLike | None = None) -> Tensor:
         """Return the last hidden state, with shape (batch, sequence, hidden). All arguments have shape (batch, sequence).

@@ -211,9 +211,9 @@ def orthogonal_(tensor: Tensor, gain: float = 1, generator: _Generator = None) -
     if tensor.is_meta:
         return tensor
     rows, cols = tensor.shape[0], math.prod(tensor.shape[1:])
-    turned, upper = numpy.linalg.qr(_tall_normal_matrix(tensor, rows, cols, generator))
-    turned = turned * numpy.sign(numpy.diag(upper))  # makes the distribution uniform (Haar measure)
-    return _filled(tensor, gain * (turned if rows >= cols else turned.T).reshape(tensor.shape))
+    basis, upper = numpy.linalg.qr(_tall_normal_matrix(tensor, rows, cols, generator))
+    basis = basis * numpy.sign(numpy.diag(upper))  # makes the distribution uniform (Haar measure)
+    return _filled(tensor, gain * (basis if rows >= cols else basis.T).reshape(tensor.shape))
 
 
 def calculate_gain(nonlinearity: str, param: float | None = None) -> float:

@@ -10,9 +10,9 @@
 
 /* ---- arguments; each reader returns 0, or -1 with an exception ---- */
 
-static int expect_arguments(const char *name, Py_ssize_t count, Py_ssize_t least, Py_ssize_t most) {
-    if (count >= least && count <= most) return 0;
-    return PyErr_Format(PyExc_TypeError, "%s: expected %zd to %zd arguments, got %zd", name, least, most, count), -1;
+static int expect_arguments(const char *name, Py_ssize_t count, Py_ssize_t min, Py_ssize_t max) {
+    if (count >= min && count <= max) return 0;
+    return PyErr_Format(PyExc_TypeError, "%s: expected %zd to %zd arguments, got %zd", name, min, max, count), -1;
 }
 
 static int read_int64(PyObject *object, int64_t *number) {
@@ -30,10 +30,10 @@ static int read_int32(PyObject *object, int32_t *number) {
 static int read_flag(PyObject *object, int32_t *flag) { return (*flag = PyObject_IsTrue(object)) < 0 ? -1 : 0; }
 
 /* Returns the size of a tuple, or -1 with an exception. */
-static int32_t tuple_size(const char *name, PyObject *object, Py_ssize_t most) {
+static int32_t tuple_size(const char *name, PyObject *object, Py_ssize_t max) {
     if (!PyTuple_Check(object)) return PyErr_Format(PyExc_TypeError, "%s: expected a tuple, got %R", name, Py_TYPE(object)), -1;
     const Py_ssize_t size = PyTuple_Size(object);
-    if (size > most) return st_py_tensor_error("ArgumentError", "%s: has %zd items; the limit is %zd", name, size, most), -1;
+    if (size > max) return st_py_tensor_error("ArgumentError", "%s: has %zd items; the limit is %zd", name, size, max), -1;
     return (int32_t)size;
 }
 
@@ -57,10 +57,10 @@ static int read_number(PyObject *object, st_operand *number) {
 
 /* Rejects a Python int that would wrap around if it were stored as `dtype`. As in PyTorch, uint8 also takes negative numbers to -255. */
 static int check_range(const st_operand *number, st_dtype dtype) {
-    const int64_t most = dtype == ST_I8 ? INT8_MAX : dtype == ST_U8 ? UINT8_MAX : dtype == ST_I16 ? INT16_MAX : INT32_MAX;
+    const int64_t max = dtype == ST_I8 ? INT8_MAX : dtype == ST_U8 ? UINT8_MAX : dtype == ST_I16 ? INT16_MAX : INT32_MAX;
     const int is_narrow = dtype == ST_I8 || dtype == ST_U8 || dtype == ST_I16 || dtype == ST_I32;
     if (!is_narrow || number->value != NULL || number->dtype != ST_I64) return 0;
-    if (number->integer <= most && number->integer >= -most - (dtype != ST_U8)) return 0;
+    if (number->integer <= max && number->integer >= -max - (dtype != ST_U8)) return 0;
     st_py_tensor_error("NumberOverflowError", "%lld is out of range for %s; use a wider dtype", (long long)number->integer,
                        st_tensor_dtype_name(dtype));
     return -1;

@@ -119,19 +119,19 @@ static size_t few_find(const st_order *order, const struct few_threshold *thresh
 enum few_decided { FEW_BY_PROXIES, FEW_TIES_BY_KEYS, FEW_BY_KEYS };
 INLINE enum few_decided few_proxies(st_compared compared, const struct few *few, const key32 *row, const uint32_t *places, size_t count,
                                     size_t padded, vec *proxies) {
-    vec least = ~v_zero(), greatest = v_zero(), nan = v_zero();
+    vec min = ~v_zero(), max = v_zero(), nan = v_zero();
     uint32_t bits[FEW_PLACES], ends[8];
     for (size_t j = 0; j < count; j++) bits[j] = row[places[j]];
     for (size_t j = count; j < padded; j++) bits[j] = bits[count - 1];
     for (size_t j = 0; j < padded; j += 4) {
         const vec v = v_load(bits + j), keys = few_keys(compared, few, few_numbers(compared, few, v));
         if (compared != ST_COMPARED_TURNED) nan |= v_is_nan(ST_F32, v);
-        least = v_min(ST_U32, least, keys);
-        greatest = v_max(ST_U32, greatest, keys);
+        min = v_min(ST_U32, min, keys);
+        max = v_max(ST_U32, max, keys);
         v_store(bits + j, keys);
     }
-    v_store(ends, least);
-    v_store(ends + 4, greatest);
+    v_store(ends, min);
+    v_store(ends + 4, max);
     for (int i = 1; i < 4; i++) {
         ends[0] = ends[i] < ends[0] ? ends[i] : ends[0];
         ends[4] = ends[4 + i] > ends[4] ? ends[4 + i] : ends[4];

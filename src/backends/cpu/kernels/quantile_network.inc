@@ -23,9 +23,9 @@ typedef struct loader {
 #endif
 
 INLINE void NAME(order_pair)(vec *low, vec *high) {
-    const vec least = v_min(TYPE, *low, *high);
+    const vec min = v_min(TYPE, *low, *high);
     *high = v_max(TYPE, *low, *high);
-    *low = least;
+    *low = min;
 }
 
 /* Batcher's odd-even merge of two sorted runs of 2, 4 or 8 vectors, which are `step` apart. */
@@ -194,8 +194,8 @@ static void NAME(take_rank)(const st_network_batch *shared, size_t split, size_t
     }
 }
 
-/* Blends in the keys for each NaN count up to `most`. */
-INLINE void NAME(take_by_count)(const st_network_batch *batch, const st_lane_point *points, size_t most, size_t vector, vec *below,
+/* Blends in the keys for each NaN count up to `max_count`. */
+INLINE void NAME(take_by_count)(const st_network_batch *batch, const st_lane_point *points, size_t max_count, size_t vector, vec *below,
                                 vec *above) {
     const size_t size = lane_size(TYPE);
     const char *const tile = batch->tiles + vector * batch->height * VECTOR_BYTES;
@@ -203,7 +203,7 @@ INLINE void NAME(take_by_count)(const st_network_batch *batch, const st_lane_poi
     vec count = v_zero();
     *below = v_load(tile + (size_t)points[0].below * VECTOR_BYTES);
     *above = v_load(tile + (size_t)points[0].above * VECTOR_BYTES);
-    for (size_t i = 1; i <= most; i++) {
+    for (size_t i = 1; i <= max_count; i++) {
         count = v_sub(size, count, ~v_zero());
         const vec has_count = v_same_bits(size, nans, count);
         *below = v_select(has_count, v_load(tile + (size_t)points[i].below * VECTOR_BYTES), *below);
@@ -231,16 +231,16 @@ static void NAME(take_points)(const st_network_batch *shared, const st_lane_poin
     const st_network_batch batch = *shared;
     const size_t size = lane_size(TYPE), lanes = VECTOR_BYTES / size;
     if (!NAME(has_floats)(&batch)) return;
-    const size_t most = batch.max_nans; /* rows with more give NaN */
-    if (most > lanes) NAME(take_by_lane)(&batch, points, below, above);
+    const size_t max_count = batch.max_nans; /* rows with more give NaN */
+    if (max_count > lanes) NAME(take_by_lane)(&batch, points, below, above);
     for (size_t vector = 0; vector < batch.vectors; vector++) {
         const size_t at = vector * VECTOR_BYTES;
         vec low, high;
-        if (most > lanes) {
+        if (max_count > lanes) {
             low = v_load(below + at);
             high = v_load(above + at);
         } else {
-            NAME(take_by_count)(&batch, points, most, vector, &low, &high);
+            NAME(take_by_count)(&batch, points, max_count, vector, &low, &high);
         }
         v_store(below + at, NAME(elements_of)(&batch, vector, low));
         v_store(above + at, NAME(elements_of)(&batch, vector, high));

@@ -37,7 +37,7 @@ struct st_simt_prepared {
 };
 
 /* The state's words come first in scratch. */
-enum { STATE_ROOM = 256, ALIGNMENT = 16 };
+enum { STATE_BYTES = 256, ALIGNMENT = 16 };
 
 void st_simt_prepared_hold(st_simt_prepared *prepared) { atomic_fetch_add(&prepared->users, 1); }
 
@@ -135,7 +135,7 @@ st_status st_simt_prepare(const st_backend *backend, const st_plan *plan, st_sim
     if (status != ST_OK) return status;
     prepared->request = plan->request;
     if (plan->request.rows > 0 && st_request_width(&plan->request) > 0) status = compose(prepared, &opened, plan, NULL, 0);
-    *scratch_bytes = STATE_ROOM + prepared->scratch_bytes;
+    *scratch_bytes = STATE_BYTES + prepared->scratch_bytes;
     return hand_over(prepared, status, out);
 }
 
@@ -150,7 +150,7 @@ st_status st_simt_prepare_quantiles(const st_backend *backend, const st_gpu_quan
     const uint64_t selected = (uint64_t)(request->rows * quantiles->width) * quantiles->windows.count;
     prepared->request = quantiles->plans[0].request;
     prepared->result = st_quantile_dtype(request->dtype, request->method);
-    prepared->selected_bytes = (selected * (uint64_t)st_dtype_size(request->dtype) + STATE_ROOM - 1) / STATE_ROOM * STATE_ROOM;
+    prepared->selected_bytes = (selected * (uint64_t)st_dtype_size(request->dtype) + STATE_BYTES - 1) / STATE_BYTES * STATE_BYTES;
     for (uint32_t i = 0; i < (shared != NULL ? 1 : quantiles->windows.count) && status == ST_OK; i++)
         status = compose(prepared, &opened, &quantiles->plans[i], shared, st_gpu_window_base(quantiles, i));
     st_gpu_program program = {.count = 1};
@@ -158,7 +158,7 @@ st_status st_simt_prepare_quantiles(const st_backend *backend, const st_gpu_quan
         first += st_gpu_compose_interpolation(quantiles, first, &opened.limits, &program.steps[0]);
         status = add_steps(prepared, &program);
     }
-    *scratch_bytes = STATE_ROOM + prepared->selected_bytes + prepared->scratch_bytes;
+    *scratch_bytes = STATE_BYTES + prepared->selected_bytes + prepared->scratch_bytes;
     return hand_over(prepared, status, out);
 }
 
@@ -242,7 +242,7 @@ st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_b
     if (prepared->is_sliced && ((buffers->values.memory != NULL && buffers->values_stride != width) ||
                                 (buffers->indices.memory != NULL && buffers->indices_stride != width)))
         return st_fail(ST_E_UNSUPPORTED, "outputs of more than 4 GiB must be packed for a prepared plan");
-    bindings.span[ST_GPU_SCRATCH].buffer = (char *)bindings.span[ST_GPU_STATE].buffer + STATE_ROOM;
+    bindings.span[ST_GPU_SCRATCH].buffer = (char *)bindings.span[ST_GPU_STATE].buffer + STATE_BYTES;
     uint32_t launched = 0;
     const st_backend_place places[ST_SIMT_PLACES] = {buffers->input, buffers->lengths, buffers->values, buffers->indices, *scratch};
     struct launching at = begin_launches(prepared, places, stream);
@@ -273,7 +273,7 @@ st_status st_simt_launch_quantiles(st_simt_prepared *prepared, const st_backend_
     if (status == ST_OK) status = align("values", &buffers->values, 0, result_size, &interpolation.span[ST_GPU_VALUES], &values);
     if (status == ST_OK) status = align("scratch", scratch, 0, ALIGNMENT, &selection.span[ST_GPU_STATE], &unused);
     if (status != ST_OK) return status;
-    char *const selected = (char *)selection.span[ST_GPU_STATE].buffer + STATE_ROOM;
+    char *const selected = (char *)selection.span[ST_GPU_STATE].buffer + STATE_BYTES;
     selection.span[ST_GPU_VALUES].buffer = interpolation.span[ST_GPU_INPUT].buffer = selected;
     selection.span[ST_GPU_SCRATCH].buffer = selected + prepared->selected_bytes;
     const st_backend_place places[ST_SIMT_PLACES] = {buffers->input, buffers->values, *scratch};

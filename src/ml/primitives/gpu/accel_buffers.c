@@ -83,14 +83,14 @@ static st_status allocate(st_accelerator *device, uint64_t bytes, int32_t size_c
 }
 
 st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t count, int for_upload, st_accel_buffer **buffer) {
-    const uint64_t size = (uint64_t)st_accel_size(dtype), most = device->opened.buffer_bytes / ST_VECTOR_BYTES * ST_VECTOR_BYTES;
+    const uint64_t size = (uint64_t)st_accel_size(dtype), max_bytes = device->opened.buffer_bytes / ST_VECTOR_BYTES * ST_VECTOR_BYTES;
     *buffer = NULL;
     if (size == 0) return no_storage(dtype);
-    if ((uint64_t)count > most / size)
+    if ((uint64_t)count > max_bytes / size)
         return st_fail(ST_E_MEMORY,
                        "device %s is out of memory: a tensor of %lld elements exceeds its largest buffer, of %llu bytes; "
                        "use a smaller batch and accumulate gradients, or compute the tensor in chunks",
-                       device->info.id, (long long)count, (unsigned long long)most);
+                       device->info.id, (long long)count, (unsigned long long)max_bytes);
     uint64_t bytes = (uint64_t)count * size;
     const int32_t size_class = size_class_of(&bytes);
     st_recording *recording = st_recording_on(device);
@@ -107,7 +107,7 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
         *buffer = *link;
         *link = (*buffer)->next;
     } else {
-        const st_status status = allocate(device, bytes < most ? bytes : most, size_class, buffer);
+        const st_status status = allocate(device, bytes < max_bytes ? bytes : max_bytes, size_class, buffer);
         if (*buffer == NULL) return status;
     }
     device->counts.used_bytes += (*buffer)->bytes;

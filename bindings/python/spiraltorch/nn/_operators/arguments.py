@@ -37,13 +37,13 @@ def rounds_once(function: _Function) -> _Function:
     return typing.cast(_Function, call)
 
 
-def per_axis(name: str, given: typing.Any, dims: int, least: int = 0) -> Shape:
+def per_axis(name: str, given: typing.Any, dims: int, minimum: int = 0) -> Shape:
     """Return one integer for each of `dims` axes. A single integer applies to all of them."""
-    if type(given) is int and given >= least:
+    if type(given) is int and given >= minimum:
         return (given,) * dims
     sizes = tuple(map(int, given)) if hasattr(given, "__iter__") and getattr(given, "ndim", None) != 0 else (operator.index(given),)
-    if len(sizes) not in (1, dims) or min(sizes) < least:
-        raise ArgumentError(f"{name}: {given!r}; expected one integer, or one for each of the {dims} spatial axes, of at least {least}")
+    if len(sizes) not in (1, dims) or min(sizes) < minimum:
+        raise ArgumentError(f"{name}: {given!r}; expected one integer, or one for each of the {dims} spatial axes, of at least {minimum}")
     return sizes * dims if len(sizes) == 1 else sizes
 
 
