@@ -20,7 +20,7 @@
 #include "tensor/unpacked_kernels.h"
 #include "tensor/unpacked_matmul.h"
 
-enum { CACHE_LINE = 64, BLOCK_COLS = 512, SHARED_BLOCK_COLS = 256, ROWS_AT_ONCE = 8 };
+enum { CACHE_LINE = 64, BLOCK_COLS = 512, SHARED_BLOCK_COLS = 256, ROWS_AT_ONCE = 8, SHORT_ROW_BYTES = 512 };
 /* Products of fewer terms than this in all take less time than waking a thread. */
 enum { ALONE = 1 << 17 };
 
@@ -51,7 +51,7 @@ static void pack_right(const work *w, size_t depth, size_t cols, const char *fro
         return;
     }
     if (w->p.b.col == 1) {
-        if (cols == w->tile_cols && w->size == sizeof(float)) {
+        if (w->size == sizeof(float)) {
             w->floats->pack(depth, cols, (const void *)from, w->p.b.row, (void *)to);
             return;
         }
@@ -67,10 +67,10 @@ static void pack_right(const work *w, size_t depth, size_t cols, const char *fro
 
 /*
  * A block of b, as panels of a tile's columns. Rows that lie together are read some at a time through all panels: down one panel, each
- * would be in another page, and the memory would not know what comes next.
+ * would be in another page, and the memory would not know what comes next. Short rows share their pages.
  */
 static void pack_block(const work *w, size_t depth, size_t cols, const char *from, char *to) {
-    const size_t step = w->p.b.col == 1 ? ROWS_AT_ONCE : depth;
+    const size_t step = w->p.b.col == 1 && w->p.b.row * w->b_size > SHORT_ROW_BYTES ? ROWS_AT_ONCE : depth;
     for (size_t term = 0; term < depth; term += step)
         for (size_t col = 0; col < cols; col += w->tile_cols)
             pack_right(w, min_size(step, depth - term), min_size(cols - col, w->tile_cols),
@@ -166,7 +166,7 @@ static void multiply_block(void *argument, int64_t item, int32_t worker) {
             if (part == 0 && p->bias != NULL && !w->transposed) fill_with_bias(p, batch, top, height, first_col + fused, cols - fused);
             const size_t next_end = p->a.col == 1 ? min_size(top + 2 * height, first_row + rows) : 0;
             for (size_t col = 0, next = top + height; col < cols; col += w->tile_cols, next += ahead) {
-                fetch_left(w, next, min_size(next + ahead, next_end), depth, a + first * w->size);
+                if (next < next_end) fetch_left(w, next, min_size(next + ahead, next_end), depth, a + first * w->size);
                 const size_t at = w->transposed ? (first_col + col) * p->out_row + top : top * p->out_row + first_col + col;
                 const char *panel = right + col * depth * w->size;
                 if (part == 0 && col < fused)
