@@ -42,8 +42,8 @@ def test_percentiles_by_a_nested_key(tmp_path, writer, saver):
     done = run("quantile", "-p", "50,99", "--column", "ms", "--by", "http.route", "--json", "--threads", 3, tmp_path / "log", check=0)
     found = json.loads(done.out)
     assert done.err == ""
-    assert sorted(key for key in found["groups"]) == sorted(ROUTES)
-    for route, values in zip(found["groups"], found["values"]):
+    assert sorted(found["groups"]) == sorted(ROUTES)
+    for route, values in zip(found["groups"], found["values"], strict=True):
         expected = np.percentile([float(record["ms"]) for record in log if record["http"]["route"] == route], [50, 99])
         np.testing.assert_allclose(values, expected, rtol=1e-12)
 
