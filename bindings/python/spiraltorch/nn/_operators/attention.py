@@ -33,11 +33,16 @@ def is_causal_fused(queries: int, keys: int) -> bool:
     return _first_position(queries, keys) + queries == keys
 
 
+def _scale_of(query: Tensor, scale: float | None) -> float:
+    return 1 / math.sqrt(max(query._shape[-1], 1)) if scale is None else scale
+
+
 def attend(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTensor, dropout_p: float = 0.0,
            scale: float | None = None) -> tuple[Tensor, Tensor]:
     """Compute attention from the full score matrix. Returns the output and the attention weights."""
     scores = ops._run(ops._MATMUL, query, key, integers=(0, 1)) if query._shape[:-2] == key._shape[:-2] else query @ key.mT
-    scores = scores * (1 / math.sqrt(max(query._shape[-1], 1)) if scale is None else scale)
+    if scale != 1:
+        scores = scores * _scale_of(query, scale)
     if mask is not None:
         scores = scores.where(mask, -math.inf) if mask.dtype is bool_ else scores + mask
     weights = dropout(scores.softmax(-1), dropout_p)
@@ -59,7 +64,7 @@ def fused_attention(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTen
         mask = mask if mask.ndim == 4 else mask[(None,) * (4 - mask.ndim)]
         mask = mask if mask._kind in ("bool", query._kind) else mask.to(query.dtype)
     integers = diagonal is not None, diagonal or 0, next_dropout_seed() if dropout_p else 0
-    numbers = 1 / math.sqrt(query._shape[-1]) if scale is None else scale, dropout_p
+    numbers = _scale_of(query, scale), dropout_p
     return _engine.operate(ops._SCALED_ATTENTION, (query, key, value, mask, length), integers, numbers, False)  # type: ignore[return-value]
 
 
@@ -118,6 +123,8 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
         found = fused_attention(_with_heads(query), _with_heads(key), _with_heads(value), attn_mask, scale=scale, dropout_p=dropout_p,
                                 diagonal=_first_position(queries, keys) if is_causal else None)
         return found if query.ndim == 4 else found.reshape(*query._shape[:-1], -1)
+    if has_stored_mask:  # this saves a copy of the scores
+        query, scale = query * _scale_of(query, scale), 1
     if enable_gqa:
         key, value = (x.repeat_interleave(query._shape[-3] // max(x._shape[-3], 1), -3) for x in (key, value))
     mask = causal_mask(queries, keys) if is_causal else attn_mask
