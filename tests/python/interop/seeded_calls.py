@@ -24,6 +24,7 @@ EXACT = [
         "dropout(x, 0.3)", "dropout(x.t(), 0.3)", "dropout(x.double(), 0.9)", "dropout(x.bfloat16())", "dropout(x, 1)", "dropout(x, 0)",
         "dropout(x.t(), 0.3, inplace=True)", "dropout1d(cube)", "dropout2d(cube[..., None])", "dropout3d(cube[..., None, None])")),
     "list(U.RandomSampler(range(50)))", "list(U.RandomSampler(range(50), True, 70))", "list(U.RandomSampler(range(9), num_samples=20))",
+    "list(U.RandomSampler(range(9), True, 64))", "[batch.item() for batch in U.DataLoader(range(9), shuffle=True)]",
     "(lambda sampler: [*sampler, *sampler])(U.RandomSampler(range(20), generator=T.Generator().manual_seed(3)))",
     "list(U.SubsetRandomSampler(range(5, 40)))", "list(U.WeightedRandomSampler(x[0].exp(), 30))",
     "list(U.WeightedRandomSampler(x[0].exp(), 5, False))", "list(U.DistributedSampler(range(31), 2, 1, seed=4))",
@@ -49,7 +50,7 @@ CLOSE = [
     *(f"T.nn.init.{call}" for call in (
         "uniform_(x, -1, 2)", "normal_(x, 1, 2)", "xavier_uniform_(cube)", "xavier_normal_(x)", "kaiming_uniform_(x)",
         "kaiming_normal_(cube)", "orthogonal_(x)", "orthogonal_(x.t().contiguous(), 2)", "sparse_(x, 0.5)", "trunc_normal_(x, std=0.02)",
-        "trunc_normal_(x)", "trunc_normal_(x, 0, 1, 1, 2)")),
+        "trunc_normal_(x)", "trunc_normal_(x, 0, 1, 1, 2)", "trunc_normal_(x.t())", "trunc_normal_(x.t(), 0, 1, 1, 2)")),
     *(f"weights(T.nn.{call})" for call in (
         "Linear(5, 7)", "Bilinear(3, 4, 5)", "Conv1d(4, 6, 3, groups=2)", "Conv2d(3, 4, 3)", "Conv3d(2, 3, 2)", "ConvTranspose2d(4, 6, 3)",
         "Embedding(9, 5, 0)", "EmbeddingBag(9, 5)", "RNN(3, 4, 2)", "LSTM(3, 4, 2, bidirectional=True, proj_size=2)", "GRU(3, 4)",
@@ -59,6 +60,8 @@ CLOSE = [
     "T.nn.LazyLinear(4)(x)", "T.nn.LazyConv1d(4, 3)(cube)",
     *(f"T.nn.{layer}(8, 6, 3, dropout=0.3, {option}=True)(cube)[0]" for layer in ("LSTM", "GRU")
       for option in ("batch_first", "bidirectional")),
+    *(f"F.dropout(T.nn.utils.rnn.pad_packed_sequence(T.nn.utils.rnn.pack_padded_sequence(cube, {arguments}), True)[0])"
+      for arguments in ("[6, 4, 4, 1], True", "[4, 6, 1, 4], True, False")),
     "T.nn.LSTM(8, 6, 2, dropout=0.3)(T.nn.utils.rnn.pack_padded_sequence(cube, [6, 4, 4, 1], True))[0].data",
     *(f"T.nn.{call}" for first in (False, True) for call in (
         f"TransformerEncoderLayer(8, 2, 16, batch_first={first}, norm_first=True)(cube)",

@@ -91,3 +91,38 @@ def test_a_state_of_release_0_3_continues_its_stream(set_semantics):
     assert st.randperm(20).tolist() == numbers.permutation(20).tolist()
     st.manual_seed(0)
     assert st.rand(1).item() == 0.49625658988952637
+
+
+@pytest.mark.parametrize("replacement", [False, True])
+@pytest.mark.parametrize("is_default", [False, True])
+def test_a_sampler_follows_a_generator_that_is_restored_during_a_pass(both_semantics, replacement, is_default):
+    """Gradient checkpointing and fork_rng restore the generator in every step."""
+    def two_passes(is_restored):
+        generator = (st.default_generator if is_default else st.Generator()).manual_seed(1)
+        sampler = st.utils.data.RandomSampler(range(100), replacement, 1100, None if is_default else generator)
+        indices = iter(sampler)
+        first = next(indices)
+        if is_restored:
+            generator.set_state(generator.get_state())
+        return [first, *indices, *sampler]
+
+    assert two_passes(True) == two_passes(False)
+
+
+@pytest.mark.parametrize(("kind", "low", "high"), [("float32", 0, float("inf")), ("float32", -3e38, 3e38), ("float16", 0, 1e6)])
+def test_uniform_bounds_that_overflow_are_an_error(kind, low, high):
+    with pytest.raises(ValueError, match="must be finite"):
+        st.empty(3, dtype=getattr(st, kind)).uniform_(low, high)
+
+
+def test_a_permutation_must_fit_its_dtype():
+    assert sorted(st.randperm(256, dtype=st.uint8).tolist()) == list(range(256))
+    with pytest.raises(OverflowError):
+        st.randperm(257, dtype=st.uint8)
+
+
+def test_tensors_as_parameters_are_broadcast(both_semantics):
+    """Earlier releases accepted them."""
+    centers = st.tensor([0.0, 100.0])
+    assert (st.empty(50, 2).normal_(centers, 1) - centers).abs().max() < 6
+    assert (st.empty(50, 2).uniform_(centers - 1, centers + 1) - centers).abs().max() <= 1

@@ -154,11 +154,12 @@ class Pcg:
     def sample(self, name: str, *parameters: Array) -> Array:
         return getattr(self.numbers, name)(*parameters)
 
-    def indices(self, count: int, wanted: int, replacement: bool, is_default: bool) -> typing.Iterator[Array]:
-        while wanted > 0:
-            piece = self.numbers.integers(0, count, min(wanted, _INDICES_AT_ONCE)) if replacement else self.permutation(count)[:wanted]
-            wanted -= len(piece)
-            yield piece
+    def sampler_seed(self) -> None:
+        return None
+
+    def sampler_pieces(self, count: int, wanted: int, replacement: bool) -> typing.Iterator[int]:
+        size = _INDICES_AT_ONCE if replacement else count
+        return (min(left, size) for left in range(wanted, 0, -size))
 
     def fill_uniform(self, x: Tensor, low: Number, high: Number) -> Tensor:
         return _refill_scaled(x, self._uniform(x.dtype), high - low, low)

@@ -254,6 +254,7 @@ def randperm(n: int, *, generator: Generator | None = None, dtype: DTypeLike = N
         torch_mode.warn_of_extension("a sequence as the argument of randperm")
         items = numpy.asarray(n)[source_of(generator).permutation(len(typing.cast(typing.Sized, n)))]
     else:
+        check_range(dtype_of(dtype), max(operator.index(n) - 1, 0))
         items = source_of(generator).permutation(max(operator.index(n), 0))
     return finish(_wrap(items, dtype_of(dtype) or int64), requires_grad, gpu)
 

@@ -68,8 +68,11 @@ class Source(typing.Protocol):
     def sample(self, name: str, *parameters: Array) -> Array:
         """Return a number of the distribution "standard_gamma", "poisson" or "binomial" for each element of the parameters."""
 
-    def indices(self, count: int, wanted: int, replacement: bool, is_default: bool) -> typing.Iterator[Array]:
-        """Yield one pass of a ``RandomSampler`` in pieces. `is_default` says that the sampler has no generator of its own."""
+    def sampler_seed(self) -> int | None:
+        """Return the seed for one pass of a ``RandomSampler`` that has no generator, or None if it draws from the default generator."""
+
+    def sampler_pieces(self, count: int, wanted: int, replacement: bool) -> typing.Iterator[int]:
+        """Yield how many of the `wanted` indices below `count` a ``RandomSampler`` takes from each of its draws."""
 
     def fill_uniform(self, x: Tensor, low: Number, high: Number) -> Tensor: ...
     def fill_normal(self, x: Tensor, mean: Number, std: Number) -> Tensor: ...

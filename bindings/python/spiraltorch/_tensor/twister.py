@@ -11,7 +11,7 @@ import threading
 import typing
 
 from .. import _engine
-from .._core.dtypes import dtype, float32, float64, int64, numpy, uint8
+from .._core.dtypes import dtype, finfo, float32, float64, int64, numpy, uint8
 from .._core.errors import ArgumentError
 from .._core.grad_mode import tracks_grad
 from . import gpu_multinomial
@@ -62,6 +62,11 @@ def _refill(x: Tensor, fill: typing.Callable[[Tensor], object]) -> Tensor:
     result = empty_in_order_of(x, x.dtype)
     fill(_flat(result))
     return x.fill_(result)
+
+
+def _has_axes(*parameters: typing.Any) -> bool:
+    """Whether a parameter is an array. PyTorch takes only numbers, but earlier releases broadcast arrays."""
+    return any(getattr(each, "ndim", 0) for each in parameters)
 
 
 def _parts(x: Tensor) -> Tensor:
@@ -135,10 +140,13 @@ class Twister:
             raise ArgumentError(f"{name}: a parameter is negative or NaN")
         return self._fill_array(numpy.empty(arrays[0].shape), _BY_NAME[name], 0, 0, *arrays)
 
-    def indices(self, count: int, wanted: int, replacement: bool, is_default: bool) -> typing.Iterator[Array]:
-        own, size = Twister.seeded(self._next_seed()) if is_default else self, _INDICES_AT_ONCE if replacement else count
-        for left in range(wanted, -1, -size):  # like PyTorch, this draws a last permutation even if none of it is needed
-            yield own._integers(min(left, size), 0, count) if replacement else own.permutation(count)[:left]
+    def sampler_seed(self) -> int:
+        return self._next_seed()
+
+    def sampler_pieces(self, count: int, wanted: int, replacement: bool) -> typing.Iterator[int]:
+        """Like PyTorch, this ends with a short piece even if it is empty, which still takes a permutation."""
+        size = _INDICES_AT_ONCE if replacement else count
+        return (min(left, size) for left in range(wanted, -1, -size))
 
     # ---- contiguous CPU tensors -----------------------------------------------------------------------------------------
 
@@ -177,9 +185,15 @@ class Twister:
     # ---- any tensors ----------------------------------------------------------------------------------------------------
 
     def fill_uniform(self, x: Tensor, low: Number, high: Number) -> Tensor:
+        if _has_axes(low, high):
+            return x.fill_(self.uniform(x._shape, x.dtype).to(x.device) * (high - low) + low)
+        if not max(abs(float(high) - float(low)), abs(float(low)), abs(float(high))) <= finfo(x.dtype).max:
+            raise ArgumentError(f"a, b: are {low} and {high}; both, and their difference, must be finite in {x.dtype}")
         return _refill(x, lambda to: self._write_uniform(to, float(low), float(high)))
 
     def fill_normal(self, x: Tensor, mean: Number, std: Number) -> Tensor:
+        if _has_axes(mean, std):
+            return x.fill_(self.normal(x._shape, x.dtype).to(x.device) * std + mean)
         return _refill(x, lambda to: self._write_normal(to, float(mean), float(std), x.is_contiguous()))
 
     def fill_integers(self, x: Tensor, low: int, high: int, has_bounds: bool) -> Tensor:

@@ -14,6 +14,7 @@ from .._tensor.ops import _empty
 from .._tensor.random import Generator, source_of
 from .._tensor.source import drawn, of_parts
 from .._tensor.tensor import Tensor
+from .._tensor.twister import empty_in_order_of
 from ..special import ndtri
 
 __all__ = ["calculate_gain", "constant_", "dirac_", "eye_", "kaiming_normal_", "kaiming_uniform_", "normal_", "ones_", "orthogonal_",
@@ -84,12 +85,12 @@ def _by_rejection(tensor: Tensor, mean: float, std: float, a: float, b: float, s
         return None
 
     def candidates() -> tuple[Tensor, Tensor]:
-        x = _empty(tensor._shape, tensor.dtype)
+        x = empty_in_order_of(tensor, tensor.dtype)
         if share > _MIN_NORMAL_SHARE:
             x.normal_(mean, std, generator=generator)
             return x, (x < x.new_tensor(a)) | (x > x.new_tensor(b))
         x.uniform_(a, b, generator=generator)
-        return x, _empty(x._shape, x.dtype).uniform_(generator=generator).log() > peak - ((x - mean) / std).square() / 2
+        return x, empty_in_order_of(x, x.dtype).uniform_(generator=generator).log() > peak - ((x - mean) / std).square() / 2
 
     result, is_rejected = candidates()
     while is_rejected.any():

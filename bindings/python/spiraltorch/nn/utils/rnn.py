@@ -124,9 +124,10 @@ def pad_packed_sequence(sequence: PackedSequence, batch_first: bool = False, pad
         if total_length < len(steps):
             raise ArgumentError(f"total_length: {total_length}; the longest sequence has {len(steps)} elements")
         steps = _extended(steps, 0, total_length - len(steps), padding_value)
+    steps = steps.transpose(0, 1) if batch_first else steps  # PyTorch's strides, which a dropout mask follows
     if sequence.unsorted_indices is not None:
-        steps, lengths = steps.index_select(1, sequence.unsorted_indices), lengths[sequence.unsorted_indices.cpu()]
-    return steps.transpose(0, 1).contiguous() if batch_first else steps, lengths
+        steps, lengths = steps.index_select(0 if batch_first else 1, sequence.unsorted_indices), lengths[sequence.unsorted_indices.cpu()]
+    return steps, lengths
 
 
 def _extended(x: Tensor, before: int, after: int, value: float) -> Tensor:

@@ -6,7 +6,7 @@ import itertools
 import typing
 
 from ..._core import overrides
-from ..._core.dtypes import float64
+from ..._core.dtypes import float64, int64
 from ..._tensor import random as _random
 from ..._tensor.functions import as_tensor
 from .dataset import _Sample
@@ -71,9 +71,14 @@ class RandomSampler(Sampler[int]):
         return self.num_samples
 
     def __iter__(self) -> typing.Iterator[int]:
-        if (count := len(self.data_source)) > 0:
-            for piece in _random.source_of(self.generator).indices(count, self.num_samples, self.replacement, self.generator is None):
-                yield from piece.tolist()
+        count, generator = len(self.data_source), self.generator
+        if count == 0:
+            return
+        if generator is None and (seed := _random.source_of().sampler_seed()) is not None:
+            generator = _random.Generator().manual_seed(seed)
+        for size in _random.source_of(generator).sampler_pieces(count, self.num_samples, self.replacement):
+            source = _random.source_of(generator)  # seeding or restoring the generator replaces its source
+            yield from (source.integers((size,), int64, 0, count) if self.replacement else source.permutation(count)[:size]).tolist()
 
 
 def _shuffled(items: typing.Sequence[int], generator: _random.Generator | None) -> typing.Iterator[int]:
