@@ -458,6 +458,18 @@ static void test_options(void **state) {
     }
 }
 
+static void test_decomposed_names(void **state) {
+    (void)state;
+    char out[8] = "xxxxxxx";
+    assert_int_equal(st_delimited_decompose_name("a\xc3\xbc", 3, NULL, 0), 4);
+    assert_int_equal(st_delimited_decompose_name("a\xc3\xbc", 3, out, 3), 4);
+    assert_int_equal(out[3], 'x');
+    assert_int_equal(st_delimited_decompose_name("a\xfc", 2, out, 4), 4); /* Windows-1252 */
+    assert_string_equal(out, "au\xcc\x88xxx");
+    assert_int_equal(st_delimited_decompose_name(NULL, 0, out, 4), -1);
+    assert_int_equal(st_delimited_decompose_name("a", 1, NULL, 4), -1);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_separators),
@@ -477,6 +489,7 @@ int main(void) {
         cmocka_unit_test(test_uneven_lines),
         cmocka_unit_test(test_takes),
         cmocka_unit_test(test_places),
+        cmocka_unit_test(test_decomposed_names),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
