@@ -319,8 +319,8 @@ int st_cli_fft(int argc, char **argv) {
          &want.is_plain, 0, 0, windows, &want.has_window},
         {"time", 0, ST_OPTION_TEXT, "NAME|N|none",
          "text: the time column, which sets the unit of frequency (Hz for\n"
-         "dates); DATE,TIME joins two. Default: the first column, used only\n"
-         "to detect lost rows",
+         "dates; a terminal shows slow cycles per day or year); DATE,TIME\n"
+         "joins two. Default: the first column, used only to detect lost rows",
          &want.time, 0, 0, NULL, NULL},
         {"time-as", 0, ST_OPTION_WORD, "number|hh:mm|mm:ss|utc",
          "text: how to read --time: as plain numbers, not packed dates;\n08:30 as hh:mm or mm:ss; or dates without daylight saving time",
