@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# javascript.sh - builds the npm package, installs its peers, and prints the results of the browser*.mjs scripts as Markdown.
+# javascript.sh - builds the npm package, installs its peers, and prints its CPU times and sizes as Markdown.
 # The first build takes several minutes. The peers are installed in $ST_BENCH_DATA/javascript, by default under build/bench/data.
 set -eu
 cd "$(dirname "$0")/.."
@@ -16,7 +16,5 @@ printf '## Index\n\n'
 node bench/browser_index.mjs
 printf '## Medians\n\n'
 node bench/browser_statistics.mjs "$peers"
-printf '## Threads\n\n'
-node bench/browser_threads.mjs
 printf '## Download sizes\n\n'
 node bench/browser_sizes.mjs
