@@ -245,6 +245,16 @@ static int try_directive(const st_delimited_options *options, const st_comments 
     return 1;
 }
 
+/* Whether line 1 can be a header, and not a record in which a column's name happens to be a cell. */
+static int has_values_below(const st_delimited_options *options, const char *file, const st_first_lines *lines, st_dialect dialect) {
+    st_plain_field cell;
+    if (lines->count < 2) return 0;
+    if (options->column == NULL) return 1;
+    dialect.has_header = 1;
+    return st_columns_find(options, file, lines, &dialect) == ST_OK && st_first_lines_ranked(&dialect, lines, 1, &cell) &&
+           st_cell_classify(&dialect.cells, &cell) != ST_LOOKS_NAME;
+}
+
 /* After the error that a column is missing: if a later line has the named columns, adds the option that selects it. */
 static st_status suggest_later_header(const st_delimited_options *options, const char *file, st_plain_text text, st_dialect dialect) {
     enum { MAX_TRIES = 8 };
@@ -258,7 +268,7 @@ static st_status suggest_later_header(const st_delimited_options *options, const
         const char *at = text.text + text.next, *const end = text.text + text.length;
         while (at + length <= end && *at != dialect.line_end && ((*at | ' ') != (*name | ' ') || strncasecmp(at, name, length) != 0)) at++;
         if (at + length > end || *at == dialect.line_end) continue;
-        if (try_header(options, file, &text, &lines, &dialect))
+        if (try_header(options, file, &text, &lines, &dialect) && has_values_below(options, file, &lines, dialect))
             return st_fail(ST_E_ARGUMENT, "%s; line %lld has it: add options.skip_lines %lld", message, (long long)text.line,
                            (long long)text.line - 1);
         tries++;

@@ -205,6 +205,7 @@ static void test_titles(void **state) {
         {"# from a logger\n# today\na;b\n1;2\n", "b", "; header 2, 2", "begin at line 3"},
         {"Details,,Values\na,b,c\n1,2,3\n", "c", ", header 3, 3", "options.skip_lines"},
         {"a,b\nann,7\nbob,9\n", "bob", "options.column: list has no column \"bob\"; it has: a, b", NULL},
+        {"a,b\nann,7\nbob,9\n", "ann", "options.column: list has no column \"ann\"; it has: a, b", NULL},
         {"total 48\n-rw-r--r-- 1 root 512 Dec 20\n-rw-r--r-- 1 root 4096 Dec 21\n", "4", "blanks record 6, 4", "begin at line 2"},
         {"up 1 day, 2 users, load 0.1, 0.2\n\n  PID %CPU CMD\n    1  0.5 init\n   22 12.5 sh -c ls\n", "%CPU", "blanks header 3, 2",
          "line 3"},
