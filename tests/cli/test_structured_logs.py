@@ -64,6 +64,10 @@ def largest(text, *options, column="ms"):
     ("2024-03-01T12:00:00Z heroku[router]: at=info service=18ms\n2024-03-01T12:00:01Z heroku[router]: at=info service=120ms\n",
      "service", "120"),
     ('msg="the ms are" ms=3\nmsg="a,ms,b ms=9" ms=4\n', "ms", "4"),
+    ("ms=3 msg='took ms=9 ok'\nmsg='it's 5' ms='4'\n", "ms", "4"),
+    ('ms=3 body={"msg":"took ms=9 ok"}\nms=4 ["a ms=8 b"] size:"\n', "ms", "4"),
+    ("a=1 took=30 ms\r\na=2 took=2 s b=1\r\n", "took", "2 s"),
+    ("n=3 s=1\nn=4 requests\n", "n", "4"),
     ('logging ms now\n{"ms":3}\n{"ms":4}\n', "ms", "4"),
     ("rate=1000 gain=2\nt,ms\n0,5\n1,6\n", "ms", "6"),
     ("a=1 b=2 7\na=1 b=2 8\n", "3", "8")])
@@ -109,6 +113,15 @@ def test_an_unknown_field_lists_the_known_ones(option, lines):
 @pytest.mark.parametrize("text", ['{"a":1,"b":2}\n', "a=1 b=2\n"])
 def test_a_field_must_be_named(text):
     assert "--column NAME; its first records have: a, b" in error("quantile", input=text, status=2)
+
+
+def test_logfmt_keys_in_single_quotes():
+    done = run("topk", "--by", "event", "--each", "count", input="event='user left' n=1\nevent='user joined', n=2\n", check=0)
+    assert done.out == "0\t0\tuser left\t1\n0\t1\tuser joined\t1\n"
+
+
+def test_the_strings_of_prefixed_json_are_not_logfmt():
+    assert 'has no column "ms"' in error("topk", "-c", "ms", input='10:00 stdout F {"ms":4,"msg":"took ms=9 x=1"}\n' * 2, status=2)
 
 
 def test_a_field_that_appears_late_keeps_its_unit():

@@ -5,8 +5,49 @@
  *     2024-03-01T12:00:00Z router: at=info path="/a b" service=18ms
  */
 #include "delimited/log_scan.h"
+#include "delimited/unit_words.h"
 
 static int is_space(char c) { return (unsigned char)c <= ' '; }
+
+/* Returns the end of a word. Strings of JSON in it may contain spaces, and their text is no pair: {"msg":"took ms=9"}. */
+static const char *skip_word(const char *at, const char *end) {
+    st_log_value string;
+    while (!is_space(*at)) {
+        const int opens = at[1] == '"' && (*at == '{' || *at == '[' || *at == ':' || *at == ',');
+        const char *const after = opens ? st_log_read_string(at + 1, end, &string) : NULL;
+        at = after != NULL ? after : at + 1;
+    }
+    return at;
+}
+
+/* Reads a value in single quotes, as Python prints it. Returns the position after it, or NULL if the next quote does not end a word. */
+static const char *read_single_quoted(const char *at, const char *end, st_log_value *value) {
+    const char *const text = ++at;
+    while (at < end && *at != '\'') at += *at == '\\' ? 2 : 1;
+    if (at >= end || !(is_space(at[1]) || at[1] == ',')) return NULL;
+    const size_t length = (size_t)(at - text);
+    *value = (st_log_value){text, (uint32_t)length, memchr(text, '\\', length) != NULL ? ST_LOG_ESCAPED : ST_LOG_STRING};
+    return at + 1;
+}
+
+/* Returns the position after the value at `at`, or NULL if its double quote does not close. */
+static const char *read_value(const char *at, const char *end, st_log_value *value) {
+    if (*at == '"') return st_log_read_string(at, end, value);
+    const char *const after = *at == '\'' ? read_single_quoted(at, end, value) : NULL;
+    if (after != NULL) return after;
+    const char *const stop = skip_word(at, end);
+    *value = (st_log_value){at, (uint32_t)(stop - at), ST_LOG_BARE};
+    return stop;
+}
+
+/* Extends a bare number over the unit that follows it as a separate word: took=30 ms. */
+static void take_unit(st_log_value *value) {
+    const char *const stop = value->text + value->length;
+    if (value->kind != ST_LOG_BARE || *stop != ' ' || stop[-1] < '0' || stop[-1] > '9') return;
+    st_plain_field word = {.text = stop + 1};
+    while (!is_space(word.text[word.length]) && word.text[word.length] != '=') word.length++;
+    if (word.text[word.length] != '=' && st_unit_factor(ST_CELLS_NUMBERS, &word) != 0) value->length += 1 + (uint32_t)word.length;
+}
 
 int st_logfmt_line_read(const st_log_fields *fields, const char *at, const char *end, st_log_keys *keys, st_log_value *values) {
     int pairs = 0;
@@ -14,18 +55,19 @@ int st_logfmt_line_read(const st_log_fields *fields, const char *at, const char 
         while (at < end && is_space(*at)) at++;
         if (at >= end) return pairs;
         const char *const key = at;
+        st_log_value value;
         while (!is_space(*at) && *at != '=' && *at != '"') at++;
         const size_t length = (size_t)(at - key);
-        const int is_pair = *at == '=' && length > 0;
-        at += is_pair;
-        st_log_value value = {.text = at, .kind = ST_LOG_BARE};
-        const int is_quoted = *at == '"' && (is_pair || length == 0);
-        if (is_quoted && (at = st_log_read_string(at, end, &value)) == NULL) return 0;
-        while (!is_space(*at)) at++;
-        if (!is_quoted) value.length = (uint32_t)(at - value.text);
-        if (!is_pair) continue;
-        pairs++;
-        st_log_store(values, st_log_fields_named(fields, key, length), value);
-        if (keys != NULL) st_log_keys_add(keys, key, length);
+        if (*at != '=' || length == 0) {
+            at = *key == '"' ? st_log_read_string(key, end, &value) : key;
+        } else if ((at = read_value(at + 1, end, &value)) != NULL) {
+            const st_log_set named = st_log_fields_named(fields, key, length);
+            if (named != 0) take_unit(&value);
+            st_log_store(values, named, value);
+            if (keys != NULL) st_log_keys_add(keys, key, length);
+            pairs++;
+        }
+        if (at == NULL) return 0;
+        at = skip_word(at, end);
     }
 }
