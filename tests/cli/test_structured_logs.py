@@ -110,7 +110,7 @@ def test_an_unknown_field_lists_the_known_ones(option, lines):
     assert f'{option}: standard input has no record with the field "rout"; its first records have: ms, http.route' in message
 
 
-@pytest.mark.parametrize("text", ['{"a":1,"b":2}\n', "a=1 b=2\n"])
+@pytest.mark.parametrize("text", ['{"a":1,"b":2}\n', "a=1 b=2\n", "starting up\n" + '{"a":1,"b":2}\n' * 2])
 def test_a_field_must_be_named(text):
     assert "--column NAME; its first records have: a, b" in error("quantile", input=text, status=2)
 
@@ -122,6 +122,11 @@ def test_logfmt_keys_in_single_quotes():
 
 def test_the_strings_of_prefixed_json_are_not_logfmt():
     assert 'has no column "ms"' in error("topk", "-c", "ms", input='10:00 stdout F {"ms":4,"msg":"took ms=9 x=1"}\n' * 2, status=2)
+
+
+def test_a_table_with_pairs_in_its_cells_lists_its_columns():
+    assert error("topk", "-c", "sm", input="name,params,ms\n" + "x,a=1 b=2,30\n" * 3, status=2).endswith("it has: name, params, ms")
+    assert error("topk", "-c", "sm", input="12:00:00,123 INFO a=1 ms=2\n" * 3, status=2).endswith("its first records have: a, ms")
 
 
 def test_a_field_that_appears_late_keeps_its_unit():

@@ -192,10 +192,11 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
     return status == ST_OK ? st_nulls_read(&reader->dialect.cells, reader->null, &reader->rules.nulls) : status;
 }
 
-/* If a JSON document failed to parse as a table, the format is the cause to report. */
+/* If JSON failed to parse as a table, the format is the cause to report. */
 static st_status explain(const st_delimited *reader, st_status status) {
-    const int is_unread = status == ST_E_FORMAT || status == ST_E_ARGUMENT;
-    return is_unread && reader->is_json_document ? st_refuse_json(reader->source.name) : status;
+    if (status != ST_E_FORMAT && status != ST_E_ARGUMENT) return status;
+    if (reader->log.is_unnamed_json) return st_log_ask_for_names(&reader->log, ST_TEXT_FORMAT_JSON_LINES, reader->source.name);
+    return reader->is_json_document ? st_refuse_json(reader->source.name) : status;
 }
 
 /* As a context has it where its options say nothing. */

@@ -18,10 +18,13 @@ typedef struct survey {
     int lines, records; /* among the first ST_FIRST_RECORDS lines */
     st_log_set seen;
     st_log_keys keys;
+    int listed; /* records whose keys were collected */
     /* The first values of the last field, each as a line for number format detection. */
     st_first_lines samples;
     char sample_text[ST_FIRST_RECORDS * SAMPLE_BYTES + ST_CELL_SLACK];
 } survey;
+
+static int has_mostly_records(const survey *found) { return 2 * found->records > found->lines; }
 
 static int is_position(const char *name, size_t length) { return strspn(name, "-0123456789") >= length; }
 
@@ -60,7 +63,7 @@ static void add_sample(survey *found, const st_log_value *value) {
 static int read_line(const st_log *log, const char *at, const char *end, survey *found) {
     st_log_value values[ST_LOG_MAX_FIELDS] = {0};
     st_json_shape shape;
-    st_log_keys keys = found->keys, *const wanted = found->records < ST_FIRST_RECORDS ? &keys : NULL;
+    st_log_keys keys = found->keys, *const wanted = found->listed < ST_FIRST_RECORDS ? &keys : NULL;
     st_log_set seen = 0;
     shape.count = 0;
     const int is_json = found->format == ST_TEXT_FORMAT_JSON_LINES;
@@ -71,6 +74,7 @@ static int read_line(const st_log *log, const char *at, const char *end, survey 
     if (count < (is_json || seen != 0 ? 1 : 2)) return 0;
     found->seen |= seen;
     found->keys = keys;
+    found->listed += wanted != NULL;
     if (log->fields.count > 0) add_sample(found, &values[log->fields.count - 1]);
     return 1;
 }
@@ -93,15 +97,15 @@ static void take_survey(const st_log *log, const st_dialect *lines, st_plain_tex
     }
 }
 
-/* Surveys the text in the format that shows more of the named fields, or else more records. */
+/* Surveys the text in the format that shows more of the named fields, or else more values, or else more records. */
 static void choose_format(const st_log *log, const st_dialect *lines, const st_plain_text *text, int reads_all, survey *found) {
     take_survey(log, lines, *text, ST_TEXT_FORMAT_JSON_LINES, reads_all, found);
     const int fields = __builtin_popcountll(found->seen), samples = found->samples.count, records = found->records;
-    if (2 * records > found->lines && fields > 0) return;
+    if (has_mostly_records(found) && fields > 0) return;
     take_survey(log, lines, *text, ST_TEXT_FORMAT_LOGFMT, reads_all, found);
     const int more_fields = __builtin_popcountll(found->seen) - fields, more_samples = found->samples.count - samples;
-    if (more_fields != 0 ? more_fields > 0 : more_samples != 0 ? more_samples > 0 : found->records > records) return;
-    take_survey(log, lines, *text, ST_TEXT_FORMAT_JSON_LINES, reads_all, found);
+    const int lead = more_fields != 0 ? more_fields : more_samples != 0 ? more_samples : found->records - records;
+    if (lead <= 0) take_survey(log, lines, *text, ST_TEXT_FORMAT_JSON_LINES, reads_all, found);
 }
 
 /* Fills in a dialect in which every line is one field. */
@@ -119,7 +123,6 @@ static void describe(const st_delimited_options *options, const survey *found, i
         if (is_path) dialect->columns[i] = ST_COLUMN_FILE;
         log->required |= (st_log_set)!is_path << i;
     }
-    log->keys = found->keys;
     st_number_marks_find(options, &found->samples, dialect);
     if (!st_cells_are_numbers(options->cells)) dialect->cells.cells = options->cells;
 }
@@ -134,32 +137,49 @@ st_status st_log_check_fields(const st_log *log, const st_dialect *dialect, cons
                    file, dialect->names[field < text_count ? field : ST_DIALECT_COLUMNS], log->keys.list);
 }
 
+st_status st_log_ask_for_names(const st_log *log, int32_t format, const char *file) {
+    return st_fail(ST_E_ARGUMENT, "options.column: %s is %s; name its fields, as in options.column NAME; its first records have: %s", file,
+                   format == ST_TEXT_FORMAT_LOGFMT ? "a logfmt file" : "a file of JSON lines", log->keys.list);
+}
+
+/* Whether a text is a log, if it could not be read as the table that `dialect` describes. `kind` is what line 1 looks like. */
+static int is_likely_log(const survey *found, int kind, const st_dialect *dialect) {
+    /* A JSON document may have objects on lines of their own, but most of those lines end in a comma. */
+    if (kind == ST_RECORDS_JSON) return has_mostly_records(found);
+    if (kind != ST_RECORDS_TABLE || found->seen != 0) return 1;
+    /* The cells of a table may hold pairs. A comma without a header is no evidence of a table, as it may precede milliseconds. */
+    const int has_cells = dialect->delimiter == ',' ? dialect->has_header : dialect->delimiter != ' ';
+    return has_mostly_records(found) && !(has_cells && found->format == ST_TEXT_FORMAT_LOGFMT);
+}
+
 st_status st_log_or_dialect_find(const st_delimited_options *options, const char *file, const char *content, size_t length, int is_whole,
                                  st_dialect *dialect, st_log *log) {
     const st_status table = st_dialect_find(options, file, content, length, is_whole, dialect);
     const int is_table = table == ST_OK, kind = st_records_kind(content, length);
+    memset(log, 0, sizeof *log);
     /* The line ending is not set if an option is invalid. */
     if (table == ST_E_STATE || dialect->line_end == 0 || options->delimiter != ST_DELIMITER_AUTO || options->header == ST_HEADER_YES)
         return table;
-    if (is_table && dialect->delimiter != ' ' && kind == ST_RECORDS_TABLE) return table;
     st_dialect lines = {.line_end = memchr(content, '\n', length) != NULL ? '\n' : dialect->line_end, .comment = options->comment};
     st_plain_text text = {.text = content, .length = length, .is_whole = is_whole, .line = 1};
     for (int64_t i = 0; i < options->skip_lines && st_plain_skip_line(&lines, &text); i++) continue;
     survey found;
     int32_t show_count = 0;
-    memset(log, 0, sizeof *log);
     const int has_names = read_names(options, log, &show_count);
-    if (is_table && !has_names) return table;
+    if (is_table && !has_names) {
+        take_survey(log, &lines, text, ST_TEXT_FORMAT_JSON_LINES, 0, &found);
+        log->is_unnamed_json = has_mostly_records(&found);
+        log->keys = found.keys;
+        return table;
+    }
+    if (is_table && dialect->delimiter != ' ' && kind == ST_RECORDS_TABLE) return table;
     choose_format(log, &lines, &text, !is_table, &found);
-    const int are_records = 2 * found.records > found.lines;
-    /* A JSON document may have objects on lines of their own, but most of those lines end in a comma. */
-    const int is_likely = are_records || (kind != ST_RECORDS_JSON && (kind != ST_RECORDS_TABLE || found.seen != 0));
-    if (is_table ? !are_records || found.seen == 0 : !is_likely) return table;
+    const int is_log = is_table ? has_mostly_records(&found) && found.seen != 0 : is_likely_log(&found, kind, dialect);
+    if (!is_log) return table;
     if (found.lines == 0 && !is_whole) return st_fail(ST_E_STATE, "%s: line 1 does not end in the text read so far", file);
-    if (!has_names)
-        return st_fail(ST_E_ARGUMENT, "options.column: %s is %s; name its fields, as in options.column NAME; its first records have: %s",
-                       file, found.format == ST_TEXT_FORMAT_LOGFMT ? "a logfmt file" : "a file of JSON lines", found.keys.list);
     if (is_table) choose_format(log, &lines, &text, 1, &found);
+    log->keys = found.keys;
+    if (!has_names) return st_log_ask_for_names(log, found.format, file);
     if (found.samples.count == 0 && !is_whole && length < ST_MAX_READ_AHEAD)
         return st_fail(ST_E_STATE, "%s: no record has the field in the text read so far", file);
     *dialect = lines;

@@ -10,6 +10,7 @@ typedef struct st_log {
     st_log_fields fields; /* the show columns, the by columns, and then the numeric column if there is one */
     st_log_set required;  /* all but the file's path */
     st_log_keys keys;     /* of the first records */
+    int is_unnamed_json;  /* the text is read as a table, but only because the options name no fields of its JSON lines */
 } st_log;
 
 /*
@@ -21,5 +22,8 @@ st_status st_log_or_dialect_find(const st_delimited_options *options, const char
 
 /* Returns ST_E_ARGUMENT if `seen` lacks a required field. The message lists the keys of the first records. */
 st_status st_log_check_fields(const st_log *log, const st_dialect *dialect, const char *file, st_log_set seen);
+
+/* Returns ST_E_ARGUMENT, with a message that asks for the name of a field and lists the keys. */
+st_status st_log_ask_for_names(const st_log *log, int32_t format, const char *file);
 
 #endif
