@@ -21,6 +21,14 @@ def test_a_fields_line_names_the_columns(log, columns):
     assert done.out == "0\t0\t500\t950\n"
 
 
+@pytest.mark.parametrize(("text", "column"), [
+    ("#Fields: a;b\n1;2\n3;4\n", 2), ("#Fields: a, b\n1 2\n3 4\n", 2), ("#Fields: a b\n1,2\n3,4\n", 2),
+    ("#Fields: a b\n0 1 2\n0 3 4\n", 3), ("#Fields: 2\na,b\n1,2\n3,4\n", "b"), ("#Fields: a,b\na,b\n1,2\n3,4\n", "b"),
+    ("##fileformat=VCFv4.2\n##a=b\nCHROM\tPOS\n1\t2\n1\t4\n", "POS")])
+def test_a_comment_that_does_not_describe_the_records(text, column):
+    assert run("quantile", "-p", "min,max", "-c", column, input=text, check=0).out == "2\t4\n"
+
+
 def test_changed_fields_are_an_error():
     text = IIS + "#Fields: date cs-uri-stem time-taken sc-status\n2024-01-01 /b 3 200\n"
     assert "line 5: declares other fields than line 2" in error("topk", "-c", "time-taken", input=text, status=1)

@@ -17,7 +17,7 @@ static int begins_with(const st_plain_text *text, const char *prefix) {
 
 int st_comments_find(const st_dialect *dialect, const st_plain_text *text, st_comments *comments) {
     const st_dialect lines = {.line_end = dialect->line_end};
-    *comments = (st_comments){.last = *text, .after = *text, .is_vcf = begins_with(text, "##fileformat=VCF")};
+    *comments = (st_comments){.last = *text, .after = *text};
     st_plain_text *const at = &comments->after;
     while (st_plain_skip_empty(&lines, at) && begins_with(at, "#")) {
         comments->count++;
@@ -28,6 +28,7 @@ int st_comments_find(const st_dialect *dialect, const st_plain_text *text, st_co
         }
         st_plain_skip_line(&lines, at);
     }
+    comments->is_vcf = begins_with(text, "##fileformat=VCF") && !begins_with(&comments->last, "##");
     return comments->count == 0 || text->is_whole || memchr(at->text + at->next, dialect->line_end, at->length - at->next) != NULL;
 }
 

@@ -235,12 +235,31 @@ static int skip_comments(const st_delimited_options *options, const char *file, 
     return try_header(options, file, &comments->after, lines, dialect) || try_header(options, file, &comments->last, lines, dialect);
 }
 
-/* Takes a #Fields line as the header. With options.comment, only if it has a named column. */
+/* Whether the first record has the shape that a #Fields line declares. Another file may have a comment that begins alike. */
+static int fits_directive(const st_first_lines *lines, const st_dialect *dialect) {
+    int64_t filled;
+    st_dialect unlimited = *dialect;
+    unlimited.fields = 0; /* so that no field takes the rest of the line */
+    const int64_t count = lines->count > 1 ? st_first_lines_count(&unlimited, lines, 1, &filled) : dialect->fields;
+    return count > 1 && count <= dialect->fields;
+}
+
+/* Whether the first record repeats the names of a #Fields line, and so is the header itself. */
+static int repeats_directive(const st_first_lines *lines, const st_dialect *dialect) {
+    const st_plain_record *const directive = &lines->records[0], *const first = &lines->records[1];
+    return lines->count > 1 && first->length + dialect->directive_length == directive->length &&
+           memcmp(lines->text + first->start, lines->text + directive->start + dialect->directive_length, first->length) == 0;
+}
+
+/* Takes a #Fields line as the header if it has a named column. Without options.comment, it is enough that the records fit it. */
 static int try_directive(const st_delimited_options *options, const st_comments *comments, st_first_lines *lines, st_dialect *dialect) {
+    st_first_lines declared = {0};
     st_dialect other = *dialect;
     if (comments->directive.length == 0 || options->header == ST_HEADER_NO) return 0;
-    st_directive_read(options, comments, lines, &other);
-    if (options->comment != NULL && !st_columns_stand_in(options, lines, &other)) return 0;
+    st_directive_read(options, comments, &declared, &other);
+    const int fits = options->comment == NULL && fits_directive(&declared, &other);
+    if (repeats_directive(&declared, &other) || !(fits || st_columns_stand_in(options, &declared, &other))) return 0;
+    *lines = declared;
     *dialect = other;
     return 1;
 }
@@ -342,11 +361,12 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     if (!st_comments_find(dialect, &text, &comments) && length < ST_MAX_READ_AHEAD)
         return st_fail(ST_E_STATE, "%s: the comments do not end in the text read so far", file);
     const int has_directive = try_directive(options, &comments, &lines, dialect);
-    if (comments.is_vcf) text = comments.last;
+    const int is_vcf = comments.is_vcf && options->comment == NULL && options->header != ST_HEADER_NO;
+    if (is_vcf) text = comments.last;
     if (!has_directive) status = read_first(options, file, &text, &lines, dialect);
     if (status != ST_OK) return status;
     if (lines.count == 0) return find_empty(options, file, &text, dialect);
-    const int is_declared = has_directive || (comments.is_vcf && options->comment == NULL);
+    const int is_declared = has_directive || is_vcf;
     if (options->skip_lines == 0 && !is_declared &&
         (find_table(options, file, &text, &lines, dialect) || skip_comments(options, file, &comments, &lines, dialect)))
         st_dialect_note(dialect, "the table was taken to begin at line %lld; options.skip_lines overrides this",

@@ -107,7 +107,7 @@ typedef struct st_comments {
     int64_t count;
     st_plain_text last, after; /* positioned at the last of them, and at the first other line */
     st_plain_record directive; /* the last #Fields line; its length is 0 if there is none */
-    int is_vcf;
+    int is_vcf;                /* so the last of them is the header */
 } st_comments;
 
 /* Returns 0 if more text is needed to see a complete line after the comments. */
