@@ -196,3 +196,8 @@ def test_one_column_named_by_a_year():
                                            ("12:00:00,123|INFO|GET /a", "GET /a"), ("12:00:00,123,GET /a", "GET /a")])
 def test_the_comma_before_milliseconds_is_no_delimiter(line, key):
     assert run("topk", "--by", -1, "--each", "count", input=f"{line}\n" * 3, check=0).out == f"0\t0\t{key}\t3\n"
+
+
+@pytest.mark.parametrize(("line", "is_noted"), [("12:00:00,200 OK,/a", True), ("12:00:00,200 INFO /a", False)])
+def test_a_note_if_such_a_log_may_be_csv(line, is_noted):
+    assert ("--delimiter , splits lines" in run("topk", "--by", 2, "--each", "count", input=f"{line}\n" * 3, check=0).err) == is_noted

@@ -177,6 +177,13 @@ static int is_log_with_commas(st_dialect *dialect, const st_plain_text *text) {
     return lines.count > 0;
 }
 
+/* Such lines may also be CSV, if they have further commas, and equally many: 12:00:00,200 OK,/a. */
+static void note_even_commas(st_dialect *dialect, const st_plain_text *text) {
+    const parting found = part(dialect, text, ',');
+    if (found.is_even && found.fields > 2)
+        st_dialect_note(dialect, "the comma after each time was taken to precede milliseconds; options.delimiter , splits lines at commas");
+}
+
 static char choose(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect) {
     static const char candidates[] = {',', ';', '|'};
     const int is_list = options->column == NULL;
@@ -189,6 +196,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     if (has_tab(dialect, text) && !has_lone_tab(dialect, text)) return '\t';
     /* With a numeric column, st_blanks_try decides this from its cells. */
     const int comma_in_times = !st_cells_are_numbers(options->cells) && is_log_with_commas(dialect, text);
+    if (comma_in_times) note_even_commas(dialect, text);
     for (size_t i = 0; i < sizeof candidates; i++) {
         if (((comma_in_numbers && is_list) || comma_in_times) && candidates[i] == ',') continue;
         const parting found = part(dialect, text, candidates[i]);
