@@ -39,11 +39,12 @@ st_value *st_value_searchsorted(st_value *sorted, st_value *x, int32_t right) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result, *const inputs[] = {sorted, x};
-    if (!st_inputs_any("searchsorted", 2, 2, inputs, &tape, &result) || !check_search(tape, &sorted->tensor, &x->tensor)) return result;
+    if (!st_inputs_placed("searchsorted", 2, 2, inputs, &tape, &result) || !check_search(tape, &sorted->tensor, &x->tensor)) return result;
     const st_dtype common = st_result_type(2, (st_operand[]){{.value = sorted}, {.value = x}}, ST_F32);
     st_value *rows = st_as_dtype(sorted, st_has_gradient(common) ? st_compute_type(common) : ST_I64);
     if (st_is_error_value(rows)) return rows;
-    result = st_record(tape, &searchsorted_operation, 2, inputs, ST_I64, x->tensor.axes, x->tensor.shape);
+    if (st_fall_back(tape, "searchsorted", 2, (st_value *[]){rows, x}, 0)) /* the conversion may have run on a GPU */
+        result = st_record(tape, &searchsorted_operation, 2, inputs, ST_I64, x->tensor.axes, x->tensor.shape);
     if (!st_is_error_value(result)) {
         st_ndarray haystack, needles;
         st_strided_of(rows, &haystack);

@@ -87,6 +87,14 @@ def test_a_listed_call_falls_back_and_gives_the_cpus_result(device, line):
         numpy.testing.assert_allclose(found.tolist(), call(x.clone()).tolist(), 1e-5, 1e-6, err_msg=str(number))
 
 
+@pytest.mark.filterwarnings("ignore::RuntimeWarning")
+@pytest.mark.parametrize("dtype, of_values", [("float16", "float16"), ("bfloat16", "float32"), ("int32", "int32"), ("int64", "float32")])
+def test_searchsorted_reads_the_converted_sequence(device, dtype, of_values):
+    sequence, values = st.tensor([1.0, 3, 5, 7, 9]).to(device).to(dtype), st.tensor([4.0, 8, 0]).to(device).to(of_values)
+    with st.accelerator.allow_fallback(True):
+        assert st.searchsorted(sequence, values).tolist() == [2, 4, 0]
+
+
 def test_the_manual_has_the_list():
     assert PAGE.read_text(encoding="utf-8") == updated_page(), f"run {__file__}"
 
