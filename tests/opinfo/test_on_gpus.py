@@ -32,11 +32,7 @@ def test_a_sample_of_operators():
 
 
 def test_every_operator():
-    check("--dtypes", "float32")
-
-
-def test_every_listed_fallback_exists():
-    check("--dtypes", ",".join(run.MAIN_DTYPES), *(label.partition(":")[0] for label in run.listed_fallbacks()))
+    check()
 
 
 def test_the_manual_lists_the_fallbacks():
