@@ -10,14 +10,15 @@
 static int is_space(char c) { return (unsigned char)c <= ' '; }
 
 /* Returns the end of a word. Strings of JSON in it may contain spaces, and their text is no pair: {"msg":"took ms=9"}. */
-static const char *skip_word(const char *at, const char *end) {
+INLINE const char *skip_word(const char *at, const char *end) {
     st_log_value string;
-    while (!is_space(*at)) {
-        const int opens = at[1] == '"' && (*at == '{' || *at == '[' || *at == ':' || *at == ',');
-        const char *const after = opens ? st_log_read_string(at + 1, end, &string) : NULL;
+    for (const char *const start = at;;) {
+        while (!is_space(*at) && *at != '"') at++;
+        if (*at != '"') return at;
+        const int opens = at > start && strchr("{[:,", at[-1]) != NULL;
+        const char *const after = opens ? st_log_read_string(at, end, &string) : NULL;
         at = after != NULL ? after : at + 1;
     }
-    return at;
 }
 
 /* Reads a value in single quotes, as Python prints it. Returns the position after it, or NULL if the next quote does not end a word. */
