@@ -18,6 +18,12 @@ test('medians and quantiles of one row are numbers', () => {
     assert.equal(st.median([]), NaN);
 });
 
+test('a plain array gives the quantiles of its typed copy, and stays unchanged', () => {
+    const x = Array.from({ length: 100_001 }, (_, i) => (i % 97 === 0 ? NaN : Math.sin(i))), typed = Float64Array.from(x), q = [0, 0.123, 0.5, 1];
+    assert.deepEqual(st.quantile(x, q, { nan: 'omit' }), st.quantile(typed, q, { nan: 'omit' }));
+    assert.deepEqual(x, Array.from(typed));
+});
+
 test('NaN, null and undefined propagate, are omitted, or are an error', () => {
     const x = [1, 2, null, 3, NaN, undefined];
     assert.equal(st.median(x), NaN);

@@ -13,7 +13,9 @@ const LONG_ROW_BYTES = 1 << 20, FEW_OF = 64;
 export function bring(instance, { data, dtype }, sizes) {
     const lies = data.buffer === instance.memory.buffer ? data.byteOffset : undefined;
     const [copied, ...places] = instance.lay([lies === undefined ? data.length * dtype.size : 0, ...sizes]);
-    if (lies === undefined) instance.view(dtype.Type, copied, data.length).set(new dtype.Type(data.buffer, data.byteOffset, data.length));
+    if (lies === undefined) {
+        instance.view(dtype.Type, copied, data.length).set(Array.isArray(data) ? data : new dtype.Type(data.buffer, data.byteOffset, data.length));
+    }
     return [lies ?? copied, ...places];
 }
 

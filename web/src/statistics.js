@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // statistics.js - quantiles of rows, and statistics of moving windows.
-import { dtypeByNumber, flag, isList, optionsOf, rowsOf, show, whole, word } from './arrays.js';
+import { dtypeByNumber, dtypes, flag, isList, optionsOf, rowsOf, show, whole, word } from './arrays.js';
 import { bring } from './pieces.js';
 
 /** In the order of include/spiraltorch/quantile.h, rolling.h and web/src/rolling.c. */
@@ -28,9 +28,16 @@ function resultsOf(instance, returned, address, count, length) {
     return Array.from({ length: count }, (_, i) => all.slice(i * length, (i + 1) * length));
 }
 
+/** Describes a plain array that has only numbers as one row. Allocating a typed copy of it would take longer than a quantile. */
+function plainRowOf(x) {
+    if (!Array.isArray(x)) return undefined;
+    for (let i = 0; i < x.length; i++) if (typeof x[i] !== 'number') return undefined;
+    return { data: x, dtype: dtypes.f64, rows: 1, cols: x.length };
+}
+
 export function quantile(instance, context, x, q, options) {
     const { method = 'linear', nan = 'propagate' } = optionsOf(options, ['method', 'nan']), points = pointsOf(q), count = points.length;
-    const rules = [word(method, methods, 'method'), word(nan, nanRules, 'nan')], input = rowsOf(x), { dtype, rows, cols } = input;
+    const rules = [word(method, methods, 'method'), word(nan, nanRules, 'nan')], input = plainRowOf(x) ?? rowsOf(x), { dtype, rows, cols } = input;
     const Type = dtype.name === 'f32' || dtype.name.endsWith('f16') ? Float32Array : Float64Array;
     const found = cols === 0 ? points.map(() => new Type(rows).fill(NaN)) : instance.within(() => {
         const [at, list, values] = bring(instance, input, [count * 8, count * rows * 8]);
