@@ -17,8 +17,8 @@ import pytest
 numpy = pytest.importorskip("numpy")
 
 HERE = Path(__file__).parent
-PACKAGES = ("torch", "torchvision", "timm", "torchmetrics", "lightning", "diffusers", "accelerate")
-OF_PYTORCH = ("torch-", "torchgen", "functorch", "triton", "nvidia", "cuda", "sympy")
+PACKAGES = ("torch", "torchvision", "timm", "torchmetrics", "lightning", "diffusers", "accelerate", "tensorboard")
+OF_PYTORCH = ("torch-", "torchgen", "functorch", "triton", "nvidia", "cuda", "sympy", "tensorboardX", "tensorboardx")
 ENVIRONMENT = {"OMP_WAIT_POLICY": "PASSIVE", **os.environ}
 
 if missing := [name for name in ("spiraltorch", *PACKAGES) if importlib.util.find_spec(name) is None]:
@@ -107,6 +107,11 @@ def test_diffusers(results_of):
     numpy.testing.assert_allclose(found["losses"], expected["losses"], rtol=0, atol=1e-4)
     numpy.testing.assert_allclose(found["samples"], expected["samples"], rtol=0, atol=1e-3)
     assert found["is_meta"].all()
+
+
+def test_tensorboard(results_of):
+    found, expected = results_of("tensorboard_logs")
+    assert len(expected) > 25 and differences(found, expected) == {}
 
 
 def test_the_examples_of_torchmetrics(results_of):

@@ -14,7 +14,7 @@ import numpy
 import torch
 import torchmetrics
 from lightning.pytorch.callbacks import EarlyStopping, LearningRateMonitor, ModelCheckpoint
-from lightning.pytorch.loggers import CSVLogger
+from lightning.pytorch.loggers import CSVLogger, TensorBoardLogger
 from lightning.pytorch.utilities.model_summary import ModelSummary
 from torch import nn
 from torch.utils.data import DataLoader, TensorDataset
@@ -62,7 +62,8 @@ def loader(seed):
 def fit(epochs, checkpoint=None):
     lightning.seed_everything(0)
     model = Classifier()
-    trainer = lightning.Trainer(accelerator="cpu", max_epochs=epochs, gradient_clip_val=1, log_every_n_steps=1, logger=CSVLogger(FOLDER),
+    trainer = lightning.Trainer(accelerator="cpu", max_epochs=epochs, gradient_clip_val=1, log_every_n_steps=1,
+                                logger=[CSVLogger(FOLDER), TensorBoardLogger(FOLDER, "board")],
                                 callbacks=[ModelCheckpoint(monitor="auroc", mode="max"), EarlyStopping("auroc", patience=9, mode="max"),
                                            LearningRateMonitor()])
     trainer.fit(model, loader(1), loader(2), ckpt_path=checkpoint)

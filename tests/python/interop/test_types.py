@@ -15,7 +15,7 @@ FOLDER = os.environ.get("ST_TEST_PYTHON_PEERS", "")
 # PyTorch's own types take most of a minute, and are not what is tested.
 CONFIG = ("[mypy]\nstrict = True\n[mypy-torch.*]\nfollow_imports = skip\nignore_missing_imports = True\n"
           "[mypy-dask.*]\nfollow_imports = skip\nignore_missing_imports = True\n"
-          "[mypy-matplotlib.*,tensorboardX.*]\nignore_missing_imports = True\n")
+          "[mypy-matplotlib.*,tensorboard.*,google.*,PIL.*]\nignore_missing_imports = True\n")
 
 
 @pytest.fixture
@@ -68,7 +68,7 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     # Private constants, cached functions and the members of a ctypes structure, which no caller sees.
     names += (r"spiraltorch\.capi\._.*", r"spiraltorch\.[\w.]+\._(float8_values|result_dtype|layers|compile|on_meta|class_with|NESTED)")
     # Made at run time: the methods of meta tensors and of SummaryWriter, the aliases in nn.modules, and the descriptors of layers' tensors.
-    names += (r"spiraltorch\._tensor\.meta\.MetaMethods\..*", r"spiraltorch\.utils\.tensorboard\.(SummaryWriter\..*|error)",
+    names += (r"spiraltorch\._tensor\.meta\.MetaMethods\..*", r"spiraltorch\.utils\.tensorboard\.SummaryWriter\..*",
               r"spiraltorch\.nn\.modules\.([A-Z]\w*|__all__)", "spiraltorch.nn.utils.rnn.PackedSequence@base1",
               r"spiraltorch\.nn\.(linear|losses|normalization)\.\w+\.(weight|bias|pos_weight|running_mean|running_var|num_batches_tracked)")
     # More operators without `out`, and members that are defined by calling property or staticmethod.

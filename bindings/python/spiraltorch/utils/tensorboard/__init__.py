@@ -1,36 +1,49 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""TensorBoard logs, compatible with ``torch.utils.tensorboard``. The package tensorboardX writes them, and must be installed."""
+"""TensorBoard logs, compatible with ``torch.utils.tensorboard``. They need the package tensorboardX or tensorboard."""
 from __future__ import annotations
 
 import functools
+import importlib
 import os
 import typing
 import warnings
 
-from .._tensor.fallback import map_tensors
-
-try:
-    import tensorboardX
-except ModuleNotFoundError as error:
-    error.msg = "spiraltorch.utils.tensorboard needs tensorboardX: pip install tensorboardX"
-    raise
+from ..._core.dtypes import bfloat16
+from ..._tensor.fallback import map_tensors
 
 __all__ = ["SummaryWriter"]
 
 _Number = typing.Optional[float]
 
 
+def _import_backend() -> typing.Any:
+    """Return the module that writes the files. tensorboardX comes first, because programs may pass options that only it has."""
+    for package, module in (("tensorboardX", "tensorboardX"), ("tensorboard", f"{__name__}._native")):
+        try:
+            importlib.import_module(package)
+        except ModuleNotFoundError as error:
+            if error.name != package:
+                raise
+        else:
+            return importlib.import_module(module)
+    raise ModuleNotFoundError("spiraltorch.utils.tensorboard needs tensorboardX or tensorboard: pip install tensorboard",
+                              name="tensorboardX")
+
+
+_backend = _import_backend()
+
+
 def _arrays(value: object) -> typing.Any:
     """Replace tensors with arrays, or scalars with numbers. tensorboardX would import PyTorch to convert them."""
-    return map_tensors(lambda x: x.numpy(force=True) if x.ndim else x.item(), value)
+    return map_tensors(lambda x: (x.float() if x.dtype is bfloat16 else x).numpy(force=True) if x.ndim else x.item(), value)
 
 
 def _delegate(name: str) -> typing.Callable[..., typing.Any]:
-    @functools.wraps(getattr(tensorboardX.SummaryWriter, name), assigned=("__name__", "__qualname__"))
+    @functools.wraps(getattr(_backend.SummaryWriter, name), assigned=("__name__", "__qualname__"))
     def method(self: SummaryWriter, *args: object, **options: object) -> typing.Any:
         return getattr(self._writer, name)(*_arrays(args), **_arrays(options))
 
-    method.__doc__ = f"Call ``{name}`` of tensorboardX's writer, with arrays in place of tensors."
+    method.__doc__ = f"Like ``{name}`` of PyTorch's writer. It takes tensors or arrays."
     return method
 
 
@@ -43,8 +56,8 @@ class SummaryWriter:
 
     def __init__(self, log_dir: str | os.PathLike[str] | None = None, comment: str = "",
                  purge_step: int | None = None, max_queue: int = 10, flush_secs: int = 120, filename_suffix: str = "") -> None:
-        self._writer = tensorboardX.SummaryWriter(log_dir and os.fspath(log_dir), comment=comment, purge_step=purge_step,
-                                                  max_queue=max_queue, flush_secs=flush_secs, filename_suffix=filename_suffix)
+        self._writer = _backend.SummaryWriter(log_dir and os.fspath(log_dir), comment=comment, purge_step=purge_step,
+                                              max_queue=max_queue, flush_secs=flush_secs, filename_suffix=filename_suffix)
         self.log_dir: str = self._writer.logdir
 
     def __enter__(self) -> SummaryWriter:
@@ -52,6 +65,10 @@ class SummaryWriter:
 
     def __exit__(self, *_: object) -> None:
         self._writer.close()
+
+    def _get_file_writer(self) -> typing.Any:
+        """Return the object whose ``add_summary`` takes the results of ``summary.hparams``. Lightning calls this."""
+        return self._writer._get_file_writer()
 
     def get_logdir(self) -> str:
         """Return the folder of the event files."""
