@@ -257,6 +257,7 @@ static PyMethodDef functions[] = {
     {"draw", st_py_draw, METH_VARARGS, "Fill a buffer with uniform or normal numbers from a PCG64 state."},
     {"twister_floats", st_py_twister_floats, METH_VARARGS, "Fill a buffer with floats from an MT19937 state."},
     {"twister_integers", st_py_twister_integers, METH_VARARGS, "Fill a buffer with integers or a permutation from an MT19937 state."},
+    {"resample_bytes", st_py_resample_bytes, METH_VARARGS, "Fill a matrix of uint8 with fixed-point sums of the rows of another."},
     {"is_recording", st_py_is_recording, METH_NOARGS, "Whether this thread's operations are recorded."},
     {"set_recording", st_py_set_recording, METH_O, "Whether this thread's are from now on; returns what was before."},
     {"set_tensor_type", st_py_set_tensor_type, METH_O, "The subclass of Value that operations answer with."},

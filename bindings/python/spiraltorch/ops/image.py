@@ -59,11 +59,12 @@ def _decoded(data: Tensor, formats: list[str], mode: int = 0, applies_exif: bool
             if image.format in ("JPEG", "MPO") and _MODES[mode] == "L":
                 image.draft("L", image.size)  # the stored luminance, instead of one computed from RGB
             target = _MODES[mode] or ("L" if image.mode == "1" else image.mode)
-            frames = [(ImageOps.exif_transpose(image) if applies_exif else image).convert(target)]
+            frame = ImageOps.exif_transpose(image) if applies_exif else image
+            frames = [frame if frame.mode == target else frame.convert(target)]
+        pixels = numpy.stack([numpy.atleast_3d(numpy.asarray(frame)) for frame in frames])
     except (OSError, SyntaxError) as error:
         raise RuntimeError(f"data: cannot be decoded as {' or '.join(formats)} ({error})") from error
-    pixels = T.tensor(numpy.stack([numpy.atleast_3d(numpy.asarray(frame)) for frame in frames]), dtype=uint8, device="cpu")
-    return pixels.permute(0, 3, 1, 2).squeeze(0)
+    return T.from_numpy(pixels).permute(0, 3, 1, 2).squeeze(0)
 
 
 def decode_image(data: Tensor, mode: int, apply_exif_orientation: bool = False) -> Tensor:

@@ -18,6 +18,7 @@ PyObject *st_py_limit_gradients(PyObject *module, PyObject *arguments);
 PyObject *st_py_draw(PyObject *module, PyObject *arguments);
 PyObject *st_py_twister_floats(PyObject *module, PyObject *arguments);
 PyObject *st_py_twister_integers(PyObject *module, PyObject *arguments);
+PyObject *st_py_resample_bytes(PyObject *module, PyObject *arguments);
 PyObject *st_py_callback(PyObject *module, PyObject *arguments);
 
 /* Frees the tape when the module is destroyed, if no values remain. */

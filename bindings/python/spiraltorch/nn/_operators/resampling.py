@@ -11,10 +11,10 @@ import math
 import typing
 
 from ... import _engine
-from ..._core.dtypes import dtype, float32, float64, int32, int64, uint8
+from ..._core.dtypes import dtype, float32, float64, int64, numpy, uint8
 from ..._core.errors import ArgumentError, DtypeError
 from ..._tensor import functions as T
-from ..._tensor.fallback import to_device
+from ..._tensor.fallback import on_host, to_device
 from ..._tensor.operators.primitives import elementwise, positions
 from ..._tensor.tensor import Tensor
 from .activations import hardtanh
@@ -110,29 +110,34 @@ def _resampled(x: Tensor, dim: int, taps: _Taps) -> Tensor:
     return total
 
 
-@functools.lru_cache(maxsize=64)
-def _fixed_point_plan(mode: str, size: int, count: int, scale: float, align_corners: bool, antialias: bool,
-                      later_axes: int) -> tuple[_Taps, int]:
-    """Return taps whose weights are integers of 16 bits, and their number of fraction bits. PyTorch resizes bytes with these."""
-    taps = _resizing_plan(mode, size, count, scale, align_corners, antialias, float64, 0)
-    at, weights = (T.stack(each) for each in zip(*taps, strict=True))
+@functools.lru_cache(maxsize=1024)  # random crops have hundreds of sizes
+def _fixed_point_plan(mode: str, size: int, count: int, scale: float, align_corners: bool,
+                      antialias: bool) -> tuple[typing.Any, typing.Any, int]:
+    """Return arrays of indices and int16 weights, of shape (count, taps), and the fraction bits. PyTorch resizes bytes with these."""
+    taps = _taps(mode, size, count, scale, align_corners, antialias, float64)
+    at, weights = (T.stack(each, 1).numpy() for each in zip(*taps, strict=True))
+    at = at.astype("int64").clip(0, size - 1)
     if not antialias:  # the taps beyond an edge are rounded together with the edge's own
-        is_first = T.cat([T.ones_like(at[:1]), at.diff(dim=0)]) != 0
-        weights = (weights * (at[:, None] == at)).sum(1) * is_first
-    largest = weights.max().item()
+        weights = (weights[:, None] * (at[:, None] == at[:, :, None])).sum(2) * (numpy.diff(at, prepend=-1) != 0)
+    largest = float(weights.max())
     bits = next((bits for bits in range(22) if largest * 2 ** (bits + 1) + 0.5 >= 2 ** 15), 22)
-    rounded = (weights * 2 ** bits + weights.sign() / 2).to(int32)
-    return [(index, row.reshape(-1, *[1] * later_axes)) for index, row in zip(at, rounded, strict=True)], bits
+    return at, (weights * 2 ** bits + numpy.sign(weights) / 2).astype("int16"), bits
 
 
 def _resized_bytes(x: Tensor, mode: str, counts: Shape, scales: list[float], align_corners: bool, antialias: bool) -> Tensor:
     """Resize the rows of uint8 images, and then their columns. Each pass rounds to bytes, as in Pillow."""
-    result = x.to(int32)
+    if x.is_meta or not x.numel():
+        return x.new_empty(*x._shape[:2], *counts)
+    pixels = on_host("interpolate", x).numpy()
     for dim in 3, 2:
-        if counts[dim - 2] != x._shape[dim]:
-            taps, bits = _fixed_point_plan(mode, x._shape[dim], counts[dim - 2], scales[dim - 2], align_corners, antialias, 3 - dim)
-            result = ((_resampled(result, dim, taps) + (1 << bits - 1)) >> bits).clamp(0, 255)
-    return result.to(uint8)
+        size, count = x._shape[dim], counts[dim - 2]
+        if count != size:
+            at, weights, bits = _fixed_point_plan(mode, size, count, scales[dim - 2], align_corners, antialias)
+            source = numpy.ascontiguousarray(pixels.swapaxes(0, dim))  # so the kernel's inner loop is long
+            out = numpy.empty((count, *source.shape[1:]), "uint8")
+            _engine.resample_bytes(source, out, size, source.size // size, at, weights, count, at.shape[1], bits)
+            pixels = out.swapaxes(0, dim)
+    return typing.cast(Tensor, to_device(T.from_numpy(pixels.copy()), x._device))
 
 
 def _output_sizes(sizes: Shape, size: Sizes | None, scale_factor: _Scales, recomputes: bool) -> tuple[Shape, list[float]]:
