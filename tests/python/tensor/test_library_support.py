@@ -7,6 +7,7 @@ import pytest
 pytest.importorskip("numpy")
 import spiraltorch as torch  # noqa: E402
 from spiraltorch import nn  # noqa: E402
+from spiraltorch.nn.utils import prune  # noqa: E402
 from spiraltorch.utils import _pytree as pytree  # noqa: E402
 from spiraltorch.utils.flop_counter import FlopCounterMode  # noqa: E402
 
@@ -95,6 +96,10 @@ def test_bytes_are_resized_in_fixed_point():
     resized = [nn.functional.interpolate(x, (1, size), mode=mode, antialias=size < 5).flatten().tolist()
                for size, mode in ((2, "bilinear"), (7, "bicubic"))]
     assert resized == [[116, 105], [0, 174, 210, 10, 158, 149, 17]]  # PyTorch's
+    for other in x.to("meta"), x[:0]:
+        assert nn.functional.interpolate(other, (2, 3), mode="bilinear").shape == (len(other), 1, 2, 3)
+    same = nn.functional.interpolate(x, (1, 5), mode="bilinear")
+    assert same.equal(x) and same.data_ptr() != x.data_ptr()
 
 
 def test_a_module_list_collapses_repetitions():
@@ -106,3 +111,12 @@ def test_a_module_list_collapses_repetitions():
 def test_a_dict_of_members_can_be_copied_through_its_type():
     members = nn.Linear(1, 1)._parameters
     assert type(copy := type(members)(members.items())) is dict and list(copy) == ["weight", "bias"]
+
+
+def test_a_pruning_hook_makes_its_mask_permanent():
+    """Lightning calls this method, and deletes the hook itself."""
+    layer = prune.custom_from_mask(nn.Linear(2, 1), "weight", torch.tensor([[0, 1]]))
+    (key, hook), = layer._forward_pre_hooks.items()
+    hook.remove(layer)
+    del layer._forward_pre_hooks[key]
+    assert (layer.weight != 0).tolist() == [[False, True]] and list(layer.state_dict()) == ["bias", "weight"]

@@ -37,10 +37,16 @@ class DerivedWeight:
         return self
 
     def _uninstall(self, module: Module, weight: Tensor, *suffixes: str) -> None:
+        self._restore(module, weight, *suffixes)
+        self._unregister(module)
+
+    def _restore(self, module: Module, weight: Tensor, *suffixes: str) -> None:
         """Make `weight` the parameter `name` again, and delete the tensors whose names have these suffixes."""
         for suffix in "", *suffixes:
             delattr(module, self.name + suffix)
         module.register_parameter(self.name, weight)
+
+    def _unregister(self, module: Module) -> None:
         for key in [key for key, hook in module._forward_pre_hooks.items() if hook is self]:
             del module._forward_pre_hooks[key]
 

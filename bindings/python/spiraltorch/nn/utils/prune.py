@@ -50,6 +50,12 @@ class BasePruningMethod(DerivedWeight):
         original = getattr(module, self.name + "_orig")
         return typing.cast(Tensor, original * getattr(module, self.name + "_mask").to(original.dtype))
 
+    def remove(self, module: Module) -> None:
+        """Store the zeros in the parameter, and delete the mask. As in PyTorch, the caller must delete this hook from the module."""
+        original = getattr(module, self.name + "_orig")
+        original._write(Ellipsis, self.compute_weight(module).data)
+        self._restore(module, original, "_orig", "_mask")
+
     def prune(self, t: Tensor, default_mask: OptionalTensor = None, importance_scores: OptionalTensor = None) -> Tensor:
         """Return a pruned copy of a tensor."""
         return t * self.compute_mask(_scores(t, importance_scores), ones_like(t) if default_mask is None else default_mask)
@@ -213,9 +219,8 @@ def remove(module: _Layer, name: str) -> _Layer:
     hook = find_hook(module, name, BasePruningMethod)
     if hook is None:
         raise ValueError(f"name: {name!r} of {type(module).__name__} is not pruned")
-    original = getattr(module, name + "_orig")
-    original._write(Ellipsis, hook.compute_weight(module).data)
-    hook._uninstall(module, original, "_orig", "_mask")
+    hook.remove(module)
+    hook._unregister(module)
     return module
 
 
