@@ -93,8 +93,18 @@ def mixed_batches():
 @call
 def resized_bytes():
     return [torch.nn.functional.interpolate(image()[None], size, mode=mode, antialias=antialias, align_corners=corners)
-            for size in ((11, 20), (37, 90), (80, 45)) for mode in ("bilinear", "bicubic")
+            for size in ((11, 20), (37, 90), (80, 45), (1, 1), (3, 200)) for mode in ("bilinear", "bicubic")
             for antialias, corners in ((False, False), (False, True), (True, False))]
+
+
+@call
+def saved_samples():
+    torch.save(sample(), FOLDER / "sample.pt")
+    torch.save(tv_tensors.KeyPoints([[1, 2]], canvas_size=(3, 4)), FOLDER / "points.pt")
+    with torch.serialization.safe_globals([tv_tensors.KeyPoints]):
+        points = torch.load(FOLDER / "points.pt")
+    loaded = torch.load(FOLDER / "sample.pt", weights_only=False)
+    return loaded, loaded["boxes"].canvas_size, loaded["boxes"].format.name, points, points.canvas_size
 
 
 @call

@@ -19,6 +19,8 @@ import zipfile
 from .._core import devices, torch_mode
 from .._core.dtypes import DTYPES, NAME_ONLY, dtype, numpy
 from .._tensor.base import Size
+from .._tensor.copying import is_internal
+from .._tensor.subclasses import with_class
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes, zip_reader
 from .expansion import MAX_PER_BYTE, Budget
@@ -165,11 +167,18 @@ class _Checkpoint:
         return self.tensor(given[0], given[1], given[2], given[3], given[4], None, given[7] if given[7:] else None, kind)
 
     def tensor_with_attributes(self, maker: object, kind: object, arguments: object, attributes: object) -> typing.Any:
-        """Rebuild a tensor that has Python attributes, as module buffers do. The attributes are dropped."""
+        """Rebuild a tensor that has Python attributes, as module buffers do. Only a subclass of Tensor keeps them."""
         if not isinstance(maker, Maker) or not maker.name.startswith("torch._utils._rebuild_tensor") or \
                 type(arguments) is not tuple or len(arguments) > 8:
             raise ValueError("has a tensor that is damaged")
-        return maker.make(*arguments)
+        tensor = maker.make(*arguments)
+        if not isinstance(kind, type) or kind is Tensor or not issubclass(kind, Tensor):
+            return tensor
+        if type(attributes) is not dict or not all(type(name) is str and not is_internal(name) for name in attributes):
+            raise ValueError(f"has a {kind.__name__} whose attributes are not a dict of names")
+        restricted_pickle.reject_parts(attributes)
+        vars(tensor).update(attributes)
+        return with_class(tensor, kind)
 
     def read_pickle(self, file: typing.IO[bytes], end: int) -> typing.Any:
         makers: dict[str, typing.Callable[..., typing.Any]] = {

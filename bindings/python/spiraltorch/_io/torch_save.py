@@ -16,8 +16,9 @@ import typing
 
 from .._core import devices
 from .._core.dtypes import dtype, numpy
+from .._tensor import subclasses
 from .._tensor.base import Size
-from .._tensor.copying import layout_of
+from .._tensor.copying import attributes_of, can_name, layout_of
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes, zip_writer
 from .torch_load import STORAGES
@@ -28,6 +29,11 @@ class _NotPlain(TypeError):
 
 
 _PICKLED_INSTEAD: tuple[type[Exception], ...] = (_NotPlain,)
+
+
+def _keeps_class(x: typing.Any) -> bool:
+    """Return whether `x` is stored with its subclass of Tensor and its attributes. As in PyTorch, no parameter is."""
+    return bool(_PICKLED_INSTEAD) and type(x) in subclasses.CLASSES and not x._is_parameter and can_name(type(x))
 
 
 def _name(module: str, name: str) -> bytes:
@@ -93,7 +99,8 @@ class _Pickler:
         self.memo: dict[int, int] = {}  # by the id of what is written already
         self.written: list[object] = []  # keeps ids and addresses unique, if a container creates its items on demand
 
-    def tensor(self, tensor: Tensor) -> bytes:
+    def arguments(self, tensor: Tensor) -> list[bytes]:
+        """Return the arguments of _rebuild_tensor_v2."""
         if tensor.is_meta:
             raise TypeError("save: a tensor on the meta device has no elements to store")
         shape, stored = tensor._shape, self.shared.get(layout_of(tensor), tensor)
@@ -104,9 +111,11 @@ class _Pickler:
                           _whole(stored.numel())]) + pickle.BINPERSID
         dense = [math.prod(max(size, 1) for size in shape[axis + 1:]) for axis in range(len(shape))]
         offset, strides = tensor._storage_offset - stored._storage_offset, dense if stored is tensor else tensor._strides
-        no_hooks = _call("collections", "OrderedDict")
-        made = _call("torch._utils", "_rebuild_tensor_v2", storage, _whole(offset), _tuple(map(_whole, shape)),
-                     _tuple(map(_whole, strides)), _truth(tensor.requires_grad and not tensor._is_parameter), no_hooks)
+        return [storage, _whole(offset), _tuple(map(_whole, shape)), _tuple(map(_whole, strides)),
+                _truth(tensor.requires_grad and not tensor._is_parameter), _call("collections", "OrderedDict")]
+
+    def tensor(self, tensor: Tensor) -> bytes:
+        made, no_hooks = _call("torch._utils", "_rebuild_tensor_v2", *self.arguments(tensor)), _call("collections", "OrderedDict")
         return _call("torch._utils", "_rebuild_parameter", made, _truth(tensor.requires_grad), no_hooks) if tensor._is_parameter else made
 
     def remembered(self, each: object) -> bytes:
@@ -127,6 +136,8 @@ class _Pickler:
         """Return the pickle opcodes for any supported object. `place` is its path in the saved object, for error messages."""
         if id(each) in self.memo:
             return pickle.LONG_BINGET + struct.pack("<I", self.memo[id(each)])
+        if _keeps_class(each):
+            raise _NotPlain
         if isinstance(each, Tensor):
             return self.tensor(each) + self.remembered(each)
         if isinstance(each, list):
@@ -160,7 +171,14 @@ class _ObjectPickler(pickle._Pickler):  # the one in Python, which can write opc
         self.plain = plain
 
     def save(self: typing.Any, obj: object, save_persistent_id: bool = True) -> None:
-        if id(obj) not in self.memo and isinstance(obj, (Tensor, Size, dtype, devices.device)):
+        if id(obj) not in self.memo and _keeps_class(obj):
+            self.write(_name("torch._tensor", "_rebuild_from_type_v2") + pickle.MARK + _name("torch._utils", "_rebuild_tensor_v2"))
+            self.save(type(obj))
+            self.write(_tuple(self.plain.arguments(obj)))
+            self.save(attributes_of(typing.cast(Tensor, obj)))
+            self.write(pickle.TUPLE + pickle.REDUCE)
+            self.memoize(obj)
+        elif id(obj) not in self.memo and isinstance(obj, (Tensor, Size, dtype, devices.device)):
             self.write(self.plain.tensor(obj) if isinstance(obj, Tensor) else _single(obj))
             self.memoize(obj)
         else:

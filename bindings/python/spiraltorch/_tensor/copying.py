@@ -15,9 +15,14 @@ Memo = dict[object, typing.Any]
 _INTERNAL = ("_is_parameter", "_is_derived", "_successor")
 
 
+def is_internal(name: str) -> bool:
+    """Return whether a tensor's attribute of this name belongs to this package."""
+    return name in _INTERNAL or name.startswith("_st_")
+
+
 def attributes_of(x: Tensor) -> dict[str, object]:
     """Return the attributes that the program has set."""
-    return {name: value for name, value in vars(x).items() if name not in _INTERNAL and not name.startswith("_st_")}
+    return {name: value for name, value in vars(x).items() if not is_internal(name)}
 
 
 def layout_of(x: Tensor) -> tuple[object, ...]:
@@ -31,13 +36,18 @@ def check_copyable(x: Tensor) -> None:
         raise DtypeError("a tensor with a computation graph cannot be copied or pickled; use x.detach()")
 
 
-def pickled_state(x: Tensor, plain: type) -> object:
-    """Return the state for a `plain` tensor or parameter that ``__reduce__`` creates. A class that pickle cannot name is left out."""
-    cls, attributes = type(x), attributes_of(x) or None
+def can_name(cls: type) -> bool:
+    """Return whether pickle can find this class by its name."""
     named: object = sys.modules.get(cls.__module__)
     for name in cls.__qualname__.split("."):
         named = getattr(named, name, None)
-    return (attributes, {"__class__": cls}) if cls not in (plain, x._parameter_types.get(plain)) and named is cls else attributes
+    return named is cls
+
+
+def pickled_state(x: Tensor, plain: type) -> object:
+    """Return the state for a `plain` tensor or parameter that ``__reduce__`` creates. A class that pickle cannot name is left out."""
+    cls, attributes = type(x), attributes_of(x) or None
+    return (attributes, {"__class__": cls}) if cls not in (plain, x._parameter_types.get(plain)) and can_name(cls) else attributes
 
 
 def _clone(x: Tensor) -> Tensor:
