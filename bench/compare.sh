@@ -62,7 +62,7 @@ mkdir -p "$results" || {
     exit 1
 }
 if [ -n "$overview" ]; then
-    set_up_benchmarks '^(bottleneck|duckdb|faiss-cpu|jax|polars|simsimd|usearch)=' \
+    set_up_benchmarks '^(bottleneck|diplib|duckdb|faiss-cpu|jax|opencv-python-headless|polars|simsimd|usearch)=' \
         spiraltorch spiraltorch_bench_peers spiraltorch_python || exit 1
     exec python3 bench/overview.py --chart "$results/overview.png" --json "$results/overview.json"
 fi

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Measures the workloads of the README's chart on one thread, draws the chart, and prints a summary and a table in Markdown.
 
-The timing and verification are those of topk.py, medians.py, groups.py and index_search.py.
+The timing and verification are those of topk.py, medians.py, windows.py, filters.py, groups.py and index_search.py.
 `sh bench/compare.sh --overview` installs the peers and runs this script.
 """
 import argparse
@@ -21,8 +21,10 @@ from report import describe_processor, geometric_mean, number, print_slower, pri
 OURS = "SpiralTorch"
 LABELS = topk.PEERS | {"spiraltorch": OURS, "index": OURS, "nth_element": "std::nth_element", "partial_sort": "std::partial_sort",
                        "heap": "binary heap", "bottleneck": "Bottleneck", "scipy": "SciPy", "polars": "polars", "duckdb": "DuckDB",
-                       "blas": "OpenBLAS", "panorama": "Faiss Panorama", "simsimd": "SimSIMD", "usearch": "USearch"}
-DISTRIBUTIONS = ["bottleneck", "duckdb", "polars", "scipy", "simsimd", "usearch"]  # `spiraltorch bench` reports the other versions
+                       "blas": "OpenBLAS", "panorama": "Faiss Panorama", "simsimd": "SimSIMD", "usearch": "USearch",
+                       **{name: name for name in (OURS, "pandas", "SciPy", "OpenCV", "DIPlib")}}
+# `spiraltorch bench` reports the other versions.
+DISTRIBUTIONS = ["bottleneck", "diplib", "duckdb", "opencv-python-headless", "pandas", "polars", "scipy", "simsimd", "usearch"]
 SELECTIONS = [("Top-k", "LLM logits, top 50", 64, 128_256, 50), ("Top-k", "Expert routing, top 8", 16_384, 256, 8),
               ("Top-k", "Pruning, top 25%", 256, 4096, 1024), ("Medians", "Each row, with its index", 1000, 4096, 1)]
 BLUE, GRAY, INK = "#1f6feb", "#57606a", "#1f2328"
@@ -71,6 +73,16 @@ def stacks_and_windows() -> Iterator[Result]:
     yield make_result("Medians", "Image stack with NaN", "25 x 500 x 500 float32", times, scale=1e3)
     times = medians.measure(medians.rolling_case("noise", random.standard_normal(1_000_000), 101), repeats=7)
     yield make_result("Rolling windows", "Median, window of 101", "1,000,000 float64", times, scale=1e3)
+
+
+def time_windows_and_filters() -> Iterator[Result]:
+    import filters
+    import windows
+
+    times = windows.measure(windows.times(windows.make_columns(1_000_000), 100), repeats=5)
+    yield make_result("Rolling windows", "Median, window of 100 s", "1,000,000 float64, irregular times", times, scale=1e3)
+    times = filters.measure(filters.Case("image", filters.noise((2000, 2000), "uint8"), filters.box(5, 5)), repeats=3)
+    yield make_result("Filters", "Median, 5 x 5", "2,000 x 2,000 uint8", times, scale=1e3)
 
 
 def groups_by_key() -> Iterator[Result]:
@@ -160,7 +172,7 @@ def main() -> None:
     warnings.simplefilter("ignore", RuntimeWarning)  # the peers warn about NaN
 
     versions: set[str] = set()
-    results = [*selections(versions), *stacks_and_windows(), *groups_by_key(), *searches(versions)]
+    results = [*selections(versions), *stacks_and_windows(), *time_windows_and_filters(), *groups_by_key(), *searches(versions)]
     print_results(results)
     print_versions(*DISTRIBUTIONS, others=sorted(versions))
     if options.json:
