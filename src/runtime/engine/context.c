@@ -131,6 +131,24 @@ void st_context_destroy(st_context *context) {
     st_context_drop(context);
 }
 
+void st_context_exchange(st_context *context, st_rules *rules, st_tables *tables, st_plan_cache *plans) {
+    st_learner_setup setup;
+    const int was_learning = st_learning_pause(context, &setup);
+    if (rules != NULL) {
+        const st_rules old = context->rules;
+        context->rules = *rules;
+        *rules = old;
+    }
+    if (tables != NULL) {
+        const st_tables old = context->tables;
+        context->tables = *tables;
+        *tables = old;
+    }
+    st_plan_cache_destroy(context->plans);
+    context->plans = plans;
+    if (was_learning) st_learning_resume(context, &setup);
+}
+
 /* What is new is made before what is old goes, so that a failure changes nothing. */
 st_status st_context_reload(st_context *context) {
     ST_PLAIN_FLOATS;
@@ -148,15 +166,8 @@ st_status st_context_reload(st_context *context) {
     status = load_heuristics(context, &settings, rules, tables);
     if (status == ST_OK) status = st_plan_cache_create(&context->resources.host, &plans);
     if (status == ST_OK) {
-        st_learning_close(context); /* its thread plans by the old ones */
-        const st_rules old_rules = context->rules;
-        const st_tables old_tables = context->tables;
-        context->rules = *rules;
-        context->tables = *tables;
-        *rules = old_rules;
-        *tables = old_tables;
-        st_plan_cache_destroy(context->plans);
-        context->plans = plans;
+        st_learning_close(context); /* its settings are read again too */
+        st_context_exchange(context, rules, tables, plans);
         memcpy(context->table_weights, settings.table_weights, sizeof context->table_weights);
     }
     drop_heuristics(rules, tables);

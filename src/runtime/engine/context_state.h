@@ -52,6 +52,12 @@ void st_executor_begin(const st_registered *registered, char before[ST_MESSAGE_B
 st_status st_executor_end(const st_registered *registered, const char *before, st_status status);
 
 /*
+ * Swaps the context's rules and tables with those that are not NULL, and takes over an empty plan cache. Restarts the learner, whose thread
+ * reads them between calls too.
+ */
+void st_context_exchange(st_context *context, st_rules *rules, st_tables *tables, st_plan_cache *plans);
+
+/*
  * The position of a device that can run: an id, or "auto" (also NULL). Discovers the GPUs unless it can only be the CPU. ST_E_DEVICE says
  * what is wrong with it; ST_E_MEMORY.
  */

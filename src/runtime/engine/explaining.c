@@ -185,13 +185,7 @@ st_status st_context_set_rules(st_context *context, const char *name, const char
     if (context->heuristics != ST_HEURISTICS_ALL) like.soft = 1; /* it read no rules, and no variable about them */
     st_status status = st_rules_read(host, &like, name, text, (size_t)bytes, rules);
     if (status == ST_OK) status = st_plan_cache_create(host, &plans);
-    if (status == ST_OK) {
-        const st_rules old = context->rules;
-        context->rules = *rules;
-        *rules = old;
-        st_plan_cache_destroy(context->plans);
-        context->plans = plans;
-    }
+    if (status == ST_OK) st_context_exchange(context, rules, NULL, plans);
     st_rule_book_clear(&rules->book);
     st_release(host, rules, sizeof *rules);
     return status;

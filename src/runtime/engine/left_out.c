@@ -73,6 +73,8 @@ void st_learning_open(st_context *context, const st_settings *settings) {
 }
 
 void st_learning_close(st_context *context) {}
+int st_learning_pause(st_context *context, st_learner_setup *setup) { return 0; }
+void st_learning_resume(st_context *context, const st_learner_setup *setup) {}
 
 st_status st_learning_run(const st_context *context, int32_t position, const st_plan *plan, uint64_t wanted, const st_rank_buffers *checked,
                           st_runner run) {

@@ -103,6 +103,17 @@ void st_learning_close(st_context *context) {
     context->learner = NULL;
 }
 
+int st_learning_pause(st_context *context, st_learner_setup *setup) {
+    if (context->learner == NULL) return 0;
+    *setup = *st_learner_setup_of(context->learner);
+    st_learning_close(context);
+    return 1;
+}
+
+void st_learning_resume(st_context *context, const st_learner_setup *setup) {
+    if (st_learner_open(setup, &context->learner) != ST_OK) warn(context, "no learning", st_last_message());
+}
+
 /* ---- running ---------------------------------------------------------------------------------------------------------- */
 
 static int has_contiguous_input(const st_plan *plan) {

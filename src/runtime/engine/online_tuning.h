@@ -15,6 +15,10 @@ void st_learning_open(st_context *context, const st_settings *settings);
 /* Stops the learner. Call before changing rules or tables, and before closing devices. */
 void st_learning_close(st_context *context);
 
+/* Closes the learner, and writes the settings with which st_learning_resume opens a new one. Returns 0 if the context has no learner. */
+int st_learning_pause(st_context *context, st_learner_setup *setup);
+void st_learning_resume(st_context *context, const st_learner_setup *setup);
+
 /* The alignment of the workspace passed to a backend, regardless of how the caller's memory is aligned. */
 enum { ST_WORKSPACE_ALIGNMENT = 64 };
 

@@ -58,13 +58,7 @@ st_status st_context_set_table(st_context *context, const st_table *table, int32
     for (int32_t position = 0; position < st_discovered_device_count(context) && status == ST_OK; position++)
         status = st_tables_see(tables, &context->registry, position);
     if (status == ST_OK) status = st_plan_cache_create(host, &plans);
-    if (status == ST_OK) {
-        const st_tables old = context->tables;
-        context->tables = *tables;
-        *tables = old;
-        st_plan_cache_destroy(context->plans);
-        context->plans = plans;
-    }
+    if (status == ST_OK) st_context_exchange(context, NULL, tables, plans);
     st_tables_close(tables);
     st_release(host, tables, sizeof *tables);
     return status;

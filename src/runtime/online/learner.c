@@ -409,6 +409,8 @@ int st_learner_look(st_learner *learner, const st_plan *plan, int32_t position, 
 
 st_wish_board *st_learner_wishes(st_learner *learner) { return &learner->wishes; }
 
+const st_learner_setup *st_learner_setup_of(const st_learner *learner) { return &learner->setup; }
+
 /* ---- opening and closing ---------------------------------------------------------------------------------------------- */
 
 static void open_unison(st_learner *learner) {

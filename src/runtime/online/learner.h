@@ -59,6 +59,8 @@ st_status st_learner_open(const st_learner_setup *setup, st_learner **learner);
 /* Flushes pending writes, stops the thread and frees the learner. No call may be in progress. NULL is allowed. */
 void st_learner_close(st_learner *learner);
 
+const st_learner_setup *st_learner_setup_of(const st_learner *learner);
+
 /*
  * The role of a call. PAIR: it is timed as one of a pair. CHECK: the challenger then runs into separate memory, and the results are
  * compared. BESIDE replaces PAIR for FFTs, whose Choices round differently: the call runs as planned, and `choice` then runs into separate

@@ -12,11 +12,13 @@
 
 #include <cmocka.h>
 
+#include "base/cancellation.h"
 #include "base/splitmix.h"
 #include "engine/context_state.h"
 #include "online/learner_state.h"
 #include "spiraltorch/learn.h"
 #include "spiraltorch/plan.h"
+#include "spiraltorch/table.h"
 #include "temporary_file.h"
 
 enum { ROWS = 8, COLS = 4096, K = 10 };
@@ -35,11 +37,20 @@ typedef struct machine {
 } machine;
 
 static machine here;
+static _Atomic int is_checking;
 
 static void check_winner(void *user, const st_plan *winner, const st_choice *unlearned, char reason[ST_SETBACK_BYTES]) {
     (void)user, (void)winner, (void)unlearned;
     here.checks++;
     snprintf(reason, ST_SETBACK_BYTES, "%s", here.rejects ? "too slow on ascending data" : "");
+}
+
+static void check_until_stopped(void *user, const st_plan *winner, const st_choice *unlearned, char reason[ST_SETBACK_BYTES]) {
+    (void)user, (void)winner, (void)unlearned;
+    is_checking = 1;
+    while (!st_is_stopped()) usleep(200);
+    snprintf(reason, ST_SETBACK_BYTES, "stopped");
+    is_checking = 0;
 }
 
 /* Starts a new run of the application, which loads the rules that were saved. */
@@ -92,7 +103,7 @@ static void wait_for_thread(void) {
                 contest->writes != ST_WRITE_NOTHING || contest->state == ST_CONTEST_OPENING || contest->state == ST_CONTEST_CONFIRMING;
         }
         pthread_mutex_unlock(&learner->mutex);
-        if (!is_busy) return;
+        if (!is_busy || is_checking) return;
     }
 }
 
@@ -265,6 +276,21 @@ static void the_background_thread_runs_no_gpu_plan(void **state) {
     st_context_destroy(context);
 }
 
+/* The thread plans with the old rules and table, which these calls free. */
+static void new_rules_or_tables_wait_for_the_background_thread(void **state) {
+    (void)state;
+    for (int is_table = 0; is_table < 2; is_table++) {
+        here.context->learner->setup.check_winner = check_until_stopped;
+        for (int i = 0; i < 100000 && !is_checking; i++) call();
+        assert_true(is_checking);
+        assert_int_equal(is_table ? st_context_set_table(here.context, NULL, 0) : st_context_set_rules(here.context, NULL, NULL, 0), ST_OK);
+        assert_false(is_checking);
+        assert_non_null(here.context->learner);
+    }
+    here.context->learner->setup.check_winner = check_winner;
+    learn();
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(explain_names_the_adopted_kernel, set_up, tear_down),
@@ -276,6 +302,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(noise_keeps_the_rule_and_hides_no_slowdown, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_engine_audits_real_calls, set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_background_thread_runs_no_gpu_plan, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(new_rules_or_tables_wait_for_the_background_thread, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
