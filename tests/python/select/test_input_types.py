@@ -132,6 +132,27 @@ def test_times_as_bounds():
         st.band_compact(DAYS, DAYS[0], DAYS[2])
 
 
+@pytest.mark.parametrize("dtype", ["M8[Y]", "M8[D]", "M8[s]", "M8[us]", "M8[ns]", "m8[D]", "m8[us]"])
+def test_extreme_times_as_bounds(dtype):
+    earliest, latest = np.array([1 - 2**63, 2**63 - 1], f"{dtype[:2]}[ns]")  # the min and max of pandas' Timestamp and Timedelta
+    x = np.array([-2, 0, 3], dtype)
+    assert st.band_compact(x, earliest, latest).indices.tolist() == [0, 1, 2]
+    assert st.band_compact(x, np.float32("-inf"), earliest).indices.tolist() == st.band_compact(x, latest, np.inf).indices.tolist() == []
+
+
+def test_bounds_between_months():
+    months = np.array(["2026-01", "2026-02", "2026-03"], "M8[M]")
+    assert st.band_compact(months, "2026-01-02", "2026-03-01").indices.tolist() == [1, 2]
+    assert st.band_compact(months, "2026-01-01", "2026-02-28").indices.tolist() == [0, 1]
+
+
+def test_durations_that_numpy_would_wrap_are_rejected():
+    with pytest.raises(ValueError, match="upper: .* does not fit"):
+        st.band_compact(np.array([1], "m8[D]"), -np.inf, datetime.timedelta.max)
+    with pytest.raises(ValueError, match="x: .* does not fit"):
+        st.topk([datetime.timedelta(1), datetime.timedelta.min], 1)
+
+
 # ---- The types of each library ----
 
 

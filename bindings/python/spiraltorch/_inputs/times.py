@@ -3,12 +3,35 @@
 from __future__ import annotations
 
 import datetime
+from fractions import Fraction
 from typing import Any
 
 import numpy as np
 
 NDArray = np.ndarray[Any, Any]
 NAT = np.iinfo("i8").min
+# NumPy's units of fixed length, in seconds.
+SECONDS = {"W": Fraction(604800), "D": Fraction(86400), "h": Fraction(3600), "m": Fraction(60),
+           **{unit: Fraction(1, 1000**power) for power, unit in enumerate(("s", "ms", "us", "ns", "ps", "fs", "as"))}}
+_MAX_TIMEDELTA = datetime.timedelta(microseconds=2**63 - 1)  # NumPy's conversion of a longer one wraps around
+
+
+def seconds_per_tick(dtype: np.dtype[Any]) -> Fraction | None:
+    """Return the length of one step of a time dtype, or None for months, years and the generic unit."""
+    unit, steps = np.datetime_data(dtype)
+    return SECONDS[unit] * steps if unit in SECONDS else None
+
+
+def in_unit_of(time: Any, dtype: np.dtype[Any]) -> Fraction:
+    """Return a NumPy time in ticks of another dtype, without the rounding and overflow of a cast. A part of a month or year is 1/2."""
+    if time.dtype.kind == "M" and seconds_per_tick(time.dtype) is None:
+        time = time.astype("M8[D]")
+    ticks, own, other = int(time.astype("i8")), seconds_per_tick(time.dtype), seconds_per_tick(dtype)
+    if own is not None and other is not None:
+        return ticks * own / other
+    floor = time.astype(dtype)
+    is_exact = in_unit_of(floor, time.dtype) == ticks if dtype.kind == "M" else floor.astype(time.dtype) == time
+    return int(floor.astype("i8")) + Fraction(0 if is_exact else 1, 2)
 
 
 class Ticks:
@@ -55,6 +78,8 @@ def scalar(value: Any, dtype: np.dtype[Any], name: str) -> np.datetime64 | np.ti
     elif getattr(time, "shape", None) == ():
         time = np.asarray(time)[()]
     if dtype.kind == "m" and isinstance(time, (np.timedelta64, datetime.timedelta)):
+        if isinstance(time, datetime.timedelta) and abs(time) > _MAX_TIMEDELTA:
+            raise ValueError(f"{name}: {value!r} does not fit in timedelta64[us]; give a numpy.timedelta64 of a coarser unit")
         return np.timedelta64(time)
     if dtype.kind == "M" and isinstance(time, (np.datetime64, datetime.date, str)):
         try:

@@ -10,25 +10,19 @@ import numpy as np
 from .. import _engine
 from .._inputs.adapter import read
 from .._inputs.base import Input
-from .._inputs.times import NAT
+from .._inputs.times import NAT, in_unit_of
 from .rows import axes_of, rows_of
 
 
 def _tick(data: Input, bound: Any, name: str) -> float:
-    """Return the nearest tick of the input's dtype that is within a bound, or an infinity if the dtype does not reach that far."""
-    if isinstance(bound, float) and math.isinf(bound):
-        return bound
+    """Return the nearest tick of the input's dtype that is within a bound. It may exceed int64."""
+    if isinstance(bound, (float, np.floating)) and math.isinf(bound):
+        return float(bound)
     time = data.scalar(bound, name)
     if np.isnat(time):
         raise ValueError(f"{name}: is NaT, which is not a valid bound; use -inf or inf for an open end")
-    try:
-        floor = time.astype(data.dtype)
-        is_exact = floor.astype(time.dtype) == time
-    except OverflowError:
-        floor, is_exact = time, False
-    if not is_exact and np.can_cast(time.dtype, data.dtype):  # the unit is finer, so the cast has overflowed
-        return math.copysign(math.inf, time.astype("i8"))
-    return int(floor.astype("i8")) + (name == "lower" and not is_exact)
+    ticks = in_unit_of(time, data.dtype)
+    return math.ceil(ticks) if name == "lower" else math.floor(ticks)
 
 
 def _without_masked(band: Any, mask: Any) -> Any:

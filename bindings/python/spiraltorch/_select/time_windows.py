@@ -10,10 +10,9 @@ from typing import Any
 
 import numpy as np
 
-# NumPy's units of fixed length, in seconds.
-_SECONDS = {"W": Fraction(604800), "D": Fraction(86400), "h": Fraction(3600), "m": Fraction(60),
-            **{unit: Fraction(1, 1000**power) for power, unit in enumerate(("s", "ms", "us", "ns", "ps", "fs", "as"))}}
-# Their spellings in pandas and polars. Case matters: "M" and "MS" are months.
+from .._inputs.times import NAT, SECONDS, seconds_per_tick
+
+# The spellings of NumPy's units in pandas and polars. Case matters: "M" and "MS" are months.
 _UNITS = {spelling: unit for unit, spellings in {
     "W": "W w week weeks", "D": "D d day days", "h": "h H hr hour hours", "m": "min m T minute minutes", "s": "s S sec second seconds",
     "ms": "ms L millisecond milliseconds", "us": "us \u00b5s U microsecond microseconds", "ns": "ns N nanosecond nanoseconds",
@@ -27,13 +26,7 @@ def _parse(text: str) -> Fraction:
     found = _TERM.findall(terms)
     if not found or _TERM.sub("", terms) or any(unit not in _UNITS for _, unit in found):
         raise ValueError(f"window: {text!r} is neither 'expanding' nor a duration of fixed length; {_FIX}")
-    return sum((Fraction(number) * _SECONDS[_UNITS[unit]] for number, unit in found), Fraction(0))
-
-
-def _tick(dtype: np.dtype[Any]) -> Fraction | None:
-    """Return the seconds of one step of a time dtype, or None for months, years and the generic unit."""
-    unit, steps = np.datetime_data(dtype)
-    return _SECONDS[unit] * steps if unit in _SECONDS else None
+    return sum((Fraction(number) * SECONDS[_UNITS[unit]] for number, unit in found), Fraction(0))
 
 
 def seconds_of(window: Any) -> Fraction | None:
@@ -45,7 +38,7 @@ def seconds_of(window: Any) -> Fraction | None:
     if isinstance(window, datetime.timedelta):
         return Fraction(window // datetime.timedelta(microseconds=1), 10**6)
     if isinstance(window, np.timedelta64):
-        if (tick := _tick(window.dtype)) is None or np.isnat(window):
+        if (tick := seconds_per_tick(window.dtype)) is None or np.isnat(window):
             raise ValueError(f"window: {window!r} has no fixed length; {_FIX}")
         return int(window.astype("i8")) * tick
     if hasattr(type(window), "nanos"):  # an offset of pandas
@@ -57,12 +50,12 @@ def seconds_of(window: Any) -> Fraction | None:
 
 
 def _ticks_of_times(times: np.ndarray[Any, Any]) -> tuple[np.ndarray[Any, Any], Fraction]:
-    if times.dtype.kind == "M" and _tick(times.dtype) is None:
+    if times.dtype.kind == "M" and seconds_per_tick(times.dtype) is None:
         times = times.astype("M8[D]")
-    if (tick := _tick(times.dtype)) is None:
+    if (tick := seconds_per_tick(times.dtype)) is None:
         raise TypeError(f"times: {times.dtype} has no fixed unit; convert it to days or a smaller unit")
     ticks = times.view("i8")
-    if len(ticks) and ticks.min() == np.iinfo("i8").min:
+    if len(ticks) and ticks.min() == NAT:
         raise ValueError(f"times: row {ticks.argmin()} is NaT; drop the rows that have no time")
     return ticks, tick
 
