@@ -79,6 +79,13 @@ def test_times() -> None:
     assert mask.tolist() == [False] * 4 + [True] and (lower, upper) == (times[0] - 15, times[0] + 45)
 
 
+def test_bounds_beyond_the_range_of_times() -> None:
+    times = np.array(["1900", "2000", "2100", "2200"], "M8[ns]")  # which ends in 2262; the deviation is 112 years
+    mask, lower, upper = st.sigma_clip(times)
+    assert not mask.any() and lower.astype("M8[Y]") == np.datetime64("1714") and np.isnat(upper)
+    assert all(np.isnat(st.sigma_clip(times, sigma)[1:]).all() for sigma in (4, 8, 1e9))
+
+
 def test_sigma_clip_of_known_values() -> None:
     x = np.array([1000, 2, 4, 4, np.inf, 4, 5, 5, 7, 9])  # without the outlier, the mean is 5 and the deviation 2
     found = st.sigma_clip(x, sigma_upper=2, cenfunc="mean", maxiters=None)

@@ -56,12 +56,16 @@ class Ticks:
         return np.asarray(np.subtract(ticks, self._anchors[0])).view("u8").astype("f8")  # the span may exceed int64
 
     def times(self, floats: NDArray) -> NDArray:
-        is_missing, starts = ~np.isfinite(floats), self._since_first(self._anchors)
+        """Convert back. A result beyond the range of the dtype, as a bound of sigma_clip can be, is NaT."""
+        starts = self._since_first(self._anchors)
         below = np.maximum(np.searchsorted(starts, floats, "right") - 1, 0)
-        steps = np.where(is_missing, 0, np.rint(floats - starts[below]))
+        anchors, steps = self._anchors[below], np.rint(floats - starts[below])
+        is_valid = np.abs(steps) < 2.0**64
+        steps = np.where(is_valid, steps, 0)
         half = np.trunc(steps / 2)  # a whole step may exceed int64
-        ticks: NDArray = np.where(is_missing, NAT, np.add(self._anchors[below], half.astype("i8")) + np.asarray(steps - half, "i8"))
-        return np.asarray(ticks.view(self.dtype))
+        ticks = np.add(np.add(anchors, np.asarray(half, "i8")), np.asarray(steps - half, "i8"))
+        has_wrapped = (ticks < anchors) != (steps < 0)
+        return np.asarray(np.where(is_valid & ~has_wrapped, ticks, NAT).view(self.dtype))
 
     def spans(self, floats: NDArray) -> NDArray:
         ticks = np.where(np.abs(floats) < 2.0**63, np.rint(floats), NAT).astype("i8")

@@ -126,8 +126,8 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = Non
     cenfunc: the center, "median" or "mean". stdfunc: the spread, "std", or "mad_std" for mad(scale="normal").
 
     Returns Clipped(mask, lower, upper), arrays of x's library. mask has the shape of x, and is True for elements that are outside the last
-    bounds, missing or infinite. The bounds are float64, or times if x has times, and NaN for a slice without numbers. Raises ValueError or
-    TypeError for an invalid argument.
+    bounds, missing or infinite. The bounds are float64, or times if x has times, and NaN for a slice without numbers. A time beyond the
+    range of its dtype is NaT. Raises ValueError or TypeError for an invalid argument.
 
     >>> import numpy, spiraltorch
     >>> spiraltorch.sigma_clip(numpy.array([10, 11, 9, 10, 12, 500]), stdfunc="mad_std").mask.tolist()
