@@ -205,6 +205,7 @@ def test_pandas_types():
     for x, text in ((pd.Series(pd.period_range("2026", periods=2, freq="D")), r"period\[D\].*to_timestamp"), (pd.Series(["a"]), "cast"),
                     (pd.Series(pd.interval_range(0, 2)), "interval.*mid"), (pd.Series([True], dtype="boolean"), "boolean.*astype"),
                     (pd.Series(pd.Categorical([1, 2], [2, 1], ordered=True)), "ordered categorical.*codes"),
+                    ([pd.Categorical([1, 2], [2, 1], ordered=True)] * 2, "ordered categorical.*codes"),
                     (pd.DataFrame({"a": [1.0], "b": pd.to_timedelta([1])}), "columns of float64 and timedelta64")):
         with pytest.raises(TypeError, match=f"^x: .*{text}"):
             st.median(x)
