@@ -63,10 +63,13 @@ def _looked_up(entries: tuple[NDArray, NDArray | None], positions: NDArray, null
     return with_nulls(values.take(positions, mode="clip"), nulls)
 
 
-def _from_entries(entries: list[Array], positions: list[Chunk]) -> list[Chunk]:
-    """Return entries[i] at positions[i], for each chunk i. Chunks that share their entries decode them once."""
+def distinct_entries(entries: list[Array], positions: list[Chunk]) -> tuple[list[Array], list[int]]:
+    """Return the chunks' dictionaries without consecutive repeats, and where each chunk's starts in their concatenation.
+
+    Raises ValueError if one of positions[i] is outside entries[i].
+    """
     distinct: list[Array] = []
-    rows, total = [], 0
+    starts, total = [], 0
     for array, chunk in zip(entries, positions, strict=True):
         if not distinct or array != distinct[-1]:
             distinct.append(array)
@@ -74,9 +77,15 @@ def _from_entries(entries: list[Array], positions: list[Chunk]) -> list[Chunk]:
         used = chunk.data if chunk.validity is None else chunk.data[~chunk.nulls()]
         if used.size and not 0 <= used.min() <= used.max() < array.length:
             raise ValueError(f"{array.name}: is an invalid Arrow array, with an index outside its dictionary")
-        rows.append(chunk.data.astype("i8") + (total - array.length))
+        starts.append(total - array.length)
+    return distinct, starts
+
+
+def _from_entries(entries: list[Array], positions: list[Chunk]) -> list[Chunk]:
+    """Return entries[i] at positions[i], for each chunk i. Chunks that share their entries decode them once."""
+    distinct, starts = distinct_entries(entries, positions)
     decoded = joined(decode(distinct))
-    return [_looked_up(decoded, each, chunk.nulls()) for each, chunk in zip(rows, positions, strict=True)]
+    return [_looked_up(decoded, chunk.data.astype("i8") + start, chunk.nulls()) for chunk, start in zip(positions, starts, strict=True)]
 
 
 def runs(array: Array) -> Chunk:

@@ -8,7 +8,7 @@ from typing import Any, Literal
 import numpy as np
 
 from . import times
-from .arrow import Array, Chunk, with_nulls
+from .arrow import Array
 from .columns import Column, rounding_error
 
 NDArray = np.ndarray[Any, Any]
@@ -93,6 +93,12 @@ class Input:
         return None
 
     @property
+    def missing(self) -> NDArray | None:
+        """True for elements that are null or masked, or None if both `nulls` and `mask` are."""
+        nulls, mask = self.nulls, self.mask
+        return mask if nulls is None else nulls if mask is None else nulls | mask
+
+    @property
     def shape(self) -> tuple[int, ...]:
         return tuple(self.values.shape)
 
@@ -174,14 +180,12 @@ class Input:
             raise TypeError(f"{self.name}: is a column of lists, which this function cannot treat as groups; if they have one length, "
                             "convert it to a matrix or to fixed-size lists, and give dim=1")
         self.check_rankable()
-        values, nulls = self._loaded()
-        mask = self.mask
-        is_missing = mask if nulls is None else nulls if mask is None else nulls | mask
+        values, is_missing = self.values, self.missing
         if self.is_time:
             self._ticks = times.Ticks(values if is_missing is None else with_nan(values, is_missing), self.name)
             return self._ticks.floats
         values = values.astype("f4") if values.dtype.name == "bfloat16" else values
-        if mask is not None and values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), is_missing):
+        if self.mask is not None and values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), is_missing):
             raise ValueError(f"{self.name}: in this function, masked integers require magnitudes below 2**53; subtract an offset first")
         return values if is_missing is None else self._filled(values, is_missing)
 
@@ -189,10 +193,7 @@ class Input:
         """Return the chunks of a 1-D input, which are not copied."""
         if self.ndim != 1:
             raise ValueError(f"{self.name}: has {self.ndim} axes; groups require 1-D values")
-        values, nulls = self._loaded()
-        if self.is_time:
-            nulls = np.isnat(values) if nulls is None else np.isnat(values) | nulls
-        return Column([Chunk(values) if nulls is None else with_nulls(values, nulls)], self.mask)
+        return Column.of_array(self.values, self.nulls, self.mask)
 
     def scalar(self, value: Any, name: str) -> Any:
         """Convert a bound or a fill value to this input's terms: a quantity to its unit, a time to datetime64 or timedelta64."""

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from .arrow import Chunk
+from .arrow import Chunk, with_nulls
 
 _BLOCK = 1 << 16  # rows that are converted at a time
 
@@ -34,6 +34,13 @@ class Column:
             self.length += len(chunk.data)
             self.has_nulls |= chunk.validity is not None
         self.has_integer_nulls = self.has_nulls and self.chunks[0].data.dtype.kind in "iu"
+
+    @classmethod
+    def of_array(cls, values: Any, nulls: Any, mask: Any) -> Column:
+        """Return the column of a 1-D NumPy array. nulls and mask are boolean arrays or None."""
+        if values.dtype.kind in "Mm":
+            nulls = np.isnat(values) if nulls is None else np.isnat(values) | nulls
+        return cls([Chunk(values) if nulls is None else with_nulls(values, nulls)], mask)
 
     def nulls_at(self, rows: Any) -> Any:
         """Return whether each of these rows is null. Row -1 is not."""

@@ -80,11 +80,11 @@ def _has_only_integers(data: Input) -> bool:
     else:
         first = data.arrow[0]
         is_integer = first.extension is None and first.dictionary is None and first.format in tuple("cCsSiIlL")
-    return is_integer and data.ndim == 1 and _missing(data) is None
+    return is_integer and data.ndim == 1 and data.missing is None
 
 
 def _of_ranges(columns: Sequence[Input]) -> list[Factors] | None:
-    """Number integers by their distance from the least one, if all columns have so small a range that combining them needs no hashing."""
+    """Number integers by their distance from the minimum, if all columns have so small a range that combining them needs no hashing."""
     rows = min(column.shape[0] if column.ndim == 1 else 0 for column in columns)
     if not _MIN_RANGE_ROWS <= rows < 2**30 or not all(map(_has_only_integers, columns)):
         return None
@@ -163,20 +163,11 @@ def _of_strings(arrays: list[Array]) -> Factors:
 
 def _of_entries(entries: list[Array], positions: list[Chunk]) -> Factors:
     """Factorize entries[i] at positions[i], for each chunk i. The entries may differ by chunk, and have duplicates and nulls."""
-    distinct: list[Array] = []
-    starts, total = [], 0
-    for array in entries:
-        if not distinct or array != distinct[-1]:
-            distinct.append(array)
-            total += array.length
-        starts.append(total - array.length)
+    distinct, starts = arrow_values.distinct_entries(entries, positions)
     found = _of_arrow(distinct)
-    is_identity = len(distinct) == 1 and len(found.keys) == total and found.null_code < 0
+    is_identity = len(distinct) == 1 and len(found.keys) == distinct[0].length and found.null_code < 0
     chunks = []
     for chunk, array, start in zip(positions, entries, starts, strict=True):
-        used = chunk.data if chunk.validity is None else chunk.data[~chunk.nulls()]
-        if used.size and not 0 <= used.min() <= used.max() < array.length:
-            raise ValueError(f"{array.name}: is an invalid Arrow array, with an index outside its dictionary")
         if not is_identity:
             own = found.codes[start:start + array.length]
             codes = own.take(chunk.data, mode="clip") if array.length else np.zeros_like(chunk.data, "i4")
@@ -304,11 +295,6 @@ def has_columns(data: Input) -> bool:
     return data.is_table and data.columns() != [data]
 
 
-def _missing(data: Input) -> NDArray | None:
-    nulls, mask = data.nulls, data.mask
-    return mask if nulls is None else nulls if mask is None else nulls | mask
-
-
 def _with_none_at(values: NDArray, is_missing: NDArray | None) -> NDArray:
     if is_missing is None:
         return values
@@ -322,7 +308,7 @@ def elements_of(data: Input) -> NDArray:
     if has_columns(data) and data.shape[1] > 0:
         return np.stack([elements_of(column).astype(object) for column in data.columns()], 1)
     if data.categorical is None and (data.arrow is None or not _is_text(data.arrow[0])):
-        return _with_none_at(data.values, _missing(data))
+        return _with_none_at(data.values, data.missing)
     found = of_input(data)
     return found.keys_with_null()[found.codes]
 
@@ -341,7 +327,7 @@ def of_input(data: Input) -> Factors:
     if hasattr(data.source, "factorize") and data.type_name.startswith(("period", "interval")):  # pandas would make an object of each row
         codes, distinct = data.source.factorize()
         return _of_categories([arrow.with_nulls(codes, codes < 0)], np.asarray(distinct, object))
-    values, is_missing = data.values, _missing(data)
+    values, is_missing = data.values, data.missing
     if values.dtype.kind in "iubfMmSU" and 0 < values.itemsize and values.dtype.type is not np.longdouble:
         return _of_fixed([Chunk(values) if is_missing is None else arrow.with_nulls(values, is_missing)])
     return _of_objects(_with_none_at(values, is_missing).tolist(), data.name)

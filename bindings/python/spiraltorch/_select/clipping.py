@@ -17,7 +17,7 @@ class Outcome(NamedTuple):
     mask: Any
     lower: Any
     upper: Any
-    iterations: int  # the most that a slice took
+    iterations: int  # the maximum over all slices
     non_finite: int  # elements of the input
 
 

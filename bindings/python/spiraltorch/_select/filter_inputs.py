@@ -15,9 +15,8 @@ from .filter_windows import Window, constant_of, window_of
 def _numbers_of(data: Input) -> NDArray:
     if data.dtype.kind != "b":
         return data.numbers()
-    bits = data.values.view("u1")
-    missing = [flags for flags in (data.nulls, data.mask) if flags is not None]
-    return with_nan(bits, np.logical_or.reduce(missing), "f4") if missing else bits
+    bits, missing = data.values.view("u1"), data.missing
+    return bits if missing is None else with_nan(bits, missing, "f4")
 
 
 def _constant(data: Input, cval: Any, dtype: np.dtype[Any]) -> NDArray:

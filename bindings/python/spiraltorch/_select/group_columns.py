@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 
-from .._inputs.arrow import Chunk, with_nulls
 from .._inputs.base import Input, NDArray, fits, fits_unit
 from .._inputs.columns import Column
 from .._inputs.factors import has_columns
@@ -63,12 +62,6 @@ def _transposed(matrix: NDArray) -> NDArray:
     return copy
 
 
-def _column(values: NDArray, nulls: NDArray | None, mask: NDArray | None) -> Column:
-    if values.dtype.kind in "Mm":
-        nulls = np.isnat(values) if nulls is None else np.isnat(values) | nulls
-    return Column([Chunk(values) if nulls is None else with_nulls(values, nulls)], mask)
-
-
 def _slabs(matrices: _Matrices, slices: int, width: int) -> Iterator[tuple[Column, int]]:
     """Yield each slab, and its number of slices. There is at least one."""
     band_width = width * math.ceil(_MIN_BAND / width)
@@ -77,14 +70,14 @@ def _slabs(matrices: _Matrices, slices: int, width: int) -> Iterator[tuple[Colum
         count = min(band_width, slices - first)
         for start in range(0, max(count, 1), width):
             flat = [None if rows is None else rows[start:start + width].ravel() for rows in band]
-            yield _column(*flat), min(width, count - start)  # type: ignore[arg-type] # the values are not None
+            yield Column.of_array(*flat), min(width, count - start)
 
 
 def _report_nan(operation: Operation, values: NDArray, nulls: NDArray | None, mask: NDArray | None, groups: Groups) -> None:
     """Run the first slice that has a NaN by itself, so that the error names its row and not one of a slab."""
     is_nan = (values != values) | (False if nulls is None else nulls)
     for number in np.flatnonzero((is_nan if mask is None else is_nan & ~mask).any(axis=0))[:1]:
-        operation.run(_column(values[:, number], *(None if flags is None else flags[:, number] for flags in (nulls, mask))), groups)
+        operation.run(Column.of_array(*(None if matrix is None else matrix[:, number] for matrix in (values, nulls, mask))), groups)
 
 
 def _of_slices(operation: Operation, data: Input, axis: int, groups: Groups) -> Iterator[Results]:

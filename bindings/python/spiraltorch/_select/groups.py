@@ -159,13 +159,13 @@ def _run(operation: Operation, x: Any, dim: Any, offsets: Any, by: Any, options:
     return _by_offsets(operation, _column_of(_read_values(x)), offsets)
 
 
-def _rank(value: Any, name: str, least: int = 0) -> int:
+def _rank(value: Any, name: str, minimum: int = 0) -> int:
     try:
         rank = operator.index(value)
     except TypeError:
         raise TypeError(f"{name}: expected an integer, got {value!r}") from None
-    if not least <= rank < 2**48:
-        raise ValueError(f"{name}: {rank} is {'too large' if rank > least else f'less than {least}'}")
+    if not minimum <= rank < 2**48:
+        raise ValueError(f"{name}: {rank} is {'too large' if rank > minimum else f'less than {minimum}'}")
     return rank
 
 
