@@ -86,6 +86,11 @@ def test_bounds_beyond_the_range_of_times() -> None:
     assert all(np.isnat(st.sigma_clip(times, sigma)[1:]).all() for sigma in (4, 8, 1e9))
 
 
+def test_bounds_of_bfloat16_are_not_rounded() -> None:
+    _, lower, upper = st.sigma_clip(st.tensor([1000, 1004], dtype=st.bfloat16), 1.25)  # bfloat16 has only multiples of 4 here
+    assert (lower.dtype, lower.item(), upper.item()) == (st.float64, 999.5, 1004.5)
+
+
 def test_sigma_clip_of_known_values() -> None:
     x = np.array([1000, 2, 4, 4, np.inf, 4, 5, 5, 7, 9])  # without the outlier, the mean is 5 and the deviation 2
     found = st.sigma_clip(x, sigma_upper=2, cenfunc="mean", maxiters=None)

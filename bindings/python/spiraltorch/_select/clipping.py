@@ -8,6 +8,7 @@ import numpy as np
 
 from .. import _engine
 from .._inputs.adapter import read
+from .._inputs.base import ResultKind
 from .rows import axes_of, reduced_shape, rows_of
 
 
@@ -50,4 +51,5 @@ def clip_input(x: Any, dim: Any, axis: Any, keepdim: bool, rule: Rule) -> tuple[
     axes = axes_of(dim, axis, data.ndim)
     found, shape = clip(data.numbers(), axes, rule), reduced_shape(data.shape, axes, keepdim)
     mask = data.wrap(found.mask, "plain") if data.mask is None else found.mask  # it already marks the masked elements
-    return mask, data.wrap(np.reshape(found.lower, shape)), data.wrap(np.reshape(found.upper, shape))
+    kind: ResultKind = "value" if data.is_time else "plain"  # which stays float64 for bfloat16 too
+    return mask, data.wrap(np.reshape(found.lower, shape), kind), data.wrap(np.reshape(found.upper, shape), kind)
