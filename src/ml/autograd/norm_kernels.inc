@@ -30,7 +30,7 @@ static void F(center_extreme)(size_t cols, int subtracts_mean, double epsilon, c
         for (size_t i = 0; i < cols; i++) y[i] -= mean;
     }
     const double deviation = sqrt(F(squares)(cols, y) / (double)cols);
-    if (deviation == 0) /* Only epsilon counts, which the prescale could make underflow. */
+    if (deviation == 0 && magnitude > sqrt(epsilon)) /* A constant row: only epsilon counts, and the prescale could make it underflow. */
         *row = (st_row_statistics){.prescale = 1, .mean = subtracts_mean ? (double)x[0] : 0, .scale = 1 / sqrt(epsilon)};
     else
         *row = (st_row_statistics){.prescale = (double)prescale,

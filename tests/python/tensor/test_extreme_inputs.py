@@ -36,6 +36,12 @@ def test_norms(name, dtype):
     checks.check_norm(name, dtype, "cpu")
 
 
+def test_norms_of_a_row_whose_squares_underflow_beside_epsilon():
+    x = st.tensor([1.0, 2.0, 3.0, 4.0], dtype="float64") * 2.0**-700
+    assert (st.nn.functional.layer_norm(x, 4, eps=2.0**-100) * 2.0**650).tolist() == [-1.5, -0.5, 0.5, 1.5]
+    assert (st.nn.functional.rms_norm(x, 4, eps=2.0**-100) * 2.0**650).tolist() == [1, 2, 3, 4]
+
+
 @both_dtypes
 @pytest.mark.parametrize("check", [checks.check_constant_rows, checks.check_running_statistics])
 def test_statistics(check, dtype):
