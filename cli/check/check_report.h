@@ -22,7 +22,7 @@ typedef struct st_check_report {
 /* The number of results that are wrong or errors. */
 int st_check_failures(const st_check_report *report);
 
-/* Replaces the paths in a message by "PATH", because they may contain a user's name. */
+/* Replaces the paths in a message by "(a path)", because they may contain a user's name. */
 void st_check_remove_paths(char text[ST_CHECK_TEXT_BYTES]);
 
 /* These print to standard output. */
