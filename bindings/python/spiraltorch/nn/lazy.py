@@ -20,7 +20,7 @@ __all__ = ["LazyBatchNorm1d", "LazyBatchNorm2d", "LazyBatchNorm3d", "LazyConv1d"
            "LazyConvTranspose2d", "LazyConvTranspose3d", "LazyInstanceNorm1d", "LazyInstanceNorm2d", "LazyInstanceNorm3d", "LazyLinear",
            "LazyModuleMixin"]
 
-_without_draws = unset_parameters
+_without_draws: typing.Callable[[], typing.ContextManager[object]] = unset_parameters
 
 
 class LazyModuleMixin(Module):
