@@ -167,8 +167,9 @@ if(TARGET spiraltorch_python)
     st_add_pytest(models/transformers_against_pytorch ARGS tests/huggingface/test_against_pytorch.py -k cpu COST 600 ENV ${hub})
     st_add_pytest(models/transformers_list ARGS tests/huggingface/test_architectures.py -k "not every" SIZE ci)
     st_add_pytest(models/transformers_architectures ARGS tests/huggingface/test_architectures.py -k every COST 900)
-    st_add_pytest(models/libraries ARGS tests/libraries -k "not torchmetrics" SIZE ci COST 40 ENV ${hub})
+    st_add_pytest(models/libraries ARGS tests/libraries -k "not torchmetrics and not throughput" SIZE ci COST 40 ENV ${hub})
     st_add_pytest(models/torchmetrics ARGS tests/libraries -k torchmetrics COST 30)
+    st_add_pytest(models/loader_throughput ARGS tests/libraries -k throughput SERIAL)
     st_add_pytest(docs/site ARGS tests/docs SIZE ci COST 20)
     # A wheel has flags of its own (cmake/st_wheel.cmake), so the first run compiles the library again.
     st_add_pytest(package/wheel ARGS tests/package/test_wheel.py PYTHON system SIZE ci COST 40

@@ -10,6 +10,7 @@ import os
 import pickle
 import subprocess
 import sys
+import sysconfig
 from pathlib import Path
 
 import pytest
@@ -25,8 +26,8 @@ if missing := [name for name in ("spiraltorch", *PACKAGES) if importlib.util.fin
     pytest.skip(f"{missing[0]} is not installed; tools/get_python_peers.sh creates the reference environment", allow_module_level=True)
 
 
-def run(command, program, folder, environment):
-    done = subprocess.run([*command, HERE / f"{program}.py", folder], env=environment, capture_output=True, text=True, timeout=1200,
+def run(python, program, folder, environment):
+    done = subprocess.run([python, HERE / f"{program}.py", folder], env=environment, capture_output=True, text=True, timeout=1200,
                           check=False)
     if done.returncode != 0 and "LocalEntryNotFoundError" in done.stderr:
         pytest.skip("the pretrained model cannot be downloaded")
@@ -36,25 +37,28 @@ def run(command, program, folder, environment):
 
 @pytest.fixture(scope="session")
 def without_pytorch(tmp_path_factory):
-    """The environment variables for a Python that sees links to all installed packages but those of PyTorch."""
+    """The Python of an environment that has links to all installed packages but those of PyTorch, after --install-as-torch."""
     site_packages, own = (Path(importlib.util.find_spec(name).origin).parents[1] for name in ("timm", "spiraltorch"))
-    packages = tmp_path_factory.mktemp("packages")
-    for path in site_packages.iterdir():
-        if path.name != "torch" and not path.name.startswith(OF_PYTORCH):
-            (packages / path.name).symlink_to(path)
-    return {**ENVIRONMENT, "PYTHONPATH": f"{packages if own == site_packages else own}{os.pathsep}{packages}"}
+    folder = tmp_path_factory.mktemp("environment")
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", folder], check=True)
+    packages = Path(sysconfig.get_path("purelib", "venv", {"base": folder}))
+    for name, path in {**{path.name: path for path in site_packages.iterdir()}, "spiraltorch": own / "spiraltorch"}.items():
+        if name not in ("torch", "__pycache__") and not name.startswith(OF_PYTORCH):
+            (packages / name).symlink_to(path)
+    subprocess.run([folder / "bin/python", "-m", "spiraltorch", "--install-as-torch"], env={**ENVIRONMENT, "PYTHONPATH": ""}, check=True)
+    return folder / "bin/python"
 
 
 @pytest.fixture
 def results_of(without_pytorch, tmp_path_factory):
     """A function that returns the results of a program with SpiralTorch, and those with PyTorch."""
     def results(program):
-        found = run([sys.executable, "-S", "-m", "spiraltorch"], program, tmp_path_factory.mktemp("spiraltorch"), without_pytorch)
+        found = run(without_pytorch, program, tmp_path_factory.mktemp("spiraltorch"), {**ENVIRONMENT, "PYTHONPATH": ""})
         sources = [(HERE / f"{name}.py").read_text(encoding="utf-8") for name in (program, "results")]
         digest = hashlib.sha256(repr([*sources, *map(importlib.metadata.version, (*PACKAGES, "pillow"))]).encode()).hexdigest()[:12]
         cached = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "spiraltorch/scenarios", f"{program}-{digest}")
         if not cached.exists():
-            content = run([sys.executable], program, tmp_path_factory.mktemp("pytorch"), ENVIRONMENT)
+            content = run(sys.executable, program, tmp_path_factory.mktemp("pytorch"), ENVIRONMENT)
             cached.parent.mkdir(parents=True, exist_ok=True)
             (partial := cached.with_suffix(f".{os.getpid()}")).write_bytes(content)
             partial.replace(cached)
@@ -117,6 +121,13 @@ def test_tensorboard(results_of):
 def test_the_examples_of_torchmetrics(results_of):
     found, expected = results_of("torchmetrics_examples")
     assert len(expected) > 450 and differences(found, expected) == {}
+
+
+def test_the_throughput_of_two_workers():
+    script = HERE.parents[1] / "bench/data_loading.py"
+    table = subprocess.run([sys.executable, script], stdout=subprocess.PIPE, text=True, check=True).stdout
+    speedups = [float(row.split("|")[4]) for row in table.splitlines() if row.startswith("| ") and "Speedup" not in row]
+    assert len(speedups) == 3 and min(speedups) >= 0.9, table
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
