@@ -8,11 +8,13 @@ FLOATS = ("float16", "bfloat16", "float32", "float64")
 EXACT = [
     *(f"T.rand({count}, dtype=T.{kind})" for kind in (*FLOATS, "complex64", "complex128") for count in (3, 5000)),
     *(f"T.empty(70, 9, dtype=T.{kind}).{call}" for kind in (*FLOATS, "int64", "int32", "int16", "int8", "uint8", "bool")
-      for call in ("random_()", "random_(2)", "bernoulli_(0.3)")),
+      for call in ("random_()", "random_(2)", "random_(1, None)", "bernoulli_(0.3)")),
     *(f"T.randint({bounds}, (700,))" for bounds in ("7", "-5, 9", "2**28 - 1", "2**28", "2**32", "-2**62, 2**62 + 5")),
     *(f"T.randperm({count})" for count in (0, 1, 2, 1000)),
     "T.rand(0)", "T.rand(())", "T.rand(624)", "T.rand_like(x.t())", "T.rand_like(cube.permute(2, 0, 1)[:, :, ::2])",
     "T.rand_like(x[0].expand(3, -1))", "T.rand_like(x.t(), memory_format=T.contiguous_format)", "T.randint_like(x.t(), 3, 9)",
+    "T.randint_like(x.t(), 9)", "T.empty(99, dtype=T.int8).random_(-5, to=None)", "T.empty(99, dtype=T.int64).random_(-5, None)",
+    "T.empty(99, dtype=T.int64).random_(-2**63, None)",
     "x.t().uniform_()", "x[:, ::2].uniform_()", "x.t().random_(5)", "T.randint(5, (9,), dtype=T.float32)",
     "T.bernoulli(x.sigmoid())", "T.bernoulli(x.double().sigmoid())", "T.bernoulli(x.sigmoid().t())", "T.bernoulli(x, 0.2)",
     "x.t().bernoulli_(x[:, 0].sigmoid())", "x.bernoulli_(T.tensor(0.5))", "T.empty(99).geometric_(0.2)",

@@ -115,6 +115,15 @@ def test_uniform_bounds_that_overflow_are_an_error(kind, low, high):
         st.empty(3, dtype=getattr(st, kind)).uniform_(low, high)
 
 
+def test_an_upper_bound_of_none(set_semantics):
+    x = st.empty(5000, dtype=st.int8)
+    st.manual_seed(0)
+    assert set(x.random_(5, None).tolist()) == set(range(5, 128))
+    assert set(x.random_(5).tolist()) == set(x.random_(to=5).tolist()) == set(range(5))
+    set_semantics(False)
+    assert set(x.random_(5, None).tolist()) == set(range(5))
+
+
 def test_a_permutation_must_fit_its_dtype():
     assert sorted(st.randperm(256, dtype=st.uint8).tolist()) == list(range(256))
     with pytest.raises(OverflowError):

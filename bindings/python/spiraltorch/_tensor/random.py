@@ -23,6 +23,7 @@ from .source import Source
 from .twister import Twister, empty_in_order_of
 
 _seeded: typing.Callable[[int], Source] = Twister.seeded
+_OMITTED: typing.Any = ...
 
 
 class Generator:
@@ -240,8 +241,8 @@ def randn_like(x: Tensor, *, dtype: DTypeLike = None, requires_grad: bool = Fals
 def randint_like(x: Tensor, low: int = 0, high: int | None = None, *, dtype: DTypeLike = None, **options: typing.Any) -> Tensor:
     """Like ``randint``, with the shape of `x` and, by default, its dtype."""
     if _is_strided(x, options) and type(low) is int and (high is None or type(high) is int):
-        return _in_order_of(x, dtype, functools.partial(random_, low=low, high=high), options.pop("requires_grad", False),
-                            options.pop("device", None), **options)
+        fill = functools.partial(random_, low=low, high=_OMITTED if high is None else high)
+        return _in_order_of(x, dtype, fill, options.pop("requires_grad", False), options.pop("device", None), **options)
     return randint(low, high, x.shape, dtype=dtype or x.dtype, device=device_like(x, options.pop("device", None)), **options)
 
 
@@ -324,17 +325,22 @@ def bernoulli_(x: Tensor, p: Operand = 0.5, *, generator: Generator | None = Non
     return source_of(generator).fill_bernoulli(x, p)
 
 
+def _is_omitted(bound: object) -> bool:
+    return bound is _OMITTED
+
+
 @op(function=False, keywords={"from": "low", "to": "high"})
-def random_(x: Tensor, low: int | None = None, high: int | None = None, *, generator: Generator | None = None) -> Tensor:
+def random_(x: Tensor, low: int | None = None, high: int | None = _OMITTED, *, generator: Generator | None = None) -> Tensor:
     """Fill this tensor with uniform random integers in [low, high), and return it.
 
-    A single bound is `high`. Without one, the range is from 0 to the last of the consecutive integers that the dtype can hold.
+    A single bound is `high`. If that is None, the range ends with the last of the consecutive integers that the dtype can hold.
+    In the legacy mode, ``random_(n, None)`` means ``random_(n)``.
     """
-    low, high = (0, low) if high is None else (low or 0, high)
-    has_bounds = high is not None
-    if high is None:
-        high = 2 if x._kind == "bool" else int(2 / finfo(x.dtype).eps) + 1 if x.dtype._category > 1 else dtypes.iinfo(x.dtype).max + 1
-    return source_of(generator).fill_integers(x, *_checked_bounds(x.dtype, low, high, 0 in x._shape), has_bounds)
+    start, end = (None, low) if _is_omitted(high) else (low, high)
+    has_bounds = start is not None or end is not None
+    if end is None:
+        end = 2 if x._kind == "bool" else int(2 / finfo(x.dtype).eps) + 1 if x.dtype._category > 1 else dtypes.iinfo(x.dtype).max + 1
+    return source_of(generator).fill_integers(x, *_checked_bounds(x.dtype, start or 0, end, 0 in x._shape), has_bounds)
 
 
 @op(function=False)

@@ -197,6 +197,8 @@ class Twister:
         return _refill(x, lambda to: self._write_normal(to, float(mean), float(std), x.is_contiguous()))
 
     def fill_integers(self, x: Tensor, low: int, high: int, has_bounds: bool) -> Tensor:
+        if high - low == 2**64:  # PyTorch adds no offset to the full range
+            low, high = 0, 2**64
         is_wide = None if has_bounds else x.dtype.itemsize == 8
         return _refill(x, lambda to: fill_in_blocks(to, lambda count: self._integers(count, low, high, is_wide)))
 
