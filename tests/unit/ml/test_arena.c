@@ -107,6 +107,32 @@ static void test_the_cache_follows_the_program(void **state) {
     close_fixture(&f);
 }
 
+/* Allocates the blocks that are NULL, and frees all but every eighth. Returns the bytes of gaps that this discarded. */
+static size_t step_between_survivors(fixture *f, int count, void **blocks) {
+    const st_arena *arena = &f->tape->graph->arena;
+    for (int i = 0; i < count; i++)
+        if (blocks[i] == NULL) assert_non_null(blocks[i] = st_tape_try_alloc(f->tape, MIB));
+    const size_t before = arena->discarded;
+    for (int i = 0; i < count; i++) {
+        if (i % 8 == 0) continue;
+        st_tape_free(f->tape, blocks[i]);
+        blocks[i] = NULL;
+    }
+    return arena->discarded - before;
+}
+
+static void test_gaps_stay_resident_if_a_step_repeats(void **state) {
+    enum { COUNT = 80 };
+    void *blocks[COUNT] = {NULL};
+    fixture f;
+    (void)state;
+    open_fixture(&f, 1, 1);
+    assert_true(step_between_survivors(&f, COUNT, blocks) > 0);
+    for (int i = 0; i < 4; i++) step_between_survivors(&f, COUNT, blocks);
+    assert_int_equal(step_between_survivors(&f, COUNT, blocks), 0);
+    close_fixture(&f);
+}
+
 static void test_growing_blocks_do_not_add_up(void **state) {
     fixture f;
     (void)state;
@@ -167,10 +193,15 @@ static void test_a_tape_borrows_threads(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_freed_memory_returns_to_the_host),    cmocka_unit_test(test_blocks_hold_no_much_larger_chunk),
-        cmocka_unit_test(test_the_cache_follows_the_program),       cmocka_unit_test(test_growing_blocks_do_not_add_up),
-        cmocka_unit_test(test_the_cache_yields_if_memory_runs_out), cmocka_unit_test(test_a_tape_without_held_values_keeps_a_step),
-        cmocka_unit_test(test_growing_steps_do_not_add_up),         cmocka_unit_test(test_a_tape_borrows_threads),
+        cmocka_unit_test(test_freed_memory_returns_to_the_host),
+        cmocka_unit_test(test_blocks_hold_no_much_larger_chunk),
+        cmocka_unit_test(test_the_cache_follows_the_program),
+        cmocka_unit_test(test_gaps_stay_resident_if_a_step_repeats),
+        cmocka_unit_test(test_growing_blocks_do_not_add_up),
+        cmocka_unit_test(test_the_cache_yields_if_memory_runs_out),
+        cmocka_unit_test(test_a_tape_without_held_values_keeps_a_step),
+        cmocka_unit_test(test_growing_steps_do_not_add_up),
+        cmocka_unit_test(test_a_tape_borrows_threads),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
