@@ -148,6 +148,17 @@ static void test_unscaled_features(void **state) {
             }
 }
 
+/* The direct term hides the changes of the early iterations. Only the residual shows that the smallest feature is still missing. */
+static void test_unscaled_features_beside_a_direct_term(void **state) {
+    (void)state;
+    for (int digits = 4; digits <= 7; digits++)
+        for (int groups = 2; groups <= N; groups *= 2) {
+            ridge of = make_ridge(ST_F32, pow(10, digits), 0.5, groups, 0);
+            of.offset = 1;
+            assert_accurate(&of, 0);
+        }
+}
+
 static void test_scaled_loss_and_a_gradient_of_zero(void **state) {
     (void)state;
     for (int exponent = -20; exponent <= 20; exponent += 10) {
@@ -199,6 +210,7 @@ static void test_a_tolerance_only_bounds_the_residual(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_unscaled_features),
+        cmocka_unit_test(test_unscaled_features_beside_a_direct_term),
         cmocka_unit_test(test_scaled_loss_and_a_gradient_of_zero),
         cmocka_unit_test(test_a_wrong_gradient_is_an_error),
         cmocka_unit_test(test_float64_needs_no_more_terms_than_for_a_residual_of_1e_10),
