@@ -57,7 +57,7 @@ typedef struct st_context_options {
 
 /*
  * Makes a context. options may be NULL. The environment is read here and by st_context_reload. Only the drivers' own variables, relative
- * library paths and the location of transfer.txt take effect later, when the GPU drivers are loaded.
+ * library paths, PYTHONPATH and the locations of transfer.txt and the self-check's cache take effect later, when a GPU is first used.
  * On success *context is owned by the caller, who gives it to st_context_destroy.
  * ST_E_ARGUMENT: context is NULL, struct_size is not known, threads is outside 0..4096, heuristics is none of its values,
  * cpu_disable names an unknown instruction set; ST_E_MEMORY.
