@@ -74,6 +74,15 @@ def test_a_pickled_generator_continues_its_stream():
     assert st.randn(5, generator=copy).tolist() == st.randn(5, generator=generator).tolist()
 
 
+def test_the_legacy_mode_restores_a_saved_state(set_semantics, tmp_path):
+    st.save(st.Generator().manual_seed(0).get_state(), tmp_path / "state.pt")
+    set_semantics(False)
+    state = st.load(tmp_path / "state.pt")
+    assert st.randperm(10, generator=st.Generator().set_state(state)).tolist() == [4, 1, 7, 5, 3, 9, 0, 8, 6, 2]
+    with pytest.raises(ValueError, match="new_state"):
+        st.Generator().set_state(state + 256)
+
+
 def test_a_state_of_release_0_3_continues_its_stream(set_semantics):
     """That release drew from NumPy's default generator, and its state was 14 integers."""
     set_semantics(False)

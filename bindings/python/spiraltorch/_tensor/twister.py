@@ -89,10 +89,10 @@ class Twister:
 
     @classmethod
     def restored(cls, given: Array) -> Twister | None:
-        """Return the source with this result of ``state``, or None for any other array."""
-        if given.shape != (_STORED.itemsize,) or given.dtype != "uint8":
+        """Return the source with this result of ``state``, or None for any other array. The legacy ``load`` widens it to int64."""
+        if given.shape != (_STORED.itemsize,) or given.dtype not in ("uint8", "int64") or (given != given.astype("uint8")).any():
             return None
-        stored = numpy.frombuffer(given.tobytes(), _STORED)[0]
+        stored = numpy.frombuffer(given.astype("uint8").tobytes(), _STORED)[0]
         left, following, words = int(stored["left"]), int(stored["next"]), stored["words"].astype("uint32")
         used = _UNUSED if (left, following) == (1, 0) else _UNUSED - left
         if not (stored["is_seeded"] and 0 < left <= _WORDS and following == used % _UNUSED and words[1:].any()):
