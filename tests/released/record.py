@@ -36,17 +36,19 @@ from pathlib import Path
 
 import samples
 import samples_0_3
+import samples_0_4
 import spiraltorch
 from library import LIBRARY, described, exported, options_of, said
 from signatures import method_signature, signature_of
 
 # Signatures are recorded for what these modules export. Of all other modules, only the names are.
 PUBLIC = ["spiraltorch", *(f"spiraltorch.{name}" for name in """
-    accelerator amp autograd autograd.functional backends backends.cuda backends.cudnn backends.mps bilevel capi causal cuda cuda.amp dask
-    distributed distributions distributions.constraints fft func kdsl linalg lorentz mesh models mps multiprocessing nn nn.functional
-    nn.grad nn.init nn.parallel nn.utils nn.utils.parametrizations nn.utils.parametrize nn.utils.prune nn.utils.rnn numpy on_cuda optim
-    optim.lr_scheduler optim.swa_utils poincare random serialization sparse special testing torch transformers utils utils.checkpoint
-    utils.data utils.dlpack utils.hooks xarray zspace""".split())]
+    accelerator amp autograd autograd.functional backends backends.cpu backends.cuda backends.cudnn backends.mps bilevel capi causal cuda
+    cuda.amp dask distributed distributions distributions.constraints fft func hub kdsl linalg lorentz mesh models mps multiprocessing nn
+    nn.functional nn.grad nn.init nn.parallel nn.utils nn.utils.parametrizations nn.utils.parametrize nn.utils.prune nn.utils.rnn
+    nn.utils.spectral_norm nn.utils.weight_norm numpy on_cuda ops ops.image ops.torchvision optim optim.lr_scheduler optim.swa_utils
+    overrides poincare random serialization sparse special testing torch transformers utils utils.checkpoint utils.data utils.dlpack
+    utils.flop_counter utils.hooks xarray zspace""".split())]
 OPTIONAL = {"dask", "matplotlib", "pandas", "tensorboardX", "torch", "xarray", "zmq"}
 # Classes that have no sample. Their instances need a GPU or other processes, or change the whole process.
 WITHOUT_SAMPLE = re.compile(r"spiraltorch\.(on_cuda\.CudaArray|cuda\.(Event|Stream|\w+Tensor)|"
@@ -78,7 +80,7 @@ def names_of(module):
 @functools.cache
 def needs_of(module):
     """The optional packages that a module imports at its top, itself or through another module of the package."""
-    found = set()
+    found = {"tensorboardX"} if module.__name__.startswith("spiraltorch.utils.tensorboard") else set()  # a function imports it
     body = ast.parse(inspect.getsource(module)).body
     for node in (each for top in body for each in (top.body if isinstance(top, ast.Try) else [top])):
         if isinstance(node, ast.Import):
@@ -159,7 +161,7 @@ def pickled(thing):
 
 
 def record_objects(release, public):
-    all_samples = samples_0_3.SAMPLES | samples.SAMPLES
+    all_samples = samples_0_4.SAMPLES | samples_0_3.SAMPLES | samples.SAMPLES
     for cls, path in public.items():
         if hasattr(cls, "_fields"):
             all_samples.setdefault(path.partition(".")[2], (f"st.{path.partition('.')[2]}(*range({len(cls._fields)}))", "it"))

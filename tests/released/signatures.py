@@ -98,8 +98,8 @@ def complaints(line, find):
     if kind == "tuple":  # callers unpack it, so it cannot grow
         return [] if list(thing._fields) == words else [f"{name} was ({details}), and is {thing._fields}"]
     if kind == "class":
-        has = {*dir(thing), *getattr(thing, "__annotations__", {})}
-        return [f"{name} has no {word} any more" for word in words if word not in has]
+        has = {*dir(thing), *getattr(thing, "__annotations__", {})}  # dir() of an enum omits attributes that are not members
+        return [f"{name} has no {word} any more" for word in words if word not in has and not hasattr(thing, word)]
     if kind == "exports":
         return [f"{name} no longer exports {word}" for word in words if word not in getattr(thing, "__all__", dir(thing))]
     if kind == "bases":

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 
 from library import PROGRAM, RELEASED, Library, answer, own_environment
+from mesh_playback import play
 
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 
@@ -112,30 +113,9 @@ def mesh_model(side):
 
 
 def test_mesh_protocol_version_2():
-    """Plays the dialer's frames of a recorded exchange to a listener, whose replies must have the recorded kinds and payloads."""
-    zmq = pytest.importorskip("zmq", reason="pyzmq is not installed")
-    model, life, version_and_kind, sender_life, addressee_life, payload = mesh_model(0), b"", slice(6), slice(32, 40), slice(48, 56), 176
-    with zmq.Context() as context, context.socket(zmq.DEALER) as socket, st.mesh.Agent(model, 0, "tcp://127.0.0.1:*") as agent:
-        socket.linger = 0
-        socket.connect(agent.address)
-
-        def receive(start):
-            for _ in range(6000):
-                agent.step()
-                if socket.poll(10) and (frame := socket.recv_multipart()[-1]).startswith(start):
-                    return frame
-            raise AssertionError(f"no frame starts with {start}")
-
-        for line in (STORED / "mesh_version_2.txt").read_text(encoding="ascii").splitlines():
-            side, _, digits = line.partition(" ")
-            frame = bytearray.fromhex(digits)
-            if side == "listener":
-                reply = receive(bytes(frame[version_and_kind]))
-                life = reply[sender_life] or life
-                assert reply[payload:] == frame[payload:]
-            else:
-                if any(frame[addressee_life]):
-                    frame[addressee_life] = life
-                socket.send(frame)
+    pytest.importorskip("zmq", reason="pyzmq is not installed")
+    model = mesh_model(0)
+    with st.mesh.Agent(model, 0, "tcp://127.0.0.1:*") as agent:
+        play(STORED / "mesh_version_2.txt", agent)
         assert agent.refused == 0
     assert (model.weight.tolist(), model.frozen.tolist(), model.running_var.tolist()) == ([3, 0], [7], [2])
