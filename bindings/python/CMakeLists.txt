@@ -92,6 +92,12 @@ if(SKBUILD) # pip puts a wheel's scripts beside its Python
     endif()
     option(ST_BUNDLE_WGPU "Put wgpu-native into the wheel, if it is in the directory of its headers" ON)
     if(ST_BUNDLE_WGPU AND ST_WGPU_FOUND AND EXISTS "${wgpu_library}")
+        if(CMAKE_SYSTEM_NAME STREQUAL "Linux" AND CMAKE_STRIP) # its local symbols are a sixth of the file
+            get_filename_component(name "${wgpu_library}" NAME)
+            execute_process(COMMAND "${CMAKE_STRIP}" --strip-unneeded -o "${CMAKE_CURRENT_BINARY_DIR}/${name}" "${wgpu_library}"
+                COMMAND_ERROR_IS_FATAL ANY)
+            set(wgpu_library "${CMAKE_CURRENT_BINARY_DIR}/${name}")
+        endif()
         install(FILES "${wgpu_library}" DESTINATION spiraltorch COMPONENT python EXCLUDE_FROM_ALL)
         install(FILES "${PROJECT_SOURCE_DIR}/tools/wgpu_licenses.txt" DESTINATION "${SKBUILD_METADATA_DIR}/licenses/wgpu-native"
             RENAME LICENSE COMPONENT python EXCLUDE_FROM_ALL)
