@@ -10,8 +10,8 @@ fn setting(i: u32) -> f32 {
     return of_bits(parameters.args[i / 4u][i % 4u]);
 }
 
-fn blend(old: f32, value: f32, weight: f32) -> f32 {
-    return (1.0f - weight) * old + weight * value;
+fn blend(old: f32, value: f32, memory: f32) -> f32 {
+    return memory * old + (1.0f - memory) * value;
 }
 
 // An update needs no correctly rounded root, but WGSL does not define its builtin at 0.

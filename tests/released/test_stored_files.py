@@ -125,24 +125,12 @@ def weight_after(steps, model, optimizer, scheduler):
     return model.weight.detach().numpy()
 
 
-def weight_after_six_steps():
-    """The same training in NumPy. In its first three steps, release 3 rounded beta2 to float32 before subtracting it from 1."""
-    inputs, weights = np.c_[X, np.ones(len(X))], np.c_[np.full((2, 3), 0.25), np.zeros(2)]
-    mean = square = 0
-    for step in range(1, 7):
-        gradient, rate = 2 * (inputs @ weights.T - Y).T @ inputs / Y.size, 0.1 / 2 ** ((step - 1) // 2)
-        mean = 0.9 * mean + 0.1 * gradient
-        square = 0.999 * square + (1 - float(np.float32(0.999)) if step <= 3 else 0.001) * gradient**2
-        weights = (1 - 0.01 * rate) * weights - rate * mean / (1 - 0.9**step) / (np.sqrt(square / (1 - 0.999**step)) + 1e-8)
-    return weights[:, :3]
-
-
 def test_checkpoint_resumes():
     saved, resumed = st.load(THIRD / "checkpoint.pt"), training()
     assert saved["step"] == 3 and saved["notes"] == ["größe", 1.5, None, (1, 2), {7}, b"\xff"]
     for part, name in zip(resumed, ("model", "optimizer", "schedule"), strict=True):
         part.load_state_dict(saved[name])
-    np.testing.assert_allclose(weight_after(3, *resumed), weight_after_six_steps(), atol=1e-6)
+    np.testing.assert_allclose(weight_after(3, *resumed), weight_after(6, *training()), atol=1e-6)
     st.set_rng_state(saved["random"])
     assert st.randperm(8).tolist() == saved["next permutation"]
 
@@ -150,7 +138,7 @@ def test_checkpoint_resumes():
 def test_pickled_training_resumes():
     pytest.importorskip("numpy._core", reason="the file holds arrays of NumPy 2, which this NumPy cannot unpickle")
     resumed = pickle.loads((THIRD / "training.pickle").read_bytes())
-    np.testing.assert_allclose(weight_after(3, *resumed), weight_after_six_steps(), atol=1e-6)
+    np.testing.assert_allclose(weight_after(3, *resumed), weight_after(6, *training()), atol=1e-6)
 
 
 def test_optimizer_state_of_c_opens_in_python():

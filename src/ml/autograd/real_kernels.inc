@@ -353,14 +353,12 @@ static void F(descend)(size_t count, double given_rate, double given_momentum, d
 static void F(adam)(size_t count, const st_adam *by, void *of_weights, const void *of_gradient, void *of_mean, void *of_square) {
     const REAL momentum = (REAL)by->momentum, memory = (REAL)by->memory, pull = (REAL)by->pull, epsilon = (REAL)by->epsilon;
     const REAL left = (REAL)(1 - by->rate * by->decay), step = (REAL)(by->rate / by->momentum_share);
-    /* Subtracted before rounding: 1 - 0.999f has a relative error of 1e-5. */
-    const REAL mean_weight = (REAL)(1 - by->momentum), square_weight = (REAL)(1 - by->memory);
     const REAL spread = (REAL)(1 / sqrt(by->memory_share)), *restrict gradient = of_gradient;
     REAL *restrict weights = of_weights, *restrict mean = of_mean, *restrict square = of_square;
     for (size_t i = 0; i < count; i++) {
         const REAL g = gradient[i] + pull * weights[i];
-        mean[i] = momentum * mean[i] + mean_weight * g;
-        square[i] = memory * square[i] + square_weight * g * g;
+        mean[i] = momentum * mean[i] + (1 - momentum) * g;
+        square[i] = memory * square[i] + (1 - memory) * g * g;
         weights[i] = left * weights[i] - step * mean[i] / (F(sqrt)(square[i]) * spread + epsilon);
     }
 }
@@ -368,13 +366,13 @@ static void F(adam)(size_t count, const st_adam *by, void *of_weights, const voi
 static void F(adadelta)(size_t count, double given_rate, double given_memory, double given_epsilon, double given_pull, void *of_weights,
                         const void *of_gradient, void *of_squares, void *of_moves) {
     const REAL rate = (REAL)given_rate, memory = (REAL)given_memory, epsilon = (REAL)given_epsilon, pull = (REAL)given_pull;
-    const REAL new_weight = (REAL)(1 - given_memory), *restrict gradient = of_gradient;
+    const REAL *restrict gradient = of_gradient;
     REAL *restrict weights = of_weights, *restrict squares = of_squares, *restrict moves = of_moves;
     for (size_t i = 0; i < count; i++) {
         const REAL g = gradient[i] + pull * weights[i];
-        squares[i] = memory * squares[i] + new_weight * g * g;
+        squares[i] = memory * squares[i] + (1 - memory) * g * g;
         const REAL move = F(sqrt)(moves[i] + epsilon) / F(sqrt)(squares[i] + epsilon) * g;
-        moves[i] = memory * moves[i] + new_weight * move * move;
+        moves[i] = memory * moves[i] + (1 - memory) * move * move;
         weights[i] -= rate * move;
     }
 }

@@ -159,8 +159,8 @@ st_status st_accel_dropout(st_accelerator *device, const st_accel_array *x, uint
 enum {
     ST_ACCEL_SGD,      /* numbers: rate, pull. No state. */
     ST_ACCEL_MOMENTUM, /* numbers: rate, pull, momentum, nesterov (0 or 1), first (0 or 1). State: velocity. */
-    ST_ACCEL_ADAM,     /* numbers: rate / correction 1, pull, 1 - beta1, 1 - beta2, epsilon, 1 / sqrt(correction 2), 1 - rate * decay */
-    ST_ACCEL_ADADELTA  /* numbers: rate, pull, 1 - rho, epsilon. State: squares, moves. */
+    ST_ACCEL_ADAM,     /* numbers: rate / bias correction, pull, beta1, beta2, epsilon, 1 / sqrt(bias correction 2), 1 - rate * decay */
+    ST_ACCEL_ADADELTA  /* numbers: rate, pull, rho, epsilon. State: squares, moves. */
 };
 
 typedef struct st_accel_update_call {

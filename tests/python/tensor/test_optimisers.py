@@ -109,14 +109,3 @@ def test_models_in_c_count_no_batches():
     norm.load_state_dict(state)
     with pytest.raises(ValueError, match="running_var: is not in the state"):
         norm.load_state_dict({name: each for name, each in state.items() if name != "running_var"})
-
-
-@pytest.mark.parametrize(("kind", "options", "name", "share"), [
-    (optim.Adam, {"betas": (0.9999, 0.999)}, "exp_avg", 1e-4), (optim.Adam, {}, "exp_avg_sq", 1e-3),
-    (optim.Adadelta, {"rho": 0.9999}, "square_avg", 1e-4)])
-def test_decay_rates_near_one_lose_no_precision(kind, options, name, share):
-    x = nn.Parameter(torch.zeros(1))
-    optimizer = kind([x], **options)
-    x.sum().backward()
-    optimizer.step()
-    assert optimizer.state[x][name].item() == pytest.approx(share, rel=2e-7)

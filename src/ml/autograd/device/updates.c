@@ -12,10 +12,10 @@ static st_accel_update_call update_of(const st_optimiser_options *o, int64_t ste
     if (o->kind == ST_OPTIMISER_MOMENTUM)
         return (st_accel_update_call){.kind = ST_ACCEL_MOMENTUM, .numbers = {o->rate, pull, o->momentum, o->nesterov != 0, steps == 1}};
     if (o->kind == ST_OPTIMISER_ADADELTA)
-        return (st_accel_update_call){.kind = ST_ACCEL_ADADELTA, .numbers = {o->rate, pull, 1 - o->memory, o->epsilon}};
+        return (st_accel_update_call){.kind = ST_ACCEL_ADADELTA, .numbers = {o->rate, pull, o->memory, o->epsilon}};
     return (st_accel_update_call){.kind = ST_ACCEL_ADAM,
-                                  .numbers = {o->rate / (1 - pow(o->momentum, (double)steps)), pull, 1 - o->momentum, 1 - o->memory,
-                                              o->epsilon, 1 / sqrt(1 - pow(o->memory, (double)steps)),
+                                  .numbers = {o->rate / (1 - pow(o->momentum, (double)steps)), pull, o->momentum, o->memory, o->epsilon,
+                                              1 / sqrt(1 - pow(o->memory, (double)steps)),
                                               is_decoupled ? 1 - o->rate * o->weight_decay : 1}};
 }
 

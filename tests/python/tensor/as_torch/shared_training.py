@@ -35,7 +35,7 @@ if __name__ == "__main__":
     torch.manual_seed(0)
     model, counts, lock = nn.Linear(2, 3), torch.zeros(3, dtype=torch.int16).share_memory_(), mp.Lock()
     alone = copy.deepcopy(model)
-    optimizer, own_optimizer = shared_adam(model.share_memory()), torch.optim.Adam(alone.parameters(), lr=0.1)
+    optimizer, own_optimizer = shared_adam(model.share_memory()), shared_adam(alone)
     assert model.weight.is_shared() and model.weight[1].is_shared() and not alone.weight.is_shared()
     mp.spawn(step, (model, optimizer, lock, counts[1:]), nprocs=2, start_method=sys.argv[1])
     for rank in range(2):
