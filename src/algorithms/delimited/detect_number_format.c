@@ -222,7 +222,8 @@ static void note_short_clocks(const st_first_lines *lines, st_dialect *dialect) 
 
 void st_number_marks_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     st_cell_rules *const cells = &dialect->cells;
-    if (st_cells_are_numbers(options->cells) && options->cells != ST_CELLS_DATES) st_dialect_doubt(dialect, ST_DOUBT_RANGE, "");
+    const int is_ranked = st_cells_are_numbers(options->cells) && !options->is_series;
+    if (is_ranked && options->cells != ST_CELLS_DATES) st_dialect_doubt(dialect, ST_DOUBT_RANGE, "");
     if (options->cells == ST_CELLS_DATES && cells->day == ST_DAY_AUTO) cells->day = find_day_order(lines, dialect);
     if (options->cells == ST_CELLS_DATES) describe_dates(options, lines, dialect);
     if (options->unit != NULL) cells->measure = st_measure_number(options->unit);
