@@ -63,6 +63,15 @@ def test_extreme_values() -> None:
     assert (st.mad(np.array(5.0)), st.iqr([7]), st.mad(np.empty((0, 3)), 1).shape) == (0, 0, (0,))
 
 
+@pytest.mark.parametrize(("dtype", "offset"), [("i8", 2 ** 52), ("i8", 2 ** 62), ("i8", -2 ** 63), ("u8", 2 ** 64 - 2000)])
+def test_the_spread_of_large_integers_does_not_depend_on_their_offset(dtype: str, offset: int) -> None:
+    small = np.array([[0, 1, 3, 6, 20, 999], [5, 5, 5, 6, 9, 8]], dtype)
+    large = small + np.array(offset, dtype)
+    assert (st.mad(large, 1).tolist(), st.iqr(large, 1).tolist()) == ([4, 0.5], [15, 2.5])
+    for axis in (None, 0):
+        np.testing.assert_array_equal([st.mad(large, axis), st.iqr(large, axis)], [st.mad(small, axis), st.iqr(small, axis)])
+
+
 @pytest.mark.parametrize(("function", "expected"), [(st.mad, 1), (st.iqr, 1.5)])
 def test_masked_elements_are_omitted_and_nan_is_not(function: Callable[..., Any], expected: float) -> None:
     x = np.ma.masked_equal([[1, 2, 4, 99], [1, np.nan, 4, 99], [99, 99, 99, 99]], 99)

@@ -12,6 +12,8 @@ from .._inputs.adapter import read
 from .middle import mean_of_middle
 from .rows import axes_of, reduced_shape
 
+_MAX_INTERPOLATED = 1 << 50  # float64 holds the quartiles of smaller integers exactly
+
 
 def _median(a: Any, axis: Any, keepdims: bool, nan: Any) -> Any:
     result = mean_of_middle(a, axis, keepdims, nan)
@@ -38,6 +40,13 @@ def quantile_range(a: Any, axis: Any, keepdims: bool, nan: Any, q: Sequence[floa
     return np.subtract(upper, lower, dtype="u8", casting="unsafe").astype("f8")  # exact until the conversion
 
 
+def _centered(a: Any, axis: Any) -> Any:
+    """Return 64-bit integers minus the lower median of their slice, as float64. The differences are exact until the conversion."""
+    center = _engine.quantile(a, 0.5, axis, method="lower", keepdim=True, device="cpu")
+    distances = np.subtract(np.maximum(a, center), np.minimum(a, center), dtype="u8", casting="unsafe").astype("f8")
+    return np.negative(distances, out=distances, where=a < center)
+
+
 def spread_of(spread: Callable[..., Any], x: Any, dim: Any, axis: Any, keepdim: bool, nan: str, divisor: float) -> Any:
     """Apply spread(array, axis, keepdims, nan) to any input. Masked elements are omitted, whatever `nan` is."""
     if nan not in ("propagate", "omit", "error"):
@@ -51,8 +60,11 @@ def spread_of(spread: Callable[..., Any], x: Any, dim: Any, axis: Any, keepdim: 
     if data.mask is not None and nan == "error" and (np.isnan(values) & ~data.mask).any():
         raise ValueError("x: has NaN that is not masked; mask it, or use nan='omit'")
     along = None if len(axes) == values.ndim else axes[0] if len(axes) == 1 else axes
+    slices = values if values.ndim else values.reshape(1)
+    if slices.dtype.kind in "iu" and slices.itemsize == 8 and max(int(slices.max()), -int(slices.min())) >= _MAX_INTERPOLATED:
+        slices = _centered(slices, along)
     with np.errstate(all="ignore"):
-        result = np.asarray(spread(values if values.ndim else values.reshape(1), along, False, nan if data.mask is None else "omit"))
+        result = np.asarray(spread(slices, along, False, nan if data.mask is None else "omit"))
         result /= divisor
     result = result.reshape(reduced_shape(values.shape, axes, keepdim))
     if data.mask is None or nan == "omit":
