@@ -4,8 +4,8 @@
 
 usage: PYTHONPATH=build/release/python python3 bench/decoding.py [turn] [host] [--rounds N]
 
-`host` needs no GPU, but lavapipe and the build's target idle_driver. That driver has a discrete GPU's plans, and dispatches no workgroups,
-so the time is that of Python, SpiralTorch, wgpu and Vulkan. The model, 270 MB, is downloaded once.
+`host` needs no GPU, but lavapipe and a C compiler for tests/wgpu/idle_driver.c. That driver has a discrete GPU's plans, and dispatches no
+workgroups, so the time is that of Python, SpiralTorch, wgpu and Vulkan. The model, 270 MB, is downloaded once.
 """
 
 from __future__ import annotations
@@ -13,8 +13,11 @@ from __future__ import annotations
 import argparse
 import ctypes
 import os
+import subprocess
+import tempfile
 import time
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any
 
 import numpy
@@ -76,11 +79,20 @@ def training_steps() -> dict[str, Callable[[], Any]]:
     return {"A training step": lambda: step(lambda x: loss_of(x).backward()), "The same with `Replay`": lambda: step(replay)}
 
 
+def use_idle_driver(folder: str) -> None:
+    """Compile the driver into a folder, and select it for this process."""
+    wgpu = Path(subprocess.check_output(["sh", "tools/get_wgpu.sh"], cwd=report.ROOT, text=True).strip())
+    driver = os.path.join(folder, "libidle_driver.so")
+    source, libraries = report.ROOT / "tests/wgpu/idle_driver.c", ["-Wl,--no-as-needed", f"-Wl,-rpath,{wgpu.parent}", str(wgpu), "-ldl"]
+    subprocess.run(["cc", "-O2", "-shared", "-fPIC", f"-I{wgpu.parent}", str(source), *libraries, "-o", driver], check=True)
+    os.environ["ST_WGPU_LIBRARY"], os.environ["ST_SELF_CHECK"] = driver, "0"
+    ctypes.c_int.in_dll(ctypes.CDLL(driver), "st_test_is_idle").value = 1
+
+
 def host(rounds: int) -> None:
-    path = str(report.ROOT / "build" / "release" / "tests" / "libidle_driver.so")
-    os.environ["ST_WGPU_LIBRARY"], os.environ["ST_SELF_CHECK"] = path, "0"
-    ctypes.c_int.in_dll(ctypes.CDLL(path), "st_test_is_idle").value = 1
-    model, count = st.models.load(SMOLLM2, device="wgpu", dtype="bfloat16"), (rounds + 1) * REPEATS
+    with tempfile.TemporaryDirectory() as folder:
+        use_idle_driver(folder)
+        model, count = st.models.load(SMOLLM2, device="wgpu", dtype="bfloat16"), (rounds + 1) * REPEATS
     tasks = {"A token after 512": tokens_of(model, count), **training_steps()}
     costs: dict[str, list[tuple[float, float, float]]] = {name: [] for name in tasks}
     for _ in range(rounds + 1):
