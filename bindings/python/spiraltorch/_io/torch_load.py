@@ -174,6 +174,7 @@ class _Checkpoint:
         tensor = maker.make(*arguments)
         if not isinstance(kind, type) or kind is Tensor or not issubclass(kind, Tensor):
             return tensor
+        attributes = {} if attributes is None else attributes  # since Python 3.11, PyTorch stores None if there are none
         if type(attributes) is not dict or not all(type(name) is str and not is_internal(name) for name in attributes):
             raise ValueError(f"has a {kind.__name__} whose attributes are not a dict of names")
         restricted_pickle.reject_parts(attributes)
