@@ -82,16 +82,17 @@ def test_bad_input_of_torchvisions_operators():
             call()
 
 
-def test_a_damaged_image():
+def test_a_damaged_image(both_semantics):
     pytest.importorskip("PIL")
     content = torch.ops.image.encode_png(torch.arange(192, dtype=torch.uint8).reshape(3, 8, 8), 0)
-    assert torch.ops.image.decode_image(content, 0).flatten().tolist() == list(range(192))
+    image = torch.ops.image.decode_image(content, 0)
+    assert image.dtype is torch.uint8 and image.flatten().tolist() == list(range(192))
     for damaged in content[:0], content[:10], content[:100]:
         with pytest.raises(RuntimeError, match="data: cannot be decoded as PNG"):
             torch.ops.image.decode_png(damaged, 0)
 
 
-def test_bytes_are_resized_in_fixed_point():
+def test_bytes_are_resized_in_fixed_point(both_semantics):
     x = torch.tensor([[[[0, 255, 10, 200, 30]]]], dtype=torch.uint8)
     resized = [nn.functional.interpolate(x, (1, size), mode=mode, antialias=size < 5).flatten().tolist()
                for size, mode in ((2, "bilinear"), (7, "bicubic"))]
@@ -99,7 +100,7 @@ def test_bytes_are_resized_in_fixed_point():
     for other in x.to("meta"), x[:0]:
         assert nn.functional.interpolate(other, (2, 3), mode="bilinear").shape == (len(other), 1, 2, 3)
     same = nn.functional.interpolate(x, (1, 5), mode="bilinear")
-    assert same.equal(x) and same.data_ptr() != x.data_ptr()
+    assert same.dtype is torch.uint8 and same.equal(x) and same.data_ptr() != x.data_ptr()
 
 
 def test_a_module_list_collapses_repetitions():

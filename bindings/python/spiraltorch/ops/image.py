@@ -7,8 +7,10 @@ A file's content is a uint8 vector, and an image is uint8 with the shape (channe
 from __future__ import annotations
 
 import io
+import typing
 from pathlib import Path
 
+from .. import _engine
 from .._core.dtypes import numpy, uint8
 from .._core.errors import ArgumentError
 from .._tensor import functions as T
@@ -64,7 +66,7 @@ def _decoded(data: Tensor, formats: list[str], mode: int = 0, applies_exif: bool
         pixels = numpy.stack([numpy.atleast_3d(numpy.asarray(frame)) for frame in frames])
     except (OSError, SyntaxError) as error:
         raise RuntimeError(f"data: cannot be decoded as {' or '.join(formats)} ({error})") from error
-    return T.from_numpy(pixels).permute(0, 3, 1, 2).squeeze(0)
+    return typing.cast(Tensor, _engine.borrow(pixels)).permute(0, 3, 1, 2).squeeze(0)
 
 
 def decode_image(data: Tensor, mode: int, apply_exif_orientation: bool = False) -> Tensor:

@@ -137,7 +137,7 @@ def _resized_bytes(x: Tensor, mode: str, counts: Shape, scales: list[float], ali
             out = numpy.empty((count, *source.shape[1:]), "uint8")
             _engine.resample_bytes(source, out, size, source.size // size, at, weights, count, at.shape[1], bits)
             pixels = out.swapaxes(0, dim)
-    return typing.cast(Tensor, to_device(T.from_numpy(pixels.copy()), x._device))
+    return typing.cast(Tensor, to_device(_engine.borrow(pixels.copy()), x._device))
 
 
 def _output_sizes(sizes: Shape, size: Sizes | None, scale_factor: _Scales, recomputes: bool) -> tuple[Shape, list[float]]:
