@@ -3,6 +3,8 @@
 import importlib
 import math
 import struct
+import subprocess
+import sys
 
 import numpy
 import pytest
@@ -91,3 +93,16 @@ def test_tensorboard(tmp_path):
         events, data = [*events, event.FromString(data[12:12 + length])], data[16 + length:]
     _, loss, weights = events
     assert (loss.step, loss.summary.value[0].simple_value, weights.step, weights.summary.value[0].histo.sum) == (3, 0.5, 4, 10)
+
+
+def test_tensorboard_logs_scalars_without_pillow(tmp_path):
+    pytest.importorskip("tensorboard", reason="tensorboard is not installed")
+    program = """
+import sys
+sys.modules["PIL"] = sys.modules["tensorboardX"] = None
+from spiraltorch.utils.tensorboard import SummaryWriter
+with SummaryWriter(sys.argv[1]) as writer:
+    writer.add_scalar("the loss", 0.5)
+"""
+    subprocess.run([sys.executable, "-c", program, tmp_path], check=True, timeout=120)
+    assert b"the loss" in next(tmp_path.glob("events*")).read_bytes()

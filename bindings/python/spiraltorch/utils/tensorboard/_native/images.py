@@ -6,7 +6,9 @@ import io
 import typing
 
 import numpy
-from PIL import Image
+
+if typing.TYPE_CHECKING:  # before version 2.20, tensorboard does not install Pillow, which only images need
+    from PIL import Image
 
 Array: typing.TypeAlias = typing.Any
 
@@ -27,6 +29,8 @@ def as_batch(argument: str, images: Array, dataformats: str) -> Array:
 
 def grid(batch: Array, columns: int = 8) -> Image.Image:
     """Return one picture with the images of ``as_batch`` in rows."""
+    from PIL import Image
+
     count, height, width, channels = batch.shape
     columns = min(columns, count)
     cells = numpy.pad(batch, ((0, -count % columns), (0, 0), (0, 0), (0, 0))).reshape(-1, columns, height, width, channels)

@@ -12,7 +12,6 @@ from pathlib import Path
 
 import numpy
 from google.protobuf import text_format
-from PIL import ImageDraw
 from tensorboard.compat.proto import event_pb2
 from tensorboard.plugins.projector.projector_config_pb2 import ProjectorConfig
 from tensorboard.summary.writer.event_file_writer import EventFileWriter
@@ -103,6 +102,8 @@ class SummaryWriter:
 
     def add_image_with_boxes(self, tag: str, img_tensor: Array, box_tensor: Array, global_step: _Number = None, walltime: _Number = None,
                              rescale: float = 1, dataformats: str = "CHW", labels: str | list[str] | None = None) -> None:
+        from PIL import ImageDraw
+
         picture = images.grid(images.as_batch("img_tensor", img_tensor, dataformats))
         names = [labels] if isinstance(labels, str) else [""] * len(box_tensor) if labels is None else labels
         if len(names) != len(box_tensor):
