@@ -120,6 +120,11 @@ def test_logfmt_keys_in_single_quotes():
     assert done.out == "0\t0\tuser left\t1\n0\t1\tuser joined\t1\n"
 
 
+def test_an_escaped_single_quote():
+    done = run("topk", "--by", "event", "--each", "count", input="event='it\\'s' n=1\nevent=\"it's\" n=2\n", check=0)
+    assert done.out == "0\t0\tit's\t2\n"
+
+
 def test_the_strings_of_prefixed_json_are_not_logfmt():
     assert 'has no column "ms"' in error("topk", "-c", "ms", input='10:00 stdout F {"ms":4,"msg":"took ms=9 x=1"}\n' * 2, status=2)
 

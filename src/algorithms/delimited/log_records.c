@@ -52,7 +52,7 @@ static size_t write_utf8(int32_t code, char *to) {
 }
 
 size_t st_log_unescape(const char *text, size_t length, char *copy) {
-    static const char escapes[] = "\"\\/bfnrt", meanings[] = "\"\\/\b\f\n\r\t";
+    static const char escapes[] = "\"'\\/bfnrt", meanings[] = "\"'\\/\b\f\n\r\t";
     size_t used = 0;
     for (const char *at = text, *const end = text + length; at < end;) {
         const char *const escape = *at == '\\' && at + 1 < end ? memchr(escapes, at[1], sizeof escapes - 1) : NULL;

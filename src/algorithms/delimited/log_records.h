@@ -68,7 +68,7 @@ void st_log_fields_add(st_log_fields *fields, const char *name, size_t length);
 
 void st_log_keys_add(st_log_keys *keys, const char *key, size_t length);
 
-/* Decodes JSON's escapes into `copy`, which needs `length` bytes, and returns the bytes written. Unknown escapes are kept as they are. */
+/* Decodes JSON's escapes and \' into `copy`, which needs `length` bytes, and returns the bytes written. Other escapes are kept. */
 size_t st_log_unescape(const char *text, size_t length, char *copy);
 
 #endif
