@@ -12,6 +12,7 @@
 #endif
 
 #include "bench/bench.h"
+#include "support/lcg.h"
 
 /* Keys are made a block at a time, so that a kind of element is looked up once a block. */
 enum { BLOCK = 512 };
@@ -109,8 +110,8 @@ static int word_after(const uint64_t *a, const uint64_t *b) { return *a > *b; }
         while (low < high) {                                                                                           \
             ITEM three[3];                                                                                             \
             for (int i = 0; i < 3; i++) {                                                                              \
-                random = random * 6364136223846793005U + 1442695040888963407U; /* Knuth's linear congruential step */  \
-                three[i] = items[low + (int64_t)((random >> 16) % (uint64_t)(high - low + 1))];                        \
+                const uint64_t bits = st_cli_lcg_next(&random) >> 16;                                                  \
+                three[i] = items[low + (int64_t)(bits % (uint64_t)(high - low + 1))];                                  \
             }                                                                                                          \
             const int larger = AFTER(&three[1], &three[0]);                                                            \
             ITEM pivot = AFTER(&three[2], &three[larger]) ? three[larger] : three[2];                                  \

@@ -5,6 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "support/lcg.h"
+
 void st_check_add(st_check_list *list, const char *name, st_dtype dtype, st_check_function *run, const void *parameters) {
     st_check_case *added = &list->cases[list->count++];
     *added = (st_check_case){.run = run, .parameters = parameters, .dtype = dtype};
@@ -28,11 +30,7 @@ uint64_t st_check_seed(const st_check_case *self) {
     return seed;
 }
 
-/* The high half of Knuth's MMIX generator. */
-uint32_t st_check_random(uint64_t *state) {
-    *state = *state * 6364136223846793005u + 1442695040888963407u;
-    return (uint32_t)(*state >> 32);
-}
+uint32_t st_check_random(uint64_t *state) { return (uint32_t)(st_cli_lcg_next(state) >> 32); }
 
 void st_check_fill_uniform(uint64_t *state, int64_t count, float *elements) {
     for (int64_t i = 0; i < count; i++) elements[i] = (float)st_check_random(state) * 0x1p-31f - 1;
