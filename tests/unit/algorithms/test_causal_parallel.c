@@ -43,9 +43,11 @@ static st_status meet_two_others(void *user, st_causal_call *call, const void *c
     return succeed(output);
 }
 
+/* Returns when the test releases it. The limit of a minute makes a test fail, and not hang, if a run wrongly waits for this stage. */
 static st_status hang(void *user, st_causal_call *call, const void *const *inputs, void *output) {
     (void)user, (void)call, (void)inputs;
-    for (arrived++; is_held;) usleep(100);
+    arrived++;
+    for (int waits = 0; is_held && waits < 60000; waits++) usleep(1000);
     return succeed(output);
 }
 
