@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """With default options, an implicit hypergradient agrees with the closed form of ridge regression, or the call says that it may not."""
+import contextlib
 import warnings
 
 import numpy as np
@@ -98,6 +99,15 @@ def test_a_wrong_gradient_is_reported(method, features, hyper):
         assert ridge.error(ridge.gradient(**options)) < 0.05
     except (bilevel.ConvergenceWarning, bilevel.ConvergenceError):
         assert features != "standardized"
+
+
+@pytest.mark.parametrize("hyper", ["penalty", "penalties", "examples"])
+@pytest.mark.parametrize("penalty", [1e-3, 100])
+def test_a_residual_that_rounding_has_falsified_is_noticed(hyper, penalty):
+    """The residual that the solver updates becomes small, but the true one does not."""
+    ridge = Ridge("nearly collinear", hyper, penalty=penalty)
+    with contextlib.suppress(bilevel.ConvergenceWarning, bilevel.ConvergenceError):
+        assert ridge.error(ridge.gradient()) < 0.05
 
 
 def test_a_small_residual_warns_and_a_large_one_raises():
