@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.." || exit 1
 . tools/packages.sh
 
 need_packages cmake ninja-build gcc g++ libc6-dev pkgconf libjansson-dev libcmocka-dev python3 python3-numpy python3-pytest \
-    libopenblas-dev zlib1g-dev || exit 1
+    libopenblas-dev zlib1g-dev git || exit 1
 # redis-tools includes the server, and unlike redis-server starts no service.
 need_packages libhiredis-dev redis-tools locales mandoc abigail-tools python3-venv python3-dev python3-pip libvulkan1 \
     mesa-vulkan-drivers || echo "The tests that need these packages will be skipped."
