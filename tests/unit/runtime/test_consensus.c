@@ -447,7 +447,7 @@ static void test_failing_while_planning(void **state) {
                 st_failing_host_open(&failing, 0);
                 const st_context_options options = {.struct_size = sizeof options, .threads = 2, .host = &failing.host};
                 assert_int_equal(st_context_create(&options, &context), ST_OK);
-                const st_rank_request request = st_request_for(ST_TOPK, 8, 60000, 40);
+                const st_rank_request request = st_request_for(ST_TOPK, 8, 6000, 40); /* too small to load a GPU's driver */
                 memset(&plan, 0x5a, sizeof plan);
                 untouched = plan;
                 const int64_t live = failing.live_blocks;
