@@ -92,6 +92,9 @@ def test_expanding_windows():
     assert_array_equal(st.rolling_median(x, "expanding", closed="left", min_count=2), [np.nan, np.nan, 3, 4])
     assert st.rolling_rank(x, "expanding").tolist() == [1, 1, 2, 4]
     assert st.rolling_mad(x, "expanding").tolist() == [0, 2, 1, 2]
+    for offset in (np.int64(2 ** 62), np.int64(-2 ** 63), np.uint64(2 ** 64 - 99)):
+        large = offset + np.array([0, 10, 30, 31], offset.dtype)
+        assert st.rolling_mad(large, 3)[2:].tolist() == st.rolling_mad(large.tolist(), 3, by=[0] * 4)[2:].tolist() == [10, 1]
 
 
 def test_listed_windows_may_be_any():

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from .._inputs.base import Input
 
 _EXPANDING = 2**62  # elements
+_MIN_OFFSET = 2**32  # a smaller one is not worth a copy
 
 
 class _Windows(NamedTuple):
@@ -145,19 +146,30 @@ def _groups(by: Any, data: Input, axis: int) -> dict[str, Any]:
     return {"groups": codes, "group_count": int(codes.max(initial=-1)) + 1}
 
 
+def _without_offset(values: Any) -> Any:
+    """Move large integers of one sign toward zero, so that double precision keeps their differences."""
+    if values.dtype.kind not in "iu" or values.itemsize < 8 or values.size == 0:
+        return values
+    nearest_zero = min(max(int(values.min()), 0), int(values.max()))
+    return values - values.dtype.type(nearest_zero) if abs(nearest_zero) >= _MIN_OFFSET else values
+
+
 def _roll(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[Any, ...], kind: Any) -> Any:
     """Run a statistic of the engine. `kind` is that of its results, for Input.wrap."""
     name, given = _named_axis(dim, axis)
-    if windows.times is None and windows.by is None and _engine.is_plain(x):
+    may_have_offset = statistic[0] == "mad" and getattr(getattr(x, "dtype", None), "kind", None) in ("i", "u")
+    is_plain = _engine.is_plain(x) and not may_have_offset
+    if windows.times is None and windows.by is None and is_plain:
         return _engine.moving(x, given, statistic, dim_name=name, **_placement(windows))
     from .._inputs.adapter import read
 
     data = read(x, "x")
     along = _axis_of(data, name, given)
     arguments = _placement(windows, data, along) | ({} if windows.by is None else _groups(windows.by, data, along))
-    if _engine.is_plain(x):
+    if is_plain:
         return _engine.moving(x, along, statistic, **arguments)
-    return data.wrap(_engine.moving(data.numbers(), along, statistic, **arguments), kind)
+    values = _without_offset(data.numbers()) if statistic[0] == "mad" else data.numbers()
+    return data.wrap(_engine.moving(values, along, statistic, **arguments), kind)
 
 
 def rolling_quantile(x: Any, q: Any, window: Any, dim: Any = _LAST_AXIS, *, min_count: int | None = None, center: bool = False,
@@ -177,8 +189,9 @@ def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Li
     scale: a positive number, or "normal" to estimate the standard deviation of normally distributed data, as in SciPy.
     The other arguments are those of rolling_quantile.
 
-    Returns an array of x's library and shape. It is computed in double precision and has x's dtype, or float64 for integers. A window
-    whose median is infinite gives NaN. Raises ValueError or TypeError for an invalid scale, and what rolling_quantile raises.
+    Returns an array of x's library and shape. It is computed in double precision and has x's dtype, or float64 for integers, whose common
+    offset is subtracted first. A window whose median is infinite gives NaN.
+    Raises ValueError or TypeError for an invalid scale, and what rolling_quantile raises.
 
     >>> import numpy, spiraltorch
     >>> spiraltorch.rolling_mad(numpy.array([7., 2., 5., 9., 1.]), 3).tolist()
