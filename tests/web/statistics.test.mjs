@@ -15,6 +15,7 @@ test('medians and quantiles of one row are numbers', () => {
     assert.deepEqual(st.quantile(Uint8Array.of(4, 1, 3, 2), [1, 0.5, 0]), [4, 2.5, 1]);
     assert.deepEqual(st.quantile([1, 2], []), []);
     assert.equal(st.quantile(BigInt64Array.of(2n ** 62n + 1n, 0n), 0.5, { method: 'higher' }), 2n ** 62n + 1n);
+    assert.equal(st.median([4, 1, 3, 2], { method: 'lower' }), 2);
     assert.equal(st.median([]), NaN);
 });
 
@@ -81,7 +82,7 @@ test('wrong arguments of statistics are named', async () => {
         [() => st.quantile(x), 'TypeError', /^q: expected a number/],
         [() => st.quantile(x, 0.5, { method: 'cubic' }), 'TypeError', /^method: "cubic" is not one of linear, /],
         [() => st.median(x, { nan: 'last' }), 'TypeError', 'nan: "last" is not one of propagate, omit, error'],
-        [() => st.median(x, (d) => d.value), 'TypeError', /^options: expected \{ nan \}/],
+        [() => st.median(x, (d) => d.value), 'TypeError', /^options: expected \{ method, nan \}/],
         [() => st.median([1, '2']), 'TypeError', 'x: expected numbers, got "2" at position 1'],
         [() => st.median([1n]), 'TypeError', 'x: expected numbers, got 1n at position 0'],
         [() => st.median([[1], [2, 3]]), 'RangeError', /^x: its rows must all have 1 elements/],

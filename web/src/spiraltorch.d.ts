@@ -33,12 +33,9 @@ export type QuantileMethod =
     | 'linear' | 'lower' | 'higher' | 'midpoint' | 'nearest' | 'inverted_cdf' | 'averaged_inverted_cdf' | 'closest_observation'
     | 'interpolated_inverted_cdf' | 'hazen' | 'weibull' | 'median_unbiased' | 'normal_unbiased';
 
-export interface MedianOptions {
+export interface QuantileOptions {
     /** A row with NaN gives NaN (the default), is ranked without them, or throws a RangeError. A row without numbers gives NaN. */
     nan?: 'propagate' | 'omit' | 'error';
-}
-
-export interface QuantileOptions extends MedianOptions {
     /** 'linear' by default, as in NumPy and d3. */
     method?: QuantileMethod;
 }
@@ -287,8 +284,8 @@ export interface SpiralTorch {
     compact<I extends IndexType = Int32ArrayConstructor>(x: PlainInput, lower: number | bigint, upper: number | bigint, options?: { indices?: I }): Band<Float64Array, Indices<I>>;
     /** Selects a window from one long row that arrives in chunks. Memory use depends on the window, not on the row's length. */
     stream<I extends IndexType = Int32ArrayConstructor>(options: StreamOptions<I>): Stream<I>;
-    /** The median of each row. Of an even number of elements, it is the mean of the middle two. */
-    median<X extends Input>(x: X, options?: MedianOptions): Statistic<X>;
+    /** The median of each row. Of an even number of elements, the default method gives the mean of the middle two. */
+    median<X extends Input>(x: X, options?: QuantileOptions): Statistic<X>;
     /** The quantile q, from 0 to 1, of each row, as NumPy computes it. A list of q gives a list of results. */
     quantile<X extends Input>(x: X, q: number, options?: QuantileOptions): Statistic<X>;
     quantile<X extends Input>(x: X, q: readonly number[] | Float64Array, options?: QuantileOptions): Statistic<X>[];

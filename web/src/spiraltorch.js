@@ -206,7 +206,7 @@ class Engine {
     }
 
     median(x, options) {
-        return this.quantile(x, 0.5, optionsOf(options, ['nan']));
+        return this.quantile(x, 0.5, options);
     }
 
     quantile(x, q, options) {
