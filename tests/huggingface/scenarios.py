@@ -8,12 +8,16 @@ that model, and writes its logits to FOLDER/MODEL.reloaded.pickle.
 """
 import argparse
 import pickle
+import sys
 from pathlib import Path
 
 import numpy
 import PIL.Image
 import torch
-import transformers
+
+# transformers resizes images with torchvision if it finds it, and some pixels then differ from Pillow's. Only one side has it installed.
+sys.modules["torchvision"] = None
+import transformers  # noqa: E402
 
 TEXTS = ["The sea at night is", "A short film, and a rather dull one"]
 # For each model: its repository, its class and its pipeline.
