@@ -115,15 +115,19 @@ static int ask_fallback(struct scene *scene, struct voice *voice) {
 
 /*
  * The entry's Choice as it was measured: what it gives, and normalisation decides the rest. A registered backend is only ever asked
- * for times of what it normalised.
+ * for times of what it normalised. A size of 0 stands for the normalised size; cost models divide by these fields.
  */
 static st_choice as_measured(const struct scene *scene, const st_table_entry *entry, const struct voice *voice) {
     const st_backend *backend = &scene->device->backend;
+    const uint32_t sizes = 1u << ST_FIELD_WG | 1u << ST_FIELD_KL | 1u << ST_FIELD_TILE | 1u << ST_FIELD_CTILE | 1u << ST_FIELD_TILE_COLS |
+                           1u << ST_FIELD_RADIX | 1u << ST_FIELD_SEGMENTS;
     st_choice rest = voice->raw, measured;
     st_choice_normalise(backend, scene->request, scene->caps, &rest, NULL);
     measured = rest;
-    for (int32_t field = 0; field < ST_FIELDS && scene->caps->backend != ST_BACKEND_CALLER; field++)
-        if (entry->decided >> field & 1) st_choice_set(&measured, field, st_choice_get(&entry->choice, field));
+    for (int32_t field = 0; field < ST_FIELDS && scene->caps->backend != ST_BACKEND_CALLER; field++) {
+        const int32_t value = st_choice_get(&entry->choice, field);
+        if (entry->decided >> field & 1 && (value != 0 || !(sizes >> field & 1))) st_choice_set(&measured, field, value);
+    }
     return backend->legal(backend->self, scene->request->kind, measured.mk, measured.mkd) ? measured : rest;
 }
 

@@ -529,6 +529,22 @@ static void test_work_is_shared(void **state) {
     free(text);
 }
 
+static void test_a_table_may_leave_the_number_of_workers_open(void **state) {
+    (void)state;
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
+    st_install_table_text("[{\"rows\":8,\"cols_min\":1,\"cols_max\":100000,\"k_max\":100,\"sg\":false,\"mk\":1,\"use_2ce\":1,\"wg\":0},"
+                          "{\"rows\":8,\"cols_min\":1,\"cols_max\":100000,\"k_max\":100,\"sg\":true,\"mk\":1,\"use_2ce\":1,\"wg\":0}]", 1);
+    const st_context_options options = {.struct_size = sizeof options, .threads = 2};
+    const st_rank_request request = st_request_for(ST_TOPK, 8, 6000, 40);
+    st_context *context = NULL;
+    st_plan plan;
+    assert_int_equal(st_context_create(&options, &context), ST_OK);
+    assert_int_equal(st_plan_request(context, &request, NULL, NULL, &plan), ST_OK);
+    assert_int_equal(plan.source, ST_SOURCE_TABLE);
+    assert_true(plan.choice.use_2ce == 1 && plan.choice.wg == 2);
+    st_context_destroy(context);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(test_hard_fields_win_one_by_one, st_forget_heuristics),
@@ -545,6 +561,7 @@ int main(void) {
         cmocka_unit_test_setup(test_failing_while_rules_load, st_forget_heuristics),
         cmocka_unit_test_setup(test_failing_while_planning, st_forget_heuristics),
         cmocka_unit_test_setup(test_work_is_shared, st_forget_heuristics),
+        cmocka_unit_test_setup(test_a_table_may_leave_the_number_of_workers_open, st_forget_heuristics),
     };
     return cmocka_run_group_tests(tests, st_open_state_folder, st_close_state_folder);
 }
