@@ -83,7 +83,7 @@ typedef struct transform_route {
 static int levels_from(double length) { return length > 1 ? (int)ceil(log2(length)) : 0; }
 
 static transform_route route_of(const st_rank_request *request, const st_choice *choice) {
-    const int is_power = (request->cols & (request->cols - 1)) == 0, most = levels_from(choice->tile_cols);
+    const int is_power = (request->cols & (request->cols - 1)) == 0, most = levels_from(fmax(2, choice->tile_cols));
     const int by_factors = choice->mk != ST_MK_WARP && 2 * request->cols <= choice->tile_cols && st_gpu_has_small_factors(request->cols);
     if (by_factors && !is_power)
         return (transform_route){
