@@ -2,6 +2,7 @@
 """`mad`, `iqr` and `sigma_clip`: their arguments and documentation. NumPy is imported only when they are called."""
 from __future__ import annotations
 
+import array
 import functools
 import math
 import numbers
@@ -9,6 +10,7 @@ import operator
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from .. import _engine
 from .._core.exports import set_module
 
 if TYPE_CHECKING:
@@ -41,6 +43,11 @@ def divisor_of(scale: float | str, normal: float) -> float:
     if isinstance(scale, str) or not 0 < scale < math.inf:
         raise ValueError(f"scale: expected a positive number or 'normal', got {scale!r}")
     return float(scale)
+
+
+def interpolates(method: _Method) -> bool:
+    """Return whether a quantile method can give a value between two elements."""
+    return not isinstance(_engine.quantile(array.array("b", [0]), 0.5, method=method), int)
 
 
 def mad(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *, scale: float | Literal["normal"] = 1.0,
@@ -86,7 +93,7 @@ def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     except (TypeError, ValueError):
         raise ValueError(f"q: expected two quantiles, such as (0.25, 0.75), got {q!r}") from None
     spread = functools.partial(quantile_range, q=(low, high), method=method)
-    return spread_of(spread, x, dim, axis, _keeps(keepdim, keepdims), nan, divisor_of(scale, NORMAL_IQR))
+    return spread_of(spread, x, dim, axis, _keeps(keepdim, keepdims), nan, divisor_of(scale, NORMAL_IQR), interpolates(method))
 
 
 def _sigma(value: float, name: str) -> float:

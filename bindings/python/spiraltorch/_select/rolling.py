@@ -5,14 +5,13 @@ Plain arrays with windows by count need no NumPy, so the modules that do are imp
 """
 from __future__ import annotations
 
-import array
 import operator
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from .. import _engine
 from .._core.exports import set_module
 from ..statistics import _LAST_AXIS
-from .robust import NORMAL_MAD, divisor_of
+from .robust import NORMAL_MAD, divisor_of, interpolates
 
 if TYPE_CHECKING:
     from fractions import Fraction
@@ -157,7 +156,7 @@ def _without_offset(values: Any) -> Any:
 def _roll(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[Any, ...], kind: Any) -> Any:
     """Run a statistic of the engine. `kind` is that of its results, for Input.wrap."""
     name, given = _named_axis(dim, axis)
-    may_have_offset = statistic[0] == "mad" and getattr(getattr(x, "dtype", None), "kind", None) in ("i", "u")
+    may_have_offset = statistic[0] == "mad" and "int64" in str(getattr(x, "dtype", ""))
     is_plain = _engine.is_plain(x) and not may_have_offset
     if windows.times is None and windows.by is None and is_plain:
         return _engine.moving(x, given, statistic, dim_name=name, **_placement(windows))
@@ -176,9 +175,8 @@ def rolling_quantile(x: Any, q: Any, window: Any, dim: Any = _LAST_AXIS, *, min_
                      method: _Method = "linear", axis: Any = ..., closed: _Closed = "right", times: Any = None, by: Any = None,
                      min_periods: int | None = None) -> Any:
     """The implementation of spiraltorch.rolling_quantile, except for plain arrays with windows by count."""
-    is_element = isinstance(_engine.quantile(array.array("b", [0]), 0.5, method=method), int)
     return _roll(x, dim, axis, _Windows(window, min_count, min_periods, center, closed, times, by), ("quantiles", q, method),
-                 "element" if is_element else "value")
+                 "value" if interpolates(method) else "element")
 
 
 def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Literal["normal"] = 1.0, min_count: int | None = None,
@@ -189,8 +187,8 @@ def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Li
     scale: a positive number, or "normal" to estimate the standard deviation of normally distributed data, as in SciPy.
     The other arguments are those of rolling_quantile.
 
-    Returns an array of x's library and shape. It is computed in double precision and has x's dtype, or float64 for integers, whose common
-    offset is subtracted first. A window whose median is infinite gives NaN.
+    Returns an array of x's library and shape. It is computed in double precision and has x's dtype, or float64 for integers. An offset
+    that all integers of x share is subtracted first, except in an array.array or memoryview. A window whose median is infinite gives NaN.
     Raises ValueError or TypeError for an invalid scale, and what rolling_quantile raises.
 
     >>> import numpy, spiraltorch

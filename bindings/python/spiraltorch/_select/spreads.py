@@ -47,7 +47,8 @@ def _centered(a: Any, axis: Any) -> Any:
     return np.negative(distances, out=distances, where=a < center)
 
 
-def spread_of(spread: Callable[..., Any], x: Any, dim: Any, axis: Any, keepdim: bool, nan: str, divisor: float) -> Any:
+def spread_of(spread: Callable[..., Any], x: Any, dim: Any, axis: Any, keepdim: bool, nan: str, divisor: float,
+              interpolates: bool = True) -> Any:
     """Apply spread(array, axis, keepdims, nan) to any input. Masked elements are omitted, whatever `nan` is."""
     if nan not in ("propagate", "omit", "error"):
         raise ValueError(f"nan: expected 'propagate', 'omit' or 'error', got {nan!r}")
@@ -61,7 +62,8 @@ def spread_of(spread: Callable[..., Any], x: Any, dim: Any, axis: Any, keepdim: 
         raise ValueError("x: has NaN that is not masked; mask it, or use nan='omit'")
     along = None if len(axes) == values.ndim else axes[0] if len(axes) == 1 else axes
     slices = values if values.ndim else values.reshape(1)
-    if slices.dtype.kind in "iu" and slices.itemsize == 8 and max(int(slices.max()), -int(slices.min())) >= _MAX_INTERPOLATED:
+    may_round = interpolates and slices.dtype.kind in "iu" and slices.itemsize == 8
+    if may_round and max(int(slices.max()), -int(slices.min())) >= _MAX_INTERPOLATED:
         slices = _centered(slices, along)
     with np.errstate(all="ignore"):
         result = np.asarray(spread(slices, along, False, nan if data.mask is None else "omit"))
