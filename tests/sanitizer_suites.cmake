@@ -27,7 +27,8 @@ st_add_cmocka(asan/kernel kernel SIZE ci COST 10)
 st_add_cmocka(asan/property property SIZE ci)
 st_add_rank_check(asan 1500 SHARD 500 SIZE ci COST 30)
 st_add_test(asan/chooser_check COMMAND chooser_check --configs 3000 SIZE ci COST 10)
-st_add_pytest_files(asan/cli tests/cli/test_*.py PYTHON system)
+# The benchmark of the 128-bit kernels loads the library into a program that has no sanitizers.
+st_add_pytest_files(asan/cli tests/cli/test_*.py EXCEPT bench_simd128 PYTHON system)
 
 # Programs that are not built with the sanitizers must load their runtime first.
 set(runtimes)
@@ -43,7 +44,8 @@ list(JOIN runtimes ":" runtimes)
 if(lavapipe)
     # Preloading keeps the driver mapped: once it is unloaded, its own allocations look like leaks.
     find_library(LAVAPIPE_LIBRARY vulkan_lvp)
-    set(on_lavapipe COST 60 ENV ${lavapipe} "LD_PRELOAD=${runtimes}:${LAVAPIPE_LIBRARY}")
+    set(on_lavapipe COST 60 ENV ${lavapipe} "LD_PRELOAD=${runtimes}:${LAVAPIPE_LIBRARY}"
+        "LSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/wgpu/driver_leaks.supp")
     st_add_cmocka(asan/wgpu wgpu EXCEPT resident ${on_lavapipe})
     # This one measures resident memory, which grows until the quarantine of freed blocks is full.
     st_add_cmocka(asan/wgpu wgpu ONLY resident ${on_lavapipe} ASAN_OPTIONS=${asan_options}:quarantine_size_mb=16)

@@ -61,9 +61,9 @@ static void test_small_calls_load_no_driver(void **state) {
     int64_t indices[2];
     st_context *context = new_context();
     assert_int_equal(st_topk(context, ST_F32, input, 1, 5, 2, NULL, indices), ST_OK);
-    assert_false(is_mapped("libwgpu_native") || is_mapped("libvulkan"));
+    assert_false(is_mapped("libwgpu_native") || is_mapped("libvulkan.so"));
     const int is_available = info_at(context, ST_BACKEND_WGPU - 1).available;
-    if (is_available) assert_true(is_mapped("libwgpu_native") && is_mapped("libvulkan"));
+    if (is_available) assert_true(is_mapped("libwgpu_native") && is_mapped("libvulkan.so"));
     st_context_destroy(context);
     if (!is_available) need_a_device();
 #else
