@@ -145,12 +145,12 @@ def _groups(by: Any, data: Input, axis: int) -> dict[str, Any]:
     return {"groups": codes, "group_count": int(codes.max(initial=-1)) + 1}
 
 
-def _without_offset(values: Any) -> Any:
-    """Move large integers of one sign toward zero, so that double precision keeps their differences."""
+def _without_offset(values: Any, axis: int) -> Any:
+    """Move each row of large integers of one sign toward zero, so that double precision keeps their differences."""
     if values.dtype.kind not in "iu" or values.itemsize < 8 or values.size == 0:
         return values
-    nearest_zero = min(max(int(values.min()), 0), int(values.max()))
-    return values - values.dtype.type(nearest_zero) if abs(nearest_zero) >= _MIN_OFFSET else values
+    nearest_zero = values.dtype.type(0).clip(values.min(axis, keepdims=True), values.max(axis, keepdims=True))
+    return values - nearest_zero if abs(nearest_zero.astype("f8")).max() >= _MIN_OFFSET else values
 
 
 def _roll(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[Any, ...], kind: Any) -> Any:
@@ -167,7 +167,7 @@ def _roll(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[Any, 
     arguments = _placement(windows, data, along) | ({} if windows.by is None else _groups(windows.by, data, along))
     if is_plain:
         return _engine.moving(x, along, statistic, **arguments)
-    values = _without_offset(data.numbers()) if statistic[0] == "mad" else data.numbers()
+    values = _without_offset(data.numbers(), along) if statistic[0] == "mad" else data.numbers()
     return data.wrap(_engine.moving(values, along, statistic, **arguments), kind)
 
 
@@ -188,8 +188,8 @@ def rolling_mad(x: Any, window: Any, dim: int = _LAST_AXIS, *, scale: float | Li
     The other arguments are those of rolling_quantile.
 
     Returns an array of x's library and shape. It is computed in double precision and has x's dtype, or float64 for integers. An offset
-    that all integers of x share is subtracted first, except in an array.array or memoryview. A window whose median is infinite gives NaN.
-    Raises ValueError or TypeError for an invalid scale, and what rolling_quantile raises.
+    that all integers of a row share is subtracted first, except in an array.array or memoryview. A window whose median is infinite gives
+    NaN. Raises ValueError or TypeError for an invalid scale, and what rolling_quantile raises.
 
     >>> import numpy, spiraltorch
     >>> spiraltorch.rolling_mad(numpy.array([7., 2., 5., 9., 1.]), 3).tolist()
