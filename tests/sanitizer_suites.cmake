@@ -27,7 +27,6 @@ st_add_cmocka(asan/kernel kernel SIZE ci COST 10)
 st_add_cmocka(asan/property property SIZE ci)
 st_add_rank_check(asan 1500 SHARD 500 SIZE ci COST 30)
 st_add_test(asan/chooser_check COMMAND chooser_check --configs 3000 SIZE ci COST 10)
-# The benchmark of the 128-bit kernels loads the library into a program that has no sanitizers.
 st_add_pytest_files(asan/cli tests/cli/test_*.py EXCEPT bench_simd128 PYTHON system)
 
 # Programs that are not built with the sanitizers must load their runtime first.
@@ -41,6 +40,8 @@ foreach(sanitizer IN ITEMS address:asan undefined:ubsan)
     endif()
 endforeach()
 list(JOIN runtimes ":" runtimes)
+set(preloading ENV "LD_PRELOAD=${runtimes}" ASAN_OPTIONS=${asan_options}:detect_leaks=0 PYTHONMALLOC=malloc)
+st_add_pytest_files(asan/cli tests/cli/test_*.py ONLY bench_simd128 PYTHON system ${preloading})
 if(lavapipe)
     # Preloading keeps the driver mapped: once it is unloaded, its own allocations look like leaks.
     find_library(LAVAPIPE_LIBRARY vulkan_lvp)
@@ -52,7 +53,6 @@ if(lavapipe)
 endif()
 if(TARGET spiraltorch_python)
     foreach(folder IN LISTS python_test_folders)
-        st_add_pytest_files(asan/python/${folder} tests/python/${folder}/test_*.py PYTHON system
-            ENV "LD_PRELOAD=${runtimes}" ASAN_OPTIONS=${asan_options}:detect_leaks=0 PYTHONMALLOC=malloc)
+        st_add_pytest_files(asan/python/${folder} tests/python/${folder}/test_*.py PYTHON system ${preloading})
     endforeach()
 endif()
