@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "device/gpu_fft_model.h"
 #include "engine/fft_choices.h"
 #include "spectral/fft_nd.h"
 #include "spiraltorch/spiraltorch.h"
@@ -169,8 +170,23 @@ static void test_what_is_refused(void **state) {
     st_context_destroy(context);
 }
 
+/* A table entry reaches the cost model without normalization. */
+static void test_a_tile_of_one_column_costs_more_than_the_default(void **state) {
+    (void)state;
+    const st_device_caps gpu = st_caps_wgpu(32, 1, 256);
+    st_rank_request request;
+    st_choice choice;
+    st_rank_request_init(&request, ST_FFT, 64, 1024, 0);
+    st_gpu_transform_fallback(&request, &gpu, &choice);
+    const double default_ns = st_gpu_transform_estimate(&request, &choice, &gpu);
+    choice.tile_cols = 1;
+    const double ns = st_gpu_transform_estimate(&request, &choice, &gpu);
+    assert_true(ns > default_ns && ns < 1e9);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_field_changes_what_runs), cmocka_unit_test(test_threads_decide_no_bit),
-                                       cmocka_unit_test(test_plans), cmocka_unit_test(test_what_is_refused)};
+                                       cmocka_unit_test(test_plans), cmocka_unit_test(test_what_is_refused),
+                                       cmocka_unit_test(test_a_tile_of_one_column_costs_more_than_the_default)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
