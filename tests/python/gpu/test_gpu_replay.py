@@ -193,6 +193,23 @@ def test_threads_and_nesting(device):
         assert list(pool.map(work, range(3))) == [[2 * (number + shift) + 2 for number in range(12)] for shift in range(3)]
 
 
+def test_outer_replay_does_not_overwrite_the_arguments_of_an_inner_call(device):
+    interruptions = []
+
+    def double(x):
+        if interruptions:
+            assert pool.submit(outer, interruptions.pop()).result()[0].item() == 201
+        return x * 2
+
+    inner = Replay(double)
+    outer = Replay(lambda x: inner(x) + 1)
+    ones = st.ones(8, device=device)
+    assert [outer(ones)[0].item() for _ in range(5)] == [3] * 5
+    interruptions.append(ones * 100)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        assert inner(ones)[0].item() == 2 and not interruptions
+
+
 def test_arguments(device):
     x = st.ones(2, device=device)
     assert [Replay(lambda a: a + 1)(st.ones(1)).item() for _ in range(2)] == [2, 2]

@@ -106,8 +106,8 @@ class Replay:
 
     Replays begin at about the fourth call with the same shapes. They see in-place changes of GPU tensors, such as weights, and draw new
     dropout masks. They do not see changes of Python objects or CPU tensors: after ``model.eval()``, for example, use another Replay.
-    The memory of intermediate results stays reserved. Calls from several threads take turns. A backward pass does not notice if a replay
-    has overwritten a tensor that it saved.
+    The memory of intermediate results stays reserved. Calls from several threads take turns, unless they are replayed as a part of another
+    Replay. A backward pass does not notice if a replay has overwritten a tensor that it saved.
 
     If no argument is on a GPU, the function just runs. So does one that reads a result, falls back to the CPU, or does different work in
     each call, as with ``randn``; that causes a RuntimeWarning. Raises TypeError for arguments or results that are not tensors, and
@@ -151,6 +151,8 @@ class Replay:
 
     def _recorder_for(self, arguments: Sequence[Tensor], trained: Sequence[Tensor]) -> Recorder | None:
         """A single call with other shapes, such as the last batch of an epoch, does not cost the recording."""
+        if _thread.is_recording:  # the outer function's replays would write to the recorder's inputs, without holding the lock
+            return None
         device = next((each._device for each in arguments if each._device is not None), None)
         layout = ([(each._shape, each._kind, each._device) for each in arguments], list(map(id, trained)))
         is_repeated, self._last_layout = layout == self._last_layout, layout
