@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """What pickle and deepcopy keep of a tensor, and when conversions copy."""
 import copy
+import io
 import pickle
 import threading
 
@@ -29,6 +30,50 @@ def test_attributes_and_classes_are_kept(copier, both_semantics):
         assert made.units == ["m"] and made.units is not x.units and made.itself is made and vars(x).keys() <= vars(made).keys()
         assert made.tolist() == [1, 1] and made.requires_grad == x.requires_grad and made.data_ptr() != x.data_ptr()
     assert made.scale == 3
+
+
+class Packed:
+    def __getstate__(self):
+        return ["version 1", self.unit]
+
+    def __setstate__(self, state):
+        self.unit, self.total = state[1], self.sum().item()
+
+
+class WithoutLock:
+    def __getstate__(self):
+        return {name: value for name, value in vars(self).items() if name != "lock"}
+
+
+class Restored:
+    def __setstate__(self, state):
+        vars(self).update(state, is_restored=True)
+
+
+def through_a_checkpoint(x, is_trusted=False):
+    file = io.BytesIO()
+    st.save(x, file)
+    with st.serialization.safe_globals([] if is_trusted else [type(x)]):
+        return st.load(io.BytesIO(file.getvalue()), weights_only=not is_trusted)
+
+
+@pytest.mark.parametrize("copier", [copy.copy, lambda x: pickle.loads(pickle.dumps(x)), through_a_checkpoint,
+                                    lambda x: through_a_checkpoint(x, True)], ids=["copy", "pickle", "load", "trusted_load"])
+@pytest.mark.parametrize(("methods", "expected"), [(Packed, {"unit": "m", "total": 5}), (WithoutLock, {"unit": "m"}),
+                                                   (Restored, {"unit": "m", "is_restored": True})])
+def test_state_methods_of_a_subclass(copier, methods, expected, torch_semantics, monkeypatch):
+    cls = type("Subclass", (methods, st.Tensor), {"__module__": __name__})  # a class gets the semantics under which it is defined
+    monkeypatch.setitem(globals(), "Subclass", cls)
+    x = st.tensor([2.0, 3.0]).as_subclass(cls).requires_grad_()
+    x.unit = "m"
+    if methods is not Restored:
+        x.lock = threading.Lock()
+    x.register_hook(lambda gradient: gradient * 5)
+    made = copier(x)
+    assert type(made) is cls and made.tolist() == [2, 3] and made.is_leaf
+    assert {name: value for name, value in vars(made).items() if not name.startswith("_")} == expected
+    made.sum().backward()
+    assert made.grad.tolist() == [1, 1]
 
 
 @copiers

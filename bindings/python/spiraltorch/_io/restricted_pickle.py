@@ -112,7 +112,7 @@ def _own_object(module: str, name: str) -> object:
 
 
 @contextlib.contextmanager
-def _running(safe: object) -> typing.Iterator[None]:
+def running(safe: object) -> typing.Iterator[None]:
     """Report that a safe class or function rejects what the file gives it. The file need not be damaged: the class may have changed."""
     try:
         yield
@@ -176,7 +176,7 @@ class _Machine:
     def call(self, maker: typing.Any, arguments: typing.Any, only_allocates: bool) -> typing.Any:
         if id(maker) in self.safe and type(arguments) is tuple:
             reject_parts(arguments)
-            with _running(maker):
+            with running(maker):
                 return maker.__new__(maker, *arguments) if only_allocates else maker(*arguments)
         if not isinstance(maker, Maker) or type(arguments) is not tuple:
             raise ValueError("calls an object that is not an allowed constructor")
@@ -188,7 +188,7 @@ class _Machine:
         to = self.stack[-1]
         if kind is list and id(type(to)) in self.safe:  # such as a deque
             reject_parts(items)
-            with _running(type(to)):
+            with running(type(to)):
                 to.extend(items)
             return
         if not isinstance(to, kind):
@@ -208,7 +208,7 @@ class _Machine:
             to.set_state(state)
         elif id(type(to)) in self.safe:
             reject_parts(state)
-            with _running(type(to)):
+            with running(type(to)):
                 _restore(to, state)
         elif not isinstance(to, dict):
             raise ValueError(f"changes a {type(to).__name__}")

@@ -19,7 +19,7 @@ import zipfile
 from .._core import devices, torch_mode
 from .._core.dtypes import DTYPES, NAME_ONLY, dtype, numpy
 from .._tensor.base import Size
-from .._tensor.copying import is_internal
+from .._tensor.copying import is_internal, overrides, set_state
 from .._tensor.subclasses import with_class
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes, zip_reader
@@ -74,6 +74,11 @@ def _parameter(tensor: object, requires_grad: object, *hooks_and_attributes: obj
         raise ValueError("has a parameter that is not a tensor")
     tensor._is_parameter = True
     return tensor.requires_grad_(requires_grad is True and tensor.dtype._category > 1)
+
+
+def _is_attributes(state: object) -> bool:
+    """Since Python 3.11, PyTorch stores None for a tensor without attributes."""
+    return state is None or (type(state) is dict and all(type(name) is str and not is_internal(name) for name in state))
 
 
 def _text(version: object) -> str:
@@ -166,7 +171,7 @@ class _Checkpoint:
             raise ValueError("has a tensor without a dtype")
         return self.tensor(given[0], given[1], given[2], given[3], given[4], None, given[7] if given[7:] else None, kind)
 
-    def tensor_with_attributes(self, maker: object, kind: object, arguments: object, attributes: object) -> typing.Any:
+    def tensor_with_attributes(self, maker: object, kind: object, arguments: object, state: object) -> typing.Any:
         """Rebuild a tensor that has Python attributes, as module buffers do. Only a subclass of Tensor keeps them."""
         if not isinstance(maker, Maker) or not maker.name.startswith("torch._utils._rebuild_tensor") or \
                 type(arguments) is not tuple or len(arguments) > 8:
@@ -174,12 +179,12 @@ class _Checkpoint:
         tensor = maker.make(*arguments)
         if not isinstance(kind, type) or kind is Tensor or not issubclass(kind, Tensor):
             return tensor
-        attributes = {} if attributes is None else attributes  # since Python 3.11, PyTorch stores None if there are none
-        if type(attributes) is not dict or not all(type(name) is str and not is_internal(name) for name in attributes):
+        if not overrides(kind, "__setstate__") and not _is_attributes(state):
             raise ValueError(f"has a {kind.__name__} whose attributes are not a dict of names")
-        restricted_pickle.reject_parts(attributes)
-        vars(tensor).update(attributes)
-        return with_class(tensor, kind)
+        restricted_pickle.reject_parts(state)
+        with restricted_pickle.running(kind):
+            set_state(with_class(tensor, kind), state)
+        return tensor
 
     def read_pickle(self, file: typing.IO[bytes], end: int) -> typing.Any:
         makers: dict[str, typing.Callable[..., typing.Any]] = {

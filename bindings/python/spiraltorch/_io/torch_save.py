@@ -18,7 +18,7 @@ from .._core import devices
 from .._core.dtypes import dtype, numpy
 from .._tensor import subclasses
 from .._tensor.base import Size
-from .._tensor.copying import attributes_of, can_name, layout_of
+from .._tensor.copying import can_name, layout_of, state_of
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes, zip_writer
 from .torch_load import STORAGES
@@ -175,7 +175,7 @@ class _ObjectPickler(pickle._Pickler):  # the one in Python, which can write opc
             self.write(_name("torch._tensor", "_rebuild_from_type_v2") + pickle.MARK + _name("torch._utils", "_rebuild_tensor_v2"))
             self.save(type(obj))
             self.write(_tuple(self.plain.arguments(obj)))
-            self.save(attributes_of(typing.cast(Tensor, obj)))
+            self.save(state_of(obj))
             self.write(pickle.TUPLE + pickle.REDUCE)
             self.memoize(obj)
         elif id(obj) not in self.memo and isinstance(obj, (Tensor, Size, dtype, devices.device)):

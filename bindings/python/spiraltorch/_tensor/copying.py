@@ -25,6 +25,29 @@ def attributes_of(x: Tensor) -> dict[str, object]:
     return {name: value for name, value in vars(x).items() if not is_internal(name)}
 
 
+def overrides(cls: type, method: str) -> bool:
+    """Return whether a subclass of Tensor has its own ``__getstate__`` or ``__setstate__``."""
+    return getattr(cls, method, None) is not getattr(object, method, None)
+
+
+def state_of(x: typing.Any) -> typing.Any:
+    """Return the result of a subclass's ``__getstate__``, or else the attributes."""
+    if not overrides(type(x), "__getstate__"):
+        return attributes_of(x)
+    state = x.__getstate__()
+    if type(state) is dict:
+        return {name: value for name, value in state.items() if not (isinstance(name, str) and is_internal(name))}
+    return state
+
+
+def set_state(x: typing.Any, state: typing.Any) -> None:
+    """Pass a state to a subclass's ``__setstate__``, or else set it as attributes."""
+    if overrides(type(x), "__setstate__"):
+        x.__setstate__(state)
+    else:
+        vars(x).update(state or {})
+
+
 def layout_of(x: Tensor) -> tuple[object, ...]:
     """Return a key that is equal for two existing tensors if they are the same view of the same memory."""
     return x._device, x._kind, x._storage_span, x._storage_offset, x._shape, x._strides
@@ -73,7 +96,7 @@ def shallow_copy(x: Tensor) -> Tensor:
     result.__class__ = type(x)
     if x._is_parameter:
         result._is_parameter = True
-    vars(result).update(attributes_of(x))
+    set_state(result, state_of(x))
     return result
 
 

@@ -37,6 +37,11 @@ def _rebuild(array: typing.Any, requires_grad: bool, is_parameter: bool, kind: s
     return made
 
 
+def _rebuild_subclass(cls: type, *arguments: typing.Any) -> typing.Any:
+    """Pickles name this function. It sets the class at once, so that pickle finds the class's ``__setstate__``."""
+    return subclasses.with_class(_rebuild(*arguments), cls)
+
+
 class Tensor(GradMethods):
     """A multidimensional array on the CPU or a GPU, with automatic differentiation and a PyTorch-compatible API.
 
@@ -96,11 +101,15 @@ class Tensor(GradMethods):
     def __reduce__(self) -> tuple[typing.Any, ...]:
         """Support pickle and copy. A non-leaf tensor raises TypeError, because it would lose its computation graph."""
         copying.check_copyable(self)
-        array, state = numpy.array(self.numpy(force=True)), copying.pickled_state(self, Tensor)
+        array, cls = numpy.array(self.numpy(force=True)), type(self)
+        arguments: tuple[object, ...] = (array, self.requires_grad, self._is_parameter)
         if self._device is not None:
-            return _rebuild, (array, self.requires_grad, self._is_parameter, self._kind, str(self.device)), state
-        named = () if widened_dtype(array) is self.dtype else (self._kind,)  # earlier releases read the dtypes that they had
-        return _rebuild, (array, self.requires_grad, self._is_parameter, *named), state
+            arguments += (self._kind, str(self.device))
+        elif widened_dtype(array) is not self.dtype:  # earlier releases read the dtypes that they had
+            arguments += (self._kind,)
+        if (copying.overrides(cls, "__getstate__") or copying.overrides(cls, "__setstate__")) and copying.can_name(cls):
+            return _rebuild_subclass, (cls, *arguments), copying.state_of(self)
+        return _rebuild, arguments, copying.pickled_state(self, Tensor)
 
     __copy__: typing.Callable[[Tensor], Tensor] | None = copying.shallow_copy
     __deepcopy__: typing.Callable[[Tensor, copying.Memo], Tensor] | None = copying.deep_copy
@@ -189,5 +198,5 @@ class MetaTensor(MetaMethods, Tensor):  # type: ignore[misc] # the first base ov
 
 _engine.set_tensor_type(Tensor)
 set_module("spiraltorch", Tensor)
-keep_old_module("spiraltorch.tensors", _rebuild)
+keep_old_module("spiraltorch.tensors", _rebuild, _rebuild_subclass)
 overrides.load("tensors")
