@@ -62,6 +62,10 @@ def test_extreme_values() -> None:
     assert st.iqr(np.array([2 ** 62 + 1, 2 ** 62 + 4]), q=(0, 1), method="lower") == 3
     assert st.iqr(np.array([0] * 5 + [2 ** 60, 2 ** 60 + 1]), q=(0.85, 1), method="lower") == 1
     assert st.iqr(np.array([1, 2] + [2 ** 62] * 7), q=(0, 0.125)) == st.iqr(np.array([0] * 7 + [2 ** 62, 2 ** 62 + 1]), q=(0.875, 1)) == 1
+    assert st.iqr(np.array([0, 2 ** 62, 2 ** 62 + 8]), q=(0.375, 1), method="averaged_inverted_cdf") == 8
+    assert st.iqr(np.array([3, 32, 2 ** 62 + 7, 2 ** 62 + 32]), q=(0.625, 1), method="hazen") == 25
+    for dtype in "i8", "u8":
+        assert st.iqr(np.iinfo(dtype).max - np.arange(5, dtype=dtype)) == st.iqr(np.iinfo(dtype).min + np.arange(5, dtype=dtype)) == 2
     assert (st.mad(np.array(5.0)), st.iqr([7]), st.mad(np.empty((0, 3)), 1).shape) == (0, 0, (0,))
 
 

@@ -93,7 +93,7 @@ def iqr(x: Any, dim: int | Sequence[int] | None = None, keepdim: bool = False, *
     except (TypeError, ValueError):
         raise ValueError(f"q: expected two quantiles, such as (0.25, 0.75), got {q!r}") from None
     spread = functools.partial(quantile_range, q=(low, high), method=method)
-    origin = low if interpolates(method) else None
+    origin = (low, method) if interpolates(method) else None
     return spread_of(spread, x, dim, axis, _keeps(keepdim, keepdims), nan, divisor_of(scale, NORMAL_IQR), origin)
 
 

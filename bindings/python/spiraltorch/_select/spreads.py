@@ -40,18 +40,20 @@ def quantile_range(a: Any, axis: Any, keepdims: bool, nan: Any, q: Sequence[floa
     return np.subtract(upper, lower, dtype="u8", casting="unsafe").astype("f8")  # exact until the conversion
 
 
-def _centered(a: Any, axis: Any, q: float) -> Any:
-    """Return 64-bit integers minus their slice's element at the quantile q, as float64. The differences are exact until the conversion."""
-    center = _engine.quantile(a, q, axis, method="lower", keepdim=True, device="cpu")
+def _centered(a: Any, axis: Any, q: float, method: Any) -> Any:
+    """Return 64-bit integers minus an integer near their slice's quantile q, as float64. The differences are exact until the conversion."""
+    center = _engine.quantile(a, q, axis, method=method, keepdim=True, device="cpu")
+    if center.dtype.kind == "f":
+        center = np.minimum(center, np.nextafter(float(np.iinfo(a.dtype).max), 0)).astype(a.dtype)
     distances = np.subtract(np.maximum(a, center), np.minimum(a, center), dtype="u8", casting="unsafe").astype("f8")
     return np.negative(distances, out=distances, where=a < center)
 
 
 def spread_of(spread: Callable[..., Any], x: Any, dim: Any, axis: Any, keepdim: bool, nan: str, divisor: float,
-              origin: float | None = 0.5) -> Any:
+              origin: tuple[float, Any] | None = (0.5, "lower")) -> Any:
     """Apply spread(array, axis, keepdims, nan) to any input. Masked elements are omitted, whatever `nan` is.
 
-    Integers that float64 would round are first measured from the quantile `origin`. Pass None if `spread` is exact for them.
+    Integers that float64 would round are first measured from `origin`, a quantile and its method. Pass None if `spread` is exact for them.
     """
     if nan not in ("propagate", "omit", "error"):
         raise ValueError(f"nan: expected 'propagate', 'omit' or 'error', got {nan!r}")
@@ -67,7 +69,7 @@ def spread_of(spread: Callable[..., Any], x: Any, dim: Any, axis: Any, keepdim: 
     slices = values if values.ndim else values.reshape(1)
     is_wide_integer = slices.dtype.kind in "iu" and slices.itemsize == 8
     if origin is not None and is_wide_integer and max(int(slices.max()), -int(slices.min())) >= _MAX_INTERPOLATED:
-        slices = _centered(slices, along, origin)
+        slices = _centered(slices, along, *origin)
     with np.errstate(all="ignore"):
         result = np.asarray(spread(slices, along, False, nan if data.mask is None else "omit"))
         result /= divisor
