@@ -95,6 +95,7 @@ def test_expanding_windows():
     for offset in (np.int64(2 ** 62), np.int64(-2 ** 63), np.uint64(2 ** 64 - 99)):
         large = offset + np.array([0, 10, 30, 31], offset.dtype)
         assert st.rolling_mad(large, 3)[2:].tolist() == st.rolling_mad(large.tolist(), 3, by=[0] * 4)[2:].tolist() == [10, 1]
+        assert st.rolling_mad(large.astype(large.dtype.newbyteorder()), 3)[2:].tolist() == [10, 1]
     assert st.rolling_mad(np.add.outer([0, 10, 30, 31], [0, 2 ** 62, -2 ** 62]), 3, dim=0)[2:].tolist() == [[10] * 3, [1] * 3]
     assert st.rolling_mad(st.tensor([0, 10, 30, 31]) + 2 ** 62, 3)[2:].tolist() == [10, 1]
 

@@ -156,7 +156,7 @@ def _without_offset(values: Any, axis: int) -> Any:
 def _roll(x: Any, dim: Any, axis: Any, windows: _Windows, statistic: tuple[Any, ...], kind: Any) -> Any:
     """Run a statistic of the engine. `kind` is that of its results, for Input.wrap."""
     name, given = _named_axis(dim, axis)
-    may_have_offset = statistic[0] == "mad" and "int64" in str(getattr(x, "dtype", ""))
+    may_have_offset = statistic[0] == "mad" and str(getattr(x, "dtype", "")).endswith(("int64", "i8", "u8"))  # ">i8" is big-endian
     is_plain = _engine.is_plain(x) and not may_have_offset
     if windows.times is None and windows.by is None and is_plain:
         return _engine.moving(x, given, statistic, dim_name=name, **_placement(windows))
