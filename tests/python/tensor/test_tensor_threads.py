@@ -140,6 +140,26 @@ def test_a_child_computes_after_the_number_of_threads_has_changed():
         """, PYTHONWARNINGS="ignore") == ["512.0", "3", "512.0", "1", "512.0", "2", "0", "512.0"]
 
 
+def test_threads_use_lazily_imported_modules_at_once():
+    assert run_python("""if True:
+        import spiraltorch as st
+        from concurrent.futures import ThreadPoolExecutor
+        print(*(module.__name__ for module in ThreadPoolExecutor(3).map(lambda name: getattr(st, name), ["nn", "optim", "models"])))
+        """) == ["spiraltorch.nn", "spiraltorch.optim", "spiraltorch.models"]
+
+
+def test_a_thread_within_an_import_does_not_wait_for_another_lazy_import(tmp_path):
+    """The other thread may need the module that this one is importing."""
+    (tmp_path / "uses_nn.py").write_text("import spiraltorch as st\nname = st.nn.Linear.__name__")
+    assert run_python(f"""if True:
+        import sys
+        from concurrent.futures import ThreadPoolExecutor
+        from spiraltorch._core.import_lock import load_attribute
+        sys.path.append({str(tmp_path)!r})
+        print(load_attribute(lambda name: ThreadPoolExecutor(1).submit(__import__, name).result(60), "uses_nn").name)
+        """) == ["Linear"]
+
+
 def test_omp_num_threads_lowers_the_default():
     program = """if True:
         import os, spiraltorch as st
