@@ -58,6 +58,22 @@ def test_flops_by_module(capsys):
     assert capsys.readouterr().out.split()[::3] == ["Global", "Sequential", "Sequential.0", "Sequential.1"]
 
 
+def test_flop_counters_may_end_in_any_order():
+    """As they do in different threads."""
+    layer, x, backward = nn.Linear(4, 4), torch.ones(2, 4), torch.Tensor._backward
+    first, second = FlopCounterMode(display=False), FlopCounterMode(display=False)
+    first.__enter__()
+    with second:
+        layer(x)
+        first.__exit__()
+        layer(x)
+        assert first.get_total_flops() == 64
+        with first:
+            layer(x)
+    layer(x).sum().backward()
+    assert (first.get_total_flops(), second.get_total_flops()) == (64, 192) and torch.Tensor._backward is backward
+
+
 def test_compiled_operators_that_are_absent_raise_when_called():
     operator = torch.ops.aten.add.default
     with pytest.raises(NotImplementedError, match=r"torch\.ops\.aten\.add\.default"):

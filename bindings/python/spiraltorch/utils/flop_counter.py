@@ -40,6 +40,10 @@ _PRODUCTS: dict[int, tuple[str, _Count]] = {
 _PRODUCTS[ops._SCALED_ATTENTION] = _PRODUCTS[ops._ATTENTION]
 _BACKWARD_PASSES = ("_backward", "_backward_recorded", "_differentiate", "_differentiate_since")
 
+# Each counter wraps the functions of the one before. Blocks of different threads end in any order, but wrappers must come off in reverse.
+_installed: list[FlopCounterMode] = []
+_installed_lock = threading.Lock()
+
 
 class FlopCounterMode:
     """A context manager that counts two operations for each multiplication in matrix products, convolutions and attention.
@@ -73,6 +77,22 @@ class FlopCounterMode:
         self._thread, self._is_paused = threading.get_ident(), False
         self._names: dict[int, str] = {}
         self._running: list[tuple[Module, str]] = []
+        with _installed_lock:
+            self._is_open = True
+            if self not in _installed:
+                self._install()
+                _installed.append(self)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with _installed_lock:
+            self._is_open = False
+            while _installed and not _installed[-1]._is_open:
+                _installed.pop()._undo.close()
+        if self.display:
+            print(self.get_table())
+
+    def _install(self) -> None:
         self._operate, self._convolve = _engine.operate, convolution._fused
         self._undo = contextlib.ExitStack()
         # Replacing these for the duration of the block keeps the operators free of any cost at other times.
@@ -82,15 +102,9 @@ class FlopCounterMode:
             setattr(owner, name, counting)
         self._undo.callback(register_module_forward_pre_hook(self._enter_module).remove)
         self._undo.callback(register_module_forward_hook(self._leave_module, always_call=True).remove)
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._undo.close()
-        if self.display:
-            print(self.get_table())
 
     def _is_counting(self) -> bool:
-        return threading.get_ident() == self._thread and not self._is_paused
+        return self._is_open and threading.get_ident() == self._thread and not self._is_paused
 
     def _enter_module(self, module: Module, args: object) -> None:
         if self._is_counting():
