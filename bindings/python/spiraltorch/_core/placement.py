@@ -16,7 +16,7 @@ from .exports import set_module
 
 opened: dict[str, device] = {}  # the name of each id that is in use
 aliases: dict[str, str] = {}  # the id of a name such as "cuda:0"
-on_first_gpu: list[typing.Callable[[], None]] = []  # prepares higher layers
+on_first_gpu: list[typing.Callable[[], None]] = []  # prepares higher layers; threads may call one twice
 default_index: dict[str, int] = {}  # by the device's type; see cuda.set_device
 allows_fallback = True
 fallbacks = 0  # those of Python code; the engine counts its own
@@ -60,8 +60,9 @@ def resolve(given: DeviceLike, argument: str = "device") -> str | None:
         raise ArgumentError(f"{argument}: {given!r} is not available; the devices are {known}{reason}")
     _engine.use_gpus(warn_of_fallback)
     _engine.device_counts(found)
-    while on_first_gpu:
-        on_first_gpu.pop()()
+    for prepare in on_first_gpu[:]:
+        prepare()
+    on_first_gpu.clear()  # not earlier, or another thread could go on unprepared
     opened.setdefault(found, device(next((alias for alias, each in aliases.items() if each == found), name)))
     aliases[name] = found
     return found

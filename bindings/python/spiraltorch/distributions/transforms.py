@@ -71,13 +71,15 @@ class Transform:
         return result
 
     def __call__(self, x: Tensor) -> Tensor:
-        y = self._cached_x_y[1] if x is self._cached_x_y[0] else self._call(x)
+        cached = self._cached_x_y  # another thread may replace it
+        y = cached[1] if x is cached[0] else self._call(x)
         if self._cache_size:
             self._cached_x_y = x, y
         return y
 
     def _inv_call(self, y: Tensor) -> Tensor:
-        x = self._cached_x_y[0] if y is self._cached_x_y[1] else self._inverse(y)
+        cached = self._cached_x_y
+        x = cached[0] if y is cached[1] else self._inverse(y)
         if self._cache_size:
             self._cached_x_y = x, y
         return x
