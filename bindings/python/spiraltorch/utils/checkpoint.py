@@ -101,8 +101,9 @@ def checkpoint(function: typing.Callable[..., typing.Any], *args: object, use_re
     The result may be a tensor, or nested tuples, lists and dicts. Gradients reach the arguments and all other tensors that the function
     reads, such as parameters. None of these may change in place before the backward pass.
 
-    With `preserve_rng_state`, both calls draw the same random numbers, which dropout needs. `context_fn` returns two context managers, one
-    for each call. Either value of `use_reentrant` behaves like PyTorch's False: ``autograd.grad`` and ``create_graph`` work.
+    With `preserve_rng_state`, both calls draw the same random numbers, which dropout needs, unless another thread draws from the default
+    generator meanwhile. `context_fn` returns two context managers, one for each call. Either value of `use_reentrant` behaves like
+    PyTorch's False: ``autograd.grad`` and ``create_graph`` work.
     """
     first, second = context_fn() if context_fn is not None else (contextlib.nullcontext(), contextlib.nullcontext())
     call = functools.partial(function, *args, **kwargs)
