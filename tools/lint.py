@@ -33,6 +33,7 @@ OF_GCC = re.compile(r' -(mmem(set|cpy)-strategy=[^ "]+|fvect-cost-model=[a-z]+|f
 PACKAGE = "bindings/python/spiraltorch/"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "spiraltorch"
 CLANG_TIDY = "clang-tidy-14"
+FILES_PER_BATCH = 40
 
 
 def exempt() -> list[str]:
@@ -139,6 +140,26 @@ def run(check: tuple[list[str], str]) -> str:
     return "" if done.returncode == 0 else (done.stdout + done.stderr).strip() or f"{name}: {command[0]} failed without output"
 
 
+def batches(runnable: Sequence[tuple[list[str], str]]) -> list[tuple[list[str], list[str]]]:
+    """Group the files that have the same command. clang-tidy gets one at a time, because its results are cached by file."""
+    files: dict[tuple[str, ...], list[str]] = {}
+    for command, name in runnable:
+        files.setdefault(tuple(command), []).append(name)
+    found = []
+    for shared, names in files.items():
+        size = 1 if shared[0] == CLANG_TIDY else FILES_PER_BATCH
+        found += [(list(shared), names[first:first + size]) for first in range(0, len(names), size)]
+    return found
+
+
+def run_batch(batch: tuple[list[str], list[str]]) -> list[str]:
+    """Return the result of `run` for each file. Starting a tool takes longer than a check, so only a batch that fails is split."""
+    command, names = batch
+    if len(names) > 1 and not run(([*command, *names[:-1]], names[-1])):
+        return [""] * len(names)
+    return [run((command, name)) for name in names]
+
+
 def main(arguments: Sequence[str]) -> int:
     if any(argument in {"-h", "--help"} for argument in arguments):
         print(__doc__)
@@ -148,7 +169,7 @@ def main(arguments: Sequence[str]) -> int:
     missing = {command[1] for command, _ in wanted if not command[0]}
     runnable = [check for check in wanted if check[0][0]]
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        complaints = list(pool.map(run, runnable))
+        complaints = [each for results in pool.map(run_batch, batches(runnable)) for each in results]
     for complaint in filter(None, complaints):
         print(complaint)
     for tool in sorted(missing):

@@ -34,10 +34,14 @@ def folder():
 def test_a_fault_is_found(folder, name):
     text, tool = FAULTY[name]
     (folder / name).write_text(text, encoding="utf-8")
-    done = lint(folder / name)
+    clean = [folder / f"{prefix}_{name}" for prefix in ("first", "last")]
+    for path in clean:
+        path.write_text("".join(text.splitlines(keepends=True)[:2]), encoding="utf-8")
+    done = lint(clean[0], folder / name, clean[1])
     if f"skipped: {tool}" in done.stdout:
         pytest.skip(f"{tool} is not installed")
     assert done.returncode == 1 and name in done.stdout, done.stdout + done.stderr
+    assert " 1 failed" in done.stdout and not any(path.name in done.stdout for path in clean), done.stdout
 
 
 def test_older_files_are_exempt_and_there():
