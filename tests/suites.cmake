@@ -118,12 +118,19 @@ st_add_pytest_files(cli tests/cli/test_*.py ONLY "memory|valgrind" SIZE ci COST 
 
 # ---- Python: one process per folder, because importing PyTorch takes seconds -------------------------------------------
 if(TARGET spiraltorch_python)
+    # Tests write no bytecode, so without this each of their processes would compile the package again.
+    add_test(NAME setup/bytecode COMMAND "${system_python}" -m compileall -q "${PROJECT_BINARY_DIR}/python")
+    set_tests_properties(setup/bytecode PROPERTIES FIXTURES_SETUP state)
     foreach(folder IN LISTS python_test_folders ITEMS interop)
         file(GLOB files RELATIVE "${PROJECT_SOURCE_DIR}" CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/tests/python/${folder}/test_*.py")
         st_add_pytest(python/${folder} ARGS ${files} SIZE quick COST 30)
         # Debian's versions are the oldest that are supported; and without optional packages, tests must skip rather than fail.
-        st_add_pytest(oldest/${folder} ARGS ${files} PYTHON system SIZE ci COST 20)
         st_add_pytest(oldest/bare/${folder} ARGS ${files} PYTHON bare SIZE ci COST 10)
+        if(folder MATCHES "^(interop|select)$") # the others would mostly repeat the run above
+            st_add_pytest(oldest/${folder} ARGS ${files} PYTHON system SIZE ci COST 20)
+        else()
+            st_add_pytest(oldest/${folder} ARGS ${files} PYTHON system COST 20)
+        endif()
     endforeach()
     st_add_pytest(python/library_suites ARGS tests/python/interop/test_library_suites.py COST 200 ENV ST_TEST_LIBRARY_SUITES=all)
     st_add_pytest(python/opinfo ARGS tests/opinfo SIZE ci COST 90)
@@ -195,7 +202,7 @@ st_add_pytest_files(package tests/package/test_*.py EXCEPT "^test_(minimal|quick
 
 # ---- WebAssembly -------------------------------------------------------------------------------------------------------
 st_add_test(setup/web_tools COMMAND sh tools/get_web_peers.sh SETUP web_tools)
-st_add_test(setup/web COMMAND sh tools/build_web.sh SETUP web NEEDS zig PARALLEL)
+st_add_test(setup/web COMMAND sh tools/build_web.sh SETUP web NEEDS zig COST 150) # zig compiles one file at a time
 file(GLOB web_tests RELATIVE "${PROJECT_SOURCE_DIR}" CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/tests/web/*.test.mjs")
 foreach(file IN LISTS web_tests)
     get_filename_component(name "${file}" NAME_WE)
