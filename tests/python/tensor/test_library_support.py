@@ -74,6 +74,18 @@ def test_flop_counters_may_end_in_any_order():
     assert (first.get_total_flops(), second.get_total_flops()) == (64, 192) and torch.Tensor._backward is backward
 
 
+def test_flop_counters_may_overlap_indefinitely():
+    counter = FlopCounterMode(display=False).__enter__()
+    for _ in range(1000):
+        previous, counter = counter, FlopCounterMode(display=False).__enter__()
+        previous.__exit__()
+    try:
+        torch.ones(2, 2) @ torch.ones(2, 2)
+    finally:
+        counter.__exit__()
+    assert counter.get_total_flops() == 16
+
+
 def test_compiled_operators_that_are_absent_raise_when_called():
     operator = torch.ops.aten.add.default
     with pytest.raises(NotImplementedError, match=r"torch\.ops\.aten\.add\.default"):

@@ -40,9 +40,9 @@ _PRODUCTS: dict[int, tuple[str, _Count]] = {
 _PRODUCTS[ops._SCALED_ATTENTION] = _PRODUCTS[ops._ATTENTION]
 _BACKWARD_PASSES = ("_backward", "_backward_recorded", "_differentiate", "_differentiate_since")
 
-# Each counter wraps the functions of the one before. Blocks of different threads end in any order, but wrappers must come off in reverse.
-_installed: list[FlopCounterMode] = []
-_installed_lock = threading.Lock()
+_open: list[FlopCounterMode] = []  # the counters of all threads, which share one set of wrappers
+_wrappers = contextlib.ExitStack()
+_lock = threading.Lock()
 
 
 class FlopCounterMode:
@@ -77,34 +77,26 @@ class FlopCounterMode:
         self._thread, self._is_paused = threading.get_ident(), False
         self._names: dict[int, str] = {}
         self._running: list[tuple[Module, str]] = []
-        with _installed_lock:
-            self._is_open = True
-            if self not in _installed:
-                self._install()
-                _installed.append(self)
+        self._hooks = [register_module_forward_pre_hook(self._enter_module),
+                       register_module_forward_hook(self._leave_module, always_call=True)]
+        with _lock:
+            if not _open:
+                _install_wrappers()
+            _open.append(self)
         return self
 
     def __exit__(self, *_: object) -> None:
-        with _installed_lock:
-            self._is_open = False
-            while _installed and not _installed[-1]._is_open:
-                _installed.pop()._undo.close()
+        while self._hooks:
+            self._hooks.pop().remove()
+        with _lock:
+            _open.remove(self)
+            if not _open:
+                _wrappers.close()
         if self.display:
             print(self.get_table())
 
-    def _install(self) -> None:
-        self._operate, self._convolve = _engine.operate, convolution._fused
-        self._undo = contextlib.ExitStack()
-        # Replacing these for the duration of the block keeps the operators free of any cost at other times.
-        for owner, name, counting in ((_engine, "operate", self._counted_operation), (convolution, "_fused", self._counted_convolution),
-                                      *((Tensor, name, self._rejecting(getattr(Tensor, name))) for name in _BACKWARD_PASSES)):
-            self._undo.callback(setattr, owner, name, getattr(owner, name))
-            setattr(owner, name, counting)
-        self._undo.callback(register_module_forward_pre_hook(self._enter_module).remove)
-        self._undo.callback(register_module_forward_hook(self._leave_module, always_call=True).remove)
-
     def _is_counting(self) -> bool:
-        return self._is_open and threading.get_ident() == self._thread and not self._is_paused
+        return threading.get_ident() == self._thread and not self._is_paused
 
     def _enter_module(self, module: Module, args: object) -> None:
         if self._is_counting():
@@ -122,28 +114,50 @@ class FlopCounterMode:
         for name in dict.fromkeys(["Global", *(name for _, name in self._running)]):
             self.flop_counts[name][kind] += 2 * count(result, operands, integers)
 
-    def _counted_operation(self, operation: int, operands: typing.Any, integers: typing.Any, *options: typing.Any) -> object:
-        result: typing.Any = self._operate(operation, operands, integers, *options)
-        if operation in _PRODUCTS and self._is_counting():
-            self._add(operation, result, operands, integers)
-        return result
 
-    def _counted_convolution(self, x: Tensor, weight: Tensor, *options: typing.Any) -> Tensor:
-        """Count the outputs that are kept: for some strides and dilations, the kernel computes more."""
-        if not self._is_counting():
-            return self._convolve(x, weight, *options)
-        self._is_paused = True
-        try:
-            result = self._convolve(x, weight, *options)
-        finally:
-            self._is_paused = False
-        self._add(ops._CONV2D, result, (x, weight), ())
-        return result
+def _counters() -> list[FlopCounterMode]:
+    """Return the counters of the calling thread."""
+    return [counter for counter in _open.copy() if counter._is_counting()]
 
-    def _rejecting(self, backward: Callable[..., object]) -> Callable[..., object]:
-        def run(*arguments: object) -> object:
-            if self._is_counting():
-                raise NotImplementedError("FlopCounterMode: SpiralTorch cannot count a backward pass; run it after the block")
-            return backward(*arguments)
 
-        return run
+def _counted_operation(operate: Callable[..., Tensor], operation: int, operands: typing.Any, integers: typing.Any,
+                       *options: typing.Any) -> Tensor:
+    result = operate(operation, operands, integers, *options)
+    for counter in _counters() if operation in _PRODUCTS else ():
+        counter._add(operation, result, operands, integers)
+    return result
+
+
+def _counted_convolution(convolve: Callable[..., Tensor], x: Tensor, weight: Tensor, *options: typing.Any) -> Tensor:
+    """Count the outputs that are kept: for some strides and dilations, the kernel computes more."""
+    counters = _counters()
+    for counter in counters:
+        counter._is_paused = True
+    try:
+        result = convolve(x, weight, *options)
+    finally:
+        for counter in counters:
+            counter._is_paused = False
+    for counter in counters:
+        counter._add(ops._CONV2D, result, (x, weight), ())
+    return result
+
+
+def _rejected_backward(backward: Callable[..., object], *arguments: object) -> object:
+    if _counters():
+        raise NotImplementedError("FlopCounterMode: SpiralTorch cannot count a backward pass; run it after the block")
+    return backward(*arguments)
+
+
+def _wrap(owner: object, name: str, wrapper: Callable[..., object]) -> None:
+    original = getattr(owner, name)
+    _wrappers.callback(setattr, owner, name, original)
+    setattr(owner, name, lambda *arguments: wrapper(original, *arguments))
+
+
+def _install_wrappers() -> None:
+    """Replacing these functions only while a counter is open keeps the operators free of any cost at other times."""
+    _wrap(_engine, "operate", _counted_operation)
+    _wrap(convolution, "_fused", _counted_convolution)
+    for name in _BACKWARD_PASSES:
+        _wrap(Tensor, name, _rejected_backward)
