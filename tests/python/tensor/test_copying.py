@@ -50,6 +50,29 @@ class Restored:
         vars(self).update(state, is_restored=True)
 
 
+class AsPair:
+    def __getstate__(self):
+        return None, {"unit": self.unit}
+
+
+class Stateless:
+    def __getstate__(self):
+        return None
+
+    def __setstate__(self, state):
+        self.is_restored = True
+
+
+@pytest.fixture
+def subclass_with(torch_semantics, monkeypatch):
+    """A class gets the semantics under which it is defined, and pickle must find it in this module."""
+    def define(methods):
+        monkeypatch.setitem(globals(), "Subclass", type("Subclass", (methods, st.Tensor), {"__module__": __name__}))
+        return globals()["Subclass"]
+
+    return define
+
+
 def through_a_checkpoint(x, is_trusted=False):
     file = io.BytesIO()
     st.save(x, file)
@@ -60,20 +83,28 @@ def through_a_checkpoint(x, is_trusted=False):
 @pytest.mark.parametrize("copier", [copy.copy, lambda x: pickle.loads(pickle.dumps(x)), through_a_checkpoint,
                                     lambda x: through_a_checkpoint(x, True)], ids=["copy", "pickle", "load", "trusted_load"])
 @pytest.mark.parametrize(("methods", "expected"), [(Packed, {"unit": "m", "total": 5}), (WithoutLock, {"unit": "m"}),
-                                                   (Restored, {"unit": "m", "is_restored": True})])
-def test_state_methods_of_a_subclass(copier, methods, expected, torch_semantics, monkeypatch):
-    cls = type("Subclass", (methods, st.Tensor), {"__module__": __name__})  # a class gets the semantics under which it is defined
-    monkeypatch.setitem(globals(), "Subclass", cls)
+                                                   (Restored, {"unit": "m", "is_restored": True}), (AsPair, {"unit": "m"}),
+                                                   (Stateless, {"is_restored": True})])
+def test_state_methods_of_a_subclass(copier, methods, expected, subclass_with):
+    cls = subclass_with(methods)
     x = st.tensor([2.0, 3.0]).as_subclass(cls).requires_grad_()
     x.unit = "m"
     if methods is not Restored:
         x.lock = threading.Lock()
-    x.register_hook(lambda gradient: gradient * 5)
+    x._st_internal = True
     made = copier(x)
     assert type(made) is cls and made.tolist() == [2, 3] and made.is_leaf
-    assert {name: value for name, value in vars(made).items() if not name.startswith("_")} == expected
+    assert {name: value for name, value in vars(made).items() if name != "_is_parameter"} == expected
     made.sum().backward()
     assert made.grad.tolist() == [1, 1]
+
+
+def test_state_methods_on_the_meta_device(subclass_with):
+    cls = subclass_with(WithoutLock)
+    x = st.ones(2, device="meta").as_subclass(cls)
+    x.unit, x.lock = "m", threading.Lock()
+    made = pickle.loads(pickle.dumps(x))
+    assert isinstance(made, cls) and made.is_meta and made.shape == (2,) and made.unit == "m" and not hasattr(made, "lock")
 
 
 @copiers

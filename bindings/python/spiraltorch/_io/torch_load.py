@@ -19,7 +19,7 @@ import zipfile
 from .._core import devices, torch_mode
 from .._core.dtypes import DTYPES, NAME_ONLY, dtype, numpy
 from .._tensor.base import Size
-from .._tensor.copying import is_internal, overrides, set_state
+from .._tensor.copying import attribute_dicts, is_internal, overrides, set_state
 from .._tensor.subclasses import with_class
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes, zip_reader
@@ -77,8 +77,7 @@ def _parameter(tensor: object, requires_grad: object, *hooks_and_attributes: obj
 
 
 def _is_attributes(state: object) -> bool:
-    """Since Python 3.11, PyTorch stores None for a tensor without attributes."""
-    return state is None or (type(state) is dict and all(type(name) is str and not is_internal(name) for name in state))
+    return all(type(each) is dict and all(type(name) is str and not is_internal(name) for name in each) for each in attribute_dicts(state))
 
 
 def _text(version: object) -> str:

@@ -40,12 +40,18 @@ def state_of(x: typing.Any) -> typing.Any:
     return state
 
 
+def attribute_dicts(state: typing.Any) -> list[typing.Any]:
+    """Return the dicts of a state in pickle's default form: None, a dict, or a pair of these for ``__dict__`` and ``__slots__``."""
+    return [each for each in (state if type(state) is tuple and len(state) == 2 else (state,)) if each is not None]
+
+
 def set_state(x: typing.Any, state: typing.Any) -> None:
     """Pass a state to a subclass's ``__setstate__``, or else set it as attributes."""
     if overrides(type(x), "__setstate__"):
         x.__setstate__(state)
-    else:
-        vars(x).update(state or {})
+        return
+    for attributes in attribute_dicts(state):
+        vars(x).update(attributes)
 
 
 def layout_of(x: Tensor) -> tuple[object, ...]:

@@ -37,9 +37,18 @@ def _rebuild(array: typing.Any, requires_grad: bool, is_parameter: bool, kind: s
     return made
 
 
-def _rebuild_subclass(cls: type, *arguments: typing.Any) -> typing.Any:
+def _rebuild_subclass(cls: type, rebuild: typing.Callable[..., Tensor], arguments: tuple[object, ...]) -> typing.Any:
     """Pickles name this function. It sets the class at once, so that pickle finds the class's ``__setstate__``."""
-    return subclasses.with_class(_rebuild(*arguments), cls)
+    return subclasses.with_class(rebuild(*arguments), cls)
+
+
+def _reduce_subclass(x: Tensor, rebuild: typing.Callable[..., Tensor], arguments: tuple[object, ...]) -> tuple[typing.Any, ...] | None:
+    """Return the result of ``__reduce__`` if the class has its own ``__getstate__`` or ``__setstate__``, and otherwise None."""
+    cls = vars(type(x)).get("_off_meta", type(x))
+    if not (copying.overrides(cls, "__getstate__") or copying.overrides(cls, "__setstate__")) or not copying.can_name(cls):
+        return None
+    state = copying.state_of(x)
+    return _rebuild_subclass, (cls, rebuild, arguments), {} if state is None else state  # for None, pickle would not call __setstate__
 
 
 class Tensor(GradMethods):
@@ -101,15 +110,13 @@ class Tensor(GradMethods):
     def __reduce__(self) -> tuple[typing.Any, ...]:
         """Support pickle and copy. A non-leaf tensor raises TypeError, because it would lose its computation graph."""
         copying.check_copyable(self)
-        array, cls = numpy.array(self.numpy(force=True)), type(self)
+        array = numpy.array(self.numpy(force=True))
         arguments: tuple[object, ...] = (array, self.requires_grad, self._is_parameter)
         if self._device is not None:
             arguments += (self._kind, str(self.device))
         elif widened_dtype(array) is not self.dtype:  # earlier releases read the dtypes that they had
             arguments += (self._kind,)
-        if (copying.overrides(cls, "__getstate__") or copying.overrides(cls, "__setstate__")) and copying.can_name(cls):
-            return _rebuild_subclass, (cls, *arguments), copying.state_of(self)
-        return _rebuild, arguments, copying.pickled_state(self, Tensor)
+        return _reduce_subclass(self, _rebuild, arguments) or (_rebuild, arguments, copying.pickled_state(self, Tensor))
 
     __copy__: typing.Callable[[Tensor], Tensor] | None = copying.shallow_copy
     __deepcopy__: typing.Callable[[Tensor, copying.Memo], Tensor] | None = copying.deep_copy
@@ -190,8 +197,10 @@ class MetaTensor(MetaMethods, Tensor):  # type: ignore[misc] # the first base ov
     _st_is_plain = True
 
     def __reduce__(self) -> tuple[typing.Any, ...]:
-        state = {**vars(self), "_is_parameter": True} if self._is_parameter else vars(self)
-        return functools.partial(zeros, dtype=self.dtype, device="meta"), (self._shape,), state
+        rebuild = functools.partial(zeros, dtype=self.dtype, device="meta")
+        if self._is_parameter:
+            return rebuild, (self._shape,), {**vars(self), "_is_parameter": True}
+        return _reduce_subclass(self, rebuild, (self._shape,)) or (rebuild, (self._shape,), vars(self))
 
     __deepcopy__: typing.Callable[[Tensor, copying.Memo], Tensor] | None = copying.deep_copy
 
