@@ -20,7 +20,6 @@ import sys as _sys
 
 from . import _engine, _moved, kdsl
 from ._core import dynamo as _dynamo_hook
-from ._core import import_lock as _import_lock
 from ._engine import (
     Array,
     Band,
@@ -207,7 +206,9 @@ _MODULES = {"dask": "dask", "xarray": "xarray", "torch": "torch", "transformers"
 
 def __getattr__(name: str) -> object:
     """What needs other packages is loaded when it is asked for: torch and dask these packages, and tensors that learn NumPy."""
-    return _import_lock.load_attribute(_load_attribute, name)
+    from ._core.import_lock import load_attribute
+
+    return load_attribute(_load_attribute, name)
 
 
 def _load_attribute(name: str) -> object:
