@@ -94,9 +94,9 @@ def test_other_names_of_a_layer_allow_only_that_layer(module):
 
 def test_a_subclass_of_tensor_whose_state_is_none(torch_semantics, monkeypatch):
     """Since Python 3.11, PyTorch stores that for a tensor without attributes, such as an Image or a Mask of torchvision."""
-    mask = type("Mask", (st.Tensor,), {"__module__": __name__})  # a class from the legacy mode would be saved as a plain tensor
+    # A class from the legacy mode would be saved as a plain tensor.
+    mask = type("Mask", (st.Tensor,), {"__module__": __name__, "__getstate__": lambda self: None})
     monkeypatch.setitem(globals(), "Mask", mask)
-    monkeypatch.setattr("spiraltorch._io.torch_save.attributes_of", lambda tensor: None)
     file = io.BytesIO()
     st.save(st.ones(2).as_subclass(mask), file)
     with safe_globals([mask]):
