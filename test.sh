@@ -68,7 +68,8 @@ run() {
     echo "$preset: testing"
     set -- --test-dir "build/$preset" -L "^($labels)\$"
     ctest "$@" --show-only=json-v1 >"$out/plan.json"
-    ctest "$@" -j "$jobs" "$verbosity" --no-label-summary --output-log "$out/ctest.log" --output-junit "$out/ctest.xml" \
+    # One more job than cores, because many tests wait for a timer or for another process.
+    ctest "$@" -j "$((jobs + 1))" "$verbosity" --no-label-summary --output-log "$out/ctest.log" --output-junit "$out/ctest.xml" \
         --test-output-size-passed 2000000 --test-output-size-failed 2000000 </dev/null 2>/dev/null
 }
 strict=-DST_WARNINGS_AS_ERRORS=ON # not with GCC's sanitizers, which cause false warnings
