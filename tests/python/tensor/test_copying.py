@@ -99,6 +99,18 @@ def test_state_methods_of_a_subclass(copier, methods, expected, subclass_with):
     assert made.grad.tolist() == [1, 1]
 
 
+class LockedParameter(nn.Parameter):
+    def __getstate__(self):
+        return {"lock": threading.Lock()}
+
+
+def test_the_legacy_mode_ignores_state_methods(set_semantics):
+    set_semantics(False)
+    x = LockedParameter(st.ones(2))
+    for made in copy.copy(x), pickle.loads(pickle.dumps(x)):
+        assert made.tolist() == [1, 1] and not hasattr(made, "lock")
+
+
 def test_state_methods_on_the_meta_device(subclass_with):
     cls = subclass_with(WithoutLock)
     x = st.ones(2, device="meta").as_subclass(cls)

@@ -144,6 +144,7 @@ def _split(x: Tensor, parts: tuple[object, ...]) -> object:
 # ---- types and gradients ------------------------------------------------------------------------------------------------
 
 replace(Tensor, "shape", property(operator.attrgetter("_shape"), doc=Tensor.shape.__doc__))  # FloatTensor(x.shape) has it as elements
+replace(copying, "uses_state_methods", lambda cls: False)
 replace(subclasses, "adopt", lambda cls, tensor, methods: None)  # operators return plain tensors
 replace(dtypes, "_IMPORTED", {name: kind for name, kind in dtypes.OF_ARRAYS.items() if kind.is_complex or kind in dtypes._WIDE})
 replace(binary, "_factor_of_bools", int)

@@ -30,6 +30,11 @@ def overrides(cls: type, method: str) -> bool:
     return getattr(cls, method, None) is not getattr(object, method, None)
 
 
+def uses_state_methods(cls: type) -> bool:
+    """Return whether ``pickle`` and ``copy`` call the ``__getstate__`` or ``__setstate__`` of a subclass."""
+    return overrides(cls, "__getstate__") or overrides(cls, "__setstate__")
+
+
 def state_of(x: typing.Any) -> typing.Any:
     """Return the result of a subclass's ``__getstate__``, or else the attributes."""
     if not overrides(type(x), "__getstate__"):
@@ -102,7 +107,10 @@ def shallow_copy(x: Tensor) -> Tensor:
     result.__class__ = type(x)
     if x._is_parameter:
         result._is_parameter = True
-    set_state(result, state_of(x))
+    if uses_state_methods(type(x)):
+        set_state(result, state_of(x))
+    else:
+        vars(result).update(attributes_of(x))
     return result
 
 

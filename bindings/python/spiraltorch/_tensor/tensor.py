@@ -45,7 +45,7 @@ def _rebuild_subclass(cls: type, rebuild: typing.Callable[..., Tensor], argument
 def _reduce_subclass(x: Tensor, rebuild: typing.Callable[..., Tensor], arguments: tuple[object, ...]) -> tuple[typing.Any, ...] | None:
     """Return the result of ``__reduce__`` if the class has its own ``__getstate__`` or ``__setstate__``, and otherwise None."""
     cls = vars(type(x)).get("_off_meta", type(x))
-    if not (copying.overrides(cls, "__getstate__") or copying.overrides(cls, "__setstate__")) or not copying.can_name(cls):
+    if not copying.uses_state_methods(cls) or not copying.can_name(cls):
         return None
     state = copying.state_of(x)
     return _rebuild_subclass, (cls, rebuild, arguments), {} if state is None else state  # for None, pickle would not call __setstate__
