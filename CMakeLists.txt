@@ -18,7 +18,8 @@ option(ST_BUILD_BENCH_PEERS "Build the benchmark's C++ peers (needs a C++ compil
 option(ST_WARNINGS_AS_ERRORS "Make every warning an error" OFF)
 set(ST_SANITIZE "" CACHE STRING "Sanitizers, in the syntax of -fsanitize; empty: none")
 set(ST_TABLE_HEADER "" CACHE FILEPATH "A header made by spiraltorch table, for the planner and st_choose to consult; empty: none")
-option(ST_COVERAGE "Measure line coverage" OFF)
+option(ST_COVERAGE "Measure line and branch coverage" OFF)
+option(ST_CHECK_INVARIANTS "For tests: abort if an ST_INVARIANT assertion fails" OFF)
 option(ST_EMULATE_AVX512 "For tests: run the AVX-512 kernels, slowly, on any CPU with AVX2 (needs GCC)" OFF)
 
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
