@@ -5,3 +5,13 @@ import spiraltorch as st
 
 class Measured(st.Tensor):
     """A tensor with the attribute `unit`."""
+
+
+class Calibrated(st.Tensor):
+    """A tensor with the attributes `unit` and `offset`, whose state is a list that only its own methods understand."""
+
+    def __getstate__(self):
+        return [self.unit, self.offset]
+
+    def __setstate__(self, state):
+        self.unit, self.offset = state

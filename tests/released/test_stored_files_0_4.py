@@ -12,7 +12,7 @@ from library import RELEASED, Library, answer
 from mesh_playback import play
 
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
-from tensor_subclass import Measured  # noqa: E402
+from tensor_subclass import Calibrated, Measured  # noqa: E402
 
 STORED = RELEASED.parent / "5/stored"
 ROWS = (np.arange(12 * 32).reshape(12, 32) ** 2 % 1009 - 504).astype("f4")
@@ -75,6 +75,14 @@ def test_subclass_of_tensor():
         loaded = st.load(STORED / "subclass.pt")
     for tensor in (loaded, pickle.loads((STORED / "subclass.pickle").read_bytes())):
         assert (type(tensor), tensor.unit, tensor.tolist()) == (Measured, "m", [1.5, -2])
+
+
+def test_subclass_with_its_own_state():
+    """Both files were written with PyTorch's semantics, which calls the class's state methods."""
+    with st.serialization.safe_globals([Calibrated]):
+        loaded = st.load(STORED / "subclass_state.pt")
+    for tensor in (loaded, pickle.loads((STORED / "subclass_state.pickle").read_bytes())):
+        assert (type(tensor), tensor.unit, tensor.offset, tensor.tolist()) == (Calibrated, "K", 273, [1.5, -2])
 
 
 def test_aligned_safetensors():
