@@ -3,6 +3,7 @@
 #include <float.h>
 #include <math.h>
 
+#include "base/invariant.h"
 #include "clipping/clip_kernels.h"
 #include "rank/element_number.h"
 
@@ -78,6 +79,7 @@ INLINE vec_f64 column(const sorted_rows *rows, size_t col) { return load_doubles
 /* Each row's element in a column of its own. */
 INLINE vec_f64 gather(const sorted_rows *rows, vec cols) {
     vec_f64 v = {0};
+    for (int lane = 0; lane < LANES; lane++) ST_INVARIANT((size_t)cols[lane] < rows->cols);
     for (int lane = 0; lane < LANES; lane++) v[lane] = rows->tile[(size_t)cols[lane] * LANES + (size_t)lane];
     return v;
 }
@@ -129,6 +131,7 @@ INLINE vec_f64 means(const sorted_rows *rows, vec_f64 counts) {
 }
 
 INLINE void find_bounds(const st_clip_request *request, const sorted_rows *rows, vec_f64 *lower, vec_f64 *upper) {
+    ST_INVARIANT(!v_any((vec)(rows->first >= rows->end)));
     const vec_f64 median = medians(rows);
     vec_f64 counts = {0}, mean = {0}, spread = {0};
     for (int lane = 0; lane < LANES; lane++) counts[lane] = (double)(rows->end[lane] - rows->first[lane]);

@@ -6,6 +6,7 @@
 #include <float.h>
 #include <math.h>
 
+#include "base/invariant.h"
 #include "clipping/clip_job.h"
 #include "spiraltorch/quantile.h"
 
@@ -75,6 +76,7 @@ static st_status find_median(const st_clip_job *job, const double *x, int64_t co
     request.threads = job->request.threads;
     request.device = "cpu";
     const st_status status = st_quantiles(st_context_of(job->resources), &request, x, q, middle);
+    ST_INVARIANT(status != ST_OK || count % 2 == 1 || middle[0] <= middle[1]);
     *median = count % 2 == 1 || middle[0] == middle[1] ? middle[0] : (middle[0] + middle[1]) * 0.5;
     return status;
 }
@@ -127,6 +129,7 @@ static st_status clip_row(long_row *row, st_clip_summary *summary) {
         if (++iterations == job->request.max_iterations || !(lower <= upper)) break;
         before = remaining.count;
         remaining = run_pass(row, REJECT);
+        ST_INVARIANT(remaining.count <= before);
     }
     if (iterations > summary->iterations) summary->iterations = iterations;
     job->bounds.lower[row->row] = lower;

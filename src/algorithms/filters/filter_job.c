@@ -2,6 +2,7 @@
 /* filter_job.c - see filter_job.h. This is the only file that knows the border modes. */
 #include "filters/filter_job.h"
 
+#include "base/invariant.h"
 #include "rank/element_bits.h"
 #include "rolling/rolling_job.h"
 
@@ -36,6 +37,7 @@ st_filter_tile st_tile_at(const st_filter_job *job, const st_tile_layout *layout
         tile.extents[i] = st_filter_min(layout->extents[i], region->extents[i] - first);
         number /= parts;
     }
+    ST_INVARIANT(number == 0);
     return tile;
 }
 
@@ -60,6 +62,7 @@ const char *st_line_input(const st_filter_job *job, const st_filter_tile *tile, 
     int64_t offset = 0;
     for (int32_t i = 0; i < job->x; i++) {
         const int64_t inside = index_inside(&job->axes[i], tile->corner[i] + index[i] - job->axes[i].before);
+        ST_INVARIANT(inside >= -1 && inside < job->axes[i].extent);
         if (inside < 0) return NULL;
         offset += inside * job->axes[i].stride;
     }
@@ -79,6 +82,7 @@ static int load_border(const st_filter_job *job, const char *line, int64_t first
     if (count == 0) return 0;
     for (int64_t i = 0; i < count; i++) {
         const int64_t inside = line == NULL ? -1 : index_inside(axis, first + i);
+        ST_INVARIANT(inside >= -1 && inside < axis->extent);
         const char *element = inside < 0 ? job->constant : line + inside * axis->stride * job->size;
         st_store_bits(size, st_element_bits(element, (uint32_t)size * 8), keys + i * job->size);
     }

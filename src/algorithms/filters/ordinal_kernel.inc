@@ -4,6 +4,7 @@
  * search for the result starts at the word that held the previous one.
  */
 #include "base/bit_select.h"
+#include "base/invariant.h"
 
 INLINE void slide_ordinal_with(int has_nan, st_ordinal_window *window, const st_window_edge *edge, ptrdiff_t stride, size_t steps) {
     const uint32_t *leaving = stride < 0 ? edge->entering : edge->leaving, *entering = stride < 0 ? edge->leaving : edge->entering;
@@ -19,6 +20,7 @@ INLINE void slide_ordinal_with(int has_nan, st_ordinal_window *window, const st_
             const size_t out = ranks[leaving[i]], in = ranks[entering[i]];
             members[out / 64] ^= (uint64_t)1 << out % 64;
             members[in / 64] ^= (uint64_t)1 << in % 64;
+            ST_INVARIANT((members[out / 64] >> out % 64 & 1) == 0 && (members[in / 64] >> in % 64 & 1) == 1);
             smaller = smaller + (in < base) - (out < base);
             if (has_nan) count = count + (in < numbers) - (out < numbers);
         }
@@ -27,6 +29,7 @@ INLINE void slide_ordinal_with(int has_nan, st_ordinal_window *window, const st_
             continue;
         }
         if (has_nan) target = st_filter_rank(count, window->q);
+        ST_INVARIANT(target < count && count <= window->full);
         while (smaller > target) smaller -= count_bits(members[--word]);
         while (smaller + count_bits(members[word]) <= target) smaller += count_bits(members[word++]);
         window->found[position] = (uint32_t)(word * 64 + select_bit(members[word], target - smaller));

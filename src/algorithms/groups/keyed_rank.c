@@ -20,6 +20,7 @@
 #include "base/cancellation.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "base/invariant.h"
 #include "base/memory.h"
 #include "base/resources.h"
 #include "groups/keyed_rows.h"
@@ -74,6 +75,12 @@ INLINE void insert_sorted(entry *heap, size_t size, entry added) {
         added = (entry){next.key ^ keys, next.row ^ rows};
     }
     heap[size - 1] = added;
+}
+
+static inline int is_max_heap(const entry *heap, size_t size) {
+    for (size_t child = 1; child < size; child++)
+        if (precedes(heap[(child - 1) / 2], heap[child])) return 0;
+    return 1;
 }
 
 static void sort_heap(entry *heap, size_t size) {
@@ -192,6 +199,7 @@ static st_status add_from_end(heap_pass *pass, int is_backward) {
             pass->end = block->first;
         else
             pass->first += (int64_t)block->count;
+        ST_INVARIANT(pass->first <= pass->end);
         added += (double)block->count;
         excess +=
             (double)add_block(pass->all, block, is_backward, pass->first) - 1.5 * (double)block->count * (entries / added + even_rate);
@@ -257,10 +265,12 @@ static int64_t row_of(entry kept) { return kept.row < 0 ? kept.row + NULL_BIAS :
 
 /* Writes the rows of a heap's window. For MidK, the heap holds the entire group. */
 static void write_rows(const st_rank_request *request, entry *heap, size_t size, size_t width, int64_t *indices) {
+    ST_INVARIANT(is_max_heap(heap, size));
     (size <= SMALL_HEAP ? reverse : sort_heap)(heap, size);
     while (size > 0 && heap[size - 1].row == VACANT.row) size--;
     const st_window window = st_window_of(request, size);
     const size_t count = window.hi - window.lo;
+    ST_INVARIANT(window.hi <= size && count <= width);
     heap += window.lo;
     if (request->order == ST_UNSORTED) {
         for (size_t i = 0; i < count; i++) heap[i] = (entry){0, row_of(heap[i])};

@@ -6,6 +6,7 @@
 
 #include "base/cancellation.h"
 #include "base/fail.h"
+#include "base/invariant.h"
 #include "base/memory.h"
 #include "base/pages.h"
 #include "groups/validity.h"
@@ -121,6 +122,7 @@ st_status st_keyed_read(st_keyed_reader *reader, int64_t first, int64_t end, int
     if (first < reader->chunk_first) first = reader->chunk_first;
     if (end > reader->chunk_first + reader->chunk->length) end = reader->chunk_first + reader->chunk->length;
     const int64_t count = end - first < ST_KEYED_BLOCK ? end - first : ST_KEYED_BLOCK;
+    ST_INVARIANT(count > 0 && reader->chunk >= rows->chunks && reader->chunk < rows->chunks + rows->chunk_count);
     block->first = is_backward ? end - count : first;
     block->count = (size_t)count;
     prefetch_codes(rows, block->first + (is_backward ? -2 : 2) * ST_KEYED_BLOCK);
@@ -192,6 +194,7 @@ static void scatter_block(void *argument, const st_keyed_block *block) {
     }
     for (size_t i = 0; i < count; i++) {
         if (positions[i] < 0) continue;
+        ST_INVARIANT(positions[i] >= job.to.offsets[block->groups[i]] && positions[i] < job.to.offsets[block->groups[i] + 1]);
         st_store_bits(job.size, block->bits[i], job.to.elements + (size_t)positions[i] * job.size);
         if (job.to.row_numbers != NULL) job.to.row_numbers[positions[i]] = block->first + (int64_t)i;
     }

@@ -17,6 +17,7 @@
 #include <stdatomic.h>
 
 #include "base/fail.h"
+#include "base/invariant.h"
 #include "engine/scratch.h"
 #include "rolling/sorted_block.h"
 
@@ -94,6 +95,8 @@ static void slide_block(const struct blocks *all, const struct buffers *buffers,
                         int64_t quantile) {
     const st_rolling_job *job = all->job;
     const int64_t stride = job->request.value_col_stride;
+    ST_INVARIANT(block->start <= st_rolling_max(block->first - job->before, 0)); /* the block contains all of its windows */
+    ST_INVARIANT(block->start + all->length >= st_rolling_min(block->end + job->after, job->request.cols));
     const st_quantile_places *places = &all->scratch.places[quantile];
     st_slide_chunk *chunk = buffers->chunk;
     st_slide slide = {.ranks = buffers->ranks + (block->first - block->start),

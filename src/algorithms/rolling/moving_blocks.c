@@ -10,6 +10,7 @@
 
 #include "base/fail.h"
 #include "base/inline.h"
+#include "base/invariant.h"
 #include "base/memory.h"
 #include "rolling/moving_job.h"
 
@@ -104,6 +105,8 @@ static void take_windows(const st_moving_job *job, struct worker *worker, int64_
     /* A block that is almost full is padded, so that the plan of the previous one serves it. */
     block->sorted.length = st_rolling_min(high - low > length - length / 4 ? length : st_rolling_max(high - low, 1), cols);
     block->origin = st_rolling_min(low, cols - block->sorted.length);
+    ST_INVARIANT(taken > 0 && block->origin >= 0 && high <= block->origin + block->sorted.length);
+    ST_INVARIANT(block->sorted.length <= worker->tables.capacity);
     block->windows = taken;
     block->largest = largest;
     const uint32_t shift = (uint32_t)(anchor - block->origin);

@@ -7,6 +7,7 @@
  */
 #include "base/bit_select.h"
 #include "base/inline.h"
+#include "base/invariant.h"
 #include "rolling/slide_kernels.h"
 
 #define RARELY(condition) __builtin_expect(condition, 0)
@@ -54,6 +55,7 @@ INLINE uint64_t seek(const st_rank_set *set, const uint64_t *words, size_t targe
 }
 
 INLINE uint32_t next_member(const st_rank_set *set, uint64_t word, size_t base, size_t bit) {
+    ST_INVARIANT((word >> bit & 1) != 0);
     const uint64_t later = word & ~(uint64_t)1 << bit;
     return (uint32_t)(RARELY(later == 0) ? st_rank_set_successor(set, base + 63) : base + (size_t)__builtin_ctzll(later));
 }

@@ -8,6 +8,7 @@
 #include "base/dispatch.h"
 #include "base/fail.h"
 #include "base/inline.h"
+#include "base/invariant.h"
 #include "base/slow_instructions.h"
 #include "cpu/quantile_kernels.h"
 #include "engine/scratch.h"
@@ -24,6 +25,7 @@ int st_place_quantile(const st_rolling_job *job, double q, int64_t first, int64_
         int64_t below = n == 0 ? 0 : (int64_t)((double)(n - 1) * q), above;
         weights[n] = 0;
         if (n >= job->request.min_count) st_quantile_place_unchecked(job->request.method, q, n, &below, &above, &weights[n]);
+        ST_INVARIANT(below + (weights[n] > 0) < n || n == 0);
         targets[n] = (uint32_t)below;
         may_interpolate |= weights[n] > 0;
     }
@@ -65,10 +67,18 @@ const st_slide_kernels *st_slide_kernels_for(st_isa isa) {
     return ST_FOR_ISA(isa, &st_slide_portable, &st_slide_portable, &st_slide_avx2, &st_slide_avx2);
 }
 
+/* True only if `order` is a permutation. */
+static inline int is_inverse(const uint32_t *order, const uint32_t *ranks, uint32_t length) {
+    for (uint32_t rank = 0; rank < length; rank++)
+        if (order[rank] >= length || ranks[order[rank]] != rank) return 0;
+    return 1;
+}
+
 /* NaN sorts last, so bisection finds the first. */
 int64_t st_rank_block(const st_rolling_job *job, const st_sorted_block *block, uint32_t *ranks) {
     const uint32_t *order = block->order, length = (uint32_t)block->length;
     for (uint32_t rank = 0; rank < length; rank++) ranks[order[rank]] = rank;
+    ST_INVARIANT(is_inverse(order, ranks, length));
     int64_t low = 0, high = length;
     for (int64_t probe = high - 1; low < high; probe = (low + high) / 2) {
         if (isnan(st_element_load(job->request.dtype, block->elements + order[probe] * job->size)))

@@ -20,6 +20,7 @@
 
 #include <math.h>
 
+#include "base/invariant.h"
 #include "cpu/quantile_kernels.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_number.h"
@@ -130,12 +131,14 @@ size_t st_network_bytes(const st_network_spec *spec) {
 /* Computes the points for rows with fewer than `end` NaNs. A row without numbers gives NaN, whatever its point is. */
 static void add_points(st_network *network, size_t end) {
     const st_network_spec *spec = &network->spec;
+    ST_INVARIANT(end <= network->points_per_quantile);
     for (size_t nans = network->points_known; nans < end; nans++) {
         for (size_t i = 0; i < spec->count; i++) {
             int64_t below = 0, above = 0;
             double weight = 0;
             if (nans < spec->cols)
                 st_quantile_place_unchecked(spec->method, spec->q[i], (int64_t)(spec->cols - nans), &below, &above, &weight);
+            ST_INVARIANT(nans >= spec->cols || (below <= above && above < (int64_t)(spec->cols - nans)));
             network->points[i * network->points_per_quantile + nans] = (st_lane_point){(uint32_t)below, (uint32_t)above, weight};
             double *shared = &network->shared_weights[i];
             if (nans == 0 || weight != 0) *shared = nans == 0 || *shared == 0 || *shared == weight ? weight : WEIGHTS_DIFFER;
@@ -152,6 +155,8 @@ static void describe_elements(st_network_batch *batch, st_dtype dtype) {
 }
 
 st_network *st_network_init(const st_network_spec *spec, void *scratch) {
+    ST_INVARIANT(spec->min_count >= 1 && spec->min_count <= spec->cols && spec->cols <= ST_NETWORK_MAX_COLS);
+    ST_INVARIANT((uintptr_t)scratch % 64 == 0);
     st_network *network = scratch;
     lay_out(network, spec, scratch);
     network->spec = *spec;
@@ -170,6 +175,7 @@ st_network *st_network_init(const st_network_spec *spec, void *scratch) {
     network->split = (size_t)middle * ST_NETWORK_BLOCK;
     network->half_pair_count = add_sort(network->pairs, add_sort(network->pairs, 0, 0, middle), middle, blocks);
     network->pair_count = blocks < 2 ? 0 : add_merge(network->pairs, network->half_pair_count, 0, middle, blocks);
+    ST_INVARIANT(network->pair_count <= max_pairs((size_t)blocks));
     network->points_known = 0;
     add_points(network, 1);
     return network;
@@ -206,6 +212,7 @@ static size_t points_needed(const st_network *network) {
 }
 
 static unsigned load_batch(st_network *network, const void *const *planes, size_t offset, size_t rows) {
+    ST_INVARIANT(rows <= network->batch_rows);
     st_network_batch *batch = &network->batch;
     batch->planes = planes;
     batch->offset = offset;

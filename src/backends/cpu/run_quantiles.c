@@ -8,6 +8,7 @@
 #include "base/cancellation.h"
 #include "base/checked.h"
 #include "base/fail.h"
+#include "base/invariant.h"
 #include "base/memory.h"
 #include "base/pool.h"
 #include "cpu/network_quantiles.h"
@@ -101,6 +102,7 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
     worker_header *header = (worker_header *)(void *)(job->scratch + (size_t)worker * job->worker_bytes);
     char *const band = (char *)(header + 1), *const memory = band + job->band_bytes;
     const size_t first = (size_t)item * job->item_rows, rows = min_size(job->item_rows, (size_t)request->rows - first);
+    ST_INVARIANT(first < (size_t)request->rows && (job->band_rows == 0 || rows <= job->band_rows));
     int has_nan;
     if (HAS_NETWORKS && job->uses_network) {
         const st_network_output output = {output_row(job, first), (ptrdiff_t)request->value_row_stride, (ptrdiff_t)request->value_stride};
@@ -238,6 +240,7 @@ st_status st_cpu_run_quantiles(st_isa isa, const st_quantile_request *request, c
     if (!st_add_size(bytes, sizeof(worker_header) + job.band_bytes, &job.worker_bytes) ||
         !st_multiply_size(job.worker_bytes, workers, &bytes) || !st_add_size(bytes, 64, &bytes))
         return st_fail(ST_E_MEMORY, "cols is %lld; the scratch memory does not fit in the address space", (long long)request->cols);
+    ST_INVARIANT(job.worker_bytes % 64 == 0); /* every worker's memory is aligned */
     char *memory = st_allocate(services->host, bytes);
     if (memory == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes of scratch; use fewer threads", bytes);
     job.scratch = memory + (64 - (uintptr_t)memory % 64) % 64;

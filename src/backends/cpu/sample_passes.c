@@ -2,6 +2,7 @@
 /* sample_passes.c - filters long rows in chunks that stay in the cache, each for all ranges of its row. */
 #include "cpu/sample_passes.h"
 
+#include "base/invariant.h"
 #include "cpu/strided_copy.h"
 
 /* The elements of each row that a thread takes at a time. */
@@ -10,6 +11,7 @@ enum { ITEM = 8 * ST_SAMPLER_CHUNK };
 static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
 
 const char *st_sampler_read_chunk(const st_sampler *sampler, const st_sampled_row *from, size_t first, size_t count, char *buffer) {
+    ST_INVARIANT(count <= ST_SAMPLER_CHUNK && first + count <= from->count);
     const size_t size = from->is_narrow ? sampler->size : sampler->lane_size;
     const char *elements = from->elements + (ptrdiff_t)first * from->stride * (ptrdiff_t)size;
     if (from->stride != 1 && !from->is_narrow) st_copy_strided(size, elements, from->stride, count, buffer, 1);
@@ -35,6 +37,7 @@ static void tally_chunk(const st_sampler *sampler, st_range_tally *sums, const c
 static void filter_item(void *argument, int64_t item, int32_t worker) {
     const st_long_pass *pass = argument;
     const st_sampler *sampler = pass->sampler;
+    ST_INVARIANT(worker < sampler->spec.workers);
     const size_t size = sampler->size, end = min_size(((size_t)item + 1) * ITEM, pass->from.count);
     char *const buffer = sampler->buffers + (size_t)worker * sampler->worker_bytes, *const kept = buffer + ST_SAMPLER_CHUNK_BYTES;
     char *const band = kept + ST_SAMPLER_CHUNK_BYTES;

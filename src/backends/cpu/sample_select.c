@@ -24,6 +24,7 @@
 #include <math.h>
 
 #include "base/cancellation.h"
+#include "base/invariant.h"
 #include "cpu/sample_passes.h"
 #include "cpu/sample_shortcuts.h"
 #include "cpu/strided_copy.h"
@@ -81,10 +82,12 @@ static int run_long_pass(const st_sampler *sampler, const st_filter_kernels *ker
 /* Counts, and copies the elements in the range to `to` if they fit. Returns 0 if the call was canceled. */
 INLINE int run_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, st_sampler_arena to,
                     st_range_counts *counts) {
+    ST_INVARIANT(to.next != NULL || range.low <= range.high);
     if (from.count > ST_SAMPLER_SHORT_ROW || (to.next != NULL && from.count > to.capacity))
         return run_long_pass(sampler, kernels, from, range, to, counts);
     const st_range_counts found =
         kernels->filter(from.elements == NULL ? sampler->row.elements : from.elements, from.count, range, to.next);
+    ST_INVARIANT(from.elements == NULL || (found.nans == 0 && found.below + found.inside <= from.count));
     counts->below = found.below;
     counts->inside = found.inside;
     counts->nans = found.nans;
@@ -111,6 +114,7 @@ static int set_rank(st_sampler *sampler, size_t nans, target *wanted) {
     if (sampler->numbers == 0) return 0;
     locate(sampler, wanted->q);
     wanted->rank = (size_t)sampler->point.below;
+    ST_INVARIANT(wanted->rank < sampler->numbers);
     return 1;
 }
 
@@ -147,6 +151,7 @@ INLINE void gather_sample(size_t size, st_sampler *sampler, span from, size_t co
 
 /* Takes a sample without NaN from the arena, which has room for twice `count` elements. */
 static span take_sample(st_sampler *sampler, span from, size_t count, st_sampler_arena *memory) {
+    ST_INVARIANT((count & (count - 1)) == 0 && count <= from.count && 2 * count <= memory->capacity);
     char *sample = st_sampler_take(sampler, memory, count);
     if (from.elements == NULL && sampler->row.is_narrow) {
         if (sampler->size == 1)
@@ -167,6 +172,7 @@ static span take_sample(st_sampler *sampler, span from, size_t count, st_sampler
 }
 
 static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t high_rank, st_sampler_arena memory, st_picked *picked) {
+    ST_INVARIANT(low_rank <= high_rank && high_rank < sample.count);
     if (sample.count <= ST_MAX_PICKED) {
         *picked = sampler->kernels->pick(sample.elements, sample.count, low_rank, high_rank);
         return 1;
@@ -251,9 +257,11 @@ static progress exclude_ends(st_sampler *sampler, span from, target *wanted, st_
 static int search(st_sampler *sampler, span from, target wanted, st_sampler_arena memory, found_keys *found) {
     st_key_range bounds = sampler->all_keys; /* of the elements that remain */
     for (int round = 0; round < MAX_ROUNDS; round++) {
+        ST_INVARIANT(from.elements == NULL || wanted.rank < from.count);
         if (from.elements != NULL && from.count <= FEW) {
             const int has_next = wanted.rank + 1 < from.count;
             const st_key_range keys = sampler->kernels->pick(from.elements, from.count, wanted.rank, wanted.rank + (size_t)has_next).keys;
+            ST_INVARIANT(bounds.low <= keys.low && keys.low <= keys.high && keys.high <= bounds.high);
             *found = (found_keys){keys.low, keys.high, has_next};
             if (sampler->by_rank.found == NULL) return 1;
             note_ties(sampler, sampler->kernels->filter(from.elements, from.count, (st_key_range){keys.low, keys.low}, NULL), wanted.rank);
@@ -273,6 +281,7 @@ static int search(st_sampler *sampler, span from, target wanted, st_sampler_aren
             range = side_of(sampler, range, &counts, wanted.rank);
             if (!search_pass(sampler, from, range, memory, &wanted, &counts)) return 0;
         }
+        ST_INVARIANT(from.elements == NULL || contains(&counts, wanted.rank)); /* only the caller's row can change */
         if (!contains(&counts, wanted.rank) || counts.inside > memory.capacity) return 0;
         bounds = (st_key_range){range.low > bounds.low ? range.low : bounds.low, range.high < bounds.high ? range.high : bounds.high};
         st_survivors kept = {st_sampler_take(sampler, &memory, counts.inside), counts.inside, wanted.rank - counts.below, bounds};
@@ -386,6 +395,7 @@ static int finish_quantile(st_sampler *sampler, int is_found, const found_keys *
 }
 
 static void begin_row(st_sampler *sampler, const char *elements, ptrdiff_t stride, size_t cols) {
+    ST_INVARIANT(cols >= 1 && cols <= sampler->spec.max_cols);
     sampler->row = (st_sampled_row){elements, stride, cols, sampler->size < 4};
     sampler->numbers = cols;
     sampler->lacks_negative_zero = 0;
@@ -475,6 +485,7 @@ static int search_after_band(st_sampler *sampler, double q, const st_range_tally
 
 st_sampler_outcome st_sampler_run_band(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, size_t rows, void *values,
                                        ptrdiff_t value_row_stride, ptrdiff_t value_stride) {
+    ST_INVARIANT(rows <= sampler->spec.max_band && sampler->spec.max_band <= ST_SAMPLER_MAX_BAND);
     const st_sampler_arena survivors = sampler->survivors;
     st_range_tally tallies[ST_SAMPLER_MAX_BAND * RANGES];
     int has_nan = 0;

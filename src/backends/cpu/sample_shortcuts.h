@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "base/inline.h"
+#include "base/invariant.h"
 #include "cpu/sample_passes.h"
 #include "rank/element_number.h"
 
@@ -112,6 +113,7 @@ INLINE void st_narrow_by_interpolation(st_sampler *sampler, size_t few, st_survi
     int misses = 0, first = 0, end = (int)kept->count; /* the ranks within the bounds */
     while (misses < MAX_MISSES && kept->count > few && kept->count <= memory->capacity) {
         const int rank = (int)kept->rank, margin = MARGIN + (end - first) / 32; /* about two standard deviations */
+        ST_INVARIANT(first <= rank && rank < end && bounds.low <= bounds.high);
         const double share = 1.0 / (end - first);
         const int64_t low = st_interpolate_key(is_float, sampler->lane_size, bounds, (rank + 1 - first - margin) * share);
         const int64_t high = st_interpolate_key(is_float, sampler->lane_size, bounds, (rank + 1 - first + margin) * share);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/cancellation.h"
+#include "base/invariant.h"
 #include "cpu/kernels/partition.inc"
 #include "cpu/multiselect.h"
 
@@ -39,6 +40,16 @@ static size_t divide(KEY *keys, size_t count, KEY pivot) {
     sweep_up(keys, count, pivot, &ends);
     memcpy(keys + ends.below, upper + ends.below, (count - ends.below) * sizeof *keys);
     return ends.below;
+}
+
+static inline int is_partitioned(const KEY *keys, size_t count, size_t front, KEY pivot) {
+    size_t misplaced = 0;
+    for (size_t i = 0; i < count; i++) misplaced += (keys[i] < pivot) != (i < front);
+    return misplaced == 0;
+}
+
+static inline int contains_its_ranks(const struct part *part) {
+    return part->wanted == 0 || (part->ranks[0] >= part->start && part->ranks[part->wanted - 1] - part->start < (int64_t)part->count);
 }
 
 static void take_sample(struct part *part, const st_picks *picks, uint64_t samples[MOST_SAMPLES]) {
@@ -100,6 +111,7 @@ static struct part rest_of(const struct part *part, size_t count, size_t wanted,
 }
 
 static void sort_part(const struct part *part, const st_picks *picks) {
+    ST_INVARIANT(part->count <= SORTED && contains_its_ranks(part));
     uint64_t sorted[SORTED];
     for (size_t i = 0; i < part->count; i++) sorted[i] = part->keys[i];
     picks->sort(sorted, part->count);
@@ -123,6 +135,7 @@ static void pick_part(struct part part, const st_picks *picks, int budget) {
             budget--;
             if (part.known < FEWEST_SAMPLES) take_sample(&part, picks, taken);
             before = choose_sample(&part);
+            ST_INVARIANT(before < part.known);
             pivot = (KEY)part.samples[before];
             while (before > 0 && part.samples[before - 1] == pivot) before--;
             while (before + equals < part.known && part.samples[before + equals] == pivot) equals++;
@@ -131,6 +144,7 @@ static void pick_part(struct part part, const st_picks *picks, int budget) {
             part.known = 0;
         }
         const size_t front = pivot == 0 ? 0 : divide(part.keys, part.count, pivot);
+        ST_INVARIANT(contains_its_ranks(&part) && is_partitioned(part.keys, part.count, front, pivot));
         const size_t wanted = wanted_before(&part, front);
         struct part lower = part, upper = rest_of(&part, front, wanted, before + equals);
         lower.count = front;
@@ -142,6 +156,7 @@ static void pick_part(struct part part, const st_picks *picks, int budget) {
             for (size_t i = 0; i < settled; i++) upper.found[i] = pivot;
             upper = rest_of(&upper, same, settled, 0);
         }
+        ST_INVARIANT(lower.count < part.count && upper.count < part.count);
         /* The stack holds the smaller parts alone. */
         const int is_lower = lower.count < upper.count;
         pick_part(is_lower ? lower : upper, picks, budget);

@@ -9,6 +9,8 @@
  *
  * Each vector is stored at both ends of the free space, and each end advances only past the keys that belong there.
  */
+#include "base/invariant.h"
+
 #ifndef KEY_BEFORE
 #define KEY_BEFORE(a, b) ((a) < (b))
 #endif
@@ -79,6 +81,7 @@ INLINE void sweep_down(const KEY *from, size_t count, KEY pivot, struct ends *en
  * the other.
  */
 static size_t divide_in_place(KEY *keys, size_t count, KEY pivot) {
+    ST_INVARIANT(count >= 2 * BLOCK);
     KEY held[2 * BLOCK];
     struct ends ends = {keys, keys + count, 0};
     const KEY *from = keys + BLOCK, *to = keys + count - BLOCK;
@@ -93,7 +96,9 @@ static size_t divide_in_place(KEY *keys, size_t count, KEY pivot) {
             to -= taken;
             sweep_down(to, taken, pivot, &ends);
         }
+        ST_INVARIANT(ends.left + ends.below <= from && ends.right + ends.below >= to); /* no unread key was overwritten */
     }
     sweep_up(held, 2 * BLOCK, pivot, &ends);
+    ST_INVARIANT(ends.right == keys); /* the two ends have met */
     return ends.below;
 }
