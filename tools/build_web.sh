@@ -35,7 +35,7 @@ cmp -s "$work/texts.new" "$work/texts.c" || cp "$work/texts.new" "$work/texts.c"
 library=$(find src -name '*.c' | sort | grep -vE '^src/(core/windows|runtime/online|algorithms)/|/(random_seed|fft_calls|window_run|online_tuning|fft_online_tuning)\.c$|/native/|_(avx2|avx512|neon)(_[a-z0-9_]+)?\.c$' |
     grep -vE '^src/ml/(autograd|bilevel|checkpoint|gpu_search|mesh|primitives|pure|rule_fit|select_ops)/')
 fast='/backends/cpu/|/rank/entry\.c|/spectral/fft_kernels_' # optimized for speed; everything else for size
-planning='/cpu/(cpu_backend|cpu_fft_model|model|row_history|run_room|run_statistics|switch_report)\.c$' # also for size
+planning='/cpu/([a-z]+/)?(cpu_backend|cpu_fft_model|model|row_history|run_room|run_statistics|switch_report)\.c$' # also for size
 quantiles='/(run_quantiles|quantile_kernels_[a-z0-9]+)\.c$'
 # Sources that differ by module. ST_BROWSER omits file access, ST_SMALL keeps only CPU selection, and ST_JANSSON enables tuning tables.
 differing=$(grep -rlE 'ST_(BROWSER|SMALL|JANSSON)\b' src --include='*.c' | sort)
@@ -79,7 +79,7 @@ link() {
     definition="$definition -DST_WITHOUT_ONLINE=\"absent\""
     case $definition in *ST_SMALL*) left_out=$large definition="$definition -DST_WITHOUT_GPU=\"absent\"" ;; esac
     # A module has the 128-bit selection kernels or the portable ones.
-    case $all_flags in *+simd128*) unused='/cpu/kernels/.*_portable\.c$' ;; *) unused='_simd128\.c$' ;; esac
+    case $all_flags in *+simd128*) unused='/cpu/.*_portable\.c$' ;; *) unused='_simd128\.c$' ;; esac
     own_kernels=$(echo "$sources" | tr ' ' '\n' | grep -E '/(code|filter|slide)_kernels_' || true)
     sources=$(echo "$sources" | tr ' ' '\n' | grep -vE '/(code|filter|slide)_kernels_')
     # Only modules with rolling windows have the sorting networks for quantiles.

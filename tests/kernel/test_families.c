@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "cpu/row_history.h"
+#include "cpu/topk/row_history.h"
 #include "cpu/select.h"
 #include "guard_pages.h"
 #include "random_elements.h"

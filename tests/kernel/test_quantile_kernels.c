@@ -12,9 +12,9 @@
 
 #include "base/memory.h"
 #include "base/splitmix.h"
-#include "cpu/network_quantiles.h"
-#include "cpu/run_quantiles.h"
-#include "cpu/sample_select.h"
+#include "cpu/quantiles/network_quantiles.h"
+#include "cpu/quantiles/run_quantiles.h"
+#include "cpu/quantiles/sample_select.h"
 #include "rank/element_number.h"
 #include "rank/order.h"
 #include "spiraltorch/context.h"

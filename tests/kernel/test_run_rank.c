@@ -16,7 +16,7 @@
 #include "base/memory.h"
 #include "base/pool.h"
 #include "cpu/run.h"
-#include "cpu/run_argmax.h"
+#include "cpu/argmax/run_argmax.h"
 #include "cpu/select.h"
 #include "guard_pages.h"
 #include "random_elements.h"

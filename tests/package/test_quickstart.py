@@ -82,7 +82,7 @@ def test_the_build_of_the_tests_has_the_same_flags(tree, printed):
 
 
 def test_all_builds_the_rest_and_compiles_no_kernel_again(tree, printed):
-    kernels = {path: path.stat().st_mtime_ns for path in (tree / "build/release/CMakeFiles").glob("*.dir/src/backends/cpu/kernels/*.o")}
+    kernels = {path: path.stat().st_mtime_ns for path in (tree / "build/release/CMakeFiles").glob("*.dir/src/backends/cpu/*/*.o")}
     assert "\nNext: " in output(tree, "sh", "./quickstart.sh", "all")
     assert kernels and all(path.stat().st_mtime_ns == time for path, time in kernels.items())
     output(tree, "sh", "./quickstart.sh")  # does not make the build smaller again

@@ -3,7 +3,7 @@
 #ifndef ST_CLIPPING_CLIP_KERNELS_H
 #define ST_CLIPPING_CLIP_KERNELS_H
 
-#include "cpu/quantile_kernels.h"
+#include "cpu/quantiles/quantile_kernels.h"
 #include "spiraltorch/sigma_clip.h"
 
 /* The MAD of a normal distribution times this is its standard deviation. */

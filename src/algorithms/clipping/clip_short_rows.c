@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "clipping/clip_job.h"
-#include "cpu/network_quantiles.h"
+#include "cpu/quantiles/network_quantiles.h"
 
 /* A plane is one column of a batch of rows. Its stride is an odd number of cache lines, so that planes use different cache sets. */
 enum { BATCH_ROWS = ST_NETWORK_MIN_BATCH, PLANE_STRIDE = BATCH_ROWS + 8, LINE_BYTES = 64 };

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/inline.h"
-#include "cpu/quantile_kernels.h"
+#include "cpu/quantiles/quantile_kernels.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"
 #include "rolling/moving_job.h"

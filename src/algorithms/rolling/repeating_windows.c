@@ -22,7 +22,7 @@
 #include "base/fail.h"
 #include "base/inline.h"
 #include "base/memory.h"
-#include "cpu/quantile_kernels.h"
+#include "cpu/quantiles/quantile_kernels.h"
 #include "engine/scratch.h"
 #include "rank/element_bits.h"
 #include "rolling/sorted_block.h"

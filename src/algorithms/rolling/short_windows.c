@@ -4,7 +4,7 @@
  * row, or the same window of consecutive rows. The truncated windows at the ends of rows always use the second layout.
  */
 #include "base/fail.h"
-#include "cpu/network_quantiles.h"
+#include "cpu/quantiles/network_quantiles.h"
 #include "engine/scratch.h"
 #include "rolling/rolling_job.h"
 

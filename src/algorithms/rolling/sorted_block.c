@@ -10,7 +10,7 @@
 #include "base/inline.h"
 #include "base/invariant.h"
 #include "base/slow_instructions.h"
-#include "cpu/quantile_kernels.h"
+#include "cpu/quantiles/quantile_kernels.h"
 #include "engine/scratch.h"
 #include "rank/element_bits.h"
 #include "rank/element_number.h"

@@ -3,7 +3,7 @@
  * weight_kernels_simd128.c - the logit kernels for NEON and SSE4.2. Neither has masked loads, so compilers leave the loops that read an
  * element only under a condition scalar. Those are written with vectors here.
  */
-#include "cpu/kernels/vector_simd128.h"
+#include "cpu/vector/vector_simd128.h"
 
 /* Vector `part` of a mask of 16 bytes, after each byte is widened to `size` bytes. */
 INLINE vec widen_mask(const size_t size, vec mask, const size_t part) {

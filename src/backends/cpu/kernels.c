@@ -3,10 +3,10 @@
 #include "cpu/kernels.h"
 
 #include "base/dispatch.h"
-#include "cpu/argmax.h"
-#include "cpu/entry_sort.h"
-#include "cpu/multiselect.h"
-#include "cpu/quantile_kernels.h"
+#include "cpu/argmax/argmax.h"
+#include "cpu/sort/entry_sort.h"
+#include "cpu/quantiles/multiselect.h"
+#include "cpu/quantiles/quantile_kernels.h"
 
 void st_cpu_kernels_fill(uint32_t isas, st_cpu_table *table) {
     const st_isa isa = st_processor_best(&(st_processor){.isas = isas});

@@ -4,10 +4,10 @@
 #define ST_CPU_RANK_JOB_H
 
 #include "base/pool.h"
-#include "cpu/key_ranges.h"
 #include "cpu/run.h"
 #include "cpu/run_room.h"
 #include "cpu/select.h"
+#include "cpu/topk/key_ranges.h"
 #include "spiraltorch/trace.h"
 
 struct job {

@@ -5,7 +5,7 @@
 
 #include "cpu/group_rows.h"
 #include "cpu/kernels.h"
-#include "cpu/multiselect.h"
+#include "cpu/quantiles/multiselect.h"
 #include "rank/quantile_points.h"
 #include "spiraltorch/backend.h"
 #include "spiraltorch/band.h"

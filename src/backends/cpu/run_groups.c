@@ -5,10 +5,10 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "base/pool.h"
-#include "cpu/row_statistics.h"
+#include "cpu/quantiles/row_statistics.h"
+#include "cpu/quantiles/sample_select.h"
 #include "cpu/run.h"
-#include "cpu/sample_select.h"
-#include "cpu/tiny_rows.h"
+#include "cpu/topk/tiny_rows.h"
 #include "rank/element_number.h"
 
 struct job {

@@ -3,11 +3,11 @@
 #include "cpu/run_room.h"
 
 #include "base/checked.h"
-#include "cpu/key_ranges.h"
-#include "cpu/row_history.h"
+#include "cpu/topk/key_ranges.h"
+#include "cpu/topk/row_history.h"
 #include "cpu/run.h"
-#include "cpu/run_argmax.h"
-#include "cpu/tiny_rows.h"
+#include "cpu/argmax/run_argmax.h"
+#include "cpu/topk/tiny_rows.h"
 #include "device/normalise.h"
 #include "rank/window.h"
 

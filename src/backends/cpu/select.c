@@ -24,10 +24,10 @@
 
 #include "base/cancellation.h"
 #include "base/checked.h"
-#include "cpu/argmax.h"
-#include "cpu/entry_sort.h"
-#include "cpu/row_history.h"
-#include "cpu/sample_select.h"
+#include "cpu/argmax/argmax.h"
+#include "cpu/sort/entry_sort.h"
+#include "cpu/topk/row_history.h"
+#include "cpu/quantiles/sample_select.h"
 
 /*
  * Columns of the first block that the filter collects from. The block is short, since its bound may be loose, or be the key of most of the

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * quantiles.c - quantiles of each row. Most calls on the CPU go to its dedicated kernels (cpu/run_quantiles.h). The general method here
- * computes all quantiles from one list of ranks per row. NaNs rank last, so ignoring them only changes which ranks a row needs.
+ * quantiles.c - quantiles of each row. Most calls on the CPU go to its dedicated kernels (cpu/quantiles/run_quantiles.h). The general
+ * method here computes all quantiles from one list of ranks per row. NaNs rank last, so ignoring them only changes which ranks a row needs.
  */
 #include <math.h>
 #include <string.h>

@@ -14,7 +14,7 @@
 #define ST_CPU_KERNELS_BITONIC_SIMD128_H
 
 #include "cpu/kernels/networks.h"
-#include "cpu/kernels/vector_simd128.h"
+#include "cpu/vector/vector_simd128.h"
 
 enum { BLOCK_VECTORS = 16 };
 

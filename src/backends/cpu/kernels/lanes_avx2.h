@@ -8,11 +8,11 @@
 #define ST_CPU_LANES_AVX2_H
 
 #include "base/x86_intrinsics.h"
-#include "cpu/kernels/compress_permutations.h"
+#include "cpu/vector/compress_permutations.h"
 #include "cpu/kernels/front_avx2.h"
 #include "cpu/kernels/hits_avx2.h"
 #include "cpu/kernels.h"
-#include "cpu/kernels/vector_avx2.h"
+#include "cpu/vector/vector_avx2.h"
 #include "cpu/kernels/minima.h"
 #include "cpu/kernels/sort_avx2.h"
 #include "base/inline.h"

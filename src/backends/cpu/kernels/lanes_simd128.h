@@ -3,7 +3,7 @@
 #ifndef ST_CPU_LANES_SIMD128_H
 #define ST_CPU_LANES_SIMD128_H
 
-#include "cpu/kernels/vector_simd128.h"
+#include "cpu/vector/vector_simd128.h"
 
 #include "cpu/kernels.h"
 #include "cpu/kernels/hits_simd128.h"

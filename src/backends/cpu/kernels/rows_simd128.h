@@ -4,7 +4,7 @@
 #define ST_CPU_ROWS_SIMD128_H
 
 #include "cpu/kernels.h"
-#include "cpu/kernels/vector_simd128.h"
+#include "cpu/vector/vector_simd128.h"
 
 #define VECTOR vec
 #define LANES 4

@@ -13,7 +13,7 @@
  *
  * Keys have their top bit flipped here, because SIMD comparisons are signed.
  */
-#include "cpu/quantile_kernels.h"
+#include "cpu/quantiles/quantile_kernels.h"
 
 /* Loops take STEP keys at a time. Up to MAX_COUNTED candidates are sorted by counting. */
 enum { KEY_LANES = VECTOR_BYTES / 8, STEP = 16, STEP_VECTORS = STEP / KEY_LANES, MAX_COUNTED = 64 };

@@ -11,7 +11,7 @@
 
 #include "base/inline.h"
 #include "base/x86_intrinsics.h"
-#include "cpu/kernels/partition_avx2_64.h"
+#include "cpu/vector/partition_avx2_64.h"
 
 #define SORT_NAME(operation) st_avx2_##operation
 

@@ -13,7 +13,7 @@
 #include "base/inline.h"
 #include "base/x86_intrinsics.h"
 #include "cpu/kernels/mask_avx512.h"
-#include "cpu/kernels/partition_avx512_64.h"
+#include "cpu/vector/partition_avx512_64.h"
 
 #define SORT_NAME(operation) st_avx512_##operation
 

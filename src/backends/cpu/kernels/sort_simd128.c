@@ -18,7 +18,7 @@
 #include "cpu/kernels/bitonic_simd128.h"
 
 #define KEY_BYTES 8
-#include "cpu/kernels/partition_simd128.h"
+#include "cpu/vector/partition_simd128.h"
 
 #define NOT_INLINE static __attribute__((noinline))
 #define SORT_NAME(operation) st_simd128_##operation

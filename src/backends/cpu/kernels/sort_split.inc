@@ -17,7 +17,7 @@
 
 #define KEY st_narrow
 #define KEY_BEFORE st_narrow_before
-#include "cpu/kernels/partition.inc"
+#include "cpu/sort/partition.inc"
 #undef KEY
 #undef KEY_BEFORE
 

@@ -3,8 +3,8 @@
 #ifndef ST_CPU_WIDE_ROWS_SIMD128_H
 #define ST_CPU_WIDE_ROWS_SIMD128_H
 
-#include "cpu/kernels/vector_simd128.h"
 #include "cpu/kernels/wide_proxies.h"
+#include "cpu/vector/vector_simd128.h"
 
 #undef LANES
 #undef STORE_COLUMNS

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * multiselect.inc - multiselect (quickselect for several ranks), instantiated per instruction set and key width. The including file defines
+ * PICK (the function name) and the macros of partition.inc.
+ *
+ * Keys are partitioned around a pivot from a sorted sample, and only parts that contain a requested rank are processed further. Example:
+ * the quartiles of 16 keys are ranks 3, 7 and 11. A pivot between ranks 7 and 11 puts 3 and 7 in the lower part, and 11 in the upper. In
+ * the upper part, pivots just above and just below rank 11 discard most keys, and the rest is sorted. If many keys equal a pivot, they are
+ * removed together.
+ */
+#include <math.h>
+#include <string.h>
+
+#include "base/cancellation.h"
+#include "base/invariant.h"
+#include "cpu/quantiles/multiselect.h"
+#include "cpu/sort/partition.inc"
+
+/* So few keys are sorted; so many are divided by way of a second place, which takes less than in their own. */
+enum { SORTED = 128, APART = 1024 };
+enum { FEWEST_SAMPLES = 12, MOST_SAMPLES = 256 };
+
+/* Neighbouring ranks of the row, from `start` on, and the picks that lie there. */
+struct part {
+    KEY *keys;
+    size_t count;
+    int64_t start;
+    const int64_t *ranks;
+    size_t wanted;
+    uint64_t *found;
+    const uint64_t *samples; /* sorted, of these keys */
+    size_t known;
+};
+
+/* Moves the keys below the pivot to the front; returns how many. */
+static size_t divide(KEY *keys, size_t count, KEY pivot) {
+    if (count >= APART) return divide_in_place(keys, count, pivot);
+    KEY upper[APART];
+    struct ends ends = {keys, upper + count, 0};
+    sweep_up(keys, count, pivot, &ends);
+    memcpy(keys + ends.below, upper + ends.below, (count - ends.below) * sizeof *keys);
+    return ends.below;
+}
+
+static inline int is_partitioned(const KEY *keys, size_t count, size_t front, KEY pivot) {
+    size_t misplaced = 0;
+    for (size_t i = 0; i < count; i++) misplaced += (keys[i] < pivot) != (i < front);
+    return misplaced == 0;
+}
+
+static inline int contains_its_ranks(const struct part *part) {
+    return part->wanted == 0 || (part->ranks[0] >= part->start && part->ranks[part->wanted - 1] - part->start < (int64_t)part->count);
+}
+
+static void take_sample(struct part *part, const st_picks *picks, uint64_t samples[MOST_SAMPLES]) {
+    part->known = part->count >= 1 << 15 ? MOST_SAMPLES : part->count >= 1 << 12 ? MOST_SAMPLES / 4 : MOST_SAMPLES / 8;
+    const size_t step = part->count / part->known;
+    for (size_t i = 0; i < part->known; i++) samples[i] = part->keys[i * step + step / 2];
+    picks->sort(samples, part->known);
+    part->samples = samples;
+}
+
+/* A little more than the deviation of how many samples come before a place. */
+static double margin_at(double place, double known) { return 1 + 1.3 * sqrt(place * (1 - place / known)); }
+
+/*
+ * The sample to divide at: beside the wanted ranks where that takes a quarter of the keys away, or where there is one rank; else
+ * in the middle of them, between ranks that are apart.
+ */
+static size_t choose_sample(const struct part *part) {
+    const double known = (double)part->known, share = known / (double)part->count;
+    const double first = (double)(part->ranks[0] - part->start) * share;
+    const double last = (double)(part->ranks[part->wanted - 1] - part->start) * share;
+    const double below = first - margin_at(first, known), above = last + margin_at(last, known);
+    const double most = below > known - above ? below : known - above;
+    if (4 * most >= known || (last - first < 1 && most >= 1)) return (size_t)(below > known - above ? below : above);
+    const size_t middle = part->wanted / 2;
+    const int64_t *rank = part->ranks + middle;
+    if (middle == 0) return part->known / 2;
+    const int is_later = middle + 1 < part->wanted && rank[1] - rank[0] > rank[0] - rank[-1];
+    const double place = ((double)(rank[is_later] - part->start) + (double)(rank[is_later - 1] - part->start)) / 2 * share;
+    return place < known - 1 ? (size_t)place : part->known - 1;
+}
+
+/* The key in the middle between the least and the greatest, above the least unless all are equal. */
+static KEY halve_keys(const KEY *keys, size_t count) {
+    KEY least = keys[0], greatest = keys[0];
+    for (size_t i = 1; i < count; i++) {
+        least = keys[i] < least ? keys[i] : least;
+        greatest = keys[i] > greatest ? keys[i] : greatest;
+    }
+    return (KEY)(least + (greatest - least) / 2 + (least != greatest));
+}
+
+static size_t wanted_before(const struct part *part, size_t count) {
+    size_t low = 0, high = part->wanted;
+    while (low < high) {
+        const size_t middle = (low + high) / 2;
+        if ((size_t)(part->ranks[middle] - part->start) < count)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* What is left of a part without its first `count` keys, `wanted` picks and `known` samples. */
+static struct part rest_of(const struct part *part, size_t count, size_t wanted, size_t known) {
+    return (struct part){part->keys + count,    part->count - count,  part->start + (int64_t)count, part->ranks + wanted,
+                         part->wanted - wanted, part->found + wanted, part->samples + known,        part->known - known};
+}
+
+static void sort_part(const struct part *part, const st_picks *picks) {
+    ST_INVARIANT(part->count <= SORTED && contains_its_ranks(part));
+    uint64_t sorted[SORTED];
+    for (size_t i = 0; i < part->count; i++) sorted[i] = part->keys[i];
+    picks->sort(sorted, part->count);
+    for (size_t i = 0; i < part->wanted; i++) part->found[i] = sorted[part->ranks[i] - part->start];
+}
+
+/* Divisions around samples, after which the range of keys is halved instead: at most as often as a key has bits. */
+static int budget_of(size_t count) {
+    int divisions = 8;
+    for (; count > 1; count /= 2) divisions += 2;
+    return divisions;
+}
+
+static void pick_part(struct part part, const st_picks *picks, int budget) {
+    uint64_t taken[MOST_SAMPLES];
+    while (part.wanted > 0 && part.count > SORTED) {
+        if (part.count >= ST_MANY_ENTRIES && st_is_stopped()) return;
+        size_t before = 0, equals = 0; /* samples below the pivot, and equal to it */
+        KEY pivot;
+        if (budget > 0) {
+            budget--;
+            if (part.known < FEWEST_SAMPLES) take_sample(&part, picks, taken);
+            before = choose_sample(&part);
+            ST_INVARIANT(before < part.known);
+            pivot = (KEY)part.samples[before];
+            while (before > 0 && part.samples[before - 1] == pivot) before--;
+            while (before + equals < part.known && part.samples[before + equals] == pivot) equals++;
+        } else {
+            pivot = halve_keys(part.keys, part.count);
+            part.known = 0;
+        }
+        const size_t front = pivot == 0 ? 0 : divide(part.keys, part.count, pivot);
+        ST_INVARIANT(contains_its_ranks(&part) && is_partitioned(part.keys, part.count, front, pivot));
+        const size_t wanted = wanted_before(&part, front);
+        struct part lower = part, upper = rest_of(&part, front, wanted, before + equals);
+        lower.count = front;
+        lower.wanted = wanted;
+        lower.known = before;
+        if (front == 0 || equals > 1) { /* the pivot is the least key, or there are many like it */
+            const size_t same = pivot == (KEY)-1 ? upper.count : divide(upper.keys, upper.count, (KEY)(pivot + 1));
+            const size_t settled = wanted_before(&upper, same);
+            for (size_t i = 0; i < settled; i++) upper.found[i] = pivot;
+            upper = rest_of(&upper, same, settled, 0);
+        }
+        ST_INVARIANT(lower.count < part.count && upper.count < part.count);
+        /* The stack holds the smaller parts alone. */
+        const int is_lower = lower.count < upper.count;
+        pick_part(is_lower ? lower : upper, picks, budget);
+        part = is_lower ? upper : lower;
+    }
+    if (part.wanted > 0) sort_part(&part, picks);
+}
+
+void PICK(KEY *keys, size_t count, const st_picks *picks, uint64_t *found) {
+    pick_part((struct part){.keys = keys, .count = count, .ranks = picks->ranks, .wanted = picks->wanted, .found = found}, picks,
+              budget_of(count));
+}

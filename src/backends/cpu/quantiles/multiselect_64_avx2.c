@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* multiselect_64_avx2.c - multiselect.inc for 64-bit keys with AVX2. */
+#if defined(__x86_64__)
+#include "cpu/vector/partition_avx2_64.h"
+
+typedef uint64_t KEY;
+#define PICK st_pick_64_avx2
+#include "cpu/quantiles/multiselect.inc"
+#endif

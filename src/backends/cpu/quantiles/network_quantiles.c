@@ -1,0 +1,310 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * network_quantiles.c - quantiles of short rows by a sorting network, one row per SIMD lane.
+ *
+ * A plane is one column of many rows, such as one frame of an image stack. A vector from each plane holds as many rows as it has lanes, and
+ * a fixed sequence of min and max instructions sorts all of them at once:
+ *
+ *     plane 0    5 1 8 2                 2 1 3 2
+ *     plane 1    2 9 3 NaN    sort ->    5 4 7 6    <- the medians of the first three rows
+ *     plane 2    7 4 7 6                 7 9 8 NaN
+ *
+ * Blocks of 8 columns are sorted in registers. Batcher's odd-even merge sort then runs on whole blocks, with a merge of two blocks in place
+ * of each comparator (Knuth, TAOCP 5.3.4, exercise 38). This serves every row length with one small kernel. If all rows need the same few
+ * ranks, the last merge is skipped, and the ranks are read from the two sorted halves.
+ *
+ * NaNs are counted and sort last, so the fourth row above reads the ranks for two numbers. Zeros of either sign tie and keep their column
+ * order, which a network does not preserve. If a batch contains -0, each selected zero is therefore looked up in its row.
+ */
+#include "cpu/quantiles/network_quantiles.h"
+
+#include <math.h>
+
+#include "base/invariant.h"
+#include "cpu/quantiles/quantile_kernels.h"
+#include "cpu/strided_copy.h"
+#include "rank/element_number.h"
+#include "rank/order.h"
+#include "rank/quantile_math.h"
+#include "spiraltorch/quantile.h"
+
+/* A batch's tiles should fit the L1 cache, but it also reads enough of each plane to use whole bursts of memory. */
+enum { BATCH_BYTES = 12 << 10, MIN_PLANE_BYTES = 8 * ST_NETWORK_MIN_BATCH, MAX_PLANE_BYTES = 1024 };
+
+/* Up to this many quantiles are read from two sorted halves. */
+enum { MAX_FROM_HALVES = 2 };
+
+/* Bytes of a row that one step of the transposition reads. */
+enum { PIECE = 16 };
+
+static const double WEIGHTS_DIFFER = -1;
+
+struct st_network {
+    st_network_spec spec;
+    const st_quantile_kernels *all_kernels;
+    const st_network_kernels *kernels;
+    st_network_batch batch;
+    size_t size, result_size, lanes, batch_rows;
+    int keeps_dtype;
+    st_block_pair *pairs;
+    size_t pair_count, half_pair_count, split; /* the first half_pair_count pairs sort the columns on either side of split */
+    st_lane_point *points;                     /* for each quantile, one per NaN count; only the first until a batch needs more */
+    size_t points_per_quantile, points_known;
+    double *shared_weights; /* for each quantile, the one nonzero weight of its points (0.5 for a median), or 0, or WEIGHTS_DIFFER */
+    const void **planes, **staged_planes;
+    char *staged; /* planes copied from input that the kernels cannot read in place */
+    size_t staged_stride;
+    char *below, *above, *results;
+    double *weights;
+};
+
+static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
+static size_t round_up(size_t value, size_t multiple) { return (value + multiple - 1) & ~(multiple - 1); }
+
+/* ---- The comparators ---- */
+
+/*
+ * Appends the odd-even merge of blocks [first, middle) and [middle, end). Both runs are padded to a power of two, the first at its front
+ * with -inf and the second at its back with +inf. Padding never moves, so comparators that touch it are left out.
+ */
+static size_t add_merge(st_block_pair *pairs, size_t count, int first, int middle, int end) {
+    int half = 1;
+    while (half < middle - first || half < end - middle) half *= 2;
+    for (int distance = half; distance > 0; distance /= 2)
+        for (int low = first; low + distance < end; low++)
+            if (distance == half || ((low - middle + half) & distance) != 0)
+                pairs[count++] = (st_block_pair){(uint8_t)low, (uint8_t)(low + distance)};
+    return count;
+}
+
+static int middle_of(int first, int end) { return (first + end) / 2; }
+
+static size_t add_sort(st_block_pair *pairs, size_t count, int first, int end) {
+    if (end - first < 2) return count;
+    const int middle = middle_of(first, end);
+    return add_merge(pairs, add_sort(pairs, add_sort(pairs, count, first, middle), middle, end), first, middle, end);
+}
+
+/* Each of the at most 36 layers of a network for 256 blocks uses a block at most once. */
+static size_t max_pairs(size_t blocks) { return 18 * blocks; }
+
+/* ---- Scratch memory ---- */
+
+static void *reserve(char *scratch, size_t *used, size_t bytes) {
+    const size_t at = *used;
+    *used += round_up(bytes, 64);
+    return scratch == NULL ? NULL : scratch + at;
+}
+
+/* Sets the sizes and buffers, and returns the bytes needed. scratch may be NULL. */
+static size_t lay_out(st_network *network, const st_network_spec *spec, char *scratch) {
+    const size_t size = (size_t)st_dtype_size(spec->dtype), cols = spec->cols;
+    const size_t height = cols <= ST_NETWORK_BLOCK / 2 ? ST_NETWORK_BLOCK / 2 : round_up(cols, ST_NETWORK_BLOCK);
+    size_t plane_bytes = MAX_PLANE_BYTES, used = round_up(sizeof *network, 64);
+    while (plane_bytes > MIN_PLANE_BYTES && plane_bytes * height > BATCH_BYTES) plane_bytes /= 2;
+    plane_bytes = min_size(plane_bytes, round_up(min_size(spec->max_rows, plane_bytes) * size, ST_MAX_VECTOR_BYTES));
+    network->size = size;
+    network->batch_rows = plane_bytes >> st_size_class(size);
+    network->staged_stride = plane_bytes | 64; /* an odd number of cache lines, so that planes use different cache sets */
+    network->points_per_quantile = st_is_float(spec->dtype) && spec->min_count < cols ? cols + 1 : 1;
+    network->batch.height = height;
+    network->batch.tiles = reserve(scratch, &used, height * plane_bytes);
+    network->batch.nans = reserve(scratch, &used, plane_bytes);
+    network->staged = reserve(scratch, &used, (cols > PIECE / size ? cols : PIECE / size) * network->staged_stride);
+    network->below = reserve(scratch, &used, plane_bytes);
+    network->above = reserve(scratch, &used, plane_bytes);
+    network->results = reserve(scratch, &used, network->batch_rows * sizeof(double));
+    network->weights = reserve(scratch, &used, network->batch_rows * sizeof(double));
+    network->planes = reserve(scratch, &used, cols * sizeof(void *));
+    network->staged_planes = reserve(scratch, &used, cols * sizeof(void *));
+    network->pairs = reserve(scratch, &used, max_pairs(height / ST_NETWORK_BLOCK) * sizeof(st_block_pair));
+    network->points = reserve(scratch, &used, spec->count * network->points_per_quantile * sizeof(st_lane_point));
+    network->shared_weights = reserve(scratch, &used, spec->count * sizeof(double));
+    return used;
+}
+
+size_t st_network_bytes(const st_network_spec *spec) {
+    st_network network;
+    return lay_out(&network, spec, NULL);
+}
+
+/* Computes the points for rows with fewer than `end` NaNs. A row without numbers gives NaN, whatever its point is. */
+static void add_points(st_network *network, size_t end) {
+    const st_network_spec *spec = &network->spec;
+    ST_INVARIANT(end <= network->points_per_quantile);
+    for (size_t nans = network->points_known; nans < end; nans++) {
+        for (size_t i = 0; i < spec->count; i++) {
+            int64_t below = 0, above = 0;
+            double weight = 0;
+            if (nans < spec->cols)
+                st_quantile_place_unchecked(spec->method, spec->q[i], (int64_t)(spec->cols - nans), &below, &above, &weight);
+            ST_INVARIANT(nans >= spec->cols || (below <= above && above < (int64_t)(spec->cols - nans)));
+            network->points[i * network->points_per_quantile + nans] = (st_lane_point){(uint32_t)below, (uint32_t)above, weight};
+            double *shared = &network->shared_weights[i];
+            if (nans == 0 || weight != 0) *shared = nans == 0 || *shared == 0 || *shared == weight ? weight : WEIGHTS_DIFFER;
+        }
+    }
+    if (end > network->points_known) network->points_known = end;
+}
+
+static void describe_elements(st_network_batch *batch, st_dtype dtype) {
+    const int is_unsigned = dtype == ST_U8 || dtype == ST_U16 || dtype == ST_U32 || dtype == ST_U64;
+    batch->flip = is_unsigned ? (uint64_t)1 << (8 * st_dtype_size(dtype) - 1) : 0;
+    batch->infinity = st_is_float(dtype) ? st_order_of(dtype, 0, 0).infinity : 0;
+    batch->nan = batch->infinity | batch->infinity >> 1; /* the default NaN also has the top bit of the significand */
+}
+
+st_network *st_network_init(const st_network_spec *spec, void *scratch) {
+    ST_INVARIANT(spec->min_count >= 1 && spec->min_count <= spec->cols && spec->cols <= ST_NETWORK_MAX_COLS);
+    ST_INVARIANT((uintptr_t)scratch % 64 == 0);
+    st_network *network = scratch;
+    lay_out(network, spec, scratch);
+    network->spec = *spec;
+    network->all_kernels = st_quantile_kernels_for(spec->isa);
+    network->kernels =
+        spec->dtype == ST_F64 ? &network->all_kernels->network_f64 : &network->all_kernels->network[st_size_class(network->size)];
+    network->lanes = network->all_kernels->vector_bytes >> st_size_class(network->size);
+    const st_dtype result = st_quantile_dtype(spec->dtype, spec->method);
+    network->keeps_dtype = result == spec->dtype;
+    network->result_size = (size_t)st_dtype_size(result);
+    network->batch.cols = spec->cols;
+    network->batch.max_nans = spec->cols - spec->min_count;
+    describe_elements(&network->batch, spec->dtype);
+    for (size_t col = 0; col < spec->cols; col++) network->staged_planes[col] = network->staged + col * network->staged_stride;
+    const int blocks = (int)(network->batch.height / ST_NETWORK_BLOCK), middle = middle_of(0, blocks);
+    network->split = (size_t)middle * ST_NETWORK_BLOCK;
+    network->half_pair_count = add_sort(network->pairs, add_sort(network->pairs, 0, 0, middle), middle, blocks);
+    network->pair_count = blocks < 2 ? 0 : add_merge(network->pairs, network->half_pair_count, 0, middle, blocks);
+    ST_INVARIANT(network->pair_count <= max_pairs((size_t)blocks));
+    network->points_known = 0;
+    add_points(network, 1);
+    return network;
+}
+
+/* ---- One batch ---- */
+
+/*
+ * Turns network->below and network->above into one quantile of each row. `weight` is that of all rows that interpolate, or 0 if none does,
+ * or WEIGHTS_DIFFER if they are in network->weights.
+ */
+static void write_quantile(const st_network *network, double weight, size_t rows, char *to, ptrdiff_t row_stride) {
+    const st_dtype dtype = network->spec.dtype;
+    char *results = row_stride == 1 ? to : network->results;
+    if (weight == 0 && network->keeps_dtype) {
+        results = network->below;
+    } else if (weight > 0 && weight < 1 && (dtype == ST_F32 || dtype == ST_F64)) {
+        network->all_kernels->interpolate_evenly(dtype, network->below, network->above, weight, rows, results);
+    } else {
+        for (size_t row = 0; row < (weight > 0 ? rows : 0); row++) network->weights[row] = weight;
+        network->all_kernels->interpolate(dtype, network->below, network->above, weight == 0 ? NULL : network->weights, rows, results);
+    }
+    if (results != to) st_copy_strided(network->result_size, results, 1, rows, to, row_stride);
+}
+
+/* One more than the most NaNs in a row of the batch. take_points may also read a point for each lane, whatever the rows have. */
+static size_t points_needed(const st_network *network) {
+    size_t nans = ST_MAX_VECTOR_BYTES;
+    for (size_t row = 0; row < network->batch.vectors * network->lanes; row++) {
+        const size_t count = (size_t)st_element_bits(network->batch.nans + row * network->size, 8 * (uint32_t)network->size);
+        if (count > nans) nans = count;
+    }
+    return min_size(nans + 1, network->points_per_quantile);
+}
+
+static unsigned load_batch(st_network *network, const void *const *planes, size_t offset, size_t rows) {
+    ST_INVARIANT(rows <= network->batch_rows);
+    st_network_batch *batch = &network->batch;
+    batch->planes = planes;
+    batch->offset = offset;
+    batch->vectors = (rows + network->lanes - 1) >> __builtin_ctz((unsigned)network->lanes);
+    return network->kernels->load(batch);
+}
+
+const st_network_batch *st_network_sort_planes(st_network *network, const void *const *planes, size_t rows) {
+    load_batch(network, planes, 0, rows);
+    network->kernels->merge(&network->batch, network->pairs, network->pair_count);
+    return &network->batch;
+}
+
+/* Computes rows [first, first + rows) of the output. The planes must be readable up to a whole number of vectors. */
+static int run_batch(st_network *network, const void *const *planes, size_t offset, size_t first, size_t rows,
+                     const st_network_output *output) {
+    const st_network_batch *batch = &network->batch;
+    const unsigned flags = load_batch(network, planes, offset, rows);
+    const int has_nan = (flags & ST_BATCH_HAS_NAN) != 0, by_row = has_nan && batch->max_nans > 0;
+    const size_t split = by_row || network->spec.count > MAX_FROM_HALVES ? 0 : network->split;
+    network->kernels->merge(batch, network->pairs, split == 0 ? network->pair_count : network->half_pair_count);
+    if (by_row && network->points_known < network->points_per_quantile) add_points(network, points_needed(network));
+    for (size_t i = 0; i < network->spec.count; i++) {
+        const st_lane_point *points = network->points + i * network->points_per_quantile;
+        const double weight = by_row ? network->shared_weights[i] : points->weight;
+        if (by_row) {
+            network->kernels->take_points(batch, points, network->below, network->above,
+                                          weight == WEIGHTS_DIFFER ? network->weights : NULL);
+        } else {
+            network->kernels->take_rank(batch, split, points->below, network->below);
+            if (weight > 0) network->kernels->take_rank(batch, split, points->above, network->above);
+        }
+        if ((flags & ST_BATCH_HAS_NEGATIVE_ZERO) != 0) {
+            network->kernels->restore_zeros(batch, points, by_row, 0, network->below);
+            if (weight != 0) network->kernels->restore_zeros(batch, points, by_row, 1, network->above);
+        }
+        const ptrdiff_t at = (ptrdiff_t)first * output->row_stride + (ptrdiff_t)i * output->stride;
+        write_quantile(network, weight, rows, (char *)output->values + at * (ptrdiff_t)network->result_size, output->row_stride);
+    }
+    return has_nan;
+}
+
+/* ---- Input layouts ---- */
+
+/* Zeroes the staged vector that `rows` rows fill only in part. */
+static void clear_last_vector(const st_network *network, size_t rows) {
+    if ((rows & (network->lanes - 1)) == 0) return;
+    char *last = network->staged + (rows * network->size & ~(size_t)(ST_MAX_VECTOR_BYTES - 1));
+    for (size_t col = 0; col < network->spec.cols; col++) memset(last + col * network->staged_stride, 0, ST_MAX_VECTOR_BYTES);
+}
+
+int st_network_run_planes(st_network *network, const void *const *planes, size_t first, size_t rows, const st_network_output *output) {
+    const size_t size = network->size, rest = rows & (network->lanes - 1), whole = rows - rest;
+    int has_nan = 0;
+    for (size_t row = 0; row < whole; row += network->batch_rows)
+        has_nan |= run_batch(network, planes, (first + row) * size, row, min_size(network->batch_rows, whole - row), output);
+    if (rest == 0) return has_nan;
+    clear_last_vector(network, rest);
+    for (size_t col = 0; col < network->spec.cols; col++)
+        memcpy(network->staged + col * network->staged_stride, (const char *)planes[col] + (first + whole) * size, rest * size);
+    return has_nan | run_batch(network, network->staged_planes, 0, whole, rest, output);
+}
+
+/* Copies `rows` rows to the staged planes. `following` more rows come after them in the input. */
+static void stage(const st_network *network, const char *input, ptrdiff_t row_stride, ptrdiff_t col_stride, size_t rows, size_t following) {
+    const size_t size = network->size, cols = network->spec.cols, side = PIECE >> st_size_class(size);
+    clear_last_vector(network, rows);
+    if (col_stride == 1) {
+        /* A row shorter than a piece is read together with the start of the next rows, if they follow without a gap. */
+        const int reads_ahead = cols < side && row_stride > 0 && (size_t)row_stride <= cols && following >= side;
+        network->all_kernels->transpose[st_size_class(size)](input, row_stride, rows, reads_ahead ? side : cols, network->staged,
+                                                             network->staged_stride >> st_size_class(size));
+        return;
+    }
+    for (size_t col = 0; col < cols; col++)
+        st_copy_strided(size, input + (ptrdiff_t)col * col_stride * (ptrdiff_t)size, row_stride, rows,
+                        network->staged + col * network->staged_stride, 1);
+}
+
+int st_network_run_matrix(st_network *network, const void *input, ptrdiff_t row_stride, ptrdiff_t col_stride, size_t rows,
+                          const st_network_output *output) {
+    const ptrdiff_t size = (ptrdiff_t)network->size;
+    if (row_stride == 1) {
+        for (size_t col = 0; col < network->spec.cols; col++)
+            network->planes[col] = (const char *)input + (ptrdiff_t)col * col_stride * size;
+        return st_network_run_planes(network, network->planes, 0, rows, output);
+    }
+    int has_nan = 0;
+    for (size_t row = 0; row < rows; row += network->batch_rows) {
+        const size_t count = min_size(network->batch_rows, rows - row);
+        stage(network, (const char *)input + (ptrdiff_t)row * row_stride * size, row_stride, col_stride, count, rows - row - count);
+        has_nan |= run_batch(network, network->staged_planes, 0, row, count, output);
+    }
+    return has_nan;
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* sample_passes.c - filters long rows in chunks that stay in the cache, each for all ranges of its row. */
+#include "cpu/quantiles/sample_passes.h"
+
+#include "base/invariant.h"
+#include "cpu/strided_copy.h"
+
+/* The elements of each row that a thread takes at a time. */
+enum { ITEM = 8 * ST_SAMPLER_CHUNK };
+
+static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
+
+const char *st_sampler_read_chunk(const st_sampler *sampler, const st_sampled_row *from, size_t first, size_t count, char *buffer) {
+    ST_INVARIANT(count <= ST_SAMPLER_CHUNK && first + count <= from->count);
+    const size_t size = from->is_narrow ? sampler->size : sampler->lane_size;
+    const char *elements = from->elements + (ptrdiff_t)first * from->stride * (ptrdiff_t)size;
+    if (from->stride != 1 && !from->is_narrow) st_copy_strided(size, elements, from->stride, count, buffer, 1);
+    if (!from->is_narrow) return from->stride == 1 ? elements : buffer;
+    uint16_t gathered[ST_SAMPLER_CHUNK];
+    if (from->stride != 1) {
+        st_copy_strided(size, elements, from->stride, count, gathered, 1);
+        elements = (const char *)gathered;
+    }
+    sampler->all_kernels->widen(sampler->spec.dtype, elements, count, (uint32_t *)(void *)buffer);
+    return buffer;
+}
+
+static void tally_chunk(const st_sampler *sampler, st_range_tally *sums, const char *chunk, size_t count, char *kept) {
+    const st_range_counts counts = sums->kernels->filter(chunk, count, sums->range, sums->to.next == NULL ? NULL : kept);
+    const size_t at = atomic_fetch_add_explicit(&sums->inside, counts.inside, memory_order_relaxed);
+    if (sums->to.next != NULL && at + counts.inside <= sums->to.capacity)
+        memcpy(sums->to.next + at * sampler->lane_size, kept, counts.inside * sampler->lane_size);
+    atomic_fetch_add_explicit(&sums->below, counts.below, memory_order_relaxed);
+    if (counts.nans != 0) atomic_fetch_add_explicit(&sums->nans, counts.nans, memory_order_relaxed);
+}
+
+static void filter_item(void *argument, int64_t item, int32_t worker) {
+    const st_long_pass *pass = argument;
+    const st_sampler *sampler = pass->sampler;
+    ST_INVARIANT(worker < sampler->spec.workers);
+    const size_t size = sampler->size, end = min_size(((size_t)item + 1) * ITEM, pass->from.count);
+    char *const buffer = sampler->buffers + (size_t)worker * sampler->worker_bytes, *const kept = buffer + ST_SAMPLER_CHUNK_BYTES;
+    char *const band = kept + ST_SAMPLER_CHUNK_BYTES;
+    for (size_t first = (size_t)item * ITEM; first < end; first += ST_SAMPLER_CHUNK) {
+        const size_t count = min_size(ST_SAMPLER_CHUNK, end - first);
+        if (pass->rows > 1)
+            sampler->all_kernels->transpose[st_size_class(size)](pass->from.elements + (ptrdiff_t)(first * size) * pass->from.stride,
+                                                                 pass->from.stride, count, pass->rows, band, ST_SAMPLER_CHUNK_BYTES / size);
+        for (size_t row = 0; row < pass->rows; row++) {
+            const st_sampled_row copy = {pass->rows > 1 ? band + row * ST_SAMPLER_CHUNK_BYTES : NULL, 1, count, pass->from.is_narrow};
+            const char *chunk = pass->rows > 1 ? st_sampler_read_chunk(sampler, &copy, 0, count, buffer)
+                                               : st_sampler_read_chunk(sampler, &pass->from, first, count, buffer);
+            for (size_t i = row * pass->ranges; i < (row + 1) * pass->ranges; i++)
+                if (pass->tallies[i].kernels != NULL) tally_chunk(sampler, &pass->tallies[i], chunk, count, kept);
+        }
+    }
+}
+
+int st_long_pass_run(st_long_pass *pass) {
+    const st_sampler_spec *spec = &pass->sampler->spec;
+    const size_t items = (pass->from.count - 1) / ITEM + 1, workers = min_size((size_t)spec->workers, (items * pass->rows + 3) / 4);
+    return st_pool_run_stoppable(spec->pool, (int32_t)workers, (int64_t)items, filter_item, pass);
+}

@@ -1,0 +1,565 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * sample_select.c - selection by sampling, after Floyd and Rivest (1975), with SIMD passes that only read the row.
+ *
+ * Two elements of a random sample, a few standard deviations on either side of the wanted rank, bound a range that very likely contains the
+ * answer. One pass counts the NaNs and the elements below the range, and copies those inside it. The search repeats on the copy, until so
+ * few elements remain that they can all be compared with each other. For the median, rank 500, of 1,001 elements:
+ *
+ *     elements   sample   below   inside   rank among these
+ *        1,001       32     371      305                129
+ *          305       32      80       92                 49
+ *           92       16      31       34                 18     found by comparing all 34
+ *
+ * If the counts show that the rank is outside the range, the side that has it is copied instead. If the sample has many copies of a bound,
+ * that value is only counted: it is either the answer or excluded from the range, so ties never have to be copied. The sample is spread
+ * evenly over the row, so trends in the data do no harm. It affects only the running time. On short rows, sample_shortcuts.h replaces most
+ * samples with cheaper guesses.
+ *
+ * The columns of a tall table share their cache lines. Such a band of rows therefore shares its first pass, which transposes one chunk at a
+ * time.
+ */
+#include "cpu/quantiles/sample_select.h"
+
+#include <math.h>
+
+#include "base/cancellation.h"
+#include "base/invariant.h"
+#include "cpu/quantiles/sample_passes.h"
+#include "cpu/quantiles/sample_shortcuts.h"
+#include "cpu/strided_copy.h"
+#include "rank/element_number.h"
+#include "rank/quantile_math.h"
+#include "spiraltorch/quantile.h"
+
+/* Up to FEW elements are compared with each other. */
+enum { FEW = 48, MAX_SAMPLE = 1 << 14, MAX_ROUNDS = 32, MAX_ATTEMPTS = 4 };
+
+/*
+ * Elements that the search reads. Its few fields are passed in registers, as are those of the arena: on short rows, copying such structs
+ * through memory took a tenth of the time.
+ */
+typedef struct span {
+    const char *elements; /* NULL: the caller's row. Only that can be strided, narrower than 32 bits, or contain NaN */
+    size_t count;
+} span;
+
+static const st_sampler_arena ONLY_COUNT = {NULL, 0};
+
+/* A rank to find. For the caller's row, it is known only after the first pass has counted the NaNs. */
+typedef struct target {
+    size_t rank; /* UNKNOWN_RANK until then */
+    double q;
+} target;
+
+static const size_t UNKNOWN_RANK = SIZE_MAX;
+
+typedef struct found_keys {
+    int64_t key, next; /* of the rank, and of the next one */
+    int has_next;
+} found_keys;
+
+static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
+
+static span whole_row(const st_sampler *sampler) { return (span){NULL, sampler->row.count}; }
+
+/* Keys wrap around, which only a row that changes during the call can cause. */
+static int64_t step_key(int64_t key, int step) { return (int64_t)((uint64_t)key + (uint64_t)step); }
+
+/* ---- Passes ---- */
+
+static st_range_counts counts_of(const st_range_tally *of) { return (st_range_counts){of->below, of->inside, of->nans}; }
+
+static int run_long_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, st_sampler_arena to,
+                         st_range_counts *counts) {
+    const st_sampled_row row = from.elements == NULL ? sampler->row : (st_sampled_row){from.elements, 1, from.count, 0};
+    st_range_tally sums = {.kernels = kernels, .range = range, .to = to};
+    const int is_done = st_long_pass_run(&(st_long_pass){sampler, row, 1, 1, &sums});
+    *counts = counts_of(&sums);
+    return is_done;
+}
+
+/* Counts, and copies the elements in the range to `to` if they fit. Returns 0 if the call was canceled. */
+INLINE int run_pass(const st_sampler *sampler, const st_filter_kernels *kernels, span from, st_key_range range, st_sampler_arena to,
+                    st_range_counts *counts) {
+    ST_INVARIANT(to.next != NULL || range.low <= range.high);
+    if (from.count > ST_SAMPLER_SHORT_ROW || (to.next != NULL && from.count > to.capacity))
+        return run_long_pass(sampler, kernels, from, range, to, counts);
+    const st_range_counts found =
+        kernels->filter(from.elements == NULL ? sampler->row.elements : from.elements, from.count, range, to.next);
+    ST_INVARIANT(from.elements == NULL || (found.nans == 0 && found.below + found.inside <= from.count));
+    counts->below = found.below;
+    counts->inside = found.inside;
+    counts->nans = found.nans;
+    return 1;
+}
+
+static void locate(st_sampler *sampler, double q) {
+    if (sampler->point.q == q && sampler->point.numbers == sampler->numbers) return;
+    sampler->point.q = q;
+    sampler->point.numbers = sampler->numbers;
+    st_quantile_place_unchecked(sampler->spec.method, q, (int64_t)sampler->numbers, &sampler->point.below, &sampler->point.above,
+                                &sampler->point.weight);
+}
+
+/* Sets the target's rank from the current row's NaN count. Returns 0 if the row's quantiles are NaN. */
+static int set_rank(st_sampler *sampler, size_t nans, target *wanted) {
+    sampler->has_nan = nans > 0;
+    sampler->numbers = sampler->has_nan && !sampler->spec.omits_nan ? 0 : sampler->row.count - nans;
+    if (sampler->by_rank.found != NULL) {
+        wanted->rank = sampler->by_rank.rank - (sampler->by_rank.nan_is_least ? nans : 0); /* wraps around if it is among them */
+        if (wanted->rank >= sampler->numbers) sampler->numbers = 0;
+        return sampler->numbers != 0;
+    }
+    if (sampler->numbers == 0) return 0;
+    locate(sampler, wanted->q);
+    wanted->rank = (size_t)sampler->point.below;
+    ST_INVARIANT(wanted->rank < sampler->numbers);
+    return 1;
+}
+
+/* A pass that also determines the target's rank. Returns 0 if the search ends. */
+INLINE int search_pass(st_sampler *sampler, span from, st_key_range range, st_sampler_arena to, target *wanted, st_range_counts *counts) {
+    return run_pass(sampler, sampler->kernels, from, range, to, counts) &&
+           (wanted->rank != UNKNOWN_RANK || set_rank(sampler, counts->nans, wanted));
+}
+
+/* ---- Bounds from a sample ---- */
+
+static int search(st_sampler *sampler, span from, target wanted, st_sampler_arena memory, found_keys *found);
+
+/* Long spans balance the cost of the sample against that of the elements in the range, which gives a multiple of count^(2/3). */
+static size_t sample_size(size_t count) {
+    if (count < 8192) return count < 256 ? 16 : count < 3072 ? 32 : ST_MAX_PICKED;
+    size_t size = 256;
+    while (size < MAX_SAMPLE && (double)size * (double)size * (double)size * 64 < (double)count * (double)count) size *= 2;
+    return size;
+}
+
+/* Copies one element from each of `count` equal parts. The offsets are multiples of the golden ratio, which follow no period. */
+INLINE void gather_sample(size_t size, st_sampler *sampler, span from, size_t count, char *to) {
+    const size_t part = from.count >> __builtin_ctz((unsigned)count), spread = min_size(part, UINT32_MAX);
+    const ptrdiff_t step = (from.elements == NULL ? sampler->row.stride : 1) * (ptrdiff_t)size;
+    const char *const elements = from.elements == NULL ? sampler->row.elements : from.elements;
+    uint64_t random = sampler->random;
+    for (size_t i = 0; i < count; i++) {
+        random += 0x9e3779b97f4a7c15U;
+        memcpy(to + i * size, elements + (ptrdiff_t)(i * part + (size_t)((random >> 32) * spread >> 32)) * step, size);
+    }
+    sampler->random = random;
+}
+
+/* Takes a sample without NaN from the arena, which has room for twice `count` elements. */
+static span take_sample(st_sampler *sampler, span from, size_t count, st_sampler_arena *memory) {
+    ST_INVARIANT((count & (count - 1)) == 0 && count <= from.count && 2 * count <= memory->capacity);
+    char *sample = st_sampler_take(sampler, memory, count);
+    if (from.elements == NULL && sampler->row.is_narrow) {
+        if (sampler->size == 1)
+            gather_sample(1, sampler, from, count, memory->next);
+        else
+            gather_sample(2, sampler, from, count, memory->next);
+        sampler->all_kernels->widen(sampler->spec.dtype, memory->next, count, (uint32_t *)(void *)sample);
+    } else if (sampler->lane_size == 4) {
+        gather_sample(4, sampler, from, count, sample);
+    } else {
+        gather_sample(8, sampler, from, count, sample);
+    }
+    /* A NaN that propagates ends the search after any pass, so it may spoil the bounds. */
+    if (from.elements != NULL || !st_is_float(sampler->spec.dtype) || (!sampler->spec.omits_nan && count <= ST_MAX_PICKED))
+        return (span){sample, count};
+    count = sampler->kernels->filter(sample, count, sampler->all_keys, memory->next).inside;
+    return (span){st_sampler_take(sampler, memory, count), count};
+}
+
+static int keys_at(st_sampler *sampler, span sample, size_t low_rank, size_t high_rank, st_sampler_arena memory, st_picked *picked) {
+    ST_INVARIANT(low_rank <= high_rank && high_rank < sample.count);
+    if (sample.count <= ST_MAX_PICKED) {
+        *picked = sampler->kernels->pick(sample.elements, sample.count, low_rank, high_rank);
+        return 1;
+    }
+    found_keys low, high;
+    if (!search(sampler, sample, (target){.rank = low_rank}, memory, &low)) return 0;
+    if (!search(sampler, sample, (target){.rank = high_rank}, memory, &high)) return 0;
+    picked->keys = (st_key_range){low.key, high.key};
+    picked->inside = sampler->kernels->filter(sample.elements, sample.count, picked->keys, NULL).inside;
+    return 1;
+}
+
+/* Chooses a range that likely contains the target. *has_ties: the sample has many copies of its ends. */
+static int guess_range(st_sampler *sampler, span from, const target *wanted, st_sampler_arena memory, st_key_range *range, int *has_ties) {
+    *range = sampler->all_keys;
+    *has_ties = 0;
+    if (from.count <= FEW) return 1;
+    const size_t drawn = sample_size(from.count);
+    if (memory.capacity < 2 * drawn) return 0;
+    const span sample = take_sample(sampler, from, drawn, &memory);
+    if (sample.count == 0) return 1;
+    /* A miss costs a short span one more pass, but a long one may have to start again. */
+    const double deviations = (from.count > ST_SAMPLER_SHORT_ROW ? 3.2
+                               : drawn > ST_MAX_PICKED           ? 2.2
+                               : drawn == ST_MAX_PICKED          ? 1.6
+                                                                 : 1.3) +
+                              sampler->attempt;
+    const double fraction = wanted->rank != UNKNOWN_RANK ? ((double)wanted->rank + 0.5) / (double)from.count : wanted->q;
+    const double size = (double)sample.count, center = fraction * size, margin = deviations * sqrt(center * (1 - fraction) + 0.5);
+    const int has_low = center - margin >= 0, has_high = center + margin < size;
+    const size_t low_rank = has_low ? (size_t)(center - margin) : 0, high_rank = has_high ? (size_t)(center + margin) : sample.count - 1;
+    st_picked picked;
+    if (!keys_at(sampler, sample, low_rank, high_rank, memory, &picked)) return 0;
+    const st_key_range keys = picked.keys;
+    const size_t inside = picked.inside, expected = high_rank - low_rank + 1;
+    *has_ties = keys.low == keys.high || inside > expected + expected / 2 || (inside == sample.count && inside > expected);
+    if (has_low || *has_ties) range->low = keys.low;
+    if (has_high || *has_ties) range->high = keys.high;
+    return 1;
+}
+
+/* ---- The search ---- */
+
+static int contains(const st_range_counts *counts, size_t rank) { return rank >= counts->below && rank - counts->below < counts->inside; }
+
+/* The keys on the side of a range where the rank is. */
+static st_key_range side_of(const st_sampler *sampler, st_key_range range, const st_range_counts *counts, size_t rank) {
+    if (rank < counts->below) return (st_key_range){sampler->all_keys.low, step_key(range.low, -1)};
+    return (st_key_range){step_key(range.high, 1), sampler->all_keys.high};
+}
+
+/* For st_sampler_find_rank. The counts are those of the answer's key. The search of the row ends last, after those of its samples. */
+static void note_ties(const st_sampler *sampler, st_range_counts counts, size_t rank) {
+    sampler->by_rank.found->ties = counts.inside;
+    sampler->by_rank.found->ties_below = rank - counts.below;
+}
+
+typedef enum progress { ENDED, FOUND, CONTINUES } progress;
+
+/* Counts the copies of each end of the range. Unless one of them is the answer, the new range has the target but neither end. */
+static progress exclude_ends(st_sampler *sampler, span from, target *wanted, st_key_range *range, found_keys *found) {
+    const st_key_range ends = *range;
+    *range = sampler->all_keys;
+    for (int64_t key = ends.low;; key = ends.high) {
+        st_range_counts counts;
+        if (!search_pass(sampler, from, (st_key_range){key, key}, ONLY_COUNT, wanted, &counts)) return ENDED;
+        if (contains(&counts, wanted->rank)) {
+            *found = (found_keys){key, key, contains(&counts, wanted->rank + 1)};
+            if (sampler->by_rank.found != NULL) note_ties(sampler, counts, wanted->rank);
+            return FOUND;
+        }
+        if (wanted->rank < counts.below) {
+            range->high = step_key(key, -1);
+            return CONTINUES;
+        }
+        range->low = step_key(key, 1);
+        if (key == ends.high) return CONTINUES;
+    }
+}
+
+/* Returns 0 if it has no answer. */
+static int search(st_sampler *sampler, span from, target wanted, st_sampler_arena memory, found_keys *found) {
+    st_key_range bounds = sampler->all_keys; /* of the elements that remain */
+    for (int round = 0; round < MAX_ROUNDS; round++) {
+        ST_INVARIANT(from.elements == NULL || wanted.rank < from.count);
+        if (from.elements != NULL && from.count <= FEW) {
+            const int has_next = wanted.rank + 1 < from.count;
+            const st_key_range keys = sampler->kernels->pick(from.elements, from.count, wanted.rank, wanted.rank + (size_t)has_next).keys;
+            ST_INVARIANT(bounds.low <= keys.low && keys.low <= keys.high && keys.high <= bounds.high);
+            *found = (found_keys){keys.low, keys.high, has_next};
+            if (sampler->by_rank.found == NULL) return 1;
+            note_ties(sampler, sampler->kernels->filter(from.elements, from.count, (st_key_range){keys.low, keys.low}, NULL), wanted.rank);
+            return 1;
+        }
+        st_key_range range;
+        st_range_counts counts;
+        int has_ties = 0;
+        const int may_reuse = wanted.rank == UNKNOWN_RANK && st_may_reuse_range(sampler);
+        const int reuses = may_reuse && st_take_last_range(sampler, &range);
+        if (!reuses && !guess_range(sampler, from, &wanted, memory, &range, &has_ties)) return 0;
+        const progress state = has_ties ? exclude_ends(sampler, from, &wanted, &range, found) : CONTINUES;
+        if (state != CONTINUES) return state == FOUND;
+        if (!search_pass(sampler, from, range, memory, &wanted, &counts)) return 0;
+        if (may_reuse && !has_ties) st_keep_range(sampler, range, reuses, contains(&counts, wanted.rank), counts.inside);
+        if (!contains(&counts, wanted.rank)) {
+            range = side_of(sampler, range, &counts, wanted.rank);
+            if (!search_pass(sampler, from, range, memory, &wanted, &counts)) return 0;
+        }
+        ST_INVARIANT(from.elements == NULL || contains(&counts, wanted.rank)); /* only the caller's row can change */
+        if (!contains(&counts, wanted.rank) || counts.inside > memory.capacity) return 0;
+        bounds = (st_key_range){range.low > bounds.low ? range.low : bounds.low, range.high < bounds.high ? range.high : bounds.high};
+        st_survivors kept = {st_sampler_take(sampler, &memory, counts.inside), counts.inside, wanted.rank - counts.below, bounds};
+        if (!has_ties) st_narrow_by_interpolation(sampler, FEW, &kept, &memory);
+        from = (span){kept.elements, kept.count};
+        wanted.rank = kept.rank;
+        bounds = kept.bounds;
+    }
+    return 0;
+}
+
+/* Tries again with new samples if the elements in range overflow the arena. */
+static int search_row(st_sampler *sampler, target wanted, st_sampler_arena memory, found_keys *found) {
+    for (sampler->attempt = 0; sampler->attempt < MAX_ATTEMPTS && sampler->numbers != 0; sampler->attempt++)
+        if (search(sampler, whole_row(sampler), wanted, memory, found)) return 1;
+    return 0;
+}
+
+/* ---- From keys to results ---- */
+
+/* Sets *is_negative to the sign of the zero with this rank. Zeros tie, so they rank in the order of the row. */
+static int sign_of_zero(const st_sampler *sampler, size_t rank, int *is_negative) {
+    const st_filter_kernels *as_integers = sampler->as_integers;
+    const st_key_range zero = {0, 0}, negative_zero = sampler->negative_zero;
+    st_range_counts counts;
+    *is_negative = 0;
+    if (sampler->lacks_negative_zero) return 1;
+    if (!run_pass(sampler, as_integers, whole_row(sampler), negative_zero, ONLY_COUNT, &counts)) return 0;
+    if (counts.inside == 0) return 1;
+    if (!run_pass(sampler, sampler->kernels, whole_row(sampler), zero, ONLY_COUNT, &counts)) return 0;
+    const st_sampled_row *row = &sampler->row;
+    char *const zeros = sampler->buffers + ST_SAMPLER_CHUNK_BYTES;
+    for (size_t first = 0, place = rank - counts.below; first < row->count; first += ST_SAMPLER_CHUNK) {
+        const size_t count = min_size(ST_SAMPLER_CHUNK, row->count - first);
+        const size_t met =
+            sampler->kernels->filter(st_sampler_read_chunk(sampler, row, first, count, sampler->buffers), count, zero, zeros).inside;
+        if (place < met) {
+            *is_negative = as_integers->filter(zeros + place * sampler->lane_size, 1, negative_zero, NULL).inside != 0;
+            return 1;
+        }
+        place -= met;
+    }
+    return 0;
+}
+
+static void store_bits(uint64_t bits, size_t size, void *to) {
+    const uint8_t byte = (uint8_t)bits;
+    const uint16_t half = (uint16_t)bits;
+    const uint32_t word = (uint32_t)bits;
+    const void *from = size == 1 ? (const void *)&byte : size == 2 ? (const void *)&half : size == 4 ? (const void *)&word : &bits;
+    st_copy_strided(size, from, 0, 1, to, 0);
+}
+
+/* Stores the row's element that has this key and rank. */
+static int store_element(const st_sampler *sampler, int64_t key, size_t rank, void *to) {
+    const st_dtype dtype = sampler->spec.dtype;
+    const uint64_t sign = (uint64_t)1 << (8 * sampler->size - 1);
+    uint64_t bits = (uint64_t)key;
+    if (st_is_float(dtype)) {
+        int is_negative = key < 0;
+        if (key == 0 && !sign_of_zero(sampler, rank, &is_negative)) return 0;
+        const uint64_t magnitude = (key < 0 ? -bits : bits) >> (dtype == ST_F16 ? 13 : dtype == ST_BF16 ? 16 : 0);
+        bits = (magnitude & (sign - 1)) | (is_negative ? sign : 0);
+    } else if (dtype == ST_U32 || dtype == ST_U64) {
+        bits ^= sign;
+    }
+    store_bits(bits, sampler->size, to);
+    return 1;
+}
+
+/*
+ * Finds the key of the rank after the last copy of `key`. A sample cannot bracket it closely if the row has a gap there, so one pass looks
+ * for the smallest greater key. Only a row that threads share is searched as for any rank.
+ */
+static int find_next_key(st_sampler *sampler, int64_t key, size_t rank, st_sampler_arena memory, found_keys *next) {
+    const st_sampled_row *row = &sampler->row;
+    if (sampler->spec.workers > 1) return search_row(sampler, (target){.rank = rank}, memory, next);
+    next->key = sampler->all_keys.high;
+    for (size_t first = 0; first < row->count; first += ST_SAMPLER_CHUNK) {
+        if (first != 0 && first % ST_SAMPLER_SHORT_ROW == 0 && st_is_stopped()) return 0;
+        const size_t count = min_size(ST_SAMPLER_CHUNK, row->count - first);
+        const int64_t above = sampler->kernels->successor(st_sampler_read_chunk(sampler, row, first, count, sampler->buffers), count, key);
+        if (above < next->key) next->key = above;
+    }
+    return 1;
+}
+
+/* Stores the quantile at sampler->point, given the key of its lower rank. */
+static int store_quantile(st_sampler *sampler, const found_keys *found, st_sampler_arena memory, void *to) {
+    found_keys next;
+    uint64_t below, above;
+    const size_t rank = (size_t)sampler->point.below;
+    const int interpolates = sampler->point.above != sampler->point.below;
+    if (!interpolates && sampler->result == sampler->spec.dtype) return store_element(sampler, found->key, rank, to);
+    if (!store_element(sampler, found->key, rank, &below)) return 0;
+    above = below;
+    if (interpolates) {
+        next.key = found->next;
+        if (!found->has_next && !find_next_key(sampler, found->key, rank + 1, memory, &next)) return 0;
+        if (!store_element(sampler, next.key, rank + 1, &above)) return 0;
+    }
+    st_quantile_between_unchecked(sampler->spec.dtype, &below, &above, sampler->point.weight, sampler->result, to);
+    return 1;
+}
+
+/* Finishes a quantile after a search. Without an answer, either the quantile is NaN or the sampler gives up. */
+static int finish_quantile(st_sampler *sampler, int is_found, const found_keys *found, st_sampler_arena memory, void *to) {
+    if (is_found) return store_quantile(sampler, found, memory, to);
+    if (sampler->numbers == 0) st_element_store(sampler->result, to, NAN);
+    return sampler->numbers == 0;
+}
+
+static void begin_row(st_sampler *sampler, const char *elements, ptrdiff_t stride, size_t cols) {
+    ST_INVARIANT(cols >= 1 && cols <= sampler->spec.max_cols);
+    sampler->row = (st_sampled_row){elements, stride, cols, sampler->size < 4};
+    sampler->numbers = cols;
+    sampler->lacks_negative_zero = 0;
+}
+
+/* Begins a row that is searched on its own. A short one is converted only once. Returns the memory that remains. */
+INLINE st_sampler_arena load_row(st_sampler *sampler, const char *elements, ptrdiff_t stride, size_t cols) {
+    begin_row(sampler, elements, stride, cols);
+    st_sampler_arena memory = sampler->memory;
+    if (cols <= ST_SAMPLER_SHORT_ROW && (sampler->row.is_narrow || stride != 1)) {
+        char *copy = st_sampler_take(sampler, &memory, cols);
+        for (size_t first = 0; first < cols; first += ST_SAMPLER_CHUNK)
+            st_sampler_read_chunk(sampler, &sampler->row, first, min_size(ST_SAMPLER_CHUNK, cols - first),
+                                  copy + first * sampler->lane_size);
+        sampler->row = (st_sampled_row){copy, 1, cols, 0};
+    }
+    return memory;
+}
+
+st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
+                                  ptrdiff_t value_stride) {
+    const st_sampler_arena memory = load_row(sampler, elements, stride, cols);
+    for (size_t i = 0; i < sampler->spec.count; i++) {
+        char *to = (char *)values + (ptrdiff_t)i * value_stride * st_dtype_size(sampler->result);
+        found_keys found;
+        const int is_found = search_row(sampler, (target){UNKNOWN_RANK, sampler->spec.q[i]}, memory, &found);
+        if (!finish_quantile(sampler, is_found, &found, memory, to)) return ST_SAMPLER_GAVE_UP;
+    }
+    return sampler->has_nan ? ST_SAMPLER_DONE_WITH_NAN : ST_SAMPLER_DONE;
+}
+
+int st_sampler_find_rank(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, size_t rank, int nan_is_least,
+                         st_ranked_value *found) {
+    const st_sampler_arena memory = load_row(sampler, elements, stride, cols);
+    found_keys keys;
+    int is_found = 0;
+    sampler->by_rank.found = found;
+    sampler->by_rank.rank = rank;
+    sampler->by_rank.nan_is_least = nan_is_least;
+    sampler->lacks_negative_zero = 1;
+    for (sampler->attempt = 0; !is_found && sampler->attempt < MAX_ATTEMPTS && sampler->numbers != 0; sampler->attempt++) {
+        /* The first attempt assumes that there is no NaN. Later ones know the count. */
+        const size_t among_numbers = nan_is_least ? rank - (cols - sampler->numbers) : rank;
+        const target wanted = {UNKNOWN_RANK, ((double)among_numbers + 0.5) / (double)sampler->numbers};
+        is_found = search(sampler, whole_row(sampler), wanted, memory, &keys);
+    }
+    sampler->by_rank.found = NULL;
+    return is_found && store_element(sampler, keys.key, rank, &found->element);
+}
+
+/* ---- Bands of rows ---- */
+
+/* The first pass of a band also counts whatever a row with ties would need further passes for. */
+enum { INSIDE, LOW_END, HIGH_END, NEGATIVE_ZEROS, RANGES };
+
+static void choose_ranges(st_sampler *sampler, double q, st_sampler_arena survivors, st_range_tally tallies[RANGES]) {
+    st_key_range range;
+    int has_ties;
+    sampler->attempt = 0;
+    guess_range(sampler, whole_row(sampler), &(target){UNKNOWN_RANK, q}, sampler->memory, &range, &has_ties); /* or keeps all keys */
+    const int may_be_zero = st_is_float(sampler->spec.dtype) && has_ties && range.low <= 0 && range.high >= 0;
+    const st_key_range between = {step_key(range.low, 1), step_key(range.high, -1)};
+    tallies[INSIDE] = (st_range_tally){.kernels = sampler->kernels, .range = has_ties ? between : range, .to = survivors};
+    tallies[LOW_END] = (st_range_tally){.kernels = has_ties ? sampler->kernels : NULL, .range = {range.low, range.low}};
+    tallies[HIGH_END] =
+        (st_range_tally){.kernels = has_ties && range.high != range.low ? sampler->kernels : NULL, .range = {range.high, range.high}};
+    tallies[NEGATIVE_ZEROS] = (st_range_tally){.kernels = may_be_zero ? sampler->as_integers : NULL, .range = sampler->negative_zero};
+}
+
+/* Continues a row's search after the band's pass. If its ranges missed, the row is searched on its own. */
+static int search_after_band(st_sampler *sampler, double q, const st_range_tally tallies[RANGES], found_keys *found) {
+    target wanted = {UNKNOWN_RANK, q};
+    if (!set_rank(sampler, tallies[INSIDE].nans, &wanted)) return 0;
+    sampler->lacks_negative_zero = tallies[NEGATIVE_ZEROS].kernels != NULL && tallies[NEGATIVE_ZEROS].inside == 0;
+    for (int end = LOW_END; end <= HIGH_END; end++) {
+        const st_range_counts counts = counts_of(&tallies[end]);
+        *found = (found_keys){tallies[end].range.low, tallies[end].range.low, contains(&counts, wanted.rank + 1)};
+        if (contains(&counts, wanted.rank)) return 1;
+    }
+    const st_range_counts counts = counts_of(&tallies[INSIDE]);
+    const span survivors = {tallies[INSIDE].to.next, counts.inside};
+    if (contains(&counts, wanted.rank) && counts.inside <= tallies[INSIDE].to.capacity &&
+        search(sampler, survivors, (target){.rank = wanted.rank - counts.below}, sampler->memory, found))
+        return 1;
+    return search_row(sampler, wanted, sampler->memory, found);
+}
+
+st_sampler_outcome st_sampler_run_band(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, size_t rows, void *values,
+                                       ptrdiff_t value_row_stride, ptrdiff_t value_stride) {
+    ST_INVARIANT(rows <= sampler->spec.max_band && sampler->spec.max_band <= ST_SAMPLER_MAX_BAND);
+    const st_sampler_arena survivors = sampler->survivors;
+    st_range_tally tallies[ST_SAMPLER_MAX_BAND * RANGES];
+    int has_nan = 0;
+    for (size_t i = 0; i < sampler->spec.count; i++) {
+        const double q = sampler->spec.q[i];
+        for (size_t row = 0; row < rows; row++) {
+            begin_row(sampler, (const char *)elements + row * sampler->size, stride, cols);
+            const st_sampler_arena own = {survivors.next + row * survivors.capacity * sampler->lane_size, survivors.capacity};
+            choose_ranges(sampler, q, own, tallies + row * RANGES);
+        }
+        if (!st_long_pass_run(&(st_long_pass){sampler, {elements, stride, cols, sampler->size < 4}, rows, RANGES, tallies}))
+            return ST_SAMPLER_GAVE_UP;
+        for (size_t row = 0; row < rows; row++) {
+            char *to = (char *)values + ((ptrdiff_t)row * value_row_stride + (ptrdiff_t)i * value_stride) * st_dtype_size(sampler->result);
+            found_keys found;
+            begin_row(sampler, (const char *)elements + row * sampler->size, stride, cols);
+            const int is_found = search_after_band(sampler, q, tallies + row * RANGES, &found);
+            if (!finish_quantile(sampler, is_found, &found, sampler->memory, to)) return ST_SAMPLER_GAVE_UP;
+            has_nan |= sampler->has_nan;
+        }
+    }
+    return has_nan ? ST_SAMPLER_DONE_WITH_NAN : ST_SAMPLER_DONE;
+}
+
+/* ---- Setup ---- */
+
+enum { HEADER_BYTES = (sizeof(st_sampler) + 63) / 64 * 64 };
+
+static size_t lane_size_of(st_dtype dtype) { return st_dtype_size(dtype) == 8 ? 8 : 4; }
+
+/* In elements, a multiple of 16. A short row may be copied, and then lose few elements in each of its first rounds. */
+static size_t arena_capacity(size_t cols) { return (4 * min_size(cols, ST_SAMPLER_SHORT_ROW) + cols / 8 + 512) / 16 * 16; }
+
+/* For each row of a band. The range of a longer row holds a smaller fraction of it. */
+static size_t survivor_capacity(size_t cols) { return (min_size(cols / 8, (1 << 16) + cols / 24) + 8192) / 16 * 16; }
+
+static size_t worker_bytes(const st_sampler_spec *spec) { return (2 + spec->max_band) * ST_SAMPLER_CHUNK_BYTES; }
+
+size_t st_sampler_bytes(const st_sampler_spec *spec) {
+    if (spec->max_cols > SIZE_MAX / 32) return SIZE_MAX;
+    const size_t elements = spec->max_band * survivor_capacity(spec->max_cols) + arena_capacity(spec->max_cols);
+    return HEADER_BYTES + (size_t)spec->workers * worker_bytes(spec) + elements * lane_size_of(spec->dtype) + ST_MAX_VECTOR_BYTES;
+}
+
+static const st_filter_kernels *filter_kernels_of(const st_quantile_kernels *all, st_dtype dtype) {
+    switch (dtype) {
+        case ST_F64: return &all->filter_f64;
+        case ST_I64: return &all->filter_i64;
+        case ST_U64: return &all->filter_u64;
+        case ST_U32: return &all->filter_u32;
+        default: return st_is_float(dtype) ? &all->filter_f32 : &all->filter_i32;
+    }
+}
+
+st_sampler *st_sampler_init(const st_sampler_spec *spec, void *scratch) {
+    const size_t lane_size = lane_size_of(spec->dtype);
+    const int64_t infinity = lane_size == 8 ? 0x7ff0000000000000 : 0x7f800000, largest = lane_size == 8 ? INT64_MAX : INT32_MAX;
+    const st_quantile_kernels *kernels = st_quantile_kernels_for(spec->isa);
+    char *const buffers = (char *)scratch + HEADER_BYTES, *const survivors = buffers + (size_t)spec->workers * worker_bytes(spec);
+    const size_t capacity = survivor_capacity(spec->max_cols);
+    st_sampler *sampler = scratch;
+    *sampler =
+        (st_sampler){.spec = *spec,
+                     .all_kernels = kernels,
+                     .kernels = filter_kernels_of(kernels, spec->dtype),
+                     .result = st_quantile_dtype(spec->dtype, spec->method),
+                     .size = (size_t)st_dtype_size(spec->dtype),
+                     .lane_size = lane_size,
+                     .all_keys = st_is_float(spec->dtype) ? (st_key_range){-infinity, infinity} : (st_key_range){-largest - 1, largest},
+                     .buffers = buffers,
+                     .worker_bytes = worker_bytes(spec),
+                     .as_integers = lane_size == 8 ? &kernels->filter_i64 : &kernels->filter_i32,
+                     .negative_zero = {-largest - 1, -largest - 1},
+                     .survivors = {survivors, capacity},
+                     .memory = {survivors + spec->max_band * capacity * lane_size, arena_capacity(spec->max_cols)}};
+    return sampler;
+}
