@@ -40,13 +40,12 @@ if TYPE_CHECKING:
 __all__ = ["median", "nlargest", "nsmallest", "quantile", "topk"]
 
 
-def _array(x: object) -> Any:
+def _array(x: Any) -> Any:
     """Return x as a Dask array. Also accepts a Dask Series or DataFrame, or a chunked xarray DataArray."""
-    if hasattr(x, "map_partitions") and hasattr(x, "dtype") and not isinstance(x.dtype, np.dtype):
-        x = groups.plain_series(x)
-    found = x.to_dask_array() if hasattr(x, "to_dask_array") else x
-    if not isinstance(found, da.Array):
-        found = getattr(x, "data", x)
+    if hasattr(x, "to_dask_array"):
+        meta = shards.numbers_of(x._meta)
+        return x.map_partitions(shards.numbers_of, meta.dtype, meta=meta)
+    found = x if isinstance(x, da.Array) else getattr(x, "data", x)
     if isinstance(found, da.Array):
         shards.check_no_mask(getattr(found, "_meta", None))
         return found
@@ -75,11 +74,25 @@ def _best(x: Any, axes: tuple[int, ...], k: int, rule: dict[str, Any]) -> Any:
 
 def _holes(x: Any, axes: tuple[int, ...], nan: str) -> tuple[Any, Any]:
     """For nan='error', return the location of the first NaN as arguments for _each. The ranked axes are moved last."""
-    if nan != "error" or np.dtype(x.dtype).kind in "iu":
+    if nan != "error":
         return None, None
     rows = da.moveaxis(x, axes, range(-len(axes), 0)) if len(axes) < x.ndim else x
     found = _best(rows.map_blocks(chunks.is_nan, dtype="u1"), tuple(range(x.ndim)), 1, {})
     return found, tuple(range(-x.ndim, 0))
+
+
+def _probe(x: Any, cells: Any, field: str) -> tuple[Any, Any]:
+    """Return the dtype that all blocks of rows must share, as arguments for _each. cells has one partial result per block.
+
+    Dask concatenates blocks in the dtype of the first. If the declared dtype cannot hold NaN, or the chunks are the partitions of a table,
+    whose sizes are unknown, each block waits for the dtypes of the others. Otherwise the blocks stay independent.
+    """
+    if cells.npartitions == 1:
+        return None, None
+    if x.dtype.kind not in "iu" and not math.isnan(x.size):
+        return shards.cell(np.zeros(1, x.dtype), 0), None
+    every = tuple(range(cells.ndim))
+    return _each(shards.common_probe, (), _each(shards.probe_of_cell, every, cells, every, field=field), every), ()
 
 
 def topk(x: Any, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
@@ -92,8 +105,8 @@ def topk(x: Any, k: int, dim: int | None = -1, largest: bool = True, sorted: boo
 
     Returns TopK(values, indices), two Dask arrays. Indices refer to the whole axis. Use dask.compute(*result) to compute both at once.
 
-    Raises the errors of spiraltorch.topk. Invalid arguments raise immediately. Two errors appear only at compute time: a NaN with
-    nan='error', and a k that is too large for chunks of unknown size.
+    Raises the errors of spiraltorch.topk. Invalid arguments raise immediately. These errors appear only at compute time: a NaN with
+    nan='error', a k that is too large for chunks of unknown size, and integers that the floats of another chunk would round.
 
     >>> import dask.array, spiraltorch
     >>> x = dask.array.from_array([[3, 1, 4, 1], [5, 9, 2, 6]], chunks=2)
@@ -113,9 +126,9 @@ def topk(x: Any, k: int, dim: int | None = -1, largest: bool = True, sorted: boo
     is_flat = len(axes) == x.ndim
     out = (x.ndim,) if is_flat else tuple(x.ndim if one in axes else one for one in range(x.ndim))
     words = {"k": k, "axis": 0 if is_flat else axes[0], "ranked": len(axes), "is_sorted": bool(sorted), "new_axes": {x.ndim: k}}
-    holes = _holes(x, axes, nan)
-    return _engine.TopK(*(_each(chunks.taken, out, best, tuple(range(x.ndim)), *holes, which=which, dtype=dtype, **words)
-                          for which, dtype in (("values", probe.values.dtype), ("places", "i8"))))
+    inputs = (best, tuple(range(x.ndim)), *_holes(x, axes, nan))
+    return _engine.TopK(_each(chunks.taken, out, *inputs, *_probe(x, best, "values"), which="values", dtype=probe.values.dtype, **words),
+                        _each(chunks.taken, out, *inputs, None, None, which="places", dtype="i8", **words))
 
 
 def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear", keepdim: bool = False, nan: _NanUse = "propagate",
@@ -159,8 +172,8 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
     new = {x.ndim: wanted.size} if wanted.ndim else {}
     out = tuple(new) + tuple(one + x.ndim + 1 if one in axes else one for one in every if keeps or one in batch)
     new |= {one + x.ndim + 1: 1 for one in axes if keeps}
-    return _each(parts.quantiles_of_cells, out, counts, every, bounds, batch, *_holes(x, axes, nan), axes=axes, result=dtype, nan=nan,
-                 keeps=keeps, is_one=wanted.ndim == 0, dtype=dtype, new_axes=new)
+    return _each(parts.quantiles_of_cells, out, counts, every, bounds, batch, *_holes(x, axes, nan), *_probe(x, bounds, "least"), axes=axes,
+                 method=method, nan=nan, keeps=keeps, is_one=wanted.ndim == 0, dtype=dtype, new_axes=new)
 
 
 def median(x: object, dim: object = None, *, method: _Method = "lower", keepdim: bool = False, nan: _NanUse = "propagate",

@@ -45,7 +45,7 @@ def _reduced(array: Any, q: ArrayLike, dim: Any, method: str, skipna: bool | Non
 
     def of_data(data: Any, axis: object = None) -> Any:
         axes = axis[0] if isinstance(axis, tuple) and len(axis) == 1 else axis
-        skips = data.dtype.kind == "f" if skipna is None else skipna
+        skips = data.dtype.kind in "fiu" if skipna is None else skipna  # chunks that are declared as integers may be floats
         numbers = data.astype("f8") if data.dtype.kind == "b" else data
         found.append(library.quantile(numbers, q, axes, method=method, nan="omit" if skips else "propagate"))
         return found[0][0]

@@ -15,25 +15,16 @@ import numpy as np
 
 from .. import _engine
 from . import datetimes
-from .two_pass_quantile import between, places_of
-
-
-def _plain(series: Any) -> Any:
-    """Convert a pandas Series to a NumPy dtype."""
-    if isinstance(series.dtype, np.dtype):
-        return series
-    numbers = datetimes.array_of(series) if datetimes.is_time(series) else series.to_numpy("float64", na_value=np.nan)
-    if series.dtype.kind in "iu" and (abs(numbers) >= 2.0**53).any():
-        raise ValueError(f"x: its {series.dtype} becomes float64, because it is nullable, which rounds integers from 2**53 on; give "
-                         "x.dropna().astype('int64')")
-    return type(series)(numbers, series.index, name=series.name)
+from .shards import numbers_of, unified
+from .two_pass_quantile import between, like_bounds, places_of, result_dtype
 
 
 def plain_series(x: Any) -> Any:
-    """Convert a Dask Series to a NumPy dtype: timezone-aware times become naive UTC, and nullable numbers become float64."""
-    if getattr(x.dtype, "kind", "O") not in "iufMm":
-        raise TypeError(f"x: elements of {x.dtype} cannot be ranked; give numbers, timestamps or durations")
-    return x.map_partitions(_plain, meta=_plain(x._meta))
+    """Convert a Dask Series to a NumPy dtype. Earlier releases had this name in a public module."""
+    def convert(series: Any) -> Any:
+        return type(series)(numbers_of(series), series.index, name=series.name)
+
+    return x.map_partitions(convert, meta=convert(x._meta))
 
 
 def _ends(counts: Any) -> tuple[Any, Any]:
@@ -46,6 +37,10 @@ def _in_order(values: Any, groups: Any) -> Any:
     """Return the indices that sort by group, then by value. The narrow group dtype lets NumPy use radix sort."""
     order = np.argsort(values)
     return order[np.argsort(groups[order].astype(np.min_scalar_type(groups.max(initial=0))), kind="stable")]
+
+
+def _with_zero(values: Any) -> Any:
+    return np.append(values, np.zeros(1, values.dtype))
 
 
 def _side_by_side(x: Any, *keys: Any) -> Any:
@@ -65,9 +60,10 @@ def _elements(part: Any) -> tuple[Any, Any, Any]:
     pandas, keys = importlib.import_module("pandas"), part.iloc[:, :-1]
     has_key = keys.notna().all(axis=1).to_numpy()
     keys = keys if has_key.all() else keys[has_key]
-    groups, names = (pandas.MultiIndex.from_frame(keys) if keys.shape[1] > 1 else pandas.Index(keys.iloc[:, 0])).factorize() \
-        if len(keys) else (np.empty(0, "i8"), None)
-    return names, groups, part.iloc[:, -1].to_numpy()[has_key]
+    if len(keys) == 0:
+        return None, None, None
+    groups, names = (pandas.MultiIndex.from_frame(keys) if keys.shape[1] > 1 else pandas.Index(keys.iloc[:, 0])).factorize()
+    return names, groups, numbers_of(part.iloc[:, -1])[has_key]
 
 
 @dataclasses.dataclass
@@ -119,18 +115,29 @@ class _Bounds:
     most: Any
 
 
+def _check_keys(indexes: list[Any]) -> None:
+    """Raise ValueError if distinct integer keys could become one group, because other partitions have floats."""
+    for level in range(indexes[0].nlevels):
+        columns = [each.get_level_values(level) for each in indexes]
+        if all(isinstance(each.dtype, np.dtype) and each.dtype.kind in "iuf" for each in columns):
+            unified([each.to_numpy() for each in columns], "by")
+
+
 def _bounds(samples: list[_Sample | None], q: list[float], method: str) -> _Bounds | None:
     filled = [each for each in samples if each is not None]
     if not filled:
         return None
+    _check_keys([each.keys for each in filled])
     every = filled[0].keys.append([each.keys for each in filled[1:]])
     keys = every.unique().sort_values()
     group = keys.get_indexer(every)
-    lengths, numbers, taken, values, more, surely = (np.concatenate([getattr(each, name) for each in filled])
-                                                     for name in ("lengths", "numbers", "taken", "values", "more", "surely"))
+    lengths, numbers, taken, more, surely = (np.concatenate([getattr(each, name) for each in filled])
+                                             for name in ("lengths", "numbers", "taken", "more", "surely"))
+    # The zero makes the dtype count for a partition that has only NaN, and so no samples.
+    values = np.concatenate([each[:-1] for each in unified([_with_zero(each.values) for each in filled])])
     lengths, numbers = (np.bincount(group, each).astype("i8") for each in (lengths, numbers))
     order = _in_order(values, np.repeat(group, taken))
-    values, more, surely = np.append(values[order], np.zeros(1, values.dtype)), more[order], surely[order]  # a last one for empty groups
+    values, more, surely = _with_zero(values[order]), more[order], surely[order]  # a last one for empty groups
     below, above, way = places_of(q, method, numbers)
     before = _ends(numbers)[0]  # both sums have come so far where a group begins
     first = np.searchsorted(np.cumsum(more) - more, before + below, "right") - 1
@@ -150,7 +157,7 @@ def _count(part: Any, bounds: _Bounds | None) -> Any:
     known = None if bounds is None else bounds.keys.get_indexer(keys)
     if bounds is None or known is None or (known < 0).any():
         raise _engine.Error("x: the second pass read different groups than the first; call persist() on the table first")
-    found = []
+    values, found = like_bounds(values, bounds.least), []
     for least, most in zip(bounds.least[:, known], bounds.most[:, known], strict=True):
         low, high = least[groups], most[groups]
         counts = [np.bincount(groups[each], minlength=len(keys)) for each in (values < low, values == low, values <= high)]
@@ -186,12 +193,13 @@ class _Holder:
         return _Holder, ()
 
 
-def _finish(bounds: _Bounds | None, counts: list[Any], q: Any, nan: str, like: Any, holder: _Holder) -> Any:
-    """Assemble the result. like is an empty Series with its dtype and names."""
+def _finish(bounds: _Bounds | None, counts: list[Any], q: Any, method: str, nan: str, like: Any, holder: _Holder) -> Any:
+    """Assemble the result. like is an empty Series with its names."""
     if bounds is None:
         return like
     pandas, filled = importlib.import_module("pandas"), [each for each in counts if each is not None]
-    found = np.array([_quantile_of(bounds, i, filled, like.dtype) for i in range(np.size(q))], like.dtype).reshape(-1, len(bounds.keys))
+    result = result_dtype(bounds.least.dtype, method)
+    found = np.array([_quantile_of(bounds, i, filled, result) for i in range(np.size(q))], result).reshape(-1, len(bounds.keys))
     if found.dtype.kind not in "iu":
         found[:, bounds.numbers < (1 if nan == "omit" else bounds.lengths)] = "NaT" if datetimes.is_time(found) else np.nan
     index = bounds.keys
@@ -206,8 +214,7 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
     keys = list(by) if isinstance(by, (list, tuple)) else [by]
     if not keys or not all(isinstance(each, frames.Series) for each in (x, *keys)):
         raise TypeError("by: requires a dask.dataframe series, as in quantile(frame.ms, 0.99, by=frame.host)")
-    x = x if isinstance(x.dtype, np.dtype) else plain_series(x)
-    result = _engine.quantile(np.zeros(1, x.dtype), q, method=method, nan=nan).dtype
+    result = _engine.quantile(np.zeros(1, numbers_of(x._meta).dtype), q, method=method, nan=nan).dtype
     points = np.asarray(q, "f8")
     if any(each.divisions != x.divisions for each in keys):
         raise ValueError("by: is partitioned differently from x; give columns of one table")
@@ -218,7 +225,7 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
     levels = [each._meta for each in keys] + [pandas.Series(dtype="f8")] * points.ndim
     index = pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else pandas.Index(levels[0])
     like = pandas.Series(np.empty(0, result), index, name=x.name)
-    found = dask.delayed(_finish)(bounds, counts, points.tolist(), nan, like, _Holder(table))
+    found = dask.delayed(_finish)(bounds, counts, points.tolist(), method, nan, like, _Holder(table))
     return frames.from_delayed([found], meta=like, verify_meta=False)
 
 

@@ -10,7 +10,7 @@ import numpy as np
 
 from .._engine import merge, topk
 from . import datetimes
-from .shards import cell, check_no_nan, grid_of, in_rows, starts_of
+from .shards import cell, check_no_nan, grid_of, in_rows, starts_of, unified, widened
 
 
 @dataclasses.dataclass
@@ -38,19 +38,19 @@ def moved(places: Any, region: tuple[int, ...], start: list[int], whole: tuple[i
 def best_of_cells(cells: Any, axis: tuple[int, ...], keepdims: bool, k: int, rule: dict[str, Any]) -> Any:
     grid = grid_of(cells, axis)
     starts, whole = starts_of(grid)
-    parts = [(best.values, moved(best.places, best.region, [starts[i][step] for i, step in enumerate(at)], whole))
-             for at, best in np.ndenumerate(grid)]
+    indices = [moved(best.places, best.region, [starts[i][step] for i, step in enumerate(at)], whole) for at, best in np.ndenumerate(grid)]
+    parts = list(zip(unified([best.values for best in grid.flat]), indices, strict=True))
     values, places = (datetimes.merge if datetimes.is_time(parts[0][0]) else merge)(parts, min(k, math.prod(whole)), **rule)
     return cell(Best(whole, values, places), cells.ndim)
 
 
-def taken(cells: Any, holes: Any, which: str, k: int, axis: int, ranked: int, is_sorted: bool) -> Any:
+def taken(cells: Any, holes: Any, probe: Any, which: str, k: int, axis: int, ranked: int, is_sorted: bool) -> Any:
     """Return the final values or indices, in the layout that topk returns."""
     best = cells.item()
     check_no_nan(holes, ranked)
     if k > math.prod(best.region):
         raise ValueError(f"k: {k} is not in 0 to {math.prod(best.region)}, the elements that are ranked")
-    found = getattr(best, which)
+    found = widened(getattr(best, which), probe)
     if not is_sorted:
         found = np.take_along_axis(found, np.argsort(best.places, axis=-1), axis=-1)
     return np.moveaxis(found, -1, axis)

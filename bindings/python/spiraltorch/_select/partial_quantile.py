@@ -107,8 +107,7 @@ class PartialQuantile:
         length = sum(each.region[0] for each in cells)
         if length != bounds.length:
             raise _engine.Error(f"counts: are of {length} elements, and the samples were of {bounds.length}; give one for each part")
-        result = _engine.quantile(importlib.import_module("numpy").zeros(1, bounds.least.dtype), 0.5, method=self.method).dtype
-        found = self._steps.quantiles_of_cells(cells, self._cells([bounds]), None, (0,), result, self.nan, False, False)
+        found = self._steps.quantiles_of_cells(cells, self._cells([bounds]), None, None, (0,), self.method, self.nan, False, False)
         return found if isinstance(self.q, list) else found[0]
 
 

@@ -6,6 +6,9 @@ Terms:
 - A region is one chunk, or several adjacent chunks. Its rows run along the ranked axes.
 - A cell is a one-element object array with the partial result of a region. Dask arranges cells in a grid, as it does chunks.
 - A place is a flat C-order index within a region. Places keep their order when regions merge, so no chunk needs its global offset.
+
+The dtype that Dask declares may not be that of the chunks: a partition of an integer column is float64 if it has a null. So tasks use the
+dtypes that they find, and combine partial results with `unified`.
 """
 from __future__ import annotations
 
@@ -16,6 +19,8 @@ import numpy as np
 
 from .. import _engine
 from .._core.masks import unmasked_array
+from .._inputs.adapter import read
+from .._inputs.tables import common_dtype
 
 
 def cell(content: Any, dims: int) -> Any:
@@ -34,6 +39,49 @@ def in_rows(x: Any, axes: tuple[int, ...]) -> Any:
     check_no_mask(x)
     moved = np.moveaxis(unmasked_array(x, "x"), axes, range(-len(axes), 0))
     return moved.reshape(*moved.shape[: moved.ndim - len(axes)], math.prod(moved.shape[moved.ndim - len(axes):]))
+
+
+def numbers_of(partition: Any, declared: Any = None) -> Any:
+    """Return a pandas object as the array that is ranked in memory, except that a Series of nullable integers always becomes float64.
+
+    declared: the dtype of the result if the partition is empty, as its own may then be anything.
+    """
+    if declared is not None and len(partition) == 0:
+        return np.empty(partition.shape, declared)
+    dtype = partition.dtype if partition.ndim == 1 else None
+    if dtype is None or isinstance(dtype, np.dtype) or dtype.kind not in "iu":
+        return read(partition, "x").array()
+    numbers = partition.to_numpy("float64", na_value=np.nan)
+    if (abs(numbers) >= 2.0**53).any():
+        raise ValueError(f"x: its {dtype} becomes float64, because it is nullable, which rounds integers from 2**53 on; give "
+                         "x.dropna().astype('int64')")
+    return numbers
+
+
+def unified(arrays: list[Any], name: str = "x") -> list[Any]:
+    """Cast arrays from several chunks to the dtype that the chunks have when they are concatenated. Empty ones do not count, as in Dask.
+
+    Raises ValueError if that would round an integer or overflow a time, and TypeError if there is no such dtype.
+    """
+    if len({each.dtype for each in arrays}) == 1:
+        return arrays
+    dtype = common_dtype([read(each, name) for each in arrays if each.size > 0], name, "partitions")
+    return [each.astype(dtype, copy=False) if each.size > 0 else np.empty(each.shape, dtype) for each in arrays]
+
+
+def probe_of_cell(cells: Any, field: str) -> Any:
+    """Return a cell with a probe of one field of a partial result: a zero of its dtype, or no element if the field has none."""
+    array = getattr(cells.item(), field)
+    return cell(np.zeros(min(array.size, 1), array.dtype), cells.ndim)
+
+
+def common_probe(probes: Any) -> Any:
+    return cell(np.concatenate(unified(list(probes.flat)))[:1], 0)
+
+
+def widened(values: Any, probe: Any) -> Any:
+    """Cast the values of one block of rows to the dtype that all blocks share. probe is None, or a cell with a probe."""
+    return values if probe is None else unified([values, probe.item()])[0]
 
 
 def counted(conditions: Any) -> Any:

@@ -20,7 +20,7 @@ from .. import _engine
 from .._core.exports import keep_old_module
 from .._engine import quantile, topk
 from . import datetimes
-from .shards import cell, check_no_nan, counted, grid_of, in_rows, starts_of
+from .shards import cell, check_no_nan, counted, grid_of, in_rows, starts_of, unified, widened
 
 # ---- the first pass -------------------------------------------------------------------------------------------
 
@@ -96,13 +96,14 @@ def bounds_of_cells(cells: Any, dims: int, q: Any, method: str) -> Any:
     length = sum(sketch.length for sketch in sketches)
     below, above, way = places_of(q, method, numbers)
     if numbers.size == 0:
-        return cell(Bounds(below, above, way, below, below, numbers, length, sketches[0].batch), dims)
+        nothing = np.empty(below.shape, sketches[0].values.dtype)
+        return cell(Bounds(below, above, way, nothing, nothing, numbers, length, sketches[0].batch), dims)
     if length == 0:
         raise ValueError("x: has no elements to rank")
     # With each element that is passed, so many more may lie below the next one, and so many more surely lie up to it.
     more = np.concatenate([np.diff(sketch.ranks, axis=0, append=sketch.numbers[None]) for sketch in sketches])
     surely = np.concatenate([np.diff(sketch.ranks, axis=0, prepend=-1) * (sketch.numbers > 0) for sketch in sketches])
-    values = np.concatenate([sketch.values for sketch in sketches])
+    values = np.concatenate(unified([sketch.values for sketch in sketches]))
     values, order = topk(values, len(values), 0, largest=False)
     more, surely = np.take_along_axis(more, order, 0), np.take_along_axis(surely, order, 0)
     first = count_upto(np.cumsum(more, axis=0) - more, below) - 1
@@ -165,10 +166,18 @@ def zeros_of(row: Any, column: Any, values: Any, rows: int, region: tuple[int, .
     return Zeros(np.bincount(line, minlength=count).reshape(rows, *region[:-1]), np.packbits(signs) if alike is None else alike)
 
 
+def like_bounds(values: Any, least: Any) -> Any:
+    """Cast a chunk to the dtype of the bounds, which is that of all chunks in the first pass."""
+    if values.size > 0 and least.size > 0 and not np.can_cast(values.dtype, least.dtype):
+        raise _engine.Error(f"x: the second pass read different elements than the first, of {values.dtype} instead of {least.dtype}; keep "
+                            "the data fixed, in Dask by x.persist()")
+    return values.astype(least.dtype, copy=False)
+
+
 def counts_of_chunk(x: Any, cells: Any, axes: tuple[int, ...]) -> Any:
     bounds = cells.item()
     rows = in_rows(x, axes)
-    rows = rows.reshape(bounds.numbers.size, rows.shape[-1])
+    rows = like_bounds(rows.reshape(bounds.numbers.size, rows.shape[-1]), bounds.least)
     region = tuple(x.shape[axis] for axis in axes) or (1,)
     counts = np.zeros((4, *bounds.below.shape), dtype="i8")
     elements, zeros = [], []
@@ -238,6 +247,11 @@ def at_ranks(ranks: Any, bounds: Bounds, i: int, counts: list[Counts], ordered: 
     return found
 
 
+def result_dtype(dtype: Any, method: Any) -> Any:
+    """Return the dtype of the quantiles of such elements."""
+    return quantile(np.zeros(1, dtype), 0.5, method=method).dtype
+
+
 def between(below: Any, above: Any, way: Any, dtype: Any) -> Any:
     """Interpolate between two elements. Calling the engine's linear quantile on each pair keeps the result bit-identical."""
     if datetimes.is_time(below):
@@ -250,15 +264,17 @@ def between(below: Any, above: Any, way: Any, dtype: Any) -> Any:
     return found
 
 
-def quantiles_of_cells(cells: Any, bound: Any, holes: Any, axes: tuple[int, ...], result: Any, nan: str, keeps: bool, is_one: bool) -> Any:
+def quantiles_of_cells(cells: Any, bound: Any, holes: Any, probe: Any, axes: tuple[int, ...], method: str, nan: str, keeps: bool,
+                       is_one: bool) -> Any:
     check_no_nan(holes, len(axes))
     bounds = bound.item()
     grid = grid_of(cells, axes)
     counts = list(grid.flat)
+    result = result_dtype(widened(bounds.least, probe).dtype, method)
     found = np.empty(bounds.below.shape, result)
     for i in range(len(found)):
         ordered = gathered(np.stack([one.inside[i] for one in counts]), [one.elements[i] for one in counts])
-        below, above = (at_ranks(ranks[i], bounds, i, counts, ordered, grid) for ranks in (bounds.below, bounds.above))
+        below, above = (widened(at_ranks(ranks[i], bounds, i, counts, ordered, grid), probe) for ranks in (bounds.below, bounds.above))
         found[i] = between(below, above, bounds.way[i], result)
     if found.dtype.kind not in "iu":
         found[:, bounds.numbers == 0 if nan == "omit" else bounds.numbers < bounds.length] = "NaT" if datetimes.is_time(found) else np.nan
