@@ -239,3 +239,50 @@ def test_the_examples_of_the_guide(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     failed, attempted = run_examples(page_examples("groups"))
     assert failed == 0 and attempted > 0
+
+
+def ordered(entries, is_ordered=True):
+    return pa.DictionaryArray.from_arrays(pa.array([0, 1, 2, 1], pa.int8()), pa.array(entries), ordered=is_ordered)
+
+
+HOLDERS = {
+    "array": lambda column: column,
+    "second chunk": lambda column: pa.chunked_array([ordered([10, 20, 30]), column]),
+    "stream": lambda column: Stream(pa.table({"a": column})),
+    "table": lambda column: pa.table({"a": [10, 10, 10, 10], "b": column}),
+    "frames": lambda column: [column, column],
+    "fixed-size lists": lambda column: pa.FixedSizeListArray.from_arrays(column, 2),
+    "lists": lambda column: pa.ListArray.from_arrays([0, 4], column),
+    "runs": lambda column: pa.RunEndEncodedArray.from_arrays([1, 2, 3, 4], column),
+    "pandas": lambda column: pytest.importorskip("pandas").arrays.ArrowExtensionArray(column),
+    "xarray": lambda column: pytest.importorskip("xarray").DataArray(column.to_pandas().array),
+}
+
+
+@pytest.mark.parametrize("holder", HOLDERS)
+def test_an_ordered_dictionary_must_have_the_order_of_its_values(holder):
+    for call in (lambda x: st.topk(x, 1).values, lambda x: st.quantile(x, 1.0)):
+        assert np.max(call(HOLDERS[holder](ordered([10, 20, 30])))) == 30
+        with pytest.raises(TypeError, match="^x: is an ordered .* whose order is not that of its values"):
+            call(HOLDERS[holder](ordered([30, 10, 20])))
+
+
+def test_the_order_of_a_dictionary_matters_only_for_ranks():
+    column = ordered([30, 10, 20])
+    for call in (lambda: st.median(column, by=[0, 0, 1, 1]), lambda: st.rolling_median(column, 2), lambda: st.stream_topk([column], 1)):
+        with pytest.raises(TypeError, match="ordered dictionary"):
+            call()
+    assert st.median([1, 2, 3, 4], by=column).keys.tolist() == [30, 10, 20] and st.median([1, 2, 3, 4], weights=column) == 2
+    assert st.topk(ordered([30, 10, 20], False), 1).indices.tolist() == [0]
+    for entries in ([10.0, None, 20.0], [10.0, np.nan, 20.0]):
+        assert st.topk(ordered(entries), 1, nan="last").indices.tolist() == [2]
+    with pytest.raises(TypeError, match="ordered dictionary"):
+        st.topk(ordered([20.0, None, 10.0]), 1)
+
+
+def test_a_polars_enum_is_a_key_but_is_not_ranked():
+    pl = pytest.importorskip("polars", reason="polars is not installed")
+    sizes = pl.Series(["3", "1", "3"], dtype=pl.Enum(["3", "1"]))
+    assert st.median([5, 6, 7], by=sizes).values.tolist() == [5, 6]
+    with pytest.raises(TypeError, match="^x: has strings"):
+        st.topk(sizes, 1)

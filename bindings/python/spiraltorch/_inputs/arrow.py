@@ -69,6 +69,7 @@ class Array(NamedTuple):
     field: str | None  # the name of a table's column
     extension: str | None  # the name of an extension type, whose storage the other members describe
     extension_metadata: bytes
+    is_ordered: bool  # whether the order of the dictionary's entries is that of the elements
 
     @property
     def is_list(self) -> bool:
@@ -139,7 +140,7 @@ class Array(NamedTuple):
 
 
 def _array(name: str, owner: object, fields: tuple[Any, ...]) -> Array:
-    form, length, null_count, offset, addresses, children, dictionary, field, extension, metadata = fields
+    form, length, null_count, offset, addresses, children, dictionary, field, extension, metadata, is_ordered = fields
     kind, _, parameters = form.partition(":")
     if kind in _PARAMETERS and not re.fullmatch(_PARAMETERS[kind], parameters):
         raise ValueError(f"{name}: is an invalid Arrow array, with the format {form!r:.40}")
@@ -148,7 +149,7 @@ def _array(name: str, owner: object, fields: tuple[Any, ...]) -> Array:
     if dictionary is not None and _NUMBERS.get(form, "f")[0] == "f":
         raise ValueError(f"{name}: is an invalid Arrow array, whose dictionary has indices of format {form!r:.40}")
     return Array(name, owner, form, length, null_count, offset, addresses, [_array(name, owner, child) for child in children],
-                 None if dictionary is None else _array(name, owner, dictionary), field, extension, metadata)
+                 None if dictionary is None else _array(name, owner, dictionary), field, extension, metadata, bool(is_ordered))
 
 
 def _columns(table: Array) -> list[Array]:

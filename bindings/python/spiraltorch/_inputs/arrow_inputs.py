@@ -57,9 +57,16 @@ class ArrowColumn(Input):
             self._column = arrow_values.column_of(self.arrow)
         return self._column
 
+    def check_order(self) -> None:
+        first = self.arrow[0]
+        if (first.dictionary is not None or first.children) and arrow_values.has_own_order(self.arrow):
+            raise TypeError(f"{self.name}: is an ordered dictionary whose order is not that of its values; rank its indices, or decode "
+                            "it to rank the values")
+
     def array(self) -> Any:
         if self.is_list or self._is_nested or self.dtype.itemsize < 4:
             return super().array()
+        self.check_order()
         return self.column().to_numpy(self.name)  # one copy at most
 
 

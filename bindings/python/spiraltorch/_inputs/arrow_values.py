@@ -120,6 +120,21 @@ def decode(arrays: list[Array]) -> list[Chunk]:
     raise first.unsupported(_RANKABLE)
 
 
+def has_own_order(arrays: list[Array]) -> bool:
+    """Return whether the chunks of a column have, at any level, an ordered dictionary whose entries are not in ascending order."""
+    first = arrays[0]
+    if first.dictionary is None:
+        return any(has_own_order([_child(array, number) for array in arrays]) for number in range(len(first.children)))
+    entries = [array.dictionary for array in arrays if array.dictionary is not None]
+    distinct = [each for number, each in enumerate(entries) if number == 0 or each != entries[number - 1]]
+    if first.is_ordered:
+        for chunk in decode(distinct):
+            values = chunk.data[~chunk.nulls() & (chunk.data == chunk.data)]  # the NaN policy ranks the others
+            if (values[1:] < values[:-1]).any():
+                return True
+    return has_own_order(distinct)
+
+
 def column_of(arrays: list[Array]) -> Column:
     """Decode the chunks of a column of scalars. Numbers, timestamps and durations are not copied."""
     return Column(decode(arrays))

@@ -136,12 +136,16 @@ class Input:
 
     # ---- Conversions ----
 
+    def check_order(self) -> None:
+        """Raise TypeError if the type declares another order than that of its values, as an ordered categorical may."""
+
     def check_rankable(self) -> None:
-        """Raise TypeError unless the elements are real numbers or times."""
+        """Raise TypeError unless the elements are real numbers or times, which are ordered by value."""
         dtype = self.dtype
         if (dtype.kind not in "iufMm" or dtype.itemsize > 8) and dtype.name != "bfloat16":
             raise TypeError(f"{self.name}: elements of {self.type_name} cannot be ranked; cast them to a float, integer or time type, "
                             f"as in {self.cast.format(name=self.name)}")
+        self.check_order()
 
     def _filled(self, values: NDArray, is_missing: NDArray) -> NDArray:
         if values.dtype.kind in "iu" and not fits(values, np.dtype("f8"), is_missing):

@@ -104,8 +104,7 @@ class Stack(Input):
             if part.shape != shape:
                 raise ValueError(f"{name}: frame {number} has shape {part.shape}, but frame 0 has {shape}")
             alike.check(part)
-            if part.categorical is not None:
-                part.check_rankable()
+            part.check_order()
         self.unit = next((part.unit for part in self.parts if part.unit is not None), None)
         self.dims = next(((None, *part.dims) for part in self.parts if part.dims is not None), None)
         libraries = {tensor_library(item) for item in source}

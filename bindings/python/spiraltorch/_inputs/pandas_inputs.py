@@ -63,8 +63,7 @@ class _Column(Input):
             return None
         return getattr(self.source, "array", self.source).codes, read(self._type.categories, self.name)
 
-    def check_rankable(self) -> None:
-        super().check_rankable()
+    def check_order(self) -> None:
         if getattr(self._type, "ordered", False) and not self._type.categories.is_monotonic_increasing:
             raise TypeError(f"{self.name}: is an ordered categorical whose order is not that of its values; rank {self.name}.cat.codes, or "
                             f"the values with {self.name}.astype(float)")

@@ -62,8 +62,7 @@ class Table(Input):
         values = np.empty(self._shape, common_dtype(columns, self.name, "columns"), order="F")
         nulls = np.zeros(self._shape, bool, order="F") if any(column.nulls is not None for column in columns) else None
         for number, column in enumerate(columns):
-            if column.categorical is not None:
-                column.check_rankable()
+            column.check_order()
             values[:, number] = column.values
             if nulls is not None and column.nulls is not None:
                 nulls[:, number] = column.nulls

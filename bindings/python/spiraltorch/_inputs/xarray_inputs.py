@@ -5,6 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
+import numpy as np
+
+from . import adapter
 from .base import Input
 from .numpy_inputs import Array, numbers_or_none, unit_of
 from .viewed import converted
@@ -19,6 +22,10 @@ class DataArray(Array):
     def labels(self) -> Sequence[Any]:
         coordinates = getattr(self.source, "xindexes", ())
         return [self.source.get_index(dim) if dim in coordinates else None for dim in self.source.dims]
+
+    def check_order(self) -> None:
+        if not isinstance(self.source.dtype, np.dtype):  # one of pandas' extension types
+            adapter.read(self.source.data, self.name).check_order()
 
 
 def read(x: Any, name: str) -> Input:

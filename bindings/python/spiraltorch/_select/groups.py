@@ -148,6 +148,7 @@ def _run(operation: Operation, x: Any, dim: Any, offsets: Any, by: Any, options:
     """dim is Ellipsis if the caller has not given it."""
     if offsets is None and by is None:
         _check_options("a list column", -1 if dim is ... else dim, (-1, 1) if isinstance(operation, Rank) else (None, -1, 1), options)
+        x.check_order()
         return _by_lists(operation, x.arrow)
     if offsets is not None and by is not None:
         raise ValueError("offsets: cannot be combined with by; pass only one of by, offsets and lengths")

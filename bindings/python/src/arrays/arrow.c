@@ -6,6 +6,7 @@
 #include <string.h>
 
 enum { MAX_DEPTH = 32 }; /* of nested types */
+enum { FLAG_DICTIONARY_ORDERED = 1 };
 
 static const char array_name[] = "arrow_array";
 
@@ -63,9 +64,9 @@ static PyObject *describe(const char *name, const arrow_schema *schema, const ar
     const char *extension = st_py_arrow_metadata(schema, ST_PY_ARROW_EXTENSION, &extension_size);
     const char *metadata = st_py_arrow_metadata(schema, "ARROW:extension:metadata", &metadata_size);
     if (dictionary != NULL)
-        result = Py_BuildValue("sLLLOOOzz#y#", schema->format, (long long)shown->length, (long long)shown->null_count,
+        result = Py_BuildValue("sLLLOOOzz#y#i", schema->format, (long long)shown->length, (long long)shown->null_count,
                                (long long)shown->offset, addresses, children, dictionary, schema->name, extension, extension_size,
-                               metadata != NULL ? metadata : "", metadata_size);
+                               metadata != NULL ? metadata : "", metadata_size, (schema->flags & FLAG_DICTIONARY_ORDERED) != 0);
     Py_XDECREF(dictionary);
     Py_XDECREF(children);
     Py_XDECREF(addresses);

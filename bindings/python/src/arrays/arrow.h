@@ -39,8 +39,8 @@ const char *st_py_arrow_metadata(const arrow_schema *schema, const char *key, Py
 
 /*
  * arrow_import(object, name) -> (owner, chunks). There is at least one chunk. Each is a tuple (format, length, null count, offset, buffer
- * addresses, children, dictionary or None, field name or None, extension name or None, extension metadata). The addresses are valid as
- * long as the owner lives.
+ * addresses, children, dictionary or None, field name or None, extension name or None, extension metadata, whether the dictionary is
+ * ordered). The addresses are valid as long as the owner lives.
  */
 PyObject *st_py_arrow_import(PyObject *module, PyObject *arguments);
 
