@@ -267,6 +267,24 @@ def test_labels_must_agree_even_after_a_plain_array(name):
         COMBINING[name]([np.eye(2), frame, frame[::-1] if name == "merge" else frame.rename(columns={"a": "c"})])
 
 
+def test_weights_and_lengths_that_share_no_label_are_matched_by_position():
+    pd, xr = need("pandas"), need("xarray")
+    days, weights = pd.date_range("2024-01-01", periods=3), pd.Series([1, 1, 5])
+    prices = pd.Series([1.0, 2.0, 3.0], days)
+    frame = pd.DataFrame({"a": prices, "b": prices})
+    for x, given in [(prices, weights), (frame, weights), (frame, pd.DataFrame({"a": weights, "b": weights})),
+                     (prices.set_axis(pd.MultiIndex.from_arrays([days, [0, 1, 2]])), weights),
+                     (xr.DataArray(prices.values, {"t": days}), xr.DataArray(weights.values, {"t": [0, 1, 2]}))]:
+        with pytest.warns(UserWarning, match="^weights: shares no label with x, and is matched by position") as caught:
+            assert np.all(st.median(x, 0, weights=given) == 3)
+        assert [each.filename for each in caught] == [__file__]
+    with pytest.warns(UserWarning, match="^lengths: shares no label"):
+        assert st.topk(frame, 1, 0, lengths=pd.Series([1, 2])).values.tolist() == [[1, 2]]
+    for x, given in [(prices.set_axis([2, 3, 4]), weights), (prices, weights[:2]), (frame, pd.DataFrame({"b": weights, "a": weights}))]:
+        with pytest.raises(ValueError, match="^weights: has other labels"):
+            st.median(x, 0, weights=given)
+
+
 def test_the_row_labels_of_chunks_may_differ():
     frame = need("pandas").DataFrame({"a": [1.0, 5.0], "b": [2.0, 3.0]})
     assert st.stream_topk([frame["a"][:1], frame["a"][1:]], 1).values.tolist() == [5]

@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 
+from .._core.errors import warn_caller
 from .base import Input
 
 
@@ -16,14 +17,25 @@ def _same(ours: Any, theirs: Any) -> bool:
     return list(ours) == list(theirs)
 
 
+def _are_unrelated(ours: Any, theirs: Any) -> bool:
+    """Return whether two axes have the same length and no label in common, so that they can only be matched by position."""
+    if len(ours) != len(theirs):
+        return False
+    if getattr(ours, "nlevels", None) == getattr(theirs, "nlevels", None) == 1:
+        return not ours.isin(theirs).any()
+    return set(ours).isdisjoint(theirs)
+
+
 def _fix(other: Input) -> str:
     return f"reorder it, for example with {other.name}.reindex(...), or pass {other.name}.to_numpy() to match by position"
 
 
-def check_labels(data: Input, other: Input, axes: Sequence[int | None]) -> None:
+def check_labels(data: Input, other: Input, axes: Sequence[int | None], *, allow_unrelated: bool = False) -> None:
     """Raise ValueError unless axis i of `other` has the name and the labels of axis axes[i] of `data`. None skips an axis.
 
     Axes that one of the two lacks are skipped too: shapes are for the caller to check.
+
+    allow_unrelated: only warn of an axis that shares no label with that of `data`.
     """
     if type(data.source) is np.ndarray or type(other.source) is np.ndarray:
         return
@@ -31,9 +43,15 @@ def check_labels(data: Input, other: Input, axes: Sequence[int | None]) -> None:
     if data.dims is not None and other.dims is not None and any(data.dims[ours] != other.dims[theirs] for ours, theirs in pairs):
         raise ValueError(f"{other.name}: has the dimensions {other.dims}, but must have {tuple(data.dims[ours] for ours, _ in pairs)} "
                          f"of {data.name}, in the same order; transpose or rename it")
+    is_unrelated = False
     for ours, theirs in pairs:
         if (labels := other.labels[theirs]) is not None and (wanted := data.labels[ours]) is not None and not _same(labels, wanted):
-            raise ValueError(f"{other.name}: has other labels than {data.name}, or another order of them; {_fix(other)}")
+            is_unrelated = allow_unrelated and _are_unrelated(labels, wanted)
+            if not is_unrelated:
+                raise ValueError(f"{other.name}: has other labels than {data.name}, or another order of them; {_fix(other)}")
+    if is_unrelated:
+        warn_caller(f"{other.name}: shares no label with {data.name}, and is matched by position; pass {other.name}.to_numpy() if that is "
+                    "intended")
 
 
 class Alike:

@@ -42,7 +42,8 @@ def _read_weights(data: Input, weights: Any, named: Any, axes: tuple[int, ...]) 
     if hasattr(weights, "detach") and tensor_library(weights) is not None:  # the quantile is a step function of the weights
         weights = weighted.downloaded(weights.detach())
     given = read(weights, "weights")
-    check_labels(data, given, range(data.ndim) if given.shape == data.shape else named if isinstance(named, (tuple, list)) else axes)
+    along = named if isinstance(named, (tuple, list)) else axes
+    check_labels(data, given, range(data.ndim) if given.shape == data.shape else along, allow_unrelated=True)
     if given.nulls is not None:
         raise ValueError("weights: has missing values; give numbers, and 0 for missing values")
     return given.complete()
