@@ -108,3 +108,42 @@ def test_training_is_the_same():
 def test_processes_train_a_shared_model(method):
     ran = run("-m", "spiraltorch", str(pathlib.Path(__file__).parent / "as_torch" / "shared_training.py"), method)
     assert ran.returncode == 0, ran.stderr
+
+
+POOL = """
+import multiprocessing, multiprocessing.spawn, os, sys
+import torch
+import weights
+
+def look():
+    import numpy
+    return torch.__name__, weights.is_view, weights.pid != os.getpid(), torch.initial_seed(), numpy.random.rand()
+
+if __name__ == "__main__":
+    context = multiprocessing.get_context("forkserver")
+    if sys.argv[1] == "weights":
+        context.set_forkserver_preload(["weights"])
+    elif sys.argv[1] == "main" and sys.version_info < (3, 14):  # their fork server looks for the script under this key, in vain
+        prepare = multiprocessing.spawn.get_preparation_data
+        multiprocessing.spawn.get_preparation_data = lambda name: {**prepare(name), "main_path": __file__}
+    with context.Pool(1, maxtasksperchild=1) as pool:
+        first, second = (pool.apply_async(look).get(60) for _ in range(2))
+    assert first[:2] == second[:2] == ("spiraltorch", True)
+    is_preloaded = first[2]
+    assert is_preloaded or (sys.argv[1] == "default" and first[3] != second[3] and first[4] != second[4])
+"""
+WEIGHTS = """
+import os, torch
+x, pid = torch.zeros(2, 2), os.getpid()
+x[0][1] = 1
+is_view = bool(x.any())
+"""
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="Windows has no fork server")
+@pytest.mark.parametrize("preload", ["default", "main", "weights"])
+def test_the_fork_server_switches_before_it_imports_anything(preload, tmp_path):
+    (tmp_path / "main.py").write_text(POOL, encoding="utf-8")
+    (tmp_path / "weights.py").write_text(WEIGHTS, encoding="utf-8")
+    ran = run("-m", "spiraltorch", str(tmp_path / "main.py"), preload)
+    assert (ran.returncode, ran.stderr) == (0, "")

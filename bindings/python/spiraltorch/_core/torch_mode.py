@@ -59,19 +59,48 @@ def _own_name(name: str) -> str:
     return "spiral" + name
 
 
+def _switch_source(cuda: str | None) -> str:
+    """Return code that repeats the switch in a new process, which has not yet taken over its parent's ``sys.path``."""
+    call = f"as_torch({cuda!r})" if has_torch_name else "use_torch_semantics()"
+    return f"import sys; sys.path[:] = {[str(path) for path in sys.path]!r}\nimport spiraltorch; spiraltorch.{call}"
+
+
 class _SwitchInChild:
-    """Repeats the switch in the process that unpickles it. That process has not yet taken over its parent's ``sys.path``."""
+    """Repeats the switch in the process that unpickles it."""
 
     def __reduce__(self) -> tuple[object, ...]:
-        call = f"as_torch({_cuda_alias!r})" if has_torch_name else "use_torch_semantics()"
-        return exec, (f"import sys; sys.path[:] = {[str(path) for path in sys.path]!r}\nimport spiraltorch; spiraltorch.{call}", {})
+        return exec, (_switch_source(_cuda_alias), {})
+
+
+class _Preloads(list[str]):
+    """The modules that the fork server imports before it forks. It evaluates the repr of this list, which makes it switch before them.
+
+    Older Pythons list "__main__" without importing it. Their server must not import NumPy either, or its children would share their
+    random seeds. And a server must not open a GPU, which its children could then not use, so the alias of "cuda" is left to them.
+    """
+
+    def __repr__(self) -> str:
+        names = [name for name in self if name != "__main__" or _cuda_alias is None]
+        source = _switch_source(None) if torch_meaning else ""
+        if set(names) <= {"__main__"}:
+            source = ("from multiprocessing import spawn; import_main = spawn.import_main_path\n"
+                      f"spawn.import_main_path = lambda path: exec({source!r}, {{}}) or import_main(path)")
+        return f"exec({source!r}, {{}}) or {names!r}"
 
 
 def _switch_spawned_children() -> None:
-    """Make a child of ``multiprocessing`` that is not forked repeat the switch before it imports the main module."""
+    """Make the new interpreters that ``multiprocessing`` starts repeat the switch before they import the main module."""
     spawn = vars(sys.modules["multiprocessing.spawn"])
     prepare = spawn["get_preparation_data"]
-    spawn["get_preparation_data"] = lambda name: {**prepare(name), "spiraltorch": _SwitchInChild() if torch_meaning else None}
+
+    def prepare_with_switch(name: str) -> dict[str, object]:
+        # This is also called just before the fork server starts, which gets no pickle.
+        server = getattr(sys.modules.get("multiprocessing.forkserver"), "_forkserver", None)
+        if server is not None:
+            server._preload_modules = _Preloads(server._preload_modules)
+        return {**prepare(name), "spiraltorch": _SwitchInChild() if torch_meaning else None}
+
+    spawn["get_preparation_data"] = prepare_with_switch
 
 
 def warn_of_extension(what: str) -> None:
