@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Long runs of random numbers are computed natively, and are bit-identical to NumPy's, which earlier releases called."""
+import copy
+import pickle
+
 import numpy
 import pytest
 
 import spiraltorch as st
-from spiraltorch._tensor import streams
+from spiraltorch._tensor import random, streams
 from spiraltorch.nn import init
 
 COUNT = 300_001
@@ -49,3 +52,15 @@ def test_autograd_notices_the_write():
     noise.normal_()
     with pytest.raises((RuntimeError, ValueError, st.Error), match="changed"):
         y.backward()
+
+
+def test_a_pickled_generator_continues_both_of_its_sequences():
+    """Python 3.14 cannot pickle the counter of dropout's seeds as it is."""
+    generator = st.Generator().manual_seed(1)
+    st.rand(2, generator=generator)
+    random.source_of(generator).dropout_seed()
+    content = pickle.dumps(generator)
+    assert b"itertools" not in content
+    found = [(st.rand(3, generator=each).tolist(), random.source_of(each).dropout_seed(), each.get_state().tolist())
+             for each in (pickle.loads(content), copy.deepcopy(generator), generator)]
+    assert found[0] == found[1] == found[2]

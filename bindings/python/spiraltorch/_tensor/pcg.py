@@ -97,9 +97,21 @@ class Pcg:
                                    "uinteger": half}
         return cls(seed, rng, itertools.count(draw))
 
-    def state(self) -> Tensor:
-        draw, state = next(self.draws), self.numbers.bit_generator.state
+    @classmethod
+    def unpickled(cls, seed: int, numbers: typing.Any, draws: typing.Iterator[int]) -> Pcg:
+        return cls(seed, numbers, itertools.count(next(draws)))
+
+    def _peek_draw(self) -> int:
+        draw = next(self.draws)
         self.draws = itertools.count(draw)
+        return draw
+
+    def picklable_draws(self) -> typing.Iterator[int]:
+        """Return an iterator with the numbers of `draws`. Python 3.14 cannot pickle ``itertools.count``."""
+        return iter(range(self._peek_draw(), 2**65))
+
+    def state(self) -> Tensor:
+        draw, state = self._peek_draw(), self.numbers.bit_generator.state
         parts = (self.seed % 2**64, draw, state["state"]["state"], state["state"]["inc"], state["has_uint32"], state["uinteger"])
         return _wrap(numpy.array([part >> 32 * word & 0xFFFFFFFF for part, words in zip(parts, _STATE_WORDS, strict=True)
                                   for word in range(words)], "int64"))

@@ -84,7 +84,7 @@ class Generator:
     def __getstate__(self) -> dict[str, object]:
         source, state = source_of(self), {name: value for name, value in vars(self).items() if name != "_source"}
         if isinstance(source, Pcg):  # as earlier releases pickled it
-            return {**state, "_numbers": source.numbers, "_draws": source.draws}
+            return {**state, "_numbers": source.numbers, "_draws": source.picklable_draws()}
         return {**state, "_state": source.state().numpy().tobytes()}
 
     def __setstate__(self, state: dict[str, typing.Any]) -> None:
@@ -93,7 +93,7 @@ class Generator:
         if "_state" in own:
             self.set_state(numpy.frombuffer(own.pop("_state"), "uint8"))
         else:
-            own["_source"] = Pcg(self._seed, own.pop("_numbers"), own.pop("_draws"))
+            own["_source"] = Pcg.unpickled(self._seed, own.pop("_numbers"), own.pop("_draws"))
 
 
 default_generator = Generator()
