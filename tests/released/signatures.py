@@ -15,6 +15,7 @@ Each line is `KIND DOTTED.NAME(DETAILS)`:
     method       its parameters, without self
 """
 import ast
+import enum
 import inspect
 import re
 
@@ -91,6 +92,8 @@ def complaints(line, find):
         return [f"{name} is gone"]
     if kind in ("class", "tuple", "bases", "constructor") and not isinstance(thing, type):
         return [f"{name} is no longer a class"]
+    if kind == "constructor" and isinstance(thing, enum.EnumType):  # its signature is Python's own, and differs between versions
+        return []
     if kind in ("function", "constructor", "method"):
         owner, _, member = name.rpartition(".")
         now = None if not callable(thing) else method_signature(find(owner), member) if kind == "method" else signature_of(thing)

@@ -300,7 +300,7 @@ def resident():
 def collect():
     for _ in range(3):  # what one round frees may let go of more
         gc.collect()
-    sys._clear_type_cache()  # it holds on to up to 4,096 attribute names
+    getattr(sys, "_clear_internal_caches", sys._clear_type_cache)()  # the type cache holds on to up to 4,096 attribute names
 
 
 @pytest.mark.parametrize("call, count", [
@@ -308,6 +308,7 @@ def collect():
     (call_band, 5_000), (call_statistics, 3_000), (call_stream, 3_000), (call_planning, 200), (fail_in_many_ways, 2_000)])
 def test_nothing_leaks(call, count):
     shared = [X, OUT[0], OUT[1], None, True, numpy.ndarray, st.TopK, st.Error, st.Array]
+    shared = [item for item in shared if sys.getrefcount(item) < 1 << 29]  # the counts of immortal objects, from Python 3.12 on, drift
     for _ in range(min(count, 2_000)):  # until free lists and caches are as full as they get
         call()
     collect()

@@ -69,7 +69,7 @@ def encode(value: object, *, copy: bool = False) -> Parts:
         return False
 
     _Pickler(file, 5, True, is_inline).dump(value)
-    return [file.getbuffer(), *buffers]
+    return [memoryview(file.getvalue()), *buffers]  # Python 3.14 reports an error if it collects a BytesIO that has a view
 
 
 def decode(parts: Parts) -> typing.Any:
