@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* test_allocation_failures.c - selections and statistics on the CPU, with each of their allocations failing in turn. */
+#include <math.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "allocation_sweep.h"
+#include "spiraltorch/spiraltorch.h"
+
+/* LARGE elements are shared among threads. */
+enum { SMALL = 4096, LARGE = 1 << 17, GROUPS = 16, K = 8 };
+
+static const double q[] = {0.5, 0.1, 0.9, 0.2, 0.8, 0.3, 0.7, 0.4};
+
+static float input[LARGE];
+static int32_t codes[SMALL], columns[SMALL];
+static int64_t times[SMALL];
+static int32_t indptr[GROUPS + 1];
+
+static struct {
+    double values[2 * SMALL];
+    int64_t indices[SMALL];
+    uint8_t mask[LARGE];
+} result;
+
+static int fill_inputs(void **state) {
+    (void)state;
+    for (int i = 0; i < LARGE; i++) input[i] = (float)(i * 7919 % 10007) * (i % 97 == 0 ? 0.05F : 0.001F);
+    for (int i = 0; i < SMALL; i++) {
+        codes[i] = i * 7 % GROUPS;
+        columns[i] = i % (SMALL / GROUPS);
+        times[i] = (int64_t)sqrt(100.0 * i); /* ever denser, so that windows outgrow their buffers */
+    }
+    for (int i = 0; i <= GROUPS; i++) indptr[i] = i * (SMALL / GROUPS);
+    return 0;
+}
+
+static void sweep(st_status (*call)(st_context *context, const st_host *host)) {
+    st_sweep_allocations(
+        &(st_allocation_sweep){.options = {.threads = 2, .wgpu_library = "none", .cuda_library = "none", .hip_library = "none"},
+                               .call = call,
+                               .result = &result,
+                               .result_bytes = sizeof result});
+}
+
+/* Defines the test `name`, which sweeps the function body that follows. */
+#define SWEPT_CALL(name)                                                                                                                   \
+    static st_status name##_call(st_context *context, const st_host *host);                                                                \
+    static void name(void **state) {                                                                                                       \
+        (void)state;                                                                                                                       \
+        sweep(name##_call);                                                                                                                \
+    }                                                                                                                                      \
+    static st_status name##_call(st_context *context, __attribute__((unused)) const st_host *host)
+
+/* ---- Rows ---- */
+
+SWEPT_CALL(test_topk) { return st_topk(context, ST_F32, input, 1, LARGE, SMALL, result.values, result.indices); }
+
+SWEPT_CALL(test_midk) { return st_midk(context, ST_F32, input, 4, SMALL, SMALL / 4, result.values, result.indices); }
+
+SWEPT_CALL(test_bottomk) { return st_bottomk(context, ST_F32, input, 2, LARGE / 2, SMALL / 2, result.values, result.indices); }
+
+SWEPT_CALL(test_median) { return st_quantile(context, ST_F32, input, 1, LARGE, 0.5, result.values); }
+
+SWEPT_CALL(test_medians_of_short_rows) { return st_quantile(context, ST_F32, input, LARGE / 32, 32, 0.5, result.values); }
+
+SWEPT_CALL(test_many_quantiles) {
+    st_quantile_request request;
+    st_quantile_request_init(&request, 2, SMALL, K);
+    request.nan = ST_QUANTILE_NAN_OMITTED;
+    return st_quantiles(context, &request, input, q, result.values);
+}
+
+SWEPT_CALL(test_stream) {
+    st_stream_options options;
+    st_stream *stream = NULL;
+    st_stream_options_init(&options, ST_F32, 0, SMALL / 2);
+    st_status status = st_stream_open(context, &options, &stream);
+    for (int i = 0; i < 4 && status == ST_OK; i++) status = st_stream_push(stream, input + i * SMALL, SMALL);
+    if (status == ST_OK) status = st_stream_finish(stream, result.values, result.indices, SMALL);
+    st_stream_close(stream);
+    return status;
+}
+
+SWEPT_CALL(test_passes) {
+    st_stream_options options;
+    st_passes *passes = NULL;
+    int32_t more = ST_PASS_NONE;
+    st_stream_options_init(&options, ST_F32, SMALL / 2, SMALL / 2 + K);
+    options.length = SMALL;
+    st_status status = st_passes_open(context, &options, 64, &passes);
+    while (status == ST_OK && (status = st_passes_next(passes, &more)) == ST_OK && more) status = st_passes_push(passes, input, SMALL);
+    if (status == ST_OK) status = st_passes_finish(passes, result.values, result.indices);
+    st_passes_close(passes);
+    return status;
+}
+
+SWEPT_CALL(test_merge) {
+    const int64_t widths[] = {SMALL / 2, SMALL / 2};
+    static int64_t positions[SMALL];
+    for (int i = 0; i < SMALL; i++) positions[i] = i;
+    const st_merge_request request = {.struct_size = sizeof request,
+                                      .dtype = ST_F32,
+                                      .parts = 2,
+                                      .k = SMALL / 4,
+                                      .widths = widths,
+                                      .values = (const void *const[]){input, input + SMALL / 2},
+                                      .indices = (const int64_t *const[]){positions, positions + SMALL / 2}};
+    return st_rank_merge(context, &request, result.values, result.indices);
+}
+
+/* ---- Groups ---- */
+
+SWEPT_CALL(test_sparse_rank) {
+    const st_csr matrix = {sizeof matrix, ST_F32, ST_I32, GROUPS, SMALL / GROUPS, SMALL, indptr, columns, input};
+    st_rank_request request;
+    st_rank_request_init(&request, ST_TOPK, GROUPS, SMALL / GROUPS, K);
+    return st_sparse_rank(context, &request, &matrix, result.values, result.indices);
+}
+
+SWEPT_CALL(test_grouping_quantiles) {
+    const st_chunk chunk = {.data = input, .length = SMALL, .stride = 1};
+    st_quantile_request request;
+    st_grouping *grouping = NULL;
+    st_quantile_request_init(&request, GROUPS, 1, K);
+    request.method = ST_QUANTILE_LOWER;
+    st_status status = st_grouping_open(host, codes, SMALL, GROUPS, &grouping);
+    if (status == ST_OK) status = st_grouping_quantiles(context, &request, &chunk, 1, grouping, q, result.values, result.indices);
+    st_grouping_close(grouping);
+    return status;
+}
+
+/* ---- Moving windows ---- */
+
+static st_moving_request windows_by_time(int is_grouped) {
+    st_moving_request request;
+    st_moving_request_init(&request, 1, SMALL, 100);
+    request.times = times;
+    request.groups = is_grouped ? codes : NULL;
+    request.group_count = is_grouped ? GROUPS : 0;
+    return request;
+}
+
+SWEPT_CALL(test_moving_quantiles) {
+    const st_moving_request request = windows_by_time(0);
+    return st_moving_quantiles(context, &request, input, ST_QUANTILE_LINEAR, q, 2, result.values);
+}
+
+SWEPT_CALL(test_moving_mads) {
+    const st_moving_request request = windows_by_time(1);
+    return st_moving_mads(context, &request, input, 1, result.values);
+}
+
+SWEPT_CALL(test_moving_ranks) {
+    const st_moving_request request = windows_by_time(0);
+    return st_moving_ranks(context, &request, input, ST_TIES_AVERAGE, 0, 0, result.values);
+}
+
+/* ---- Sigma clipping ---- */
+
+static st_status clip(st_context *context, int64_t rows, int64_t cols) {
+    st_clip_request request;
+    st_clip_request_init(&request, rows, cols);
+    request.spread = ST_CLIP_MAD_STD;
+    request.max_iterations = 2;
+    return st_sigma_clip(context, &request, input, result.values, result.values + SMALL, result.mask, NULL);
+}
+
+SWEPT_CALL(test_clipping_short_rows) { return clip(context, 40, 100); }
+
+/* Here the medians allocate, and a worker thread has to report their failure. */
+SWEPT_CALL(test_clipping_long_rows) { return clip(context, 3, 3 * SMALL); }
+
+SWEPT_CALL(test_clipping_a_shared_row) { return clip(context, 1, LARGE); }
+
+/* ---- Sketches and sampling ---- */
+
+SWEPT_CALL(test_sketch) {
+    st_sketch *sketch = NULL;
+    st_status status = st_sketch_open(context, 0.01, &sketch);
+    if (status == ST_OK) status = st_sketch_add(sketch, ST_F32, input, SMALL, 1);
+    if (status == ST_OK) status = st_sketch_quantiles(sketch, ST_QUANTILE_LINEAR, ST_QUANTILE_NAN_OMITTED, q, K, result.values);
+    st_sketch_close(sketch);
+    return status;
+}
+
+static st_status sample_with_penalties(st_context *context, int lists_candidates) {
+    const st_penalties penalties = {.generated = (const int64_t[]){97, 194, 97}, .generated_count = 3, .frequency = 0.5};
+    const st_logit_changes changes = {.struct_size = sizeof changes, .penalties = &penalties};
+    st_sampling sampling;
+    st_sample_request request;
+    st_sampling_init(&sampling);
+    sampling.top_k = 50;
+    sampling.top_p = 0.9;
+    st_sample_request_init(&request, 2, SMALL, &sampling);
+    if (!lists_candidates) return st_sample_changed(context, &request, &changes, input, result.indices, result.values);
+    return st_candidates_changed(context, &request, &changes, input, result.indices, result.indices + 2, result.values, SMALL - 2);
+}
+
+SWEPT_CALL(test_sampling) { return sample_with_penalties(context, 0); }
+
+SWEPT_CALL(test_candidates) { return sample_with_penalties(context, 1); }
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_topk),
+        cmocka_unit_test(test_midk),
+        cmocka_unit_test(test_bottomk),
+        cmocka_unit_test(test_median),
+        cmocka_unit_test(test_medians_of_short_rows),
+        cmocka_unit_test(test_many_quantiles),
+        cmocka_unit_test(test_stream),
+        cmocka_unit_test(test_passes),
+        cmocka_unit_test(test_merge),
+        cmocka_unit_test(test_sparse_rank),
+        cmocka_unit_test(test_grouping_quantiles),
+        cmocka_unit_test(test_moving_quantiles),
+        cmocka_unit_test(test_moving_mads),
+        cmocka_unit_test(test_moving_ranks),
+        cmocka_unit_test(test_clipping_short_rows),
+        cmocka_unit_test(test_clipping_long_rows),
+        cmocka_unit_test(test_clipping_a_shared_row),
+        cmocka_unit_test(test_sketch),
+        cmocka_unit_test(test_sampling),
+        cmocka_unit_test(test_candidates),
+    };
+    return cmocka_run_group_tests(tests, fill_inputs, NULL);
+}
