@@ -38,7 +38,10 @@ size_t st_clip_short_bytes(const st_clip_job *job) {
     return batch_bytes(job) + st_network_bytes(&spec);
 }
 
-/* Converts a batch to planes. Missing rows are zeros. A stack of frames has more streams than the CPU prefetches by itself. */
+/*
+ * Converts a batch to planes. Missing rows are NaN, so they take no iteration. A stack of frames has more streams than the CPU prefetches
+ * by itself.
+ */
 static void load(const st_clip_job *job, size_t first, size_t rows, batch_memory *memory) {
     const st_clip_request *request = &job->request;
     const size_t bytes = BATCH_ROWS * (size_t)job->size;
@@ -48,7 +51,7 @@ static void load(const st_clip_job *job, size_t first, size_t rows, batch_memory
         if (request->row_stride == 1)
             for (size_t at = 0; at < bytes; at += LINE_BYTES) __builtin_prefetch((const void *)((uintptr_t)from + 2 * bytes + at), 0, 2);
         job->kernels->convert(request->dtype, from, (ptrdiff_t)request->row_stride, rows, plane);
-        if (rows < BATCH_ROWS) memset(plane + rows, 0, (BATCH_ROWS - rows) * sizeof *plane);
+        if (rows < BATCH_ROWS) memset(plane + rows, 0xff, (BATCH_ROWS - rows) * sizeof *plane);
     }
 }
 

@@ -187,6 +187,22 @@ static void test_known_bounds(void **state) {
     assert_true(isnan(lower[1]) && isnan(upper[0]));
 }
 
+/* The rows that pad a vector must not count. */
+static void test_rows_without_numbers_take_no_iteration(void **state) {
+    enum { ROWS = 9, COLS = 2 };
+    (void)state;
+    for (int i = 0; i < ROWS * COLS; i++) input[i] = i % 3 == 0 ? INFINITY : NAN;
+    for (int i = 0; i < CONTEXTS * ROWS; i++) {
+        st_clip_request request;
+        st_clip_summary summary;
+        st_clip_request_init(&request, i / CONTEXTS + 1, COLS);
+        request.dtype = ST_F64;
+        assert_int_equal(st_sigma_clip(contexts[i % CONTEXTS], &request, input, kept, distances, NULL, &summary), ST_OK);
+        assert_int_equal(summary.iterations, 0);
+        assert_int_equal(summary.non_finite, request.rows * COLS);
+    }
+}
+
 /* ---- errors ---- */
 
 static void assert_rejected(st_clip_request request, const void *x, double *upper, uint8_t *clipped, const char *word) {
@@ -240,8 +256,9 @@ static void test_cancellation(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_short_rows), cmocka_unit_test(test_long_rows),
-                                       cmocka_unit_test(test_known_bounds), cmocka_unit_test(test_invalid_arguments),
-                                       cmocka_unit_test(test_cancellation)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_short_rows),        cmocka_unit_test(test_long_rows),
+        cmocka_unit_test(test_known_bounds),      cmocka_unit_test(test_rows_without_numbers_take_no_iteration),
+        cmocka_unit_test(test_invalid_arguments), cmocka_unit_test(test_cancellation)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }
