@@ -246,6 +246,14 @@ if(ST_BUILD_FUZZ)
         st_add_test(fuzz/${name} COMMAND sh tools/fuzz.sh $<TARGET_FILE:${name}>
             ENV ASAN_OPTIONS=detect_stack_use_after_return=1:allocator_may_return_null=1:max_allocation_size_mb=8192)
     endforeach()
+    # The generators and the oracle would otherwise take most of the time, and their branches would count as progress.
+    file(GLOB oracle_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/fuzz/selection/*.c")
+    target_sources(fuzz_selection PRIVATE ${oracle_sources})
+    set_property(SOURCE ${oracle_sources} APPEND PROPERTY COMPILE_OPTIONS -O2 -fno-strict-aliasing -fno-builtin-memmove -fno-sanitize=all)
+    # Traced comparisons help to guess a file format. Comparisons of generated elements guide no mutation, and take long to trace.
+    set(comparing_sources ${library_sources})
+    list(FILTER comparing_sources INCLUDE REGEX "/src/(backends/cpu|core/rank|algorithms/(clipping|filters|groups|rolling))/")
+    set_property(SOURCE ${comparing_sources} DIRECTORY "${PROJECT_SOURCE_DIR}" APPEND PROPERTY COMPILE_OPTIONS -fno-sanitize-coverage=trace-cmp)
     target_sources(fuzz_wav PRIVATE "${PROJECT_SOURCE_DIR}/cli/io/wav_format.c")
     target_include_directories(fuzz_wav PRIVATE "${PROJECT_SOURCE_DIR}/cli")
 endif()

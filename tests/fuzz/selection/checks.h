@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* checks.h - each check decodes one call from a case, makes it, and aborts if the result differs from the oracle's. */
+#ifndef ST_FUZZ_CHECKS_H
+#define ST_FUZZ_CHECKS_H
+
+#include "fuzz_case.h"
+
+void check_rank(fuzz_case *test);
+void check_quantiles(fuzz_case *test);
+void check_order_statistics(fuzz_case *test);
+
+void check_group_rank(fuzz_case *test);
+void check_group_quantiles(fuzz_case *test);
+void check_keyed_rank(fuzz_case *test);
+void check_keyed_quantiles(fuzz_case *test);
+
+void check_rolling(fuzz_case *test);
+void check_moving(fuzz_case *test);
+
+void check_filter(fuzz_case *test);
+void check_clipping(fuzz_case *test);
+
+#endif
