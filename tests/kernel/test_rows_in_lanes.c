@@ -317,7 +317,7 @@ static void fill_table(st_isa isa, st_cpu_table *table) {
         skip();
     }
     st_cpu_kernels_fill(processor.isas & ((2u << isa) - 1), table);
-    scene = (struct scene){0};
+    memset(&scene, 0, sizeof scene); /* without optimization, a compound literal of this size overflows the stack */
 }
 
 static void test_few(void **state) {
