@@ -274,3 +274,23 @@ def test_no_worker_outlives_its_parent(method, number):
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(process.pid, signal.SIGKILL)
     assert errors.count("Traceback") == (number == signal.SIGINT), errors
+
+
+@pytest.mark.parametrize("rows", [2, 20000], ids=["in the pickle", "separate"])
+def test_read_only_arrays_arrive_writable(rows):
+    array = np.frombuffer(np.arange(2.0 * rows).tobytes()).reshape(rows, 2)
+    (found,) = loader(Calls(lambda index: (array, array.T, array[::2]), 1), 1, collate_fn=tuple)
+    assert all(each.flags.writeable for each in found) and all(map(np.array_equal, found, (array, array.T, array[::2])))
+
+
+@pytest.mark.parametrize("persistent", [False, True])
+def test_an_unfinished_stream_runs_its_finally_block(persistent, tmp_path):
+    class Stream(data.IterableDataset):
+        def __iter__(self):
+            try:
+                yield from itertools.count()
+            finally:
+                (tmp_path / str(data.get_worker_info().id)).touch()
+
+    assert list(itertools.islice(loader(Stream(), persistent_workers=persistent), 2)) == [0, 0]
+    assert sorted(each.name for each in tmp_path.iterdir()) == ["0", "1"]

@@ -28,6 +28,10 @@ class Fetcher:
         if isinstance(self.dataset, IterableDataset):
             self._stream = iter(self.dataset)
 
+    def close(self) -> None:
+        """Drop the stream, which runs the ``finally`` blocks of an unfinished generator."""
+        self._stream = None
+
     def fetch(self, key: typing.Any) -> object:
         """Return the batch for `key`. Raises StopIteration at the end of a stream."""
         if self._stream is not None:

@@ -51,8 +51,13 @@ def _tensor_of(array: object) -> Tensor:
 
 
 class _Pickler(ForkingPickler):
-    def reducer_override(self, x: object) -> typing.Any:
-        """Pickle a plain tensor as an array that shares its memory. Its own method would copy it twice."""
+    def reducer_override(self, x: typing.Any) -> typing.Any:
+        """Pickle a plain tensor as an array that shares its memory. Its own method would copy it twice.
+
+        A read-only array is sent as a writable copy, because pickle's protocol 5 would keep that flag.
+        """
+        if type(x) is numpy.ndarray and not x.flags.writeable:
+            return x.copy("A").__reduce_ex__(5)
         if type(x) is not Tensor or not x.is_cpu or x.requires_grad or x.dtype is bfloat16 or vars(x) or x.is_shared():
             return NotImplemented
         return _tensor_of, (x.contiguous().numpy(),)

@@ -138,11 +138,12 @@ def _serve(end: socket.socket, job: Job | None, worker_id: int) -> None:
             return
     messages.send(end, SETUP, messages.encode(None))
     failure = init_failure = _failure_of(worker_id, _initialize, job, worker_id)
-    for number, request in requests:
-        if number == RESTART:
-            failure = init_failure or _failure_of(worker_id, job.fetcher.restart)
-        else:
-            messages.send(end, number, messages.encode(failure) if failure else _reply(job.fetcher, request, worker_id))
+    with contextlib.closing(job.fetcher):  # a forked process exits without destroying its objects
+        for number, request in requests:
+            if number == RESTART:
+                failure = init_failure or _failure_of(worker_id, job.fetcher.restart)
+            else:
+                messages.send(end, number, messages.encode(failure) if failure else _reply(job.fetcher, request, worker_id))
 
 
 def run(end: socket.socket, job: Job | None, worker_id: int) -> None:
