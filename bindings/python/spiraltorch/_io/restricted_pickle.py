@@ -27,7 +27,7 @@ _SIZED = (str, bytes, bytearray, list, tuple, dict, set, frozenset)
 _MAX_OF_A_KEY = 64  # parts per key: hashing shared nested tuples takes exponential time, and deep ones overflow the stack
 _MAX_GIVEN_A_BYTE = 16  # items passed to makers per input byte: two bytes suffice to pass a whole list again
 SAFE_GLOBALS: dict[str, object] = {}  # by name; see spiraltorch.serialization
-_HINT = ". If you trust the file, weights_only=False loads it, and runs its code"
+_HINT = ". If you trust the file, weights_only=False loads it, and runs its code, unless TORCH_FORCE_WEIGHTS_ONLY_LOAD is set"
 
 
 class NotAllowedError(ValueError, pickle.UnpicklingError):

@@ -14,6 +14,7 @@ import zlib
 
 from .. import _engine
 from .._core import overrides, placement
+from .._core.errors import warn_caller
 from .._core.exports import set_module
 from .._tensor.fallback import to_device
 from .._tensor.tensor import Tensor
@@ -23,6 +24,7 @@ from .restricted_pickle import NotAllowedError
 from .torch_load import Options
 
 _FORMATS = ("safetensors", "pt", "npz")
+_ON, _OFF = ("1", "y", "yes", "true"), ("", "0", "n", "no", "false", "off")  # PyTorch accepts no other value as true
 _NOT_GIVEN: typing.Any = object()
 
 
@@ -211,8 +213,22 @@ def _read(file: typing.BinaryIO, name: str, options: Options, metadata: dict[str
         raise kind(f"{name}: is not a readable {what}: {mistake}") from None
 
 
+def _is_on(variable: str) -> bool:
+    value = os.environ.get(variable, "")
+    if value.lower() not in (*_ON, *_OFF):
+        warn_caller(f"{variable}: {value!r} is ignored, as in PyTorch; set it to 1 or 0")
+    return value.lower() in _ON
+
+
 def _is_trusted(weights_only: bool | None) -> bool:
-    return weights_only is False
+    """Return whether the file may run code."""
+    forbids, allows = _is_on("TORCH_FORCE_WEIGHTS_ONLY_LOAD"), _is_on("TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD")
+    if forbids and allows:
+        raise RuntimeError("TORCH_FORCE_WEIGHTS_ONLY_LOAD and TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD are both set; unset one of them")
+    if allows and weights_only is None:
+        warn_caller("TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD is set, so load may run code from the file; pass weights_only=True to prevent that")
+        return True
+    return weights_only is False and not forbids
 
 
 def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, pickle_module: object = None, *, f: typing.Any = _NOT_GIVEN,
@@ -226,6 +242,9 @@ def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, pickle_
     exceptions. ``serialization.add_safe_globals`` allows single classes. ``weights_only=False`` loads any object, and runs whatever code
     the file names. `encoding` then applies to the strings of Python 2. `pickle_module` can only be ``pickle``, and does not imply
     ``weights_only=False``. `mmap` is ignored.
+
+    The environment variable TORCH_FORCE_WEIGHTS_ONLY_LOAD=1 overrides ``weights_only=False``. TORCH_FORCE_NO_WEIGHTS_ONLY_LOAD=1 makes
+    False the default, with a warning. Setting both raises RuntimeError.
 
     An open file is read from its position. If ``save`` wrote to it several times in PyTorch's format, each call loads the next object.
 
