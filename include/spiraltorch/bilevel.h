@@ -83,7 +83,8 @@ typedef struct st_bilevel_options {
     /* CG and NEUMANN. */
     double tolerance; /* relative residual. 0: CG iterates until the hypergradient has settled, and NEUMANN sums all terms */
     double damping;   /* 0; added to the diagonal of H */
-    int64_t terms;    /* maximum number of iterations or terms: 1000 for CG, 100 for NEUMANN */
+    int64_t terms;    /* maximum number of iterations or terms: 1000 for CG, 100 for NEUMANN. Without a tolerance, CG may
+                         take more to check its result */
 
     /* UNROLLED. */
     int64_t last;  /* 0: backpropagate through all T steps; otherwise through at most this many of the last steps */

@@ -11,28 +11,35 @@
  *
  * It follows the recursively updated residual, which keeps falling after the true one has reached the rounding error of the products. If
  * the gap between the two could matter, the solver restarts from the true residual (iterative refinement), and the gradients before and
- * after must agree too. bindings/python/spiraltorch/bilevel/_settling.py implements the same rule.
+ * after must agree too.
+ *
+ * A lowered limit on the iterations may leave no room for two checkpoints, although the gradient is accurate. If the residual has become
+ * small by then, a second solver continues from there, only to check the gradient.
+ *
+ * bindings/python/spiraltorch/bilevel/_settling.py implements the same rule.
  */
 #include "bilevel/settling.h"
 
 #include <math.h>
 #include <string.h>
 
-enum { REDUCTION = 100, MAX_REFINEMENTS = 2, VECTORS = 8, GRADIENTS = 4 };
+enum { REDUCTION = 100, MAX_REFINEMENTS = 2, CHECK_ITERATIONS = 1000, VECTORS = 8, GRADIENTS = 5 };
 
 static const double max_change = 0.01;
+static const double max_truncation_error = 0.05;
 static const double significant = 1e-3;       /* an element of the residual, relative to its scale */
 static const double max_true_residual = 1e-3; /* if rounding leaves more, it has also spoiled b, which refinement cannot detect */
 
 /* The thresholds that depend on the dtype. */
 typedef struct precision {
-    double required; /* a solver that never reaches this relative residual has failed */
-    double goal;     /* the largest relative residual at which the solver stops by itself */
-    double floor;    /* a smaller relative residual may be rounding noise */
-    double noise;    /* a change is rounding noise if it is this fraction of the terms that the hypergradient sums */
+    double required;  /* a solver that never reaches this relative residual has failed */
+    double promising; /* at a lowered limit on the iterations, a smaller relative residual is worth checking */
+    double goal;      /* the largest relative residual at which the solver stops by itself */
+    double floor;     /* a smaller relative residual may be rounding noise */
+    double noise;     /* a change is rounding noise if it is this fraction of the terms that the hypergradient sums */
 } precision;
 
-static const precision float32 = {1e-3, 1e-5, 1e-6, 1e-5}, float64 = {1e-10, 1e-10, 1e-12, 1e-11};
+static const precision float32 = {1e-3, 0.1, 1e-5, 1e-6, 1e-5}, float64 = {1e-10, 1e-5, 1e-10, 1e-12, 1e-11};
 
 /* Vectors are divided by `unit`, so that |b| is near 1. After an error, `status` keeps it and the maps are no longer called. */
 typedef struct solver {
@@ -42,9 +49,10 @@ typedef struct solver {
     double unit, b_norm;
     double *b, *u, *residual, *direction, *product, *input;
     double *old_residual, *scale; /* at the last checkpoint; each element's largest magnitude in b and at checkpoints */
-    double *gradient, *old_gradient, *unrefined_gradient, *terms;
+    double *gradient, *old_gradient, *unrefined_gradient, *truncated_gradient, *terms;
     double min_norm, min_gain; /* the smallest residual so far; an estimate of the smallest singular value of A */
-    int64_t iterations;
+    double min_descent;        /* the smallest norm of a steepest descent direction so far */
+    int64_t iterations, max_iterations;
     int is_indefinite;
     st_status status;
 } solver;
@@ -102,13 +110,13 @@ static void evaluate(solver *s, sign_pattern pattern, double *gradient) {
     if (s->status == ST_OK) s->status = s->system->hypergradient(s->system->user, s->input, gradient);
 }
 
-/* Whether each hyperparameter's part of s->gradient is close to that of `before`, given a fraction `noise` of s->terms as rounding. */
-static int is_close(const solver *s, const double *before, double noise) {
+/* Whether each hyperparameter's part of `before` is within a fraction `change` of s->gradient, plus a fraction `noise` of s->terms. */
+static int is_close(const solver *s, const double *before, double change, double noise) {
     const st_bilevel *problem = s->system->problem;
     size_t first = 0;
     for (int32_t each = 0; each < problem->learnt; each++) {
         const size_t count = st_count_of(st_bilevel_learnt(problem)[each]);
-        double allowed = max_change * max_magnitude(count, s->gradient + first);
+        double allowed = change * max_magnitude(count, s->gradient + first);
         if (noise > 0) allowed += noise * max_magnitude(count, s->terms + first);
         for (size_t i = first; i < first + count; i++)
             if (fabs(s->gradient[i] - before[i]) > allowed) return 0;
@@ -118,12 +126,12 @@ static int is_close(const solver *s, const double *before, double noise) {
 }
 
 /* A gradient near zero is a sum of terms that cancel. Flipping some of their signs shows how large they are. */
-static int agrees(solver *s, const double *before, double noise) {
-    if (is_close(s, before, 0)) return 1;
+static int agrees(solver *s, const double *before, double change, double noise) {
+    if (is_close(s, before, change, 0)) return 1;
     evaluate(s, ALTERNATING_FLIPS, s->terms);
-    if (is_close(s, before, noise)) return 1;
+    if (is_close(s, before, change, noise)) return 1;
     evaluate(s, IRREGULAR_FLIPS, s->terms);
-    return is_close(s, before, noise);
+    return is_close(s, before, change, noise);
 }
 
 static int has_stalled(const solver *s) {
@@ -138,7 +146,7 @@ static int has_stalled(const solver *s) {
 static int checkpoint(solver *s, int has_previous) {
     for (size_t i = 0; i < s->size; i++) s->scale[i] = fmax(s->scale[i], fabs(s->residual[i]));
     evaluate(s, NO_FLIPS, s->gradient);
-    const int has_settled = has_previous && !has_stalled(s) && agrees(s, s->old_gradient, s->precision->noise);
+    const int has_settled = has_previous && !has_stalled(s) && agrees(s, s->old_gradient, max_change, s->precision->noise);
     memcpy(s->old_residual, s->residual, s->size * sizeof(double));
     memcpy(s->old_gradient, s->gradient, s->system->problem->hyper_numbers * sizeof(double));
     return has_settled;
@@ -165,6 +173,7 @@ static double step(solver *s, double previous) {
     if (!is_symmetric) apply(s, s->system->matrix, s->residual);
     const double *descent = is_symmetric ? s->residual : s->product;
     const double square = inner_product(s, descent, descent), beta = square / previous;
+    s->min_descent = fmin(s->min_descent, sqrt(square));
     for (size_t i = 0; i < s->size; i++) s->direction[i] = descent[i] + beta * s->direction[i];
     apply(s, s->system->transposed, s->direction);
     const double curvature = inner_product(s, s->product, is_symmetric ? s->direction : s->product);
@@ -189,7 +198,7 @@ static int run(solver *s, double goal) {
     while (s->status == ST_OK) {
         const double norm = norm_of(s, s->residual);
         s->min_norm = fmin(s->min_norm, norm);
-        const int is_last = s->iterations == s->system->problem->options.terms;
+        const int is_last = s->iterations == s->max_iterations;
         if (is_solved(s, norm, is_last ? s->precision->goal : s->precision->floor)) return 1;
         if (norm <= next_norm) {
             if (checkpoint(s, old_norm > 0)) return 1;
@@ -211,7 +220,7 @@ static int run_and_refine(solver *s) {
         if (!has_settled) return 0;
         if (refinements == 0 && is_negligible(s, gap)) return 1;
         evaluate(s, NO_FLIPS, s->gradient);
-        if (refinements > 0 && agrees(s, s->unrefined_gradient, 10 * s->precision->noise)) /* a restart adds noise of its own */
+        if (refinements > 0 && agrees(s, s->unrefined_gradient, max_change, 10 * s->precision->noise)) /* a restart adds noise of its own */
             return norm_of(s, s->residual) <= max_true_residual * s->b_norm;
         if (refinements == 0) goal = fmin(goal, reached * REDUCTION);
         memcpy(s->unrefined_gradient, s->gradient, s->system->problem->hyper_numbers * sizeof(double));
@@ -236,15 +245,35 @@ static void start(solver *s, const double *guess) {
     memcpy(s->residual, s->b, s->size * sizeof(double));
 }
 
+/* Whether the residual has become small. If A is not symmetric, that of the normal equations counts. */
+static int is_near_solution(solver *s) {
+    if (s->system->matrix == NULL) return s->min_norm <= s->precision->promising * s->b_norm;
+    apply(s, s->system->matrix, s->residual);
+    const double min_descent = fmin(s->min_descent, norm_of(s, s->product));
+    apply(s, s->system->matrix, s->b);
+    return min_descent <= s->precision->promising * norm_of(s, s->product);
+}
+
+/* Whether the solver was stopped by a lowered limit, with a gradient that further iterations confirm. Overwrites the solver's state. */
+static int confirm_truncated(solver *s) {
+    if (s->iterations < s->max_iterations || s->max_iterations >= CHECK_ITERATIONS || !is_near_solution(s)) return 0;
+    evaluate(s, NO_FLIPS, s->truncated_gradient);
+    s->max_iterations += CHECK_ITERATIONS;
+    if (!run_and_refine(s)) return 0;
+    evaluate(s, NO_FLIPS, s->gradient);
+    return agrees(s, s->truncated_gradient, max_truncation_error, s->precision->noise);
+}
+
 st_status st_solve_until_settled(const st_settling_system *system, double *u, st_bilevel_report *report, st_settling_outcome *outcome) {
     const st_bilevel *problem = system->problem;
-    solver s = {.system = system, .size = problem->numbers, .min_norm = INFINITY, .min_gain = INFINITY};
+    solver s = {.system = system, .size = problem->numbers, .min_norm = INFINITY, .min_gain = INFINITY, .min_descent = INFINITY};
+    s.max_iterations = problem->options.terms;
     s.precision = problem->tape->size == sizeof(float) ? &float32 : &float64;
     st_bilevel_block block = {NULL, 0};
     s.status = st_bilevel_allocate(problem, &block, VECTORS * s.size + GRADIENTS * problem->hyper_numbers, sizeof(double));
     if (s.status != ST_OK) return s.status;
     double **const vectors[VECTORS] = {&s.b, &s.u, &s.residual, &s.direction, &s.product, &s.input, &s.old_residual, &s.scale};
-    double **const gradients[GRADIENTS] = {&s.gradient, &s.old_gradient, &s.unrefined_gradient, &s.terms};
+    double **const gradients[GRADIENTS] = {&s.gradient, &s.old_gradient, &s.unrefined_gradient, &s.truncated_gradient, &s.terms};
     double *const numbers = block.memory;
     for (size_t i = 0; i < VECTORS; i++) *vectors[i] = numbers + i * s.size;
     for (size_t i = 0; i < GRADIENTS; i++) *gradients[i] = numbers + VECTORS * s.size + i * problem->hyper_numbers;
@@ -255,6 +284,7 @@ st_status st_solve_until_settled(const st_settling_system *system, double *u, st
     for (size_t i = 0; i < s.size; i++) u[i] = s.u[i] * s.unit;
     report->iterations = s.iterations;
     report->residual = s.b_norm > 0 ? norm_of(&s, s.residual) / s.b_norm : 0;
+    if (*outcome == ST_NOT_SETTLED && confirm_truncated(&s)) *outcome = ST_SETTLED;
     st_bilevel_free(problem, &block);
     return s.status;
 }

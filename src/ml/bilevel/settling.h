@@ -18,7 +18,8 @@ typedef struct st_settling_system {
 typedef enum st_settling_outcome { ST_SETTLED, ST_NOT_SETTLED, ST_NOT_POSITIVE_DEFINITE } st_settling_outcome;
 
 /*
- * Solves for u, which holds the initial guess, in at most options.terms iterations. Sets report->iterations and report->residual.
+ * Solves for u, which holds the initial guess, in at most options.terms iterations; further ones may check the result. Sets
+ * report->iterations and report->residual.
  * Errors: ST_E_MEMORY, ST_E_RANGE (b or a product is not finite), or an error from a map.
  */
 st_status st_solve_until_settled(const st_settling_system *system, double *u, st_bilevel_report *report, st_settling_outcome *outcome);

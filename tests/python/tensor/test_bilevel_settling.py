@@ -148,3 +148,14 @@ def test_softmax_with_a_free_bias_has_a_singular_hessian(features, classes):
                                 st.tensor(0.05, dtype=dtype, requires_grad=True), **options)[0].item()
 
     assert gradient(st.float32) == pytest.approx(gradient(st.float64, tolerance=1e-10), rel=1e-4)
+
+
+@pytest.mark.parametrize("uses_step", [False, True])
+@pytest.mark.parametrize("largest_unit", [1, 1.5, 2])
+def test_an_accurate_gradient_needs_no_more_terms_than_for_a_residual_of_1e_3(largest_unit, uses_step, monkeypatch):
+    monkeypatch.setitem(FEATURES, "graded", lambda z: z * np.geomspace(1, largest_unit, SIZE))
+    ridge = Ridge("graded")
+    options = {"step": ridge.step} if uses_step else {}
+    ridge.gradient(tolerance=1e-3, **options)
+    terms = ridge.report.iterations
+    assert ridge.error(ridge.gradient(terms=terms, **options)) < 1e-2 and ridge.report.iterations == terms

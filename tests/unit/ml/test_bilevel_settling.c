@@ -199,6 +199,27 @@ static void test_float64_needs_no_more_terms_than_for_a_residual_of_1e_10(void *
     }
 }
 
+static void test_an_accurate_gradient_needs_no_more_terms_than_for_a_residual_of_1e_3(void **state) {
+    (void)state;
+    for (int uses_step = 0; uses_step < 2; uses_step++) {
+        ridge of = make_ridge(ST_F32, 0.8, 0.5, N, 1);
+        double error = 0;
+        CHECK(find_error(&of, 1e-3, uses_step, &error));
+        of.terms = of.report.iterations;
+        assert_accurate(&of, uses_step);
+        assert_int_equal(of.report.iterations, of.terms);
+    }
+}
+
+static void test_a_wrong_gradient_with_few_terms_is_an_error(void **state) {
+    ridge of = make_ridge(ST_F32, 1e4, 0.5, 2, 0);
+    double error = 0;
+    (void)state;
+    of.terms = 1;
+    assert_int_equal(find_error(&of, 0, 0, &error), ST_E_CONVERGENCE);
+    assert_true(of.report.iterations == 1 && of.report.residual <= 1e-3);
+}
+
 static void test_a_tolerance_only_bounds_the_residual(void **state) {
     ridge of = make_ridge(ST_F32, 1e4, 0.5, 2, 0);
     double error = 0;
@@ -214,6 +235,8 @@ int main(void) {
         cmocka_unit_test(test_scaled_loss_and_a_gradient_of_zero),
         cmocka_unit_test(test_a_wrong_gradient_is_an_error),
         cmocka_unit_test(test_float64_needs_no_more_terms_than_for_a_residual_of_1e_10),
+        cmocka_unit_test(test_an_accurate_gradient_needs_no_more_terms_than_for_a_residual_of_1e_3),
+        cmocka_unit_test(test_a_wrong_gradient_with_few_terms_is_an_error),
         cmocka_unit_test(test_a_tolerance_only_bounds_the_residual),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -71,8 +71,9 @@ def gradient(inner: _Loss | None, outer: _Loss, weights: typing.Any, hyper: typi
     "cg" and "neumann" use implicit differentiation. They do not train the weights, and are accurate at a minimum of the inner loss.
     `damping` is added to the diagonal of the Hessian. "cg" iterates until the gradient has settled or, with `tolerance`, until the relative
     residual is at most that. It starts from `guess`, the solution of an earlier Report, and takes at most `terms` iterations (default
-    1000). "neumann" sums `terms` terms (default 100) with step size `rate`, and stops early if it reaches `tolerance`. A gradient that has
-    not settled causes a ConvergenceWarning, unless `tolerance` is given, or `terms` for "neumann".
+    1000); without `tolerance`, further ones may check the result. "neumann" sums `terms` terms (default 100) with step size `rate`, and
+    stops early if it reaches `tolerance`. A gradient that has not settled causes a ConvergenceWarning, unless `tolerance` is given, or
+    `terms` for "neumann".
 
     "unrolled" trains the weights in place for `steps` steps with `optimiser` "sgd", "adam" or "adamw". It then backpropagates through all
     steps, or only the `last` ones. `rate`, `momentum` (beta1 for Adam) and `weight_decay` are numbers, scalar tensors, or functions with

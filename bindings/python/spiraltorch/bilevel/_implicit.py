@@ -91,7 +91,7 @@ def _solve_until_settled(system: _settling.System, solver: Solver, report: Repor
     cg = _settling.ConjugateGradient(system, guess, solver.terms or _MAX_ITERATIONS)
     has_settled = cg.solve()
     report = report._replace(iterations=cg.iterations, residual=cg.relative_residual, solution=cg.solution)
-    if has_settled:
+    if has_settled or cg.is_truncated_but_accurate():
         return report
     if cg.has_failed and cg.is_indefinite:
         raise _indefinite(system, solver, report)

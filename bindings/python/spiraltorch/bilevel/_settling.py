@@ -6,6 +6,7 @@ and its constants, and implements it for C.
 """
 from __future__ import annotations
 
+import copy
 import math
 from collections.abc import Callable
 from typing import Any, NamedTuple
@@ -16,6 +17,8 @@ _Vector = Any
 _Map = Callable[[_Vector], _Vector]
 
 _MAX_CHANGE = 0.01
+_MAX_TRUNCATION_ERROR = 0.05
+_CHECK_ITERATIONS = 1000
 _SIGNIFICANT = 1e-3
 _REDUCTION = 100
 _MAX_REFINEMENTS = 2
@@ -26,12 +29,13 @@ class Precision(NamedTuple):
     """The thresholds that depend on the dtype of the weights."""
 
     required: float  # a solver that never reaches this relative residual has failed
+    promising: float  # at a lowered limit on the iterations, a smaller relative residual is worth checking
     goal: float  # the largest relative residual at which the solver stops by itself
     floor: float  # a smaller relative residual may be rounding noise
     noise: float  # a change is rounding noise if it is this fraction of the terms that the hypergradient sums
 
 
-FLOAT32, FLOAT64 = Precision(1e-3, 1e-5, 1e-6, 1e-5), Precision(1e-10, 1e-10, 1e-12, 1e-11)
+FLOAT32, FLOAT64 = Precision(1e-3, 0.1, 1e-5, 1e-6, 1e-5), Precision(1e-10, 1e-5, 1e-10, 1e-12, 1e-11)
 
 
 class System(NamedTuple):
@@ -63,10 +67,10 @@ def _largest(arrays: list[_Vector]) -> _Vector:
     return numpy.array([abs(each).max(initial=0) for each in arrays])
 
 
-def _agrees(system: System, u: _Vector, now: list[_Vector], before: list[_Vector], noise: float) -> bool:
+def _agrees(system: System, u: _Vector, now: list[_Vector], before: list[_Vector], noise: float, max_change: float = _MAX_CHANGE) -> bool:
     """Return whether each hyperparameter's gradient `now`, that of u, is close to `before`, or within a fraction `noise` of its terms."""
     change = _largest([a - b for a, b in zip(now, before, strict=True)])
-    allowed = _MAX_CHANGE * _largest(now)
+    allowed = max_change * _largest(now)
     if (change <= allowed).all():
         return True
     # A gradient near zero is a sum of terms that cancel. Flipping some of their signs shows how large they are.
@@ -108,7 +112,7 @@ class ConjugateGradient:
         self.scale, self.b_norm = abs(self.b), _norm(self.b)
         self.u, self.residual = numpy.zeros_like(self.b), self.b
         self.iterations, self.min_gain, self.is_indefinite = 0, math.inf, False
-        self.min_norm = math.inf
+        self.min_norm = self.min_descent = math.inf
         if guess is not None:
             self.u = guess / self.unit
             self.residual = self.true_residual()
@@ -155,6 +159,7 @@ class ConjugateGradient:
         matrix = self.system.matrix
         descent = self.residual if matrix is None else _apply(matrix, self.residual)
         previous, square = square, float(descent.dot(descent))
+        self.min_descent = min(self.min_descent, math.sqrt(square))
         direction = descent + square / previous * direction
         norm = _norm(direction)
         product = _apply(self.system.transposed, direction, norm)
@@ -206,3 +211,20 @@ class ConjugateGradient:
                 return self.relative_residual <= _MAX_TRUE_RESIDUAL
             before = now
         return False
+
+    def _is_near_solution(self) -> bool:
+        """Return whether the residual has become small. If A is not symmetric, that of the normal equations counts."""
+        matrix = self.system.matrix
+        if matrix is None:
+            return self.min_norm <= self.system.precision.promising * self.b_norm
+        min_descent = min(self.min_descent, _norm(_apply(matrix, self.residual)))
+        return min_descent <= self.system.precision.promising * _norm(_apply(matrix, self.b))
+
+    def is_truncated_but_accurate(self) -> bool:
+        """Return whether a lowered limit has stopped ``solve``, with a gradient that further iterations confirm."""
+        if self.iterations < self.max_iterations or self.max_iterations >= _CHECK_ITERATIONS or not self._is_near_solution():
+            return False
+        system, further = self.system, copy.copy(self)
+        further.u, further.max_iterations = self.u.copy(), self.max_iterations + _CHECK_ITERATIONS
+        return further.solve() and _agrees(system, further.solution, system.hypergradient(further.solution),
+                                           system.hypergradient(self.solution), system.precision.noise, _MAX_TRUNCATION_ERROR)
