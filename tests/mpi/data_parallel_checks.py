@@ -154,6 +154,32 @@ def check_one_rank_may_evaluate_before_accumulating(rank):
     assert model.module.weight.grad.item() == 6
 
 
+def check_one_rank_may_evaluate_in_the_mode_of_training(rank):
+    for is_training in True, False:
+        model, x = DistributedDataParallel(nn.Linear(1, 1, bias=False)).train(is_training), st.tensor([[1.0 + 2 * rank]])
+        for accumulated in 1, 2:
+            model.zero_grad()
+            kept = model(x) if rank == 0 else None
+            for batches in range(1, accumulated + 1):
+                with model.no_sync():
+                    model(x).sum().backward()
+                assert model.module.weight.grad.item() == batches * (1 + 2 * rank)
+                if accumulated == 2:
+                    dist.barrier()
+            model(x).sum().backward()
+            assert model.module.weight.grad.item() == 2 * (accumulated + 1) and (kept is None) == (rank == 1)
+
+
+def check_one_rank_may_evaluate_between_the_forward_and_backward_pass(rank):
+    model, x = DistributedDataParallel(nn.Linear(1, 1, bias=False)), st.tensor([[1.0 + 2 * rank]])
+    loss = model(x).sum()
+    if rank == 0:
+        with model.no_sync():
+            model(x)
+    loss.backward()
+    assert model.module.weight.grad.item() == 2
+
+
 class Branches(nn.ModuleList):
     def forward(self, x, branch):
         return {"loss": st.utils.checkpoint.checkpoint(self[branch], x).sum()}

@@ -4,6 +4,8 @@
 MPI does not detect mismatched calls: they hang or corrupt data. So before each operation, the ranks exchange a short description of it, and
 compare. A rank that exits describes that too, which turns the others' next operation into an error instead of a deadlock. This exchange is
 also the only place where a rank waits for a slower one, so it alone sleeps and has a timeout.
+
+A rank may merely propose to average gradients. It withdraws if another rank has gone past that point, and the others repeat the exchange.
 """
 from __future__ import annotations
 
@@ -11,6 +13,7 @@ import atexit
 import importlib
 import math
 import os
+import re
 import time
 import typing
 
@@ -18,6 +21,7 @@ from .._core.dtypes import numpy
 
 _DESCRIPTION_BYTES = 128
 _LEAVING = "exit or destroy_process_group"
+_AVERAGE = re.compile(r"the (required|proposed) average of gradients in backward pass (\d+)")
 _SPIN_SECONDS, _LONGEST_SLEEP_SECONDS = 2e-4, 2e-3
 
 
@@ -36,6 +40,13 @@ def _flip_negatives(bits: typing.Any) -> None:
 
 def _bytes_of(array: typing.Any) -> typing.Any:
     return array.reshape(-1).view(numpy.uint8)
+
+
+def _withdrawn(descriptions: list[str]) -> list[bool]:
+    """Return for each rank whether it proposes an average, while another rank is in a later backward pass or in another operation."""
+    averages = [_AVERAGE.fullmatch(each) for each in descriptions]
+    latest = max(int(each[2]) if each else math.inf for each in averages)
+    return [each is not None and each[1] == "proposed" and int(each[2]) < latest for each in averages]
 
 
 class Communicator:
@@ -75,23 +86,38 @@ class Communicator:
             raise
         return [gathered[first:first + _DESCRIPTION_BYTES].decode().rstrip() for first in range(0, len(gathered), _DESCRIPTION_BYTES)]
 
-    def agree(self, description: str) -> None:
-        """Wait for all ranks. Raises RuntimeError on each of them unless all give the same description."""
+    def _meet(self, description: str, timeout: float) -> list[str] | None:
+        """Like `_exchange`, but skip the proposals that other ranks withdraw. Returns None if this rank withdraws its own."""
+        while any(withdrawn := _withdrawn(found := self._exchange(description, timeout))):
+            if withdrawn[self.rank]:
+                return None
+        return found
+
+    def agree_to_average(self, backward_pass: int, is_required: bool) -> bool:
+        """Wait for all ranks, and return whether they average their gradients now. `backward_pass` counts from the previous average."""
+        return self.agree(f"the {'required' if is_required else 'proposed'} average of gradients in backward pass {backward_pass}")
+
+    def agree(self, description: str) -> bool:
+        """Wait for all ranks. Raises RuntimeError on each unless all describe the same operation. Returns False to withdraw a proposal."""
         if self._failure is None:
-            found = self._exchange(description, self._timeout)
+            if (found := self._meet(description, self._timeout)) is None:
+                return False
             if _LEAVING in found:
                 self._failure = f"rank {found.index(_LEAVING)} has exited or destroyed its process group"
+            elif all(map(_AVERAGE.fullmatch, found)):  # ranks may accumulate different numbers of batches
+                return True
             elif others := [rank for rank, each in enumerate(found) if each != found[self.rank]]:
                 raise RuntimeError(f"rank {self.rank} called {description}, but rank {others[0]} called {found[others[0]]}; all ranks must "
                                    "make the same calls in the same order")
         if self._failure is not None:
             raise RuntimeError(f"{description}: {self._failure}")
+        return True
 
     def close(self) -> None:
         """Leave the group. Waits until every other rank has left, or has learned of it."""
         atexit.unregister(self.close)
         if self._failure is None and os.getpid() == self._process and not self._mpi.Is_finalized():
-            self._exchange(_LEAVING, math.inf)
+            self._meet(_LEAVING, math.inf)
             self._comm.Free()
         self._failure = "the process group has been destroyed"
 

@@ -70,6 +70,7 @@ class DistributedDataParallel(DataParallel):
     bucket_bytes_cap = _DEFAULT_BUCKET_MB << 20
     _st_handles: typing.Sequence[RemovableHandle] = ()
     _st_pending: frozenset[str] = frozenset()  # the modes, "train" or "eval", of the forward passes that await an average
+    _st_backward_passes = 0  # since the latest average
     _st_was_synchronized = False  # the latest forward pass with gradients was outside no_sync()
 
     def __init__(self, module: Module, device_ids: typing.Sequence[DeviceLike] | None = None, output_device: DeviceLike = None, *,
@@ -89,7 +90,8 @@ class DistributedDataParallel(DataParallel):
             self._st_broadcast([each for _, each in shared])
 
     def __getstate__(self) -> dict[str, object]:
-        return {name: each for name, each in vars(self).items() if name not in ("_st_handles", "_st_pending", "_st_was_synchronized")}
+        transient = ("_st_handles", "_st_pending", "_st_backward_passes", "_st_was_synchronized")
+        return {name: each for name, each in vars(self).items() if name not in transient}
 
     @contextlib.contextmanager
     def no_sync(self) -> typing.Iterator[None]:
@@ -124,23 +126,28 @@ class DistributedDataParallel(DataParallel):
             if (method := finish()) is not None:
                 after_pass(method)
 
-        parameters = self.parameters() if self.require_backward_grad_sync or self._st_pending else ()
-        self._st_handles = [each.register_post_accumulate_grad_hook(hook) for each in parameters if each.requires_grad]
+        self._st_handles = [each.register_post_accumulate_grad_hook(hook) for each in self.parameters() if each.requires_grad]
 
     def _st_finish_backward(self) -> None:
-        if self._st_pending or self._st_was_synchronized:
-            self._st_pending = frozenset()
+        """A request from before the latest forward pass may be that of an evaluation on this rank alone, so the others must confirm it."""
+        self._st_backward_passes += 1
+        if not (self._st_pending or self._st_was_synchronized):
+            return
+        self._st_pending, world = frozenset(), dist._communicator(None)
+        try:
+            is_agreed = world is None or world.agree_to_average(self._st_backward_passes, self._st_was_synchronized)
+        except RuntimeError as error:
+            raise RuntimeError(f"DistributedDataParallel could not average the gradients: {error}. Each rank must run the same number "
+                               "of backward passes, and each pass must reach a parameter") from None
+        if is_agreed:
+            self._st_backward_passes = 0
             self._st_synchronize()
 
     def _st_synchronize(self) -> None:
         parameters = list(self.parameters())
         with no_grad():
             is_used = tensor([each.requires_grad and each._share_gradient() is not None for each in parameters])
-            try:
-                dist.all_reduce(is_used, dist.ReduceOp.MAX)
-            except RuntimeError as error:
-                raise RuntimeError(f"DistributedDataParallel could not average the gradients: {error}. Each rank must run the same number "
-                                   "of backward passes, and each pass must reach a parameter") from None
+            dist.all_reduce(is_used, dist.ReduceOp.MAX)
             for bucket in _buckets(itertools.compress(parameters, is_used.tolist()), self.bucket_bytes_cap):
                 flat = _flattened([zeros_like(each) if (gradient := each.grad) is None else gradient for each in bucket])
                 dist.all_reduce(flat, dist.ReduceOp.AVG)
