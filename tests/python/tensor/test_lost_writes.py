@@ -95,3 +95,34 @@ def test_filling_an_expanded_tensor_reaches_its_base(statement, torch_semantics)
 def test_other_writes_to_an_expanded_tensor_warn_if_they_are_lost(torch_semantics):
     assert len(run("w[:, :1].expand(2, 3).add_(w)")[1]) == len(run("w[:, :1].expand(2, 3)[0] = w[0] * 2")[1]) == 1
     assert not run("w[:, :1].expand(2, 3).add_(w).sum()")[1]
+
+
+VIEW_SETUP = "x = st.ones(2, 3); t = x.t(); leaf = st.ones(2, 3, requires_grad=True); y = leaf * 2\n"
+
+
+@pytest.mark.parametrize("statements", [
+    "t.view(-1)[0] = 0", "t.view(-1).zero_()", "t.view_as(x).mul_(2)", "t.view(6)[1:3].add_(1)", "t.view(6).data.zero_()",
+    "v = t.view(6); v += 1; v += 1; v.sum().item()", "st.add(t.view(6), 1, out=t.view(6))", "nn.init.normal_(t.view(1, 6))",
+    "t.view(2, 3).t().view(6).zero_()", "t.view(6).view(st.int32).zero_()", "leaf.data.t().view(6).zero_()", "y.t().view(6).relu_()",
+    "with st.no_grad(): leaf.t().view(6).zero_()", "st.from_numpy(array).expand(2, 3).view(6).zero_()",
+    "F.batch_norm(st.eye(6), t.view(6), st.ones(6), training=True)",
+])
+def test_a_write_to_a_view_that_had_to_copy_warns(statements, torch_semantics):
+    (warning,) = run(VIEW_SETUP + statements)[1]
+    assert "the source of view()" in str(warning.message) and (warning.filename, warning.lineno) == ("program", 2)
+
+
+@pytest.mark.parametrize("statements", [
+    "t.view(6).sum().item()", "t.view(6)[1:].tolist()", "t.view(6).numpy()", "y.t().view(6).sum().backward()", "v = t.view(6); x.zero_()",
+    "t.view(6).clone().zero_()", "t.reshape(6).zero_()", "t.reshape_as(x).zero_()", "x.view(6).zero_()", "t.view(3, 1, 2).zero_()",
+    "(x * 2).t().view(6).zero_()", "t.view(6).unsqueeze_(0)", "t[:0].view(0).zero_()", "nn.Parameter(t.view(6)).data.zero_()",
+])
+def test_reads_and_harmless_writes_of_views_do_not_warn(statements, torch_semantics):
+    assert run(VIEW_SETUP + statements)[1] == []
+
+
+def test_the_warning_of_a_view_can_be_an_error(torch_semantics):
+    x = st.ones(2, 3)
+    with warnings.catch_warnings(), pytest.raises(UserWarning, match="the source of view"):
+        warnings.simplefilter("error")
+        x.t().view(6)[0] = 0

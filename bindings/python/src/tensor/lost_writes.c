@@ -5,6 +5,9 @@
  * A copy gets a watch when it is first written to or shared. Its views and its `data` have the same watch, and the last of them to be
  * destroyed warns. A watched tensor never counts as current, so each use passes through st_py_refresh, which notes the read. Other
  * tensors pay nothing for that. A write is not lost if the copy's source no longer exists at that time.
+ *
+ * A copy that `view` had to make is stricter, because the program asked for shared memory: its first write warns at once, if anything else
+ * still has the memory that was copied.
  */
 #include <string.h>
 
@@ -17,6 +20,7 @@ struct st_py_watch {
     /* The last write to a copy: the program's code object, its module's name and the line. Both objects may be NULL. */
     PyObject *code, *module;
     int line;
+    st_value *viewed; /* for a copy made by `view`: the memory that it copied, until the warning; otherwise NULL */
 };
 
 static int is_alive(PyObject *reference) {
@@ -86,21 +90,16 @@ static void locate(struct st_py_watch *watch) {
     PyErr_Clear(); /* a failure costs only the location */
 }
 
-void st_py_note_write(st_py_value *object) {
-    struct st_py_watch *watch = watch_of(object);
-    if (watch == NULL || PyErr_Occurred()) return;
-    /* Reads through an exported array cannot be seen. */
-    watch->is_unread = !is_exported(object) && !is_exported(object->base) && has_source(object);
-    if (watch->is_unread && watch->original == NULL) locate(watch);
-}
-
 void st_py_note_read(st_py_value *object) {
     if (object->watch != NULL) object->watch->is_unread = 0;
 }
 
 void st_py_cancel_watch(st_py_value *object) {
     object->is_copy = 0;
-    if (object->watch != NULL) object->watch->is_cancelled = 1;
+    if (object->watch == NULL) return;
+    object->watch->is_cancelled = 1;
+    st_value_release(object->watch->viewed);
+    object->watch->viewed = NULL;
 }
 
 /* Returns the running module's record of the warnings that were shown, borrowed, or NULL at exit. */
@@ -114,11 +113,7 @@ static PyObject *shown_warnings(void) {
     return PyDict_GetItemString(globals, name);
 }
 
-static int warn_of_copy(const struct st_py_watch *watch) {
-    static const char message[] =
-        "a write had no effect: it changed only a copy, which was then dropped. Assign to the source instead, as in x[0, 1] = y, "
-        "x.data.mul_(2) or x.grad = y. Parts of a tensor, detach() and grad are copies until spiraltorch.use_torch_semantics() is "
-        "called; an expanded tensor becomes one when it is written to";
+static int warn_at_write(const struct st_py_watch *watch, const char *message) {
     if (watch->code == NULL) return PyErr_WarnEx(PyExc_UserWarning, message, 1);
     PyObject *file = PyObject_GetAttrString(watch->code, "co_filename"), *path = file != NULL ? PyUnicode_EncodeFSDefault(file) : NULL;
     PyObject *registry = path != NULL ? Py_XNewRef(shown_warnings()) : NULL;
@@ -131,8 +126,33 @@ static int warn_of_copy(const struct st_py_watch *watch) {
     return outcome;
 }
 
+static int note_write_to_view(st_py_value *object) {
+    st_storage_info storage = {.struct_size = sizeof storage};
+    st_value_storage(object->watch->viewed, &storage);
+    st_py_cancel_watch(object);
+    if (!storage.is_shared) return 0;
+    locate(object->watch);
+    return warn_at_write(object->watch,
+                         "a write had no effect on the source of view(), whose strides required a copy. Make the source contiguous() "
+                         "first, or index it directly; if a copy is intended, use reshape()");
+}
+
+int st_py_note_write(st_py_value *object) {
+    struct st_py_watch *watch = watch_of(object);
+    if (watch == NULL || PyErr_Occurred()) return 0;
+    if (watch->viewed != NULL) return note_write_to_view(object);
+    /* Reads through an exported array cannot be seen. */
+    watch->is_unread = !is_exported(object) && !is_exported(object->base) && has_source(object);
+    if (watch->is_unread && watch->original == NULL) locate(watch);
+    return 0;
+}
+
 static int warn(const struct st_py_watch *watch) {
-    if (watch->original == NULL) return warn_of_copy(watch);
+    static const char of_copy[] =
+        "a write had no effect: it changed only a copy, which was then dropped. Assign to the source instead, as in x[0, 1] = y, "
+        "x.data.mul_(2) or x.grad = y. Parts of a tensor, detach() and grad are copies until spiraltorch.use_torch_semantics() is "
+        "called; an expanded tensor becomes one when it is written to";
+    if (watch->original == NULL) return warn_at_write(watch, of_copy);
     if (!is_alive(watch->original)) return 0;
     return PyErr_WarnEx(PyExc_UserWarning,
                         "a write had no effect: inplace=True or an augmented assignment created a new tensor, which was then dropped. Use "
@@ -145,6 +165,7 @@ void st_py_leave_watch(st_py_value *object) {
     object->watch = NULL;
     if (watch == NULL || --watch->users > 0) return;
     if (watch->is_unread && !watch->is_cancelled && !PyErr_Occurred() && warn(watch) < 0) PyErr_WriteUnraisable(NULL);
+    st_value_release(watch->viewed);
     Py_XDECREF(watch->original);
     Py_XDECREF(watch->code);
     Py_XDECREF(watch->module);
@@ -155,6 +176,28 @@ PyObject *st_py_value_as_copy(PyObject *self, PyObject *arguments) {
     PyObject *source = NULL;
     if (!PyArg_ParseTuple(arguments, "|O!:_as_copy", st_py_own(self)->state->value, &source)) return NULL;
     st_py_mark_copy(st_py_own(self), st_py_own(source));
+    return Py_NewRef(self);
+}
+
+PyObject *st_py_value_as_view_of(PyObject *self, PyObject *other) {
+    st_py_value *result = st_py_own(self), *source = st_py_own(other);
+    st_value *value = st_py_value_argument(result->state, other, "source");
+    if (value == NULL) return NULL;
+    if ((result->elements != NULL && result->elements == source->elements) || result->count == 0 || st_py_share_storage(result, source)) {
+        st_py_share_watch(result, source);
+        return Py_NewRef(self);
+    }
+    st_value *viewed = source->watch != NULL ? source->watch->viewed : NULL; /* a copy of such a copy stands for the same memory */
+    if (viewed != NULL)
+        st_value_hold(viewed);
+    else
+        viewed = st_value_share(value);
+    if (st_py_check(result->state, st_tape_status(result->state->tape)) < 0) return NULL;
+    result->is_copy = 1;
+    if (watch_of(result) != NULL && result->watch->viewed == NULL)
+        result->watch->viewed = viewed;
+    else
+        st_value_release(viewed);
     return Py_NewRef(self);
 }
 
@@ -176,6 +219,5 @@ PyObject *st_py_value_instead_of(PyObject *self, PyObject *other) {
         result->watch->original = original;
     else
         Py_XDECREF(original);
-    st_py_note_write(result);
-    return Py_NewRef(self);
+    return st_py_note_write(result) < 0 ? NULL : Py_NewRef(self);
 }

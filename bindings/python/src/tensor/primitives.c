@@ -134,8 +134,7 @@ static st_value *converted(st_value *result, st_dtype dtype) {
 /* Ends a call that wrote to `out`, or that computed `result` for a recorded write. Returns `out`. */
 static PyObject *finish_write(st_py_call *call, st_py_state *state, PyObject *out, int is_recorded, st_value *result) {
     if (end(call, result) < 0 || (is_recorded && st_py_assign(state, out, result) < 0)) return NULL;
-    st_py_note_write(st_py_own(out));
-    return Py_NewRef(out);
+    return st_py_note_write(st_py_own(out)) < 0 ? NULL : Py_NewRef(out);
 }
 
 /* ---- elementwise ---- */

@@ -51,16 +51,16 @@ st_value *st_py_value_argument(const st_py_state *state, PyObject *object, const
     return value;
 }
 
-static int share_storage(const st_py_value *a, const st_py_value *b) {
+int st_py_share_storage(const st_py_value *a, const st_py_value *b) {
     const void *first = storage_of(a->value).first;
     return first != NULL && first == storage_of(b->value).first;
 }
 
 PyObject *st_py_link_view(PyObject *result, PyObject *source) {
     st_py_value *view = st_py_own(result), *parent = st_py_own(source), *base = parent->base != NULL ? parent->base : parent;
-    if (result != NULL && (parent->is_copy || parent->watch != NULL) && share_storage(view, parent)) st_py_share_watch(view, parent);
+    if (result != NULL && (parent->is_copy || parent->watch != NULL) && st_py_share_storage(view, parent)) st_py_share_watch(view, parent);
     /* A view made under no_grad is like a detached tensor, unless there is no graph to detach it from. */
-    if (result == NULL || (!st_py_records() && st_value_wants_gradient(parent->value)) || !share_storage(view, base)) return result;
+    if (result == NULL || (!st_py_records() && st_value_wants_gradient(parent->value)) || !st_py_share_storage(view, base)) return result;
     view->base = st_py_own(Py_NewRef((PyObject *)base));
     view->generation = base->generation;
     return result;
@@ -149,7 +149,7 @@ static void become(st_py_value *object, st_value *value) {
 
 /* The tensor whose value a write to `target` replaces. A base that has moved to other memory no longer counts. */
 static st_py_value *root_of(st_py_value *target) {
-    if (target->base != NULL && !share_storage(target, target->base)) Py_CLEAR(target->base);
+    if (target->base != NULL && !st_py_share_storage(target, target->base)) Py_CLEAR(target->base);
     return target->base != NULL ? target->base : target;
 }
 
@@ -255,8 +255,7 @@ PyObject *st_py_value_assign(PyObject *self, PyObject *result) {
     st_py_state *state = st_py_own(self)->state;
     st_value *value = st_py_value_argument(state, result, "result");
     st_value_hold(value);
-    if (value == NULL || st_py_assign(state, self, value) < 0) return NULL;
-    st_py_note_write(st_py_own(self));
+    if (value == NULL || st_py_assign(state, self, value) < 0 || st_py_note_write(st_py_own(self)) < 0) return NULL;
     return Py_NewRef(self);
 }
 
@@ -271,8 +270,7 @@ PyObject *st_py_value_store(PyObject *self, PyObject *const *arguments, Py_ssize
     const int outcome = store(target, source, places, places != NULL ? st_py_own(arguments[1])->count : target->count);
     st_value_release(source);
     st_value_release(places);
-    if (outcome == 0) st_py_note_write(target);
-    return outcome < 0 ? NULL : Py_NewRef(Py_None);
+    return outcome < 0 || st_py_note_write(target) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
 PyObject *st_py_value_become(PyObject *self, PyObject *other) {

@@ -123,6 +123,8 @@ static inline st_value *st_py_value_of(const st_py_state *state, PyObject *objec
 /* Like st_py_value_of, but raises TypeError, which names the argument, if the object is no tensor. */
 st_value *st_py_value_argument(const st_py_state *state, PyObject *object, const char *name);
 
+int st_py_share_storage(const st_py_value *a, const st_py_value *b);
+
 /* Links `result` to the base of `source` if it is a view of it, so that recorded writes reach both. Returns result, which may be NULL. */
 PyObject *st_py_link_view(PyObject *result, PyObject *source);
 
@@ -139,8 +141,11 @@ int st_py_assign(st_py_state *state, PyObject *target, st_value *result);
 
 /* Marks a new tensor as a copy of `source`, which may be NULL if it is unknown. */
 void st_py_mark_copy(st_py_value *copy, st_py_value *source);
-/* These do nothing unless the tensor is a copy, or shares the memory of one. Call st_py_note_write after the write: it may run the GC. */
-void st_py_note_write(st_py_value *object);
+/*
+ * These do nothing unless the tensor is a copy, or shares the memory of one. Call st_py_note_write after the write: it may run Python code.
+ * It returns -1 if a warning was raised as an exception.
+ */
+int st_py_note_write(st_py_value *object);
 void st_py_note_read(st_py_value *object);
 /* Makes reads and writes of `view` count for `source`, whose memory it shares. */
 void st_py_share_watch(st_py_value *view, st_py_value *source);
@@ -166,6 +171,7 @@ PyObject *st_py_value_overlaps(PyObject *self, void *unused);
 
 /* lost_writes.c */
 PyObject *st_py_value_as_copy(PyObject *self, PyObject *arguments);
+PyObject *st_py_value_as_view_of(PyObject *self, PyObject *other);
 PyObject *st_py_value_as_original(PyObject *self, PyObject *unused);
 PyObject *st_py_value_instead_of(PyObject *self, PyObject *other);
 

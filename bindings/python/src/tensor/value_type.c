@@ -219,8 +219,7 @@ static PyObject *value_changed(PyObject *self, PyObject *unused) {
     st_value *value = st_py_current(st_py_own(self));
     (void)unused;
     st_value_changed(value);
-    st_py_note_write(st_py_own(self));
-    return value == NULL ? NULL : Py_NewRef(Py_None);
+    return value == NULL || st_py_note_write(st_py_own(self)) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
 static PyObject *item_of_copy(PyObject *self) {
@@ -261,6 +260,7 @@ PyTypeObject *st_py_value_type(PyObject *module) {
         {"_changed", value_changed, METH_NOARGS, "Call after modifying the elements in place."},
         {"_share", st_py_value_share, METH_NOARGS, "Return the same elements, detached from the computation graph."},
         {"_as_copy", st_py_value_as_copy, METH_VARARGS, "Return this copy of an optional source. It now warns if a write is never read."},
+        {"_as_view_of", st_py_value_as_view_of, METH_O, "Return this result of view. If it is a copy of the argument, a write now warns."},
         {"_as_original", st_py_value_as_original, METH_NOARGS, "Undo _as_copy."},
         {"_instead_of", st_py_value_instead_of, METH_O, "Return this result, which now warns if it is dropped unread before the argument."},
         {"_as_meta", st_py_value_as_meta, METH_O, "Return an object of a subclass with this shape and dtype, which operations reject."},

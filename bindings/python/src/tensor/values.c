@@ -209,9 +209,12 @@ static int may_be_view(int64_t operation) {
 }
 
 /* Batch norm in training writes to its inputs 3 and 4, the running statistics. */
-static void note_statistics(const st_py_state *state, PyObject *tensors) {
-    for (Py_ssize_t i = 3; i < PyTuple_Size(tensors); i++)
-        if (PyObject_TypeCheck(PyTuple_GetItem(tensors, i), state->value)) st_py_note_write(st_py_own(PyTuple_GetItem(tensors, i)));
+static int note_statistics(const st_py_state *state, PyObject *tensors) {
+    for (Py_ssize_t i = 3; i < PyTuple_Size(tensors); i++) {
+        PyObject *statistic = PyTuple_GetItem(tensors, i);
+        if (PyObject_TypeCheck(statistic, state->value) && st_py_note_write(st_py_own(statistic)) < 0) return -1;
+    }
+    return 0;
 }
 
 /* operate(operation, tensors, integers, numbers, training): a tensor, or two. */
@@ -245,7 +248,10 @@ PyObject *st_py_operate(PyObject *module, PyObject *const *arguments, Py_ssize_t
     for (int32_t i = 0; made_numbers >> i != 0; i++)
         if (made_numbers >> i & 1) st_value_release(c.x[i]);
     if (st_py_end(&running, result) < 0) return NULL; /* a failed operation has no second result */
-    if (operation == FUSED_batch_norm && arguments[4] == Py_True && c.d[0] != 0) note_statistics(state, arguments[1]);
+    if (operation == FUSED_batch_norm && arguments[4] == Py_True && c.d[0] != 0 && note_statistics(state, arguments[1]) < 0) {
+        st_value_release(result);
+        return NULL;
+    }
     PyObject *made = st_py_wrap(state, result);
     if (made != NULL && is_view && operation != FUSED_reshape && !state->has_views)
         st_py_mark_copy(st_py_own(made), st_py_own(PyTuple_GetItem(arguments[1], 0)));

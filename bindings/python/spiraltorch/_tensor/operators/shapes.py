@@ -52,12 +52,13 @@ def reshape(x: Tensor, *sizes: Sizes, shape: Sizes = ()) -> Tensor:
 
 @op(function=False, keywords={"size": "shape", "dtype": "shape"})
 def view(x: Tensor, *sizes: Sizes | dtype, shape: Sizes | dtype = ()) -> Tensor:
-    """Return ``x.reshape(sizes)``, which copies where PyTorch's ``view`` would raise an error. With a dtype, reinterpret the bytes."""
+    """Return ``x.reshape(sizes)``, or with a dtype, reinterpret the bytes. If the strides require a copy, a write to that warns."""
     given = _sizes(sizes or (shape,))
     if len(given) == 1 and isinstance(given[0], dtype):
         dtype_of(given[0])  # which rejects the dtypes that are only names
-        return x._reinterpret(given[0].name) if given[0].itemsize == x.dtype.itemsize else _view_bytes(x, given[0])
-    return views.view(_RESHAPE, x, given)
+        result = x._reinterpret(given[0].name) if given[0].itemsize == x.dtype.itemsize else _view_bytes(x, given[0])
+        return result._as_view_of(x)
+    return views.view(_RESHAPE, x, given)._as_view_of(x)
 
 
 def _view_bytes(x: Tensor, kind: dtype) -> Tensor:
@@ -73,7 +74,13 @@ def _view_bytes(x: Tensor, kind: dtype) -> Tensor:
     return x._reinterpret(kind.name)
 
 
-@op("reshape_as view_as", function=False)
+@op(function=False)
+def view_as(x: Tensor, other: Tensor) -> Tensor:
+    """Return ``x.view(other.shape)``."""
+    return views.view(_RESHAPE, x, tuple(other.shape))._as_view_of(x)
+
+
+@op(function=False)
 def reshape_as(x: Tensor, other: Tensor) -> Tensor:
     """Return ``x.reshape(other.shape)``."""
     return views.view(_RESHAPE, x, tuple(other.shape))
