@@ -104,6 +104,12 @@ def _set_data(x: Tensor, source: Tensor) -> None:
         _write_through(x, lambda: _DATA.fset(x, source))
 
 
+@override(GradMethods)
+def _st_set_reshaped_data(self: Tensor, source: Tensor) -> None:
+    """The gradient is dropped."""
+    GradMethods._rebindings += self._set_elements(source)
+
+
 replace(Tensor, "grad", property(_get_grad, _set_grad, doc=_GRAD.__doc__))
 replace(Tensor, "_grad", vars(Tensor)["grad"])
 replace(Tensor, "data", property(_get_data, _set_data, doc=_DATA.__doc__))

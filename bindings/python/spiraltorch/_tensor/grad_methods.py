@@ -31,8 +31,10 @@ class Node:
 class GradMethods(TensorMethods):
     """The direct base class of Tensor, with its autograd methods. At run time, self is always a Tensor."""
 
-    __slots__ = ("_st_last_grad",)  # not in __dict__, which subclasses pickle
+    __slots__ = ("_st_last_grad", "_st_grad_of")  # not in __dict__, which subclasses pickle
     _st_last_grad: weakref.ref[Tensor]  # the tensor that ``grad`` last returned or was given
+    _st_grad_of: weakref.ref[Tensor]  # the tensor whose ``grad`` this one is, or was
+    _st_reshaped_grad: Tensor | None = None  # ``grad`` while assignments to ``data`` leave it in another shape, which the engine rejects
     _has_grad_graphs = False  # whether backward(create_graph=True) has ever run
     _rebindings = 0  # how often ``x.data = y`` has given any leaf a new value in the engine; optimizers then reopen their kernels
     _st_retaining: hooks.Hooks | None = None  # after retain_grad(): the hooks that store the gradient in _st_retained
@@ -46,10 +48,12 @@ class GradMethods(TensorMethods):
         if self._st_retaining is not None:
             return self._st_retained
         if (gradient := typing.cast("Tensor | None", self._share_gradient())) is None:
-            return None
+            return self._st_reshaped_grad
+        if self._st_reshaped_grad is not None:  # a backward pass has replaced it
+            del self._st_reshaped_grad
         if (held := self._st_held_grad(gradient)) is not None:
             return held
-        self._st_last_grad = weakref.ref(gradient)
+        self._st_last_grad, gradient._st_grad_of = weakref.ref(gradient), weakref.ref(self)
         return gradient
 
     @grad.setter
@@ -65,7 +69,9 @@ class GradMethods(TensorMethods):
         else:
             is_reshaped = gradient._shape != self._shape and gradient.numel() == self.numel()
             self._assign_gradient(gradient.reshape(self._shape) if is_reshaped else gradient)
-            self._st_last_grad = weakref.ref(gradient)
+            self._st_last_grad, gradient._st_grad_of = weakref.ref(gradient), weakref.ref(self)
+        if self._st_reshaped_grad is not None:
+            del self._st_reshaped_grad
 
     _grad = grad  # PyTorch's private name, which asynchronous training code assigns to
 
@@ -80,10 +86,21 @@ class GradMethods(TensorMethods):
         gradient = self._share_gradient() if self._st_retaining is None else self._st_retained
         return None if gradient is None else gradient._share()
 
+    def _st_owner(self: Tensor) -> Tensor | None:
+        """Return the tensor whose ``grad`` this one is."""
+        owner = self._st_grad_of() if hasattr(self, "_st_grad_of") else None
+        return owner if owner is not None and owner.grad is self else None
+
+    def _st_has_reshaped_grad(self: Tensor) -> bool:
+        """Return whether ``grad`` has another shape than this tensor."""
+        return self._st_reshaped_grad is not None and self._share_gradient() is None
+
     def _st_zero_grad(self: Tensor, set_to_none: bool) -> None:
         """Implement ``zero_grad``. Zeros are written in place, because the gradient may be a view of the program's buffer."""
         self._st_grad_version += 1
-        if set_to_none and self._st_retaining is None:
+        if self._st_reshaped_grad is not None and self._st_has_reshaped_grad() and not set_to_none:
+            self._st_reshaped_grad.data.zero_()
+        elif set_to_none and self._st_retaining is None and self._st_reshaped_grad is None:
             self._forget_gradient()
         elif set_to_none or (gradient := self._st_own_grad()) is None:
             self.grad = None
@@ -166,7 +183,8 @@ class GradMethods(TensorMethods):
         """A tensor that shares this tensor's memory but is detached from the computation graph.
 
         Unlike with ``detach``, a backward pass does not reject writes through it, and uses the new elements. After ``x.data = y``, x
-        shares the memory of y. Its gradient takes on the dtype and device of y, or is dropped if the shape changes.
+        shares the memory of y. Its gradient takes on the dtype and device of y. If the shape changes, the gradient keeps its own,
+        until ``x.grad.data`` is assigned too.
         """
         return self._share_unchecked()
 
@@ -176,8 +194,31 @@ class GradMethods(TensorMethods):
             raise RuntimeError(f"data: is on {source.device}, but the tensor is on {self.device}; create a new tensor or Parameter instead")
         if self.is_meta:
             self._become(source)
+        elif source._shape != self._shape:
+            self._st_set_reshaped_data(source)
         elif self._set_elements(source):
             GradMethods._rebindings += 1
+
+    def _st_set_reshaped_data(self: Tensor, source: Tensor) -> None:
+        """Assign ``data`` of another shape. This tensor keeps its gradient, and if it is a gradient itself, it remains one."""
+        owner, gradient = self._st_owner(), self.grad
+        GradMethods._rebindings += self._set_elements(source)
+        if gradient is not None:
+            self._st_keep_grad(gradient)
+        if owner is not None:
+            owner._st_keep_grad(self)
+
+    def _st_keep_grad(self: Tensor, gradient: Tensor) -> None:
+        """Make `gradient` the result of ``grad``, whatever its shape."""
+        if self._st_retaining is not None:
+            self._st_retained = gradient
+        elif gradient._shape == self._shape:
+            gradient.data = gradient.data.to(self.device, self.dtype)
+            self.grad = gradient
+        else:
+            self._forget_gradient()
+            self._st_reshaped_grad = gradient
+            GradMethods._rebindings += 1  # no kernel can take this gradient
 
     def detach(self: Tensor) -> Tensor:
         """Return a tensor that shares this tensor's memory but is detached from the computation graph."""

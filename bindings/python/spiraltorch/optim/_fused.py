@@ -29,6 +29,10 @@ def _store(entry: Entry, name: str, new: Tensor) -> None:
         entry[name] = new
 
 
+def _fits_kernel(group: Group) -> bool:
+    return not any(param.is_complex() or param._st_has_reshaped_grad() for param in group["params"])
+
+
 class FusedOptimizer(ComposedOptimizer):
     """A composed optimizer whose subclass also defines ``_options``, which selects a kernel."""
 
@@ -111,7 +115,7 @@ class FusedOptimizer(ComposedOptimizer):
 
     def _st_step_groups(self) -> None:
         options: list[typing.Any] = [self._options(group) for group in self.param_groups]
-        if None in options or (self._st_kernels is None and any(x.is_complex() for group in self.param_groups for x in group["params"])) \
+        if None in options or (self._st_kernels is None and not all(map(_fits_kernel, self.param_groups))) \
                 or (self._st_entries is not None and self._st_has_shared_state()):
             self._st_close_kernels()
             super()._st_step_groups()

@@ -234,7 +234,7 @@ def test_data_takes_another_shape_and_dtype():
     weight = nn.Parameter(torch.ones(2))
     weight.sum().backward()
     weight.data = torch.ones(3, dtype=torch.float64)
-    assert isinstance(weight, nn.Parameter) and weight.is_leaf and weight.grad is None
+    assert isinstance(weight, nn.Parameter) and weight.is_leaf and weight.grad.tolist() == [1, 1]
     (weight * 2).sum().backward()
     assert weight.grad.tolist() == [2, 2, 2] and weight.grad.dtype is torch.float64
 

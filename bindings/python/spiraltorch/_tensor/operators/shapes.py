@@ -34,7 +34,10 @@ def become(x: Tensor, result: Tensor) -> Tensor:
         x.data = result
         x._changed()
     elif result is not x:
+        owner = x._st_owner()
         x._become(result)
+        if owner is not None:
+            owner._st_keep_grad(x)
     return x
 
 
