@@ -2,7 +2,8 @@
 """Replaces attributes of classes and modules with the overrides of ``_legacy``, and puts the originals back.
 
 A reference that was taken earlier does not follow a replacement. So an override replaces a method, an operator's implementation, or a
-private helper that its callers look up at each call, but never a function that is imported by name.
+private helper that its callers look up at each call, but never a function that is imported by name. Programs copy and wrap methods at
+import, so the override of a public method calls the original once overrides are off, and a program's own replacement stays in place.
 """
 from __future__ import annotations
 
@@ -16,6 +17,7 @@ _INHERITED = object()
 
 _replacements: list[tuple[object, str, object, object]] = []  # owner, name, original and replacement
 _requested: list[str] = []
+_listeners: list[typing.Callable[[bool], None]] = []
 _are_installed = True
 
 
@@ -46,11 +48,28 @@ def replace(owner: object, name: str, value: object) -> None:
         setattr(owner, name, value)
 
 
+def replace_method(owner: type, name: str, method: typing.Callable[..., object]) -> None:
+    """Like ``replace``, but a reference to the method follows the switch."""
+    own = vars(owner).get(name)
+
+    @functools.wraps(getattr(owner, name))
+    def call(self: object, /, *args: object, **keywords: object) -> object:
+        if _are_installed:
+            return method(self, *args, **keywords)
+        return own(self, *args, **keywords) if own else getattr(super(owner, self), name)(*args, **keywords)
+
+    replace(owner, name, call)
+
+
 def override(owner: object, name: str = "") -> _Decorator:
     """Return a decorator that replaces a function of `owner`, by default the one with the same name."""
     def decorate(function: typing.Callable[_Arguments, _Result], /) -> Override[_Arguments, _Result]:
         attribute = name or function.__name__
-        replace(owner, attribute, functools.update_wrapper(function, getattr(owner, attribute)))
+        functools.update_wrapper(function, getattr(owner, attribute))
+        if isinstance(owner, type) and not attribute.startswith("_st_"):
+            replace_method(owner, attribute, function)
+        else:
+            replace(owner, attribute, function)
         return typing.cast("Override[_Arguments, _Result]", function)
 
     return decorate
@@ -61,6 +80,11 @@ def override_operator(function: object) -> _Decorator:
     return override(vars(function)["__wrapped__"], "__wrapped__")
 
 
+def on_switch(listener: typing.Callable[[bool], None]) -> None:
+    """Call ``listener(installed)`` after overrides have been turned on or off."""
+    _listeners.append(listener)
+
+
 def set_installed(installed: bool) -> None:
     """Turn all overrides on or off."""
     global _are_installed
@@ -68,9 +92,13 @@ def set_installed(installed: bool) -> None:
         return
     _are_installed = installed
     for owner, name, original, value in _replacements if installed else reversed(_replacements):
+        if vars(owner).get(name, _INHERITED) is not (original if installed else value):  # the program has replaced it
+            continue
         if installed or original is not _INHERITED:
             setattr(owner, name, value if installed else original)
-        elif name in vars(owner):
+        else:
             delattr(owner, name)
+    for listener in _listeners:
+        listener(installed)
     for name in _requested if installed else ():
         importlib.import_module(f"spiraltorch._legacy.{name}")

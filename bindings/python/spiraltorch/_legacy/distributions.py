@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from .._core.dtypes import numpy
-from .._core.overrides import override, replace
+from .._core.overrides import override, replace_method
 from .._tensor.ops import _wrap
 from .._tensor.random import source_of
 from .._tensor.tensor import Tensor
@@ -11,7 +11,7 @@ from ..distributions.categorical import Multinomial
 from ..distributions.continuous import Cauchy, Exponential, StudentT, _LocationScale, open_uniform
 from ..distributions.parameters import Shape, _standard_normal
 
-replace(Cauchy, "rsample", _LocationScale.rsample)
+replace_method(Cauchy, "rsample", _LocationScale.rsample)
 override(Exponential, "rsample")(lambda self, sample_shape=(): self.icdf(open_uniform(self._extended_shape(sample_shape), self.rate)))
 
 

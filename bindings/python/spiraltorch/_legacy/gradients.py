@@ -58,12 +58,14 @@ def _write_through(copy: Tensor, write: typing.Callable[[], object]) -> object:
 
 
 def _wrap_method(name: str) -> None:
-    @override(GradMethods, name)
+    @functools.wraps(getattr(GradMethods, name))
     def in_place(x: Tensor, /, *args: object, **keywords: object) -> object:
         method = getattr(TensorMethods, name)  # replaced when the first GPU is opened
         if x._st_origin is None:
             return method(x, *args, **keywords)
         return _write_through(x, functools.partial(method, x, *args, **keywords))
+
+    replace(GradMethods, name, in_place)
 
 
 @functools.cache

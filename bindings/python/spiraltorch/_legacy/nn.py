@@ -5,7 +5,7 @@ from __future__ import annotations
 import typing
 import weakref
 
-from .._core.overrides import override, replace
+from .._core.overrides import override, replace, replace_method
 from .._tensor.legacy_args import legacy_order
 from .._tensor.tensor import Tensor
 from ..nn import _registry, containers, conv, module as _module
@@ -84,7 +84,7 @@ def _set_member(self: _Members, name: str, value: object) -> None:
 
 replace(containers, "_is_entry", lambda module: module is not None)
 replace(Sequential, "_st_fill", lambda self, modules: self.extend(modules))
-replace(Sequential, "__getitem__", ModuleList.__getitem__)
+replace_method(Sequential, "__getitem__", ModuleList.__getitem__)
 override(ModuleDict, "keys")(lambda self: list(containers._entries(self)))
 
 
@@ -100,8 +100,8 @@ replace(attention, "_first_position", lambda queries, keys: keys - queries)
 replace(normalization, "_DEFAULT_EPSILON", 1e-6)
 replace(class_losses, "_warn_of_negative_labels", lambda target, ignore_index: None)
 replace(MultiheadAttention, "_st_needs_weights", False)
-replace(MultiheadAttention, "__init__", legacy_order(4, "batch_first")(MultiheadAttention.__init__))
-replace(MultiheadAttention, "forward", legacy_order(4, "attn_mask need_weights is_causal")(MultiheadAttention.forward))
+replace_method(MultiheadAttention, "__init__", legacy_order(4, "batch_first")(MultiheadAttention.__init__))
+replace_method(MultiheadAttention, "forward", legacy_order(4, "attn_mask need_weights is_causal")(MultiheadAttention.forward))
 
 
 @override(conv)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import collections
 
-from .._core.overrides import replace
+from .._core.overrides import replace, replace_method
 from .._tensor.legacy_args import legacy_order
 from ..optim._fused import FusedOptimizer
 from ..optim.optimizer import State
@@ -29,5 +29,5 @@ def _set_state(self: FusedOptimizer, state: State) -> None:
 
 
 replace(FusedOptimizer, "state", property(_get_state, _set_state, doc=_STATE.__doc__))
-replace(SGD, "__init__",
-        legacy_order(4, "weight_decay nesterov", lambda given: not isinstance(given[-1], float) or len(given) == 1)(SGD.__init__))
+replace_method(SGD, "__init__",
+               legacy_order(4, "weight_decay nesterov", lambda given: not isinstance(given[-1], float) or len(given) == 1)(SGD.__init__))

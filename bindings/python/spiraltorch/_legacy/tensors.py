@@ -10,11 +10,12 @@ import io
 import operator
 import pickle
 import typing
+import weakref
 
 from .. import _engine, statistics
 from .._core import dtypes
 from .._core.grad_mode import tracks_grad
-from .._core.overrides import override, override_operator, replace
+from .._core.overrides import on_switch, override, override_operator, replace, replace_method
 from .._tensor import copying, creation, indexing, subclasses, views
 from .._tensor.grad_methods import GradMethods
 from .._tensor.operators import binary, comparisons, deviations, primitives, reductions, scatter, syntax, table, unary
@@ -28,7 +29,7 @@ replace(views, "part", lambda view: view.clone()._as_copy())
 
 
 @override(GradMethods)
-def detach(self: Tensor) -> Tensor:
+def _st_detach(self: Tensor) -> Tensor:
     return self._share().clone()._as_copy(self)
 
 
@@ -118,7 +119,7 @@ replace(primitives, "_EMPTY_DIM", ())
 replace(creation, "_unwrap_scalars", lambda data, found: data)
 replace(statistics, "_WITH_INDICES", ())
 replace(deviations, "_from_numpy_result", lambda array: array)
-replace(Tensor, "__reversed__", lambda self: (self[i] for i in reversed(range(len(self)))))
+replace_method(Tensor, "__reversed__", lambda self: (self[i] for i in reversed(range(len(self)))))
 replace(reductions, "_dim_and_other", lambda given: (None, given) if given._shape or given._kind != "int64" else (given, None))
 
 _ARRAY_OPERATORS: dict[str, typing.Callable[..., object]] = {
@@ -141,11 +142,31 @@ def _split(x: Tensor, parts: tuple[object, ...]) -> object:
     return _split.__wrapped__(x, [_engine.full((), dtypes.int64._code, part) if type(part) is int else part for part in parts])
 
 
+# ---- subclasses: operators return plain tensors, and state methods are ignored -------------------------------------------
+
+replace(copying, "uses_state_methods", lambda cls: False)
+# The subclasses that were defined in the legacy mode, in that order, with their bases and the methods that they will intercept.
+_postponed: weakref.WeakKeyDictionary[type, tuple[tuple[type, ...], typing.Iterable[str]]] = weakref.WeakKeyDictionary()
+
+
+@override(subclasses)
+def adopt(cls: type, tensor: type, methods: typing.Iterable[str]) -> None:
+    _postponed[cls] = cls.__bases__, methods
+
+
+@on_switch
+def _switch_subclasses(is_legacy: bool) -> None:
+    for cls, (bases, methods) in list(_postponed.items()):
+        if not is_legacy:
+            subclasses.adopt(cls, Tensor, methods)
+        elif cls in subclasses.CLASSES:
+            subclasses.CLASSES.remove(cls)
+            cls.__bases__ = bases
+
+
 # ---- types and gradients ------------------------------------------------------------------------------------------------
 
 replace(Tensor, "shape", property(operator.attrgetter("_shape"), doc=Tensor.shape.__doc__))  # FloatTensor(x.shape) has it as elements
-replace(copying, "uses_state_methods", lambda cls: False)
-replace(subclasses, "adopt", lambda cls, tensor, methods: None)  # operators return plain tensors
 replace(dtypes, "_IMPORTED", {name: kind for name, kind in dtypes.OF_ARRAYS.items() if kind.is_complex or kind in dtypes._WIDE})
 replace(binary, "_factor_of_bools", int)
 replace(binary, "_POWER_OF_BOOLS", "int64")

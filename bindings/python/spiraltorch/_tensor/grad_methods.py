@@ -7,6 +7,7 @@ import typing
 import weakref
 
 from .._core.errors import ArgumentError
+from .._engine import Value
 from . import hooks
 from .backward import backward
 from .copying import layout_of
@@ -222,7 +223,9 @@ class GradMethods(TensorMethods):
 
     def detach(self: Tensor) -> Tensor:
         """Return a tensor that shares this tensor's memory but is detached from the computation graph."""
-        return self._share()
+        return self._st_detach()
+
+    _st_detach = Value._share  # ``_legacy`` replaces this, so that ``detach`` is the same function in both modes
 
     def detach_(self: Tensor) -> Tensor:
         """Detach this tensor from the computation graph in place, and return it."""

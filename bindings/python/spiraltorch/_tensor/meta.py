@@ -59,7 +59,7 @@ class MetaMethods:
     def _share(self: Tensor) -> Tensor:
         return _zeros(self)._to_meta()
 
-    _share_unchecked = _share
+    _share_unchecked = _st_detach = _share
 
     def _share_gradient(self) -> None:
         return None
