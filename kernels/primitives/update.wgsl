@@ -10,8 +10,13 @@ fn setting(i: u32) -> f32 {
     return of_bits(parameters.args[i / 4u][i % 4u]);
 }
 
-fn blend(old: f32, value: f32, memory: f32) -> f32 {
-    return memory * old + (1.0f - memory) * value;
+fn blend(old: f32, value: f32, memory: f32, complement: f32) -> f32 {
+    return memory * old + complement * value;
+}
+
+// pull * weight, except that no weight decay gives a zero for an infinite weight too.
+fn l2_term(pull: f32, weight: f32) -> f32 {
+    return pull * select(weight, fn_copysign(0.0f, weight), pull == 0.0f);
 }
 
 // An update needs no correctly rounded root, but WGSL does not define its builtin at 0.
@@ -26,7 +31,7 @@ fn run(group: u32, thread: u32) {
     }
     let at = walk(parameters.first, 0u, position);
     var weight = load6(at.high.z);
-    let g = load0(at.low.x) + setting(1u) * weight;
+    let g = load0(at.low.x) + l2_term(setting(1u), weight);
     var change = g;
     if (KIND == MOMENTUM) {
         var velocity = g;
@@ -36,18 +41,18 @@ fn run(group: u32, thread: u32) {
         store5(at.high.y, velocity);
         change = select(velocity, g + setting(2u) * velocity, setting(3u) != 0.0f);
     } else if (KIND == ADAM) {
-        let mean = blend(load5(at.high.y), g, setting(2u));
-        let square = blend(load4(at.high.x), g * g, setting(3u));
+        let mean = blend(load5(at.high.y), g, setting(2u), setting(7u));
+        let square = blend(load4(at.high.x), g * g, setting(3u), setting(8u));
         store5(at.high.y, mean);
         store4(at.high.x, square);
         weight *= setting(6u);
         change = mean / (root(square) * setting(5u) + setting(4u));
     } else if (KIND != SGD) { // Adadelta
-        let square = blend(load5(at.high.y), g * g, setting(2u));
+        let square = blend(load5(at.high.y), g * g, setting(2u), setting(4u));
         let moves = load4(at.high.x);
         change = root(moves + setting(3u)) / root(square + setting(3u)) * g;
         store5(at.high.y, square);
-        store4(at.high.x, blend(moves, change * change, setting(2u)));
+        store4(at.high.x, blend(moves, change * change, setting(2u), setting(4u)));
     }
     store6(at.high.z, weight - setting(0u) * change);
 }

@@ -119,11 +119,13 @@ static void test_optimizers(void **state) {
     enum { COUNT = 3500 };
     const twin w = random_twin(ST_F32, -1, 1, SHAPE(COUNT)), g = random_twin(ST_F32, -1, 1, SHAPE(COUNT));
     const twin m = random_twin(ST_F32, 0, 1, SHAPE(COUNT)), v = random_twin(ST_F32, 0, 1, SHAPE(COUNT));
-    host()->adadelta(COUNT, 0.5, 0.9, 1e-6, 0.01, w.memory, g.memory, m.memory, v.memory);
-    OK(st_accel_update(gpu, &(st_accel_update_call){ST_ACCEL_ADADELTA, {0.5, 0.01, 0.9, 1e-6}, &w.array, &g.array, {&m.array, &v.array}}));
-    host()->adam(COUNT, &(st_adam){0.1, 0.9, 0.99, 1e-8, 0.2, 0.01, 0.5, 0.25}, w.memory, g.memory, m.memory, v.memory);
-    OK(st_accel_update(
-        gpu, &(st_accel_update_call){ST_ACCEL_ADAM, {0.2, 0.01, 0.9, 0.99, 1e-8, 2, 0.98}, &w.array, &g.array, {&m.array, &v.array}}));
+    host()->adadelta(COUNT, 0.5, 0.9, 0.1, 1e-6, 0.01, w.memory, g.memory, m.memory, v.memory);
+    OK(st_accel_update(gpu,
+                       &(st_accel_update_call){ST_ACCEL_ADADELTA, {0.5, 0.01, 0.9, 1e-6, 0.1}, &w.array, &g.array, {&m.array, &v.array}}));
+    host()->adam(COUNT, &(st_adam){0.1, 0.9, 0.99, 1e-8, 0.2, 0.01, 0.5, 0.25, 0.1, 0.01}, w.memory, g.memory, m.memory, v.memory);
+    OK(st_accel_update(gpu,
+                       &(st_accel_update_call){
+                           ST_ACCEL_ADAM, {0.2, 0.01, 0.9, 0.99, 1e-8, 2, 0.98, 0.1, 0.01}, &w.array, &g.array, {&m.array, &v.array}}));
     host()->descend(COUNT, 0.1, 0, 0.01, 0, 0, w.memory, g.memory, NULL);
     OK(st_accel_update(gpu, &(st_accel_update_call){ST_ACCEL_SGD, {0.1, 0.01}, &w.array, &g.array, {NULL}}));
     for (int i = 0; i < 3; i++) {

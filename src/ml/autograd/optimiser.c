@@ -101,6 +101,13 @@ st_status st_optimiser_set_options(st_optimiser *optimiser, const st_optimiser_o
     return ST_OK;
 }
 
+st_status st_optimiser_set_exact_decay(st_optimiser *optimiser, int32_t exact) {
+    ST_PLAIN_FLOATS;
+    if (optimiser == NULL) return st_fail(ST_E_ARGUMENT, "optimiser is NULL; create one with st_optimiser_create");
+    optimiser->has_exact_decay = exact != 0;
+    return ST_OK;
+}
+
 /* ---- memory ----------------------------------------------------------------------------------------------------------- */
 
 static st_status add_value(st_optimiser *optimiser, st_value *value) {
@@ -195,6 +202,12 @@ void *st_remembered_block(const st_remembered *memory, int32_t which) {
 
 enum { PIECE = 1 << 14 };
 
+/* 1 - rate, the weight of the new term in a moving average. */
+static double complement_of(const st_optimiser *optimiser, const st_value *value, double rate) {
+    if (optimiser->has_exact_decay || value->tensor.dtype != ST_F32) return 1 - rate;
+    return 1 - (double)(float)rate;
+}
+
 typedef struct one_step {
     const st_optimiser *optimiser;
     const st_real_kernels *kernels;
@@ -214,8 +227,8 @@ static void move(const one_step *s, size_t first, size_t count) {
         s->kernels->descend(count, options->rate, options->momentum, options->weight_decay, options->nesterov, s->of->steps == 1, weights,
                             gradient, mean);
     else if (options->kind == ST_OPTIMISER_ADADELTA)
-        s->kernels->adadelta(count, options->rate, options->memory, options->epsilon, options->weight_decay, weights, gradient, mean,
-                             (char *)s->of->square.elements + at);
+        s->kernels->adadelta(count, options->rate, options->memory, s->adam.memory_complement, options->epsilon, options->weight_decay,
+                             weights, gradient, mean, (char *)s->of->square.elements + at);
     else
         s->kernels->adam(count, &s->adam, weights, gradient, mean, (char *)s->of->square.elements + at);
 }
@@ -339,7 +352,9 @@ static st_status step_on_host(const st_optimiser *optimiser, st_remembered *of) 
                            .decay = beside ? options->weight_decay : 0,
                            .pull = beside ? 0 : options->weight_decay,
                            .momentum_share = 1 - pow(options->momentum, (double)of->steps),
-                           .memory_share = 1 - pow(options->memory, (double)of->steps)}};
+                           .memory_share = 1 - pow(options->memory, (double)of->steps),
+                           .momentum_complement = complement_of(optimiser, value, options->momentum),
+                           .memory_complement = complement_of(optimiser, value, options->memory)}};
     const st_resources *workers = value->tape != NULL ? st_tape_workers(value->tape) : optimiser->resources;
     const int64_t each = PIECE / (int64_t)value->tensor.cols + 1;
     if (value->device != NULL && options->kind == ST_OPTIMISER_SPARSE_ADAM && value->tensor.axes > 1)
@@ -359,7 +374,9 @@ static st_status step_on_device(const st_optimiser *optimiser, const st_remember
             st_strided_of(of->shared[i], &state[i]);
         else
             st_block_like(of->value, st_remembered_block(of, i), &state[i]);
-    return st_device_update(of->value, &optimiser->options, of->steps + 1, count, state);
+    const double complements[] = {complement_of(optimiser, of->value, optimiser->options.momentum),
+                                  complement_of(optimiser, of->value, optimiser->options.memory)};
+    return st_device_update(of->value, &optimiser->options, complements, of->steps + 1, count, state);
 }
 
 static st_status step_parameter(const st_optimiser *optimiser, st_remembered *of) {

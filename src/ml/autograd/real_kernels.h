@@ -20,6 +20,7 @@ typedef struct st_adam {
     double decay; /* decoupled weight decay: weights first shrink by rate * decay */
     double pull;  /* L2 penalty: pull * weight is added to the gradient */
     double momentum_share, memory_share;
+    double momentum_complement, memory_complement; /* 1 - momentum and 1 - memory */
 } st_adam;
 
 /* One term of a weighted sum of rows. */
@@ -109,9 +110,9 @@ typedef struct st_real_kernels {
     void (*descend)(size_t count, double rate, double momentum, double pull, int nesterov, int first, void *weights, const void *gradient,
                     void *velocity);
     void (*adam)(size_t count, const st_adam *adam, void *weights, const void *gradient, void *mean, void *square);
-    /* squares and moves are the running means of squared gradients and squared updates. */
-    void (*adadelta)(size_t count, double rate, double memory, double epsilon, double pull, void *weights, const void *gradient,
-                     void *squares, void *moves);
+    /* squares and moves are the running means of squared gradients and squared updates. complement is 1 - memory. */
+    void (*adadelta)(size_t count, double rate, double memory, double complement, double epsilon, double pull, void *weights,
+                     const void *gradient, void *squares, void *moves);
 } st_real_kernels;
 
 const st_real_kernels *st_real_kernels_for(st_isa isa, st_dtype dtype);

@@ -335,16 +335,19 @@ static void F(pool)(size_t count, size_t lines, size_t cols, size_t stride, size
 
 /* ---- optimisers ------------------------------------------------------------------------------------------------------- */
 
+/* pull * weight, except that no weight decay gives a zero for an infinite weight too. */
+INLINE REAL F(l2_term)(REAL pull, REAL weight) { return pull != 0 ? pull * weight : F(copysign)(0, weight); }
+
 static void F(descend)(size_t count, double given_rate, double given_momentum, double given_pull, int nesterov, int first, void *of_weights,
                        const void *of_gradient, void *of_velocity) {
     const REAL rate = (REAL)given_rate, momentum = (REAL)given_momentum, pull = (REAL)given_pull, *restrict gradient = of_gradient;
     REAL *restrict weights = of_weights, *restrict velocity = of_velocity;
     if (velocity == NULL) {
-        for (size_t i = 0; i < count; i++) weights[i] -= rate * (gradient[i] + pull * weights[i]);
+        for (size_t i = 0; i < count; i++) weights[i] -= rate * (gradient[i] + F(l2_term)(pull, weights[i]));
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        const REAL g = gradient[i] + pull * weights[i];
+        const REAL g = gradient[i] + F(l2_term)(pull, weights[i]);
         velocity[i] = first ? g : momentum * velocity[i] + g;
         weights[i] -= rate * (nesterov ? g + momentum * velocity[i] : velocity[i]);
     }
@@ -353,26 +356,27 @@ static void F(descend)(size_t count, double given_rate, double given_momentum, d
 static void F(adam)(size_t count, const st_adam *by, void *of_weights, const void *of_gradient, void *of_mean, void *of_square) {
     const REAL momentum = (REAL)by->momentum, memory = (REAL)by->memory, pull = (REAL)by->pull, epsilon = (REAL)by->epsilon;
     const REAL left = (REAL)(1 - by->rate * by->decay), step = (REAL)(by->rate / by->momentum_share);
+    const REAL momentum_complement = (REAL)by->momentum_complement, memory_complement = (REAL)by->memory_complement;
     const REAL spread = (REAL)(1 / sqrt(by->memory_share)), *restrict gradient = of_gradient;
     REAL *restrict weights = of_weights, *restrict mean = of_mean, *restrict square = of_square;
     for (size_t i = 0; i < count; i++) {
-        const REAL g = gradient[i] + pull * weights[i];
-        mean[i] = momentum * mean[i] + (1 - momentum) * g;
-        square[i] = memory * square[i] + (1 - memory) * g * g;
+        const REAL g = gradient[i] + F(l2_term)(pull, weights[i]);
+        mean[i] = momentum * mean[i] + momentum_complement * g;
+        square[i] = memory * square[i] + memory_complement * g * g;
         weights[i] = left * weights[i] - step * mean[i] / (F(sqrt)(square[i]) * spread + epsilon);
     }
 }
 
-static void F(adadelta)(size_t count, double given_rate, double given_memory, double given_epsilon, double given_pull, void *of_weights,
-                        const void *of_gradient, void *of_squares, void *of_moves) {
+static void F(adadelta)(size_t count, double given_rate, double given_memory, double given_complement, double given_epsilon,
+                        double given_pull, void *of_weights, const void *of_gradient, void *of_squares, void *of_moves) {
     const REAL rate = (REAL)given_rate, memory = (REAL)given_memory, epsilon = (REAL)given_epsilon, pull = (REAL)given_pull;
-    const REAL *restrict gradient = of_gradient;
+    const REAL complement = (REAL)given_complement, *restrict gradient = of_gradient;
     REAL *restrict weights = of_weights, *restrict squares = of_squares, *restrict moves = of_moves;
     for (size_t i = 0; i < count; i++) {
-        const REAL g = gradient[i] + pull * weights[i];
-        squares[i] = memory * squares[i] + (1 - memory) * g * g;
+        const REAL g = gradient[i] + F(l2_term)(pull, weights[i]);
+        squares[i] = memory * squares[i] + complement * g * g;
         const REAL move = F(sqrt)(moves[i] + epsilon) / F(sqrt)(squares[i] + epsilon) * g;
-        moves[i] = memory * moves[i] + (1 - memory) * move * move;
+        moves[i] = memory * moves[i] + complement * move * move;
         weights[i] -= rate * move;
     }
 }

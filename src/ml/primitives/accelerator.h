@@ -159,13 +159,14 @@ st_status st_accel_dropout(st_accelerator *device, const st_accel_array *x, uint
 enum {
     ST_ACCEL_SGD,      /* numbers: rate, pull. No state. */
     ST_ACCEL_MOMENTUM, /* numbers: rate, pull, momentum, nesterov (0 or 1), first (0 or 1). State: velocity. */
-    ST_ACCEL_ADAM,     /* numbers: rate / bias correction, pull, beta1, beta2, epsilon, 1 / sqrt(bias correction 2), 1 - rate * decay */
-    ST_ACCEL_ADADELTA  /* numbers: rate, pull, rho, epsilon. State: squares, moves. */
+    ST_ACCEL_ADAM,     /* numbers: rate / bias correction, pull, beta1, beta2, epsilon, 1 / sqrt(bias correction 2), 1 - rate * decay,
+                          1 - beta1, 1 - beta2 */
+    ST_ACCEL_ADADELTA  /* numbers: rate, pull, rho, epsilon, 1 - rho. State: squares, moves. */
 };
 
 typedef struct st_accel_update_call {
     int32_t kind;
-    double numbers[7];
+    double numbers[9];
     const st_accel_array *weights, *gradient, *state[2]; /* of one shape; weights and states lie in different buffers */
 } st_accel_update_call;
 

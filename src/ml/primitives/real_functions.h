@@ -246,6 +246,8 @@ INLINE double normal_f64(double x, double *density) {
 }
 INLINE float sqrt_f32(float x) { return sqrtf(x); }
 INLINE double sqrt_f64(double x) { return sqrt(x); }
+INLINE float copysign_f32(float x, float sign) { return copysignf(x, sign); }
+INLINE double copysign_f64(double x, double sign) { return copysign(x, sign); }
 INLINE float fabs_f32(float x) { return fabsf(x); }
 INLINE double fabs_f64(double x) { return fabs(x); }
 

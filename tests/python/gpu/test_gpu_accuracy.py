@@ -4,6 +4,7 @@ import os
 
 import extreme_inputs as checks
 import numpy
+import optimizer_steps
 import pytest
 
 import spiraltorch as st
@@ -103,3 +104,13 @@ def test_the_inexact_driver_is_in_use(device):
     st.optim.Adam([weights], lr=1, betas=(0, 0), eps=0).step()
     assert weights.tolist() == pytest.approx([-1] * 1000, rel=2e-6)
     assert len(set(weights.tolist())) > 3
+
+
+@pytest.mark.parametrize("name, options", optimizer_steps.FUSED)
+def test_an_infinite_parameter_stays_infinite(device, name, options):
+    optimizer_steps.check_infinite_parameters(name, options, device)
+
+
+@pytest.mark.parametrize("rate", optimizer_steps.DECAY_RATES)
+def test_only_the_legacy_mode_rounds_a_decay_rate_first(device, rate, both_semantics):
+    optimizer_steps.check_complements(rate, both_semantics, device)

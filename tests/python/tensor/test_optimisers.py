@@ -4,6 +4,7 @@ import copy
 import pickle
 
 import numpy
+import optimizer_steps
 import pytest
 
 import spiraltorch as torch
@@ -109,3 +110,16 @@ def test_models_in_c_count_no_batches():
     norm.load_state_dict(state)
     with pytest.raises(ValueError, match="running_var: is not in the state"):
         norm.load_state_dict({name: each for name, each in state.items() if name != "running_var"})
+
+
+@pytest.mark.parametrize("dtype", [torch.float32, torch.float64])
+@pytest.mark.parametrize("name, options", [
+    *optimizer_steps.FUSED, ("Adam", {"amsgrad": True}),
+    *((name, {}) for name in "SparseAdam RMSprop Adagrad Adamax NAdam RAdam ASGD Rprop Muon".split())])
+def test_an_infinite_parameter_stays_infinite(name, options, dtype):
+    optimizer_steps.check_infinite_parameters(name, options, "cpu", dtype)
+
+
+@pytest.mark.parametrize("rate", optimizer_steps.DECAY_RATES)
+def test_only_the_legacy_mode_rounds_a_decay_rate_first(rate, both_semantics):
+    optimizer_steps.check_complements(rate, both_semantics, "cpu")

@@ -1,11 +1,15 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Optimizers of earlier releases: SGD has no `dampening` among its positional arguments, and a fused optimizer's state is a snapshot."""
+"""Optimizers of earlier releases.
+
+SGD has no `dampening` among its positional arguments. A fused optimizer's state is a snapshot, and it rounds beta before ``1 - beta``.
+"""
 from __future__ import annotations
 
 import collections
 
 from .._core.overrides import replace, replace_method
 from .._tensor.legacy_args import legacy_order
+from ..optim import _fused
 from ..optim._fused import FusedOptimizer
 from ..optim.optimizer import State
 from ..optim.optimizers import SGD
@@ -28,6 +32,7 @@ def _set_state(self: FusedOptimizer, state: State) -> None:
     self._st_entries, self._st_is_exposed = collections.defaultdict(dict, copies), False
 
 
+replace(_fused, "_HAS_EXACT_DECAY", False)
 replace(FusedOptimizer, "state", property(_get_state, _set_state, doc=_STATE.__doc__))
 replace_method(SGD, "__init__",
                legacy_order(4, "weight_decay nesterov", lambda given: not isinstance(given[-1], float) or len(given) == 1)(SGD.__init__))

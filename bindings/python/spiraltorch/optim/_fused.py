@@ -19,6 +19,8 @@ from ._composed import ComposedOptimizer, scalar
 from ._halves import Options as Options, open_optimizer
 from .optimizer import Entry, Group, State
 
+_HAS_EXACT_DECAY = True  # 1 - beta is computed before it is rounded to float32
+
 
 def _store(entry: Entry, name: str, new: Tensor) -> None:
     """Set an item of a parameter's state, in place if it is a matching tensor, so that references to that stay current."""
@@ -130,7 +132,7 @@ class FusedOptimizer(ComposedOptimizer):
             self._st_write_kernels(state, is_shared=stays)
         for kernel, chosen in zip(self._st_kernels, options, strict=True):
             if kernel is not None:
-                kernel.step(chosen)
+                kernel.step(chosen, _HAS_EXACT_DECAY)
         if state is not None and stays:
             self._st_update_entries(state)
         else:

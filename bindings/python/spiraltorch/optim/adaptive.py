@@ -175,7 +175,11 @@ class ASGD(ComposedOptimizer):
 
     def _st_apply_rule(self, x: Tensor, grad: Tensor, state: Entry, step: int, group: Group) -> None:
         grad, size = with_decay(grad, x, group), float(state["eta"])
-        state["ax"].lerp_(x.mul_(1 - group["lambd"] * size).add_(grad, alpha=-size), float(state["mu"]))
+        x.mul_(1 - group["lambd"] * size).add_(grad, alpha=-size)
+        if (weight := float(state["mu"])) == 1:  # interpolating would turn an infinity into NaN
+            state["ax"].copy_(x)
+        else:
+            state["ax"].lerp_(x, weight)
         state["eta"].fill_(group["lr"] / (1 + group["lambd"] * group["lr"] * step)**group["alpha"])
         state["mu"].fill_(1 / max(1, step - group["t0"]))
 
