@@ -15,7 +15,7 @@ class Measured(st.Tensor):
     pass
 
 class Derived(Measured):
-    pass
+    slope = st.Tensor.grad
 
 class Logged(st.Tensor):
     names = {st.Tensor.detach: "detach", st.Tensor.sum: "sum", st.cat: "cat"}
@@ -76,6 +76,12 @@ def test_copied_methods_follow_the_switch(library):
     assert library.reverse(x).tolist() == [2, 1] and library.power(x, 2) is x
     assert list(library.Stack(st.nn.ReLU(), st.nn.Tanh()).part(slice(1, 2))._modules) == ["1"]
     assert library.Descent([st.nn.Parameter(x)], 0.1, 0.9, 0.5).defaults["dampening"] == 0.5
+
+
+def test_a_copy_of_the_grad_property_follows_the_switch(library):
+    x, gradient = library.Derived([1.0]), st.ones(1)
+    x.slope = gradient
+    assert x.slope is gradient
 
 
 def test_a_wrapped_method_stays_and_follows_the_switch(set_semantics):

@@ -10,6 +10,7 @@ import functools
 import typing
 import weakref
 
+from .._core import torch_mode
 from .._core.overrides import override, replace
 from .._tensor.grad_methods import GradMethods
 from .._tensor.methods import TensorMethods
@@ -77,7 +78,8 @@ def _wrap_methods() -> None:
 
 
 def _get_grad(x: Tensor) -> Tensor | None:
-    if x._st_retaining is not None or (GradMethods._has_grad_graphs and getattr(x._share_gradient(), "requires_grad", False)):
+    has_graph = GradMethods._has_grad_graphs and getattr(x._share_gradient(), "requires_grad", False)
+    if has_graph or x._st_retaining is not None or torch_mode.torch_meaning:  # a class may have copied this property before the switch
         return typing.cast("Tensor | None", _GRAD.fget(x))
     if (gradient := x._gradient()) is None:
         return None
@@ -89,7 +91,8 @@ def _get_grad(x: Tensor) -> Tensor | None:
 
 def _set_grad(x: Tensor, gradient: Tensor | None) -> None:
     x._st_grad_version += 1
-    _GRAD.fset(x, gradient.data.clone() if isinstance(gradient, Tensor) and x._st_retaining is None else gradient)
+    is_copied = x._st_retaining is None and not torch_mode.torch_meaning
+    _GRAD.fset(x, gradient.data.clone() if is_copied and isinstance(gradient, Tensor) else gradient)
 
 
 def _get_data(x: Tensor) -> Tensor:
