@@ -181,8 +181,8 @@ static void check_pairs(const pair_set *set, const st_code_kernel *kernel, int u
     uint32_t numbers[PAIRS];
     size_t counts[PADDED] = {0};
     const size_t depth = st_code_depth(set->cols), lanes = uses_panels ? kernel->lanes : 1;
-    const st_code_scan scan = {depth, PAIRS,  PAIRS,   set->codes, numbers,    query_codes, sums,   scales,
-                               norms, errors, weights, limits,     candidates, PAIRS,       counts, SIZE_MAX};
+    const st_code_scan scan = {depth,  PAIRS,   PAIRS,  set->codes, numbers, query_codes, sums,     scales, norms,
+                               errors, weights, limits, candidates, PAIRS,   counts,      SIZE_MAX, PAIRS};
     for (size_t i = 0; i < PAIRS; i++) {
         const st_query_terms terms =
             st_code_query(set->metric, set->cols, set->queries + i * set->cols, set->query_squares[i], set->center,

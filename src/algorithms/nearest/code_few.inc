@@ -3,10 +3,11 @@
 #include <string.h>
 
 #include "base/inline.h"
+#include "base/min_max.h"
 #include "nearest/code_kernels.h"
 #include "nearest/filter_kernels.h"
 
-enum { FEW_ROWS = 4, CACHE_LINE = 64, PREFETCH_DISTANCE = 8192 };
+enum { FEW_ROWS = 4, CACHE_LINE = 64, PREFETCH_DISTANCE = 4096 };
 
 typedef int32_t four_ints __attribute__((vector_size(16)));
 typedef float four_floats __attribute__((vector_size(16)));
@@ -23,9 +24,10 @@ INLINE const uint8_t *code_at(const st_code_scan *scan, size_t i) {
     return scan->codes + scan->numbers[i < scan->rows ? i : scan->rows - 1] * code_size(scan);
 }
 
-/* The address to prefetch for row i. After the scan's last row, it guesses that the following rows come next. */
+/* The address to prefetch for row i. After the scan's last row, it guesses that the next scan has the same pattern. */
 INLINE uintptr_t address_ahead(const st_code_scan *scan, size_t i) {
-    return (uintptr_t)code_at(scan, i) + (i < scan->rows ? 0 : (i + 1 - scan->rows) * code_size(scan));
+    if (i < scan->rows) return (uintptr_t)code_at(scan, i);
+    return (uintptr_t)code_at(scan, i - scan->rows) + scan->span * code_size(scan);
 }
 
 INLINE void prefetch(uintptr_t address) { __builtin_prefetch((const void *)address); /* NOLINT(performance-no-int-to-ptr) */ }
@@ -70,7 +72,7 @@ INLINE size_t filter_few(const st_code_scan *scan, size_t first, const uint8_t *
 }
 
 static size_t scan_few(const st_code_scan *scan) {
-    const size_t distance = FEW_ROWS + PREFETCH_DISTANCE / code_size(scan);
+    const size_t distance = st_round_up(1 + PREFETCH_DISTANCE / code_size(scan), FEW_ROWS);
     size_t added = 0;
     for (size_t first = 0; first < scan->rows && added <= scan->budget; first += FEW_ROWS) {
         const uint8_t *rows[FEW_ROWS];

@@ -14,7 +14,7 @@ enum { ST_CODE_LANES = 16 };
 typedef struct st_code_scan {
     size_t depth, rows, queries; /* depth: st_code_depth; rows is at least 1 */
     const uint8_t *codes;        /* of row 0 */
-    const uint32_t *numbers;     /* the rows to scan, ascending */
+    const uint32_t *numbers;     /* the rows to scan, in any order */
     int8_t *query_codes;
     int32_t *sums; /* these five are the members of st_query_terms */
     float *scales, *norms, *errors, *weights;
@@ -23,6 +23,7 @@ typedef struct st_code_scan {
     st_narrow *candidates; /* those of query i start at i * capacity */
     size_t capacity, *counts;
     size_t budget; /* the kernel may stop early once it has added more candidates than this */
+    size_t span;   /* for prefetching: how many rows later the next scan probably starts */
 } st_code_scan;
 
 typedef struct st_code_kernel {

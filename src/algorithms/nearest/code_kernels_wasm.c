@@ -41,23 +41,6 @@ INLINE void multiply_few(const st_code_scan *scan, const uint8_t *const *rows, c
             add_pairs(add_pairs(sums[i][0], sums[i][1]), add_pairs(sums[i][2], sums[i][3])) - ST_CODE_ZERO * scan->sums[query + i];
 }
 
-/*
- * WebAssembly cannot prefetch, and the hardware does not follow four adjacent rows that are read side by side. It does follow four separate
- * streams, so each tile takes one row from each quarter of the scan. That saves a third of the time.
- */
-static size_t scan_in_streams(const st_code_scan *scan) {
-    enum { MAX_ROWS = 256 };
-    const size_t length = scan->rows / FEW_ROWS;
-    uint32_t numbers[MAX_ROWS];
-    st_code_scan reordered = *scan;
-    if (scan->rows <= MAX_ROWS) {
-        for (size_t i = 0; i < scan->rows; i++)
-            numbers[i] = scan->numbers[i < length * FEW_ROWS ? i % FEW_ROWS * length + i / FEW_ROWS : i];
-        reordered.numbers = numbers;
-    }
-    return scan_few(&reordered);
-}
-
 /* An instruction has twice the products of the float32 filter's, so the codes are faster for any number of queries. */
-const st_code_kernel st_code_wasm = {.name = "wasm", .scan_few = scan_in_streams, .lanes = 1, .most_few = SIZE_MAX};
+const st_code_kernel st_code_wasm = {.name = "wasm", .scan_few = scan_few, .lanes = 1, .most_few = SIZE_MAX};
 #endif

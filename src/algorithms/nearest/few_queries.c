@@ -6,10 +6,14 @@
 #include <math.h>
 #include <string.h>
 
+#include "nearest/row_streams.h"
 #include "nearest/shortlists.h"
 
 /* The prefetch distance from the row being compared, in bytes. */
 enum { AHEAD_BYTES = 4096 };
+
+/* The rows and databases, in bytes, that are faster to read as several streams. */
+enum { MIN_STREAMED_ROW = 256, MAX_STREAMED_ROW = 3072, MIN_STREAMED_PART = 16 << 20 };
 
 /* Integer sums stay below 2^31 for queries and rows within these limits. */
 enum { MOST_INTEGER = 255, MOST_INTEGER_COLS = 1 << 14 };
@@ -184,6 +188,19 @@ static void plan_prefetch(size_t row_bytes, size_t block_rows, tile *tiles, size
     }
 }
 
+/*
+ * Reorders a chunk of consecutive rows into several streams, if a single query would otherwise wait for memory. Narrow or short rows, and
+ * several queries, are limited by arithmetic instead, and lose time when their rows are not in order.
+ */
+static void plan_streams(st_searcher *searcher, tile *of, size_t rows, size_t row_bytes) {
+    const st_part *part = searcher->part;
+    if (searcher->count > 1 || of->few.dtype != ST_F32 || row_bytes < MIN_STREAMED_ROW || row_bytes > MAX_STREAMED_ROW) return;
+    if ((size_t)(part->end - part->first) < MIN_STREAMED_PART / row_bytes || !st_is_streamed(rows * row_bytes)) return;
+    /* A single query drops no duplicates, so `rows` still lists the same rows as `numbers`. */
+    st_interleave_rows(searcher->rows, rows, part->first, searcher->numbers);
+    of->few.distance = AHEAD_BYTES / ST_STREAMS;
+}
+
 /* Writes the addresses of a block of rows from position `first` of the chunk on. Positions past the end repeat its last row. */
 static void point_at_rows(const st_searcher *searcher, size_t first, size_t rows, int64_t stride_bytes, const void **to) {
     const st_part part = {.rows = searcher->part->rows, .table = searcher->part->table}; /* writes to `to` cannot change a copy */
@@ -215,7 +232,10 @@ static void search_tiles(st_searcher *searcher, tile *tiles, size_t count, size_
                          searcher->part->table != NULL;
     const void *pointers[ST_FILTER_COLS], *ahead[ST_FILTER_COLS];
     st_few_found found[ST_FEW_QUERIES / ST_FEW_TILE];
-    if (is_in_place && !has_gaps) plan_prefetch(row_bytes, kernel->cols, tiles, count);
+    if (is_in_place && !has_gaps) {
+        plan_prefetch(row_bytes, kernel->cols, tiles, count);
+        plan_streams(searcher, tiles, rows, row_bytes);
+    }
     if (is_in_place && has_gaps) tiles[0].few.ahead = ahead;
     for (size_t i = 0; i < count; i++)
         for (size_t slot = 0; slot < tiles[i].few.count; slot++) update_limit(searcher, &tiles[i], slot);

@@ -5,10 +5,16 @@
 #include <math.h>
 #include <string.h>
 
+#include "base/min_max.h"
 #include "nearest/code_kernels.h"
+#include "nearest/row_streams.h"
 
 enum {
-    CHUNK = 256,         /* rows per kernel call */
+    CHUNK = 256, /* rows per kernel call, at first and after a failure */
+    /* Few queries wait for memory. Their chunks double while the pass succeeds, until they hold long streams. */
+    STREAMED_QUERIES = 8,
+    MAX_CHUNK = 4096,
+    MAX_CHUNK_BYTES = 512 << 10,
     LONGEST_PAUSE = 128, /* in chunks of the float32 filter */
     /* After n rows in random order, a row is among the k best with probability k / n. This many times more candidates are normal. */
     LOOSENESS = 8
@@ -24,8 +30,9 @@ struct st_first_pass {
     double *work;
     int64_t *rows;
     uint32_t *numbers;
-    size_t seen;          /* rows that the limits have learned from */
-    size_t pause, waited; /* the chunks to leave to the float32 filter after a failure, and how many of them it has taken */
+    size_t chunk, max_chunk; /* rows */
+    size_t seen;             /* rows that the limits have learned from */
+    size_t pause, waited;    /* the chunks to leave to the float32 filter after a failure, and how many of them it has taken */
     int has_failed;
 };
 
@@ -56,8 +63,10 @@ size_t st_first_pass_furnish(const st_part *part, char *memory, st_searcher *sea
     st_first_pass pass = {.kernel = st_code_kernel_for(search->resources)};
     st_code_scan *scan = &pass.scan;
     size_t used = 0;
+    const size_t streamed_rows = st_min(MAX_CHUNK, MAX_CHUNK_BYTES / (depth + sizeof(st_code_terms)));
+    pass.max_chunk = part->group <= STREAMED_QUERIES ? st_max(CHUNK, streamed_rows) : CHUNK;
     searcher->first_pass = st_take_space(memory, &used, 1, sizeof pass);
-    *scan = (st_code_scan){.depth = depth, .codes = part->coded->codes, .capacity = most_pending(search->k) + CHUNK};
+    *scan = (st_code_scan){.depth = depth, .codes = part->coded->codes, .capacity = most_pending(search->k) + pass.max_chunk};
     scan->query_codes = st_take_space(memory, &used, queries, depth);
     scan->sums = st_take_space(memory, &used, queries, sizeof(int32_t));
     scan->scales = st_take_space(memory, &used, queries, sizeof(float));
@@ -66,8 +75,8 @@ size_t st_first_pass_furnish(const st_part *part, char *memory, st_searcher *sea
     scan->weights = st_take_space(memory, &used, queries, sizeof(float));
     scan->limits = st_take_space(memory, &used, queries, sizeof(float));
     scan->counts = st_take_space(memory, &used, queries, sizeof(size_t));
-    scan->numbers = pass.numbers = st_take_space(memory, &used, CHUNK, sizeof(uint32_t));
-    pass.rows = st_take_space(memory, &used, CHUNK, sizeof(int64_t));
+    scan->numbers = pass.numbers = st_take_space(memory, &used, pass.max_chunk, sizeof(uint32_t));
+    pass.rows = st_take_space(memory, &used, pass.max_chunk, sizeof(int64_t));
     pass.terms = st_take_space(memory, &used, queries, sizeof(st_query_terms));
     pass.counts_before = st_take_space(memory, &used, queries, sizeof(size_t));
     pass.counts_due = st_take_space(memory, &used, queries, sizeof(size_t));
@@ -168,6 +177,7 @@ void st_first_pass_begin(st_searcher *searcher) {
     st_code_scan *scan = &pass->scan;
     scan->queries = searcher->count;
     pass->seen = search->rows_seen;
+    pass->chunk = CHUNK;
     pass->pause = pass->waited = 0;
     pass->has_failed = 0;
     const size_t lanes = uses_panels(pass) ? pass->kernel->lanes : 1, padded = (scan->queries + lanes - 1) / lanes * lanes;
@@ -245,22 +255,37 @@ static void resume(st_searcher *searcher) {
     searcher->first_pass->has_failed = 0;
 }
 
+/* Lists the next chunk's rows for the kernel, and returns their count. */
+static size_t take_chunk(st_searcher *searcher, int64_t *at, int64_t end) {
+    const st_part *part = searcher->part;
+    st_first_pass *pass = searcher->first_pass;
+    const int64_t start = *at;
+    const size_t rows = pass->scan.rows = st_searched_rows(&part->search->searched, at, end, pass->chunk, pass->rows);
+    pass->scan.span = (size_t)(*at - start);
+    if (uses_panels(pass))
+        for (size_t row = 0; row < rows; row++) pass->numbers[row] = (uint32_t)(pass->rows[row] - part->first);
+    else
+        st_interleave_rows(pass->rows, rows, part->first, pass->numbers);
+    return rows;
+}
+
 int st_first_pass_scan(st_searcher *searcher, int64_t *at, int64_t end) {
     const st_part *part = searcher->part;
     st_first_pass *pass = searcher->first_pass;
     int64_t next = *at;
     if (!pass->has_failed || pass->waited == pass->pause) {
         if (pass->has_failed) resume(searcher);
-        const size_t rows = pass->scan.rows = st_searched_rows(&part->search->searched, &next, end, CHUNK, pass->rows);
-        for (size_t row = 0; row < rows; row++) pass->numbers[row] = (uint32_t)(pass->rows[row] - part->first);
+        const size_t rows = take_chunk(searcher, &next, end);
         if (rows == 0 || scan_chunk(searcher)) {
             *at = next;
             pass->seen += rows;
+            pass->chunk = st_min(2 * pass->chunk, pass->max_chunk);
             pass->pause /= 2;
             searcher->coded_pairs += rows * searcher->count;
             return 1;
         }
         pass->has_failed = 1;
+        pass->chunk = CHUNK;
         pass->waited = 0;
         pass->pause = 4 * pass->pause + 1 < LONGEST_PAUSE ? 4 * pass->pause + 1 : LONGEST_PAUSE;
     }

@@ -125,3 +125,16 @@ BITS = np.zeros((2, 4), "uint8")
 def test_hamming_needs_packed_bits(call, words):
     with pytest.raises(ValueError, match=words):
         call()
+
+
+@pytest.mark.parametrize("metric", ["l2", "dot", "cosine"])
+def test_one_query_on_a_database_that_is_read_as_several_streams(metric):
+    """Copies of the nearest rows are in different streams, so they are not read in the order of their numbers."""
+    random = np.random.default_rng(5)
+    database = random.standard_normal((45_001, 96), "float32")
+    query = 3 * database[-1]
+    database[random.integers(0, len(database), 300)] = query
+    database[random.integers(0, len(database), 30), 0] = np.nan
+    wanted = st.nearest(query, database.astype("float64"), 20, metric)
+    assert_same(st.nearest(query, database, 20, metric), wanted)
+    assert_same(st.Index(database, metric=metric).search(query, 20), wanted)
