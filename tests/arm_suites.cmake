@@ -24,6 +24,7 @@ st_add_arm(cortex-a72 kernel rows_in_lanes)    # its kernels for short rows
 st_add_arm(cortex-a72 kernel sort_simd128)     # sort_simd128.c
 st_add_arm(cortex-a72 kernel run_statistics)   # multiselect_*_simd128.c
 st_add_arm(cortex-a72 kernel run_rank)         # argmax_simd128.c, entry_sort_simd128.c
+st_add_arm(cortex-a72 kernel long_argmax)      # its streams
 st_add_arm(cortex-a72 kernel quantile_kernels) # quantile_kernels_simd128.c
 st_add_arm(cortex-a72 unit rolling)            # these, on windows
 st_add_arm(cortex-a72 kernel weight_kernels)   # weight_kernels_simd128.c

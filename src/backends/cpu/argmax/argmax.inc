@@ -14,15 +14,20 @@
  * argmax_format.inc has the functions that compare elements. It is included once per format, so that the lane type is a constant before
  * inlining.
  *
- * A strided row is copied to a buffer a piece at a time. Adjacent rows, as along axis 0 of a matrix, are instead processed one per lane.
+ * Most of a long row is read as several streams (base/streams.h). A strided row is copied to a buffer a piece at a time. Adjacent rows, as
+ * along axis 0 of a matrix, are instead processed one per lane.
  */
 #include "base/cancellation.h"
+#include "base/streams.h"
 #include "cpu/argmax/argmax.h"
 #include "cpu/fetch.h"
 #include "cpu/vector/argmax_vectors.h"
 
 /* A span is the part of a row whose chunk numbers fit in a signed 8-bit lane. */
 enum { CHUNK_VECTORS = 4, CHUNK_BYTES = CHUNK_VECTORS * VECTOR_BYTES, SPAN_BYTES = 128 * CHUNK_BYTES };
+
+/* Streams take turns, whose numbers fit in such a lane too. */
+enum { TURN_BYTES = 256, STREAM_BYTES = 128 * TURN_BYTES, STREAMED_BYTES = ST_STREAMS * STREAM_BYTES };
 
 /* The buffer for a strided row, and the number of elements between checks for cancellation. */
 enum { BUFFER_BYTES = 4096, POLL_ELEMENTS = 1 << 20 };
@@ -62,6 +67,9 @@ INLINE size_t first_lane(uint64_t lanes) { return (size_t)__builtin_ctzll(lanes 
 /* best_in_span for one format, out of line. Never returns HAS_NAN. */
 typedef size_t span_kernel(const st_order *order, const char *from, size_t bytes, size_t readable);
 
+/* The offset of the best element in STREAMED_BYTES, or HAS_NAN. */
+typedef size_t stream_kernel(const st_order *order, const char *from);
+
 /* ---- long or strided rows ----------------------------------------------------------------------------------------------------- */
 
 INLINE void copy_strided(size_t size, const char *restrict from, ptrdiff_t stride, size_t count, char *restrict to) {
@@ -88,7 +96,7 @@ INLINE void pack(size_t size, const char *from, ptrdiff_t stride, size_t count, 
 
 /*
  * Whether the first row starts with an integer at the limit of its type, such as 255 in an image. The other rows probably have one early
- * too, so all are read in short pieces. Floats need no such test, as a span ends at a NaN that ranks first.
+ * too, so all start with short pieces, which double. Floats need no such test, as a span ends at a NaN that ranks first.
  */
 enum { SATURATED_BYTES = 512, SATURATED_COLUMNS = 16 };
 
@@ -117,7 +125,7 @@ INLINE void scalar_rows(size_t size, const st_argmax_rows *job) {
     }
 }
 
-INLINE void long_rows(size_t size, const st_argmax_rows *job, span_kernel *best_in) {
+INLINE void long_rows(size_t size, const st_argmax_rows *job, span_kernel *best_in, stream_kernel *best_in_streams) {
     if (job->columns <= SCALAR_COLUMNS) {
         scalar_rows(size, job);
         return;
@@ -125,20 +133,27 @@ INLINE void long_rows(size_t size, const st_argmax_rows *job, span_kernel *best_
     _Alignas(VECTOR_BYTES) char buffer[BUFFER_BYTES];
     const int is_strided = job->col_stride != 1;
     const ptrdiff_t step = job->col_stride * (ptrdiff_t)size;
-    const size_t piece = (is_saturated(job) ? SATURATED_BYTES : is_strided ? smaller(BUFFER_BYTES, SPAN_BYTES) : SPAN_BYTES) / size;
+    const size_t max_piece = (is_strided ? smaller(BUFFER_BYTES, SPAN_BYTES) : SPAN_BYTES) / size;
+    const size_t min_piece = is_saturated(job) ? SATURATED_BYTES / size : max_piece;
     for (size_t r = 0; r < job->rows; r++) {
         const char *row = (const char *)job->elements + (ptrdiff_t)r * job->row_stride * (ptrdiff_t)size;
         uint64_t least = UINT64_MAX;
-        size_t column = 0;
-        for (size_t first = 0; first < job->columns && least > 0; first += piece) { /* nothing comes before key 0 */
-            if (first % POLL_ELEMENTS == POLL_ELEMENTS - piece && st_is_stopped()) break;
-            const size_t count = smaller(piece, job->columns - first);
+        size_t column = 0, next_streams = best_in_streams == NULL || is_strided ? SIZE_MAX : SPAN_BYTES / size; /* a row may end early */
+        for (size_t first = 0, count; first < job->columns && least > 0; first += count) { /* nothing comes before key 0 */
             const char *from = row + (ptrdiff_t)first * step;
+            size_t at = HAS_NAN;
+            if (first >= next_streams && job->columns - first >= STREAMED_BYTES / size) {
+                at = best_in_streams(job->order, from);
+                next_streams = at == HAS_NAN ? first + POLL_ELEMENTS : first;
+            }
+            const size_t piece = smaller(min_piece + first, max_piece);
+            count = at == HAS_NAN ? smaller(piece, job->columns - first) : STREAMED_BYTES / size;
+            if (first % POLL_ELEMENTS + count >= POLL_ELEMENTS && st_is_stopped()) break;
             if (is_strided) {
                 pack(size, from, job->col_stride, count, buffer);
                 from = buffer;
             }
-            const size_t at = smaller(best_in(job->order, from, count * size, 0), (count - 1) * size);
+            at = smaller(at == HAS_NAN ? best_in(job->order, from, count * size, 0) : at, (count - 1) * size);
             const uint64_t key = st_key_of(job->order, load_lane(size, from + at));
             column = key < least ? first + at / size : column;
             least = key < least ? key : least;
@@ -207,6 +222,7 @@ static int are_adjacent(const st_argmax_rows *job, size_t size) {
 typedef struct format_kernels {
     st_argmax_kernel *short_rows;
     span_kernel *span;
+    stream_kernel *streams;
     run_kernel *run;
 } format_kernels;
 
@@ -222,7 +238,7 @@ typedef struct format_kernels {
         if (!IS_GENERAL_ONLY && are_adjacent(job, size))                                                                                   \
             adjacent_rows(size, job, kernels->run);                                                                                        \
         else                                                                                                                               \
-            long_rows(size, job, kernels->span);                                                                                           \
+            long_rows(size, job, kernels->span, kernels->streams);                                                                         \
     }
 
 DEFINE_ROWS(1)

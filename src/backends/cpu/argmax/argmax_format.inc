@@ -108,10 +108,14 @@ INLINE vec NAME(chunk_maxima)(const scoring *s, const chunk *c, const char *from
     return __builtin_expect(v_any(greater(FORMAT, largest, s->infinity)), 0) ? NAME(lane_maxima)(c) : best;
 }
 
+/* The first step in which a lane reached `overall`. Steps are numbered 0, -1, -2 and so on to `end`, so the earliest has the greatest. */
+INLINE size_t NAME(first_step)(vec best, vec overall, vec where, vec end) {
+    const vec earliest = reduce_maximum((format){SIZE, AS_INTEGER}, choose(SIZE, equal(FORMAT, best, overall), where, end));
+    return (uint8_t)-load_lane(SIZE, &earliest);
+}
+
 INLINE size_t NAME(best_in_chunks)(const scoring *s, const char *from, size_t bytes) {
-    const format numbers = {SIZE, AS_INTEGER};
     const size_t last = bytes - CHUNK_BYTES;
-    /* Chunks are numbered 0, -1, -2 and so on, so that the earliest has the greatest number. */
     vec best = s->lowest, where = {0}, number = {0};
     for (size_t at = 0;; at = smaller(at + CHUNK_BYTES, last)) {
         const chunk c = NAME(load_chunk)(s, from + at, CHUNK_BYTES, CHUNK_VECTORS);
@@ -124,8 +128,7 @@ INLINE size_t NAME(best_in_chunks)(const scoring *s, const char *from, size_t by
         if (at == last) break;
     }
     const vec overall = reduce_maximum(FORMAT, best);
-    const vec earliest = reduce_maximum(numbers, choose(SIZE, equal(FORMAT, best, overall), where, number));
-    const size_t at = smaller((size_t)(uint8_t)-load_lane(SIZE, &earliest) * CHUNK_BYTES, last);
+    const size_t at = smaller(NAME(first_step)(best, overall, where, number) * CHUNK_BYTES, last);
     const chunk c = NAME(load_chunk)(s, from + at, CHUNK_BYTES, CHUNK_VECTORS);
     return at + NAME(search)(&c, &overall);
 }
@@ -155,6 +158,33 @@ static __attribute__((noinline)) size_t NAME(span)(const st_order *order, const 
 }
 
 #if !IS_GENERAL_ONLY && !defined(IS_FALLBACK)
+/* A stream_kernel. It works like best_in_chunks on each stream, in steps of one turn. */
+static size_t NAME(streams)(const st_order *order, const char *from) {
+    const scoring s = NAME(scoring_of)(order);
+    vec best[ST_STREAMS], where[ST_STREAMS] = {{0}}, number = {0}, overall = s.lowest;
+    for (size_t i = 0; i < ST_STREAMS; i++) best[i] = s.lowest;
+    for (size_t at = 0; at < STREAM_BYTES; at += TURN_BYTES, number = v_sub(SIZE, number, v_splat(SIZE, 1)))
+        for (size_t i = 0; i < ST_STREAMS; i++) {
+            vec maxima = best[i];
+#pragma GCC unroll 4
+            for (size_t offset = 0; offset < TURN_BYTES; offset += CHUNK_BYTES) {
+                const char *const next = from + i * STREAM_BYTES + at + offset;
+                const chunk c = NAME(load_chunk)(&s, next, CHUNK_BYTES, CHUNK_VECTORS);
+                if (__builtin_expect(NAME(has_nan)(&c), 0)) return HAS_NAN;
+                maxima = maximum(FORMAT, NAME(chunk_maxima)(&s, &c, next), maxima);
+            }
+            where[i] = choose(SIZE, greater(FORMAT, maxima, best[i]), number, where[i]);
+            best[i] = maxima;
+        }
+    for (size_t i = 0; i < ST_STREAMS; i++) overall = maximum(FORMAT, best[i], overall);
+    overall = reduce_maximum(FORMAT, overall);
+    size_t winner = 0;
+    while (winner < ST_STREAMS - 1 && !v_any(equal(FORMAT, best[winner], overall))) winner++;
+    const size_t turn = NAME(first_step)(best[winner], overall, where[winner], number);
+    const size_t at = smaller(winner * STREAM_BYTES + turn * TURN_BYTES, STREAMED_BYTES - TURN_BYTES); /* even if the row has changed */
+    return at + NAME(span)(order, from + at, TURN_BYTES, 0);
+}
+
 /* Contiguous rows of at most one span each. */
 static void NAME(short_rows)(const st_argmax_rows *given) {
     const st_argmax_rows job = *given; /* a copy, which the outputs cannot alias */
@@ -213,9 +243,9 @@ static void NAME(run)(const st_order *order, tile *restrict t, size_t first, siz
 #endif
 
 #if IS_GENERAL_ONLY && !defined(IS_FALLBACK)
-static const format_kernels NAME(kernels) = {NULL, NAME(span), NULL};
+static const format_kernels NAME(kernels) = {NULL, NAME(span), NULL, NULL};
 #elif !defined(IS_FALLBACK)
-static const format_kernels NAME(kernels) = {NAME(short_rows), NAME(span), EXACT(run)};
+static const format_kernels NAME(kernels) = {NAME(short_rows), NAME(span), NAME(streams), EXACT(run)};
 #endif
 
 #undef FORMAT
