@@ -275,6 +275,7 @@ static void test_sampler_on_long_rows(void **state) {
     (void)state;
     random_state = 4;
     for (size_t i = 0; i < 60; i++) check_every_isa(make_example(1, i % 3 ? 4000 + random_below(20000) : 32760 + i * i, 0), run_sampler);
+    for (size_t i = 0; i < 12; i++) check_every_isa(make_example(1, 65536 + random_below(40000), 0), run_sampler);
 }
 
 /* The first half of each row is the smallest value, so its median lies between the last copy of that and the next value. */

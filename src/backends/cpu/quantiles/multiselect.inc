@@ -13,6 +13,7 @@
 
 #include "base/cancellation.h"
 #include "base/invariant.h"
+#include "base/sample_offset.h"
 #include "cpu/quantiles/multiselect.h"
 #include "cpu/sort/partition.inc"
 
@@ -52,10 +53,12 @@ static inline int contains_its_ranks(const struct part *part) {
     return part->wanted == 0 || (part->ranks[0] >= part->start && part->ranks[part->wanted - 1] - part->start < (int64_t)part->count);
 }
 
+/* Takes one key from each of several equal strata, at a pseudorandom offset, so that no period of the data hides from the sample. */
 static void take_sample(struct part *part, const st_picks *picks, uint64_t samples[MOST_SAMPLES]) {
     part->known = part->count >= 1 << 15 ? MOST_SAMPLES : part->count >= 1 << 12 ? MOST_SAMPLES / 4 : MOST_SAMPLES / 8;
     const size_t step = part->count / part->known;
-    for (size_t i = 0; i < part->known; i++) samples[i] = part->keys[i * step + step / 2];
+    uint64_t random = (uint64_t)part->start + part->count;
+    for (size_t i = 0; i < part->known; i++) samples[i] = part->keys[i * step + st_sample_offset(&random, step)];
     picks->sort(samples, part->known);
     part->samples = samples;
 }

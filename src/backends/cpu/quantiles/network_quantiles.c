@@ -21,6 +21,7 @@
 #include <math.h>
 
 #include "base/invariant.h"
+#include "base/min_max.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "cpu/strided_copy.h"
 #include "rank/element_number.h"
@@ -58,7 +59,6 @@ struct st_network {
     double *weights;
 };
 
-static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
 static size_t round_up(size_t value, size_t multiple) { return (value + multiple - 1) & ~(multiple - 1); }
 
 /* ---- The comparators ---- */
@@ -102,7 +102,7 @@ static size_t lay_out(st_network *network, const st_network_spec *spec, char *sc
     const size_t height = cols <= ST_NETWORK_BLOCK / 2 ? ST_NETWORK_BLOCK / 2 : round_up(cols, ST_NETWORK_BLOCK);
     size_t plane_bytes = MAX_PLANE_BYTES, used = round_up(sizeof *network, 64);
     while (plane_bytes > MIN_PLANE_BYTES && plane_bytes * height > BATCH_BYTES) plane_bytes /= 2;
-    plane_bytes = min_size(plane_bytes, round_up(min_size(spec->max_rows, plane_bytes) * size, ST_MAX_VECTOR_BYTES));
+    plane_bytes = st_min(plane_bytes, round_up(st_min(spec->max_rows, plane_bytes) * size, ST_MAX_VECTOR_BYTES));
     network->size = size;
     network->batch_rows = plane_bytes >> st_size_class(size);
     network->staged_stride = plane_bytes | 64; /* an odd number of cache lines, so that planes use different cache sets */
@@ -208,7 +208,7 @@ static size_t points_needed(const st_network *network) {
         const size_t count = (size_t)st_element_bits(network->batch.nans + row * network->size, 8 * (uint32_t)network->size);
         if (count > nans) nans = count;
     }
-    return min_size(nans + 1, network->points_per_quantile);
+    return st_min(nans + 1, network->points_per_quantile);
 }
 
 static unsigned load_batch(st_network *network, const void *const *planes, size_t offset, size_t rows) {
@@ -268,7 +268,7 @@ int st_network_run_planes(st_network *network, const void *const *planes, size_t
     const size_t size = network->size, rest = rows & (network->lanes - 1), whole = rows - rest;
     int has_nan = 0;
     for (size_t row = 0; row < whole; row += network->batch_rows)
-        has_nan |= run_batch(network, planes, (first + row) * size, row, min_size(network->batch_rows, whole - row), output);
+        has_nan |= run_batch(network, planes, (first + row) * size, row, st_min(network->batch_rows, whole - row), output);
     if (rest == 0) return has_nan;
     clear_last_vector(network, rest);
     for (size_t col = 0; col < network->spec.cols; col++)
@@ -302,7 +302,7 @@ int st_network_run_matrix(st_network *network, const void *input, ptrdiff_t row_
     }
     int has_nan = 0;
     for (size_t row = 0; row < rows; row += network->batch_rows) {
-        const size_t count = min_size(network->batch_rows, rows - row);
+        const size_t count = st_min(network->batch_rows, rows - row);
         stage(network, (const char *)input + (ptrdiff_t)row * row_stride * size, row_stride, col_stride, count, rows - row - count);
         has_nan |= run_batch(network, network->staged_planes, 0, row, count, output);
     }

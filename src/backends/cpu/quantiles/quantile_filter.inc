@@ -3,6 +3,8 @@
  * quantile_filter.inc - the kernels of st_filter_kernels, which sample_select.c explains, and list_changes.
  * `type` is the elements' dtype.
  */
+#include "base/min_max.h"
+#include "base/streams.h"
 #include "cpu/quantiles/quantile_kernels.h"
 
 INLINE int is_float_lane(st_dtype type) { return type == ST_F32 || type == ST_F64; }
@@ -28,6 +30,22 @@ typedef struct filter_state {
     vec lower, upper, nans; /* per lane. Floats count what is at least low and at most high; integers, what is beyond them */
     size_t copied;
 } filter_state;
+
+enum { LINE = 64, MAX_AHEAD = 8 << 10, STREAM_AHEAD = 1 << 10 };
+
+/* The first `bytes` are read in rounds, of cache lines that are `step` apart: the length of a stream, or one line if there is only one. */
+typedef struct line_order {
+    size_t bytes, step, ahead; /* ahead: the prefetch distance */
+} line_order;
+
+INLINE line_order line_order_of(size_t bytes) {
+    /* The next short row usually follows this one, and its sample would otherwise wait for memory. The shortest streams gain less. */
+    if (!st_is_streamed(bytes / 2)) return (line_order){bytes - bytes % LINE, LINE, st_min(bytes, MAX_AHEAD)};
+    const size_t step = bytes / ST_STREAMS / LINE * LINE;
+    return (line_order){ST_STREAMS * step, step, STREAM_AHEAD};
+}
+
+INLINE void prefetch(const char *line, size_t ahead) { __builtin_prefetch((const void *)((uintptr_t)line + ahead), 0, 2); }
 
 /* `valid` is NULL if all lanes are. */
 INLINE void filter_vector(st_dtype type, int copies, vec v, const vec *valid, filter_state *state, char *to) {
@@ -76,44 +94,46 @@ INLINE four_masks filter_four(st_dtype type, const char *from, vec low, vec high
     return masks;
 }
 
-/* filter_vector with copying, for the whole cache lines at the start. Returns how many bytes it has read. */
-INLINE size_t filter_lines(st_dtype type, const char *elements, size_t bytes, filter_state *state, char *to) {
-    const size_t size = lane_size(type), whole = bytes - bytes % 64;
+/* filter_vector with copying, for the whole cache lines at the start. */
+INLINE void filter_lines(st_dtype type, const char *elements, line_order lines, filter_state *state, char *to) {
+    const size_t size = lane_size(type);
     vec_u32 lowers = {0}, numbers = {0};
     char *end = to;
-    for (const char *line = elements; line < elements + whole; line += 64) {
+    for (size_t first = 0; first < lines.step; first += LINE)
+        for (size_t line = first; line < lines.bytes; line += lines.step) {
+            prefetch(elements + line, lines.ahead);
 #pragma GCC unroll 4
-        for (size_t at = 0; at < 64; at += 4 * size) {
-            const four_masks masks = filter_four(type, line + at, state->low, state->high, &end);
-            lowers -= (vec_u32)masks.lower;
-            numbers -= (vec_u32)masks.numbers;
+            for (size_t at = 0; at < LINE; at += 4 * size) {
+                const four_masks masks = filter_four(type, elements + line + at, state->low, state->high, &end);
+                lowers -= (vec_u32)masks.lower;
+                numbers -= (vec_u32)masks.numbers;
+            }
         }
-    }
     state->lower = (vec){(long long)v_sum(4, (vec)lowers)};
-    state->nans = (vec){is_float_lane(type) ? (long long)(whole / size - v_sum(4, (vec)numbers)) : 0};
+    state->nans = (vec){is_float_lane(type) ? (long long)(lines.bytes / size - v_sum(4, (vec)numbers)) : 0};
     state->copied = (size_t)(end - to) / size;
-    return whole;
 }
 #endif
 
 INLINE st_range_counts filter(st_dtype type, int copies, const char *elements, size_t count, st_key_range range, char *to) {
-    enum { LINE = 64, MAX_PREFETCH_BYTES = 8 << 10 };
     const size_t size = lane_size(type), bytes = count * size, rest = bytes % VECTOR_BYTES;
-    /* The next short row usually follows this one, and its sample would otherwise wait for memory. */
-    const uintptr_t ahead = (uintptr_t)elements + (bytes < MAX_PREFETCH_BYTES ? bytes : MAX_PREFETCH_BYTES);
+    const line_order lines = line_order_of(bytes);
     char padded[VECTOR_BYTES] = {0}; /* the last vector overlaps the one before it, if there is one */
     if (bytes < VECTOR_BYTES && bytes > 0) memcpy(padded + VECTOR_BYTES - bytes, elements, bytes);
     filter_state state = {.low = element_of_key(type, range.low), .high = element_of_key(type, range.high)};
-    size_t at = 0;
 #if defined(HAS_VECTOR_PAIRS)
-    if (copies) at = filter_lines(type, elements, bytes, &state, to);
+    if (copies)
+        filter_lines(type, elements, lines, &state, to);
+    else
 #endif
-    for (; at + LINE <= bytes; at += LINE) {
-        __builtin_prefetch((const void *)(ahead + at), 0, 2);
+        for (size_t first = 0; first < lines.step; first += LINE)
+            for (size_t at = first; at < lines.bytes; at += lines.step) {
+                prefetch(elements + at, lines.ahead);
 #pragma GCC unroll 4
-        for (size_t i = 0; i < LINE; i += VECTOR_BYTES) filter_vector(type, copies, v_load(elements + at + i), NULL, &state, to);
-    }
-    for (; at + VECTOR_BYTES <= bytes; at += VECTOR_BYTES) filter_vector(type, copies, v_load(elements + at), NULL, &state, to);
+                for (size_t i = 0; i < LINE; i += VECTOR_BYTES) filter_vector(type, copies, v_load(elements + at + i), NULL, &state, to);
+            }
+    for (size_t at = lines.bytes; at + VECTOR_BYTES <= bytes; at += VECTOR_BYTES)
+        filter_vector(type, copies, v_load(elements + at), NULL, &state, to);
     const vec valid = v_less(signed_lane(size), v_splat(size, (VECTOR_BYTES - rest) / size - 1), v_lane_numbers(size));
     filter_vector(type, copies, v_load(bytes < VECTOR_BYTES ? padded : elements + bytes - VECTOR_BYTES), &valid, &state, to);
     const size_t nans = v_sum(size, state.nans), lower = v_sum(size, state.lower), upper = v_sum(size, state.upper);

@@ -84,8 +84,8 @@ typedef struct st_picked {
 
 typedef struct st_filter_kernels {
     /*
-     * Counts fewer than 2^32 elements. Unless `to` is NULL, copies those in the range to it, in order; it has room for count and a vector.
-     * If `to` is NULL, the range must not be empty.
+     * Counts fewer than 2^32 elements. Unless `to` is NULL, copies those in the range to it; it has room for count and a vector. They
+     * keep their order if the input is too short for streams (st_is_streamed). If `to` is NULL, the range must not be empty.
      */
     st_range_counts (*filter)(const void *elements, size_t count, st_key_range range, void *to);
     /* Returns the keys at two ranks of 1 to ST_MAX_PICKED elements without NaN. May read up to a vector past their end. */

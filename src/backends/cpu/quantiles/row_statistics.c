@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/cancellation.h"
+#include "rank/element_bits.h"
 #include "spiraltorch/rank.h"
 
 /* Elements that are looked at together; rows of so few are sorted. */
@@ -25,18 +26,6 @@ static const char *element_at(const st_row_ranker *ranker, const st_ranked_row *
     return row->elements + (ptrdiff_t)column * row->stride * (ptrdiff_t)ranker->size;
 }
 
-static void write_bits(uint64_t bits, size_t size, char *to) {
-    const uint8_t byte = (uint8_t)bits;
-    const uint16_t half = (uint16_t)bits;
-    const uint32_t word = (uint32_t)bits;
-    memcpy(to,
-           size == 1   ? (const void *)&byte
-           : size == 2 ? (const void *)&half
-           : size == 4 ? (const void *)&word
-                       : (const void *)&bits,
-           size);
-}
-
 static size_t count_keys(const st_row_ranker *ranker, const st_ranked_row *row, const st_order *order, uint64_t low, uint64_t high) {
     return ranker->kernels->count(order, row->elements, row->stride, row->cols, low, high);
 }
@@ -47,7 +36,7 @@ static void write_equals(const st_row_ranker *ranker, const st_ranked_row *row, 
     if (key == zero) { /* as a rule all zeros are alike */
         const size_t minus = count_keys(ranker, row, &ranker->as_bits, ranker->order.negative_zero, ranker->order.negative_zero);
         const uint64_t bits = minus == 0 ? 0 : ranker->order.negative_zero;
-        for (size_t i = first; i < last; i++) write_bits(bits, ranker->size, row->values + i * ranker->size);
+        for (size_t i = first; i < last; i++) st_store_bits(ranker->size, bits, row->values + i * ranker->size);
         if (minus == 0 || minus == count_keys(ranker, row, &ranker->order, zero, zero)) return;
     }
     st_wide equals[CHUNK];
@@ -69,8 +58,8 @@ static void write_values(const st_row_ranker *ranker, const st_ranked_row *row) 
     const int is_float = ranker->order.negative_zero != 0;
     for (size_t i = 0; i < wanted; i++) {
         const uint64_t key = row->found[i];
-        write_bits(key == ranker->order.nan_key && is_float ? ranker->order.infinity + 1 : st_bits_of(&ranker->order, key), ranker->size,
-                   row->values + i * ranker->size);
+        const uint64_t bits = key == ranker->order.nan_key && is_float ? ranker->order.infinity + 1 : st_bits_of(&ranker->order, key);
+        st_store_bits(ranker->size, bits, row->values + i * ranker->size);
         if (!is_float || (key != ranker->order.flip && key != ranker->order.nan_key)) continue;
         const size_t first = i;
         while (i + 1 < wanted && row->found[i + 1] == key) i++;

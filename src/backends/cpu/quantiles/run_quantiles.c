@@ -10,7 +10,9 @@
 #include "base/fail.h"
 #include "base/invariant.h"
 #include "base/memory.h"
+#include "base/min_max.h"
 #include "base/pool.h"
+#include "base/sample_offset.h"
 #include "cpu/quantiles/network_quantiles.h"
 #include "cpu/quantiles/quantile_kernels.h"
 #include "cpu/quantiles/sample_select.h"
@@ -57,8 +59,6 @@ typedef union worker_header {
     char padding[64];
 } worker_header;
 
-static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
-
 static const char *input_row(const struct job *job, size_t row) {
     return job->input + (ptrdiff_t)row * (ptrdiff_t)job->request->row_stride * (ptrdiff_t)job->size;
 }
@@ -101,7 +101,7 @@ static void run_item(void *argument, int64_t item, int32_t worker) {
     const st_quantile_request *request = job->request;
     worker_header *header = (worker_header *)(void *)(job->scratch + (size_t)worker * job->worker_bytes);
     char *const band = (char *)(header + 1), *const memory = band + job->band_bytes;
-    const size_t first = (size_t)item * job->item_rows, rows = min_size(job->item_rows, (size_t)request->rows - first);
+    const size_t first = (size_t)item * job->item_rows, rows = st_min(job->item_rows, (size_t)request->rows - first);
     ST_INVARIANT(first < (size_t)request->rows && (job->band_rows == 0 || rows <= job->band_rows));
     int has_nan;
     if (HAS_NETWORKS && job->uses_network) {
@@ -128,7 +128,7 @@ static size_t network_cost(const st_quantile_request *request, size_t size, size
     const size_t cols = (size_t)request->cols, levels = (size_t)(32 - __builtin_clz((unsigned)(cols - 1) / ST_NETWORK_BLOCK | 1));
     const size_t sorting = cols * (8 + levels * levels) / (cols > MAX_CACHED_COLS ? 4 : 5);
     const size_t setup = request->rows < (int64_t)lanes ? 4 * cols : 0;
-    const size_t transposing = request->row_stride == 1 ? 0 : cols * min_size(lanes, (size_t)request->rows) / 10;
+    const size_t transposing = request->row_stride == 1 ? 0 : cols * st_min(lanes, (size_t)request->rows) / 10;
     const int lacks_minimum = size == 8 && request->dtype != ST_F64 && vector_bytes < ST_MAX_VECTOR_BYTES;
     return (lacks_minimum ? sorting * 3 / 2 : sorting) + setup + transposing;
 }
@@ -136,7 +136,7 @@ static size_t network_cost(const st_quantile_request *request, size_t size, size
 /* The cost of one row by sampling, or by multiselect for many quantiles. A single quantile can reuse the previous row's range. */
 static size_t row_cost(const st_quantile_request *request, size_t size) {
     const size_t cols = (size_t)request->cols, count = (size_t)request->count;
-    const size_t per_quantile = min_size(count == 1 ? 220 : 330, 70 + 2 * cols) + cols * (size == 8 ? 12 : 7) / 20;
+    const size_t per_quantile = st_min(count == 1 ? 220 : 330, 70 + 2 * cols) + cols * (size == 8 ? 12 : 7) / 20;
     const size_t copying = request->col_stride == 1 ? 0 : cols * size / 12;
     return copying + (count <= ST_SAMPLER_MAX_QUANTILES ? count * per_quantile : 500 + 4 * cols + 60 * count);
 }
@@ -145,23 +145,21 @@ static size_t row_cost(const st_quantile_request *request, size_t size) {
 static int prefers_network(const st_quantile_request *request, size_t size, size_t vector_bytes) {
     if (!HAS_NETWORKS || request->cols > ST_NETWORK_MAX_COLS) return 0;
     const int64_t points = request->count * (request->nan == ST_QUANTILE_NAN_OMITTED ? request->cols : 1);
-    const size_t lanes = min_size(vector_bytes, 32) >> st_size_class(size);
+    const size_t lanes = st_min(vector_bytes, 32) >> st_size_class(size);
     return points <= MAX_NETWORK_POINTS &&
-           network_cost(request, size, lanes, vector_bytes) < min_size(lanes, (size_t)request->rows) * row_cost(request, size);
+           network_cost(request, size, lanes, vector_bytes) < st_min(lanes, (size_t)request->rows) * row_cost(request, size);
 }
 
-/*
- * Whether nearly all elements of a row are the same, such as NaN or 0, judging by pairs from all over the matrix. The positions are
- * multiples of the golden ratio, which follow no period.
- */
+/* Whether nearly all elements of a row are the same, such as NaN or 0, judging by pseudorandom pairs from all over the matrix. */
 static int has_dominant_value(const struct job *job) {
     enum { PAIRS = 32, MAX_DIFFERENT = 6 };
-    const size_t rows = (size_t)job->request->rows, half = (size_t)job->request->cols / 2;
+    const size_t rows = (size_t)job->request->rows, cols = (size_t)job->request->cols;
+    uint64_t random = 0;
     int different = 0;
     for (uint32_t i = 0; i < PAIRS && different <= MAX_DIFFERENT; i++) {
-        const size_t row = rows / PAIRS * i + rows % PAIRS * i / PAIRS, col = half * ((i * 0x9e3779b9U) >> 16) >> 16;
-        const char *element = input_row(job, row) + col * job->size;
-        different += memcmp(element, element + half * job->size, job->size) != 0;
+        const char *row = input_row(job, st_sample_offset(&random, rows));
+        const size_t first = st_sample_offset(&random, cols), second = st_sample_offset(&random, cols);
+        different += memcmp(row + first * job->size, row + second * job->size, job->size) != 0;
     }
     return different <= MAX_DIFFERENT;
 }
@@ -201,8 +199,8 @@ static size_t plan_sampler(struct job *job, st_isa isa, const double *q, const s
     const st_quantile_request *request = job->request;
     const size_t rows = (size_t)request->rows, cols = (size_t)request->cols;
     const int is_interleaved = request->row_stride == 1 && request->col_stride != 1 && rows > 1;
-    const size_t band = is_interleaved && cols > ST_SAMPLER_SHORT_ROW ? min_size(rows, ST_SAMPLER_MAX_BAND) : 0;
-    job->item_rows = band != 0 ? band : is_interleaved ? min_size(rows, BAND_BYTES / job->size) : ITEM_ELEMENTS / cols + 1;
+    const size_t band = is_interleaved && cols > ST_SAMPLER_SHORT_ROW ? st_min(rows, ST_SAMPLER_MAX_BAND) : 0;
+    job->item_rows = band != 0 ? band : is_interleaved ? st_min(rows, BAND_BYTES / job->size) : ITEM_ELEMENTS / cols + 1;
     const int shares_rows = rows < 2 * (size_t)services->threads * job->item_rows && (band != 0 || cols >= 2 * MIN_SHARED);
     job->sampler = (st_sampler_spec){.isa = isa,
                                      .dtype = request->dtype,
@@ -236,7 +234,7 @@ st_status st_cpu_run_quantiles(st_isa isa, const st_quantile_request *request, c
     size_t bytes = job.uses_network ? plan_network(&job, isa, q) : plan_sampler(&job, isa, q, services);
     const size_t items = ((size_t)request->rows - 1) / job.item_rows + 1;
     const int is_serial = items == 1 || job.sampler.workers > 1 || request->rows <= MIN_SHARED / request->cols;
-    const size_t workers = is_serial ? 1 : min_size(items, (size_t)services->threads);
+    const size_t workers = is_serial ? 1 : st_min(items, (size_t)services->threads);
     if (!st_add_size(bytes, sizeof(worker_header) + job.band_bytes, &job.worker_bytes) ||
         !st_multiply_size(job.worker_bytes, workers, &bytes) || !st_add_size(bytes, 64, &bytes))
         return st_fail(ST_E_MEMORY, "cols is %lld; the scratch memory does not fit in the address space", (long long)request->cols);

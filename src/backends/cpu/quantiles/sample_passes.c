@@ -3,12 +3,10 @@
 #include "cpu/quantiles/sample_passes.h"
 
 #include "base/invariant.h"
+#include "base/min_max.h"
 #include "cpu/strided_copy.h"
 
-/* The elements of each row that a thread takes at a time. */
 enum { ITEM = 8 * ST_SAMPLER_CHUNK };
-
-static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
 
 const char *st_sampler_read_chunk(const st_sampler *sampler, const st_sampled_row *from, size_t first, size_t count, char *buffer) {
     ST_INVARIANT(count <= ST_SAMPLER_CHUNK && first + count <= from->count);
@@ -34,15 +32,27 @@ static void tally_chunk(const st_sampler *sampler, st_range_tally *sums, const c
     if (counts.nans != 0) atomic_fetch_add_explicit(&sums->nans, counts.nans, memory_order_relaxed);
 }
 
+/* Whether an item is filtered in place and all at once, which lets the kernel read it as several streams. */
+static int is_streamed(const st_long_pass *pass) {
+    return pass->ranges == 1 && pass->from.stride == 1 && !pass->from.is_narrow && pass->from.count > ST_SAMPLER_SHORT_ROW;
+}
+
+/* The elements of each row that a thread takes at a time. */
+static size_t item_size(const st_long_pass *pass) { return is_streamed(pass) ? ST_SAMPLER_SHORT_ROW : ITEM; }
+
 static void filter_item(void *argument, int64_t item, int32_t worker) {
     const st_long_pass *pass = argument;
     const st_sampler *sampler = pass->sampler;
     ST_INVARIANT(worker < sampler->spec.workers);
-    const size_t size = sampler->size, end = min_size(((size_t)item + 1) * ITEM, pass->from.count);
+    const size_t size = sampler->size, start = (size_t)item * item_size(pass), end = st_min(start + item_size(pass), pass->from.count);
     char *const buffer = sampler->buffers + (size_t)worker * sampler->worker_bytes, *const kept = buffer + ST_SAMPLER_CHUNK_BYTES;
     char *const band = kept + ST_SAMPLER_CHUNK_BYTES;
-    for (size_t first = (size_t)item * ITEM; first < end; first += ST_SAMPLER_CHUNK) {
-        const size_t count = min_size(ST_SAMPLER_CHUNK, end - first);
+    if (is_streamed(pass)) {
+        tally_chunk(sampler, pass->tallies, pass->from.elements + start * sampler->lane_size, end - start, buffer);
+        return;
+    }
+    for (size_t first = start; first < end; first += ST_SAMPLER_CHUNK) {
+        const size_t count = st_min(ST_SAMPLER_CHUNK, end - first);
         if (pass->rows > 1)
             sampler->all_kernels->transpose[st_size_class(size)](pass->from.elements + (ptrdiff_t)(first * size) * pass->from.stride,
                                                                  pass->from.stride, count, pass->rows, band, ST_SAMPLER_CHUNK_BYTES / size);
@@ -58,6 +68,7 @@ static void filter_item(void *argument, int64_t item, int32_t worker) {
 
 int st_long_pass_run(st_long_pass *pass) {
     const st_sampler_spec *spec = &pass->sampler->spec;
-    const size_t items = (pass->from.count - 1) / ITEM + 1, workers = min_size((size_t)spec->workers, (items * pass->rows + 3) / 4);
+    const size_t items = (pass->from.count - 1) / item_size(pass) + 1, short_items = (pass->from.count - 1) / ITEM + 1;
+    const size_t workers = st_min((size_t)spec->workers, (short_items * pass->rows + 3) / 4);
     return st_pool_run_stoppable(spec->pool, (int32_t)workers, (int64_t)items, filter_item, pass);
 }

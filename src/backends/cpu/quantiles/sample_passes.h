@@ -33,7 +33,7 @@ struct st_sampler {
     st_key_range all_keys;
     const st_filter_kernels *as_integers; /* which tell -0 from +0 */
     st_key_range negative_zero;           /* for them */
-    char *buffers;                        /* for each worker: two chunks, and one for each row of a band */
+    char *buffers; /* for each worker: two chunks and one for each row of a band, or a short row's length of a long one */
     size_t worker_bytes;
     st_sampler_arena survivors; /* for the first row of a band; those of the others follow */
     st_sampler_arena memory;

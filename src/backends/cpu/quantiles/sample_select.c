@@ -25,9 +25,11 @@
 
 #include "base/cancellation.h"
 #include "base/invariant.h"
+#include "base/min_max.h"
+#include "base/sample_offset.h"
 #include "cpu/quantiles/sample_passes.h"
 #include "cpu/quantiles/sample_shortcuts.h"
-#include "cpu/strided_copy.h"
+#include "rank/element_bits.h"
 #include "rank/element_number.h"
 #include "rank/quantile_math.h"
 #include "spiraltorch/quantile.h"
@@ -58,8 +60,6 @@ typedef struct found_keys {
     int64_t key, next; /* of the rank, and of the next one */
     int has_next;
 } found_keys;
-
-static size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
 
 static span whole_row(const st_sampler *sampler) { return (span){NULL, sampler->row.count}; }
 
@@ -136,16 +136,14 @@ static size_t sample_size(size_t count) {
     return size;
 }
 
-/* Copies one element from each of `count` equal parts. The offsets are multiples of the golden ratio, which follow no period. */
+/* Copies one element from each of `count` equal parts. The offsets are pseudorandom, so no period of the data matches them. */
 INLINE void gather_sample(size_t size, st_sampler *sampler, span from, size_t count, char *to) {
-    const size_t part = from.count >> __builtin_ctz((unsigned)count), spread = min_size(part, UINT32_MAX);
+    const size_t part = from.count >> __builtin_ctz((unsigned)count);
     const ptrdiff_t step = (from.elements == NULL ? sampler->row.stride : 1) * (ptrdiff_t)size;
     const char *const elements = from.elements == NULL ? sampler->row.elements : from.elements;
     uint64_t random = sampler->random;
-    for (size_t i = 0; i < count; i++) {
-        random += 0x9e3779b97f4a7c15U;
-        memcpy(to + i * size, elements + (ptrdiff_t)(i * part + (size_t)((random >> 32) * spread >> 32)) * step, size);
-    }
+    for (size_t i = 0; i < count; i++)
+        memcpy(to + i * size, elements + (ptrdiff_t)(i * part + st_sample_offset(&random, part)) * step, size);
     sampler->random = random;
 }
 
@@ -315,7 +313,7 @@ static int sign_of_zero(const st_sampler *sampler, size_t rank, int *is_negative
     const st_sampled_row *row = &sampler->row;
     char *const zeros = sampler->buffers + ST_SAMPLER_CHUNK_BYTES;
     for (size_t first = 0, place = rank - counts.below; first < row->count; first += ST_SAMPLER_CHUNK) {
-        const size_t count = min_size(ST_SAMPLER_CHUNK, row->count - first);
+        const size_t count = st_min(ST_SAMPLER_CHUNK, row->count - first);
         const size_t met =
             sampler->kernels->filter(st_sampler_read_chunk(sampler, row, first, count, sampler->buffers), count, zero, zeros).inside;
         if (place < met) {
@@ -325,14 +323,6 @@ static int sign_of_zero(const st_sampler *sampler, size_t rank, int *is_negative
         place -= met;
     }
     return 0;
-}
-
-static void store_bits(uint64_t bits, size_t size, void *to) {
-    const uint8_t byte = (uint8_t)bits;
-    const uint16_t half = (uint16_t)bits;
-    const uint32_t word = (uint32_t)bits;
-    const void *from = size == 1 ? (const void *)&byte : size == 2 ? (const void *)&half : size == 4 ? (const void *)&word : &bits;
-    st_copy_strided(size, from, 0, 1, to, 0);
 }
 
 /* Stores the row's element that has this key and rank. */
@@ -348,7 +338,7 @@ static int store_element(const st_sampler *sampler, int64_t key, size_t rank, vo
     } else if (dtype == ST_U32 || dtype == ST_U64) {
         bits ^= sign;
     }
-    store_bits(bits, sampler->size, to);
+    st_store_bits(sampler->size, bits, to);
     return 1;
 }
 
@@ -362,7 +352,7 @@ static int find_next_key(st_sampler *sampler, int64_t key, size_t rank, st_sampl
     next->key = sampler->all_keys.high;
     for (size_t first = 0; first < row->count; first += ST_SAMPLER_CHUNK) {
         if (first != 0 && first % ST_SAMPLER_SHORT_ROW == 0 && st_is_stopped()) return 0;
-        const size_t count = min_size(ST_SAMPLER_CHUNK, row->count - first);
+        const size_t count = st_min(ST_SAMPLER_CHUNK, row->count - first);
         const int64_t above = sampler->kernels->successor(st_sampler_read_chunk(sampler, row, first, count, sampler->buffers), count, key);
         if (above < next->key) next->key = above;
     }
@@ -408,8 +398,7 @@ INLINE st_sampler_arena load_row(st_sampler *sampler, const char *elements, ptrd
     if (cols <= ST_SAMPLER_SHORT_ROW && (sampler->row.is_narrow || stride != 1)) {
         char *copy = st_sampler_take(sampler, &memory, cols);
         for (size_t first = 0; first < cols; first += ST_SAMPLER_CHUNK)
-            st_sampler_read_chunk(sampler, &sampler->row, first, min_size(ST_SAMPLER_CHUNK, cols - first),
-                                  copy + first * sampler->lane_size);
+            st_sampler_read_chunk(sampler, &sampler->row, first, st_min(ST_SAMPLER_CHUNK, cols - first), copy + first * sampler->lane_size);
         sampler->row = (st_sampled_row){copy, 1, cols, 0};
     }
     return memory;
@@ -517,12 +506,15 @@ enum { HEADER_BYTES = (sizeof(st_sampler) + 63) / 64 * 64 };
 static size_t lane_size_of(st_dtype dtype) { return st_dtype_size(dtype) == 8 ? 8 : 4; }
 
 /* In elements, a multiple of 16. A short row may be copied, and then lose few elements in each of its first rounds. */
-static size_t arena_capacity(size_t cols) { return (4 * min_size(cols, ST_SAMPLER_SHORT_ROW) + cols / 8 + 512) / 16 * 16; }
+static size_t arena_capacity(size_t cols) { return (4 * st_min(cols, ST_SAMPLER_SHORT_ROW) + cols / 8 + 512) / 16 * 16; }
 
 /* For each row of a band. The range of a longer row holds a smaller fraction of it. */
-static size_t survivor_capacity(size_t cols) { return (min_size(cols / 8, (1 << 16) + cols / 24) + 8192) / 16 * 16; }
+static size_t survivor_capacity(size_t cols) { return (st_min(cols / 8, (1 << 16) + cols / 24) + 8192) / 16 * 16; }
 
-static size_t worker_bytes(const st_sampler_spec *spec) { return (2 + spec->max_band) * ST_SAMPLER_CHUNK_BYTES; }
+static size_t worker_bytes(const st_sampler_spec *spec) {
+    const size_t streamed = spec->max_cols > ST_SAMPLER_SHORT_ROW ? ST_SAMPLER_SHORT_ROW * lane_size_of(spec->dtype) : 0;
+    return st_max((2 + spec->max_band) * ST_SAMPLER_CHUNK_BYTES, streamed + ST_MAX_VECTOR_BYTES);
+}
 
 size_t st_sampler_bytes(const st_sampler_spec *spec) {
     if (spec->max_cols > SIZE_MAX / 32) return SIZE_MAX;
