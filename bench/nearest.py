@@ -3,7 +3,7 @@
 """Benchmarks st_nearest against Faiss, scikit-learn and PyTorch, with the same vectors and thread count, in interleaved runs.
 
 Prints the median time of each in milliseconds, and the speedup over the fastest alternative. Single-threaded runs use CPU time, which other
-processes affect least. As a baseline, it also times the matrix product in NumPy's BLAS or, for a single query, one read of the database.
+processes affect least. As a baseline, it also times the matrix product in NumPy's BLAS.
 Results are first checked against Faiss. For few queries, Faiss runs both with and without BLAS, and the faster counts.
 
 Libraries that are not installed are skipped: pip install numpy faiss-cpu scikit-learn torch.
@@ -152,17 +152,14 @@ def peers(np: Any, threads: int, only: list[str] | None) -> dict[str, Search]:
 
 
 def product_alone(np: Any) -> Search:
-    """What no search by products can be below: the product by BLAS, or one read where there is one query."""
+    """The product by BLAS, without any selection."""
     out: list[Any] = []
 
-    def run(queries: Any, database: Any, _k: int) -> Any:
-        if len(queries) == 1:
-            return database.view(np.uint32).max()
+    def run(queries: Any, database: Any, _k: int) -> None:
         if not out or out[0].shape != (min(BLOCK, len(queries)), len(database)):
             out[:] = [np.empty((min(BLOCK, len(queries)), len(database)), np.float32)]
         for first in range(0, len(queries), BLOCK):
             np.matmul(queries[first:first + BLOCK], database.T, out=out[0])
-        return None
 
     return run
 

@@ -56,7 +56,10 @@ void st_bench_crew_stop(st_bench_crew *crew);
 /* Runs job on `workers` threads at once; returns the nanoseconds from the moment all are awake until the last is done. */
 double st_bench_crew_run(st_bench_crew *crew, int32_t workers, st_bench_job *job, void *argument);
 
-/* Nanoseconds of one pass that only reads `bytes` at `memory` with up to `threads` threads; the mean of `repeats` passes. */
+/*
+ * Nanoseconds of one pass that only reads `bytes` at `memory` with up to `threads` threads: the mean of `repeats` passes, with the
+ * fastest of 1, 4 and 8 streams per thread.
+ */
 double st_bench_read(st_bench_crew *crew, int32_t threads, const void *memory, size_t bytes, int64_t repeats);
 
 /* ---- peers (bench_peers.c) --------------------------------------------------------------------------------------- */

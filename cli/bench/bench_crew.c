@@ -142,20 +142,23 @@ double st_bench_crew_run(st_bench_crew *crew, int32_t workers, st_bench_job *job
 
 /*
  * Four sums at once, in lanes as wide as a register: a compiler keeps wider ones in memory, and reads no faster than they are
- * stored.
+ * stored. The bytes are divided into `streams` parts, and 256 bytes of each are read in turn.
  */
 #define READ_WITH(name, attributes, width)                                                                             \
     typedef uint64_t name##_lanes __attribute__((vector_size(width), may_alias, aligned(1)));                          \
-    attributes static uint64_t name(const unsigned char *memory, size_t bytes) {                                       \
+    attributes static uint64_t name(const unsigned char *memory, size_t bytes, size_t streams) {                       \
         name##_lanes a = {0}, b = {0}, c = {0}, d = {0};                                                               \
-        size_t at = 0;                                                                                                 \
-        for (; at + 256 <= bytes; at += 256) {                                                                         \
-            const name##_lanes *block = (const name##_lanes *)(const void *)(memory + at);                             \
-            for (int i = 0; i < 256 / (width); i += 4) {                                                               \
-                a += block[i];                                                                                         \
-                b += block[i + 1];                                                                                     \
-                c += block[i + 2];                                                                                     \
-                d += block[i + 3];                                                                                     \
+        const size_t length = bytes / 256 / streams * 256, step = streams == 1 ? 256 : length;                         \
+        const size_t whole = streams * length;                                                                         \
+        for (size_t first = 0; first < step; first += 256) {                                                           \
+            for (size_t at = first; at < whole; at += step) {                                                          \
+                const name##_lanes *block = (const name##_lanes *)(const void *)(memory + at);                         \
+                for (int i = 0; i < 256 / (width); i += 4) {                                                           \
+                    a += block[i];                                                                                     \
+                    b += block[i + 1];                                                                                 \
+                    c += block[i + 2];                                                                                 \
+                    d += block[i + 3];                                                                                 \
+                }                                                                                                      \
             }                                                                                                          \
         }                                                                                                              \
         a += b + c + d;                                                                                                \
@@ -163,7 +166,7 @@ double st_bench_crew_run(st_bench_crew *crew, int32_t workers, st_bench_job *job
         for (int i = 0; i < (width) / 8; i++) {                                                                        \
             total += a[i];                                                                                             \
         }                                                                                                              \
-        for (; at < bytes; at++) {                                                                                     \
+        for (size_t at = whole; at < bytes; at++) {                                                                    \
             total += memory[at];                                                                                       \
         }                                                                                                              \
         return total;                                                                                                  \
@@ -198,10 +201,18 @@ static int has_avx512(void) { return has(bit_AVX512F, 0xe6); }
 
 typedef struct read_job {
     const unsigned char *memory;
-    size_t bytes;
+    size_t bytes, streams;
     int64_t repeats;
-    uint64_t (*read)(const unsigned char *memory, size_t bytes);
+    uint64_t (*read)(const unsigned char *memory, size_t bytes, size_t streams);
 } read_job;
+
+/* Streams of 128 KiB are faster than longer ones. What does not fill a round of turns is read as one stream. */
+static uint64_t read_streams(const read_job *job, size_t first, size_t last) {
+    const size_t block = job->streams << 17, end = last - (last - first) % (256 * job->streams);
+    uint64_t total = 0;
+    for (size_t at = first; at < end; at += block) total += job->read(job->memory + at, end - at < block ? end - at : block, job->streams);
+    return total + job->read(job->memory + end, last - end, 1);
+}
 
 static void read_part(void *argument, int32_t worker, int32_t workers) {
     const read_job *job = argument;
@@ -210,13 +221,13 @@ static void read_part(void *argument, int32_t worker, int32_t workers) {
     const size_t first = share * (size_t)worker;
     const size_t last = worker == workers - 1 ? job->bytes : first + share;
     for (int64_t i = 0; i < job->repeats; i++) {
-        uint64_t total = job->read(job->memory + first, last - first);
+        uint64_t total = job->streams == 1 ? job->read(job->memory + first, last - first, 1) : read_streams(job, first, last);
         __asm__ volatile("" : "+r"(total) : : "memory"); /* or the sum would be dropped, or taken once for all repeats */
     }
 }
 
 double st_bench_read(st_bench_crew *crew, int32_t threads, const void *memory, size_t bytes, int64_t repeats) {
-    read_job job = {memory, bytes, repeats, read_portable};
+    read_job job = {memory, bytes, 1, repeats, read_portable};
 #if defined(__x86_64__)
     static _Thread_local int bits; /* asked once: in a virtual machine CPUID takes long, and stirs the caches */
     if (bits == 0) bits = has_avx512() ? 512 : has_avx2() ? 256 : 128;
@@ -225,5 +236,11 @@ double st_bench_read(st_bench_crew *crew, int32_t threads, const void *memory, s
     /* A second thread for less than 64 KiB costs more than it reads: the limit is the faster way. */
     const size_t useful = bytes / 65536;
     const int32_t workers = useful < (size_t)threads ? (useful > 0 ? (int32_t)useful : 1) : threads;
-    return st_bench_crew_run(crew, workers, read_part, &job) / (double)repeats;
+    double best = st_bench_crew_run(crew, workers, read_part, &job);
+    /* One stream does not reach the bandwidth of memory, and the best number depends on the CPU. */
+    for (job.streams = 4; job.streams <= 8 && useful > 0; job.streams *= 2) {
+        const double ns = st_bench_crew_run(crew, workers, read_part, &job);
+        if (ns < best) best = ns;
+    }
+    return best / (double)repeats;
 }
