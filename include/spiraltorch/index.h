@@ -142,9 +142,10 @@ ST_API st_status st_index_within_open(st_context *context, st_index *index, cons
 /*
  * Saves an index to path. If path is NULL, it saves to the file that the index was opened from or last saved to. Changes are appended to
  * that file, unless a quarter of its vectors have been removed, or a tenth of it consists of small appended parts. In those cases, and for
- * any other path, a new file is written and atomically replaces the old one. On ST_OK all data is on disk; otherwise the file is unchanged.
- * Appending and merging small parts keep a file's format version; other new files have the latest. docs/guide/vector-index.md describes the
- * format, which later releases can read. Thread-safe. Errors:
+ * any other path, a new file is written and atomically replaces the old one. On ST_OK all data is on disk; otherwise the file is unchanged,
+ * unless the disk also fails to undo the save. A failed save can be repeated. Appending and merging small parts keep a file's format
+ * version; other new files have the latest. docs/guide/vector-index.md describes the format, which later releases can read. Thread-safe.
+ * Errors:
  * - ST_E_STATE: another process is saving to the file, or has modified it.
  * - ST_E_FORMAT: vectors that would be copied to a new file come from a corrupt one.
  * - ST_E_ARGUMENT, ST_E_IO, ST_E_MEMORY.
@@ -160,6 +161,7 @@ ST_API st_status st_index_compact(st_index *index);
 
 /*
  * Updates an index with what others have saved to its file. Unless changed is NULL, it receives 1 if the index has changed, otherwise 0.
+ * Symbolic links in its path are followed again; a relative path keeps the working directory that it was given in.
  * Searches continue meanwhile, and each sees one complete save, as they also do after a failure. Filters stay valid. Thread-safe. Errors:
  * - ST_E_STATE: the index has no file; both have changed; or the file now has another metric, dtype, dimension or kind of ids.
  * - Those of st_index_open.

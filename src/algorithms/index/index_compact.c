@@ -19,7 +19,7 @@ void st_index_mark(st_index_state *state, st_index_place place) {
 st_status st_index_expect_dropped(st_index *index, int64_t count) {
     st_index_file *file = &index->file;
     void *dropped = file->dropped;
-    if (file->path == NULL) return ST_OK;
+    if (file->path.name == NULL) return ST_OK;
     const st_status status =
         st_grow(&index->resources->host, &dropped, &file->dropped_bytes, (size_t)(file->dropped_count + count) * sizeof *file->dropped);
     file->dropped = dropped;
@@ -29,7 +29,7 @@ st_status st_index_expect_dropped(st_index *index, int64_t count) {
 void st_index_drop(st_index *index, const st_index_state *state, st_index_place place) {
     const st_index_span *span = &state->spans[place.span];
     st_index_file *file = &index->file;
-    if (file->path != NULL && span->first + place.at < file->known) file->dropped[file->dropped_count++] = span->block->ids[place.at];
+    if (file->path.name != NULL && span->first + place.at < file->known) file->dropped[file->dropped_count++] = span->block->ids[place.at];
 }
 
 /* ---- packing ---------------------------------------------------------------------------------------------------------------------- */

@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/fail.h"
 #include "base/memory.h"
@@ -68,21 +70,49 @@ static st_status map_file(const st_host *host, const char *path, st_index_mappin
     return ST_OK;
 }
 
-/* ---- loading ---- */
+/* ---- paths ---- */
 
-st_status st_index_keep_path(const st_host *host, const char *path, st_index_file *file) {
-    char whole[PATH_MAX], name[ST_SHOWN_PATH_BYTES];
-    const char *kept = realpath(path, whole) == NULL ? path : whole;
-    file->path_bytes = strlen(kept) + 1;
-    file->path = st_allocate(host, file->path_bytes);
-    if (file->path == NULL) return st_fail(ST_E_MEMORY, "%s: no memory to open it", st_show_path(name, path));
-    memcpy(file->path, kept, file->path_bytes);
+/* Returns an absolute path with the same symbolic links, or `path` itself if that is absolute or cannot be made so. */
+static const char *make_absolute(const char *path, char absolute[PATH_MAX]) {
+#ifdef _WIN32
+    return st_windows_absolute_path(path, absolute) ? absolute : path;
+#else
+    const char *rest = path;
+    if (path[0] == '/' || path[0] == '\0' || getcwd(absolute, PATH_MAX) == NULL || absolute[0] != '/') return path;
+    /* The working directory may be removed later. Its path has no links, so each leading .. drops its last name. */
+    while (rest[0] == '/' || strncmp(rest, "./", 2) == 0 || strncmp(rest, "../", 3) == 0) {
+        char *const slash = strrchr(absolute, '/');
+        if (strncmp(rest, "..", 2) == 0 && slash != NULL) *slash = '\0';
+        rest = strchr(rest, '/') + 1;
+    }
+    const size_t used = strcmp(absolute, "/") == 0 ? 0 : strlen(absolute);
+    return (size_t)snprintf(absolute + used, PATH_MAX - used, "/%s", rest) < PATH_MAX - used ? absolute : path;
+#endif
+}
+
+static st_status copy_path(const st_host *host, const char *name, const char *target, st_index_path *made) {
+    char shown[ST_SHOWN_PATH_BYTES];
+    if (target == NULL) target = name;
+    const size_t name_bytes = strlen(name) + 1, bytes = name_bytes + strlen(target) + 1;
+    char *const both = st_allocate(host, bytes);
+    if (both == NULL) return st_fail(ST_E_MEMORY, "%s: no memory to open it", st_show_path(shown, name));
+    memcpy(both, name, name_bytes);
+    memcpy(both + name_bytes, target, bytes - name_bytes);
+    *made = (st_index_path){both, both + name_bytes, bytes};
     return ST_OK;
 }
 
+st_status st_index_path_create(const st_host *host, const char *path, const char *target, st_index_path *made) {
+    char absolute[PATH_MAX];
+    return copy_path(host, make_absolute(path, absolute), target, made);
+}
+
+/* ---- loading ---- */
+
 st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file) {
+    char target[PATH_MAX];
     st_status status = ST_OK;
-    *file = (st_index_file){.path = NULL};
+    *file = (st_index_file){0};
 #if __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
     return st_fail(ST_E_UNSUPPORTED, "index files are little-endian, and are not supported on this big-endian processor");
 #endif
@@ -95,7 +125,9 @@ st_status st_index_load(const st_host *host, const st_index_options *options, in
         if (status != ST_E_FORMAT) break;
     }
     if (status != ST_OK) return status;
-    status = st_index_keep_path(host, options->path, file);
+    const int is_standard_input = strcmp(options->path, "-") == 0;
+    status = is_standard_input ? copy_path(host, "-", NULL, &file->path)
+                               : st_index_path_create(host, options->path, realpath(options->path, target), &file->path);
     if (status != ST_OK) st_index_state_release(host, *state);
     return status;
 }
@@ -114,6 +146,10 @@ st_file_change st_index_compare_file(const st_index *index, const st_source *sou
     uint64_t check;
     if (source->size < file->end || !read_source(source, file->end - (int64_t)sizeof check, &check, sizeof check) || check != file->check)
         return ST_FILE_OTHER;
-    const st_part_finding found = st_part_find_frame(&index->state->shape, file->format, &reader, file->end, file->check, &part);
-    return st_part_is_left_by_crash(&reader, file->end, found) ? ST_FILE_SAME : ST_FILE_EXTENDED;
+    st_part_finding found = st_part_find_frame(&index->state->shape, file->format, &reader, file->end, file->check, &part);
+    if (st_part_is_left_by_crash(&reader, file->end, found)) return ST_FILE_SAME;
+    if (found != ST_PART_WHOLE || part.record.check != file->failed_check) return ST_FILE_EXTENDED;
+    const int64_t end = file->end + part.record.size;
+    found = st_part_find_frame(&index->state->shape, file->format, &reader, end, file->failed_check, &part);
+    return st_part_is_left_by_crash(&reader, end, found) ? ST_FILE_FAILED_SAVE : ST_FILE_EXTENDED;
 }

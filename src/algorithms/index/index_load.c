@@ -288,7 +288,7 @@ st_status st_index_parse(const st_host *host, st_index_mapping *mapping, const s
                   .is_checked = options->checks,
                   .large = large};
     st_index_header header;
-    *file = (st_index_file){.path = NULL};
+    *file = (st_index_file){0};
     st_status status = st_index_header_read(of.name, mapping->bytes, size, &header);
     if (status != ST_OK) return status;
     of.shape = st_row_shape_of(&header);
@@ -304,7 +304,7 @@ st_status st_index_parse(const st_host *host, st_index_mapping *mapping, const s
 }
 
 void st_index_file_forget(const st_host *host, st_index_file *file) {
-    st_release(host, file->path, file->path_bytes);
+    st_release(host, file->path.name, file->path.bytes);
     st_release(host, file->dropped, file->dropped_bytes);
-    *file = (st_index_file){.path = NULL};
+    *file = (st_index_file){0};
 }

@@ -83,7 +83,7 @@ static int continues(const st_row_shape *before, const st_row_shape *after) {
 static st_status reload(st_index *index, const char *name) {
     const st_host *host = &index->resources->host;
     const st_row_shape *shape = &index->state->shape;
-    const st_index_options options = {.path = index->file.path, .checks = index->checks, .no_first_pass = !shape->wants_codes};
+    const st_index_options options = {.path = index->file.path.name, .checks = index->checks, .no_first_pass = !shape->wants_codes};
     st_index_state *state;
     st_index_file file;
     const st_status status = st_index_load(host, &options, ST_LARGE_PART, &state, &file);
@@ -100,7 +100,7 @@ static st_status reload(st_index *index, const char *name) {
 static st_status catch_up(st_index *index, const st_source *source) {
     const st_index_file *file = &index->file;
     const st_file_change change = st_index_check_mapping(index->state) == ST_OK ? st_index_compare_file(index, source) : ST_FILE_OTHER;
-    if (change == ST_FILE_SAME) return ST_OK;
+    if (change == ST_FILE_SAME || change == ST_FILE_FAILED_SAVE) return ST_OK;
     if (file->dropped_count > 0 || st_index_count_unsaved(index->state, file, NULL) > 0)
         return st_fail(ST_E_STATE, "%s: has changed, and the index has unsaved changes; load it again, or save to another file",
                        source->name);
@@ -113,8 +113,8 @@ static st_status catch_up(st_index *index, const st_source *source) {
 
 static st_status refresh(st_index *index) {
     st_source source;
-    if (index->file.path == NULL) return st_fail(ST_E_STATE, "the index has no file to refresh from; load it from one");
-    st_status status = st_source_open_file(index->file.path, &source);
+    if (index->file.path.name == NULL) return st_fail(ST_E_STATE, "the index has no file to refresh from; load it from one");
+    st_status status = st_source_open_file(index->file.path.name, &source);
     if (status != ST_OK) return status;
     status = catch_up(index, &source);
     st_source_close(&source);

@@ -84,7 +84,7 @@ static int is_outdated(const st_index_state *state, st_file_format format, int i
 /* Loads an index from the file that it has just written. */
 static st_status load_again(st_index *index) {
     const st_host *host = &index->resources->host;
-    const st_index_options options = {.path = index->file.path, .no_first_pass = !index->state->shape.wants_codes};
+    const st_index_options options = {.path = index->file.path.name, .no_first_pass = !index->state->shape.wants_codes};
     st_index_file file;
     st_index_state *state;
     const st_status status = st_index_load(host, &options, ST_LARGE_PART, &state, &file);
@@ -121,18 +121,14 @@ static st_status replace_file(const st_index *index, const char *path, int old, 
     return status;
 }
 
-/* replace_file, after which the new file is the index's own. */
+/* replace_file, after which the index refers to the new file. */
 static st_status write_whole(st_index *index, const char *path, int old, rewrite_kind kind) {
     const st_host *host = &index->resources->host;
     st_index_file written;
-    st_status status = replace_file(index, path, old, kind, &written);
-    if (status == ST_OK && old < 0) status = st_index_keep_path(host, path, &written);
+    const st_status status = replace_file(index, path, old, kind, &written);
     if (status != ST_OK) return status;
-    if (old >= 0) {
-        written.path = index->file.path;
-        written.path_bytes = index->file.path_bytes;
-        index->file.path = NULL;
-    }
+    written.path = index->file.path;
+    index->file.path = (st_index_path){0};
     st_index_file_forget(host, &index->file);
     index->file = written;
     if (kind == COMPACTION) return load_again(index); /* later saves would write the old centers */
@@ -142,13 +138,12 @@ static st_status write_whole(st_index *index, const char *path, int old, rewrite
 
 /* ---- another part ----------------------------------------------------------------------------------------------------------------- */
 
-/* Whether an open file, which nobody else writes to, still ends as the index knows it, but for parts that were not finished. */
-static st_status check_unchanged(const st_index *index, int opened, const char *name) {
+/* Compares the index with the file that it has opened and locked, which another may have replaced just before. */
+static st_file_change compare_locked(const st_index *index, int opened) {
     struct stat there, here;
-    if (stat(index->file.path, &there) == 0 && fstat(opened, &here) == 0 && there.st_ino == here.st_ino && there.st_dev == here.st_dev &&
-        st_index_compare_file(index, &(st_source){.file = opened, .seekable = 1, .size = here.st_size}) == ST_FILE_SAME)
-        return ST_OK;
-    return st_fail(ST_E_STATE, "%s: another program has changed it since; load it again, or save to another file", name);
+    if (stat(index->file.path.target, &there) != 0 || fstat(opened, &here) != 0) return ST_FILE_OTHER;
+    if (there.st_ino != here.st_ino || there.st_dev != here.st_dev) return ST_FILE_OTHER;
+    return st_index_compare_file(index, &(st_source){.file = opened, .seekable = 1, .size = here.st_size});
 }
 
 static st_status append_part(st_index *index, int opened, const char *name) {
@@ -160,7 +155,7 @@ static st_status append_part(st_index *index, int opened, const char *name) {
     if (lseek(opened, 0, SEEK_END) != end && (ftruncate(opened, end) != 0 || fsync(opened) != 0))
         return st_fail_system(errno, "%s: cannot be written to", name);
     const st_status status = st_index_write_changes(&index->resources->host, index->state, &sink, &index->file);
-    if (status != ST_OK) (void)!ftruncate(opened, end); /* a part without its record does no harm, but takes space */
+    if (status != ST_OK && ftruncate(opened, end) == 0) index->file.failed_check = 0;
     return status;
 }
 
@@ -173,16 +168,19 @@ static int is_merge_due(const st_index_file *file) {
 static st_status save_again(st_index *index, int opened, const char *name, rewrite_kind kind) {
     st_index_file *file = &index->file;
     int are_storable;
-    const st_status status = check_unchanged(index, opened, name);
-    if (status != ST_OK) return status;
+    const st_file_change change = compare_locked(index, opened);
+    /* That part may not be on disk, so nothing can follow it. Nor can it be cut off any more, because readers may have mapped it. */
+    if (change == ST_FILE_FAILED_SAVE) return write_whole(index, file->path.target, opened, kind);
+    if (change != ST_FILE_SAME)
+        return st_fail(ST_E_STATE, "%s: another program has changed it since; load it again, or save to another file", name);
     const int64_t added = st_index_count_unsaved(index->state, file, &are_storable);
     const int is_bare = file->end == (int64_t)sizeof(st_index_header); /* its header knows no vectors */
-    if (kind == COMPACTION || is_bare) return write_whole(index, file->path, opened, kind);
+    if (kind == COMPACTION || is_bare) return write_whole(index, file->path.target, opened, kind);
     if (added + file->dropped_count == 0) return ST_OK;
     if (file->gone + file->dropped_count >= (file->rows + added + 3) / 4 || !are_storable)
-        return write_whole(index, file->path, opened, PLAIN);
+        return write_whole(index, file->path.target, opened, PLAIN);
     if (is_merge_due(file)) {
-        if (write_whole(index, file->path, opened, MERGE) == ST_OK) return ST_OK;
+        if (write_whole(index, file->path.target, opened, MERGE) == ST_OK) return ST_OK;
         file->unmerged_bytes = file->small_bytes;
     }
     return append_part(index, opened, name);
@@ -201,20 +199,43 @@ static st_status lock(const char *path, const char *name, int is_own, int *opene
     return st_fail(ST_E_STATE, "%s: another program is writing to it; try again", name);
 }
 
-static st_status save(st_index *index, const char *path, rewrite_kind kind) {
-    char whole[PATH_MAX], name[ST_SHOWN_PATH_BYTES];
-    const char *own = index->file.path;
+static st_status save_to(st_index *index, const char *path, const char *name, int is_own, rewrite_kind kind) {
     int opened;
-    if (kind == COMPACTION && own == NULL) return st_fail(ST_E_STATE, "the index has no file to compact; save it to one first");
-    if (path == NULL && own == NULL) return st_fail(ST_E_ARGUMENT, "path: the index has no file yet; name one");
-    st_show_path(name, path == NULL ? own : path);
-    if (path != NULL && path[0] != '\0' && realpath(path, whole) != NULL) path = whole;
-    const int is_own = own != NULL && (path == NULL || strcmp(path, own) == 0);
-    if (is_own) path = own;
     st_status status = lock(path, name, is_own, &opened);
     if (status != ST_OK) return status;
     status = is_own && opened >= 0 ? save_again(index, opened, name, kind) : write_whole(index, path, -1, kind);
     st_lock_give(opened);
+    return status;
+}
+
+/* Whether a resolved path is the index's file: where its name led last, or leads now. */
+static int is_own_file(const st_index_path *own, const char *target) {
+    char resolved[PATH_MAX];
+    if (own->name == NULL || target == NULL) return 0;
+    return strcmp(target, own->target) == 0 || (realpath(own->name, resolved) != NULL && strcmp(target, resolved) == 0);
+}
+
+/* Links are resolved once, so that the file that is locked is the one that is replaced, even if a link is switched meanwhile. */
+static st_status save(st_index *index, const char *path, rewrite_kind kind) {
+    const st_host *host = &index->resources->host;
+    char resolved[PATH_MAX], name[ST_SHOWN_PATH_BYTES];
+    const st_index_path old = index->file.path;
+    if (kind == COMPACTION && old.name == NULL) return st_fail(ST_E_STATE, "the index has no file to compact; save it to one first");
+    if (path == NULL && old.name == NULL) return st_fail(ST_E_ARGUMENT, "path: the index has no file yet; name one");
+    if (path == NULL) path = old.name;
+    st_show_path(name, path);
+    const int has_same_name = old.name != NULL && strcmp(path, old.name) == 0;
+    const char *target = path[0] == '\0' ? NULL : realpath(path, resolved);
+    if (has_same_name && (target == NULL || strcmp(target, old.target) == 0)) return save_to(index, old.target, name, 1, kind);
+
+    /* The new path is allocated first, so that nothing can fail between replacing the file and knowing it. */
+    const int is_own = has_same_name || is_own_file(&old, target);
+    st_status status = st_index_path_create(host, path, target, &index->file.path);
+    if (status != ST_OK) return status;
+    status = save_to(index, target != NULL ? target : path, name, is_own, kind);
+    const st_index_path unused = status == ST_OK ? old : index->file.path;
+    if (status != ST_OK) index->file.path = old;
+    st_release(host, unused.name, unused.bytes);
     return status;
 }
 

@@ -152,7 +152,7 @@ static st_status begin_state(const st_host *host, const st_index_options *option
 st_status st_index_open(st_context *context, const st_index_options *options, st_index **index) {
     const st_host *host = &st_resources_of(context)->host;
     st_index_options own = {.struct_size = sizeof own};
-    st_index_file file = {.path = NULL};
+    st_index_file file = {0};
     st_index_state *state = NULL;
     if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; give the address of a pointer");
     *index = NULL;

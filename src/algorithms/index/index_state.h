@@ -111,13 +111,20 @@ typedef struct st_file_format {
     int32_t has_codes;
 } st_file_format;
 
+/* The location of an index's file. Both strings are in one allocation. */
+typedef struct st_index_path {
+    char *name;         /* absolute, with its symbolic links, which may be switched later; NULL without a file */
+    const char *target; /* what they led to at the last load or save */
+    size_t bytes;
+} st_index_path;
+
 /* What is known of the file that an index was read from or saved to. */
 typedef struct st_index_file {
-    char *path; /* NULL without a file */
-    size_t path_bytes;
+    st_index_path path;
     st_file_format format;
     int64_t end;                      /* end of its last complete part */
     uint64_t check;                   /* of that part's record; or of the header */
+    uint64_t failed_check;            /* of the record of a part that a failed save may have left after `end`; or 0 */
     int64_t rows, gone;               /* rows in all of its parts, and how many of them later parts remove */
     int64_t small_parts, small_bytes; /* the appended parts below ST_LARGE_PART */
     int64_t unmerged_bytes;           /* small_bytes when a merge last failed */
@@ -307,13 +314,14 @@ void st_index_file_forget(const st_host *host, st_index_file *file);
 /* st_index_parse for the file at options->path. st_index_file_forget frees *file. Can also return ST_E_IO. */
 st_status st_index_load(const st_host *host, const st_index_options *options, int64_t large, st_index_state **state, st_index_file *file);
 
-/* Stores the file's resolved path, which survives a change of working directory. Can return ST_E_MEMORY. */
-st_status st_index_keep_path(const st_host *host, const char *path, st_index_file *file);
+/* Makes a path independent of the working directory. `target` is its realpath, or NULL if it has none. Can return ST_E_MEMORY. */
+st_status st_index_path_create(const st_host *host, const char *path, const char *target, st_index_path *made);
 
 typedef enum st_file_change {
-    ST_FILE_SAME,     /* nothing follows the known parts, except what a crash or a save in progress leaves */
-    ST_FILE_EXTENDED, /* more follows them */
-    ST_FILE_OTHER     /* it does not begin with them */
+    ST_FILE_SAME,        /* nothing follows the known parts, except what a crash or a save in progress leaves */
+    ST_FILE_FAILED_SAVE, /* the same, but for one complete part that this index failed to sync and then to remove */
+    ST_FILE_EXTENDED,    /* more follows them */
+    ST_FILE_OTHER        /* it does not begin with them */
 } st_file_change;
 
 /* Compares an open file with what an index knows of it. */

@@ -271,6 +271,7 @@ static st_status write_part(const st_host *host, const st_index_state *state, in
         st_part_head_seal(&plan.head);
         const st_part_record record = put_part(&writer, &plan, file->dropped);
         if (writer.status == ST_OK) st_index_file_add_part(file, &plan.head, &record);
+        file->failed_check = writer.status == ST_OK ? 0 : record.check;
     }
     st_release(host, plan.starts, plan.starts_bytes);
     st_release(host, plan.centers, plan.centers_bytes);

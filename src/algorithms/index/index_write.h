@@ -20,7 +20,7 @@ typedef struct st_index_sink {
 st_status st_index_write_file(const st_host *host, const st_index_state *state, st_file_format format, int recodes,
                               const st_index_sink *sink, st_index_file *file);
 
-/* Writes what a file lacks of a state as a part after its last one. On success, updates *file. The errors are the same. */
+/* Appends what a file lacks of a state as a part, and updates *file: on failure, only its failed_check. The errors are the same. */
 st_status st_index_write_changes(const st_host *host, const st_index_state *state, const st_index_sink *sink, st_index_file *file);
 
 /* Counts the live rows that a file lacks. Unless are_storable is NULL, it receives whether the file's format can store their ids. */

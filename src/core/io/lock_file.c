@@ -38,5 +38,7 @@ int st_lock_take_folder(const char *path, int64_t most_ns, int *file) {
 }
 
 void st_lock_give(int file) {
-    if (file >= 0) close(file);
+    if (file < 0) return;
+    (void)flock(file, LOCK_UN); /* closing is not enough if a forked child has a copy of the descriptor */
+    close(file);
 }

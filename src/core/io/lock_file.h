@@ -17,6 +17,7 @@ int st_lock_take(const char *path, int *file);
 /* The same for an existing directory, waiting for up to most_ns nanoseconds. */
 int st_lock_take_folder(const char *path, int64_t most_ns, int *file);
 
+/* Unlocks and closes a file, unless it is -1. A forked child must only close what it inherited, or its parent loses the lock. */
 void st_lock_give(int file);
 
 #endif

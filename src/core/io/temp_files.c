@@ -13,6 +13,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "io/lock_file.h"
+
 /* A millisecond or two where all are looked at, in the folder of somebody who keeps a million files. */
 enum { MOST_NAMES = 4096, SYSTEM = 16, DAY = 24 * 60 * 60 };
 
@@ -84,7 +86,7 @@ static void consider(int folder, const char *name, int64_t now) {
     const int stands =
         fstatat(folder, name, &named, AT_SYMLINK_NOFOLLOW) == 0 && (file < 0 || (fstat(file, &opened) == 0 && is_same(&named, &opened)));
     if (left && stands) (void)unlinkat(folder, name, 0);
-    if (file >= 0) close(file);
+    st_lock_give(file);
 }
 
 void st_leftovers_remove(int folder, int64_t now) {

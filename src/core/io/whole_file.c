@@ -16,6 +16,7 @@
 #include "base/fail.h"
 #include "base/fork_detection.h"
 #include "base/memory.h"
+#include "io/lock_file.h"
 #include "io/system_error.h"
 #include "io/temp_files.h"
 
@@ -210,8 +211,12 @@ st_status st_whole_file_commit(const st_host *host, st_whole_file *whole, int64_
 
 void st_whole_file_discard(const st_host *host, st_whole_file *whole) {
     /* In a child of fork the file is the parent's, which may still be writing. */
-    if (whole->named && whole->forks == st_forks()) (void)unlinkat(whole->folder, whole->temporary_name, 0);
-    if (whole->file >= 0) close(whole->file);
+    const int is_own = whole->forks == st_forks();
+    if (whole->named && is_own) (void)unlinkat(whole->folder, whole->temporary_name, 0);
+    if (is_own)
+        st_lock_give(whole->file); /* the lock has stayed with the file through its renaming */
+    else if (whole->file >= 0)
+        close(whole->file);
     if (whole->folder >= 0) close(whole->folder);
     st_release(host, whole->final_name, whole->final_bytes);
     whole->final_name = NULL;

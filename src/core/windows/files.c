@@ -176,7 +176,7 @@ int st_windows_unload(void *place) { return VirtualFree(place, 0, MEM_RELEASE) ?
 int flock(int file, int operation) {
     OVERLAPPED place = place_of(INT64_MAX - 1);
     struct stat about;
-    (void)operation;
+    if (operation == LOCK_UN) return UnlockFileEx(st_windows_handle(file), 0, 1, 0, &place) ? 0 : st_windows_fail();
     if (fstat(file, &about) == 0 && S_ISDIR(about.st_mode)) {
         const int inside = openat(file, ".lock", O_RDWR | O_CREAT), failed = inside < 0 || dup2(inside, file) < 0;
         if (inside >= 0) close(inside);

@@ -73,6 +73,13 @@ char *realpath(const char *path, char resolved[PATH_MAX]) {
     return fits ? resolved : (errno = ENAMETOOLONG, NULL);
 }
 
+int st_windows_absolute_path(const char *path, char absolute[PATH_MAX]) {
+    wchar_t *wide = st_windows_path(ST_HERE, path, 1);
+    const int fits = wide != NULL && WideCharToMultiByte(CP_UTF8, 0, wide, -1, absolute, PATH_MAX, NULL, NULL) > 0;
+    free(wide);
+    return fits;
+}
+
 /* From Windows 10 on NTFS replaces a file that is open for others, if they have allowed its removal. */
 static int rename_as_posix(const wchar_t *from, const wchar_t *to) {
     enum { RENAME_WITH_FLAGS = 22, REPLACES = 1, AS_POSIX = 2 }; /* FileRenameInfoEx, and its flags */

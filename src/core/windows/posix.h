@@ -35,7 +35,7 @@
 #define AT_SYMLINK_NOFOLLOW 0
 #define S_ISLNK(mode) ((mode) == ST_IS_LINK)
 #define S_ISSOCK(mode) 0
-enum { ST_IS_LINK = 0xa000, LOCK_EX = 1, LOCK_NB = 2, F_GETFD = 1, F_SETFD = 2, F_DUPFD_CLOEXEC = 3, FD_CLOEXEC = 1 };
+enum { ST_IS_LINK = 0xa000, LOCK_EX = 1, LOCK_NB = 2, LOCK_UN = 4, F_GETFD = 1, F_SETFD = 2, F_DUPFD_CLOEXEC = 3, FD_CLOEXEC = 1 };
 
 /* errno values that POSIX lacks. */
 enum { ST_E_HELD_OPEN = EBUSY, ST_E_DEVICE_NAME = ENOTTY, ST_E_NAME_SIGNS = EILSEQ };
@@ -132,6 +132,7 @@ int closedir(DIR *folder);
 int st_windows_mkdir(const char *path);
 int access(const char *path, int mode);
 char *realpath(const char *path, char resolved[PATH_MAX]);
+int st_windows_absolute_path(const char *path, char absolute[PATH_MAX]); /* keeps links; returns 0 on failure */
 int rename(const char *from, const char *to);
 int renameat(int from_folder, const char *from, int to_folder, const char *to);
 int unlink(const char *path);

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* test_index_faults.c - an index can save again after disk errors, and after a fork during a save. It replaces fsync and ftruncate. */
+#define _GNU_SOURCE /* ftruncate and truncate under -std=c17 */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "spiraltorch/index.h"
+#include "temporary_file.h"
+
+#ifdef __linux__
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { NEVER = 1 << 30 };
+
+static char folder[256], path[300];
+static int calls_left = NEVER; /* until the disk fails */
+static int forks_at_sync, child_pipe[2];
+static pid_t child;
+
+/* The child does nothing but keep its inherited descriptors until the pipe closes. */
+static void fork_idle_child(void) {
+    char byte;
+    assert_int_equal(pipe(child_pipe), 0);
+    child = fork();
+    if (child != 0) return;
+    close(child_pipe[1]);
+    _exit((int)read(child_pipe[0], &byte, 1));
+}
+
+static int disk_fails(void) {
+    if (--calls_left >= 0) return 0;
+    errno = EIO;
+    return 1;
+}
+
+int fsync(int fd) {
+    (void)fd;
+    if (forks_at_sync) fork_idle_child();
+    forks_at_sync = 0;
+    return disk_fails() ? -1 : 0;
+}
+
+int ftruncate(int fd, off_t length) {
+    char link[32];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    return disk_fails() ? -1 : truncate(link, length);
+}
+
+static st_index *open_index(const char *from) {
+    const st_index_options options = {.struct_size = sizeof options, .path = from, .checks = 1};
+    st_index *index;
+    if (st_index_open(NULL, &options, &index) != ST_OK) fail_msg("%s", st_last_message());
+    return index;
+}
+
+static void add(st_index *index, int64_t id) {
+    const float row[2] = {(float)id, 1};
+    const st_index_vectors vectors = {.struct_size = sizeof vectors, .dtype = ST_F32, .count = 1, .cols = 2, .elements = row, .ids = &id};
+    assert_int_equal(st_index_add(index, &vectors, NULL), ST_OK);
+}
+
+static void save(st_index *index, const char *to) {
+    if (st_index_save(index, to) != ST_OK) fail_msg("%s", st_last_message());
+}
+
+static st_index *saved_index(void) {
+    st_index *index = open_index(NULL);
+    for (int64_t id = 0; id < 8; id++) add(index, id);
+    save(index, path);
+    return index;
+}
+
+static void expect_saved(st_index *index) {
+    st_index *loaded = open_index(path);
+    for (int64_t id = 0; id < 16; id++) assert_int_equal(st_index_get(loaded, id, NULL), st_index_get(index, id, NULL));
+    st_index_close(loaded);
+}
+
+/* Saves to a disk that fails from the given call on, and works again afterwards. */
+static st_status save_with_errors(st_index *index, int working_calls) {
+    calls_left = working_calls;
+    const st_status status = st_index_save(index, NULL);
+    calls_left = NEVER;
+    return status;
+}
+
+static void test_saving_after_disk_errors(void **state) {
+    (void)state;
+    enum { CALLS = 4, KEEPS = 0, ADDS, REMOVES, EDITS };
+    for (int i = 0; i < CALLS * CALLS * EDITS; i++) {
+        const int64_t added = 8;
+        int32_t changed;
+        st_index *index = saved_index(), *reader = open_index(path);
+        add(index, added);
+        assert_int_equal(save_with_errors(index, i % CALLS), i % CALLS < 2 ? ST_E_IO : ST_OK);
+        assert_int_equal(st_index_refresh(reader, NULL), ST_OK);
+        assert_int_equal(st_index_refresh(index, &changed), ST_OK);
+        assert_false(changed);
+        if (i / CALLS / CALLS == ADDS) add(index, added + 1);
+        if (i / CALLS / CALLS == REMOVES) assert_int_equal(st_index_remove(index, &added, 1, NULL), ST_OK);
+        assert_int_not_equal(save_with_errors(index, i / CALLS % CALLS), ST_E_STATE);
+        save(index, NULL);
+        expect_saved(index);
+        assert_int_equal(st_index_refresh(reader, NULL), ST_OK);
+        expect_saved(reader);
+        st_index_close(reader);
+        st_index_close(index);
+    }
+}
+
+static void test_a_save_after_a_failed_one_is_not_overwritten(void **state) {
+    (void)state;
+    st_index *index = saved_index();
+    add(index, 8);
+    assert_int_equal(save_with_errors(index, 1), ST_E_IO);
+    st_index *other = open_index(path);
+    add(other, 9);
+    save(other, NULL);
+    assert_int_equal(st_index_save(index, NULL), ST_E_STATE);
+    expect_saved(other);
+    st_index_close(other);
+    st_index_close(index);
+}
+
+/* An append locks the file itself. A rewrite also locks the temporary file that replaces it. */
+static void test_a_forked_child_keeps_no_lock(void **state) {
+    (void)state;
+    for (int rewrites = 0; rewrites < 2; rewrites++) {
+        st_index *index = saved_index();
+        add(index, 8);
+        forks_at_sync = 1;
+        assert_int_equal(rewrites ? st_index_compact(index) : st_index_save(index, NULL), ST_OK);
+        assert_true(!forks_at_sync && child > 0);
+        add(index, 9);
+        const st_status status = st_index_save(index, NULL);
+        close(child_pipe[0]);
+        close(child_pipe[1]);
+        assert_int_equal(waitpid(child, NULL, 0), child);
+        assert_int_equal(status, ST_OK);
+        expect_saved(index);
+        st_index_close(index);
+    }
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_saving_after_disk_errors),
+                                       cmocka_unit_test(test_a_save_after_a_failed_one_is_not_overwritten),
+                                       cmocka_unit_test(test_a_forked_child_keeps_no_lock)};
+    st_temporary_folder(folder);
+    snprintf(path, sizeof path, "%s/notes.index", folder);
+    const int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    st_remove_folder(folder);
+    return failed;
+}
+#else
+int main(void) { return puts("skipped: replacing system calls needs Linux") < 0; }
+#endif
