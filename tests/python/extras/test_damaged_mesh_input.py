@@ -49,3 +49,19 @@ def test_frames_and_envelopes(monkeypatch):
                 inbox[:] = [(routes[0], memoryview(answer[0]), answer[1]), (generator.choice(routes), memoryview(parts[0]), parts[1])]
                 agent.step()
             assert agent.refused > 100 and agent._links._permutations
+
+
+def test_a_failed_write_leaves_nothing_that_blocks_the_next(tmp_path):
+    resource, tokens = pytest.importorskip("resource"), tmp_path / "tokens"
+    pytest.importorskip("zmq")
+    first, limits = make_token(tokens), resource.getrlimit(resource.RLIMIT_FSIZE)
+    for size, write in ((80, lambda: make_token(tokens)), (10, lambda: keys.make_key(tmp_path / "key"))):
+        resource.setrlimit(resource.RLIMIT_FSIZE, (size, limits[1]))
+        try:
+            with pytest.raises(OSError, match="too large"):
+                write()
+        finally:
+            resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+    second = make_token(tokens)
+    assert keys.token_digests(tokens) == {keys.token_digest(first), keys.token_digest(second)}
+    assert keys.public_keys(keys.make_key(tmp_path / "key"), "key") == keys.public_keys(tmp_path / "key.pub", "key")

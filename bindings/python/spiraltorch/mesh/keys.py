@@ -2,6 +2,7 @@
 """CURVE keys in libzmq's format, 40 characters of Z85 (ZeroMQ RFC 32), key files with one key per line, and tokens for browsers."""
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import importlib
 import ipaddress
@@ -44,9 +45,12 @@ def make_key(path: Key) -> str:
     for name in files:
         if os.path.lexists(name):
             raise FileExistsError(f"{name} already exists; choose another name")
-    for name, (text, mode) in files.items():
-        with os.fdopen(os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "w", encoding="ascii") as file:
-            file.write(text + "\n")
+    with contextlib.ExitStack() as undo:  # an incomplete pair would block the next attempt
+        for name, (text, mode) in files.items():
+            with os.fdopen(os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "w", encoding="ascii") as file:
+                undo.callback(os.unlink, name)
+                file.write(text + "\n")
+        undo.pop_all()
     return str(public)
 
 
@@ -111,9 +115,17 @@ def make_token(path: Key, label: str = "") -> str:
     if os.path.lexists(path):
         token_digests(path)
     token = secrets.token_urlsafe(32)
-    with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600), "r+b") as file:
-        old = file.read()
+    with os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o600), "r+b", buffering=0) as file:
+        old = file.readall()
         if old[:2] in (b"\xff\xfe", b"\xfe\xff"):
             raise ValueError(f"tokens: {path} is in UTF-16; save it as UTF-8 to add a token")
-        file.write((b"" if old[-1:] in (b"", b"\n") else b"\n") + f"{token_digest(token)} {label}".rstrip().encode() + b"\n")
+        line = (b"" if old[-1:] in (b"", b"\n") else b"\n") + f"{token_digest(token)} {label}".rstrip().encode() + b"\n"
+        written = 0
+        try:
+            while written < len(line):
+                written += file.write(line[written:])
+        except OSError:
+            if written > 0:  # an incomplete digest would invalidate the whole file
+                file.truncate(file.tell() - written)
+            raise
     return token
