@@ -47,6 +47,27 @@ static void test_an_upload_does_not_overtake_dispatches(void **state) {
     }
 }
 
+static void test_only_a_whole_upload_clears_a_fault(void **state) {
+    (void)state;
+    const twin table = twin_of(ST_F32, (float[]){1, 2}, SHAPE(2)), index = twin_of(ST_I64, (int64_t[]){0, 1, 2}, SHAPE(3));
+    const st_accel_indexed indexed = {strided(table, 0, SHAPE(3), SHAPE(0)).array, 1, 0, {{&index.array, 2, 1}}};
+    const float fresh[3] = {7, 8, 9};
+    float read[3];
+    for (int is_found_first = 0; is_found_first < 2; is_found_first++) {
+        st_accel_array out = st_accel_contiguous(NULL, ST_F32, SHAPE(3));
+        OK(st_accel_take(gpu, ST_F32, 3, 0, &out.buffer));
+        OK(st_accel_gather(gpu, &indexed, &out));
+        if (is_found_first) assert_int_equal(st_accel_finish(gpu), ST_E_RANGE);
+        OK(st_accel_upload(gpu, out.buffer, ST_F32, 0, 2, fresh));
+        if (!is_found_first) assert_int_equal(st_accel_finish(gpu), ST_E_RANGE);
+        assert_int_equal(st_accel_download(gpu, out.buffer, ST_F32, 0, 3, read), ST_E_RANGE);
+        OK(st_accel_upload(gpu, out.buffer, ST_F32, 0, 3, fresh));
+        OK(st_accel_download(gpu, out.buffer, ST_F32, 0, 3, read));
+        assert_memory_equal(read, fresh, sizeof read);
+        st_accel_give(gpu, out.buffer);
+    }
+}
+
 static void test_batches_the_pool_and_new_shapes(void **state) {
     (void)state;
     const twin total = random_twin(ST_F32, 0, 0, SHAPE(40));
@@ -228,6 +249,7 @@ static void test_a_lost_device(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {DEVICE_TEST(test_opening),
                                        DEVICE_TEST(test_an_upload_does_not_overtake_dispatches),
+                                       DEVICE_TEST(test_only_a_whole_upload_clears_a_fault),
                                        DEVICE_TEST(test_batches_the_pool_and_new_shapes),
                                        DEVICE_TEST(test_threads),
                                        DEVICE_TEST(test_more_than_one_binding),

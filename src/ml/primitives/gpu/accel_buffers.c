@@ -99,6 +99,7 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
         *buffer = *link;
         *link = (*buffer)->next;
         (*buffer)->is_given = 0;
+        (*buffer)->array_bytes = (uint64_t)count * size;
         return ST_OK;
     }
     link = &device->idle[size_class];
@@ -110,6 +111,7 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
         const st_status status = allocate(device, bytes < max_bytes ? bytes : max_bytes, size_class, buffer);
         if (*buffer == NULL) return status;
     }
+    (*buffer)->array_bytes = (uint64_t)count * size;
     device->counts.used_bytes += (*buffer)->bytes;
     if (device->counts.used_bytes > device->counts.peak_bytes) device->counts.peak_bytes = device->counts.used_bytes;
     if (recording != NULL) st_recording_adopt(recording, *buffer);
@@ -161,6 +163,7 @@ st_status st_accel_trim(st_accelerator *device) {
 
 static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, const char *host) {
     const int64_t size = st_accel_size(dtype);
+    const int is_whole = offset == 0 && (uint64_t)(count * size) >= buffer->array_bytes;
     const size_t staging_bytes = st_accel_stored_as(dtype) == dtype ? 0 : (size_t)(st_least(count, PIECE) * size);
     void *staging = st_allocate(&device->host, staging_bytes);
     if (staging_bytes > 0 && staging == NULL) return st_fail(ST_E_MEMORY, "no memory to convert elements for an upload");
@@ -180,8 +183,9 @@ static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtyp
         device->counts.uploaded += (uint64_t)(some * size);
     }
     st_release(&device->host, staging, staging_bytes);
-    /* An upload from the start replaces a whole array, with elements that depend on no kernel. */
-    if (status == ST_OK && offset == 0) buffer->provenance = (st_provenance){.waits = UINT64_MAX, .is_written = 1};
+    /* Uploaded elements depend on no kernel, but those that remain of an earlier result keep its faults. */
+    if (status == ST_OK && (is_whole || !buffer->provenance.is_written))
+        buffer->provenance = (st_provenance){.waits = UINT64_MAX, .is_written = 1};
     return status;
 }
 
