@@ -67,6 +67,7 @@ function checkGpu({ error, features, compared, wrong, dispatches, refused, famil
     assert.equal(refused.option, 'TypeError: options: "largest" is not one of sorted, nan, indices');
     assert.equal(refused.closed, 'Error: the engine is closed; load() gives another');
     assert.match(refused.nan, /^RangeError: row 0, column 1 is NaN/);
+    assert.match(refused.destroyed, /^RangeError: gpu: .*destroyed/);
     assert.match(refused.lost, /^Error: gpu: the device was lost/);
     assert.deepEqual([refused.cpu, refused.next], [5, 5]);
     assert.ok(Object.keys(families).length > 0, 'no kernel sequence was compared');

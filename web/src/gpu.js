@@ -27,6 +27,62 @@ export async function findAdapter() {
     return adapter ? { adapter, reason: '' } : { reason: 'no GPU is available to this page' };
 }
 
+/** Runs a function that calls the device, and rejects with what the device refused. */
+async function guarded(gpu, call) {
+    gpu.pushErrorScope('validation');
+    gpu.pushErrorScope('out-of-memory');
+    const result = call(), failures = await Promise.all([gpu.popErrorScope(), gpu.popErrorScope()]).catch(() => []);
+    const failure = failures.find((error) => error);
+    if (failure) throw new RangeError(`gpu: ${failure.message || 'the device has too little memory'}`);
+    return result;
+}
+
+/** Copies words from a buffer that lacks COPY_SRC. Each invocation takes few, because some drivers end long loops early. */
+const COPY_WORDS = 16, COPY_INVOCATIONS = 128, COPY_KERNEL = `
+@group(0) @binding(0) var<storage, read> source: array<u32>;
+@group(0) @binding(1) var<storage, read_write> copy: array<u32>;
+@compute @workgroup_size(${COPY_INVOCATIONS})
+fn main(@builtin(workgroup_id) group: vec3u, @builtin(local_invocation_index) lane: u32) {
+    let first = group.x * ${COPY_WORDS * COPY_INVOCATIONS} + lane;
+    let end = min(first + ${COPY_WORDS * COPY_INVOCATIONS}, arrayLength(&source));
+    for (var at = first; at < end; at += ${COPY_INVOCATIONS}) { copy[at] = source[at]; }
+}`;
+/** Bytes per dispatch of that kernel: the largest binding that all devices allow. */
+const COPY_BYTES = 128 << 20;
+const copyPipelines = new WeakMap();
+
+function encodeCopy(gpu, encoder, source, copy, bytes) {
+    if (source.usage & GPUBufferUsage.COPY_SRC) return encoder.copyBufferToBuffer(source, 0, copy, 0, bytes);
+    if (!copyPipelines.has(gpu)) {
+        const module = gpu.createShaderModule({ code: COPY_KERNEL });
+        copyPipelines.set(gpu, gpu.createComputePipeline({ layout: 'auto', compute: { module, entryPoint: 'main' } }));
+    }
+    const pipeline = copyPipelines.get(gpu), pass = encoder.beginComputePass();
+    pass.setPipeline(pipeline);
+    for (let offset = 0; offset < bytes; offset += COPY_BYTES) {
+        const size = Math.min(bytes - offset, COPY_BYTES);
+        const entries = [source, copy].map((buffer, binding) => ({ binding, resource: { buffer, offset, size } }));
+        pass.setBindGroup(0, gpu.createBindGroup({ layout: pipeline.getBindGroupLayout(0), entries }));
+        pass.dispatchWorkgroups(Math.ceil(size / (4 * COPY_WORDS * COPY_INVOCATIONS)));
+    }
+    pass.end();
+}
+
+/**
+ * Submits a copy of a buffer's first bytes at once, so that it precedes the caller's later writes in the queue. A selection cannot be
+ * submitted that early: it may have to wait for the module and its kernels, and must run again if the driver misbehaves.
+ */
+function snapshot(gpu, source, bytes) {
+    let copy;
+    const submitted = guarded(gpu, () => {
+        const encoder = gpu.createCommandEncoder();
+        copy = gpu.createBuffer({ size: Math.max(words(bytes), 16), usage: GPUBufferUsage.STORAGE | GPUBufferUsage.COPY_DST });
+        encodeCopy(gpu, encoder, source, copy, words(bytes));
+        gpu.queue.submit([encoder.finish()]);
+    });
+    return { copy, submitted };
+}
+
 /** A device with what its kernels share. It may be lost at any time; then another takes its place. */
 class Device {
     #pipelines = new Map();
@@ -116,21 +172,11 @@ export class Program {
             throw new Error(`gpu: ${device.lost ? `the device was lost: ${device.lost}` : `a kernel was refused: ${error.message}`}`);
         });
         parts.forEach((part, position) => (part.pipeline = pipelines[position]));
-        await made.#guarded(() => made.#fill(input, scratch)).catch((error) => {
+        await guarded(made.gpu, () => made.#fill(input, scratch)).catch((error) => {
             made.close();
             throw error;
         });
         return made;
-    }
-
-    /** What the device refuses to do is thrown. */
-    async #guarded(call) {
-        this.gpu.pushErrorScope('validation');
-        this.gpu.pushErrorScope('out-of-memory');
-        const result = call(), failures = await Promise.all([this.gpu.popErrorScope(), this.gpu.popErrorScope()]).catch(() => []);
-        const failure = failures.find((error) => error);
-        if (failure) throw new RangeError(`gpu: ${failure.message || 'the device has too little memory'}`);
-        return result;
     }
 
     #fill(input, scratch) {
@@ -196,7 +242,7 @@ export class Program {
     /** Runs it once, and reads its outputs and its state back. */
     async answer() {
         const { buffers, readback } = this;
-        await this.#guarded(() => {
+        await guarded(this.gpu, () => {
             const encoder = this.#encode(1);
             encoder.copyBufferToBuffer(buffers.values, 0, readback, 0, words(this.valuesBytes));
             encoder.copyBufferToBuffer(buffers.indices, 0, readback, this.indicesAt, words(this.indicesBytes));
@@ -221,6 +267,7 @@ export class Program {
 export class Gpu {
     #adapter;
     #given;
+    #device; // the latest GPUDevice, for what cannot wait
     #opening;
     #wasm;
     #table;
@@ -234,7 +281,7 @@ export class Gpu {
 
     constructor(adapter, { device, wasm, table } = {}) {
         this.#adapter = adapter;
-        this.#given = device;
+        this.#given = this.#device = device;
         this.#wasm = wasm;
         this.#table = table;
     }
@@ -275,6 +322,7 @@ export class Gpu {
             limits.maxComputeWorkgroupsPerDimension, limits.minStorageBufferOffsetAlignment, device.lanes,
             Math.min(limits.maxStorageBufferBindingSize, limits.maxBufferSize));
         if (context === 0 || handle === 0) throw instance.failure(-2);
+        this.#device = device.device;
         return { device, instance, context, handle };
     }
 
@@ -315,12 +363,26 @@ export class Gpu {
         return { data, dtype, Type: dtype.Type, ...shapeOf(shape, length, 'x') };
     }
 
+    /** Takes a copy of the input before it first waits, because the caller may change the original while the GPU works. */
     async #select(kind, x, first, end, given) {
         const input = this.#rowsOf(x), options = optionsFor(kind, given), how = howOf(options), IndexType = indexTypeOf(options.indices);
-        const [lo, hi] = ranksOf(kind, first, end, input.cols), kept = isBuffer(input.data) ? input.data : undefined;
-        // The caller may change the array while the GPU works.
-        const bytes = kept ? undefined : new Uint8Array(words(input.data.byteLength));
-        bytes?.set(new Uint8Array(input.data.buffer, input.data.byteOffset, input.data.byteLength));
+        const [lo, hi] = ranksOf(kind, first, end, input.cols), request = { kind, how, lo, hi, IndexType, nan: options.nan };
+        if (!isBuffer(input.data)) {
+            const bytes = new Uint8Array(words(input.data.byteLength));
+            bytes.set(new Uint8Array(input.data.buffer, input.data.byteOffset, input.data.byteLength));
+            return this.#selectFrom(bytes, input, request);
+        }
+        if (this.#isClosed) throw closed();
+        if (!this.#device) throw new RangeError('x: is a buffer of another device; pass that device to load() as gpu: { device }');
+        const { copy, submitted } = snapshot(this.#device, input.data, input.rows * input.cols * input.dtype.size);
+        const outcomes = await Promise.allSettled([submitted, this.#selectFrom(copy, input, request)]);
+        copy.destroy();
+        const failure = outcomes.find(({ status }) => status === 'rejected');
+        if (failure) throw failure.reason;
+        return outcomes[1].value;
+    }
+
+    async #selectFrom(data, input, { kind, how, lo, hi, IndexType, nan }) {
         for (let turn = 0; ; turn++) {
             const ready = await this.#ready(), { instance, context, handle } = ready, { exports } = instance;
             const plan = exports.gpu_plan(context, handle, kind, how, input.dtype.number, input.rows, input.cols, lo, hi);
@@ -331,10 +393,10 @@ export class Gpu {
                 exports.gpu_plan_free(plan);
                 return { values: new input.Type(0), indices: new IndexType(0) };
             }
-            const { back, state: [flags, row, column], indicesAt } = await this.#run(ready, plan, input.rows, kept ?? bytes, count * input.dtype.size,
+            const { back, state: [flags, row, column], indicesAt } = await this.#run(ready, plan, input.rows, data, count * input.dtype.size,
                 count * IndexType.BYTES_PER_ELEMENT);
             if (flags === 0) {
-                if (options.nan === 'error' && row !== 0xffffffff) {
+                if (nan === 'error' && row !== 0xffffffff) {
                     throw Object.assign(new RangeError(`row ${row}, column ${column} is NaN, and the NaN policy is error`), { code: 'ST_E_NAN' });
                 }
                 return { values: new input.Type(back, 0, count), indices: new IndexType(back, indicesAt, count) };
