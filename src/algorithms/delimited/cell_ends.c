@@ -32,16 +32,29 @@ static int is_shown(const st_dialect *dialect, int64_t position) {
     return found;
 }
 
-/* The least number of fields of a line that is long enough for all named columns; dialect->fields, where none is. */
-static int64_t count_fields(const st_first_lines *lines, st_dialect *dialect) {
+/* Whether a line has a word like a timestamp or an address, as the records of a log do, and its stack traces do not. */
+static int has_timestamp(const st_first_lines *lines, const st_dialect *dialect, int at) {
+    st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
+    st_plain_field field;
+    while (fields.count < ST_FIRST_COLUMNS && st_plain_fields_next(&fields, &field))
+        if (st_cell_classify(&dialect->cells, &field) == ST_LOOKS_DATE) return 1;
+    return 0;
+}
+
+/*
+ * The least number of fields of a line that is long enough for all named columns; dialect->fields, where none is. When a log is counted,
+ * only its records matter.
+ */
+static int64_t count_fields(const st_first_lines *lines, st_dialect *dialect, int is_counted) {
     const int64_t most = dialect->fields;
     int64_t least = 0, filled;
     dialect->fields = 0; /* so that none takes the rest */
+    const int is_log = is_counted && has_timestamp(lines, dialect, 0);
     for (int at = 0; at < lines->count; at++) {
         const int64_t count = st_first_lines_count(dialect, lines, at, &filled);
         int is_whole = count > dialect->column;
         for (int i = 0; i < dialect->show_count + dialect->by_count; i++) is_whole = is_whole && count > dialect->columns[i];
-        if (is_whole && (least == 0 || count < least)) least = count;
+        if (is_whole && (least == 0 || count < least) && (!is_log || has_timestamp(lines, dialect, at))) least = count;
     }
     return least > 0 ? least : most;
 }
@@ -168,10 +181,25 @@ static void note_signs(const st_first_lines *lines, st_dialect *dialect) {
     if (signs == ST_DOUBT_BIT(PLUS)) st_dialect_doubt(dialect, ST_DOUBT_MINUS, "");
 }
 
+/* Whether the words at a position are numbers or missing, in all lines that have one. */
+static int has_only_numbers(const st_first_lines *lines, const st_dialect *dialect, int64_t position) {
+    for (int at = 0; at < lines->count; at++) {
+        st_plain_fields fields = st_first_lines_fields(dialect, lines, at);
+        st_plain_field field;
+        while (fields.count <= position && st_plain_fields_next(&fields, &field))
+            if (fields.count > position && st_cell_classify(&dialect->cells, &field) > ST_LOOKS_NUMBER) return 0;
+    }
+    return 1;
+}
+
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     const int count = dialect->show_count + dialect->by_count;
     if (dialect->delimiter != ' ' || dialect->place_count > 0) return;
-    const int64_t fields = dialect->has_header ? dialect->fields : count_fields(lines, dialect);
+    const int64_t most = dialect->fields;
+    const int is_counted = options->cells == ST_CELLS_NONE;
+    int64_t fields = dialect->has_header ? most : count_fields(lines, dialect, is_counted);
+    /* A number that is counted begins no text, although a short line ends with it, such as that of a malformed request. */
+    if (is_counted && fields < most && is_shown(dialect, fields - 1) && has_only_numbers(lines, dialect, fields - 1)) fields++;
     for (int i = 0; i <= count; i++) {
         const int at = i < count ? i : ST_DIALECT_COLUMNS;
         const int64_t position = i < count ? dialect->columns[i] : dialect->column;

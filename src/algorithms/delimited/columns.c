@@ -296,6 +296,7 @@ static int is_name(const table *in, const char *text, size_t length) {
     int64_t found[2], filled;
     const int may_be_position =
         is_digits(text, length) && (length < 4 || read_position(text, length) <= st_first_lines_count(in->dialect, in->lines, 0, &filled));
+    if (in->dialect->delimiter == ' ' && is_last(text, length)) return 0; /* logs write -1 for what they do not know */
     return !may_be_position && find_name(in, text, length, found) > 0;
 }
 

@@ -151,37 +151,13 @@ static int are_fractions(st_dialect *dialect, const st_plain_text *text) {
     return found.is_even && found.numbers == found.cells && found.numbers_with_comma > 0;
 }
 
-/* Whether a line's first comma is that of a logger's time, as in 12:00:00,123 INFO. */
-static int has_millisecond_comma(const char *line, size_t length) {
-    static const char pattern[] = "0:00:00,000";
-    enum { BEFORE = 7, SIZE = sizeof pattern - 1 };
-    const char *const comma = memchr(line, ',', length);
-    if (comma == NULL || comma - line < BEFORE || (size_t)(comma - line) - BEFORE + SIZE >= length) return 0;
-    const char *const time = comma - BEFORE;
-    for (int i = 0; i < SIZE; i++)
-        if (pattern[i] == '0' ? time[i] < '0' || time[i] > '9' : time[i] != pattern[i]) return 0;
-    return time[SIZE] != '\0' && strchr(" ]Z;|", time[SIZE]) != NULL;
-}
-
-/* Whether the first lines are such a log. A stack trace may outnumber its records, but has no times. */
-static int is_log_with_commas(st_dialect *dialect, const st_plain_text *text) {
-    st_first_lines lines;
-    dialect->delimiter = 0;
-    dialect->quotes = ST_QUOTES_NONE;
-    st_first_lines_read(dialect, text, &lines);
-    for (int i = 0; i < lines.count; i++) {
-        const char *const line = lines.text + lines.records[i].start;
-        const int begins_alike = i == 0 || (line[0] >= '0' && line[0] <= '9');
-        if (begins_alike && !has_millisecond_comma(line, lines.records[i].length)) return 0;
-    }
-    return lines.count > 0;
-}
-
-/* Such lines may also be CSV, if they have further commas, and equally many: 12:00:00,200 OK,/a. */
-static void note_even_commas(st_dialect *dialect, const st_plain_text *text) {
-    const parting found = part(dialect, text, ',');
-    if (found.is_even && found.fields > 2)
-        st_dialect_note(dialect, "the comma after each time was taken to precede milliseconds; options.delimiter , splits lines at commas");
+/* A list of numbers has no words to punctuate. With a numeric column, doubtful cases are left to st_blanks_try. */
+static st_punctuation find_punctuation(const st_delimited_options *options, const st_plain_text *text, char mark, int is_even,
+                                       const st_dialect *dialect) {
+    const int has_numbers = st_cells_are_numbers(options->cells);
+    if (has_numbers && options->column == NULL) return (st_punctuation){0};
+    const st_punctuation found = st_punctuation_find(dialect, text, mark, is_even, has_numbers);
+    return has_numbers && found.is_doubtful ? (st_punctuation){0} : found;
 }
 
 static char choose(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect) {
@@ -191,21 +167,23 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     const int is_in_numbers = options->decimal == ',' || options->thousands == ',';
     const int comma_in_numbers = is_in_numbers && !(!is_list && parts_by_comma(dialect, text));
     parting best = {0}, loose = {0};
-    char chosen = 0, loosely = 0;
-    int is_parted = 0;
+    char chosen = 0, loosely = 0, doubted = 0;
+    int is_parted = 0, is_log = 0, is_doubtful = 0;
     if (has_tab(dialect, text) && !has_lone_tab(dialect, text)) return '\t';
-    /* With a numeric column, st_blanks_try decides this from its cells. */
-    const int comma_in_times = !st_cells_are_numbers(options->cells) && is_log_with_commas(dialect, text);
-    if (comma_in_times) note_even_commas(dialect, text);
     for (size_t i = 0; i < sizeof candidates; i++) {
-        if (((comma_in_numbers && is_list) || comma_in_times) && candidates[i] == ',') continue;
+        if (comma_in_numbers && is_list && candidates[i] == ',') continue;
         const parting found = part(dialect, text, candidates[i]);
+        const st_punctuation punctuation = find_punctuation(options, text, candidates[i], found.is_even, dialect);
+        is_log |= punctuation.is_punctuation && punctuation.is_log;
+        if (punctuation.is_punctuation && punctuation.is_doubtful && doubted == 0) doubted = candidates[i];
+        if (punctuation.is_punctuation) continue;
         /* A comma yields to another mark between which all commas stand within numbers, as in 7,5;ann;2021-03-04. */
         const int yields = chosen == ',' && (comma_in_numbers || (found.numbers_with_comma > 0 && found.texts_with_comma == 0));
         is_parted |= found.fields > 1 && found.is_common && !(comma_in_numbers && candidates[i] == ',');
         if (found.is_even && (chosen == 0 || yields || found.numbers * best.cells > best.numbers * found.cells)) {
             best = found;
             chosen = candidates[i];
+            is_doubtful = punctuation.is_doubtful;
         }
         if (found.is_loose && (loosely == 0 || found.fields > loose.fields)) {
             loose = found;
@@ -215,8 +193,13 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     if (chosen == ',' && is_list && options->cells == ST_CELLS_DATES && is_list_of_cells(dialect, text)) return 0; /* Mar 1, 2024 */
     if (chosen == ',' && !comma_in_numbers && options->thousands != ' ' && best.numbers < best.cells && are_fractions(dialect, text))
         return ' ';
-    if (chosen != 0 && !(comma_in_numbers && chosen == ',')) return chosen;
-    if (comma_in_times) return ' ';
+    if (chosen != 0 && !(comma_in_numbers && chosen == ',')) {
+        if (is_doubtful) st_dialect_note(dialect, "fields were split at \"%c\"; options.delimiter blanks splits at whitespace", chosen);
+        return chosen;
+    }
+    if (doubted != 0)
+        st_dialect_note(dialect, "\"%c\" was taken as part of the values; options.delimiter %c splits lines at it", doubted, doubted);
+    if (is_log && !is_parted) return ' ';
     const int may_be_blanks = !is_parted && !(is_list && is_list_of_cells(dialect, text));
     if (may_be_blanks && options->thousands != ' ' && has_blanks_within(dialect, text)) return ' ';
     if (chosen != 0) return chosen;

@@ -84,6 +84,18 @@ void st_dialect_note(st_dialect *dialect, const char *format, ...) __attribute__
 /* Declares that a doubt applies. Adds its note if `example` is a cell, and has the reader watch for one if it is "". */
 void st_dialect_doubt(st_dialect *dialect, st_doubt doubt, const char *example);
 
+typedef struct st_punctuation {
+    int is_punctuation; /* the character is part of the values of whitespace-delimited lines */
+    int is_doubtful;    /* either reading is plausible */
+    int is_log;         /* line 1 is a record, so lines of one word are no reason against whitespace */
+} st_punctuation;
+
+/*
+ * Judges a candidate delimiter by where it stands in the first lines. is_even: it gives all of them the same number of fields. has_numbers:
+ * a numeric column is wanted. Its cells are better evidence (st_blanks_try), so only quotes and brackets count then.
+ */
+st_punctuation st_punctuation_find(const st_dialect *dialect, const st_plain_text *text, char mark, int is_even, int has_numbers);
+
 /* Finds dialect->delimiter and quotes. */
 void st_separator_find(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect);
 
