@@ -12,6 +12,7 @@ typedef struct parting {
     int is_even;    /* all have as many; or, as in R's tables, all but line 1 have one more */
     int is_loose;   /* none has more than line 1, and most have several */
     int is_common;  /* most lines have it */
+    int is_present; /* some do */
     int64_t numbers, cells;
     int64_t numbers_with_comma, texts_with_comma;
     int has_quoted_comma; /* some field is quoted and has a comma */
@@ -81,6 +82,7 @@ static parting part(st_dialect *dialect, const st_plain_text *text, char delimit
         is_short = is_short && (i == 0 || filled == found.fields + 1);
         count_numbers(dialect, &lines, i, &found);
     }
+    found.is_present = several > 0;
     found.is_common = 2 * several > lines.count;
     if (lines.stopped == ST_PLAIN_OPEN_QUOTE || lines.stopped == ST_PLAIN_TEXT_AFTER_QUOTE) return found;
     found.is_even = found.fields > 1 && (is_even || (is_short && lines.count > 1));
@@ -152,11 +154,11 @@ static int are_fractions(st_dialect *dialect, const st_plain_text *text) {
 }
 
 /* A list of numbers has no words to punctuate. With a numeric column, doubtful cases are left to st_blanks_try. */
-static st_punctuation find_punctuation(const st_delimited_options *options, const st_plain_text *text, char mark, int is_even,
+static st_punctuation find_punctuation(const st_delimited_options *options, const st_plain_text *text, char mark, const parting *split,
                                        const st_dialect *dialect) {
     const int has_numbers = st_cells_are_numbers(options->cells);
-    if (has_numbers && options->column == NULL) return (st_punctuation){0};
-    const st_punctuation found = st_punctuation_find(dialect, text, mark, is_even, has_numbers);
+    if (!split->is_present || (has_numbers && options->column == NULL)) return (st_punctuation){0};
+    const st_punctuation found = st_punctuation_find(dialect, text, mark, split->is_even, has_numbers);
     return has_numbers && found.is_doubtful ? (st_punctuation){0} : found;
 }
 
@@ -173,7 +175,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     for (size_t i = 0; i < sizeof candidates; i++) {
         if (comma_in_numbers && is_list && candidates[i] == ',') continue;
         const parting found = part(dialect, text, candidates[i]);
-        const st_punctuation punctuation = find_punctuation(options, text, candidates[i], found.is_even, dialect);
+        const st_punctuation punctuation = find_punctuation(options, text, candidates[i], &found, dialect);
         is_log |= punctuation.is_punctuation && punctuation.is_log;
         if (punctuation.is_punctuation && punctuation.is_doubtful && doubted == 0) doubted = candidates[i];
         if (punctuation.is_punctuation) continue;

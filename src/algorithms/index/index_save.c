@@ -215,6 +215,12 @@ static int is_own_file(const st_index_path *own, const char *target) {
     return strcmp(target, own->target) == 0 || (realpath(own->name, resolved) != NULL && strcmp(target, resolved) == 0);
 }
 
+/* Whether a path had no symbolic links, and its file has not become one. This is cheaper than realpath. */
+static int is_direct(const st_index_path *own) {
+    struct stat about;
+    return strcmp(own->name, own->target) == 0 && lstat(own->name, &about) == 0 && !S_ISLNK(about.st_mode);
+}
+
 /* Links are resolved once, so that the file that is locked is the one that is replaced, even if a link is switched meanwhile. */
 static st_status save(st_index *index, const char *path, rewrite_kind kind) {
     const st_host *host = &index->resources->host;
@@ -225,6 +231,7 @@ static st_status save(st_index *index, const char *path, rewrite_kind kind) {
     if (path == NULL) path = old.name;
     st_show_path(name, path);
     const int has_same_name = old.name != NULL && strcmp(path, old.name) == 0;
+    if (has_same_name && is_direct(&old)) return save_to(index, old.target, name, 1, kind);
     const char *target = path[0] == '\0' ? NULL : realpath(path, resolved);
     if (has_same_name && (target == NULL || strcmp(target, old.target) == 0)) return save_to(index, old.target, name, 1, kind);
 

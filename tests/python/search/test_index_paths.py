@@ -99,3 +99,12 @@ def test_a_relative_path_outlives_its_working_directory(tmp_path, monkeypatch):
     writer.add([0.0, 1.0])
     writer.save()
     assert reader.refresh() and len(reader) == len(st.Index.load(tmp_path / "x.index")) == 9
+
+
+def test_a_file_that_becomes_a_link_is_saved_through(tmp_path):
+    path, index = tmp_path / "a.index", st.Index([[1.0, 0.0]] * 8)
+    index.save(path)
+    switch(path, shutil.copyfile(path, tmp_path / "b.index"))
+    index.add([0.0, 1.0])
+    index.save()
+    assert path.is_symlink() and len(st.Index.load(tmp_path / "b.index")) == 9
