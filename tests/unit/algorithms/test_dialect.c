@@ -336,8 +336,9 @@ static void test_logs(void **state) {
     static const example examples[] = {
         {"10:00:01,123 took 41 ms\n10:00:02,456 took 870 ms\n", "3", "blanks record 4, 3", NULL},
         {"x 7 (X11; Linux)\ny 8 curl\nz 9 curl\n", "2", "blanks record 3, 2", NULL},
-        {"a b (c, d)\ne f (g, h)\n", "4",
-         "options.column: there is no field 4, line 1 of list has 2: a b (c, d); options.delimiter blanks splits it at whitespace", NULL},
+        {"a b (c, d) 7\ne f (g, h) 8\n", "5", "blanks record 5, 5", NULL},
+        {"a b c, d\ne f g, h\n", "4",
+         "options.column: there is no field 4, line 1 of list has 2: a b c, d; options.delimiter blanks splits it at whitespace", NULL},
         {"ann lee,7\nbob ray,8\n", "3", "options.column: there is no field 3, line 1 of list has 2: ann lee, 7", NULL},
         {"web1 38.00 10:00:01,523\nweb2 87.90 10:00:01,456\n", "2", "blanks record 3, 2", NULL},
         {"10:00:01,523 web1 38.00\n10:00:01,456 web2 87.90\n", "-1", "blanks record 3, 0", NULL},
