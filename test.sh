@@ -4,7 +4,7 @@
 set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
-ci_parts="oldest examples mpi dask models package web docs lint syntax nvrtc asan minimal"
+ci_parts="oldest newest examples mpi dask models package web docs lint syntax nvrtc asan minimal"
 other_parts="isa swiftshader firefox openmpi spark windows macos tsan fuzz arm selection avx512"
 
 usage() {
@@ -48,6 +48,8 @@ for ST_PYTHON in /usr/bin/python3 "$(command -v python3)" ''; do "$ST_PYTHON" -c
 export ST_PYTHON ST_TEST_SEED="${ST_TEST_SEED:-$(($(date +%s) % 1000000000))}"
 peers=
 if wanted peers; then peers=$(sh tools/get_python_peers.sh) || give_up "tests/requirements.txt could not be installed."; fi
+newest=
+if wanted newest; then newest=$(sh tools/get_newest_python.sh) || give_up "tests/requirements-newest.txt could not be installed."; fi
 if wanted windows; then PATH=$(sh tools/get_naga.sh):$PATH || give_up "naga could not be installed."; fi
 mkdir -p build
 sh tools/get_wgpu.sh "$ST_CACHE/wgpu" >/dev/null && { diff -r "$ST_CACHE/wgpu" build/wgpu >/dev/null 2>&1 || cp -R "$ST_CACHE/wgpu" build/; }
@@ -77,7 +79,7 @@ strict=-DST_WARNINGS_AS_ERRORS=ON # not with GCC's sanitizers, which cause false
 # shellcheck disable=SC2046 # a list of words
 if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/asan|tsan|fuzz|arm|selection|minimal|avx512//g'); then
     run release $strict -DST_BUILD_EXAMPLES=ON "-DST_FETCH_WGPU=$([ -f build/wgpu/VERSION ] && echo ON)" "-DST_TEST_PEERS=$peers" \
-        "-DST_BUILD_BENCH_PEERS=${peers:+ON}" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON"
+        "-DST_BUILD_BENCH_PEERS=${peers:+ON}" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON" "-DST_TEST_NEWEST=$newest"
 fi
 if wanted asan; then run asan -DST_MPI=OFF "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON"; fi
 if wanted tsan; then run tsan -DST_MPI=OFF; fi

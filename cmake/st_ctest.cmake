@@ -5,6 +5,7 @@
 
 set(ST_TEST_PYTHON "" CACHE FILEPATH "A Python with NumPy and pytest; empty: the one that the package is built for, or python3")
 set(ST_TEST_PEERS "" CACHE PATH "The virtual environment that tools/get_python_peers.sh creates; empty: test without optional packages")
+set(ST_TEST_NEWEST "" CACHE PATH "The virtual environment that tools/get_newest_python.sh creates; empty: skip its tests")
 
 set(test_cache "$ENV{XDG_CACHE_HOME}/spiraltorch")
 if("$ENV{XDG_CACHE_HOME}" STREQUAL "")
@@ -105,14 +106,17 @@ function(st_add_cmocka prefix folder)
     endforeach()
 endfunction()
 
-# st_add_pytest(PART/NAME ARGS path... [PYTHON peers|system|bare] [options]): one pytest process.
+# st_add_pytest(PART/NAME ARGS path... [PYTHON peers|system|bare|newest] [options]): one pytest process.
 #   peers    the reference environment (default); without ST_TEST_PEERS it means bare
 #   system   the system's Python and its packages
 #   bare     the system's Python with optional packages hidden
+#   newest   ST_TEST_NEWEST: the newest Python, with only NumPy
 function(st_add_pytest name)
     cmake_parse_arguments(PARSE_ARGV 1 arg "" "PYTHON" "")
     if(arg_PYTHON STREQUAL "system")
         set(pytest "${system_python}" -m pytest)
+    elseif(arg_PYTHON STREQUAL "newest")
+        set(pytest "${ST_TEST_NEWEST}/bin/python" -m pytest)
     elseif(arg_PYTHON STREQUAL "bare" OR NOT ST_TEST_PEERS)
         set(pytest "${system_python}" -m pytest --hide-optional-packages)
     else()

@@ -6,16 +6,13 @@
 set -eu
 cd "$(dirname "$0")/.."
 . tools/cache.sh
-uv_package=uv==0.13.15
 python=${ST_PYTHON:-/usr/bin/python3}
 environment=$ST_CACHE/python
 wanted="$python $(cksum <tests/requirements.txt)"
 
 if [ "$(cat "$environment/installed" 2>/dev/null)" != "$wanted" ] || [ ! -x "$environment/bin/python" ]; then
     echo "Installing tests/requirements.txt into $environment" >&2
-    uv=$ST_CACHE/$uv_package/bin/uv
-    [ -x "$uv" ] || "$python" -m pip install -q --disable-pip-version-check --root-user-action ignore --upgrade --only-binary :all: \
-        --target "$ST_CACHE/$uv_package" "$uv_package" >&2
+    uv=$(sh tools/get_uv.sh)
     "$uv" venv -q --allow-existing --python "$python" "$environment" >&2
     # Tests write no bytecode, so without this each import of PyTorch would compile it again.
     UV_HTTP_TIMEOUT=${UV_HTTP_TIMEOUT:-300} "$uv" pip sync -q --compile-bytecode --require-hashes --only-binary :all: \

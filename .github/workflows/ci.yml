@@ -64,6 +64,7 @@ jobs:
           - { name: newest-packages, parts: python dask }
           - { name: minimal, parts: minimal }
           - { name: oldest-packages, parts: oldest }
+          - { name: newest-python, parts: newest }
     runs-on: ubuntu-24.04
     container: { image: "buildpack-deps:bookworm-scm", options: --init --shm-size=2g }
     timeout-minutes: 45
@@ -72,6 +73,9 @@ jobs:
         with: { persist-credentials: false }
       - uses: ./.github/actions/debian
         with: { cache: "${{ matrix.name }}" }
+      - if: matrix.parts == 'newest'
+        name: Install the newest Python, without which its tests would be skipped
+        run: test -n "$(sh tools/get_newest_python.sh)"
       - run: sh ./test.sh ${{ matrix.parts }}
       - if: failure()
         uses: actions/upload-artifact@v7
