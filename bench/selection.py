@@ -53,7 +53,9 @@ def options() -> argparse.Namespace:
                         help="reuse the peers' times from an earlier --json; quick, but too noisy for figures to publish")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="write every time, in seconds")
     parser.add_argument("--repeats", type=int, default=5)
-    parser.add_argument("--worst", type=int, default=0, metavar="N", help="how many of each class's worst cells to list")
+    report = parser.add_mutually_exclusive_group()
+    report.add_argument("--table", action="store_true", help="print a table of the cells instead of one of the classes")
+    report.add_argument("--worst", type=int, default=0, metavar="N", help="how many of each class's worst cells to list")
     parser.add_argument("--verbose", action="store_true", help="print every cell")
     parser.add_argument("--serve", action="store_true", help=argparse.SUPPRESS)
     return parser.parse_args()
@@ -75,6 +77,10 @@ def rerun_without_avx512() -> int:
 def our_call(cell: Cell, x: np.ndarray) -> Callable[[], Any]:
     if cell.operation == "topk":
         return lambda: spiraltorch.topk(x, cell.k, cell.axis)
+    if cell.operation == "unsorted":
+        return lambda: spiraltorch.topk(x, cell.k, cell.axis, sorted=False)
+    if cell.operation == "midk":
+        return lambda: spiraltorch.midk2d(x, cell.k)
     nan = "omit" if cell.operation == "nanmedian" else "propagate"
     return lambda: spiraltorch.median(x, cell.axis, method="linear", nan=nan)
 
@@ -165,6 +171,18 @@ def summarize(records: list[Record], field: str, title: str, worst: int) -> None
         print(*(describe(record) for members in groups.values() for record in members[:worst]), "", sep="\n")
 
 
+def print_cells(records: list[Record], has_baseline: bool) -> None:
+    """Print each cell's time beside that of each library's fastest method."""
+    def best_ms(record: Record, prefix: str) -> float | None:
+        return min((seconds * 1e3 for name, seconds in record["times"].items() if name.startswith(prefix)), default=None)
+
+    titles = {OURS: "SpiralTorch", "np.": "NumPy", "torch": "PyTorch", "bottleneck": "Bottleneck"}
+    titles = {prefix: title for prefix, title in titles.items() if any(best_ms(record, prefix) for record in records)}
+    speedups = {"speedup": "Speedup"} | ({"baseline_speedup": "Over the baseline"} if has_baseline else {})
+    print_table(["Cell", *(f"{title}, ms" for title in titles.values()), *speedups.values()],
+                [[record["name"], *(best_ms(record, prefix) for prefix in titles), *map(record.get, speedups)] for record in records])
+
+
 def load_peer_times(path: pathlib.Path, cells: list[Cell]) -> dict[str, dict[str, float]]:
     try:
         saved = {record["name"]: record["times"] for record in json.loads(path.read_text(encoding="utf-8"))["cells"]}
@@ -190,8 +208,11 @@ def sweep(given: argparse.Namespace) -> None:
             records.append(make_record(cell, measure(cell, libraries, baseline, given.repeats) | saved.get(cell.name, {})))
             if given.verbose:
                 print(describe(records[-1]), flush=True)
-    summarize(records, "speedup", "Speedup over the best peer", given.worst)
-    summarize(records, "baseline_speedup", "Speedup over the baseline", given.worst)
+    if given.table:
+        print_cells(records, bool(given.baseline))
+    else:
+        summarize(records, "speedup", "Speedup over the best peer", given.worst)
+        summarize(records, "baseline_speedup", "Speedup over the baseline", given.worst)
     print_slower({record["name"]: record["speedup"] for record in records if record["speedup"]})
     print_versions(others=[f"{name} {value}" for name, value in setup.items()])
     if given.json:

@@ -19,14 +19,20 @@ CLASSES = {
     "k1": "k = 1",
     "topk-tiny": "top-k, rows of 3 to 5",
     "topk": "other top-k",
+    "common": "common top-k calls",
+    "unsorted": "unsorted top-k",
+    "median-index": "median with its index",
+    "structured": "structured data",
 }
 DISTRIBUTIONS = ("ascending", "descending", "ties", "constant", "relu", "nan", "masked", "walk")
 LAYOUTS = ("step2", "reversed", "column")
-DATA = ("random", *DISTRIBUTIONS, *LAYOUTS)
+STRUCTURES = ("scaled", "border", "saturated", "periodic")
+DATA = ("random", *DISTRIBUTIONS, *LAYOUTS, *STRUCTURES)
+IMAGE_HEIGHT = 400
 
 
 class Cell(NamedTuple):
-    """One measurement. `operation` is "median", "nanmedian" or "topk"; k is 0 for medians."""
+    """One measurement. `operation` is "median", "nanmedian", "midk", "topk" or "unsorted"; k is 0 for the first two."""
 
     operation: str
     data: str
@@ -34,6 +40,7 @@ class Cell(NamedTuple):
     axis: int
     dtype: str
     k: int = 0
+    named_group: str = ""  # a key of CLASSES; by default, the shape decides
 
     @property
     def length(self) -> int:
@@ -47,6 +54,8 @@ class Cell(NamedTuple):
     @property
     def group(self) -> str:
         """The cell's key in CLASSES."""
+        if self.named_group:
+            return self.named_group
         if self.operation != "topk":
             return "median-short" if self.length <= 9 else "median-medium" if self.length <= 255 else "median-long"
         if self.k == 1:
@@ -101,7 +110,32 @@ def by_layout() -> Iterator[Cell]:
             yield from (Cell("topk", "random", block, 1, dtype, k) for k in (1, 5))
 
 
-CELLS = (*by_length(), *by_dtype(), *by_distribution(), *by_layout())
+def by_use() -> Iterator[Cell]:
+    """Routing among experts, sampling tokens, pruning and sorting. Sizes just above a power of two show the cost of padding."""
+    def rows(group: str, operation: str, n: int, k: int, dtype: str = "float32") -> Cell:
+        return Cell(operation, "random", rows_of(n), -1, dtype, k, group)
+
+    yield rows("common", "topk", 256, 8, "float64")
+    for n, k in ((256, 8), (257, 8), (1024, 8), (1025, 8), (4096, 1024), (4097, 1025), (4096, 4096), (4097, 4097)):
+        yield rows("common", "topk", n, k)
+    yield Cell("topk", "random", (64, 128_256), -1, "float32", 50, "common")
+    yield rows("unsorted", "unsorted", 256, 8, "float64")
+    for n, k in ((256, 8), (8, 4), (64, 8), (1024, 8), (4096, 1024), (4096, 3072), (ELEMENTS + 1, ELEMENTS // 2)):
+        yield rows("unsorted", "unsorted", n, k)
+    yield from (rows("median-index", "midk", n, 1) for n in (33, 501, 1025, 4096, ELEMENTS + 1))
+    yield rows("median-index", "midk", 501, 1, "float64")
+
+
+def by_structure() -> Iterator[Cell]:
+    """Data that misleads a sample with fixed positions, or a threshold from the previous row."""
+    for operation, n, k in (("topk", 256, 8), ("topk", 1024, 8), ("topk", 4096, 64), ("median", 501, 0)):
+        yield Cell(operation, "scaled", rows_of(n), -1, "float32", k, "structured")
+    yield from (Cell("topk", "border", (1, IMAGE_HEIGHT * width), -1, "float64", 5000, "structured") for width in (1856, 1920))
+    yield from (Cell("topk", "saturated", (2, 128_000), -1, dtype, 50, "structured") for dtype in ("float32", "float64"))
+    yield Cell("median", "periodic", (1, 593_920), -1, "float32", 0, "structured")
+
+
+CELLS = (*by_length(), *by_dtype(), *by_distribution(), *by_layout(), *by_use(), *by_structure())
 
 
 def random_array(rng: np.random.Generator, shape: tuple[int, ...], dtype: str) -> np.ndarray:
@@ -110,6 +144,13 @@ def random_array(rng: np.random.Generator, shape: tuple[int, ...], dtype: str) -
         return rng.standard_normal(shape).astype(dtype)
     limits = np.iinfo(dtype)
     return np.asarray(rng.integers(limits.min, limits.max, shape, dtype=np.dtype(dtype)))
+
+
+def dark_bordered_image(noise: np.ndarray) -> np.ndarray:
+    """A flattened image that brightens from top to bottom. Its first 64 columns are black."""
+    pixels = 1 + np.linspace(0, 1, IMAGE_HEIGHT)[:, None] + 0.01 * noise.reshape(IMAGE_HEIGHT, -1)
+    pixels[:, :64] = 0
+    return np.asarray(pixels.reshape(noise.shape))
 
 
 def make_input(cell: Cell) -> np.ndarray:
@@ -131,5 +172,9 @@ def make_input(cell: Cell) -> np.ndarray:
         "nan": lambda: np.where(rng.random(x.shape) < 0.1, np.nan, x),
         "masked": lambda: np.where(rng.random(x.shape) < 0.9, -np.inf, x),
         "walk": lambda: np.cumsum(x, -1),
+        "scaled": lambda: x * rng.uniform(1, 5, (len(x), 1)) + rng.uniform(0, 10, (len(x), 1)),
+        "border": lambda: dark_bordered_image(x),
+        "saturated": lambda: np.where(np.arange(cell.length) < 0.55 * cell.length, x, 9),
+        "periodic": lambda: x + 10 * (np.arange(cell.length) % 36 < 18),
     }
     return np.asarray(shapers[cell.data](), dtype=cell.dtype)

@@ -67,6 +67,25 @@ def topk_calls(cell: Cell, x: np.ndarray, libraries: list[str]) -> Calls:
     return calls
 
 
+def partition_calls(cell: Cell, x: np.ndarray, libraries: list[str]) -> Calls:
+    """For unsorted top-k, and for the lower median with its index. Both select along the last axis."""
+    n, k, is_median = cell.length, cell.k, cell.operation == "midk"
+    first = (n - 1) // 2 if is_median else n - k
+
+    def gather(order: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        indices = order[..., first:first + k]
+        return np.take_along_axis(x, indices, -1), indices
+
+    calls: Calls = {}
+    if "numpy" in libraries:
+        calls["np.argpartition"] = lambda: gather(np.argpartition(x, first))
+        if n <= 256:
+            calls["np.argsort"] = lambda: gather(np.argsort(x))
+    if "torch" in libraries and (tensor := as_tensor(x)) is not None:
+        calls["torch"] = (lambda: tensor.median(-1, keepdim=True)) if is_median else (lambda: tensor.topk(k, sorted=False))
+    return calls
+
+
 def sorted_nanmedian(x: np.ndarray, axis: int) -> np.ndarray:
     ordered = np.sort(x, axis)
     count = x.shape[axis] - np.isnan(ordered).sum(axis, keepdims=True)
@@ -96,18 +115,22 @@ def median_calls(cell: Cell, x: np.ndarray, libraries: list[str]) -> Calls:
 
 
 def peer_calls(cell: Cell, x: np.ndarray, libraries: list[str]) -> Calls:
-    return (topk_calls if cell.operation == "topk" else median_calls)(cell, x, libraries)
+    makers = {"topk": topk_calls, "unsorted": partition_calls, "midk": partition_calls, "median": median_calls, "nanmedian": median_calls}
+    return makers[cell.operation](cell, x, libraries)
 
 
 def checker(cell: Cell, x: np.ndarray) -> Callable[[Any], bool]:
     """A function that tells whether a result is right for the cell. Ties may be in any order."""
-    if cell.operation != "topk":
+    if cell.operation in ("median", "nanmedian"):
         medians = sorted_nanmedian(x.astype("float64"), cell.axis)
         tolerance = 2e-3 if cell.dtype == "float16" else 1e-6
         return lambda result: np.allclose(np.asarray(result), medians, rtol=tolerance, atol=1e-6, equal_nan=True)
-    best = np.flip(np.sort(x.astype("float32") if cell.dtype == "float16" else x, cell.axis)[last(cell)], cell.axis)
+    ordered = np.sort(x.astype("float32") if cell.dtype == "float16" else x, cell.axis)
+    best = ordered.take([(cell.length - 1) // 2], cell.axis) if cell.operation == "midk" else np.flip(ordered[last(cell)], cell.axis)
 
     def check(result: Any) -> bool:
-        found = np.asarray(result[0]), np.take_along_axis(x, np.asarray(result[1]), cell.axis)
+        found = [np.asarray(result[0]), np.take_along_axis(x, np.asarray(result[1]), cell.axis)]
+        if cell.operation == "unsorted":
+            found = [np.flip(np.sort(values, cell.axis), cell.axis) for values in found]
         return all(np.array_equal(values, best, equal_nan=True) for values in found)
     return check

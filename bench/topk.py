@@ -73,6 +73,13 @@ def shapes() -> None:
                      | against_peers("--shapes 8x65536 -k 16384"))
 
 
+def common() -> None:
+    cases = (against_peers("--shapes 4096x256 -k 8 --dtypes f32,f64") | against_peers("--shapes 4096x257,1024x1024,1024x1025 -k 8")
+             | against_peers("--shapes 64x128256 -k 50")
+             | against_peers("--shapes 256x4096 -k 1024,4096") | against_peers("--shapes 256x4097 -k 1025,4097"))
+    print_comparison(cases, lambda case: f"{case.dtype}, {describe(case)}")
+
+
 def data() -> None:
     cases = against_peers(f"--shapes 256x4096,8x65536 -k 64,1024 --data {','.join(DATA)}")
     print_comparison(cases, lambda case: f"{DATA[case.data]}, {describe(case)}")
@@ -134,7 +141,7 @@ def overhead() -> None:
 
 
 def main() -> None:
-    parts = {part.__name__: part for part in (shapes, data, dtypes, threads, plans, overhead)}
+    parts = {part.__name__: part for part in (shapes, common, data, dtypes, threads, plans, overhead)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("part", choices=parts)
     parts[parser.parse_args().part]()

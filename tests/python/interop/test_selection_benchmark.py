@@ -28,6 +28,14 @@ def test_speedups_are_ratios_of_the_recorded_times(tmp_path):
     assert "peer times reused" in sweep(*FEW_CELLS, "--classes", "k1", "--peer-times", tmp_path / "times.json").stdout
 
 
+def test_a_table_has_a_row_for_each_cell():
+    """A peer whose result fails the check is reported on standard error."""
+    done = sweep("--classes", "unsorted", "median-index", "--lengths", "64", "501", "--dtypes", "float32", "--peers", "numpy", "--table")
+    assert done.returncode == 0 and not done.stderr, done.stderr
+    names = [line.split(" | ")[0] for line in done.stdout.splitlines() if line.startswith("| ")]
+    assert names == ["| Cell", "| unsorted random 4096x64 axis=-1 float32 k=8", "| midk random 523x501 axis=-1 float32 k=1"]
+
+
 @pytest.mark.parametrize(("arguments", "message"), [(["--lengths", "4"], "no cell matches"),
                                                     (["--peer-times", "missing.json"], "--peer-times"),
                                                     (["--baseline", "missing", *FEW_CELLS], "--baseline")])
