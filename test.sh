@@ -5,7 +5,7 @@ set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
 ci_parts="oldest newest examples mpi dask models package web docs lint syntax nvrtc asan minimal"
-other_parts="isa swiftshader firefox openmpi spark windows macos tsan fuzz arm selection avx512"
+other_parts="isa swiftshader firefox openmpi spark windows macos tsan fuzz arm selection avx512 coverage"
 
 usage() {
     cat <<EOF
@@ -77,7 +77,7 @@ run() {
 strict=-DST_WARNINGS_AS_ERRORS=ON # not with GCC's sanitizers, which cause false warnings
 [ "$labels" != quick ] || strict=-DST_WARNINGS_AS_ERRORS=OFF # as in quickstart.sh, whose files need not be compiled again
 # shellcheck disable=SC2046 # a list of words
-if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/asan|tsan|fuzz|arm|selection|minimal|avx512//g'); then
+if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/asan|tsan|fuzz|arm|selection|minimal|avx512|coverage//g'); then
     run release $strict -DST_BUILD_EXAMPLES=ON "-DST_FETCH_WGPU=$([ -f build/wgpu/VERSION ] && echo ON)" "-DST_TEST_PEERS=$peers" \
         "-DST_BUILD_BENCH_PEERS=${peers:+ON}" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON" "-DST_TEST_NEWEST=$newest"
 fi
@@ -88,5 +88,9 @@ if wanted arm; then run aarch64 $strict; fi
 if wanted selection; then run selection $strict -DST_MPI=OFF; fi
 if wanted minimal; then run minimal $strict; fi
 if wanted avx512 && [ "$(uname -m)" = x86_64 ]; then run avx512 -DST_MPI=OFF; fi
+if wanted coverage; then
+    run coverage -DST_MPI=OFF
+    cat build/coverage/junit/coverage.txt 2>/dev/null
+fi
 # shellcheck disable=SC2086 # a list of words
 exec "$ST_PYTHON" tools/summarize_tests.py --list build/test_cases.txt $reports

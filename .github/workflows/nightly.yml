@@ -22,6 +22,7 @@ jobs:
           - { name: tsan, parts: tsan }
           - { name: selection, parts: selection }
           - { name: avx512, parts: avx512 }
+          - { name: coverage, parts: coverage }
           - { name: fuzzers, parts: fuzz }
           - { name: webgpu, parts: wgpu swiftshader }
           - { name: cuda-and-hip, parts: gpu-sim nvrtc }
