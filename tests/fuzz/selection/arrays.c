@@ -70,6 +70,7 @@ static uint64_t draw_element(fuzz_case *test, const element_type *type, const pa
 
 static pattern choose_pattern(fuzz_case *test, const element_type *type, int64_t period) {
     pattern shape = {.distribution = (distribution)choose(test, UNIFORM, EXTREMES), .ramp_length = period, .max_run = 1};
+    if (choose_one_in(test, 5)) shape.distribution = (distribution)choose(test, RAMP, ORGAN_PIPE); /* trends make algorithms hand over */
     shape.scale = ldexp(1, (int)choose(test, 1, type->is_float ? 12 : 8 * type->size - 1));
     shape.center = choose_one_in(test, 3) ? (double)choose(test, -4, 4) : 0;
     shape.noise = choose_one_in(test, 2) ? ldexp(1, (int)choose(test, -12, -1)) : 0;

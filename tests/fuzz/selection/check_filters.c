@@ -110,10 +110,11 @@ static const uint8_t *choose_footprint(fuzz_case *test, int64_t box) {
     return footprint;
 }
 
-/* Small squares have kernels of their own. */
+/* Small squares have kernels of their own, and large ones take histograms. */
 static void choose_window(fuzz_case *test, filter_call *call) {
     const int64_t max_box = min_of(MAX_BOX, MAX_FILTERED / (call->input.rows * call->input.cols));
-    const int64_t side = choose_one_in(test, 3) ? 2 * choose(test, 1, 3) + 1 : 0;
+    int64_t side = choose_one_in(test, 3) ? 2 * choose(test, 1, 3) + 1 : 0;
+    if (call->dimensions == 2 && choose_one_in(test, 4)) side = choose(test, 1, (int64_t)sqrt((double)max_box));
     call->box = 1;
     for (int i = AXES - 1; i >= AXES - call->dimensions; i--) {
         st_filter_axis *axis = &call->axes[i];

@@ -72,6 +72,7 @@ rank_call choose_rank_call(fuzz_case *test, int64_t rows, int64_t cols, int64_t 
     rank_call call = {.width = choose_size(test, max_width)};
     st_rank_request *request = &call.request;
     if (choose_one_in(test, 8)) call.width = max_width + 1 - call.width;
+    if (choose_one_in(test, 8)) call.width = 1;
     st_rank_request_init(request, (int32_t)choose(test, ST_TOPK, ST_WINDOW), rows, cols, call.width);
     request->dtype = test->dtype;
     request->threads = test->threads;
