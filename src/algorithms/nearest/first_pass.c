@@ -11,8 +11,8 @@
 
 enum {
     CHUNK = 256, /* rows per kernel call, at first and after a failure */
-    /* Few queries wait for memory. Their chunks double while the pass succeeds, until they hold long streams. */
-    STREAMED_QUERIES = 8,
+    /* One or two queries wait for memory. Their chunks double while the pass succeeds, until they hold long streams. */
+    STREAMED_QUERIES = 2,
     MAX_CHUNK = 4096,
     MAX_CHUNK_BYTES = 512 << 10,
     LONGEST_PAUSE = 128, /* in chunks of the float32 filter */
