@@ -84,12 +84,15 @@ static int is_outdated(const st_index_state *state, st_file_format format, int i
 /* Loads an index from the file that it has just written. */
 static st_status load_again(st_index *index) {
     const st_host *host = &index->resources->host;
-    const st_index_options options = {.path = index->file.path.name, .no_first_pass = !index->state->shape.wants_codes};
+    const st_index_options options = {.path = index->file.path.target, .no_first_pass = !index->state->shape.wants_codes};
     st_index_file file;
     st_index_state *state;
     const st_status status = st_index_load(host, &options, ST_LARGE_PART, &state, &file);
     if (status != ST_OK) return status;
     if (file.check == index->file.check) {
+        const st_index_path loaded = file.path;
+        file.path = index->file.path; /* it keeps its name, whose links may lead elsewhere by now */
+        index->file.path = loaded;
         st_index_adopt(index, state, &file);
         return ST_OK;
     }
@@ -228,12 +231,15 @@ static st_status save(st_index *index, const char *path, rewrite_kind kind) {
     const st_index_path old = index->file.path;
     if (kind == COMPACTION && old.name == NULL) return st_fail(ST_E_STATE, "the index has no file to compact; save it to one first");
     if (path == NULL && old.name == NULL) return st_fail(ST_E_ARGUMENT, "path: the index has no file yet; name one");
-    if (path == NULL) path = old.name;
+    const int is_named = path != NULL;
+    if (!is_named) path = old.name;
     st_show_path(name, path);
     const int has_same_name = old.name != NULL && strcmp(path, old.name) == 0;
     if (has_same_name && is_direct(&old)) return save_to(index, old.target, name, 1, kind);
     const char *target = path[0] == '\0' ? NULL : realpath(path, resolved);
-    if (has_same_name && (target == NULL || strcmp(target, old.target) == 0)) return save_to(index, old.target, name, 1, kind);
+    /* If the name leads to no file, the index keeps its own, unless the caller asks for that name. */
+    const int keeps_target = has_same_name && (target == NULL ? !is_named : strcmp(target, old.target) == 0);
+    if (keeps_target) return save_to(index, old.target, name, 1, kind);
 
     /* The new path is allocated first, so that nothing can fail between replacing the file and knowing it. */
     const int is_own = has_same_name || is_own_file(&old, target);

@@ -108,3 +108,26 @@ def test_a_file_that_becomes_a_link_is_saved_through(tmp_path):
     index.add([0.0, 1.0])
     index.save()
     assert path.is_symlink() and len(st.Index.load(tmp_path / "b.index")) == 9
+
+
+def test_a_path_is_written_where_it_leads_now(tmp_path):
+    for name in ("old", "new"):
+        (tmp_path / name).mkdir()
+    st.Index([[1.0, 0.0]] * 8).save(tmp_path / "old/a.index")
+    switch(tmp_path / "current", "old")
+    index = st.Index.load(tmp_path / "current/a.index")
+    index.add([0.0, 1.0])
+    switch(tmp_path / "current", "new")
+    index.save(tmp_path / "current/a.index")
+    assert [len(st.Index.load(tmp_path / name / "a.index")) for name in ("old", "new")] == [8, 9]
+
+
+def test_an_index_outlives_the_link_that_it_was_loaded_through(deployment, tmp_path):
+    path, deploy = deployment
+    index = st.Index.load(path)
+    (tmp_path / "current").unlink()
+    index.add([0.0, 1.0], "added")
+    index.compact()
+    assert "added" in st.Index.load(tmp_path / "old/a.index")
+    deploy("new")
+    assert index.refresh() and "new0" in index
