@@ -48,6 +48,21 @@ def test_the_gradient_stays_the_same_object():
     assert p.grad is gradient and not vars(p)
 
 
+@pytest.mark.parametrize("statements, expected", [
+    ("assert st.nn.utils.clip_grad_norm_(p, 3**0.5).item() == pytest.approx(12**0.5)", 0.5),
+    ("st.nn.utils.clip_grad_norm_(p, 3, norm_type=1)", 0.25),
+    ("st.nn.utils.clip_grad_value_(p, 0.125)", 0.125),
+    ("st.nn.ParameterList([p]).double(); assert p.grad.dtype == st.float64", 1),
+    ("q = st.nn.Parameter(st.ones(2)); st.utils.swap_tensors(p, q); assert p.grad is None; st.utils.swap_tensors(p, q)", 1),
+])
+def test_the_gradient_of_an_offloaded_parameter_can_be_changed(statements, expected):
+    p, _ = trained()
+    elements, p.data = p.data, st.empty(0)
+    exec(statements, {"pytest": pytest, "st": st, "p": p})
+    p.data = elements
+    assert p.grad.flatten().tolist() == pytest.approx([expected] * 12)
+
+
 def test_the_legacy_mode_drops_the_gradient(set_semantics):
     set_semantics(False)
     p, optimizer = trained()

@@ -36,6 +36,7 @@ class GradMethods(TensorMethods):
     _st_last_grad: weakref.ref[Tensor]  # the tensor that ``grad`` last returned or was given
     _st_grad_of: weakref.ref[Tensor]  # the tensor whose ``grad`` this one is, or was
     _st_reshaped_grad: Tensor | None = None  # ``grad`` while assignments to ``data`` leave it in another shape, which the engine rejects
+    _has_reshaped_grads = False  # whether any tensor has ever had such a gradient
     _has_grad_graphs = False  # whether backward(create_graph=True) has ever run
     _rebindings = 0  # how often ``x.data = y`` has given any leaf a new value in the engine; optimizers then reopen their kernels
     _st_retaining: hooks.Hooks | None = None  # after retain_grad(): the hooks that store the gradient in _st_retained
@@ -85,6 +86,8 @@ class GradMethods(TensorMethods):
     def _st_own_grad(self: Tensor) -> Tensor | None:
         """Return the gradient's memory, to be changed in place, or None."""
         gradient = self._share_gradient() if self._st_retaining is None else self._st_retained
+        if gradient is None:
+            gradient = self._st_reshaped_grad
         return None if gradient is None else gradient._share()
 
     def _st_owner(self: Tensor) -> Tensor | None:
@@ -99,9 +102,7 @@ class GradMethods(TensorMethods):
     def _st_zero_grad(self: Tensor, set_to_none: bool) -> None:
         """Implement ``zero_grad``. Zeros are written in place, because the gradient may be a view of the program's buffer."""
         self._st_grad_version += 1
-        if self._st_reshaped_grad is not None and self._st_has_reshaped_grad() and not set_to_none:
-            self._st_reshaped_grad.data.zero_()
-        elif set_to_none and self._st_retaining is None and self._st_reshaped_grad is None:
+        if set_to_none and self._st_retaining is None and self._st_reshaped_grad is None:
             self._forget_gradient()
         elif set_to_none or (gradient := self._st_own_grad()) is None:
             self.grad = None
@@ -218,7 +219,7 @@ class GradMethods(TensorMethods):
             self.grad = gradient
         else:
             self._forget_gradient()
-            self._st_reshaped_grad = gradient
+            self._st_reshaped_grad, GradMethods._has_reshaped_grads = gradient, True
             GradMethods._rebindings += 1  # no kernel can take this gradient
 
     def detach(self: Tensor) -> Tensor:

@@ -18,7 +18,9 @@ def swap_tensors(t1: Tensor, t2: Tensor) -> None:
         vars(x).clear()
         x.grad, x.requires_grad = None, False
         x.data = elements
-        x.requires_grad, x.__class__, x.grad = requires_grad, cls, gradient
+        x.requires_grad, x.__class__ = requires_grad, cls
+        if gradient is None or gradient.shape == elements.shape:  # one of another shape is among the attributes
+            x.grad = gradient
         vars(x).update(attributes)
 
 

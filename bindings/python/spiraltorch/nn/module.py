@@ -316,7 +316,9 @@ def _convert(tensor: Tensor, fn: _Conversion) -> Tensor:
         converted = None if gradient is None else fn(gradient)
         held = None if gradient is None else tensor._st_held_grad(gradient)
         tensor.data = new
-        if converted is not None:
+        if converted is not None and converted.shape != new.shape:
+            tensor._st_keep_grad(converted)
+        elif converted is not None:
             tensor._assign_gradient(converted)
             if held is not None:
                 held.data = converted

@@ -19,6 +19,13 @@ def _tuple_of(tensors: _Tensors) -> tuple[Tensor, ...]:
     return (tensors,) if isinstance(tensors, Tensor) else tuple(tensors)
 
 
+def _fit_kernel(params: tuple[Tensor, ...]) -> bool:
+    """The kernel takes no halves, and does not see a gradient whose shape differs from its parameter's."""
+    if Tensor._has_reshaped_grads and any(isinstance(each, Tensor) and each._st_has_reshaped_grad() for each in params):
+        return False
+    return all(getattr(each, "itemsize", 4) > 2 for each in params)
+
+
 def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.0, error_if_nonfinite: bool = False,
                     foreach: bool | None = None) -> Tensor:
     """Scale the gradients in place so that their total norm is at most `max_norm`. Returns the norm before clipping.
@@ -28,7 +35,7 @@ def clip_grad_norm_(parameters: _Tensors, max_norm: float, norm_type: float = 2.
     """
     params = _tuple_of(parameters)
     max_norm, norm_type = float(max_norm), float(norm_type)
-    if norm_type == 2 and not error_if_nonfinite and all(getattr(each, "itemsize", 4) > 2 for each in params):  # it takes no halves
+    if norm_type == 2 and not error_if_nonfinite and _fit_kernel(params):
         return _wrap(_engine.limit_gradients(params, max_norm), float32)
     norm = _total_norm([gradient for parameter in params if (gradient := parameter.grad) is not None], norm_type, error_if_nonfinite)
     clip_grads_with_norm_(params, max_norm, norm)
