@@ -105,7 +105,7 @@ VIEW_SETUP = "x = st.ones(2, 3); t = x.t(); leaf = st.ones(2, 3, requires_grad=T
     "v = t.view(6); v += 1; v += 1; v.sum().item()", "st.add(t.view(6), 1, out=t.view(6))", "nn.init.normal_(t.view(1, 6))",
     "t.view(2, 3).t().view(6).zero_()", "t.view(6).view(st.int32).zero_()", "leaf.data.t().view(6).zero_()", "y.t().view(6).relu_()",
     "with st.no_grad(): leaf.t().view(6).zero_()", "st.from_numpy(array).expand(2, 3).view(6).zero_()",
-    "F.batch_norm(st.eye(6), t.view(6), st.ones(6), training=True)",
+    "F.batch_norm(st.eye(6), t.view(6), st.ones(6), training=True)", "t.view(6).unsqueeze_(0).zero_()", "t.view(6).detach_().zero_()",
 ])
 def test_a_write_to_a_view_that_had_to_copy_warns(statements, torch_semantics):
     (warning,) = run(VIEW_SETUP + statements)[1]
@@ -116,6 +116,7 @@ def test_a_write_to_a_view_that_had_to_copy_warns(statements, torch_semantics):
     "t.view(6).sum().item()", "t.view(6)[1:].tolist()", "t.view(6).numpy()", "y.t().view(6).sum().backward()", "v = t.view(6); x.zero_()",
     "t.view(6).clone().zero_()", "t.reshape(6).zero_()", "t.reshape_as(x).zero_()", "x.view(6).zero_()", "t.view(3, 1, 2).zero_()",
     "(x * 2).t().view(6).zero_()", "t.view(6).unsqueeze_(0)", "t[:0].view(0).zero_()", "nn.Parameter(t.view(6)).data.zero_()",
+    "t.view(6).set_(st.ones(3)).zero_()",
 ])
 def test_reads_and_harmless_writes_of_views_do_not_warn(statements, torch_semantics):
     assert run(VIEW_SETUP + statements)[1] == []

@@ -102,6 +102,14 @@ void st_py_cancel_watch(st_py_value *object) {
     object->watch->viewed = NULL;
 }
 
+void st_py_note_replacement(st_py_value *object, st_py_value *other) {
+    if (object->watch != NULL && object->watch->viewed != NULL) {
+        if (object->watch == other->watch) return;
+        st_py_cancel_watch(object);
+    }
+    st_py_cancel_watch(other);
+}
+
 /* Returns the running module's record of the warnings that were shown, borrowed, or NULL at exit. */
 static PyObject *shown_warnings(void) {
     static const char name[] = "__warningregistry__";

@@ -280,7 +280,7 @@ PyObject *st_py_value_become(PyObject *self, PyObject *other) {
     st_py_value *object = st_py_own(self), *base = st_py_own(other)->base;
     const uint64_t generation = st_py_own(other)->generation;
     st_value_hold(value);
-    st_py_cancel_watch(st_py_own(other));
+    st_py_note_replacement(object, st_py_own(other));
     become(object, value);
     if (base != NULL && base != object && object->base == NULL) { /* as for row.t_(): it stays a view of the same tensor */
         object->base = st_py_own(Py_NewRef((PyObject *)base));

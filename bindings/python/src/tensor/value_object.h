@@ -151,6 +151,8 @@ void st_py_note_read(st_py_value *object);
 void st_py_share_watch(st_py_value *view, st_py_value *source);
 /* Never warn of this memory, because something that is not watched uses it from now on. */
 void st_py_cancel_watch(st_py_value *object);
+/* Call before `object` takes the memory of `other`. A copy made by `view` stays one only if it keeps its memory. */
+void st_py_note_replacement(st_py_value *object, st_py_value *other);
 /* For a tensor that is being destroyed. It may warn, and so run Python code. */
 void st_py_leave_watch(st_py_value *object);
 
