@@ -136,3 +136,9 @@ def test_parquet_and_joins(tmp_path):
         frame = dd.read_parquet(tmp_path).merge(pd.DataFrame({"host": [1, 2], "rack": [7, 9]}), how="left", on="host")
         assert same_bits(st.dask.median(frame.ms, by=frame.host, nan="omit").compute().to_numpy(), np.array([30, 20, NAN]))
         assert same_bits(dask.compute(st.dask.topk(frame.rack, 2, nan="last"))[0], st.TopK(np.array([9.0, 7.0]), np.array([1, 0])))
+
+
+@pytest.mark.parametrize("name", ["wider integers", "time units"])
+def test_no_elements_have_the_declared_dtype(name):
+    x = table_of(*COLUMNS[name]).x
+    assert st.dask.topk(x, 0).values.compute().dtype == x.dtype

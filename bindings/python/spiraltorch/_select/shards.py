@@ -65,7 +65,8 @@ def unified(arrays: list[Any], name: str = "x") -> list[Any]:
     """
     if len({each.dtype for each in arrays}) == 1:
         return arrays
-    dtype = common_dtype([read(each, name) for each in arrays if each.size > 0], name, "partitions")
+    filled = [each for each in arrays if each.size > 0]
+    dtype = common_dtype([read(each, name) for each in filled], name, "partitions") if filled else arrays[0].dtype
     return [each.astype(dtype, copy=False) if each.size > 0 else np.empty(each.shape, dtype) for each in arrays]
 
 
