@@ -16,6 +16,10 @@ LOGS = {
     "forwarded": "{client}, 10.0.0.1 " + REQUEST + ' "-" "{agent}"',
     "syslog": "Jun 14 15:16:01 {client} sshd[7]: failed {size} times, retrying; user=root",
     "log4j": "2024-03-01 12:00:00,123 INFO {client} {agent}",
+    "offset": "2024-03-01T12:00:00,123+01:00 INFO {size} {client}",
+    "negative offset": "2024-03-01T12:00:00,123456789-05:00 INFO {size} {client}",
+    "iis": "2024-03-01 12:00:00 GET {client} Mozilla/5.0+(X11;+Linux)+AppleWebKit/537.36+(KHTML,+like+Gecko) 200 {size}",
+    "logfmt": '2024-03-01T12:00:00Z at=info bytes={size} host={client} fwd="192.0.2.9,10.0.0.1"',
 }
 
 

@@ -5,7 +5,7 @@
  * How evenly a character splits the lines does not tell, because a log repeats itself. What tells is its first occurrence in each line. If
  * it is the delimiter, it ends a field there, and a CSV writer would have quoted that field in these cases:
  *
- *     192.0.2.7 "GET /" "Mozilla (KHTML, like Gecko)"    ENCLOSED in quotes or brackets that begin a later word
+ *     192.0.2.7 "GET /" "Mozilla (KHTML, like Gecko)"    ENCLOSED in quotes or brackets that open in a later word
  *     12:00:00,123 INFO started                          ENCLOSED in a word that is one value
  *
  * There is weaker evidence if a would-be field is a whole record already:
@@ -71,7 +71,8 @@ static int is_within_value(const char *line, const char *mark, const char *end) 
     while (start < mark && (*start == ':' || mark - start > (ptrdiff_t)strlen("hh:mm:ss"))) start++;
     while (stop < end && is_digit(*stop)) stop++;
     if (mark - start < (ptrdiff_t)strlen("h:mm:ss") || stop == mark + 1 || (stop - mark - 1) % 3 != 0 || stop == end) return 0;
-    const int ends_value = is_one_of(*stop, " ])Z;|") || (is_one_of(*stop, ":-") && stop + 1 < end && !is_digit(stop[1]));
+    const int has_offset = end - stop > 3 && (*stop == '+' || (*stop == '-' && stop[3] == ':')); /* unlike 555-1234 */
+    const int ends_value = has_offset || is_one_of(*stop, " ])Z;|") || (is_one_of(*stop, ":-") && stop + 1 < end && !is_digit(stop[1]));
     return ends_value && memchr(start, ':', 3) != NULL && st_duration_read(start, (size_t)(stop - start), ',', 0, &seconds);
 }
 
@@ -80,12 +81,16 @@ static int is_prose(const char *line, const char *mark, const char *end) {
     return mark > line && mark[-1] != ' ' && mark + 1 < end && mark[1] == ' ';
 }
 
+/* IIS writes + for a space, and logfmt has key="value". */
+static int may_precede_opening(char c) { return c == ' ' || c == '+' || c == '='; }
+
 /* Returns the first mark of a line that is not enclosed, or NULL. *has_enclosed: an enclosed one precedes it. */
 static const char *find_bare_mark(const char *line, const char *end, char mark, int has_numbers, int *has_enclosed) {
+    const char *const space = memchr(line, ' ', (size_t)(end - line));
     const char *enclosed_to = line, *at = line;
     if (line < end && *line == '"') at += st_closing_quote(line, (size_t)(end - line), 1); /* a quoted CSV field */
     for (int can_close = 1; at < end; at++) {
-        if (can_close && at > enclosed_to && at[-1] == ' ' && is_one_of(*at, opening)) {
+        if (can_close && at > enclosed_to && may_precede_opening(at[-1]) && is_one_of(*at, opening) && space != NULL && at > space) {
             const char *const closing = find_closing(at, end);
             can_close = closing != NULL; /* searching again would take quadratic time */
             if (can_close) enclosed_to = closing;
