@@ -267,6 +267,18 @@ def test_labels_must_agree_even_after_a_plain_array(name):
         COMBINING[name]([np.eye(2), frame, frame[::-1] if name == "merge" else frame.rename(columns={"a": "c"})])
 
 
+def test_the_warning_names_the_axis_whose_labels_weights_or_lengths_have():
+    pd = need("pandas")
+    frame = pd.DataFrame([[1.0, 2.0], [3.0, 4.0]], list("xy"), list("ab"))
+    per_column = pd.Series([1, 2], frame.columns)
+    with pytest.warns(UserWarning, match="^weights: has the labels of axis 1 of x, but is matched by position with axis 0; check dim"):
+        assert st.median(frame, 0, weights=per_column).tolist() == [3, 4]
+    with pytest.warns(UserWarning, match="^weights: has the labels of axis 0 of x, but is matched by position with axis 1"):
+        st.median(frame, 0, weights=frame.T)
+    with pytest.warns(UserWarning, match="^lengths: has the labels of axis 1 of x, but is matched by position with axis 0"):
+        st.topk(frame, 1, 1, lengths=per_column)
+
+
 def test_weights_and_lengths_that_share_no_label_are_matched_by_position():
     pd, xr = need("pandas"), need("xarray")
     days, weights = pd.date_range("2024-01-01", periods=3), pd.Series([1, 1, 5])

@@ -30,6 +30,17 @@ def _fix(other: Input) -> str:
     return f"reorder it, for example with {other.name}.reindex(...), or pass {other.name}.to_numpy() to match by position"
 
 
+def _warn_of_positions(data: Input, other: Input, labels: Any, axis: int) -> None:
+    """Warn that `labels` of `other` are ignored along an axis of `data`. If they are those of another axis, that was probably meant."""
+    fix = f"pass {other.name}.to_numpy() if that is intended"
+    for meant in range(data.ndim):
+        if (own := data.labels[meant]) is not None and _same(labels, own):
+            warn_caller(f"{other.name}: has the labels of axis {meant} of {data.name}, but is matched by position with axis {axis}; "
+                        f"check dim and the order of the axes, or {fix}")
+            return
+    warn_caller(f"{other.name}: shares no label with {data.name}, and is matched by position; {fix}")
+
+
 def check_labels(data: Input, other: Input, axes: Sequence[int | None], *, allow_unrelated: bool = False) -> None:
     """Raise ValueError unless axis i of `other` has the name and the labels of axis axes[i] of `data`. None skips an axis.
 
@@ -43,15 +54,14 @@ def check_labels(data: Input, other: Input, axes: Sequence[int | None], *, allow
     if data.dims is not None and other.dims is not None and any(data.dims[ours] != other.dims[theirs] for ours, theirs in pairs):
         raise ValueError(f"{other.name}: has the dimensions {other.dims}, but must have {tuple(data.dims[ours] for ours, _ in pairs)} "
                          f"of {data.name}, in the same order; transpose or rename it")
-    is_unrelated = False
+    unrelated = None
     for ours, theirs in pairs:
         if (labels := other.labels[theirs]) is not None and (wanted := data.labels[ours]) is not None and not _same(labels, wanted):
-            is_unrelated = allow_unrelated and _are_unrelated(labels, wanted)
-            if not is_unrelated:
+            if not (allow_unrelated and _are_unrelated(labels, wanted)):
                 raise ValueError(f"{other.name}: has other labels than {data.name}, or another order of them; {_fix(other)}")
-    if is_unrelated:
-        warn_caller(f"{other.name}: shares no label with {data.name}, and is matched by position; pass {other.name}.to_numpy() if that is "
-                    "intended")
+            unrelated = labels, ours % data.ndim
+    if unrelated is not None:
+        _warn_of_positions(data, other, *unrelated)
 
 
 class Alike:
