@@ -60,7 +60,8 @@ def test_references_stay_current_after_as_torch(set_semantics):
     assert weight.item() == -0.5
 
 
-@pytest.mark.parametrize("entry, message", [({"exp_avg": None}, "exp_avg"), ({"step": 0}, "step 0"), ({"exp_avg": st.ones(2)}, "is 2 of")])
+@pytest.mark.parametrize("entry, message", [({"exp_avg": None}, "exp_avg"), ({"step": 0}, "step 0"),
+                                            ({"exp_avg": st.ones(2)}, r"exp_avg has shape \(2,\)")])
 def test_an_edit_that_does_not_fit_is_rejected_before_the_step(entry, message):
     weight, optimizer = stepped(optim.Adam)
     before = weight.item()
@@ -75,3 +76,17 @@ def test_a_custom_key_is_kept():
     optimizer.state[weight]["slow"] = st.ones(1)
     optimizer.step()
     assert optimizer.state[weight]["slow"].item() == optimizer.state_dict()["state"][0]["slow"].item() == 1
+
+
+def test_the_state_of_a_resized_parameter_is_named_in_the_error():
+    p = st.nn.Parameter(st.ones(3))
+    optimizer = optim.SGD([p], lr=1, momentum=0.5)
+    p.grad = st.ones(3)
+    optimizer.step()
+    p.data = st.ones(2)
+    p.grad = st.ones(2)
+    with pytest.raises(ValueError, match=r"momentum_buffer has shape \(3,\), but its parameter has \(2,\)"):
+        optimizer.step()
+    del optimizer.state[p]
+    optimizer.step()
+    assert p.tolist() == [0, 0]

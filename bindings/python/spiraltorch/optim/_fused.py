@@ -12,6 +12,7 @@ import collections
 import typing
 
 from .. import _engine
+from .._core.errors import ArgumentError
 from .._tensor.creation import as_tensor_
 from .._tensor.shared_memory import has_segments
 from .._tensor.tensor import Tensor
@@ -163,7 +164,11 @@ class FusedOptimizer(ComposedOptimizer):
             tensors: list[Tensor | None] = [None, None]
             for index, name in enumerate(self._st_kernel_buffers):
                 if entry.get(name) is not None:
-                    tensors[index] = as_tensor_(entry[name], self._st_state_dtype(param), param.device if is_shared else "cpu").contiguous()
+                    buffer = as_tensor_(entry[name], self._st_state_dtype(param), param.device if is_shared else "cpu")
+                    if buffer._shape != param._shape:
+                        raise ArgumentError(f"state: {name} has shape {buffer._shape}, but its parameter has {param._shape}; resize it "
+                                            "too, or delete the parameter's state")
+                    tensors[index] = buffer.contiguous()
                     if is_shared:
                         entry[name] = tensors[index]
             steps = 0 if tensors[0] is None else int(entry.get("step", 1))
