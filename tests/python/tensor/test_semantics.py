@@ -136,6 +136,31 @@ def test_mappings_are_collated_by_assignment(both_semantics):
         assert st.utils.data.default_collate([mapping(a=1), mapping(a=3)])["a"].tolist() == [1, 3]
 
 
+@pytest.mark.parametrize("is_torch", [False, True])
+def test_lists_keep_numpys_double_precision_by_the_semantics(set_semantics, is_torch):
+    set_semantics(is_torch)
+    tenth = numpy.float64(0.1)
+    for data in ([tenth], (0, tenth), [[0.5], [tenth]], [numpy.full(2, 0.1), [0, 1]], [numpy.float32(1), numpy.array(0.1)],
+                 collections.deque([tenth])):
+        expected = numpy.array(data, "f8" if is_torch else "f4").tolist()
+        assert st.tensor(data).tolist() == st.as_tensor(data).tolist() == expected
+    for data in [tenth, 1j], [numpy.complex128(1j)], [st.tensor(tenth), 1j]:
+        assert st.tensor(data).dtype == (st.complex128 if is_torch else st.complex64)
+    assert st.tensor([numpy.float32(1), 0.1]).dtype == st.tensor([tenth], dtype=st.float32).dtype == st.float32
+
+
+@pytest.mark.parametrize("is_torch, strings, mixed", [(False, list, st.float64), (True, tuple, st.float32)])
+def test_strings_and_mixed_numbers_are_collated_by_the_semantics(set_semantics, is_torch, strings, mixed):
+    set_semantics(is_torch)
+    collate = st.utils.data.default_collate
+    assert collate([(0, "a"), (1, "b")])[1] == strings("ab") and collate([{"s": "a"}, {"s": "b"}]) == {"s": ["a", "b"]}
+    for batch, dtype in [([0, 1.5], mixed), ([numpy.int64(1), numpy.float32(0.5)], mixed), ([numpy.float32(1), 0.5], mixed),
+                         ([1.5, 0], st.float64), ([0, numpy.float64(0.1)], st.float64), ([0, 1], st.int64)]:
+        assert (collate(batch).dtype, collate(batch).tolist()) == (dtype, batch)
+    with pytest.raises(RuntimeError, match="has samples of the lengths"):
+        collate([[1], [2, 3]])
+
+
 def test_annotations_can_be_evaluated():
     program = """import typing, spiraltorch as st
 for each in st.nn.Linear.__init__, st.Tensor.to, st.isclose, st.nn.functional.mse_loss, st.as_torch:

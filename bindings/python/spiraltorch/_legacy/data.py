@@ -5,9 +5,13 @@ from __future__ import annotations
 import typing
 
 from .._core.overrides import override, replace
+from .._tensor.functions import tensor
 from ..utils.data import dataloader
+from ..utils.data._utils import collate
 from ..utils.data.dataloader import DataLoader
 
+replace(collate, "_collate_strings", list)
+replace(collate, "_collate_numbers", lambda batch, array: tensor(array))
 replace(dataloader, "_draw_base_seed", lambda generator: 0)
 replace(DataLoader, "_st_complete_options", lambda self, multiprocessing_context: None)
 replace(DataLoader, "_st_default_batch_sampler", lambda self: None)

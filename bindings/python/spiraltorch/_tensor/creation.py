@@ -2,6 +2,7 @@
 """Functions that create tensors from data, or fill them with constants and ranges."""
 from __future__ import annotations
 
+import collections
 import math
 import operator
 import types
@@ -21,6 +22,7 @@ from .ops import Sizes, Tensor, _sizes, _wrap
 e, inf, nan, pi, newaxis = math.e, math.inf, math.nan, math.pi, None  # PyTorch's constants
 
 _PLAIN = {int, float, bool}
+_LISTS = (list, tuple, collections.deque)
 _truncated = int  # what arange does to its start and step for an integer dtype
 _PYTHON_NUMBERS = {numpy.dtype(kind): kind(0) for kind in (int, float, complex)}  # by the dtype that NumPy gives them
 
@@ -83,27 +85,35 @@ def tensor(data: typing.Any, *, dtype: DTypeLike = None, requires_grad: bool = F
     kind = None if dtype is None else dtype_of(dtype)
     if isinstance(data, Tensor):
         return finish(data.data.to(device, kind, copy=True), requires_grad)
-    if isinstance(data, (list, tuple)) and not _PLAIN.issuperset(map(type, data)):
-        scalars: list[typing.Any] = []
-        data = _unwrap_scalars(data, scalars)
+    has_own_dtype = hasattr(data, "dtype")
+    if isinstance(data, _LISTS) and not _PLAIN.issuperset(map(type, data)):
+        found: list[typing.Any] = []
+        data = _unwrap_scalars(data, found)
+        scalars = [each for each in found if isinstance(each, Tensor)]
         kinds = {each.dtype for each in scalars}
-        if kind is None and kinds and (float64 in kinds or (len(kinds) == 1 and len(scalars) == numpy.size(data))):
-            kind = float64 if float64 in kinds else kinds.pop()
+        has_own_dtype = len(scalars) < len(found) or float64 in kinds or dtypes.complex128 in kinds  # double precision is never rounded
+        if kind is None and len(kinds) == 1 and len(scalars) == numpy.size(data):
+            kind = kinds.pop()
     array = real_array(data, kind is None or kind.is_complex)
     if kind is not None and kind.name in NARROW_RANGES and array.dtype.kind == "i" and array.size and not hasattr(data, "dtype"):
         check_range(kind, int(array.min()), int(array.max()))
-    if kind is None and not hasattr(data, "dtype") and array.dtype in _PYTHON_NUMBERS:
+    if kind is None and not has_own_dtype and array.dtype in _PYTHON_NUMBERS:
         kind = _dtype_of_number(_PYTHON_NUMBERS[array.dtype])
     return finish(_wrap(array, kind or imported_dtype(array)), requires_grad, gpu)
 
 
 def _unwrap_scalars(data: typing.Any, found: list[typing.Any]) -> typing.Any:
-    """Return nested lists with numbers in place of one-element tensors, which are appended to `found`."""
+    """Return nested lists with numbers in place of one-element tensors, which are appended to `found`.
+
+    Scalars, arrays and columns with NumPy's float64 or complex128 are appended too, but stay in place.
+    """
     if isinstance(data, Tensor) and math.prod(data._shape) == 1:
         found.append(data)
         return data.item()
-    if isinstance(data, (list, tuple)) and not _PLAIN.issuperset(map(type, data)):
+    if isinstance(data, _LISTS) and not _PLAIN.issuperset(map(type, data)):
         return [_unwrap_scalars(each, found) for each in data]
+    if isinstance(kind := getattr(data, "dtype", None), numpy.dtype) and kind.char in "dD":
+        found.append(data)
     return data
 
 
