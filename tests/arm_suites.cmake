@@ -19,9 +19,10 @@ function(st_add_arm cpu folder name)
 endfunction()
 
 # The Cortex-A72 implements ARMv8.0, the baseline of the wheels: any later instruction raises SIGILL.
-st_add_arm(cortex-a72 kernel kernels)          # kernels_simd128.c
-st_add_arm(cortex-a72 kernel rows_in_lanes)    # its kernels for short rows
-st_add_arm(cortex-a72 kernel sort_simd128)     # sort_simd128.c
+st_add_arm(cortex-a72 kernel kernels)          # topk_kernels_simd128.c
+st_add_arm(cortex-a72 kernel one_rank)         # its byte select and ordered copy
+st_add_arm(cortex-a72 kernel batch_kernels)    # batch_kernels_simd128.c
+st_add_arm(cortex-a72 kernel word_sort)        # narrow_sorter_simd128.c
 st_add_arm(cortex-a72 kernel run_statistics)   # multiselect_*_simd128.c
 st_add_arm(cortex-a72 kernel run_rank)         # argmax_simd128.c, entry_sort_simd128.c
 st_add_arm(cortex-a72 kernel long_argmax)      # its streams

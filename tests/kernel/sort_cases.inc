@@ -3,13 +3,13 @@
  * sort_cases.inc - what test_sort_avx2.c and test_sort_avx512.c check of their instruction set's select, sort, sort_first
  * and sort_first_apart: every short length, any rank, guard pages and canaries at both ends, and an adversary's orders.
  *
- * The includer defines SORT_ISA, SORT_CALL(operation), HALF and WIDTH, and has main return run_sort_cases().
+ * The includer defines SORT_ISA, SORT_CALL(operation), WIDTH, and has main return run_sort_cases().
  *
  * The adversary runs the same splits in a model: sort_split.inc over vectors that are arrays. Its entries are numbers of
  * places, and which comes first is decided only when a place is sampled: those that are take the least ranks not yet given.
  * So every split is as lopsided as can be, and the budget of splits runs out; the model says whether it did.
  */
-enum { ROW = 4, BASE = ROW * 2 * HALF, MOST = 20000 };
+enum { MOST = 20000 };
 
 static uint32_t rank_of[MOST + 1];
 static uint32_t ranks_given, sorts_of_rest;
@@ -34,7 +34,8 @@ static void model_sort_rest(st_narrow *entries, size_t count) {
 /* Samples are sorted where they are, in a buffer of their own; that is how they are told from ranges. */
 static const st_narrow *range_start, *range_end;
 
-static void sort_base(const st_narrow *from, st_narrow *to, size_t count) {
+static void sort_by_words(const st_narrow *from, st_narrow *to, size_t count, st_narrow *room) {
+    (void)room;
     if (from == to && (to < range_start || to >= range_end)) {
         for (size_t i = 0; i < count; i++)
             if (rank_of[to[i]] == not_given) rank_of[to[i]] = ranks_given++;
@@ -74,18 +75,10 @@ static size_t spread(model_vector v, model_vector pivots, st_narrow *left, st_na
     return below;
 }
 
-/* Splits alone can be defeated. */
-static int sorts_together(size_t count) { return (void)count, 0; }
-static int sort_first_together(const st_narrow *from, st_narrow *to, size_t count, size_t k) {
-    return (void)from, (void)to, (void)count, (void)k, 0;
-}
-static size_t settle_last_ties(st_narrow *entries, size_t count, size_t k, st_narrow *spare, size_t most) {
-    return (void)entries, (void)k, (void)spare, (void)most, count;
-}
+enum { LANES = 2 * WIDTH };
+static size_t network_rows(size_t count) { return count; }
 
-#define INLINE static
 #define VECTOR model_vector
-#define SORT_NAME(operation) model_##operation
 #define st_narrow_before model_before
 #define st_narrow_sort model_sort_rest
 #include "cpu/kernels/sort_split.inc"
@@ -254,9 +247,9 @@ static int defeat_pivots(enum operation operation, size_t count, size_t k) {
     ranks_given = sorts_of_rest = 0;
     range_start = places;
     range_end = places + count;
-    if (operation == SORT) model_sort(places, count);
-    if (operation == SELECT) model_select(places, count, k);
-    if (operation == SORT_FIRST) model_sort_first(places, count, k);
+    if (operation == SORT) sort_entries(places, count);
+    if (operation == SELECT) select_entries(places, count, k);
+    if (operation == SORT_FIRST) sort_first_entries(places, count, k);
     for (size_t i = 0; i < count; i++) places[i] = i;
     qsort(places, count, sizeof *places, model_order);
     for (size_t i = 0; i < count; i++) {
@@ -267,7 +260,7 @@ static int defeat_pivots(enum operation operation, size_t count, size_t k) {
 }
 
 static void test_adversary(void **state) {
-    static const size_t counts[] = {3000, 8191, MOST};
+    static const size_t counts[] = {8191, MOST};
     (void)state;
     skip_without_isa();
     for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {

@@ -23,7 +23,7 @@ static st_guarded input_pages, scratch_pages;
 static st_random rng;
 static st_processor processor;
 static st_isa instruction_set;
-static st_cpu_table table;
+static st_cpu_kernels table;
 
 struct scene {
     st_dtype dtype;
@@ -68,7 +68,7 @@ static void open_scene(struct scene *scene, st_cpu_family family, st_dtype dtype
     scene->data = data;
     scene->shape = (st_cpu_shape){family, (size_t)64 << st_random_below(&rng, 6), 1 + st_random_below(&rng, 4)};
     scene->row =
-        (st_cpu_row){.kernels = &table.of_class[st_cpu_class((uint32_t)size * 8)],
+        (st_cpu_row){.kernels = &table,
                      .order = st_order_of(dtype, st_random_chance(&rng, 1, 2), (int32_t)st_random_below(&rng, 4)),
                      .elements = stride < 0 && length > 0 ? place + (length - 1) * step * size : place,
                      .stride = stride,
@@ -180,7 +180,7 @@ static void test_family(void **state) {
         if (!(processor.isas & (1u << isa))) continue;
         instruction_set = (st_isa)isa;
         st_cpu_kernels_fill(processor.isas & ((2u << isa) - 1), &table);
-        for (int class = 0; class < ST_CPU_CLASSES; class++) assert_int_equal(table.of_class[class].isa, isa);
+        assert_int_equal(table.isa, isa);
         check_family(family);
     }
 }
@@ -249,7 +249,7 @@ static void test_single_ranks_by_value(void **state) {
         const size_t bytes = (selection.layout.bytes + 15) / 16 * 16;
         char *scratch = st_guarded_place(&scratch_pages, bytes, 1);
         void *window = NULL;
-        assert_true(selection.by_sampler);
+        assert_true(selection.by_value);
         assert_int_equal(st_cpu_select(&scene.row, &selection, NULL, scratch, &window), 1);
         const st_wide found = entry_at(&scene, window, 0), wanted = scene.sorted[scene.lo];
         if (found.key != wanted.key || found.index != wanted.index) complain(&scene, "single rank");
@@ -338,7 +338,7 @@ static void test_keep(void **state) {
             narrow[i] = wide[i].key << 32 | i;
         }
         st_cpu_kernels_fill(round % 2 == 0 ? processor.isas : 1u << ST_ISA_PORTABLE, &table);
-        const st_cpu_row wide_row = {.kernels = &table.of_class[2], .wide = 1};
+        const st_cpu_row wide_row = {.kernels = &table, .wide = 1};
         st_cpu_row narrow_row = wide_row;
         narrow_row.wide = 0;
         st_cpu_keep(&wide_row, wide, count, keep);

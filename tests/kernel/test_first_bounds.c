@@ -23,22 +23,13 @@ enum arrangement { SHUFFLED, RISING, FALLING, SAWTOOTH, SLOW_TEETH, NEARLY_RISIN
 static const char *const names[] = {"shuffled", "rising", "falling", "sawtooth", "slow teeth", "nearly rising", "waves", "runs"};
 
 static st_random rng;
-static st_cpu_table table;
+static st_cpu_kernels table;
 static const st_cpu_kernels *counted;
 static size_t searched, collected;
 
-static size_t count_narrow(const st_order *order, const void *elements, ptrdiff_t stride, size_t count, uint64_t first, uint64_t mask,
-                           uint64_t low, uint64_t high, st_narrow *out) {
-    const size_t found = counted->collect_narrow(order, elements, stride, count, first, mask, low, high, out);
-    searched += count;
-    collected += found;
-    return found;
-}
-
-static size_t count_wide(const st_order *order, const void *elements, ptrdiff_t stride, size_t count, uint64_t first, uint64_t mask,
-                         uint64_t low, uint64_t high, st_wide *out) {
-    const size_t found = counted->collect_wide(order, elements, stride, count, first, mask, low, high, out);
-    searched += count;
+static size_t collect_and_count(st_collection *job, void *out) {
+    const size_t found = counted->collect(job, out);
+    searched += job->count;
     collected += found;
     return found;
 }
@@ -81,11 +72,10 @@ static void *arrange(st_dtype dtype, enum arrangement arrangement) {
 /* Selects the first hi of a row, counting. */
 static void select_first(st_dtype dtype, const void *elements, size_t length, int descending, size_t hi) {
     const size_t size = (size_t)st_dtype_size(dtype);
-    st_cpu_kernels kernels = table.of_class[st_cpu_class((uint32_t)size * 8)];
+    st_cpu_kernels kernels = table;
     const st_cpu_kernels plain = kernels;
     counted = &plain;
-    kernels.collect_narrow = count_narrow;
-    kernels.collect_wide = count_wide;
+    kernels.collect = collect_and_count;
     const st_cpu_row row = {.kernels = &kernels,
                             .order = st_order_of(dtype, descending, ST_NAN_GREATEST),
                             .elements = elements,
@@ -149,9 +139,42 @@ static void test_few_of_many_equal_elements_are_collected(void **state) {
     }
 }
 
+/* The first columns of an image are dark. With a sample at fixed positions, some widths would show only those. */
+static void test_no_image_width_defeats_the_sample(void **state) {
+    (void)state;
+    enum { BORDER = 64, WANTED = 3000 };
+    static float pixels[LENGTH];
+    st_processor processor;
+    st_processor_detect(&processor);
+    st_cpu_kernels_fill(processor.isas, &table);
+    for (size_t width = 2 * BORDER; width <= 4096; width += BORDER) {
+        for (size_t i = 0; i < LENGTH; i++) pixels[i] = (float)st_random_below(&rng, 1000000) + (i % width < BORDER ? 0.0F : 1e6F);
+        select_first(ST_F32, pixels, LENGTH, 1, WANTED);
+        if (searched > 2 * LENGTH || collected > 4 * WANTED) fail_msg("width %zu: %zu searched, %zu collected", width, searched, collected);
+    }
+}
+
+/* A sensor saturates at some time, and stays so. */
+static void test_few_late_ties_are_collected(void **state) {
+    (void)state;
+    static const size_t wanted[] = {10, 100, 1000};
+    static float readings[LENGTH];
+    st_processor processor;
+    st_processor_detect(&processor);
+    st_cpu_kernels_fill(processor.isas, &table);
+    for (size_t start = LENGTH / 10; start < LENGTH - 1000; start += LENGTH / 5) {
+        for (size_t i = 0; i < LENGTH; i++) readings[i] = i < start ? (float)st_random_below(&rng, 1000000) : 1e6F;
+        for (size_t w = 0; w < sizeof wanted / sizeof wanted[0]; w++) {
+            select_first(ST_F32, readings, LENGTH, 1, wanted[w]);
+            if (collected > 4 * wanted[w] + 4096) fail_msg("%zu wanted, ties from %zu on: %zu collected", wanted[w], start, collected);
+        }
+    }
+}
+
 int main(void) {
     st_random_seed(&rng, 20261220);
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_bounds_hold_in_any_order),
-                                       cmocka_unit_test(test_few_of_many_equal_elements_are_collected)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_bounds_hold_in_any_order), cmocka_unit_test(test_no_image_width_defeats_the_sample),
+        cmocka_unit_test(test_few_late_ties_are_collected), cmocka_unit_test(test_few_of_many_equal_elements_are_collected)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,7 +89,7 @@ static void choose_range(const struct scene *scene, uint64_t *low, uint64_t *hig
     }
 }
 
-enum entry_type { NARROW, WIDE, CARRIED };
+enum entry_type { NARROW = ST_NARROW_ENTRIES, WIDE = ST_WIDE_ENTRIES, CARRIED = ST_CARRIED_ENTRIES };
 
 /* Runs one collect kernel into room for exactly `count` entries, and compares what it left there with the plain loop.
  */
@@ -103,18 +103,14 @@ static void check_collect(const struct scene *scene, enum entry_type type) {
     uint64_t low, high;
     choose_range(scene, &low, &high);
     void *out = st_guarded_place(&output_pages, bytes, st_random_chance(&rng, 3, 4));
-    size_t found = 0;
-    if (type == NARROW)
-        found =
-            kernels->collect_narrow(&scene->order, scene->elements, scene->stride, count, first, mask, low, high, out);
-    else if (type == WIDE)
-        found =
-            kernels->collect_wide(&scene->order, scene->elements, scene->stride, count, first, mask, low, high, out);
-    else
-        found = kernels->collect_carried(&scene->order, scene->elements, count, first, mask, low, high, out);
+    const size_t limit = st_random_chance(&rng, 1, 4) ? st_random_below(&rng, count + 1) : SIZE_MAX;
+    st_collection job = {&scene->order, scene->elements, scene->stride, count, first, mask, low, high, (st_entry_type)type, limit};
+    const size_t found =
+        type == CARRIED ? kernels->collect_carried(job.order, job.elements, count, first, mask, low, high, out) : kernels->collect(&job, out);
+    if (job.count > count || (job.count < count && found <= limit)) complain(scene, "collect stops early");
     if (!st_guarded_intact(&output_pages, out, bytes)) complain(scene, names[type]);
     size_t at = 0;
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < job.count; i++) {
         const uint64_t key = scene->keys[i], index = (first + i) ^ mask;
         if (key < low || key > high) continue;
         const st_carried expected = {key, index, scene->bits[i]};
@@ -162,13 +158,13 @@ static void check_bound(const struct scene *scene) {
     const size_t rank = st_random_chance(&rng, 1, 4) ? groups : 1 + st_random_below(&rng, groups);
     for (size_t g = 0; g < groups; g++) least[g] = UINT64_MAX;
     for (size_t i = 0; i < pieces * PIECE; i++) {
-        const uint64_t key = scene->keys[i / PIECE * PIECE * step + i % PIECE];
+        const uint64_t key = scene->keys[st_cpu_sampled_piece(i / PIECE * step, step, scene->count) + i % PIECE];
         least[i % groups] = key < least[i % groups] ? key : least[i % groups];
     }
     uint64_t *room = st_guarded_place(&output_pages, groups * sizeof *room, st_random_chance(&rng, 3, 4));
     int is_crowded = -1;
-    const uint64_t bound =
-        scene->kernels->bound(&scene->order, scene->elements, scene->stride, scene->count, step, groups, rank, room, &is_crowded);
+    const st_row_sample sample = {scene->elements, scene->stride, scene->count, step, groups, rank};
+    const uint64_t bound = scene->kernels->bound(&scene->order, &sample, room, &is_crowded);
     if (!st_guarded_intact(&output_pages, room, groups * sizeof *room)) complain(scene, "bound");
     size_t below = 0, within = 0;
     for (size_t g = 0; g < groups; g++) {
@@ -180,7 +176,7 @@ static void check_bound(const struct scene *scene) {
     for (size_t piece = 0; piece < pieces; piece++) {
         uint64_t best = UINT64_MAX;
         for (size_t i = 0; i < PIECE; i++) {
-            const uint64_t key = scene->keys[piece * PIECE * step + i];
+            const uint64_t key = scene->keys[st_cpu_sampled_piece(piece * step, step, scene->count) + i];
             best = key < best ? key : best;
         }
         reaching += best <= bound;
@@ -226,11 +222,8 @@ static void check_listed(const struct scene *scene, enum entry_type type, size_t
     uint64_t low, high;
     choose_range(scene, &low, &high);
     void *out = st_guarded_place(&output_pages, bytes, st_random_chance(&rng, 3, 4));
-    const st_cpu_kernels *kernels = scene->kernels;
-    const size_t found =
-        type == NARROW
-            ? kernels->listed_narrow(&scene->order, scene->elements, block, numbers, listed, first, mask, high, out)
-            : kernels->listed_wide(&scene->order, scene->elements, block, numbers, listed, first, mask, high, out);
+    const st_collection job = {&scene->order, scene->elements, 1, scene->count, first, mask, 0, high, (st_entry_type)type, SIZE_MAX};
+    const size_t found = scene->kernels->collect_blocks(&job, block, numbers, listed, out);
     if (!st_guarded_intact(&output_pages, out, bytes)) complain(scene, name);
     size_t at = 0;
     for (size_t b = 0; b < listed; b++)
@@ -339,7 +332,7 @@ static void check_emit(const struct scene *scene) {
     const int at_end = st_random_chance(&rng, 3, 4);
     char *values = st_random_chance(&rng, 1, 4) ? NULL : st_guarded_place(&output_pages, count * size, at_end);
     char *indices = st_random_chance(&rng, 1, 4) ? NULL : st_guarded_place(&list_pages, count * index_size, at_end);
-    scene->kernels->emit(&scene->order, scene->elements, scene->stride, entries, count, values, indices, index_size);
+    scene->kernels->emit(&scene->order, scene->elements, scene->stride, entries, count, &(st_cpu_outputs){values, indices, index_size});
     if (values != NULL && !st_guarded_intact(&output_pages, values, count * size)) complain(scene, "emit overrun");
     if (indices != NULL && !st_guarded_intact(&list_pages, indices, count * index_size))
         complain(scene, "emit overrun");
@@ -410,11 +403,11 @@ static void check_isa(st_isa isa) {
         print_message("skipped: this CPU, or this build, has no %s\n", st_isa_name(isa));
         skip();
     }
-    st_cpu_table table;
+    st_cpu_kernels table;
     uint32_t isas = 0;
     for (int lower = 0; lower <= (int)isa; lower++) isas |= processor.isas & (1u << lower);
     st_cpu_kernels_fill(isas, &table);
-    for (int class = 0; class < ST_CPU_CLASSES; class ++) assert_int_equal(table.of_class[class].isa, isa);
+    assert_int_equal(table.isa, isa);
     for (st_dtype dtype = ST_F32; dtype <= ST_U64; dtype++)
         for (int descending = 0; descending < 2; descending++)
             for (int32_t rule = ST_NAN_GREATEST; rule <= (st_dtype_is_float(dtype) ? ST_NAN_LAST : ST_NAN_GREATEST);
@@ -423,7 +416,7 @@ static void check_isa(st_isa isa) {
                     scene.dtype = dtype;
                     scene.order = st_order_of(dtype, descending, rule);
                     if (reversed) scene.order = st_order_reversed(scene.order);
-                    scene.kernels = &table.of_class[st_cpu_class(scene.order.bits)];
+                    scene.kernels = &table;
                     check_lengths(&scene);
                     check_blocks(&scene);
                 }
@@ -452,12 +445,11 @@ static void test_avx512(void **state) {
 /* A mask without the higher sets must not reach them, and portable must always be there. */
 static void test_fill_obeys_the_mask(void **state) {
     (void)state;
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_cpu_kernels_fill(0, &table);
-    for (int class = 0; class < ST_CPU_CLASSES; class ++) assert_int_equal(table.of_class[class].isa, ST_ISA_PORTABLE);
+    assert_int_equal(table.isa, ST_ISA_PORTABLE);
     st_cpu_kernels_fill(processor.isas, &table);
-    for (int class = 0; class < ST_CPU_CLASSES; class ++)
-        assert_int_equal(table.of_class[class].isa, st_processor_best(&processor));
+    assert_int_equal(table.isa, st_processor_best(&processor));
 }
 
 static int set_up(void **state) {

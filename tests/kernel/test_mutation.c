@@ -89,13 +89,13 @@ static void skip_where_races_are_errors(void) {
 #endif
 }
 
-static void check_select(const st_cpu_table *table, st_cpu_family family, st_dtype dtype, char *input) {
+static void check_select(const st_cpu_kernels *table, st_cpu_family family, st_dtype dtype, char *input) {
     const size_t size = (size_t)st_dtype_size(dtype);
     const size_t length = 1 + st_random_below(&rng, MOST_ELEMENTS), most = length < 64 ? length : 64;
     const size_t hi = 1 + st_random_below(&rng, st_random_chance(&rng, 1, 4) ? 1 : most); /* one has a kernel of its own */
     const size_t lo = st_random_below(&rng, hi);
     const st_cpu_shape shape = {family, (size_t)64 << st_random_below(&rng, 3), 1 + st_random_below(&rng, 3)};
-    const st_cpu_row row = {.kernels = &table->of_class[st_cpu_class((uint32_t)size * 8)],
+    const st_cpu_row row = {.kernels = table,
                             .order = st_order_of(dtype, st_random_chance(&rng, 1, 2), ST_NAN_GREATEST),
                             .elements = input + (MOST_ELEMENTS * 8 - length * size), /* ends at the guard page */
                             .stride = 1,
@@ -126,7 +126,7 @@ static void test_select(void **state) {
     char *input = st_guarded_place(&input_pages, MOST_ELEMENTS * 8, 1);
     start(&scribbler, input, MOST_ELEMENTS * 8);
     for (int isa = 0; isa <= ST_ISA_AVX512; isa++) {
-        st_cpu_table table;
+        st_cpu_kernels table;
         if (!(processor.isas & (1u << isa))) continue;
         st_cpu_kernels_fill(processor.isas & ((2u << isa) - 1), &table);
         for (int family = 0; family < FAMILIES; family++)
@@ -136,9 +136,9 @@ static void test_select(void **state) {
     stop(&scribbler);
 }
 
-static void check_run(const st_cpu_table *table, st_cpu_family family, char *input) {
+static void check_run(const st_cpu_kernels *table, st_cpu_family family, char *input) {
     const st_dtype dtype = (st_dtype)(ST_F32 + st_random_below(&rng, 12));
-    const int64_t cols = st_random_between(&rng, 1, st_random_chance(&rng, 1, 2) ? ST_LANE_COLUMNS : MOST_ELEMENTS),
+    const int64_t cols = st_random_between(&rng, 1, st_random_chance(&rng, 1, 2) ? ST_SHORT_COLUMNS / 2 : MOST_ELEMENTS),
                   k = st_random_between(&rng, 1, cols < 50 ? cols : 50);
     const size_t size = (size_t)st_dtype_size(dtype);
     const st_rank_request request = {.struct_size = sizeof request,
@@ -188,7 +188,7 @@ static void test_run(void **state) {
     char *input = st_guarded_place(&input_pages, MOST_ELEMENTS * 8, 1);
     start(&scribbler, input, MOST_ELEMENTS * 8);
     for (int isa = 0; isa <= ST_ISA_AVX512; isa++) {
-        st_cpu_table table;
+        st_cpu_kernels table;
         if (!(processor.isas & (1u << isa))) continue;
         st_cpu_kernels_fill(processor.isas & ((2u << isa) - 1), &table);
         for (int family = 0; family < FAMILIES; family++)
@@ -202,7 +202,7 @@ static void test_band(void **state) {
     skip_where_races_are_errors();
     struct scribbler scribbler;
     char *input = st_guarded_place(&input_pages, MOST_ELEMENTS * 8, 1);
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_cpu_kernels_fill(processor.isas, &table);
     /* Little input, rewritten within microseconds, so that it changes between the counting of a row and its copying. */
     start(&scribbler, input, BAND_COLS * BAND_ROWS * 8);

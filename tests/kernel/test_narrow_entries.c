@@ -133,19 +133,14 @@ static void check_shapes(void) {
 
 static void test_isa(void **state) {
     const st_isa isa = (st_isa)(intptr_t)*state;
-    st_cpu_table table;
+    st_cpu_kernels table;
     if (!(processor.isas & (1u << isa))) {
         print_message("skipped: this CPU, or this build, has no %s\n", st_isa_name(isa));
         skip();
     }
     st_cpu_kernels_fill(processor.isas & ((2u << isa) - 1), &table);
-    for (int class = 0; class < ST_CPU_CLASSES; class++) {
-        kernels = &table.of_class[class];
-        assert_int_equal(kernels->isa, isa);
-        assert_ptr_equal(kernels->select_narrow, table.of_class[0].select_narrow); /* the same for every width */
-        assert_ptr_equal(kernels->sort_narrow, table.of_class[0].sort_narrow);
-        assert_ptr_equal(kernels->sort_first_narrow, table.of_class[0].sort_first_narrow);
-    }
+    kernels = &table;
+    assert_int_equal(kernels->isa, isa);
     check_shapes();
 }
 

@@ -104,7 +104,7 @@ static int64_t run_reference(const struct scene *scene) {
     return total;
 }
 
-static void check(struct scene *scene, const st_cpu_table *table) {
+static void check(struct scene *scene, const st_cpu_kernels *table) {
     const st_band_request *request = &scene->request;
     st_band_buffers *buffers = &scene->buffers;
     const st_backend_services services = {sizeof services, &host, pool, request->threads};
@@ -146,7 +146,7 @@ static void check(struct scene *scene, const st_cpu_table *table) {
 static void test_random_bands(void **state) {
     const st_isa isa = (st_isa)(intptr_t)*state;
     static struct scene scene;
-    st_cpu_table table;
+    st_cpu_kernels table;
     if (!(processor.isas & (1u << isa))) {
         print_message("skipped: this CPU, or this build, has no %s\n", st_isa_name(isa));
         skip();
@@ -155,7 +155,7 @@ static void test_random_bands(void **state) {
     scene.isa = isa;
     for (int round = 0; round < 4000 / ST_SLOWER; round++) {
         open_scene(&scene);
-        assert_int_equal(table.of_class[st_cpu_class((uint32_t)st_dtype_size(scene.request.dtype) * 8)].isa, isa);
+        assert_int_equal(table.isa, isa);
         check(&scene, &table);
     }
 }
@@ -175,7 +175,7 @@ static void test_edges_of_a_band(void **state) {
                  {elements[6], elements[5], 7, {0, 1, 2, 3, 5, 6, 7}},
                  {elements[5], elements[6], 0, {0}},
                  {0.5f, 1.0f, 1, {2}}};
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_cpu_kernels_fill(processor.isas, &table);
     const st_backend_services services = {sizeof services, &host, pool, 2};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -194,7 +194,7 @@ static void test_allocates_nothing(void **state) {
     const int32_t elements[] = {1, 2, 3}, lower = 2, upper = 3;
     int64_t count = 0, indices[] = {-7, -7, -7};
     st_failing_host failing;
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_cpu_kernels_fill(0, &table);
     st_failing_host_open(&failing, 1);
     const st_backend_services services = {sizeof services, &failing.host, pool, 1};

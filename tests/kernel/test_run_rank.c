@@ -184,7 +184,7 @@ static st_status run_reference(const struct scene *scene) {
     return st_reference_rank(&host, &scene->request, &buffers);
 }
 
-static st_status check(struct scene *scene, const st_cpu_table *table) {
+static st_status check(struct scene *scene, const st_cpu_kernels *table) {
     const st_backend_services services = {sizeof services, &host, pool, scene->request.threads};
     char message[256];
     const st_status expected = run_reference(scene);
@@ -210,7 +210,7 @@ static st_status check(struct scene *scene, const st_cpu_table *table) {
 }
 
 /* Skips the test if its instruction set is missing. */
-static st_isa fill_table(void **state, st_cpu_table *table) {
+static st_isa fill_table(void **state, st_cpu_kernels *table) {
     const st_isa isa = (st_isa)(intptr_t)*state;
     if (!(processor.isas & (1u << isa))) {
         print_message("skipped: this CPU, or this build, has no %s\n", st_isa_name(isa));
@@ -222,7 +222,7 @@ static st_isa fill_table(void **state, st_cpu_table *table) {
 
 static void test_random_executions(void **state) {
     static struct scene scene;
-    st_cpu_table table;
+    st_cpu_kernels table;
     const st_isa isa = fill_table(state, &table);
     scene.isa = isa;
     int splits = 0, errors = 0;
@@ -231,7 +231,7 @@ static void test_random_executions(void **state) {
         choose_choice(&scene);
         choose_input(&scene);
         place_outputs(&scene);
-        assert_int_equal(table.of_class[st_cpu_class((uint32_t)st_dtype_size(scene.request.dtype) * 8)].isa, isa);
+        assert_int_equal(table.isa, isa);
         splits += st_cpu_pieces(&scene.request, &scene.choice) > 1 && scene.request.cols > 1024;
         errors += check(&scene, &table) == ST_E_NAN;
     }
@@ -255,7 +255,7 @@ static void fill_with_outliers(const struct scene *scene, char *elements, size_t
 /* Rows of every length up to several spans, and adjacent rows up to several tiles. */
 static void test_argmax(void **state) {
     static struct scene scene;
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_rank_request *request = &scene.request;
     scene.isa = fill_table(state, &table);
     for (int round = 0; round < 1200 / ST_SLOWER; round++) {
@@ -301,7 +301,7 @@ static void fill_with_clusters(const struct scene *scene, char *elements, size_t
 static void test_large_windows(void **state) {
     static const st_dtype wide[] = {ST_F64, ST_I64, ST_U64};
     static struct scene scene;
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_rank_request *request = &scene.request;
     scene.isa = fill_table(state, &table);
     for (int round = 0; round < 800 / ST_SLOWER; round++) {
@@ -324,7 +324,7 @@ static void test_large_windows(void **state) {
 /* Rows of 1 to 6 columns, around the lengths that have unrolled code. */
 static void test_tiny_rows(void **state) {
     static struct scene scene;
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_rank_request *request = &scene.request;
     int tiny = 0;
     scene.isa = fill_table(state, &table);
@@ -339,7 +339,7 @@ static void test_tiny_rows(void **state) {
         scene.width = request->kind == ST_WINDOW ? request->hi - request->lo : request->k;
         request->col_stride = 1;
         request->row_stride = st_random_between(&rng, -7, 7);
-        tiny += st_cpu_ranks_tiny(request);
+        tiny += st_cpu_batching(request, ST_CPU_BITONIC, 1) == ST_BATCH_TINY;
         place_input(&scene, fill_with_outliers);
         place_outputs(&scene);
         check(&scene, &table);
@@ -349,7 +349,7 @@ static void test_tiny_rows(void **state) {
 
 static void test_no_work_touches_nothing(void **state) {
     (void)state;
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_cpu_kernels_fill(0, &table);
     const st_choice choice = {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 1, .kl = 1, .tile = 64, .ctile = 64};
     const st_backend_services services = {sizeof services, &host, pool, 1};

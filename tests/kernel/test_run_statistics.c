@@ -94,7 +94,7 @@ static st_status sort_rows(const struct scene *scene) {
     return st_reference_rank(&host, &whole, &buffers);
 }
 
-static void check(const struct scene *scene, const st_cpu_table *table, const st_pickers *pickers) {
+static void check(const struct scene *scene, const st_cpu_kernels *table, const st_pickers *pickers) {
     const st_order_statistics_request *request = &scene->request;
     const st_backend_services services = {sizeof services, &host, pool, request->threads};
     const size_t size = (size_t)st_dtype_size(request->dtype), bytes = (size_t)(request->rows * request->count) * size;
@@ -125,7 +125,7 @@ static void need_isa(st_isa isa) {
 static void test_random_rows(void **state) {
     const st_isa isa = (st_isa)(intptr_t)*state;
     struct scene scene = {.isa = isa};
-    st_cpu_table table;
+    st_cpu_kernels table;
     need_isa(isa);
     const uint32_t isas = processor.isas & ((2u << isa) - 1);
     const st_pickers pickers = st_pickers_of(isas);

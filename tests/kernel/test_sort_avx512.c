@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* test_sort_avx512.c - sort_avx512.c: sort_cases.inc says what is checked. */
+/* test_sort_avx512.c - narrow_sorter_avx512.c: sort_cases.inc says what is checked. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,14 +12,14 @@
 #include "base/processor.h"
 
 #if defined(__x86_64__)
-#include "cpu/kernels/sort_avx512.h"
+#include "base/inline.h"
+#include "cpu/sort/narrow_sorter.h"
 #include "guard_pages.h"
 #include "random_elements.h"
 
 #define SORT_ISA ST_ISA_AVX512
-#define SORT_CALL(operation) st_avx512_##operation
-#define HALF ST_AVX512_SORT_HALF
-#define WIDTH ST_AVX512_SORT_WIDTH
+#define SORT_CALL(operation) st_narrow_sorter_avx512.operation
+#define WIDTH 8
 #include "sort_cases.inc"
 
 int main(void) { return run_sort_cases(); }

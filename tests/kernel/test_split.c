@@ -101,14 +101,14 @@ static void check_window(const st_cpu_row *row, size_t cols, size_t lo, size_t h
     fail();
 }
 
-static void check_row(const st_cpu_table *table, st_dtype dtype, int data) {
+static void check_row(const st_cpu_kernels *table, st_dtype dtype, int data) {
     const size_t size = (size_t)st_dtype_size(dtype), cols = 1 + st_random_below(&rng, MOST);
     const size_t length = st_random_chance(&rng, 2, 3) ? cols : 1 + st_random_below(&rng, cols);
     const ptrdiff_t stride = st_random_chance(&rng, 3, 4) ? 1 : (ptrdiff_t)st_random_between(&rng, -2, 2);
     const size_t extent = (length - 1) * (size_t)(stride < 0 ? -stride : stride) + 1;
     char *place = st_guarded_place(&input_pages, extent * size, st_random_chance(&rng, 1, 2));
     fill(dtype, data, place, extent);
-    st_cpu_row row = {.kernels = &table->of_class[st_cpu_class((uint32_t)size * 8)],
+    st_cpu_row row = {.kernels = table,
                       .order = st_order_of(dtype, st_random_chance(&rng, 1, 2), (int32_t)st_random_below(&rng, 4)),
                       .elements = stride < 0 ? place + (extent - 1) * size : place,
                       .stride = stride,
@@ -129,17 +129,17 @@ static void check_row(const st_cpu_table *table, st_dtype dtype, int data) {
 }
 
 /* A table for each instruction set that this processor has; 0 where it has not this one. */
-static int table_of(int isa, st_cpu_table *table) {
+static int table_of(int isa, st_cpu_kernels *table) {
     if (!(processor.isas & 1u << isa)) return 0;
     st_cpu_kernels_fill(processor.isas & ((2u << isa) - 1), table);
-    return table->of_class[2].isa == (st_isa)isa;
+    return table->isa == (st_isa)isa;
 }
 
 static void test_every_window(void **state) {
     (void)state;
     int tables = 0;
     for (int isa = 0; isa <= ST_ISA_AVX512; isa++) {
-        st_cpu_table table;
+        st_cpu_kernels table;
         if (!table_of(isa, &table)) continue;
         tables++;
         for (int data = 0; data < SHAPES; data++)
@@ -186,7 +186,7 @@ static void choose_ranges_request(st_rank_request *request, st_choice *choice) {
     assert_true(st_cpu_room_of(request, choice).by_ranges);
 }
 
-static void check_execution(const st_cpu_table *table, void (*choose)(st_rank_request *request, st_choice *choice)) {
+static void check_execution(const st_cpu_kernels *table, void (*choose)(st_rank_request *request, st_choice *choice)) {
     st_rank_request request;
     st_choice choice;
     choose(&request, &choice);
@@ -231,7 +231,7 @@ static void check_execution(const st_cpu_table *table, void (*choose)(st_rank_re
 static void test_executions(void **state) {
     (void)state;
     for (int isa = 0; isa <= ST_ISA_AVX512; isa++) {
-        st_cpu_table table;
+        st_cpu_kernels table;
         if (!table_of(isa, &table)) continue;
         for (int round = 0; round < RUNS; round++) check_execution(&table, choose_request);
         for (int round = 0; round < RUNS; round++) check_execution(&table, choose_ranges_request);
@@ -242,7 +242,7 @@ static void test_executions(void **state) {
 static void test_nan_is_found(void **state) {
     (void)state;
     enum { COLS = 50000 };
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_cpu_kernels_fill(processor.isas, &table);
     float *input = st_guarded_place(&input_pages, 2 * COLS * sizeof(float), 1), values[2];
     memset(input, 0, 2 * COLS * sizeof(float));
@@ -285,7 +285,7 @@ static void *scribble(void *argument) {
 }
 
 /* Every place of the output is written, with a column of the row or -1. */
-static void check_ranges_of_changing_row(const st_cpu_table *table, const char *input) {
+static void check_ranges_of_changing_row(const st_cpu_kernels *table, const char *input) {
     st_rank_request request;
     st_choice choice;
     choose_ranges_request(&request, &choice);
@@ -311,12 +311,12 @@ static void test_row_that_changes(void **state) {
     struct scribbler scribbler = {.count = (size_t)MOST * 8};
     char *input = st_guarded_place(&input_pages, scribbler.count, 1);
     scribbler.bytes = (volatile unsigned char *)input;
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_cpu_kernels_fill(processor.isas, &table);
     assert_int_equal(pthread_create(&thread, NULL, scribble, &scribbler), 0);
     for (int round = 0; round < CHANGES || atomic_load(&scribbler.passes) < 2; round++) {
         const size_t cols = (size_t)st_random_between(&rng, 25000, MOST);
-        const st_cpu_row row = {.kernels = &table.of_class[2], .order = st_order_of(ST_F32, 0, ST_NAN_GREATEST), .elements = input,
+        const st_cpu_row row = {.kernels = &table, .order = st_order_of(ST_F32, 0, ST_NAN_GREATEST), .elements = input,
                                 .stride = 1, .length = cols, .mask = st_random_chance(&rng, 1, 2) ? UINT64_MAX : 0,
                                 .wide = st_random_chance(&rng, 1, 2)};
         const size_t width = 1 + st_random_below(&rng, 2000), lo = st_random_below(&rng, cols - width);

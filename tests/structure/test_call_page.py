@@ -38,11 +38,9 @@ def test_functions_are_where_the_page_says():
 
 def test_names_of_cpu_kernels_are_written_out():
     """So that a search finds what a debugger or a profiler calls them."""
-    folder = ROOT / "src/backends/cpu"
-    for file in ("families.inc", "kernels/class.inc", "kernels/bounds.inc"):
-        text = (folder / file).read_text(encoding="utf-8")
-        made = re.findall(r"^static (?!inline)[^\n]*\bNAME\((\w+)\)\(", text, re.M)
-        assert made and [name for name in made if not is_defined(f"narrow_{name}", text) and not is_defined(f"{name}_32", text)] == []
+    text = (ROOT / "src/backends/cpu/families.inc").read_text(encoding="utf-8")
+    made = re.findall(r"^static (?!inline)[^\n]*\bNAME\((\w+)\)\(", text, re.M)
+    assert made and [name for name in made if not is_defined(f"narrow_{name}", text)] == []
 
 
 def test_wrong_names_are_found(tmp_path):

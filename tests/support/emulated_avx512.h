@@ -240,6 +240,12 @@ EMU __m512 _mm512_reduce_ps(__m512 a, int rounding) {
 #define EMU_WORDS(n) ((int64_t)EMU_AT(int16_t, a)[n] * EMU_AT(int16_t, b)[n])
 EMU int16_t emu_saturate(int x) { return x > INT16_MAX ? INT16_MAX : x < INT16_MIN ? INT16_MIN : x; }
 EMU_PLAIN(_mm512, maddubs_epi16, __m512i, int16_t, (__m512i a, __m512i b), emu_saturate(EMU_BYTES(2 * i) + EMU_BYTES(2 * i + 1)))
+#define EMU_PACKED(T) (i % EMU_N(__m128i, T) + i / (2 * EMU_N(__m128i, T)) * EMU_N(__m128i, T))
+#define EMU_PACKS(name, To, T, low, high) EMU_PLAIN(_mm512, name, __m512i, To, (__m512i a, __m512i b), \
+    ({ const T x = (i & EMU_N(__m128i, T) ? EMU_AT(T, b) : EMU_AT(T, a))[EMU_PACKED(T)]; x < low ? low : x > high ? high : x; }))
+EMU_PACKS(packs_epi32, int16_t, int32_t, INT16_MIN, INT16_MAX) EMU_PACKS(packs_epi16, int8_t, int16_t, INT8_MIN, INT8_MAX)
+EMU_PLAIN(_mm512, sad_epu8, __m512i, uint64_t, (__m512i a, __m512i b),
+          ({ int sum = 0; for (int j = 8 * i; j < 8 * i + 8; j++) sum += __builtin_abs(EMU_AT(uint8_t, a)[j] - EMU_AT(uint8_t, b)[j]); sum; }))
 EMU_PLAIN(_mm512, madd_epi16, __m512i, uint32_t, (__m512i a, __m512i b), EMU_WORDS(2 * i) + EMU_WORDS(2 * i + 1))
 EMU_PLAIN(_mm512, dpbusd_epi32, __m512i, uint32_t, (__m512i c, __m512i a, __m512i b),
           EMU_C(uint32_t) + EMU_BYTES(4 * i) + EMU_BYTES(4 * i + 1) + EMU_BYTES(4 * i + 2) + EMU_BYTES(4 * i + 3))

@@ -9,7 +9,6 @@
 #include "base/memory.h"
 #include "cpu/cpu_fft_model.h"
 #include "cpu/kernels.h"
-#include "cpu/sort/entry_sort.h"
 #include "cpu/model.h"
 #include "cpu/run.h"
 #include "cpu/argmax/run_argmax.h"
@@ -22,12 +21,12 @@
  * worse, as `spiraltorch bench --regret --with table` says, and at no other change: by 0x100, since the lowest byte also takes
  * the instruction set. tests/unit/runtime/test_table_report.c has it too.
  */
-static const uint64_t KERNELS = 0x6234171a06641f00u;
+static const uint64_t KERNELS = 0x6234171a06642000u;
 
 struct cpu {
     st_host host;
     st_processor processor;
-    st_cpu_table table;
+    st_cpu_kernels table;
     st_pickers pickers;
 };
 
@@ -50,7 +49,7 @@ static void cpu_describe(void *self, const st_rank_request *request, const st_ch
                          char name[64]) {
     const struct cpu *cpu = self;
     (void)caps;
-    const st_isa isa = cpu->table.of_class[st_cpu_class((uint32_t)st_dtype_size(request->dtype) * 8)].isa;
+    const st_isa isa = cpu->table.isa;
     if (request->kind == ST_FFT) {
         st_transform_describe(request, choice, isa, name);
         return;
@@ -73,9 +72,7 @@ static int32_t cpu_candidates(void *self, const st_rank_request *request, const 
 
 static uint64_t cpu_kernel_hash(void *self) {
     const struct cpu *cpu = self;
-    enum { SIMD128_REVISION = 1 << 8 }; /* tables that were measured with earlier 128-bit kernels no longer fit */
-    const st_isa isa = st_processor_best(&cpu->processor);
-    return KERNELS ^ (uint64_t)isa ^ (isa == ST_ISA_SIMD128 ? SIMD128_REVISION : 0);
+    return KERNELS ^ (uint64_t)st_processor_best(&cpu->processor);
 }
 
 static void cpu_normalise(void *self, const st_rank_request *request, const st_device_caps *caps, st_choice *choice) {
@@ -114,8 +111,7 @@ st_status st_cpu_backend_open(const st_host *host, const st_processor *processor
     st_cpu_kernels_fill(processor->isas, &cpu->table);
     cpu->pickers = st_pickers_of(processor->isas);
     /* AVX-512 has splits that take less than buckets do where these wait for their stores. */
-    for (int i = 0; i < ST_CPU_CLASSES; i++)
-        cpu->table.of_class[i].by_buckets = processor->scatters || cpu->table.of_class[i].isa != ST_ISA_AVX512;
+    cpu->table.by_buckets = processor->scatters || cpu->table.isa != ST_ISA_AVX512;
     *backend = (st_backend){.struct_size = sizeof *backend,
                             .name = "cpu",
                             .self = cpu,
@@ -133,20 +129,9 @@ st_status st_cpu_backend_open(const st_host *host, const st_processor *processor
     return ST_OK;
 }
 
-st_scanner st_cpu_scanner(const st_backend *backend, st_dtype dtype) {
+st_scanner st_cpu_scanner(const st_backend *backend) {
     const struct cpu *cpu = backend->self;
-    const st_cpu_kernels *kernels = &cpu->table.of_class[st_cpu_class((uint32_t)st_dtype_size(dtype) * 8)];
-    return (st_scanner){kernels->collect_carried, kernels->find_nan, kernels->histogram};
-}
-
-int64_t st_cpu_max_batched(const st_backend *backend, const st_rank_request *request) {
-    const struct cpu *cpu = backend->self;
-    const st_cpu_row row = {.kernels = &cpu->table.of_class[st_cpu_class(64)]};
-    const int64_t hi = request->kind == ST_WINDOW ? request->hi : request->k;
-    if (st_dtype_size(request->dtype) != 8 || request->col_stride != 1 || request->kind == ST_MIDK || request->order == ST_UNSORTED ||
-        hi > ST_SHORT_WIDE_RANKS || st_entry_sorter_of(&row)->sort_short_wide == NULL)
-        return INT64_MAX;
-    return hi <= ST_SHORT_WIDE_RANKS / 2 ? 192 : 288;
+    return (st_scanner){cpu->table.collect_carried, cpu->table.find_nan, cpu->table.histogram};
 }
 
 st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, const void *input,

@@ -18,7 +18,7 @@ st_status st_cpu_backend_open(const st_host *host, const st_processor *processor
 void st_cpu_fallback(const st_rank_request *request, const st_device_caps *caps, st_choice *choice);
 
 /* This backend's kernels for streams and counting passes over a dtype. */
-st_scanner st_cpu_scanner(const st_backend *backend, st_dtype dtype);
+st_scanner st_cpu_scanner(const st_backend *backend);
 
 /* The values at the ranks of a checked request with at least one row, column and rank. ST_E_NAN, ST_E_MEMORY. */
 st_status st_cpu_order_statistics(const st_backend *backend, const st_order_statistics_request *request, const void *input,
@@ -34,9 +34,6 @@ st_status st_cpu_quantiles(const st_backend *backend, const st_quantile_request 
  */
 st_status st_cpu_group_rank(const st_backend *backend, const st_rank_request *request, const st_choice *choice, const st_group_rows *groups,
                             const st_rank_buffers *buffers, const st_backend_services *services);
-
-/* The length above which a resolved request's groups are ranked faster in place than as the rows of a matrix; INT64_MAX if not known. */
-int64_t st_cpu_max_batched(const st_backend *backend, const st_rank_request *request);
 
 /* st_cpu_group_rank for quantiles. `points` has them sorted, without room for the points. ST_E_MEMORY. */
 st_status st_cpu_group_quantiles(const st_backend *backend, const st_quantile_request *request, const st_group_rows *groups,

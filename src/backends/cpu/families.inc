@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * families.inc - the kernel families, once per entry type. The includer defines ENTRY, NAME(function), OPERATION(operation)
- * (the entry room's function), SELECT and SORT_FIRST (as in entry_sort.h), COLLECT and LISTED (kernels of the table), ENTRY_KEY(entry),
+ * (the entry room's function), SELECT and SORT_FIRST (as in entry_sort.h), MAKE_ENTRY(key, index), ENTRY_KEY(entry),
  * ENTRY_INDEX(entry, mask) and LAST_ENTRY (no entry comes after it).
  *
  * Every family visits a row so that an element seen later has a later index in the order in force: forwards, or backwards
@@ -9,10 +9,9 @@
  * one below the last candidate's key.
  */
 
-/* narrow_collect, wide_collect: the kernel table's collect_narrow or collect_wide, on a part of the row. */
-static size_t NAME(collect)(const st_cpu_row *row, size_t from, size_t count, uint64_t low, uint64_t high, ENTRY *out) {
-    const char *element = (const char *)row->elements + (ptrdiff_t)from * row->stride * (ptrdiff_t)(row->order.bits / 8);
-    return row->kernels->COLLECT(&row->order, element, row->stride, count, row->first + from, row->mask, low, high, out);
+/* narrow_entry_at, wide_entry_at */
+static ENTRY NAME(entry_at)(const st_cpu_row *row, size_t column) {
+    return MAKE_ENTRY(st_cpu_key_at(row, column), (row->first + column) ^ row->mask);
 }
 
 /* narrow_next_block, wide_next_block: the block that comes after `done` elements in visiting order. */
@@ -26,18 +25,29 @@ static size_t NAME(next_block)(const st_cpu_row *row, size_t done, size_t block,
  * Keeps candidates with keys in [low, high]. The bound is lowered once hi are held, as no later element with the last of their keys
  * enters, and whenever more than `most` are: they are cut back to the best hi. Blocks start short, so that the first bound comes
  * early where there is none yet, or many elements have the key of the one that there is; they grow while few pass it, at once
- * where there was one. entries has room for most + block. Returns how many are held. `watch` may be NULL.
+ * where there was one. A block in which many pass by surprise is cut short, so that the bound falls first.
+ * entries has room for most + block. Returns how many are held. `watch` may be NULL.
  */
 static size_t NAME(watched_filter)(const st_cpu_row *row, size_t hi, uint64_t low, uint64_t high, size_t block, size_t most, ENTRY *entries,
                                    progress *watch) {
     const int bounded = high < row->order.mask, is_guessed = watch != NULL && watch->is_guessed;
     const size_t first = is_guessed ? first_guessed_block(hi) : first_block(row, hi, bounded);
-    if (watch != NULL || high == 0) block = short_block(row, block, high == 0 ? CROWDED_PARTS : WATCHED_PARTS);
+    if ((watch != NULL && !watch->has_bound) || high == 0) block = short_block(row, block, high == 0 ? CROWDED_PARTS : WATCHED_PARTS);
     size_t held = 0, count, size = block < first ? block : first;
     if (is_guessed && watch->ties_end > size) size = watch->ties_end < block ? (watch->ties_end + 63) / 64 * 64 : block;
     for (size_t done = 0, leg = first_leg(row); goes_on(row, done, &leg); done += count) {
         const size_t from = NAME(next_block)(row, done, size, &count);
-        const size_t found = NAME(collect)(row, from, count, low, high, entries + held);
+        st_collection job = st_cpu_collection(row, from, count, low, high);
+        if (count > first) job.limit = 2 * hi + EXCESS;
+        size_t found = row->kernels->collect(&job, entries + held);
+        if (job.count < count) { /* backward, the elements that were finished are not the next ones */
+            block = size = short_block(row, block, CROWDED_PARTS);
+            count = job.count;
+            if (row->mask != 0) {
+                const size_t start = NAME(next_block)(row, done, size, &count);
+                found = st_cpu_collect(row, start, count, low, high, entries + held);
+            }
+        }
         if (watch != NULL && done > 0 && gives_up(watch, row, hi, done, found)) break;
         held += found;
         if (is_guessed) {
@@ -75,10 +85,9 @@ static size_t NAME(from_listed)(const st_cpu_row *row, size_t hi, uint64_t high,
     for (size_t turn = 0; turn <= turns; turn++) { /* in visiting order; the columns after the blocks are the last item */
         const size_t item = row->mask == 0 ? turn : turns - turn, from = item * some;
         if (item == turns && whole == row->length) continue;
-        held += item == turns ? NAME(collect)(row, whole, row->length - whole, 0, high, entries + held)
-                              : row->kernels->LISTED(&row->order, row->elements, block, list + from,
-                                                     some < listed - from ? some : listed - from, row->first, row->mask, high,
-                                                     entries + held);
+        const st_collection job = st_cpu_collection(row, 0, whole, 0, high);
+        held += item == turns ? st_cpu_collect(row, whole, row->length - whole, 0, high, entries + held)
+                              : row->kernels->collect_blocks(&job, block, list + from, some < listed - from ? some : listed - from, entries + held);
         if (held <= most) continue;
         SELECT(row, entries, held, hi);
         held = hi;
@@ -116,7 +125,7 @@ static size_t NAME(blocks)(const st_cpu_row *row, size_t hi, size_t block, size_
  * narrow_lanes, wide_lanes
  * The filter with a bound before the first element is collected: from the least keys of blocks, or, where the row is too
  * short or too long for that beside its window, from a sample. The first is exact, and the second nearly always high enough;
- * where it was not, one follows that fails once in a million rows. Where that does, or where another thread changed the row
+ * where it was not, or let too many pass, one follows that fails once in a million rows. Where that does, or where another thread changed the row
  * meanwhile, the row is filtered without.
  */
 static size_t NAME(lanes)(const st_cpu_row *row, const st_cpu_selection *selection, size_t most, ENTRY *entries, uint64_t *room) {
@@ -127,8 +136,9 @@ static size_t NAME(lanes)(const st_cpu_row *row, const st_cpu_selection *selecti
     } else if (selection->sample.groups > 0) {
         int is_crowded;
         const uint64_t bound = sampled_bound(row, selection, room, &is_crowded);
-        held = NAME(filter)(row, hi, 0, bound, is_crowded ? short_block(row, block, CROWDED_PARTS) : block, most, entries);
-        if (held < hi) held = NAME(filter)(row, hi, 0, scattered_bound(row, selection, 6, room), block, most, entries);
+        progress watch = {.budget = 4 * hi + 4 * EXCESS + row->length / 64, .has_bound = 1};
+        held = NAME(watched_filter)(row, hi, 0, bound, is_crowded ? short_block(row, block, CROWDED_PARTS) : block, most, entries, &watch);
+        if (held < hi || watch.has_given_up) held = NAME(filter)(row, hi, 0, scattered_bound(row, selection, 6, room), block, most, entries);
     }
     return held >= hi ? held : NAME(filter)(row, hi, 0, row->order.mask, block, most, entries);
 }
@@ -152,32 +162,9 @@ static size_t NAME(between)(const st_cpu_row *row, const st_cpu_selection *selec
             *skipped = SIZE_MAX;
             return 0;
         }
-        held += NAME(collect)(row, from, count, low, high, entries + held);
+        held += st_cpu_collect(row, from, count, low, high, entries + held);
     }
     return *skipped + held >= selection->hi ? held : 0;
-}
-
-/*
- * narrow_one_rank, wide_one_rank
- * Finds the value of rank lo without indices, and then reads the row up to the right element with that value. Returns 0 if the element is
- * NaN, or the sampler gives up.
- */
-static size_t NAME(one_rank)(const st_cpu_row *row, const st_cpu_selection *selection, ENTRY *entries) {
-    const size_t block = selection->shape.block < TIE_BLOCK ? selection->shape.block : TIE_BLOCK;
-    uint64_t key;
-    size_t ties_before, count;
-    if (!key_of_rank(row, selection->lo, entries, &key, &ties_before)) return 0;
-    for (size_t done = 0, leg = first_leg(row); goes_on(row, done, &leg); done += count) {
-        const size_t from = NAME(next_block)(row, done, block, &count);
-        size_t ties = ties_before < MIN_COUNTED_TIES ? SIZE_MAX : count_key(row, from, count, key);
-        if (ties > ties_before) ties = NAME(collect)(row, from, count, key, key, entries);
-        if (ties > ties_before) {
-            entries[0] = entries[row->mask == 0 ? ties_before : ties - 1 - ties_before];
-            return 1;
-        }
-        ties_before -= ties;
-    }
-    return 0;
 }
 
 /* narrow_heap, wide_heap: the root of a heap of the best is the bound. Replacing it counts against the budget of `watch`. */
@@ -187,7 +174,7 @@ static size_t NAME(heap)(const st_cpu_row *row, size_t hi, size_t block, ENTRY *
     size_t held = 0, count;
     for (size_t done = 0, leg = first_leg(row); goes_on(row, done, &leg); done += count) {
         const size_t from = NAME(next_block)(row, done, block, &count);
-        const size_t found = NAME(collect)(row, from, count, 0, high, candidates);
+        const size_t found = st_cpu_collect(row, from, count, 0, high, candidates);
         for (size_t i = 0; i < found; i++) {
             if (held < hi) {
                 entries[held++] = candidates[i];
@@ -242,7 +229,7 @@ static size_t NAME(bitonic)(const st_cpu_row *row, size_t hi, size_t size, ENTRY
     for (size_t done = 0, leg = first_leg(row); goes_on(row, done, &leg); done += count) {
         const size_t from = NAME(next_block)(row, done, size, &count);
         ENTRY *into = done == 0 ? entries : chunk;
-        const size_t found = NAME(collect)(row, from, count, 0, row->order.mask, into);
+        const size_t found = st_cpu_collect(row, from, count, 0, row->order.mask, into);
         for (size_t i = found; i < size; i++) into[i] = LAST_ENTRY;
         NAME(bitonic_sort)(into, size);
         held += found;
@@ -268,7 +255,7 @@ static size_t NAME(radix)(const st_cpu_row *row, size_t lo, size_t hi, ENTRY *en
     while (below + counts[digit] < hi && digit < ST_DIGITS - 1) below += counts[digit++];
     if (gives_up(watch, row, 0, 0, below + counts[digit] - *skipped)) return 0;
     const uint64_t high = (((digit + 1) << shift) - 1) & row->order.mask;
-    return NAME(collect)(row, 0, row->length, low, high, entries);
+    return st_cpu_collect(row, 0, row->length, low, high, entries);
 }
 
 /* narrow_range, wide_range: select.h's st_cpu_select_range. */
@@ -290,9 +277,11 @@ static uint64_t *NAME(columns)(const st_cpu_row *row, ENTRY *entries, size_t cou
     uint64_t *columns = (uint64_t *)(void *)entries;
     if (!unsorted && !row->ascending) SORT_FIRST(row, entries, count, count, 0);
     for (size_t i = 0; i < count; i++) columns[i] = ENTRY_INDEX(entries[i], mask);
-    if (unsorted)
+    size_t ordered = 1;
+    while (unsorted && ordered < count && columns[ordered - 1] < columns[ordered]) ordered++;
+    if (unsorted && ordered < count)
         row->kernels->sort_narrow(columns, count);
-    else if (mask != 0)
+    else if (!unsorted && mask != 0)
         for (size_t a = 0, b = count; a + 1 < b; a++) {
             const uint64_t held = columns[a];
             columns[a] = columns[--b];
@@ -344,7 +333,8 @@ static size_t NAME(finish_in_lanes)(const st_cpu_row *row, size_t hi, size_t don
 }
 
 /* narrow_candidates, wide_candidates: runs the family. Leaves entries that include the window, of which *skipped come before them. */
-static size_t NAME(candidates)(const st_cpu_row *row, const st_cpu_selection *selection, ENTRY *entries, size_t *skipped, progress *watch) {
+static size_t NAME(candidates)(const st_cpu_row *row, const st_cpu_selection *selection, st_row_history *history, ENTRY *entries,
+                               size_t *skipped, progress *watch) {
     const st_cpu_layout *layout = &selection->layout;
     const size_t hi = selection->hi, block = selection->shape.block;
     uint64_t *words = (uint64_t *)(void *)((char *)entries + layout->words_at);
@@ -357,6 +347,11 @@ static size_t NAME(candidates)(const st_cpu_row *row, const st_cpu_selection *se
                                         watch->budget < SIZE_MAX ? watch : NULL);
         case ST_CPU_LANES: break;
     }
+    if (selection->by_value && selection->picks == 0 && hi - selection->lo > 1) {
+        const size_t last = st_find_rank_by_bytes(row, hi - 1, history, entries, layout->bytes);
+        const size_t held = last == SIZE_MAX ? 0 : NAME(filter)(row, hi, 0, st_cpu_key_at(row, last), block, layout->entries - block, entries);
+        if (held >= hi) return held;
+    }
     /* One row in 200 misses its window at first, and none the next time. Where there was no room, wider bounds would let even more through. */
     size_t count = selection->picks > 0 ? NAME(between)(row, selection, 0, layout->entries, entries, skipped) : 0;
     if (count == 0 && selection->picks > 0 && *skipped < SIZE_MAX) count = NAME(between)(row, selection, 1, layout->entries, entries, skipped);
@@ -365,16 +360,38 @@ static size_t NAME(candidates)(const st_cpu_row *row, const st_cpu_selection *se
     return NAME(lanes)(row, selection, layout->entries - block, entries, words);
 }
 
+/*
+ * narrow_keep_in_order, wide_keep_in_order
+ * Keeps the first hi <= count entries in the order that they have, which usually is the row's. There is room for twice `count`.
+ * Returns the last of them in rank.
+ */
+static ENTRY NAME(keep_in_order)(const st_cpu_row *row, ENTRY *entries, size_t count, size_t hi) {
+    ENTRY last = entries[0];
+    for (size_t i = 1; hi == count && i < count; i++) last = OPERATION(before)(last, entries[i]) ? entries[i] : last;
+    if (hi == count) return last;
+    ENTRY *const copy = memcpy(entries + count, entries, count * sizeof *entries);
+    SELECT(row, copy, count, hi);
+    last = copy[hi - 1];
+    for (size_t i = 0, kept = 0; i < count; i++) {
+        entries[kept] = entries[i];
+        kept += !OPERATION(before)(last, entries[i]);
+    }
+    return last;
+}
+
 /* narrow_window, wide_window: select.h's st_cpu_select. */
 static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *selection, st_row_history *history, void *scratch, void **window) {
     const st_cpu_shape *shape = &selection->shape;
     size_t lo = selection->lo, hi = selection->hi, skipped = 0, capacity = selection->layout.entries + selection->layout.spare;
     ENTRY *entries = scratch;
     if (selection->by_argmax) {
+        entries[0] = NAME(entry_at)(row, best_column(row));
         *window = entries;
-        return NAME(collect)(row, best_column(row), 1, 0, row->order.mask, entries);
+        return 1;
     }
-    if (selection->by_sampler && NAME(one_rank)(row, selection, entries) == 1) {
+    const size_t column = selection->by_value && hi - lo == 1 ? st_find_rank(row, lo, history, scratch, selection->layout.bytes) : SIZE_MAX;
+    if (column != SIZE_MAX) {
+        entries[0] = NAME(entry_at)(row, column);
         *window = entries;
         return 1;
     }
@@ -384,7 +401,7 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
         st_history_note_switch(history, row, ST_SWITCH_GUESSED, !history->is_over_budget);
     } else {
         progress watch = {.budget = history != NULL ? selection->budget : SIZE_MAX};
-        count = NAME(candidates)(row, selection, entries, &skipped, &watch);
+        count = NAME(candidates)(row, selection, history, entries, &skipped, &watch);
         if (watch.has_given_up) {
             history->is_over_budget = 1;
             st_history_note_switch(history, row, ST_SWITCH_OVER_BUDGET, 0);
@@ -400,14 +417,19 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
     lo -= skipped;
     if (hi > count) hi = count;
     if (lo > hi) lo = hi;
-    if (row->ascending && lo == 0) {
+    const int keeps_order = row->unsorted && lo == 0 && hi > 0 && 2 * count <= capacity;
+    ENTRY last = LAST_ENTRY;
+    if (keeps_order) {
+        last = NAME(keep_in_order)(row, entries, count, hi);
+    } else if (row->ascending && lo == 0) {
         SORT_FIRST(row, entries, count, hi, capacity - count);
     } else {
         SELECT(row, entries, count, hi);
         SELECT(row, entries, hi, lo);
         if (row->ascending) SORT_FIRST(row, entries + lo, hi - lo, hi - lo, capacity - hi);
     }
-    if (may_guess && hi > 0) st_history_note_result(history, row, hi, ENTRY_INDEX(entries[hi - 1], row->mask) - row->first);
+    if (!keeps_order && hi > 0) last = entries[hi - 1];
+    if (may_guess && hi > 0) st_history_note_result(history, row, hi, ENTRY_INDEX(last, row->mask) - row->first);
     *window = entries + lo;
     return hi - lo;
 }
@@ -415,8 +437,7 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
 #undef ENTRY
 #undef NAME
 #undef OPERATION
-#undef COLLECT
-#undef LISTED
+#undef MAKE_ENTRY
 #undef SELECT
 #undef SORT_FIRST
 #undef ENTRY_KEY

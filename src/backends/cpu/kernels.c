@@ -5,12 +5,22 @@
 #include "base/dispatch.h"
 #include "cpu/argmax/argmax.h"
 #include "cpu/sort/entry_sort.h"
+#include "cpu/sort/narrow_sorter.h"
 #include "cpu/quantiles/multiselect.h"
 #include "cpu/quantiles/quantile_kernels.h"
 
-void st_cpu_kernels_fill(uint32_t isas, st_cpu_table *table) {
+void st_cpu_kernels_fill(uint32_t isas, st_cpu_kernels *kernels) {
     const st_isa isa = st_processor_best(&(st_processor){.isas = isas});
-    ST_FOR_ISA(isa, st_cpu_fill_portable, st_cpu_fill_simd128, st_cpu_fill_avx2, st_cpu_fill_avx512)(table);
+    const st_narrow_sorter portable = {st_narrow_select, st_narrow_sort, st_narrow_sort_first, NULL};
+    const st_narrow_sorter sorter = ST_FOR_ISA(isa, portable, st_narrow_sorter_simd128, st_narrow_sorter_avx2, st_narrow_sorter_avx512);
+    (void)portable;
+    *kernels = ST_FOR_ISA(isa, st_topk_kernels_portable, st_topk_kernels_simd128, st_topk_kernels_avx2, st_topk_kernels_avx512);
+    kernels->isa = ST_FOR_ISA(isa, ST_ISA_PORTABLE, ST_ISA_SIMD128, ST_ISA_AVX2, ST_ISA_AVX512);
+    kernels->batch = ST_FOR_ISA(isa, NULL, &st_batch_kernels_simd128, &st_batch_kernels_avx2, &st_batch_kernels_avx512);
+    kernels->select_narrow = sorter.select;
+    kernels->sort_narrow = sorter.sort;
+    kernels->sort_first_narrow = sorter.sort_first;
+    kernels->sort_first_apart_narrow = sorter.sort_first_apart;
 }
 
 st_pickers st_pickers_of(uint32_t isas) {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * kernels.h - the loops that touch every element: one table per key width, filled for one instruction set.
+ * kernels.h - the loops that touch every element, as one table per instruction set.
  *
  * A kernel reads elements `stride` apart and turns each into its key (rank/order.h). Element i has index (first + i), and
  * is entered with that index XOR mask: mask is all ones where a row is ranked from its far end.
@@ -12,8 +12,7 @@
 #include <stdint.h>
 
 #include "base/processor.h"
-#include "cpu/hits.h"
-#include "cpu/turned.h"
+#include "cpu/topk/batch.h"
 #include "rank/entry.h"
 #include "rank/order.h"
 #include "rank/scanner.h"
@@ -21,31 +20,21 @@
 /* Digits that `histogram` counts: the top bits of a key, or all of a shorter key. */
 enum { ST_DIGIT_BITS = ST_SCANNER_DIGIT_BITS, ST_DIGITS = 1 << ST_DIGIT_BITS };
 
-/* Most columns, and most rows, that rank_lanes takes. */
-enum { ST_LANE_COLUMN_BITS = 9, ST_LANE_COLUMNS = 1 << ST_LANE_COLUMN_BITS, ST_LANE_ROWS = 16 };
+typedef enum st_entry_type { ST_NARROW_ENTRIES, ST_WIDE_ENTRIES, ST_CARRIED_ENTRIES } st_entry_type;
 
-/* Columns of the rows that rank_few takes, and how many of their first ranks at most; so many are decided about in lanes. */
-enum { ST_FEW_LEAST_COLUMNS = 128, ST_FEW_COLUMNS = 32768, ST_FEW = 128, ST_FEW_IN_LANES = 32 };
-
-/*
- * Rows of contiguous columns, as many as the kernel takes, 1 to ST_LANE_COLUMNS of them for rank_lanes, whose ranks [lo, hi) are wanted in order,
- * lo < hi <= columns. Strides count elements; values or indices may be NULL.
- */
-typedef struct st_lane_rows {
+/* Those of `count` elements whose keys lie in [low, high]. Narrow entries hold keys of up to 32 bits, and carried ones need a stride of 1. */
+typedef struct st_collection {
     const st_order *order;
     const void *elements;
-    ptrdiff_t row_stride;
-    size_t rows, columns, lo, hi;
-    void *values, *indices;
-    ptrdiff_t values_stride, indices_stride;
-    size_t index_size; /* 4 or 8 bytes */
-    void *room;        /* of rank_few alone, as threads of host programs have small stacks: st_few_bytes, aligned to 64 bytes */
-} st_lane_rows;
+    ptrdiff_t stride;
+    size_t count;
+    uint64_t first, mask, low, high;
+    st_entry_type type;
+    size_t limit; /* entries after which a kernel may stop */
+} st_collection;
 
-/* For the best of each 64 columns, and of up to 256 groups of them, in 16 rows. */
-static inline size_t st_few_bytes(size_t columns, size_t hi) {
-    return (columns + 1023) / 1024 * 1024 + 1024 * (size_t)(hi <= 8 ? 1 : hi <= 16 ? 2 : hi <= 32 ? 4 : hi <= 64 ? 8 : 16);
-}
+/* The rows that rank_by_bytes takes, and the room that it needs besides a byte for each element. */
+enum { ST_MIN_BYTE_COLUMNS = 64, ST_MAX_BYTE_COLUMNS = 1 << 17, ST_BYTE_PADDING = 256 };
 
 /* Columns that a sample reads at a time: four cache lines of 32-bit elements, which memory gives as one burst. */
 enum { ST_SAMPLE_PIECE = 64 };
@@ -57,28 +46,42 @@ static inline size_t st_cpu_sampled(size_t first, size_t width) {
     return first + (size_t)((mixed >> 32) * width >> 32);
 }
 
+/* A sample has one of every `step` whole pieces of a row. Its elements are dealt out in turn to `groups` groups. */
+typedef struct st_row_sample {
+    const void *elements;
+    ptrdiff_t stride;
+    size_t count, step;
+    size_t groups, rank; /* a power of two, from one piece up to the sample's size; 0 < rank <= groups */
+} st_row_sample;
+
+/* The first column of the piece that is read of those from piece `first` on. */
+static inline size_t st_cpu_sampled_piece(size_t first, size_t step, size_t count) {
+    const size_t left = count / ST_SAMPLE_PIECE - first;
+    return st_cpu_sampled(first, step < left ? step : left) * ST_SAMPLE_PIECE;
+}
+
 typedef struct st_cpu_kernels {
     st_isa isa;
-    /* Appends to out, in order, the entries with a key in [low, high]; out has room for count. Returns how many. */
-    size_t (*collect_narrow)(const st_order *order, const void *elements, ptrdiff_t stride, size_t count, uint64_t first,
-                             uint64_t mask, uint64_t low, uint64_t high, st_narrow *out);
-    size_t (*collect_wide)(const st_order *order, const void *elements, ptrdiff_t stride, size_t count, uint64_t first,
-                           uint64_t mask, uint64_t low, uint64_t high, st_wide *out);
+    /*
+     * Appends the entries to `out` in order, and returns how many; out has room for job->count. If they exceed the limit, it may stop, and
+     * lower job->count to the elements that it has finished.
+     */
+    size_t (*collect)(st_collection *job, void *out);
     size_t (*collect_carried)(const st_order *order, const void *elements, size_t count, uint64_t first, uint64_t mask,
                               uint64_t low, uint64_t high, st_carried *out);
     /*
-     * The same for the `blocks` blocks of `block` elements that `numbers` names, with keys up to high. block is a power of two
-     * from 64 on; out has room for all of their elements.
+     * The same without a limit, for the `blocks` blocks of `block` contiguous elements that `numbers` names in ascending order. block is a
+     * power of two from 64 to 4096, and the row has fewer than 2^32 elements; out has room for all of their elements.
      */
-    size_t (*listed_narrow)(const st_order *order, const void *elements, size_t block, const uint32_t *numbers, size_t blocks,
-                            uint64_t first, uint64_t mask, uint64_t high, st_narrow *out);
-    size_t (*listed_wide)(const st_order *order, const void *elements, size_t block, const uint32_t *numbers, size_t blocks,
-                          uint64_t first, uint64_t mask, uint64_t high, st_wide *out);
-    /* Ranks short rows at once. Returns a bit for each whose answer must be found otherwise. NULL where there is none such. */
-    uint32_t (*rank_lanes)(const st_lane_rows *job);
-    size_t lanes; /* most rows that it takes */
-    /* As rank_lanes, for rows of ST_FEW_LEAST_COLUMNS to ST_FEW_COLUMNS, 16 at most, with hi <= ST_FEW. */
-    uint32_t (*rank_few)(const st_lane_rows *job);
+    size_t (*collect_blocks)(const st_collection *job, size_t block, const uint32_t *numbers, size_t blocks, void *out);
+    /*
+     * The column of a rank of contiguous float32 or float64 elements, whatever the job's range. Returns SIZE_MAX if the data does not suit
+     * it, as with many ties. `next` is a row to prefetch, or NULL. The portable table has no such kernel.
+     */
+    size_t (*rank_by_bytes)(const st_collection *job, size_t rank, const void *next, void *room);
+    /* Writes the first job->limit contiguous elements in the range, and their indices without the mask. Returns how many there are. */
+    size_t (*copy_range)(const st_collection *job, const st_cpu_outputs *to);
+    const st_batch_kernels *batch; /* NULL in the portable table */
     /* The keys of `count` elements, into as many words. */
     void (*keys)(const st_order *order, const void *elements, ptrdiff_t stride, size_t count, uint64_t *keys);
     /* The same for one of each `step` elements that follow each other. */
@@ -89,14 +92,10 @@ typedef struct st_cpu_kernels {
     void (*histogram)(const st_order *order, const void *elements, ptrdiff_t stride, size_t count, uint32_t shift,
                       uint64_t counts[ST_DIGITS]);
     /*
-     * A bound from a sample: every step-th piece of ST_SAMPLE_PIECE columns is read, whole pieces alone, and the elements
-     * read are dealt out in turn to `groups` groups. Returns a key that the least keys of at least `rank` groups, and of few
-     * more, do not exceed. groups is a power of two, no less than a piece and no more than what is read; 0 < rank <= groups;
-     * step >= 1; room for `groups` words. *is_crowded: the keys up to it come from so few pieces that the row is not shuffled, and
-     * the sample says little about it.
+     * A key that the least keys of at least `rank` of a sample's groups, and of few more, do not exceed; room for `groups` words.
+     * *is_crowded: the keys up to it come from so few pieces that the row is not shuffled, and the sample says little about it.
      */
-    uint64_t (*bound)(const st_order *order, const void *elements, ptrdiff_t stride, size_t count, size_t step, size_t groups,
-                      size_t rank, uint64_t *room, int *is_crowded);
+    uint64_t (*bound)(const st_order *order, const st_row_sample *sample, uint64_t *room, int *is_crowded);
     /*
      * One pass over `blocks` blocks of `block` elements: sets *high to a key that at least hi elements do not exceed, and lists
      * the blocks that may hold one of the hi best. Returns how many are listed. There are at least 4 hi, and at least 64,
@@ -109,17 +108,15 @@ typedef struct st_cpu_kernels {
      * Where NaN ranks last, the minima do not tell it from the worst number, so `high` must include both or neither.
      */
     size_t (*blocks_up_to)(const st_order *order, size_t blocks, uint64_t high, uint32_t *list, const uint64_t *room);
-    int lists_fast; /* whether going through its blocks costs little beside reading */
     /* The position of the first NaN; count where there is none. */
     size_t (*find_nan)(const st_order *order, const void *elements, ptrdiff_t stride, size_t count);
     /*
-     * Writes the elements and the columns of ascending entries that were collected with mask 0; values or indices may be
-     * NULL, index_size is 4 or 8. An element comes from its key, and is read again only where others have the same key. No
-     * such kernel (NULL) for 64-bit keys, which narrow entries do not hold.
+     * Writes the elements and the columns of ascending narrow entries that were collected with mask 0. An element comes from its key, and
+     * is read again only where others have the same key.
      */
-    void (*emit)(const st_order *order, const void *elements, ptrdiff_t stride, const st_narrow *entries, size_t count, void *values,
-                 void *indices, size_t index_size);
-    /* The same for every width: entry.h's st_narrow_select and st_narrow_sort. */
+    void (*emit)(const st_order *order, const void *elements, ptrdiff_t stride, const st_narrow *entries, size_t count,
+                 const st_cpu_outputs *to);
+    /* entry.h's st_narrow_select and st_narrow_sort. */
     void (*select_narrow)(st_narrow *entries, size_t count, size_t k);
     void (*sort_narrow)(st_narrow *entries, size_t count);
     /* Brings the k <= count first to the front, ascending; of the others nothing is said. */
@@ -138,21 +135,10 @@ static inline size_t st_cpu_promising_words(size_t blocks) { return 16 * blocks;
 /* How many least keys a bound may let through where `rank` must pass: to look for a closer one takes longer. */
 static inline size_t st_cpu_enough(size_t rank) { return rank + rank / 32 + 2; }
 
-/* Key widths of 8, 16, 32 and 64 bits are classes 0 to 3. */
-enum { ST_CPU_CLASSES = 4 };
-static inline int st_cpu_class(uint32_t bits) { return bits == 8 ? 0 : bits == 16 ? 1 : bits == 32 ? 2 : 3; }
-
-typedef struct st_cpu_table {
-    st_cpu_kernels of_class[ST_CPU_CLASSES];
-} st_cpu_table;
-
 /* Fills the table with the kernels of the highest set in `isas`, a mask as in st_processor. */
-void st_cpu_kernels_fill(uint32_t isas, st_cpu_table *table);
+void st_cpu_kernels_fill(uint32_t isas, st_cpu_kernels *kernels);
 
-/* One per instruction set that this architecture has. */
-void st_cpu_fill_portable(st_cpu_table *table);
-void st_cpu_fill_avx2(st_cpu_table *table);
-void st_cpu_fill_avx512(st_cpu_table *table);
-void st_cpu_fill_simd128(st_cpu_table *table);
+/* What st_cpu_kernels_fill starts from: the kernels for single rows. */
+extern const st_cpu_kernels st_topk_kernels_portable, st_topk_kernels_simd128, st_topk_kernels_avx2, st_topk_kernels_avx512;
 
 #endif

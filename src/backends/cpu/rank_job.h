@@ -21,9 +21,9 @@ struct job {
     char *workspace;
     st_trace *trace; /* the calling thread's, or NULL */
     int64_t width, rows_per_item, items;
-    uint32_t (*together)(const st_lane_rows *rows); /* rank_lanes, rank_few or st_rank_tiny_rows; NULL: rows are ranked one by one */
-    size_t size, index_size;                        /* bytes of an element, and of an index in the output */
-    _Atomic int64_t nan_row;                        /* lowest row with a NaN so far; INT64_MAX */
+    st_batching batching;
+    size_t size, index_size; /* bytes of an element, and of an index in the output */
+    _Atomic int64_t nan_row; /* lowest row with a NaN so far; INT64_MAX */
     /* Rows that are not split: what all have in common, where they are of one length. Else the row that is split now. */
     st_cpu_row row;
     st_cpu_selection selection;

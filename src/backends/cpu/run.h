@@ -5,6 +5,8 @@
 
 #include "cpu/group_rows.h"
 #include "cpu/kernels.h"
+#include "cpu/select.h"
+#include "rank/window.h"
 #include "cpu/quantiles/multiselect.h"
 #include "rank/quantile_points.h"
 #include "spiraltorch/backend.h"
@@ -17,37 +19,37 @@ int st_cpu_pieces(const st_rank_request *request, const st_choice *choice);
 /* Whether the split finds its window by the keys that lie between two bounds (split.h), rather than among the best of pieces. */
 int st_cpu_searches_by_keys(const st_rank_request *request, const st_choice *choice);
 
-/* Whether the bitonic family may rank many rows at once, one in each lane: where the kernels have a way to, and rows are alike. */
-int st_cpu_ranks_in_lanes(const st_rank_request *request);
+/* The kernels of topk/batch.h and topk/tiny_rows.h, which rank many rows of one length at once. */
+typedef enum st_batching { ST_UNBATCHED, ST_BATCH_TINY, ST_BATCH_SHORT, ST_BATCH_BLOCKS, ST_BATCH_THRESHOLD } st_batching;
 
-/* Whether the bitonic family may rank the rows with st_rank_tiny_rows. */
-int st_cpu_ranks_tiny(const st_rank_request *request);
+/* The one that a family takes for a request's rows, with vectors of so many lanes: fewer than 4 for the portable kernels. */
+st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family, size_t lanes);
 
-/* Whether the lanes family may rank many rows at once, of which few elements each are wanted: where the kernels have a way to. */
-int st_cpu_ranks_few(const st_rank_request *request);
+/* Whether a single contiguous row is ranked faster by the kernel for batches of short rows than by `lanes`. */
+int st_cpu_suits_tournament(size_t length, st_window window);
 
 /* Scratch bytes for one execution, a multiple of 64; SIZE_MAX where it overflows. */
 size_t st_cpu_run_bytes(const st_rank_request *request, const st_choice *choice);
 
 /* Runs a resolved request on checked buffers with a workspace of st_cpu_run_bytes, aligned to 64. ST_E_NAN. */
-st_status st_cpu_run(const st_cpu_table *table, const st_rank_request *request, const st_choice *choice,
+st_status st_cpu_run(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice,
                      const st_rank_buffers *buffers, const st_backend_services *services);
 
 /* The same for groups: the request's rows, of as many columns at most as the longest of them that is not passed over. Nothing is split. */
-st_status st_cpu_run_groups(const st_cpu_table *table, const st_rank_request *request, const st_choice *choice,
+st_status st_cpu_run_groups(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice,
                             const st_group_rows *groups, const st_rank_buffers *buffers, const st_backend_services *services);
 
 /* Quantiles of groups, by checked requests. `points` has them sorted, without room for the points. ST_E_MEMORY. */
-st_status st_cpu_run_group_quantiles(const st_cpu_table *table, const st_pickers *pickers, const st_quantile_request *request,
+st_status st_cpu_run_group_quantiles(const st_cpu_kernels *table, const st_pickers *pickers, const st_quantile_request *request,
                                      const st_group_rows *groups, const st_quantile_points *points, const void *input, const double *q,
                                      void *values, const st_backend_services *services);
 
 /* Runs a checked band request; allocates nothing. ST_E_CAPACITY. */
-st_status st_cpu_run_band(const st_cpu_table *table, const st_band_request *request, const st_band_buffers *buffers,
+st_status st_cpu_run_band(const st_cpu_kernels *table, const st_band_request *request, const st_band_buffers *buffers,
                           const st_backend_services *services);
 
 /* Runs a checked request for order statistics with at least one row, column and rank. ST_E_NAN, ST_E_MEMORY. */
-st_status st_cpu_run_statistics(const st_cpu_table *table, const st_pickers *pickers, const st_order_statistics_request *request,
+st_status st_cpu_run_statistics(const st_cpu_kernels *table, const st_pickers *pickers, const st_order_statistics_request *request,
                                 const void *input, const int64_t *ranks, void *values, const st_backend_services *services);
 
 #endif

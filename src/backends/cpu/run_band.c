@@ -61,8 +61,8 @@ static void copy_row(const struct band *band, int64_t row) {
     for (size_t at = 0; at < (size_t)request->cols && written < counted; at += BLOCK) {
         const size_t length = (size_t)request->cols - at < BLOCK ? (size_t)request->cols - at : BLOCK;
         const char *from = first + (int64_t)at * request->col_stride * (int64_t)size;
-        size_t count = band->kernels->collect_wide(&band->order, from, (ptrdiff_t)request->col_stride, length, at, 0, band->low,
-                                                   band->high, found);
+        st_collection job = {&band->order, from, (ptrdiff_t)request->col_stride, length, at, 0, band->low, band->high, ST_WIDE_ENTRIES, SIZE_MAX};
+        size_t count = band->kernels->collect(&job, found);
         if (count > counted - written) count = counted - written;
         for (size_t i = 0; i < count; i++) columns[i] = found[i].index;
         const size_t to = start + written;
@@ -81,11 +81,11 @@ static void copy_rows(void *argument, int64_t item, int32_t worker) {
         copy_row(band, row);
 }
 
-st_status st_cpu_run_band(const st_cpu_table *table, const st_band_request *request, const st_band_buffers *buffers,
+st_status st_cpu_run_band(const st_cpu_kernels *table, const st_band_request *request, const st_band_buffers *buffers,
                           const st_backend_services *services) {
     if (request->rows == 0) return ST_OK;
     struct band band = {.request = request, .buffers = buffers, .order = st_order_of(request->dtype, 0, ST_NAN_GREATEST)};
-    band.kernels = &table->of_class[st_cpu_class(band.order.bits)];
+    band.kernels = table;
     band.low = st_key_of(&band.order, st_element_bits(request->lower, band.order.bits));
     band.high = st_key_of(&band.order, st_element_bits(request->upper, band.order.bits));
     band.rows_per_item = ITEM_ELEMENTS / (request->cols + 1) + 1;

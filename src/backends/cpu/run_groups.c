@@ -154,7 +154,7 @@ static void answer_groups(void *argument, int64_t item, int32_t worker) {
     }
 }
 
-st_status st_cpu_run_group_quantiles(const st_cpu_table *table, const st_pickers *pickers, const st_quantile_request *request,
+st_status st_cpu_run_group_quantiles(const st_cpu_kernels *table, const st_pickers *pickers, const st_quantile_request *request,
                                      const st_group_rows *groups, const st_quantile_points *points, const void *input, const double *q,
                                      void *values, const st_backend_services *services) {
     struct job job = {.request = request,

@@ -8,6 +8,7 @@
 #include "cpu/topk/key_ranges.h"
 #include "cpu/output.h"
 #include "cpu/rank_job.h"
+#include "cpu/topk/one_rank.h"
 #include "cpu/topk/row_history.h"
 #include "cpu/run.h"
 #include "cpu/argmax/run_argmax.h"
@@ -26,9 +27,6 @@ enum { LEAST_SHARED = 1 << 15 };
 
 /* Elements of an item: enough to make handing it out cheap, and few enough that no thread ends long after the others. */
 enum { ITEM_ELEMENTS = 1 << 13 };
-
-/* Rows of an item at least, where the first sixteen tell how the others are best ranked. */
-enum { LEARNT_ROWS = 64 };
 
 /* So few elements of a row that has a length of its own are ranked by tiny_rows.h, and so few are sorted: to select would take longer. */
 enum { HANDFUL = 12, FEW = 128 };
@@ -58,6 +56,14 @@ static char *value_at(const struct job *job, int64_t position, size_t at) {
 
 static char *index_at(const struct job *job, int64_t position, size_t at) {
     return (char *)job->buffers->indices + ((size_t)(position * job->buffers->indices_stride) + at) * job->index_size;
+}
+
+static st_cpu_outputs outputs_at(const struct job *job, int64_t position, size_t at) {
+    const int has_values = job->request->outputs & ST_OUT_VALUES, has_indices = job->request->outputs & ST_OUT_INDICES;
+    st_cpu_outputs to = {NULL, NULL, job->index_size};
+    if (has_values) to.values = value_at(job, position, at);
+    if (has_indices) to.indices = index_at(job, position, at);
+    return to;
 }
 
 /* Writes `count` columns of the row at a position of the output, from `at` on. */
@@ -114,7 +120,8 @@ static size_t open_row(const struct job *job, const char *elements, size_t lengt
 static st_cpu_selection prepare(const struct job *job, const char *elements, size_t length, st_cpu_row *row) {
     size_t lo, hi;
     open_row(job, elements, length, row, &lo, &hi);
-    row->ascending = job->request->order != ST_UNSORTED;
+    row->unsorted = job->request->order == ST_UNSORTED;
+    row->ascending = !row->unsorted;
     return st_cpu_prepare(row, &job->shape, lo, hi);
 }
 
@@ -134,15 +141,13 @@ static void write_entries(const struct job *job, int64_t position, const st_cpu_
     for (size_t done = 0, some; done < count; done += some) {
         if (done > 0 && st_is_stopped()) return;
         some = count - done < ST_MANY_ENTRIES ? count - done : ST_MANY_ENTRIES;
+        const st_cpu_outputs to = outputs_at(job, position, at + done);
         if (by_columns)
             write_columns(job, position, row->elements, columns + done, at + done, some);
         else if (is_direct)
-            st_cpu_write_wide(row->elements, row->stride, (const st_wide *)entries + done, some, value_at(job, position, at + done),
-                              index_at(job, position, at + done));
+            st_cpu_write_wide(row->elements, row->stride, (const st_wide *)entries + done, some, to.values, to.indices);
         else
-            row->kernels->emit(&row->order, row->elements, row->stride, (const st_narrow *)entries + done, some,
-                               job->request->outputs & ST_OUT_VALUES ? value_at(job, position, at + done) : NULL,
-                               job->request->outputs & ST_OUT_INDICES ? index_at(job, position, at + done) : NULL, job->index_size);
+            row->kernels->emit(&row->order, row->elements, row->stride, (const st_narrow *)entries + done, some, &to);
     }
 }
 
@@ -153,21 +158,39 @@ static void close_row(const struct job *job, int64_t position, const st_cpu_row 
 
 static void rank_row(const struct job *job, int64_t position, const st_cpu_row *row, const st_cpu_selection *selection, struct worker own) {
     void *window = NULL;
+    if (selection->by_copy) {
+        const st_cpu_outputs to = outputs_at(job, position, 0);
+        const size_t copied = st_copy_window(row, selection, own.history, own.scratch, &to);
+        if (copied != SIZE_MAX) {
+            fill_rest(job, position, copied);
+            return;
+        }
+    }
     const size_t count = selection->hi > selection->lo ? st_cpu_select(row, selection, own.history, own.scratch, &window) : 0;
     close_row(job, position, row, window, count);
 }
 
-/*
- * How many rows are worth ranking in lanes. Fewer are ranked sooner one by one, as most lanes would be idle. Windows in the middle need more
- * rows, since lanes keep half of a row sorted for them.
- */
-static int64_t least_together(const struct job *job, st_window window) {
-    const int64_t lanes = (int64_t)job->kernels->lanes;
-    if (job->size == 8 || job->together == st_rank_tiny_rows) return 1;
-    return 1 + lanes / (window.lo > 0 ? 2 : 4);
+/* Runs a kernel of batch.h on `rows` rows of one length from `position` on. Returns those that it has left. */
+static uint64_t rank_batch(const struct job *job, st_batch_kernel *kernel, int64_t position, size_t rows, const void *elements, size_t length,
+                           struct worker own) {
+    const st_window window = st_window_of(job->request, length);
+    st_batch_history none = {0};
+    return kernel(&(st_batch){&job->near_order, elements, (ptrdiff_t)job->request->row_stride, rows, length, window.lo, window.hi,
+                              job->request->order == ST_UNSORTED, outputs_at(job, position, 0), (ptrdiff_t)job->buffers->values_stride,
+                              (ptrdiff_t)job->buffers->indices_stride, own.history != NULL ? &own.history->batch : &none, own.scratch});
 }
 
-/* Ranks rows from `position` on one by one while they have many ties, which rank_few would read in vain. Returns the next position. */
+/* Ranks a single short row as a batch, if that suits it. Returns whether it did. */
+static int rank_by_tournament(const struct job *job, int64_t position, const char *elements, size_t length, struct worker own) {
+    const st_window window = st_window_of(job->request, length);
+    if (job->shape.family != ST_CPU_LANES || job->kernels->batch == NULL || job->request->col_stride != 1 || window.lo == window.hi ||
+        !st_cpu_suits_tournament(length, window) || rank_batch(job, job->kernels->batch->short_rows, position, 1, elements, length, own) != 0)
+        return 0;
+    fill_rest(job, position, window.hi - window.lo);
+    return 1;
+}
+
+/* Ranks rows from `position` on one by one while they have many ties, which a batch would read in vain. Returns the next position. */
 static int64_t rank_tied_rows(const struct job *job, int64_t position, int64_t end, struct worker own) {
     if (own.history == NULL || own.history->pattern == ST_ROWS_SHUFFLED) return position;
     st_cpu_row row;
@@ -181,69 +204,52 @@ static int64_t rank_tied_rows(const struct job *job, int64_t position, int64_t e
     return position;
 }
 
-/* Ranks one by one the `rows` rows from `position` on that have a bit in `pending`, or are beyond its lanes. */
-static void rank_pending(const struct job *job, int64_t position, int64_t rows, int64_t lanes, uint32_t pending, int has_failed,
-                         struct worker own) {
+/* Ranks one by one the rows from `position` on that have a bit in `pending`. */
+static void rank_pending(const struct job *job, int64_t position, uint64_t pending, int has_failed, struct worker own) {
     st_cpu_row row;
     const st_cpu_selection selection = prepare_row(job, position, &row);
-    for (int64_t i = 0; i < rows; i++) {
-        if (i < lanes && (pending >> i & 1) == 0) continue;
-        const int64_t switched = own.history != NULL ? own.history->switched_rows : 0;
-        row.elements = elements_of(job, position + i);
-        rank_row(job, position + i, &row, &selection, own);
+    for (; pending != 0; pending &= pending - 1) {
+        const int64_t at = position + __builtin_ctzll(pending), switched = own.history != NULL ? own.history->switched_rows : 0;
+        row.elements = elements_of(job, at);
+        rank_row(job, at, &row, &selection, own);
         if (has_failed && own.history != NULL && own.history->switched_rows == switched)
             st_history_note_switch(own.history, &row, ST_SWITCH_UNBATCHED, 1);
     }
 }
 
-/* Rows [first, end), as many at once as there are lanes. */
+/* Rows that differ in their distribution share no threshold, and best blocks are faster for them. */
+static st_batch_kernel *batch_kernel(const struct job *job, struct worker own) {
+    const st_batch_kernels *batch = job->kernels->batch;
+    if (job->batching == ST_BATCH_SHORT) return batch->short_rows;
+    const int do_rows_differ = own.history != NULL && own.history->batch.pause > 0;
+    const int takes_blocks = job->batching == ST_BATCH_BLOCKS || (do_rows_differ && st_best_blocks_take((size_t)job->request->cols, job->room.hi));
+    return takes_blocks ? batch->best_blocks : batch->threshold;
+}
+
+/* Rows [first, end), in batches. Many ranks of a few rows would leave most lanes idle, so such last rows are ranked one by one. */
 static void rank_together(const struct job *job, int64_t first, int64_t end, struct worker own) {
-    const st_rank_request *request = job->request;
-    const int64_t lanes = job->together == st_rank_tiny_rows ? end - first : (int64_t)job->kernels->lanes;
-    const st_window window = st_window_of(request, (size_t)request->cols);
-    st_lane_rows some = {.order = &job->near_order,
-                         .row_stride = (ptrdiff_t)request->row_stride,
-                         .columns = (size_t)request->cols,
-                         .lo = window.lo,
-                         .hi = window.hi,
-                         .values_stride = (ptrdiff_t)job->buffers->values_stride,
-                         .indices_stride = (ptrdiff_t)job->buffers->indices_stride,
-                         .index_size = job->index_size,
-                         .room = own.scratch};
-    uint32_t (*together)(const st_lane_rows *rows) = job->together;
-    const int64_t least = least_together(job, window);
-    int64_t rows;
-    for (int64_t position = first; position < end; position += rows) {
-        if (together == job->kernels->rank_few && (position = rank_tied_rows(job, position, end, own)) == end) break;
-        rows = end - position < lanes ? end - position : lanes;
-        some.elements = elements_of(job, position);
-        some.rows = (size_t)rows;
-        if (request->outputs & ST_OUT_VALUES) some.values = value_at(job, position, 0);
-        if (request->outputs & ST_OUT_INDICES) some.indices = index_at(job, position, 0);
-        uint32_t wrong = UINT32_MAX; /* All rows are pending, and stay so where too few are left to fill the lanes. */
-        const int is_batched = together != job->kernels->rank_lanes || rows >= least;
-        if (is_batched) wrong = together(&some);
-        if (wrong == 0) continue;
-        if (__builtin_popcount(wrong) > lanes / 4 && together != job->kernels->rank_lanes && st_cpu_ranks_in_lanes(request)) {
-            together = job->kernels->rank_lanes; /* ties are nothing to it */
-            wrong = together(&some);
-        }
-        if (__builtin_popcount(wrong) > lanes / 4) { /* The next will be no better: they tie, or differ in the last bits of keys. */
-            rows = end - position;
-            wrong = UINT32_MAX;
-        }
-        rank_pending(job, position, rows, lanes, wrong, is_batched, own);
+    const size_t cols = (size_t)job->request->cols;
+    if (job->batching == ST_BATCH_TINY) {
+        rank_batch(job, st_rank_tiny_rows, first, (size_t)(end - first), elements_of(job, first), cols, own);
+        return;
+    }
+    const st_batch_kernels *batch = job->kernels->batch;
+    for (int64_t position = first; position < end;) {
+        if (job->batching != ST_BATCH_SHORT && (position = rank_tied_rows(job, position, end, own)) == end) break;
+        size_t rows = end - position < ST_BATCH_ROWS ? (size_t)(end - position) : ST_BATCH_ROWS;
+        const size_t rest = rows % batch->lanes;
+        const int is_idle = job->batching == ST_BATCH_SHORT && job->room.hi > ST_MAX_PLAYED_RANKS && rest > 0 && rest <= batch->lanes / 2;
+        if (is_idle && rows > rest) rows -= rest;
+        const int is_batched = !is_idle || rows > rest;
+        const uint64_t pending = is_batched ? rank_batch(job, batch_kernel(job, own), position, rows, elements_of(job, position), cols, own) : UINT64_MAX >> (64 - rows);
+        if (pending != 0) rank_pending(job, position, pending, is_batched, own);
+        position += (int64_t)rows;
     }
 }
 
 static void rank_handful(const struct job *job, int64_t position, const st_cpu_row *row, st_window window) {
-    const st_rank_request *request = job->request;
-    const st_handful_window to = {.lo = window.lo,
-                                  .hi = window.hi,
-                                  .unsorted = request->order == ST_UNSORTED,
-                                  .values = request->outputs & ST_OUT_VALUES ? value_at(job, position, 0) : NULL,
-                                  .indices = request->outputs & ST_OUT_INDICES ? index_at(job, position, 0) : NULL,
-                                  .index_size = job->index_size};
+    const st_cpu_outputs at = outputs_at(job, position, 0);
+    const st_handful_window to = {window.lo, window.hi, job->request->order == ST_UNSORTED, at.values, at.indices, at.index_size};
     st_rank_handful(&row->order, row->elements, row->stride, row->length, &to);
     fill_rest(job, position, window.hi - window.lo);
 }
@@ -266,8 +272,7 @@ static void sort_few_wide(const struct job *job, int64_t position, const st_cpu_
     row->kernels->keys(&row->order, row->elements, row->stride, row->length, keys);
     row->kernels->sort_narrow(keys, row->length);
     while (before < window.lo && keys[window.lo - before - 1] == keys[window.lo]) before++;
-    const size_t found = row->kernels->collect_wide(&row->order, row->elements, row->stride, row->length, 0, 0, keys[window.lo],
-                                                    keys[window.hi - 1], entries);
+    const size_t found = st_cpu_collect(row, 0, row->length, keys[window.lo], keys[window.hi - 1], entries);
     st_wide_sort(entries, found);
     /* There are fewer where another thread has changed the row meanwhile. */
     close_row(job, position, row, entries + before, before + width <= found ? width : 0);
@@ -292,6 +297,7 @@ static void rank_uneven(const struct job *job, int64_t first, int64_t end, struc
         } else if (few.length <= FEW) {
             (few.wide ? sort_few_wide : sort_few)(job, position, &few, window);
         } else if (job->groups == NULL || few.length <= (size_t)job->groups->longest) {
+            if (rank_by_tournament(job, position, few.elements, few.length, own)) continue;
             const st_cpu_selection selection = prepare(job, few.elements, few.length, &row);
             rank_row(job, position, &row, &selection, own);
         }
@@ -306,7 +312,7 @@ static void rank_rows(void *argument, int64_t item, int32_t worker) {
     const int64_t end = job->groups != NULL               ? st_group_item(job->groups, item + 1, job->items)
                         : even + job->rows_per_item < rows ? even + job->rows_per_item
                                                            : rows;
-    if (job->together != NULL) {
+    if (job->batching != ST_UNBATCHED) {
         rank_together(job, first, end, own);
         return;
     }
@@ -424,27 +430,22 @@ static int rank_split_row(struct job *job, int64_t position, st_pool *pool) {
 
 /* How the job's rows are ranked: many of them at once, where that can be, else each by itself. */
 static void settle_ways(struct job *job) {
-    const st_rank_request *request = job->request;
     const int are_alike = job->buffers->lengths == NULL && job->buffers->row_list == NULL && job->groups == NULL;
     if (job->room.splits) return;
-    if (job->shape.family == ST_CPU_BITONIC && are_alike && st_cpu_ranks_tiny(request)) {
-        job->together = st_rank_tiny_rows;
-    } else if (job->shape.family == ST_CPU_BITONIC && job->kernels->rank_lanes != NULL && st_cpu_ranks_in_lanes(request)) {
-        job->together = are_alike ? job->kernels->rank_lanes : NULL;
-        job->shape = st_cpu_one_row(job->room.hi); /* of rows that cannot share a register, or are handed back: a network is no way to rank one */
-    } else if (job->shape.family == ST_CPU_LANES && are_alike && st_cpu_ranks_few(request)) {
-        job->together = job->kernels->rank_few;
-    }
+    const st_batching batching = st_cpu_batching(job->request, job->shape.family, job->kernels->batch != NULL ? job->kernels->batch->lanes : 1);
+    if (are_alike) job->batching = batching;
+    /* For rows that cannot share a register, or are handed back: a network is no way to rank one. */
+    if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) job->shape = st_cpu_one_row(job->room.hi);
 }
 
+/* Batches are whole, unless a worker's share is less. */
 static int64_t rows_per_item(const struct job *job) {
     const int64_t rows = ITEM_ELEMENTS / (job->request->cols + 1) + 1;
-    if (job->together == NULL) return rows;
-    const int64_t lanes_full = (rows + ST_LANE_ROWS - 1) / ST_LANE_ROWS * ST_LANE_ROWS;
-    if (job->together != job->kernels->rank_few) return lanes_full;
-    /* Rows enough to learn from the first of them, but no more than the worker's share, which may be few. */
-    const int64_t share = (job->buffers->row_list_count - 1) / job->room.workers + 1, learnt = lanes_full < LEARNT_ROWS ? LEARNT_ROWS : lanes_full;
-    return learnt < share ? learnt : share;
+    if (job->batching == ST_UNBATCHED) return rows;
+    const int64_t whole = (rows + ST_BATCH_ROWS - 1) / ST_BATCH_ROWS * ST_BATCH_ROWS;
+    const int64_t unit = job->batching <= ST_BATCH_SHORT ? ST_MAX_LANES : 1;
+    const int64_t share = ((job->buffers->row_list_count - 1) / job->room.workers / unit + 1) * unit;
+    return whole < share ? whole : share;
 }
 
 /* Adds what a thread has seen to the trace. */
@@ -467,13 +468,15 @@ static void report_all(const struct job *job) {
 }
 
 /* The one row of a call. Setting up what threads share would take as long as a short row does. */
-static void rank_alone(struct job *job, st_window window) {
+static void rank_alone(struct job *job) {
     st_row_history history = {0};
     const struct worker own = {job->workspace, is_adaptive(job) ? &history : NULL};
-    if (job->together != NULL && least_together(job, window) == 1) {
+    size_t length;
+    const char *elements = find_row(job, 0, &length);
+    if (job->batching != ST_UNBATCHED) {
         rank_together(job, 0, 1, own);
-    } else {
-        const st_cpu_selection selection = prepare_row(job, 0, &job->row);
+    } else if (!rank_by_tournament(job, 0, elements, length, own)) {
+        const st_cpu_selection selection = prepare(job, elements, length, &job->row);
         rank_row(job, 0, &job->row, &selection, own);
     }
     if (job->trace != NULL) report(job, &history, history.switched_rows);
@@ -493,14 +496,14 @@ static int32_t share_out(struct job *job) {
     return is_little ? 1 : job->room.workers;
 }
 
-static st_status run(const st_cpu_table *table, const st_rank_request *request, const st_choice *choice, const st_group_rows *groups,
+static st_status run(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice, const st_group_rows *groups,
                      const st_rank_buffers *buffers, const st_backend_services *services) {
     const size_t cols = (size_t)request->cols;
     const st_window whole = st_window_of(request, cols);
     struct job job = {
         .request = request, .buffers = buffers, .groups = groups, .shape = st_cpu_shape_of(choice), .workspace = buffers->workspace};
     job.near_order = st_order_of(request->dtype, whole.descending, request->nan_rule);
-    job.kernels = &table->of_class[st_cpu_class(job.near_order.bits)];
+    job.kernels = table;
     job.width = st_request_width(request);
     job.size = job.near_order.bits / 8;
     job.index_size = request->index_dtype == ST_I32 ? sizeof(int32_t) : sizeof(int64_t);
@@ -513,7 +516,7 @@ static st_status run(const st_cpu_table *table, const st_rank_request *request, 
         job.room.wide = st_cpu_is_wide(request);
         job.room.hi = st_window_kept(whole, cols);
         settle_ways(&job);
-        rank_alone(&job, whole);
+        rank_alone(&job);
         return ST_OK;
     }
     job.room = st_cpu_room_of(request, choice);
@@ -524,7 +527,7 @@ static st_status run(const st_cpu_table *table, const st_rank_request *request, 
         if (status != ST_OK) return status;
         if (by_argmax) return st_cpu_run_argmax(job.kernels->isa, request, choice, buffers, services->pool);
     }
-    if (!job.room.splits && job.together == NULL && buffers->lengths == NULL && groups == NULL)
+    if (!job.room.splits && job.batching == ST_UNBATCHED && buffers->lengths == NULL && groups == NULL)
         job.selection = prepare_row(&job, 0, &job.row);
     for (int32_t worker = 0; worker < job.room.workers && !job.room.by_keys; worker++) *history_of(&job, worker) = (st_row_history){0};
     int goes_on = 1;
@@ -537,12 +540,12 @@ static st_status run(const st_cpu_table *table, const st_rank_request *request, 
     return goes_on ? ST_OK : st_stopped();
 }
 
-st_status st_cpu_run(const st_cpu_table *table, const st_rank_request *request, const st_choice *choice, const st_rank_buffers *buffers,
+st_status st_cpu_run(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice, const st_rank_buffers *buffers,
                      const st_backend_services *services) {
     return run(table, request, choice, NULL, buffers, services);
 }
 
-st_status st_cpu_run_groups(const st_cpu_table *table, const st_rank_request *request, const st_choice *choice,
+st_status st_cpu_run_groups(const st_cpu_kernels *table, const st_rank_request *request, const st_choice *choice,
                             const st_group_rows *groups, const st_rank_buffers *buffers, const st_backend_services *services) {
     return run(table, request, choice, groups, buffers, services);
 }

@@ -3,6 +3,7 @@
 #include "cpu/run_room.h"
 
 #include "base/checked.h"
+#include "base/min_max.h"
 #include "cpu/topk/key_ranges.h"
 #include "cpu/topk/row_history.h"
 #include "cpu/run.h"
@@ -35,35 +36,43 @@ int st_cpu_pieces(const st_rank_request *request, const st_choice *choice) {
     return (int)(choice->wg < most ? choice->wg : most);
 }
 
-int st_cpu_ranks_in_lanes(const st_rank_request *request) {
-    if (request->cols > ST_LANE_COLUMNS || request->col_stride != 1) return 0;
-    const st_window window = st_window_of(request, (size_t)request->cols);
-    /* Lanes rank from the nearer end alone. */
-    return request->order != ST_UNSORTED && (window.lo == 0 || window.hi <= (size_t)request->cols - window.lo);
-}
-
-int st_cpu_ranks_tiny(const st_rank_request *request) {
-    return request->cols >= 2 && request->cols <= ST_TINY_COLUMNS && request->col_stride == 1 && request->order != ST_UNSORTED;
-}
-
 /*
- * Deciding about sixteen rows together takes hardly longer than about one: fewer rows than this are ranked sooner one by one. So is a
- * long row where more is wanted than is decided about in lanes, as all of it is read again then.
+ * Fewer rows than this are ranked sooner one by one. So is a long row of which more is wanted than FEW_RANKS, since the ranks times the
+ * columns exceed LONG_FEW.
  */
-enum { LEAST_FEW_ROWS = 4, LONG_FEW = 1 << 19 };
+enum { LEAST_FEW_ROWS = 4, LONG_FEW = 1 << 19, FEW_RANKS = 32 };
 
-int st_cpu_ranks_few(const st_rank_request *request) {
+/* Columns up to which vectors of more than 128 bits gain from batches, and from best blocks rather than a threshold. */
+enum { LONGEST_WIDE_BATCH = 16384, LONGEST_WITH_BLOCKS = 1024 };
+
+st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family, size_t lanes) {
     const size_t cols = (size_t)request->cols;
-    if (cols < ST_FEW_LEAST_COLUMNS || cols > ST_FEW_COLUMNS || request->col_stride != 1 || request->rows < LEAST_FEW_ROWS) return 0;
     const st_window window = st_window_of(request, cols);
-    const size_t some = LONG_FEW / cols, most = some > ST_FEW ? ST_FEW : some < ST_FEW_IN_LANES ? ST_FEW_IN_LANES : some;
-    return request->order != ST_UNSORTED && window.hi <= most && window.hi <= cols - window.lo;
+    if (request->col_stride != 1 || window.lo == window.hi) return ST_UNBATCHED;
+    if (family == ST_CPU_BITONIC && cols >= 2 && cols <= ST_TINY_COLUMNS) return ST_BATCH_TINY;
+    if (lanes < 4 || (window.lo > 0 && window.hi > cols - window.lo)) return ST_UNBATCHED; /* lanes rank from the nearer end alone */
+    if (family == ST_CPU_BITONIC) {
+        /* Most of a longer row is better sorted by itself, which is nearly as fast, and much faster if it is in order or tied. */
+        const size_t longest = window.hi <= ST_MAX_THRESHOLD_RANKS ? ST_SHORT_COLUMNS : ST_SHORT_COLUMNS / 2;
+        return cols <= longest ? ST_BATCH_SHORT : ST_UNBATCHED;
+    }
+    if (family != ST_CPU_LANES || request->rows < LEAST_FEW_ROWS || st_dtype_size(request->dtype) < 4) return ST_UNBATCHED;
+    if (cols < ST_MIN_THRESHOLD_COLUMNS || cols > (lanes == 4 ? ST_MAX_THRESHOLD_COLUMNS : LONGEST_WIDE_BATCH)) return ST_UNBATCHED;
+    /* The winning blocks are few elements for the fewest ranks, and few vectors where these are wide. */
+    const int has_few_winners = window.hi <= 2 || (lanes > 4 && cols <= LONGEST_WITH_BLOCKS);
+    if (has_few_winners && st_best_blocks_take(cols, window.hi)) return ST_BATCH_BLOCKS;
+    const size_t most = st_min(st_min(cols / 2, ST_MAX_THRESHOLD_RANKS), st_max(FEW_RANKS, LONG_FEW / cols));
+    return window.hi <= most ? ST_BATCH_THRESHOLD : ST_UNBATCHED;
+}
+
+int st_cpu_suits_tournament(size_t length, st_window window) {
+    return length <= ST_SHORT_COLUMNS && window.hi > 1 && window.hi <= ST_MAX_PLAYED_RANKS && window.hi <= length - window.lo;
 }
 
 /* All of it is sorted, or, where few are wanted, the first part alone gives a bound that hardly any of the others pass. */
 st_cpu_shape st_cpu_one_row(size_t hi) {
     enum { FEW = 3, PART = 128 };
-    return (st_cpu_shape){hi <= FEW ? ST_CPU_HEAP : ST_CPU_FILTER, hi <= FEW ? PART : ST_LANE_COLUMNS, 1};
+    return (st_cpu_shape){hi <= FEW ? ST_CPU_HEAP : ST_CPU_FILTER, hi <= FEW ? PART : ST_SHORT_COLUMNS, 1};
 }
 
 static size_t round_up(size_t bytes, size_t unit) { return bytes > SIZE_MAX - unit ? SIZE_MAX : (bytes + unit - 1) / unit * unit; }
@@ -90,13 +99,13 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
         return room;
     }
     room.scratch_bytes = round_up(st_cpu_select_bytes(&shape, room.wide, room.piece, room.piece_hi), 64);
-    if (shape.family == ST_CPU_BITONIC && st_cpu_ranks_in_lanes(request)) {
+    const st_batching batching = st_cpu_batching(request, shape.family, ST_MAX_LANES);
+    if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) {
         const st_cpu_shape one_row = st_cpu_one_row(room.hi);
-        const size_t bytes = round_up(st_cpu_select_bytes(&one_row, room.wide, cols, room.hi), 64);
-        if (room.scratch_bytes < bytes) room.scratch_bytes = bytes;
+        room.scratch_bytes = st_max(room.scratch_bytes, round_up(st_cpu_select_bytes(&one_row, room.wide, cols, room.hi), 64));
     }
-    if (shape.family == ST_CPU_LANES && st_cpu_ranks_few(request) && room.scratch_bytes < st_few_bytes(cols, window.hi))
-        room.scratch_bytes = st_few_bytes(cols, window.hi);
+    if (batching > ST_BATCH_TINY) room.scratch_bytes = st_max(room.scratch_bytes, st_batch_bytes(batching == ST_BATCH_SHORT, cols, window.hi));
+    if (shape.family == ST_CPU_LANES) room.scratch_bytes = st_max(room.scratch_bytes, st_batch_bytes(1, st_min(cols, ST_SHORT_COLUMNS), ST_MAX_PLAYED_RANKS));
     size_t survivors = 0;
     if (!st_add_size(room.scratch_bytes, ST_HISTORY_BYTES, &room.scratch_bytes) ||
         !st_multiply_size(room.scratch_bytes, (size_t)room.workers, &room.survivors_at)) return room;

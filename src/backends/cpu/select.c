@@ -11,7 +11,7 @@
  *
  * In place of elements the code compares keys, of which the smaller one comes first (rank/order.h). An entry is a key and its column
  * (rank/entry.h). Rows that do not suit blocks get their bound from a sample. A window in the middle gets a bound on either side.
- * A single rank there, such as a median, is found by value (sample_select.h), and its column in a second pass.
+ * A single rank there, such as a median, is found by value (one_rank.h), and so is the bound of a large window.
  * A Choice may name other families, which select.h lists. families.inc has them all.
  *
  * The filter and the heap start without a bound, so on rising data every element is a candidate. Like introsort, they have a budget, and
@@ -27,7 +27,7 @@
 #include "cpu/argmax/argmax.h"
 #include "cpu/sort/entry_sort.h"
 #include "cpu/topk/row_history.h"
-#include "cpu/quantiles/sample_select.h"
+#include "cpu/topk/one_rank.h"
 
 /*
  * Columns of the first block that the filter collects from. The block is short, since its bound may be loose, or be the key of most of the
@@ -35,8 +35,8 @@
  */
 enum { FIRST_BLOCK = 512, FIRST_BOUNDED = 2048 };
 
-/* The search for one of many equal elements reads so many columns at a time. It only counts them while it has to skip so many. */
-enum { TIE_BLOCK = 512, MIN_COUNTED_TIES = 16 };
+/* The filter takes so many entries beyond its buffer's usual size before it interrupts a block. */
+enum { EXCESS = 512 };
 
 /* Candidates that are held beside the window before it is cut back, where the window is small. */
 enum { SLACK = 32 };
@@ -45,8 +45,7 @@ enum { SLACK = 32 };
  * A sample of one element in `step` has about hi / step of the hi best, with a deviation of the root of that. The bound lies 2.5 deviations
  * and two elements further, so about hi + 2.5 sqrt(hi step) + 2 step elements of the row pass it. Reading the sample and collecting in
  * vain were found to cost least together near step = 2 length^(1/4), whatever hi. Where much of a row is wanted, and so sorted, the bound
- * lies 2 deviations further: one row in 40 is then read again, not one in 160, but fewer elements pass. Steps are 3 less than a power of
- * two, since data that repeats does so after a round number of columns, not after 13, 29 or 61 pieces.
+ * lies 2 deviations further: one row in 40 is then read again, not one in 160, but fewer elements pass.
  */
 static st_cpu_sample sample_of(size_t length, size_t hi, size_t words) {
     st_cpu_sample sample = {1, 0, hi};
@@ -74,34 +73,33 @@ size_t st_cpu_picks(size_t length, size_t lo, size_t hi) {
     return (double)lo > 1.5 * between && hi - lo < length / 4 ? (size_t)picks : 0;
 }
 
-/* The sampler widens 8- and 16-bit elements, which costs more than it saves on long rows. */
-int st_cpu_suits_sampler(size_t size, size_t length, size_t lo, size_t hi) {
-    enum { MIN_LENGTH = 64 };
-    return hi - lo == 1 && lo >= length / 8 && length >= MIN_LENGTH && (size >= 4 || length <= ST_SAMPLER_SHORT_ROW);
-}
-
-/* Most blocks of a row, whose least keys are some 512 KiB: what is read again soon should be in L2 still. */
-enum { MOST_BLOCKS = 8192, LEAST_BLOCK = 64 };
+/* Most blocks of a row, whose least keys are some 128 KiB: what is read again soon should be in L2 still. */
+enum { MOST_BLOCKS = 2048, LEAST_BLOCK = 64 };
 
 /* Most elements wanted for which reading their blocks again was found to cost less than what passes a sample's bound in vain. */
 enum { MOST_LISTED = 32 };
 
+/* The same in rows that are so many times as long, where the sample would wait for memory. */
+enum { MOST_STREAMED = 64, STREAMED_SHARE = 2048 };
+
 /*
  * Columns of a row's blocks, up to `most`; 0 where blocks do not serve. Each block costs some cycles in the pass over all, and some two more
- * for each cache line if it is read again. For a row of so many cache lines the sum is least with blocks of sqrt(2 lines / hi) lines. Where
- * the pass over all is fast, smaller blocks are better for rows that do not fit L1, which are slower to read again. Rows that fit half of L1
- * may as well be read again whole. So where more is wanted of them, their blocks are as large as leaves four lanes for each of hi.
+ * for each cache line if it is read again. For a row of so many cache lines the sum is least with blocks of sqrt(2 lines / hi) lines. Rows
+ * that fit half of L1 may as well be read again whole. So where more is wanted of them, their blocks are as large as leaves four lanes for
+ * each of hi. Streams (base/streams.h) take turns after each block, so it has at most BLOCK_BYTES.
  */
-static size_t block_of(size_t length, size_t hi, uint32_t bits, size_t most, int lists_fast) {
-    enum { L1_LINES = 384 };
+static size_t block_of(size_t length, size_t hi, uint32_t bits, size_t most) {
+    enum { L1_LINES = 384, BLOCK_BYTES = 2048 };
     const int line = 9 - __builtin_ctz(bits), least = __builtin_ctz(LEAST_BLOCK); /* logarithms: dividing takes long */
-    const size_t lines = length >> line, cost = lists_fast && lines > L1_LINES ? lines / 2 : 2 * lines;
+    const size_t lines = length >> line, cost = hi > MOST_LISTED ? lines / 2 : 2 * lines;
+    if (most > BLOCK_BYTES * 8 / bits) most = BLOCK_BYTES * 8 / bits;
     if (length > INT32_MAX) return 0; /* positions are 32 bits, and signed where they are gathered from */
-    if (hi > MOST_LISTED && lines > L1_LINES / 2) return 0;
+    const int is_sparse = hi <= MOST_LISTED || (hi <= MOST_STREAMED && length >= hi * STREAMED_SHARE && bits <= 32);
+    if (!is_sparse && lines > L1_LINES / 2) return 0;
     const size_t least_lanes = hi > 16 ? 4 * hi : 64;
     int block = least;
     while ((size_t)2 << block <= most && (length >> (block + 1)) << line >= least_lanes &&
-           (hi > MOST_LISTED || hi << 2 * (block - line) < cost))
+           (!is_sparse || hi << 2 * (block - line) < cost))
         block++;
     const size_t blocks = length >> block;
     return blocks << line >= least_lanes && blocks <= MOST_BLOCKS ? (size_t)1 << block : 0;
@@ -202,6 +200,7 @@ static size_t first_guessed_block(size_t hi) { return hi < FIRST_BOUNDED ? (hi +
 typedef struct progress {
     size_t budget; /* in candidates, as st_cpu_budget counts them */
     int is_guessed; /* whether the first bound is a guess */
+    int has_bound;  /* whether it comes from a sample */
     size_t ties_end; /* if it is the key of many elements, the columns in which the previous row had enough of them; else 0 */
     int has_given_up;
     size_t done; /* elements that it had finished when it gave up, in visiting order */
@@ -235,7 +234,7 @@ static size_t carried_entries(size_t hi) { return (hi + 7) / 8 * 8; }
 
 static void plan_first_bound(const st_cpu_row *row, st_cpu_selection *selection) {
     const size_t hi = selection->hi;
-    if (row->stride == 1) selection->columns = block_of(row->length, hi, row->order.bits, selection->shape.block, row->kernels->lists_fast);
+    if (row->stride == 1) selection->columns = block_of(row->length, hi, row->order.bits, selection->shape.block);
     if (selection->columns == 0) selection->sample = sample_of(row->length, hi, selection->layout.words);
 }
 
@@ -247,30 +246,6 @@ static size_t best_column(const st_cpu_row *row) {
     return (size_t)column;
 }
 
-static st_sampler_spec sampler_spec_of(const st_cpu_row *row) {
-    return (st_sampler_spec){
-        .isa = row->kernels->isa, .dtype = st_order_dtype(&row->order), .omits_nan = 1, .max_cols = row->length, .workers = 1};
-}
-
-/* The key of a rank, and how many elements with that key come before it. Returns 0 if st_sampler_find_rank does. */
-static int key_of_rank(const st_cpu_row *row, size_t rank, void *scratch, uint64_t *key, size_t *ties_before) {
-    const st_sampler_spec spec = sampler_spec_of(row);
-    st_sampler *sampler = st_sampler_init(&spec, (char *)scratch + (64 - (uintptr_t)scratch % 64) % 64);
-    const int descending = (int)(row->order.flip & 1), nan_first = row->order.nan_key == 0;
-    st_ranked_value found;
-    if (!st_sampler_find_rank(sampler, row->elements, row->stride, row->length, descending ? row->length - 1 - rank : rank,
-                              nan_first != descending, &found))
-        return 0;
-    *key = st_key_of(&row->order, st_element_bits(&found.element, row->order.bits));
-    *ties_before = descending ? found.ties - 1 - found.ties_below : found.ties_below;
-    return 1;
-}
-
-static size_t count_key(const st_cpu_row *row, size_t from, size_t count, uint64_t key) {
-    const char *elements = (const char *)row->elements + (ptrdiff_t)from * row->stride * (ptrdiff_t)(row->order.bits / 8);
-    return row->kernels->count(&row->order, elements, row->stride, count, key, key);
-}
-
 /*
  * Keys of a sample on both sides of a window in the middle. A rank's place in a sample of p has a deviation of up to half the
  * root of p.
@@ -278,13 +253,10 @@ static size_t count_key(const st_cpu_row *row, size_t from, size_t count, uint64
 static void keys_around(const st_cpu_row *row, const st_cpu_selection *selection, int is_retry, uint64_t *keys, uint64_t *low,
                         uint64_t *high) {
     const double deviations = is_retry ? 8 : 2.5;
-    const size_t apart = row->length / selection->picks, step = apart < 8 ? apart : apart | 1, count = row->length / step;
+    const size_t step = row->length / selection->picks, count = row->length / step;
     const size_t margin = (size_t)(deviations / 2 * sqrt((double)count)) + 1;
     const size_t first = selection->lo / step, last = selection->hi / step + margin + 1;
-    if (is_retry) /* the first sample may have followed a period of the data */
-        row->kernels->scattered_keys(&row->order, row->elements, row->stride, step, count, keys);
-    else
-        row->kernels->keys(&row->order, row->elements, row->stride * (ptrdiff_t)step, count, keys);
+    row->kernels->scattered_keys(&row->order, row->elements, row->stride, step, count, keys);
     *high = row->order.mask;
     *low = 0;
     if (last < count) {
@@ -316,8 +288,8 @@ static uint64_t scattered_bound(const st_cpu_row *row, const st_cpu_selection *s
 /* The first bound of rows that are too long for blocks beside their window. */
 static uint64_t sampled_bound(const st_cpu_row *row, const st_cpu_selection *selection, uint64_t *room, int *is_crowded) {
     const st_cpu_sample *sample = &selection->sample;
-    const uint64_t bound = row->kernels->bound(&row->order, row->elements, row->stride, row->length, sample->step, sample->groups,
-                                               sample->rank, room, is_crowded);
+    const st_row_sample pieces = {row->elements, row->stride, row->length, sample->step, sample->groups, sample->rank};
+    const uint64_t bound = row->kernels->bound(&row->order, &pieces, room, is_crowded);
     return *is_crowded ? scattered_bound(row, selection, 2.5, room) : bound;
 }
 
@@ -326,8 +298,7 @@ static uint64_t sampled_bound(const st_cpu_row *row, const st_cpu_selection *sel
 #define OPERATION(operation) st_narrow_##operation
 #define SELECT(row, entries, count, k) (row)->kernels->select_narrow(entries, count, k)
 #define SORT_FIRST(row, entries, count, k, spare) st_entry_sorter_of(row)->sort_narrow(row, entries, count, k, spare)
-#define COLLECT collect_narrow
-#define LISTED listed_narrow
+#define MAKE_ENTRY(key, index) ((key) << 32 | (uint32_t)(index))
 #define ENTRY_KEY(entry) ((entry) >> 32)
 #define ENTRY_INDEX(entry, mask) (((entry) ^ (mask)) & UINT32_MAX)
 #define LAST_ENTRY UINT64_MAX
@@ -338,8 +309,7 @@ static uint64_t sampled_bound(const st_cpu_row *row, const st_cpu_selection *sel
 #define OPERATION(operation) st_wide_##operation
 #define SELECT(row, entries, count, k) st_entry_sorter_of(row)->select_wide(row, entries, count, k)
 #define SORT_FIRST(row, entries, count, k, spare) st_entry_sorter_of(row)->sort_wide(row, entries, count, k)
-#define COLLECT collect_wide
-#define LISTED listed_wide
+#define MAKE_ENTRY(key, index) ((st_wide){key, index})
 #define ENTRY_KEY(entry) ((entry).key)
 #define ENTRY_INDEX(entry, mask) ((entry).index ^ (mask))
 #define LAST_ENTRY ((st_wide){UINT64_MAX, UINT64_MAX})
@@ -394,17 +364,6 @@ size_t st_cpu_select_bytes(const st_cpu_shape *shape, int wide, size_t length, s
     return own > both ? own : both;
 }
 
-int st_cpu_suits_short_wide(size_t length, size_t hi) {
-    if (hi == 0 || length < 64 || length > ST_SHORT_WIDE_COLUMNS) return 0;
-    /* Longer rows have enough blocks for a bound, which is faster for the fewest ranks, and for the most where many elements tie. */
-    return length < 512 ? hi <= ST_SHORT_WIDE_RANKS : hi > 4 && hi <= ST_SHORT_WIDE_RANKS / 2;
-}
-
-static int suits_short_wide(const st_cpu_row *row, size_t hi) {
-    if (row->order.bits != 64 || row->stride != 1 || row->mask != 0 || !row->ascending) return 0;
-    return st_entry_sorter_of(row)->sort_short_wide != NULL && st_cpu_suits_short_wide(row->length, hi);
-}
-
 st_cpu_selection st_cpu_prepare(const st_cpu_row *row, const st_cpu_shape *shape, size_t lo, size_t hi) {
     st_cpu_selection selection = {
         .shape = *shape, .lo = lo, .hi = hi, .layout = layout_of(shape, row->wide, row->length, hi)};
@@ -412,12 +371,9 @@ st_cpu_selection st_cpu_prepare(const st_cpu_row *row, const st_cpu_shape *shape
     if (shape->family != ST_CPU_LANES) return selection;
     selection.by_argmax = hi == 1 && row->mask == 0;
     if (selection.by_argmax) return selection;
-    selection.is_short = suits_short_wide(row, hi) && selection.layout.entries >= row->length;
-    if (selection.is_short) return selection;
-    if (st_cpu_suits_sampler(row->order.bits / 8, row->length, lo, hi)) {
-        const st_sampler_spec spec = sampler_spec_of(row);
-        selection.by_sampler = st_sampler_bytes(&spec) < selection.layout.bytes - 64; /* it borrows the entries' memory */
-    }
+    const st_value_search search = st_value_search_of(st_order_dtype(&row->order), row->kernels->rank_by_bytes != NULL && row->stride == 1, row->length);
+    selection.by_value = st_suits_value_search(search, row->length, lo, hi);
+    selection.by_copy = row->unsorted && row->stride == 1 && st_suits_copy(search, row->length, lo, hi);
     plan_first_bound(row, &selection);
     selection.picks = st_cpu_picks(row->length, lo, hi);
     return selection;
@@ -429,11 +385,6 @@ size_t st_cpu_select(const st_cpu_row *row, const st_cpu_selection *selection, s
         const st_cpu_selection in_lanes = st_cpu_prepare(row, &shape, selection->lo, selection->hi);
         history->switched_rows++;
         return st_cpu_select(row, &in_lanes, history, scratch, window);
-    }
-    if (selection->is_short) {
-        st_entry_sorter_of(row)->sort_short_wide(row, selection->hi, scratch);
-        *window = (st_wide *)scratch + selection->lo;
-        return selection->hi - selection->lo;
     }
     return row->wide ? wide_window(row, selection, history, scratch, window) : narrow_window(row, selection, history, scratch, window);
 }

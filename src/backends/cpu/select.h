@@ -33,7 +33,26 @@ typedef struct st_cpu_row {
     uint64_t mask;
     int wide;      /* entries are st_wide, else st_narrow */
     int ascending; /* the window is left in ascending order */
+    int unsorted;  /* otherwise, whether it will be wanted in the order of the row */
 } st_cpu_row;
+
+/* Those of `count` elements from column `from` on whose keys lie in [low, high], without a limit. */
+static inline st_collection st_cpu_collection(const st_cpu_row *row, size_t from, size_t count, uint64_t low, uint64_t high) {
+    const char *elements = (const char *)row->elements + (ptrdiff_t)from * row->stride * (ptrdiff_t)(row->order.bits / 8);
+    return (st_collection){&row->order, elements, row->stride, count, row->first + from, row->mask, low, high,
+                           row->wide ? ST_WIDE_ENTRIES : ST_NARROW_ENTRIES, SIZE_MAX};
+}
+
+/* Appends their entries to `out`, which has room for `count`, and returns how many there are. */
+static inline size_t st_cpu_collect(const st_cpu_row *row, size_t from, size_t count, uint64_t low, uint64_t high, void *out) {
+    st_collection job = st_cpu_collection(row, from, count, low, high);
+    return row->kernels->collect(&job, out);
+}
+
+static inline uint64_t st_cpu_key_at(const st_cpu_row *row, size_t column) {
+    const char *element = (const char *)row->elements + (ptrdiff_t)column * row->stride * (ptrdiff_t)(row->order.bits / 8);
+    return st_key_of(&row->order, st_element_bits(element, row->order.bits));
+}
 
 static inline size_t st_cpu_entry_size(int wide) { return wide ? sizeof(st_wide) : sizeof(st_narrow); }
 
@@ -66,8 +85,8 @@ typedef struct st_cpu_selection {
     size_t lo, hi;
     st_cpu_layout layout;
     int by_argmax;  /* whether argmax.h's kernel finds the one element */
-    int by_sampler; /* whether sample_select.h finds its value */
-    int is_short;   /* whether entry_sort.h's sort_short_wide finds the ranks */
+    int by_value;   /* whether one_rank.h finds the one element, or the last one as a bound */
+    int by_copy;    /* whether one_rank.h's st_copy_window suits the window */
     size_t columns; /* of the blocks that give the first bound; 0: the sample gives it */
     st_cpu_sample sample;
     size_t picks;  /* st_cpu_picks */
@@ -76,12 +95,6 @@ typedef struct st_cpu_selection {
 
 /* Elements of the sample that bounds ranks [lo, hi) from both sides, for `lanes`; 0 where a bound from one side does as well. */
 size_t st_cpu_picks(size_t length, size_t lo, size_t hi);
-
-/* Whether `lanes` finds ranks [lo, hi) of a row of `size`-byte elements by value first. That suits a single rank far from the ends. */
-int st_cpu_suits_sampler(size_t size, size_t length, size_t lo, size_t hi);
-
-/* Whether `lanes` has a method of its own for the first hi ranks of a short, contiguous row of 64-bit elements, with AVX2 or AVX-512. */
-int st_cpu_suits_short_wide(size_t length, size_t hi);
 
 /*
  * The candidates that a family may take from a row of `size`-byte elements before it gives up, or SIZE_MAX if its time hardly depends on

@@ -74,13 +74,6 @@ static const char *element_at(const st_cpu_row *row, size_t at) {
     return (const char *)row->elements + (ptrdiff_t)at * row->stride * (ptrdiff_t)(row->order.bits / 8);
 }
 
-static size_t collect(const st_cpu_row *row, size_t from, size_t count, uint64_t low, uint64_t high, void *out) {
-    const void *elements = element_at(row, from);
-    const uint64_t first = row->first + from;
-    return row->wide ? row->kernels->collect_wide(&row->order, elements, row->stride, count, first, row->mask, low, high, out)
-                     : row->kernels->collect_narrow(&row->order, elements, row->stride, count, first, row->mask, low, high, out);
-}
-
 static size_t count(const st_cpu_row *row, size_t from, size_t count, uint64_t low, uint64_t high) {
     return row->kernels->count(&row->order, element_at(row, from), row->stride, count, low, high);
 }
@@ -140,7 +133,7 @@ static void collect_item(void *argument, int64_t item, int32_t worker) {
             counts.between += count(search->row, from, length, search->low, search->high);
             continue;
         }
-        const size_t found = collect(search->row, from, length, search->low, search->high, buffer);
+        const size_t found = st_cpu_collect(search->row, from, length, search->low, search->high, buffer);
         counts.between += found;
         keep_entries(search, buffer, found);
     }
@@ -243,7 +236,7 @@ static void count_digits_item(void *argument, int64_t item, int32_t worker) {
         length = end - from < CHUNK ? end - from : CHUNK;
         for (int i = 0; i < (ends_agree(search) ? 1 : 2); i++) {
             uint64_t *digits = digits_of(search, worker, i);
-            const size_t found = collect(search->row, from, length, st_window_end_low(&search->ends[i], search->shift),
+            const size_t found = st_cpu_collect(search->row, from, length, st_window_end_low(&search->ends[i], search->shift),
                                          st_window_end_high(&search->ends[i], search->shift, mask), buffer);
             for (size_t j = 0; j < found; j++) digits[key_at(search->row, buffer, j) >> shift & ((1u << search->digit) - 1)]++;
         }
@@ -317,7 +310,7 @@ static void collect_equal(struct search *search, int64_t item, char *buffer, uin
     const size_t end_of_elements = end_of_item(search, item), entry = st_cpu_entry_size(search->row->wide);
     for (size_t from = (size_t)item * ITEM, length; from < end_of_elements && met < turn[1]; from += length) {
         length = end_of_elements - from < CHUNK ? end_of_elements - from : CHUNK;
-        const size_t found = collect(search->row, from, length, key, key, buffer);
+        const size_t found = st_cpu_collect(search->row, from, length, key, key, buffer);
         const size_t first = met < turn[0] ? turn[0] - met : 0, last = found < turn[1] - met ? found : turn[1] - met;
         if (first < last) keep_entries(search, buffer + first * entry, last - first);
         met += found;
@@ -335,7 +328,7 @@ static void collect_exactly_item(void *argument, int64_t item, int32_t worker) {
     if (search->high - search->low < 2) return;
     for (size_t from = (size_t)item * ITEM, length; from < end; from += length) {
         length = end - from < CHUNK ? end - from : CHUNK;
-        keep_entries(search, buffer, collect(search->row, from, length, search->low + 1, search->high - 1, buffer));
+        keep_entries(search, buffer, st_cpu_collect(search->row, from, length, search->low + 1, search->high - 1, buffer));
     }
 }
 

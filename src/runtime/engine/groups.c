@@ -97,7 +97,7 @@ static st_status refuse_nan(const st_context *context, const extent *all, st_dty
                             const void *input) {
     const st_group_rows *rows = &all->rows;
     if (!st_is_float(dtype) || rows->end == rows->first) return ST_OK;
-    nan_search search = {.scanner = st_cpu_scanner(&context->registry.items[CPU].backend, dtype),
+    nan_search search = {.scanner = st_cpu_scanner(&context->registry.items[CPU].backend),
                          .order = st_order_of(dtype, 0, ST_NAN_GREATEST),
                          .input = input,
                          .step = col_stride * st_dtype_size(dtype),

@@ -19,7 +19,7 @@ st_status st_stream_open(st_context *context, const st_stream_options *options, 
     *stream = NULL;
     const st_status status = st_stream_check(options);
     if (status != ST_OK) return status;
-    const st_scanner scanner = st_cpu_scanner(cpu_of(context), options->dtype);
+    const st_scanner scanner = st_cpu_scanner(cpu_of(context));
     return st_stream_start(&context->resources.host, options, &scanner, stream);
 }
 
@@ -29,7 +29,7 @@ static st_status open_passes(st_context *context, const st_stream_options *optio
         return st_fail(ST_E_ARGUMENT, "options.length is %lld; passes need the row's length, at least hi, which is %lld",
                        (long long)options->length, (long long)options->hi);
     if (candidates < 0) return st_fail(ST_E_ARGUMENT, "candidates is %lld; it must be at least 0", (long long)candidates);
-    const st_scanner scanner = st_cpu_scanner(cpu_of(context), options->dtype);
+    const st_scanner scanner = st_cpu_scanner(cpu_of(context));
     return st_passes_start(&context->resources.host, options, part, candidates, &scanner, passes);
 }
 

@@ -261,8 +261,7 @@ st_status st_rank_short_groups(st_context *context, const st_rank_request *reque
                      .width = (size_t)st_request_width(request),
                      .pads = request->kind != ST_MIDK,
                      .padding = last_element(request)};
-    const int64_t max_batched = st_cpu_max_batched(&context->registry.items[ST_BACKEND_CPU - 1].backend, request);
-    return run_job(&job, groups, min_i64(max_batched, job.pads ? MAX_PADDED : MAX_EXACT), request->threads);
+    return run_job(&job, groups, job.pads ? MAX_PADDED : MAX_EXACT, request->threads);
 }
 
 st_status st_short_group_quantiles(st_context *context, const st_quantile_request *request, st_group_rows *groups, const void *input,

@@ -23,10 +23,10 @@ enum { MOST = 40000 };
 
 static st_random rng;
 static st_processor processor;
-static st_cpu_table table;
+static st_cpu_kernels table;
 
-static st_scanner scanner_of(st_dtype dtype) {
-    const st_cpu_kernels *kernels = &table.of_class[st_cpu_class((uint32_t)st_dtype_size(dtype) * 8)];
+static st_scanner scanner_of(void) {
+    const st_cpu_kernels *kernels = &table;
     return (st_scanner){kernels->collect_carried, kernels->find_nan, kernels->histogram};
 }
 
@@ -36,7 +36,7 @@ static st_stream_options options_of(st_dtype dtype, int64_t lo, int64_t hi, int6
 }
 
 static st_status open_stream(const st_host *host, const st_stream_options *options, st_stream **stream) {
-    const st_scanner scanner = scanner_of(options->dtype);
+    const st_scanner scanner = scanner_of();
     *stream = NULL;
     return st_stream_start(host, options, &scanner, stream);
 }

@@ -95,8 +95,7 @@ static void test_plans_for_caps(void **state) {
 }
 
 /*
- * A network pays where sixteen rows share its registers: not without vectors, and not where the order is free. Tiny rows have
- * their own kernel in that family, which needs no vectors.
+ * A network pays where many rows share its registers, which needs vectors. Tiny rows have their own kernel in that family, which does not.
  */
 static void test_short_rows_without_lanes(void **state) {
     (void)state;
@@ -113,7 +112,7 @@ static void test_short_rows_without_lanes(void **state) {
                         st_rank_request_init(&request, kind, 7000, cols[i], wanted[j]);
                         request.dtype = dtypes[type];
                         request.order = order;
-                        caps.lanes = order == ST_SORTED ? 1 : 8;
+                        caps.lanes = 1;
                         passes(st_plan_request(context, &request, NULL, &caps, &plan));
                         assert_int_not_equal(plan.choice.mk, ST_MK_BITONIC);
                     }

@@ -58,7 +58,7 @@ INLINE size_t NAME(search)(const chunk *c, const vec *wanted) {
     for (size_t i = 0; i < c->vectors; i++) {
         const vec found = wanted != NULL ? equal(FORMAT, c->scores[i], *wanted) : unordered(SIZE, c->scores[i], c->scores[i]);
         if (SIZE >= 4) {
-            lanes |= lane_bits(SIZE, found) << offset_in(c, i) / SIZE;
+            lanes |= (uint64_t)v_lane_bits(SIZE, found) << offset_in(c, i) / SIZE;
         } else {
             const size_t at = first_set(found);
             first = smaller(first, offset_in(c, i) + at + (c->vectors > 1 ? (at & VECTOR_BYTES) * CHUNK_VECTORS : 0));
@@ -87,11 +87,12 @@ INLINE size_t NAME(best_in_two_passes)(const scoring *s, const char *from, size_
     }
     if (COMPARED == AS_FLOAT && v_any(nans)) return HAS_NAN;
     best = reduce_maximum(FORMAT, best);
-    uint64_t lanes = lane_bits(SIZE, equal(FORMAT, tail, best)) << last / SIZE;
+    uint64_t lanes = (uint64_t)v_lane_bits(SIZE, equal(FORMAT, tail, best)) << last / SIZE;
 #pragma GCC unroll 4
-    for (size_t i = 0; i < CHUNK_VECTORS; i++) lanes |= lane_bits(SIZE, equal(FORMAT, head.scores[i], best)) << i * VECTOR_BYTES / SIZE;
+    for (size_t i = 0; i < CHUNK_VECTORS; i++)
+        lanes |= (uint64_t)v_lane_bits(SIZE, equal(FORMAT, head.scores[i], best)) << i * VECTOR_BYTES / SIZE;
     for (size_t at = CHUNK_BYTES; at < last; at += VECTOR_BYTES)
-        lanes |= lane_bits(SIZE, equal(FORMAT, NAME(score)(s, v_load(from + at)), best)) << at / SIZE;
+        lanes |= (uint64_t)v_lane_bits(SIZE, equal(FORMAT, NAME(score)(s, v_load(from + at)), best)) << at / SIZE;
     return first_lane(lanes) * SIZE;
 }
 

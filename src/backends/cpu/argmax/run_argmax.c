@@ -25,7 +25,7 @@ int st_cpu_uses_argmax(const st_rank_request *request, const st_choice *choice) 
     const st_window window = st_window_of(request, (size_t)request->cols);
     if (window.lo != 0 || window.hi != 1) return 0;
     const st_cpu_family family = st_cpu_family_of(choice);
-    return family == ST_CPU_LANES || (family == ST_CPU_BITONIC && st_cpu_ranks_in_lanes(request));
+    return family == ST_CPU_LANES || (family == ST_CPU_BITONIC && st_cpu_batching(request, family, ST_MAX_LANES) != ST_UNBATCHED);
 }
 
 int64_t st_cpu_argmax_block(const st_rank_request *request) {

@@ -3,16 +3,13 @@
  * sort_buckets.inc - sorting many narrow entries by way of buckets, where there is room for as many more, once per instruction
  * set. The includer has included sort_split.inc.
  *
- * Entries are counted by the bits that tell them apart first, and moved once, into buckets of some 16 to 32 where they lie
+ * Entries are counted by the bits that tell them apart first, and moved once, into buckets of some hundred where they lie
  * evenly; each bucket is then sorted as it stands. That takes two thirds of what splits take. Where a sample says that many
  * crowd in one bucket, all are sorted by splits, as is such a bucket that the sample has missed.
  */
 
 /* Fewer entries are sorted as fast by splits; more buckets would not stay in the first cache while they are filled. */
-#ifndef BUCKET /* the includer's base may prefer larger ones */
-#define BUCKET 16
-#endif
-enum { LEAST_BUCKETED = 128 * BUCKET, MOST_BUCKETS = 4096 };
+enum { BUCKET = 256, LEAST_BUCKETED = (LANES == 4 ? 16 : 128) * BUCKET, MOST_BUCKETS = 4096 };
 
 /*
  * Entries whose places are known before the first of them is moved. A processor that must know where each entry goes before it
@@ -86,10 +83,10 @@ NOT_INLINE int sort_first_by_buckets(st_narrow *entries, size_t count, size_t k,
     size_t from = 0;
     for (size_t b = 0; from < k; b++) {
         const size_t size = ends[b] - from;
-        if (size <= BASE / 2) {
-            sort_base(room + from, entries + from, size);
+        if (size <= SPARE) {
+            sort_by_words(room + from, entries + from, size, room + from);
         } else {
-            if (size > SPARE && st_is_stopped()) return 1; /* there are many thousand such: what follows are entries yet, if not these */
+            if (st_is_stopped()) return 1; /* there are many thousand such: what follows are entries yet, if not these */
             move(room + from, entries + from, size); /* and what lies there serves as the spare buffer */
             sort_range(entries + from, entries + from, size, size, room + from + size, budget_of(size), NULL, 0);
         }
@@ -99,7 +96,9 @@ NOT_INLINE int sort_first_by_buckets(st_narrow *entries, size_t count, size_t k,
     return 1;
 }
 
-void SORT_NAME(sort_first_apart)(st_narrow *entries, size_t count, size_t k, st_narrow *room, int by_buckets) {
-    if (!by_buckets || count < LEAST_BUCKETED || k < count / 2 || !sort_first_by_buckets(entries, count, k, room))
-        sort_first_beside(entries, count, k, room + count, room, count);
+static void sort_first_apart(st_narrow *entries, size_t count, size_t k, st_narrow *room, int by_buckets) {
+    if (suits_network(count) && k >= count - count / 4)
+        sort_by_words(entries, entries, count, room);
+    else if (!by_buckets || count < LEAST_BUCKETED || k < count / 2 || !sort_first_by_buckets(entries, count, k, room))
+        sort_first_of(entries, entries, count, k, room + count, budget_of(count));
 }

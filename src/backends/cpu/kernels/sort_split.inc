@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * sort_split.inc - quicksort and quickselect of narrow entries, once per instruction set, over a base. The includer defines
- * INLINE, SORT_NAME(operation), ROW, BASE and sort_base as in sort_columns.inc, what partition.inc asks for besides KEY;
- * and sorts_together(count) and sort_first_together, for ranges that are more than the base and yet sorted sooner without a split; and
- * settle_last_ties, as ties_avx512.h has it.
+ * sort_by_words as word_sort.h does, and what partition.inc asks for besides KEY. Splitting by one permutation is from M. Blacher,
+ * J. Giesen, L. Kuehne, "Fast and robust vectorized in-place sorting of primitive types", SEA 2021.
  *
  * Up to SPARE entries are split into two places: those below the pivot stay in the caller's, the others go to a spare
  * buffer and, when it is their turn, from there to where they belong. No branch depends on an entry then. Longer ranges are
@@ -21,10 +20,20 @@
 #undef KEY
 #undef KEY_BEFORE
 
-#ifndef SPARE
-#define SPARE 2048
-#endif
-enum { FEWEST_SAMPLES = 8, MOST_SAMPLES = 64 };
+/* Up to BASE entries are sorted instead of split. A sample is taken in rows of ROW entries. */
+enum { SPARE = 2048, BASE = 128, ROW = 4, FEWEST_SAMPLES = 8, MOST_SAMPLES = 64 };
+
+/* Whether a network sorts so many entries sooner than a split and two networks. Narrow vectors need more steps, and padding takes time too. */
+static int suits_network(size_t count) {
+    enum { ALWAYS = LANES == 4 ? 1024 : SPARE, LONGEST = LANES == 4 ? ALWAYS : 2 * SPARE };
+    return count <= ALWAYS || (count <= LONGEST && network_rows((count + LANES - 1) / LANES) * LANES <= count + count / 4);
+}
+
+/* Sorts up to BASE entries, and leaves the spare buffer alone. */
+static void sort_base(const st_narrow *from, st_narrow *to, size_t count) {
+    st_narrow room[BASE];
+    sort_by_words(from, to, count, room);
+}
 
 /* Entries below the pivot go to `to`, the others to the end of the spare buffer. Returns how many are below it. */
 static size_t split_apart(const st_narrow *from, st_narrow *to, size_t count, st_narrow pivot, st_narrow *spare_end) {
@@ -51,7 +60,7 @@ static void move(const st_narrow *from, st_narrow *to, size_t count) {
     if (from != to) memcpy(to, from, count * sizeof *to);
 }
 
-/* Sorts a sample of rows spread over count > BASE / 2 entries; returns its size. */
+/* Sorts a sample of rows spread over count > BASE entries; returns its size. */
 static size_t take_sample(const st_narrow *entries, size_t count, st_narrow sample[MOST_SAMPLES]) {
     const size_t rows = count < 512 ? 8 : 16, step = count / rows;
     for (size_t i = 0; i < rows; i++) memcpy(sample + i * ROW, entries + i * step + (step - ROW) / 2, ROW * sizeof *sample);
@@ -80,25 +89,13 @@ static int budget_of(size_t count) {
 }
 
 /*
- * Whether a range is sorted as it stands. The bases for more than half of BASE entries sort as many as three quarters or
- * all of it; where they would be filled too badly, a split is faster.
- */
-INLINE int is_base(size_t count) {
-    return count <= BASE / 2 || (count > BASE / 8 * 5 && count <= BASE / 4 * 3) || (count > BASE / 8 * 7 && count <= BASE);
-}
-
-/*
  * A sorted sample serves the parts of a range too, until few of it are left. `known`: the samples that lie in the range; at
  * first none.
  */
 static void sort_range(const st_narrow *from, st_narrow *to, size_t count, size_t k, st_narrow *spare_end, int budget,
                        const st_narrow *samples, size_t known) {
     st_narrow taken[MOST_SAMPLES];
-    while (!is_base(count)) {
-        if (sorts_together(count)) {
-            sort_first_together(from, to, count, k < count ? k : count);
-            return;
-        }
+    while (count > SPARE || !suits_network(count)) {
         if (budget-- == 0) {
             move(from, to, count);
             st_narrow_sort(to, count);
@@ -131,17 +128,13 @@ static void sort_range(const st_narrow *from, st_narrow *to, size_t count, size_
             known = 0;
         }
     }
-    sort_base(from, to, count);
+    sort_by_words(from, to, count, spare_end - count);
 }
 
 /* The k first of the range, ascending; of the others nothing is said. */
 static void sort_first_of(const st_narrow *from, st_narrow *to, size_t count, size_t k, st_narrow *spare_end, int budget) {
-    if (k > count / 2 && sorts_together(count)) {
-        sort_first_together(from, to, count, k);
-        return;
-    }
     /* To part from less than an eighth takes longer than to sort them as well. */
-    while (k > 0 && k < count - count / 8 && count > BASE / 2 && (k <= count / 4 || !is_base(count))) {
+    while (k > 0 && k < count - count / 8 && count > BASE && (k <= count / 2 || count > SPARE)) {
         if (budget == 0) break; /* what is left is sorted, without another split */
         budget--;
         const st_narrow pivot = pivot_beside(from, count, k, 1);
@@ -175,7 +168,7 @@ static void sort_first_of(const st_narrow *from, st_narrow *to, size_t count, si
 }
 
 static void select_of(const st_narrow *from, st_narrow *to, size_t count, size_t k, st_narrow *spare_end, int budget) {
-    while (count > BASE / 2) { /* sorting more would take longer than splitting them */
+    while (count > BASE) { /* sorting more would take longer than splitting them */
         if (budget-- == 0) { /* sorted, not selected: where k is all that is left, its last must still be put in place */
             move(from, to, count);
             st_narrow_sort(to, count);
@@ -206,23 +199,17 @@ static void select_of(const st_narrow *from, st_narrow *to, size_t count, size_t
     sort_base(from, to, count);
 }
 
-void SORT_NAME(select)(st_narrow *entries, size_t count, size_t k) {
+static void select_entries(st_narrow *entries, size_t count, size_t k) {
     st_narrow spare[SPARE];
     if (k > 0 && k < count) select_of(entries, entries, count, k, spare + SPARE, budget_of(count));
 }
 
-void SORT_NAME(sort)(st_narrow *entries, size_t count) {
+static void sort_entries(st_narrow *entries, size_t count) {
     st_narrow spare[SPARE];
     sort_range(entries, entries, count, count, spare + SPARE, budget_of(count), NULL, 0);
 }
 
-/* With room for `most` entries that share the last key. */
-static void sort_first_beside(st_narrow *entries, size_t count, size_t k, st_narrow *spare_end, st_narrow *room, size_t most) {
-    const size_t left = settle_last_ties(entries, count, k, room, most);
-    sort_first_of(entries, entries, left, k < left ? k : left, spare_end, budget_of(left));
-}
-
-void SORT_NAME(sort_first)(st_narrow *entries, size_t count, size_t k) {
+static void sort_first_entries(st_narrow *entries, size_t count, size_t k) {
     st_narrow spare[SPARE];
-    sort_first_beside(entries, count, k, spare + SPARE, spare, SPARE);
+    sort_first_of(entries, entries, count, k, spare + SPARE, budget_of(count));
 }

@@ -4,7 +4,6 @@
 #include "cpu/vector/partition_avx512_64.h"
 
 typedef uint64_t KEY;
-typedef __m512i VECTOR;
 #define PICK st_pick_64_avx512
 #include "cpu/quantiles/multiselect.inc"
 #endif

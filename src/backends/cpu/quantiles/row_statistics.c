@@ -14,11 +14,11 @@
 /* Elements that are looked at together; rows of so few are sorted. */
 enum { CHUNK = 512, FEW = 128 };
 
-st_row_ranker st_row_ranker_of(const st_cpu_table *table, const st_pickers *pickers, st_dtype dtype, int32_t nan_rule) {
+st_row_ranker st_row_ranker_of(const st_cpu_kernels *table, const st_pickers *pickers, st_dtype dtype, int32_t nan_rule) {
     const size_t size = (size_t)st_dtype_size(dtype);
     st_row_ranker ranker = {.pickers = *pickers, .order = st_order_of(dtype, 0, nan_rule), .size = size};
     ranker.as_bits = st_order_of(size == 8 ? ST_U64 : size == 4 ? ST_U32 : size == 2 ? ST_U16 : ST_U8, 0, ST_NAN_GREATEST);
-    ranker.kernels = &table->of_class[st_cpu_class(ranker.order.bits)];
+    ranker.kernels = table;
     return ranker;
 }
 
@@ -43,8 +43,8 @@ static void write_equals(const st_row_ranker *ranker, const st_ranked_row *row, 
     size_t before = key == 0 ? 0 : count_keys(ranker, row, &ranker->order, 0, key - 1);
     for (size_t at = 0; at < row->cols && first < last; at += CHUNK) {
         const size_t length = row->cols - at < CHUNK ? row->cols - at : CHUNK;
-        const size_t met =
-            ranker->kernels->collect_wide(&ranker->order, element_at(ranker, row, at), row->stride, length, at, 0, key, key, equals);
+        st_collection job = {&ranker->order, element_at(ranker, row, at), row->stride, length, at, 0, key, key, ST_WIDE_ENTRIES, SIZE_MAX};
+        const size_t met = ranker->kernels->collect(&job, equals);
         for (; first < last && (size_t)row->ranks[first] < before + met; first++) {
             const size_t place = (size_t)row->ranks[first] - before;
             if (place < met) memcpy(row->values + first * ranker->size, element_at(ranker, row, equals[place].index), ranker->size);

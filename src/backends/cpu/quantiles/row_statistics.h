@@ -14,7 +14,7 @@ typedef struct st_row_ranker {
     size_t size;
 } st_row_ranker;
 
-st_row_ranker st_row_ranker_of(const st_cpu_table *table, const st_pickers *pickers, st_dtype dtype, int32_t nan_rule);
+st_row_ranker st_row_ranker_of(const st_cpu_kernels *table, const st_pickers *pickers, st_dtype dtype, int32_t nan_rule);
 
 typedef struct st_ranked_row {
     const char *elements;

@@ -85,7 +85,7 @@ static size_t lay_out(struct job *job) {
     return job->worker_bytes;
 }
 
-st_status st_cpu_run_statistics(const st_cpu_table *table, const st_pickers *pickers, const st_order_statistics_request *request,
+st_status st_cpu_run_statistics(const st_cpu_kernels *table, const st_pickers *pickers, const st_order_statistics_request *request,
                                 const void *input, const int64_t *ranks, void *values, const st_backend_services *services) {
     struct job job = {.request = request,
                       .input = input,

@@ -5,9 +5,6 @@
 
 #include "cpu/select.h"
 
-/* The longest rows and the most ranks of sort_short_wide. */
-enum { ST_SHORT_WIDE_COLUMNS = 768, ST_SHORT_WIDE_RANKS = 32 };
-
 typedef struct st_entry_sorter {
     /* Moves the first k <= count entries to the front, sorted. Overwrites the others, and `spare` entries after them. */
     void (*sort_narrow)(const st_cpu_row *row, st_narrow *entries, size_t count, size_t k, size_t spare);
@@ -15,11 +12,6 @@ typedef struct st_entry_sorter {
     void (*sort_wide)(const st_cpu_row *row, st_wide *entries, size_t count, size_t k);
     /* Equivalent to st_wide_select. Like sort_wide, it may read an entry's key from the row again. */
     void (*select_wide)(const st_cpu_row *row, st_wide *entries, size_t count, size_t k);
-    /*
-     * Writes the first k > 0 entries of a row, sorted as by sort_wide. The row has at least 64 contiguous 64-bit elements and mask 0, and
-     * `entries` has room for all of them. NULL if a vector holds only two keys.
-     */
-    void (*sort_short_wide)(const st_cpu_row *row, size_t k, st_wide *entries);
 } st_entry_sorter;
 
 extern const st_entry_sorter st_entry_sorter_portable, st_entry_sorter_simd128, st_entry_sorter_avx2, st_entry_sorter_avx512;

@@ -27,6 +27,9 @@ enum { MIN_PACKED_SORT = 10, MIN_PACKED_SELECT = 32 };
  * cost more, so for these fewer are enough. */
 enum { SAMPLES = 16, FREQUENT = 4, MIN_SAMPLED = 192, MIN_SAMPLED_TRUNCATED = 64, MAX_SPLITS = 8 };
 
+/* Up to so many words are sorted as fast as their order is checked. */
+enum { MIN_CHECKED = 16 };
+
 /* Keys that differ only within one digit are sorted by counting. With two digits, the SIMD sort is as fast. */
 enum { DIGIT_BITS = 8, MIN_COUNTED = 256 };
 
@@ -92,9 +95,8 @@ static size_t end_of_tie(const uint64_t *words, size_t count, size_t at, int ind
 
 static int is_ascending(const uint64_t *words, size_t count) { return find_pair(FALLS, words, count, 0, 0) == count; }
 
-/* Sorts words that are ascending, or have descending keys with ties in index order. Returns 0 for others. */
+/* Sorts words that have descending keys with ties in index order. Returns 0 for others. */
 static int sort_monotonic(uint64_t *words, size_t count, int index_bits) {
-    if (is_ascending(words, count)) return 1;
     if (find_pair(KEY_RISES_OR_TIE_FALLS, words, count, 0, index_bits) < count) return 0;
     reverse(words, count);
     for (size_t at = 0, end; (at = next_tie(words, count, at, index_bits)) < count; at = end) {
@@ -194,6 +196,7 @@ static size_t sort_by_kernel(const sorter *s, uint64_t *words, size_t count, siz
 static size_t sort_words(const sorter *s, uint64_t *words, size_t count, size_t k, int splits) {
     uint64_t frequent = 0;
     if (is_canceled(count)) return k;
+    if (count > MIN_CHECKED && is_ascending(words, count)) return count; /* as ties are */
     if (count < (s->is_truncated ? MIN_SAMPLED_TRUNCATED : MIN_SAMPLED)) return sort_by_kernel(s, words, count, k);
     if (sort_monotonic(words, count, s->index_bits)) return count;
     if (splits == 0 || s->spare_count < count) return sort_by_kernel(s, words, count, k);
@@ -348,9 +351,4 @@ static void select_wide(const st_cpu_row *given, st_wide *entries, size_t count,
     }
 }
 
-#if VECTOR_BYTES >= 32
-#include "cpu/kernels/short_wide_rows.inc"
-const st_entry_sorter SORTER = {sort_narrow, sort_wide, select_wide, sort_short_wide};
-#else
-const st_entry_sorter SORTER = {sort_narrow, sort_wide, select_wide, NULL};
-#endif
+const st_entry_sorter SORTER = {sort_narrow, sort_wide, select_wide};

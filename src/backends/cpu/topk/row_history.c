@@ -20,10 +20,6 @@ static const void *element_at(const st_cpu_row *row, size_t column) {
     return (const char *)row->elements + (ptrdiff_t)column * row->stride * (ptrdiff_t)(row->order.bits / 8);
 }
 
-static uint64_t key_at(const st_cpu_row *row, size_t column) {
-    return st_key_of(&row->order, st_element_bits(element_at(row, column), row->order.bits));
-}
-
 static size_t count_up_to(const st_cpu_row *row, size_t from, size_t count, uint64_t high) {
     return row->kernels->count(&row->order, element_at(row, from), row->stride, count, 0, high);
 }
@@ -65,12 +61,12 @@ static int is_sorted_from(const st_cpu_row *row, size_t hi, int from_last, uint6
         0, hi / 2, hi - 1, hi, hi + rest / 64 + 1, hi + rest / 16 + 2, hi + rest / 7, hi + rest / 3, last - rest / 5, last};
     uint64_t previous = 0;
     for (size_t i = 0; i < sizeof distances / sizeof distances[0]; i++) {
-        const uint64_t key = key_at(row, from_last ? last - distances[i] : distances[i]);
+        const uint64_t key = st_cpu_key_at(row, from_last ? last - distances[i] : distances[i]);
         if (key < previous) return 0;
         previous = key;
     }
     const size_t column = from_last ? last - (hi - 1) : hi - 1, checked = hi < CHECKED ? hi : CHECKED;
-    *bound = key_at(row, column);
+    *bound = st_cpu_key_at(row, column);
     return count_up_to(row, from_last ? column : hi - checked, checked, *bound) == checked;
 }
 
@@ -99,7 +95,7 @@ void st_history_probe(st_row_history *history, const st_cpu_row *row, size_t hi)
     } else if (repeats && starts_with_ties(row, hi, keys, &history->key)) {
         history->pattern = ST_ROWS_TIED;
     } else if (!(rises && falls) && is_sorted(row, hi, &history->key)) {
-        history->pattern = history->key == key_at(row, row->length / 2) ? ST_ROWS_TIED : ST_ROWS_SORTED;
+        history->pattern = history->key == st_cpu_key_at(row, row->length / 2) ? ST_ROWS_TIED : ST_ROWS_SORTED;
     }
 }
 
@@ -128,7 +124,7 @@ void st_history_note_result(st_row_history *history, const st_cpu_row *row, size
     }
     if (!is_worth_guessing(row, hi)) return;
     /* The first of equal elements win, so with many ties the last rank has an early column. */
-    const uint64_t key = key_at(row, column);
+    const uint64_t key = st_cpu_key_at(row, column);
     const int is_early = column < row->length / 8 || column < 2 * hi;
     history->column = column;
     const int was_tied = history->pattern == ST_ROWS_TIED;

@@ -34,6 +34,9 @@ struct st_row_history {
     uint32_t pause;     /* rows to go before the next guess */
     uint16_t failures;
     uint16_t has_repeated; /* whether the row before the last had `key` too */
+    uint16_t has_missed_bytes,
+        byte_pause; /* for one_rank.c: whether bytes did not suit the last row, and rows until they are tried again */
+    st_batch_history batch;
     /* For traces: the rows that switched, and the first with the last of the causes above. */
     int64_t switched_rows;
     st_switch_cause cause;
@@ -41,9 +44,9 @@ struct st_row_history {
     size_t length;
 };
 
-/* Each thread's history has a cache line of its own. */
-enum { ST_HISTORY_BYTES = 64 };
-_Static_assert(sizeof(st_row_history) <= ST_HISTORY_BYTES, "a history fits its cache line");
+/* Each thread's history has cache lines of its own. */
+enum { ST_HISTORY_BYTES = 128 };
+_Static_assert(sizeof(st_row_history) <= ST_HISTORY_BYTES, "a history fits its cache lines");
 
 /* Sets the pattern of an unseen call from a few elements of its first row, of which ranks [0, hi) are wanted. */
 void st_history_probe(st_row_history *history, const st_cpu_row *row, size_t hi);

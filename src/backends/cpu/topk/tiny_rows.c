@@ -84,8 +84,8 @@ INLINE uint64_t key_of(size_t size, const st_order *order, uint64_t bits) {
     return (bits & (top - 1)) > order->infinity ? order->nan_key : plain ^ (negative & order->negative_fill) ^ order->flip;
 }
 
-/* Returns the row's columns in rank order, 4 bits each. */
-INLINE uint32_t rank_tiny_row(size_t size, size_t columns, const st_order *order, const char *row) {
+/* Returns the columns of the row's window, 4 bits each. */
+INLINE uint32_t rank_tiny_row(size_t size, size_t columns, const st_order *order, const st_batch *job, const char *row) {
     uint64_t keys[ST_TINY_COLUMNS];
     uint32_t ranks[ST_TINY_COLUMNS] = {0}, sorted = 0;
 #pragma GCC unroll 8
@@ -98,33 +98,41 @@ INLINE uint32_t rank_tiny_row(size_t size, size_t columns, const st_order *order
             ranks[j] += overtakes;
             ranks[i] += 1 - overtakes;
         }
+    if (job->unsorted) {
+#pragma GCC unroll 8
+        for (uint32_t i = (uint32_t)columns; i-- > 0;) {
+            const uint32_t is_inside = ranks[i] - job->lo < job->hi - job->lo;
+            sorted = sorted << 4 * is_inside | i * is_inside;
+        }
+        return sorted;
+    }
 #pragma GCC unroll 8
     for (uint32_t i = 1; i < columns; i++) sorted |= i << 4 * ranks[i];
-    return sorted;
+    return sorted >> 4 * job->lo;
 }
 
-INLINE void rank_tiny_rows(size_t size, size_t columns, const st_lane_rows *given) {
-    const st_lane_rows job = *given; /* copies, which the outputs cannot alias */
+INLINE void rank_tiny_rows(size_t size, size_t columns, const st_batch *given) {
+    const st_batch job = *given; /* copies, which the outputs cannot alias */
     const st_order order = *job.order;
     const ptrdiff_t width = (ptrdiff_t)(job.hi - job.lo), bytes = (ptrdiff_t)size;
     for (ptrdiff_t r = 0; r < (ptrdiff_t)job.rows; r++) {
         const char *row = (const char *)job.elements + r * job.row_stride * bytes;
-        uint32_t sorted = rank_tiny_row(size, columns, &order, row) >> 4 * job.lo;
+        uint32_t sorted = rank_tiny_row(size, columns, &order, &job, row);
 #pragma GCC unroll 8
         for (ptrdiff_t j = 0; j < (ptrdiff_t)columns; j++, sorted >>= 4) {
             if (j == width) break;
             const uint32_t column = sorted & 15;
-            if (job.values != NULL) memcpy((char *)job.values + (r * job.values_stride + j) * bytes, row + column * size, size);
-            if (job.indices == NULL) continue;
-            if (job.index_size == sizeof(int64_t))
-                ((int64_t *)job.indices)[r * job.indices_stride + j] = column;
+            if (job.to.values != NULL) memcpy((char *)job.to.values + (r * job.values_stride + j) * bytes, row + column * size, size);
+            if (job.to.indices == NULL) continue;
+            if (job.to.index_size == sizeof(int64_t))
+                ((int64_t *)job.to.indices)[r * job.indices_stride + j] = column;
             else
-                ((int32_t *)job.indices)[r * job.indices_stride + j] = (int32_t)column;
+                ((int32_t *)job.to.indices)[r * job.indices_stride + j] = (int32_t)column;
         }
     }
 }
 
-INLINE void rank_tiny_rows_of_size(size_t size, const st_lane_rows *job) {
+INLINE void rank_tiny_rows_of_size(size_t size, const st_batch *job) {
     switch (job->columns) {
         case 2: rank_tiny_rows(size, 2, job); break;
         case 3: rank_tiny_rows(size, 3, job); break;
@@ -133,7 +141,7 @@ INLINE void rank_tiny_rows_of_size(size_t size, const st_lane_rows *job) {
     }
 }
 
-uint32_t st_rank_tiny_rows(const st_lane_rows *job) {
+uint64_t st_rank_tiny_rows(const st_batch *job) {
     switch (job->order->bits) {
         case 8: rank_tiny_rows_of_size(1, job); break;
         case 16: rank_tiny_rows_of_size(2, job); break;

@@ -24,7 +24,7 @@ size_t st_rank_handful(const st_order *order, const void *elements, ptrdiff_t st
 /* Rows of 2 to ST_TINY_COLUMNS columns are ranked faster one at a time than in SIMD lanes. */
 enum { ST_TINY_COLUMNS = 5 };
 
-/* Ranks any number of such rows, as kernels.h's rank_lanes does. Returns 0, because no row is left to other kernels. */
-uint32_t st_rank_tiny_rows(const st_lane_rows *job);
+/* Ranks any number of such rows, as batch.h's kernels do. Returns 0, because no row is left to other kernels. */
+uint64_t st_rank_tiny_rows(const st_batch *job);
 
 #endif

@@ -50,17 +50,7 @@ INLINE vec equal(format f, vec a, vec b) {
 }
 
 /* The lanes in which a or b is NaN. */
-INLINE vec unordered(size_t size, vec a, vec b) {
-#if VECTOR_BYTES == 64
-    return size == 4 ? _mm512_movm_epi32(_mm512_cmp_ps_mask((__m512)a, (__m512)b, _CMP_UNORD_Q))
-                     : _mm512_movm_epi64(_mm512_cmp_pd_mask((__m512d)a, (__m512d)b, _CMP_UNORD_Q));
-#elif VECTOR_BYTES == 32 || defined(VECTOR_SIMD128)
-    return v_unordered(size == 4 ? ST_F32 : ST_F64, a, b);
-#else
-    const st_dtype type = size == 4 ? ST_F32 : ST_F64;
-    return v_is_nan(type, a) | v_is_nan(type, b);
-#endif
-}
+INLINE vec unordered(size_t size, vec a, vec b) { return v_unordered(size == 4 ? ST_F32 : ST_F64, a, b); }
 
 /* v_select, in one instruction where AVX2 has a fast one. */
 INLINE vec choose(size_t size, vec mask, vec a, vec b) {
@@ -81,16 +71,7 @@ INLINE vec with_sign_16(vec magnitude, vec bits) {
 #endif
 }
 
-INLINE vec maximum(format f, vec a, vec b) {
-    if (lane_type(f) != ST_F32) return v_max(lane_type(f), a, b);
-#if VECTOR_BYTES > 16
-    return (vec)X86(max_ps)((vec_f32)a, (vec_f32)b);
-#elif defined(VECTOR_SIMD128)
-    return v_max(ST_F32, a, b);
-#else
-    return v_select(greater(f, a, b), a, b);
-#endif
-}
+INLINE vec maximum(format f, vec a, vec b) { return v_max(lane_type(f), a, b); }
 
 /* The maximum of all lanes, in every lane. Each step compares lanes that are half as far apart. */
 INLINE vec reduce_maximum(format f, vec v) {
@@ -110,21 +91,6 @@ INLINE vec reduce_maximum(format f, vec v) {
     if (f.size <= 2) v = maximum(f, v, (vec)((vec_u32)v << 16 | (vec_u32)v >> 16));
     if (f.size == 1) v = maximum(f, v, (vec)((vec_u16)v << 8 | (vec_u16)v >> 8));
     return v;
-}
-
-/* One bit for each lane of a mask. Lanes have 4 or 8 bytes. */
-INLINE uint64_t lane_bits(size_t size, vec mask) {
-#if VECTOR_BYTES == 64
-    return size == 4 ? _mm512_movepi32_mask(mask) : _mm512_movepi64_mask(mask);
-#elif VECTOR_BYTES == 32
-    return (unsigned)(size == 4 ? _mm256_movemask_ps((__m256)mask) : _mm256_movemask_pd((__m256d)mask));
-#elif defined(VECTOR_SIMD128)
-    return v_lane_bits(size, mask);
-#else
-    const vec_u64 bits = (vec_u64)(mask & (size == 4 ? (vec)(vec_u32){1, 2, 4, 8} : (vec){1, 2}));
-    const uint64_t both = bits[0] | bits[1];
-    return (uint32_t)(both | both >> 32);
-#endif
 }
 
 /* The offset of the first set byte of a mask, or VECTOR_BYTES if there is none. */

@@ -11,6 +11,7 @@
 #include "cpu/kernels/mask_avx512.h"
 #include "cpu/vector/compress_permutations.h"
 
+typedef __m512i VECTOR;
 enum { WIDTH = 8 };
 
 INLINE __m512i load_vector(const uint64_t *from) { return _mm512_loadu_si512(from); }

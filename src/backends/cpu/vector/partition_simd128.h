@@ -55,7 +55,7 @@ INLINE vec lanes_below(vec v, vec pivots) {
 
 INLINE size_t spread(VECTOR v, VECTOR pivots, void *left, void *right) {
     size_t count;
-    v = v_permute(v, v_compressor(KEY_BYTES, lanes_below(v, pivots), &count));
+    v = v_permute(v, m_compressor(KEY_BYTES, lanes_below(v, pivots), &count));
     v_store(left, v);
     v_store(right, v);
     return count;

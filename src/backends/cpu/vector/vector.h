@@ -6,13 +6,42 @@
  * vector extensions express well. vector_avx512.h, vector_avx2.h, vector_simd128.h and vector_portable.h define VECTOR_BYTES, include it,
  * and add:
  *
- *   v_min(type, a, b), v_max     for signed integers, and for doubles that are not NaN. Of two zeros, either may be returned
+ *   v_min(type, a, b), v_max     for signed integers, ST_U32, and floats that are not NaN. Of two zeros, either may be returned
+ *   v_best_float(type, is_max, best, v)
+ *                                the maximum or minimum in each lane, or `best` where v is NaN
+ *   v_rough_best_float(is_max, best, v)
+ *                                the same for ST_F32, but a lane in which v is a signaling NaN may forget `best`
+ *   v_unordered(type, a, b)      the mask of the lanes in which a or b is NaN
  *   v_any(mask)                  whether any bit is set
+ *   v_lane_bits(size, mask)      one bit for each lane of 4 or 8 bytes
+ *   v_set_lanes(bits)            the numbers of the set bits, of which there is one for each lane of 4 bytes, in the first lanes
  *   v_load_pieces(from, step)    loads the i-th 16 bytes of the register from `from + i * step`
+ *   v_load_widened(size, from)   unsigned integers of 1 or 2 bytes, as lanes of 4 bytes
  *   v_zip(size, a, b, is_high)   interleaves the low or the high halves of each 16 bytes of a and b
  *   v_compress(size, v, mask, inverts, to)
  *                                stores the 4- or 8-byte lanes of the mask, or the others, in order. Returns their count. May write a
  *                                whole register
+ *   FLOAT_MAX_KEEPS_NAN          whether v_min and v_max return NaN if an operand is NaN, and are faster than v_best_float
+ *   NEEDS_PREFETCH               whether a sequential scan is faster with software prefetches
+ *   KEEP_POINTER(pointer)        a hint for a loop's pointer, in every iteration
+ *
+ * AVX-512 compares into mask registers, and turning those into vectors would cost half as much again. So hot loops use the type `vmask`:
+ *
+ *   m_less, m_at_most, m_unordered
+ *                                like v_less for signed integers and floats, and v_at_most and v_unordered for floats
+ *   m_select(size, mask, a, b)   like v_select
+ *   m_bits_of_64(size, masks)    one bit for each of 64 lanes of `size` bytes, from as many masks as that takes. Overwrites them
+ *   m_compressor(size, mask, &count)
+ *                                a `vcompressor` for the set lanes of 4 or 8 bytes
+ *   v_compressed(size, v, compressor)
+ *                                moves those lanes to the front, in order
+ *
+ * All but the portable header also have:
+ *
+ *   v_with_sign(magnitude, of)   negates the 4-byte lanes in which `of` is negative. Where `of` is 0, the magnitude must be 0
+ *   v_round_to_floats(a, b)      the doubles of a and then b, as floats
+ *   v_saturate_to_bytes(v)       the signed 4-byte lanes of four vectors, in order, clamped to signed bytes
+ *   v_sum_bytes(v)               the sum of unsigned bytes
  */
 #ifndef ST_CPU_KERNELS_VECTOR_H
 #define ST_CPU_KERNELS_VECTOR_H
@@ -23,6 +52,18 @@
 
 #include "base/inline.h"
 #include "spiraltorch/dtype.h"
+
+/* Unrolls a loop of at most 64 iterations whose bounds are constant after inlining. Given a count, Clang would unroll before it inlines. */
+#if defined(__clang__)
+#define UNROLL _Pragma("clang loop unroll(full)")
+#else
+#define UNROLL _Pragma("GCC unroll 64")
+#endif
+
+#define NOT_INLINE static __attribute__((noinline, unused))
+
+/* Keeps a loop from being vectorized. Scalar loads are faster than gathers on most CPUs. */
+#define KEEP_SCALAR __asm__("")
 
 typedef long long vec __attribute__((vector_size(VECTOR_BYTES)));
 typedef int8_t vec_i8 __attribute__((vector_size(VECTOR_BYTES)));
@@ -126,6 +167,13 @@ INLINE uint64_t load_lane(size_t size, const void *from) {
     memcpy(&lane, from, size);
     return size == 1 ? lane.u8 : size == 2 ? lane.u16 : size == 4 ? lane.u32 : lane.u64;
 }
+
+#if !defined(HAS_MASK_REGISTERS)
+typedef vec vmask;
+INLINE vmask m_less(st_dtype type, vec a, vec b) { return v_less(type, a, b); }
+INLINE vmask m_at_most(st_dtype type, vec a, vec b) { return v_at_most(type, a, b); }
+#define m_unordered v_unordered
+#endif
 
 #if VECTOR_BYTES == 16
 #if defined(__clang__)

@@ -11,6 +11,7 @@
 #include <arm_neon.h>
 
 #define FLOAT_MAX_KEEPS_NAN 1
+#define NEEDS_PREFETCH 0 /* the hardware prefetchers of ARM cores follow a stream across pages */
 #define KEEP_POINTER(pointer) (void)(pointer)
 
 INLINE vec v_blend(vec mask, vec a, vec b) { return (vec)vbslq_u8((uint8x16_t)mask, (uint8x16_t)a, (uint8x16_t)b); }
@@ -122,5 +123,16 @@ INLINE vec v_load_widened(size_t size, const void *from) {
     const vec_u32 bytes = {(uint32_t)load_lane(4, from)};
     return v_permute((vec)bytes, (vec)(vec_u32){0xffffff00, 0xffffff01, 0xffffff02, 0xffffff03});
 }
+
+INLINE vec v_with_sign(vec magnitude, vec of) { return v_blend((vec)((vec_i32)of < 0), v_sub(4, v_zero(), magnitude), magnitude); }
+INLINE vec v_round_to_floats(vec a, vec b) { return (vec)vcvt_high_f32_f64(vcvt_f32_f64((float64x2_t)a), (float64x2_t)b); }
+
+INLINE vec v_saturate_to_bytes(const vec *v) {
+    const int16x8_t front = vqmovn_high_s32(vqmovn_s32((int32x4_t)v[0]), (int32x4_t)v[1]);
+    const int16x8_t back = vqmovn_high_s32(vqmovn_s32((int32x4_t)v[2]), (int32x4_t)v[3]);
+    return (vec)vqmovn_high_s16(vqmovn_s16(front), back);
+}
+
+INLINE size_t v_sum_bytes(vec v) { return vaddlvq_u8((uint8x16_t)v); }
 
 #endif

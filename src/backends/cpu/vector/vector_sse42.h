@@ -6,6 +6,7 @@
 #include <nmmintrin.h>
 
 #define FLOAT_MAX_KEEPS_NAN 0
+#define NEEDS_PREFETCH 1
 #define KEEP_POINTER(pointer) (void)(pointer)
 
 INLINE vec v_blend(vec mask, vec a, vec b) { return _mm_blendv_epi8(b, a, mask); }
@@ -73,5 +74,10 @@ INLINE vec v_load_widened(size_t size, const void *from) {
     const vec narrow = {(long long)load_lane(4 * size, from)};
     return size == 2 ? _mm_cvtepu16_epi32(narrow) : _mm_cvtepu8_epi32(narrow);
 }
+
+INLINE vec v_with_sign(vec magnitude, vec of) { return _mm_sign_epi32(magnitude, of); }
+INLINE vec v_round_to_floats(vec a, vec b) { return (vec)_mm_movelh_ps(_mm_cvtpd_ps((__m128d)a), _mm_cvtpd_ps((__m128d)b)); }
+INLINE vec v_saturate_to_bytes(const vec *v) { return _mm_packs_epi16(_mm_packs_epi32(v[0], v[1]), _mm_packs_epi32(v[2], v[3])); }
+INLINE size_t v_sum_bytes(vec v) { return v_sum(8, _mm_sad_epu8(v, v_zero())); }
 
 #endif

@@ -7,6 +7,7 @@
 
 /* f32x4.max keeps NaN, but takes many instructions on x86. */
 #define FLOAT_MAX_KEEPS_NAN 0
+#define NEEDS_PREFETCH 0 /* there is no such instruction */
 
 /* The compiler then folds constant offsets into the loads, instead of computing each address. */
 #define KEEP_POINTER(pointer) __asm__("" : "+r"(pointer))
@@ -73,6 +74,18 @@ INLINE vec v_load_widened(size_t size, const void *from) {
     if (size == 2) return (vec)wasm_u32x4_load16x4(from);
     return (vec)wasm_u32x4_extend_low_u16x8(wasm_u16x8_extend_low_u8x16(wasm_v128_load32_zero(from)));
 }
+
+INLINE vec v_with_sign(vec magnitude, vec of) {
+    const vec negative = (vec)((vec_i32)of >> 31);
+    return v_sub(4, magnitude ^ negative, negative);
+}
+
+INLINE vec v_round_to_floats(vec a, vec b) {
+    return v_zip(8, (vec)wasm_f32x4_demote_f64x2_zero((v128_t)a), (vec)wasm_f32x4_demote_f64x2_zero((v128_t)b), 0);
+}
+
+INLINE vec v_saturate_to_bytes(const vec *v) { return v_narrow(2, v_narrow(4, v[0], v[1]), v_narrow(4, v[2], v[3])); }
+INLINE size_t v_sum_bytes(vec v) { return v_sum(4, (vec)wasm_u32x4_extadd_pairwise_u16x8(wasm_u16x8_extadd_pairwise_u8x16((v128_t)v))); }
 
 #undef WASM
 #endif

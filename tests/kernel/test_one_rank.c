@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* test_one_rank.c - the searches for one rank, and the ordered copy of a window, against a plain sort, for every instruction set. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "base/min_max.h"
+#include "cpu/topk/one_rank.h"
+#include "guard_pages.h"
+#include "random_elements.h"
+#include "sanitized.h"
+#include "spiraltorch/rank.h"
+
+enum { MAX_LENGTH = 20000, SCRATCH_BYTES = 1 << 20, ROUNDS = 1500 / ST_SLOWER };
+
+static st_guarded input_pages;
+static st_guarded value_pages;
+static st_guarded index_pages;
+static st_guarded scratch_pages;
+static st_random rng;
+static st_cpu_kernels kernels;
+static st_wide sorted[MAX_LENGTH]; /* with the row's mask on each index */
+
+static size_t below(size_t bound) { return (size_t)st_random_below(&rng, bound); }
+
+static int compare_entries(const void *a, const void *b) {
+    return st_wide_before(*(const st_wide *)b, *(const st_wide *)a) - st_wide_before(*(const st_wide *)a, *(const st_wide *)b);
+}
+
+static int choose_isa(int isa) {
+    st_processor processor;
+    st_processor_detect(&processor);
+    st_cpu_kernels_fill(processor.isas & ((2U << isa) - 1), &kernels);
+    return (int)(processor.isas >> isa & 1);
+}
+
+static st_cpu_row draw_row(st_dtype dtype, st_data data) {
+    const size_t length = ST_MIN_BYTE_COLUMNS + below((MAX_LENGTH - ST_MIN_BYTE_COLUMNS) >> below(12));
+    const size_t size = (size_t)st_dtype_size(dtype);
+    void *elements = st_guarded_place(&input_pages, length * size, (int)below(2));
+    st_random_fill(&rng, dtype, data, elements, length);
+    st_cpu_row row = {.kernels = &kernels, .elements = elements, .stride = 1, .length = length, .wide = size == 8};
+    row.order = st_order_of(dtype, (int)below(2), below(2) == 0 ? ST_NAN_GREATEST : ST_NAN_LAST);
+    if (below(3) == 0) {
+        row.order = st_order_reversed(row.order);
+        row.mask = UINT64_MAX;
+    }
+    for (size_t i = 0; i < length; i++) sorted[i] = (st_wide){st_cpu_key_at(&row, i), i ^ row.mask};
+    qsort(sorted, length, sizeof *sorted, compare_entries);
+    return row;
+}
+
+static void test_byte_select(void **state) {
+    (void)state;
+    for (int isa = ST_ISA_SIMD128; isa <= ST_ISA_AVX512; isa++) {
+        size_t missed = 0; /* of normal rows, in their middle half */
+        for (int round = 0; choose_isa(isa) && round < ROUNDS; round++) {
+            const int is_common = round % 3 == 0;
+            const st_cpu_row row = draw_row(below(2) == 0 ? ST_F32 : ST_F64, is_common ? ST_DATA_NORMAL : (st_data)below(ST_DATA_COUNT));
+            const size_t rank = is_common ? row.length / 4 + below(row.length / 2) : below(row.length);
+            const size_t bytes = row.length + ST_BYTE_PADDING;
+            void *scratch = st_guarded_place(&scratch_pages, bytes, 1);
+            const size_t column = st_find_rank_by_bytes(&row, rank, NULL, scratch, bytes);
+            if (column != SIZE_MAX) assert_int_equal(column, sorted[rank].index ^ row.mask);
+            assert_true(st_guarded_intact(&scratch_pages, scratch, bytes));
+            missed += is_common && column == SIZE_MAX;
+        }
+        assert_in_range(missed, 0, ROUNDS / 3 / 20);
+    }
+}
+
+/* Returns whether the window was copied. */
+static int check_copy(const st_cpu_row *row, size_t lo, size_t hi) {
+    const size_t size = row->order.bits / 8;
+    const size_t width = hi - lo;
+    const st_cpu_selection selection = {.lo = lo, .hi = hi, .layout = {.bytes = SCRATCH_BYTES}};
+    st_cpu_outputs to = {.index_size = below(2) == 0 ? 4 : 8};
+    to.values = st_guarded_place(&value_pages, width * size, 1);
+    to.indices = st_guarded_place(&index_pages, width * to.index_size, 1);
+    const size_t written = st_copy_window(row, &selection, NULL, scratch_pages.first, &to);
+    if (written == SIZE_MAX) return 0;
+    assert_int_equal(written, width);
+    for (size_t j = lo; j < hi; j++) sorted[j] = (st_wide){0, sorted[j].index ^ row->mask};
+    qsort(sorted + lo, width, sizeof *sorted, compare_entries);
+    for (size_t j = 0; j < width; j++) {
+        const uint64_t column = sorted[lo + j].index;
+        assert_memory_equal((char *)to.indices + j * to.index_size, &column, to.index_size);
+        assert_memory_equal((char *)to.values + j * size, (const char *)row->elements + column * size, size);
+    }
+    return 1;
+}
+
+static void test_ordered_copy(void **state) {
+    static const st_dtype dtypes[] = {ST_F32, ST_F64, ST_I32, ST_U32, ST_I64, ST_U64, ST_F16, ST_BF16, ST_I16, ST_U8};
+    (void)state;
+    for (int isa = ST_ISA_PORTABLE; isa <= ST_ISA_AVX512; isa++) {
+        int left = 0;
+        for (int round = 0; choose_isa(isa) && round < ROUNDS; round++) {
+            const st_cpu_row row = draw_row(dtypes[below(sizeof dtypes / sizeof dtypes[0])], (st_data)below(ST_DATA_COUNT));
+            const size_t hi = st_min(1 + below(row.length + row.length / 8), row.length);
+            left += !check_copy(&row, below(2) * below(hi), hi);
+        }
+        assert_in_range(left, 0, ROUNDS / 8); /* an end of the window is NaN */
+    }
+}
+
+static int set_up(void **state) {
+    (void)state;
+    st_random_seed(&rng, 27182818);
+    const size_t bytes = MAX_LENGTH * sizeof(uint64_t);
+    return st_guarded_open(&input_pages, bytes) | st_guarded_open(&value_pages, bytes) | st_guarded_open(&index_pages, bytes) |
+           st_guarded_open(&scratch_pages, SCRATCH_BYTES);
+}
+
+static int tear_down(void **state) {
+    (void)state;
+    st_guarded_close(&input_pages);
+    st_guarded_close(&value_pages);
+    st_guarded_close(&index_pages);
+    st_guarded_close(&scratch_pages);
+    return 0;
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_byte_select), cmocka_unit_test(test_ordered_copy)};
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
