@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_one_rank.c - the searches for one rank, and the ordered copy of a window, against a plain sort, for every instruction set. */
+#include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -74,6 +75,27 @@ static void test_byte_select(void **state) {
     }
 }
 
+/* If the sample misses them, the largest numbers share a byte with the NaNs that follow them. Their keys are padded with NaN's key. */
+static void test_outliers_before_nan(void **state) {
+    enum { LENGTH = 256, NANS = 16 };
+    (void)state;
+    float elements[LENGTH];
+    st_cpu_row row = {.kernels = &kernels, .elements = elements, .stride = 1, .length = LENGTH};
+    row.order = st_order_of(ST_F32, 0, ST_NAN_LAST);
+    for (int isa = ST_ISA_SIMD128; isa <= ST_ISA_AVX512; isa++) {
+        for (int round = 0; choose_isa(isa) && round < ROUNDS; round++) {
+            const size_t outliers = (size_t)1 << below(4);
+            for (size_t i = 0; i < LENGTH; i++) elements[i] = (float)below(1000);
+            for (size_t i = 0; i < NANS + outliers; i++) elements[below(LENGTH)] = i < NANS ? NAN : 1e6F + (float)below(1000);
+            for (size_t i = 0; i < LENGTH; i++) sorted[i] = (st_wide){st_cpu_key_at(&row, i), i};
+            st_wide_sort(sorted, LENGTH);
+            const size_t rank = LENGTH - 1 - below(NANS + outliers);
+            const size_t column = st_find_rank_by_bytes(&row, rank, NULL, scratch_pages.first, SCRATCH_BYTES);
+            if (column != SIZE_MAX) assert_int_equal(column, sorted[rank].index);
+        }
+    }
+}
+
 /* Returns whether the window was copied. */
 static int check_copy(const st_cpu_row *row, size_t lo, size_t hi) {
     const size_t size = row->order.bits / 8;
@@ -127,6 +149,7 @@ static int tear_down(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_byte_select), cmocka_unit_test(test_ordered_copy)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_byte_select), cmocka_unit_test(test_outliers_before_nan),
+                                       cmocka_unit_test(test_ordered_copy)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

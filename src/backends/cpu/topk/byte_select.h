@@ -126,7 +126,8 @@ INLINE size_t pick_column(size_t size, const st_collection *job, const uint32_t 
     v_store(keys + count * size + 64 - VECTOR_BYTES, v_zero());
     gather_of_size(size, job->elements, 1, columns, count, keys);
     store_signed_keys(size, job->order, keys, count);
-    const int are_equal = count > FEW_LEFT && count_equal(size, keys, count, load_lane(size, keys)) == count;
+    const uint64_t first = load_lane(size, keys), padding = sign_bit(size) - 1; /* which is also the key of a NaN that ranks last */
+    const int are_equal = count > FEW_LEFT && first != padding && count_equal(size, keys, count, first) == count;
     if (are_equal) return columns[job->mask == 0 ? rank : count - 1 - rank];
     const vec key = v_splat(size, pick_ranks(size, keys, count, rank, rank).low);
     uint32_t ties[MAX_LEFT + LANES];
@@ -142,7 +143,7 @@ INLINE size_t pick_column(size_t size, const st_collection *job, const uint32_t 
     rank -= v_sum(size, below);
     ST_INVARIANT(rank < tied);
     const size_t at = ties[job->mask == 0 ? rank : tied - 1 - rank];
-    return at < count && v_first(size, key) != sign_bit(size) - 1 ? columns[at] : SIZE_MAX; /* the padding ties with NaN */
+    return at < count && v_first(size, key) != padding ? columns[at] : SIZE_MAX;
 }
 
 INLINE size_t rank_by_bytes_of_size(size_t size, const st_collection *job, size_t rank, const void *next, char *bytes) {
