@@ -139,7 +139,9 @@ static void test_select(void **state) {
 static void check_run(const st_cpu_kernels *table, st_cpu_family family, char *input) {
     const st_dtype dtype = (st_dtype)(ST_F32 + st_random_below(&rng, 12));
     const int64_t cols = st_random_between(&rng, 1, st_random_chance(&rng, 1, 2) ? ST_SHORT_COLUMNS / 2 : MOST_ELEMENTS),
-                  k = st_random_between(&rng, 1, cols < 50 ? cols : 50);
+                  k = st_random_between(&rng, 1, cols < 50 || st_random_chance(&rng, 1, 4) ? cols : 50);
+    const int64_t rows = st_random_chance(&rng, 1, 2) ? 1 : st_random_between(&rng, 1, MOST_ELEMENTS / cols); /* several make a batch */
+    const size_t written = (size_t)(rows * k);
     const size_t size = (size_t)st_dtype_size(dtype);
     const st_rank_request request = {.struct_size = sizeof request,
                                      .kind = (int32_t)st_random_between(&rng, ST_TOPK, ST_BOTTOMK),
@@ -149,7 +151,7 @@ static void check_run(const st_cpu_kernels *table, st_cpu_family family, char *i
                                      .order = (int32_t)st_random_below(&rng, 2),
                                      .outputs = ST_OUT_VALUES | ST_OUT_INDICES,
                                      .threads = (int32_t)st_random_between(&rng, 1, MOST_THREADS),
-                                     .rows = 1,
+                                     .rows = rows,
                                      .cols = cols,
                                      .k = k,
                                      .row_stride = cols,
@@ -164,21 +166,21 @@ static void check_run(const st_cpu_kernels *table, st_cpu_family family, char *i
     const uint64_t bytes = st_cpu_run_bytes(&request, &choice);
     assert_true(bytes <= scratch_pages.size);
     const st_rank_buffers buffers = {.struct_size = sizeof buffers,
-                                     .input = input + (MOST_ELEMENTS * 8 - (size_t)cols * size),
-                                     .row_list_count = 1,
-                                     .values = st_guarded_place(&values_pages, (size_t)k * size, 1),
+                                     .input = input + (MOST_ELEMENTS * 8 - (size_t)(rows * cols) * size),
+                                     .row_list_count = rows,
+                                     .values = st_guarded_place(&values_pages, written * size, 1),
                                      .values_stride = k,
-                                     .indices = st_guarded_place(&indices_pages, (size_t)k * 8, 1),
+                                     .indices = st_guarded_place(&indices_pages, written * 8, 1),
                                      .indices_stride = k,
                                      .workspace = st_guarded_place(&scratch_pages, (size_t)bytes, 1),
                                      .workspace_size = bytes};
     const st_backend_services services = {sizeof services, &host, pool, request.threads};
     assert_int_equal(st_cpu_run(table, &request, &choice, &buffers, &services), ST_OK);
-    assert_true(st_guarded_intact(&values_pages, buffers.values, (size_t)k * size));
-    assert_true(st_guarded_intact(&indices_pages, buffers.indices, (size_t)k * 8));
+    assert_true(st_guarded_intact(&values_pages, buffers.values, written * size));
+    assert_true(st_guarded_intact(&indices_pages, buffers.indices, written * 8));
     assert_true(st_guarded_intact(&scratch_pages, buffers.workspace, (size_t)bytes));
     const int64_t *indices = buffers.indices;
-    for (int64_t i = 0; i < k; i++) assert_true(indices[i] >= -1 && indices[i] < cols);
+    for (size_t i = 0; i < written; i++) assert_true(indices[i] >= -1 && indices[i] < cols);
 }
 
 static void test_run(void **state) {

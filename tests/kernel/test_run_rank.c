@@ -321,6 +321,34 @@ static void test_large_windows(void **state) {
     }
 }
 
+/* Rows around the lengths at which the batch kernels start and end. These depend on the instruction set, and the workspace does not. */
+static void test_limits_of_batches(void **state) {
+    static const int64_t limits[] = {ST_MIN_THRESHOLD_COLUMNS, ST_MIN_BLOCK_COLUMNS, ST_SHORT_COLUMNS, ST_MAX_BLOCK_COLUMNS,
+                                     ST_MAX_THRESHOLD_COLUMNS};
+    static struct scene scene;
+    st_cpu_kernels table;
+    st_rank_request *request = &scene.request;
+    scene.isa = fill_table(state, &table);
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+        for (int64_t cols = limits[i] - 1; cols <= limits[i] + 1; cols++) {
+            choose_request(&scene);
+            scene.choice = (st_choice){.mk = ST_MK_WARP, .wg = 1, .kl = 1, .tile = 64, .ctile = 64};
+            request->kind = ST_TOPK;
+            request->dtype = st_random_chance(&rng, 1, 2) ? ST_F32 : ST_F64;
+            request->nan_rule = ST_NAN_LAST;
+            request->threads = 1; /* so that no other scratch follows */
+            request->rows = 4;
+            request->cols = cols;
+            request->k = scene.width = st_random_between(&rng, 3, 32);
+            request->col_stride = 1;
+            request->row_stride = cols / 2;
+            place_input(&scene, fill_with_outliers);
+            place_outputs(&scene);
+            check(&scene, &table);
+        }
+    }
+}
+
 /* Rows of 1 to 6 columns, around the lengths that have unrolled code. */
 static void test_tiny_rows(void **state) {
     static struct scene scene;
@@ -428,7 +456,7 @@ static int tear_down(void **state) {
 #define ONE_TEST(label, test, isa) {label, test, NULL, NULL, (void *)(intptr_t)(isa)}
 #define ISA_TEST(label, isa)                                                                   \
     ONE_TEST(label, test_random_executions, isa), ONE_TEST(label " argmax", test_argmax, isa), \
-        ONE_TEST(label " large windows", test_large_windows, isa)
+        ONE_TEST(label " large windows", test_large_windows, isa), ONE_TEST(label " limits of batches", test_limits_of_batches, isa)
 
 int main(void) {
     const struct CMUnitTest tests[] = {ISA_TEST("portable", ST_ISA_PORTABLE),

@@ -50,7 +50,7 @@ st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family
     const st_window window = st_window_of(request, cols);
     if (request->col_stride != 1 || window.lo == window.hi) return ST_UNBATCHED;
     if (family == ST_CPU_BITONIC && cols >= 2 && cols <= ST_TINY_COLUMNS) return ST_BATCH_TINY;
-    if (lanes < 4 || (window.lo > 0 && window.hi > cols - window.lo)) return ST_UNBATCHED; /* lanes rank from the nearer end alone */
+    if (lanes < ST_MIN_LANES || (window.lo > 0 && window.hi > cols - window.lo)) return ST_UNBATCHED; /* lanes rank from the nearer end alone */
     if (family == ST_CPU_BITONIC) {
         /* Most of a longer row is better sorted by itself, which is nearly as fast, and much faster if it is in order or tied. */
         const size_t longest = window.hi <= ST_MAX_THRESHOLD_RANKS ? ST_SHORT_COLUMNS : ST_SHORT_COLUMNS / 2;
@@ -99,7 +99,8 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
         return room;
     }
     room.scratch_bytes = round_up(st_cpu_select_bytes(&shape, room.wide, room.piece, room.piece_hi), 64);
-    const st_batching batching = st_cpu_batching(request, shape.family, ST_MAX_LANES);
+    /* The workspace serves any instruction set. The narrowest vectors batch all rows that the others do, and longer ones. */
+    const st_batching batching = st_cpu_batching(request, shape.family, ST_MIN_LANES);
     if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) {
         const st_cpu_shape one_row = st_cpu_one_row(room.hi);
         room.scratch_bytes = st_max(room.scratch_bytes, round_up(st_cpu_select_bytes(&one_row, room.wide, cols, room.hi), 64));

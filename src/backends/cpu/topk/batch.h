@@ -8,8 +8,8 @@
 
 #include "rank/order.h"
 
-/* The most rows of one call, and the most lanes of any instruction set. */
-enum { ST_BATCH_ROWS = 64, ST_MAX_LANES = 16 };
+/* The most rows of one call, and the fewest and the most lanes of any instruction set. */
+enum { ST_BATCH_ROWS = 64, ST_MIN_LANES = 4, ST_MAX_LANES = 16 };
 
 /* The most columns of `short_rows`. The columns and the ranks that `best_blocks` and `threshold` take. */
 enum { ST_SHORT_COLUMNS = 1024 };
