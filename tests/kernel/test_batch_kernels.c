@@ -217,6 +217,26 @@ static void test_common_rows_are_finished(void **state) {
     }
 }
 
+/* Such doubles are all zero or infinite as floats. */
+static void test_extreme_doubles_are_finished(void **state) {
+    enum { COLUMNS = 300, RANKS = 8, COUNT = ST_BATCH_ROWS * COLUMNS };
+    static const double scales[] = {1e-310, 1e-60, 1e60, -1e300};
+    const st_batch_kernels *kernels = kernels_of(state);
+    st_guarded_seal(&input_pages, 0);
+    double *elements = st_guarded_place(&input_pages, COUNT * sizeof *elements, 1);
+    for (size_t round = 0; round < 2 * sizeof scales / sizeof scales[0]; round++) {
+        const st_order order = st_order_of(ST_F64, (int)below(2), ST_NAN_LAST);
+        st_batch_history history = {0};
+        st_batch job = {&order, elements, COLUMNS, ST_BATCH_ROWS, COLUMNS, 0, RANKS, .history = &history, .room = room_pages.first};
+        st_random_fill(&rng, ST_F64, ST_DATA_NAN, elements, COUNT);
+        for (size_t i = 0; i < COUNT; i++) elements[i] *= scales[round / 2];
+        place_outputs(&job);
+        const uint64_t pending = (round % 2 == 0 ? kernels->short_rows : kernels->best_blocks)(&job);
+        assert_in_range(__builtin_popcountll(pending), 0, ST_BATCH_ROWS / 8);
+        for (size_t r = 0; r < job.rows; r++) assert_true(pending >> r & 1 || is_row_right(&job, r));
+    }
+}
+
 static int set_up(void **state) {
     (void)state;
     st_random_seed(&rng, 31415926);
@@ -239,6 +259,7 @@ static int tear_down(void **state) {
 #define WITH_EACH_ISA(test) WITH_ISA(test, ST_ISA_SIMD128), WITH_ISA(test, ST_ISA_AVX2), WITH_ISA(test, ST_ISA_AVX512)
 
 int main(void) {
-    const struct CMUnitTest tests[] = {WITH_EACH_ISA(test_any_rows), WITH_EACH_ISA(test_common_rows_are_finished)};
+    const struct CMUnitTest tests[] = {WITH_EACH_ISA(test_any_rows), WITH_EACH_ISA(test_common_rows_are_finished),
+                                       WITH_EACH_ISA(test_extreme_doubles_are_finished)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -9,6 +9,7 @@
  *     floats     2.718   0.577   2.714          around 2.716     0.002  -2.139  -0.002
  *     words      2.71|0  0.57|1  2.71|2         words            2e-3|0 -2.1|1  -2e-3|2
  *
+ * Doubles around a center that float32 cannot hold, such as 1e-60, keep the top bits of their keys instead.
  * Words may tie where their elements do not, but never have the opposite order.
  */
 #ifndef ST_CPU_TOPK_WORDS_H
@@ -34,7 +35,7 @@ typedef struct word_layout {
     size_t row_step, vector_step, vectors;
 } word_layout;
 
-typedef enum word_format { FROM_INTEGERS, FROM_CENTERED_INTEGERS, FROM_FLOATS, FROM_CENTERED_FLOATS } word_format;
+typedef enum word_format { FROM_INTEGERS, FROM_CENTERED_INTEGERS, FROM_FLOATS, FROM_CENTERED_FLOATS, FROM_DOUBLE_KEYS } word_format;
 
 /* An integer's word is the top of ((element - start) << shift) ^ flip. */
 typedef struct integer_scale {
@@ -79,6 +80,7 @@ INLINE vec coarse_keys(size_t size, word_format format, const st_order *order, i
     const vec high = v_splat(4, ~mask), front = v_load_elements(size, from);
     const vec back = size == 8 ? v_load(from + VECTOR_BYTES) : front;
     if (size < 4) return v_keys(size, format == FROM_FLOATS, &map, front);
+    if (format == FROM_DOUBLE_KEYS) return v_halves(v_keys(8, 1, &map, front), v_keys(8, 1, &map, back), 1) & high;
     if (format == FROM_INTEGERS) {
         vec top = (vec)(((vec_u32)front - (uint32_t)scale.start) << scale.shift % 32);
         if (size == 8)
@@ -140,6 +142,17 @@ INLINE int scale_integers(size_t size, const lane_rows *batch, integer_scale *sc
     return needed + column_bits(batch->columns) <= 32;
 }
 
+/* Whether a row's center is a double so large or so small that distances from it may overflow or vanish as floats. */
+INLINE int has_extreme_center(const lane_rows *batch) {
+    enum { FRACTION_BITS = 52, BIAS = 1023, MAX_EXPONENT = 120 };
+    int is_extreme = 0;
+    for (size_t r = 0; r < batch->count; r++) {
+        const uint64_t magnitude = batch->centers[r] & (sign_bit(8) - 1), exponent = magnitude >> FRACTION_BITS;
+        is_extreme |= magnitude != 0 && (exponent < BIAS - MAX_EXPONENT || exponent > BIAS + MAX_EXPONENT);
+    }
+    return is_extreme;
+}
+
 INLINE int store_words_of_size(size_t size, const lane_rows *batch, word_layout layout) {
     const st_order *order = batch->order;
     integer_scale scale = {.flip = is_descending(order) ? sign_bit(4) : 0};
@@ -153,6 +166,8 @@ INLINE int store_words_of_size(size_t size, const lane_rows *batch, word_layout 
         }
     } else if (size == 2 || (size == 4 && !batch->is_centered)) {
         store_words_as(size, FROM_FLOATS, batch, scale, layout);
+    } else if (size == 8 && batch->is_centered && has_extreme_center(batch)) {
+        store_words_as(size, FROM_DOUBLE_KEYS, batch, scale, layout);
     } else {
         store_words_as(size, FROM_CENTERED_FLOATS, batch, scale, layout);
     }
