@@ -25,8 +25,8 @@ enum { SPARE = 2048, BASE = 128, ROW = 4, FEWEST_SAMPLES = 8, MOST_SAMPLES = 64 
 
 /* Whether a network sorts so many entries sooner than a split and two networks. Narrow vectors need more steps, and padding takes time too. */
 static int suits_network(size_t count) {
-    enum { ALWAYS = LANES == 4 ? 1024 : SPARE, LONGEST = LANES == 4 ? ALWAYS : 2 * SPARE };
-    return count <= ALWAYS || (count <= LONGEST && network_rows((count + LANES - 1) / LANES) * LANES <= count + count / 4);
+    const size_t always = LANES == 4 ? SPARE / 2 : SPARE, padding = count / (LANES == 4 ? 8 : 4);
+    return count <= always || (count <= 2 * SPARE && network_rows((count + LANES - 1) / LANES) * LANES <= count + padding);
 }
 
 /* Sorts up to BASE entries, and leaves the spare buffer alone. */

@@ -134,7 +134,7 @@ INLINE int best_of_block(size_t size, comparison how, int skips_nan, const block
     const size_t chains = st_min(8, MASK_BITS * size / VECTOR_BYTES); /* independent ones, for four vector pipes */
     vec nans = v_zero();
     UNROLL for (size_t i = 0; i < chains; i++) best[i] = v_worst(size, how, pass->order);
-    for (const char *end = from + pass->block_bytes; from < end; from += chains * VECTOR_BYTES) {
+    _Pragma("GCC unroll 2") for (const char *end = from + pass->block_bytes; from < end; from += chains * VECTOR_BYTES) {
         KEEP_POINTER(from);
         if (prefetches) st_fetch_ahead(from, chains * VECTOR_BYTES);
         vec v[8];
@@ -188,11 +188,10 @@ INLINE void read_blocks_as(size_t size, comparison how, block_pass pass) {
 INLINE size_t list_blocks(size_t size, const char *lines, size_t blocks, uint64_t bound, uint32_t *list) {
     size_t listed = 0;
     for (size_t b = 0; b < blocks; b++, lines += LINE) {
-        vec above = v_less(signed_lane(size), v_splat(size, bound), v_load(lines));
-        UNROLL for (size_t i = 1; i < LINE_VECTORS; i++) above &=
-            v_less(signed_lane(size), v_splat(size, bound), v_load(lines + i * VECTOR_BYTES));
+        vec least = v_load(lines);
+        UNROLL for (size_t i = 1; i < LINE_VECTORS; i++) least = v_min(signed_lane(size), least, v_load(lines + i * VECTOR_BYTES));
         list[listed] = (uint32_t)b;
-        listed += (size_t)v_any(~above);
+        listed += (size_t)v_any(v_at_most(signed_lane(size), least, v_splat(size, bound)));
     }
     return listed;
 }

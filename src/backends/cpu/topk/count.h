@@ -14,9 +14,11 @@ static void load_keys(const st_order *order, const void *elements, ptrdiff_t str
     _Alignas(VECTOR_BYTES) char gathered[PIECE * 8 + VECTOR_BYTES], found[PIECE * 8];
     for (size_t at = 0; at < count; at += PIECE) {
         const size_t some = st_min(PIECE, count - at);
-        gather_elements(size, element_at(size, elements, stride, at), stride, NULL, some, gathered);
-        store_keys(order, gathered, some, found);
-        if (size == 8) memcpy(keys + at, found, some * 8);
+        const char *from = element_at(size, elements, stride, at);
+        const int is_whole = some % LANES == 0; /* store_keys reads and writes whole vectors */
+        if (stride != 1 || !is_whole) gather_elements(size, from, stride, NULL, some, gathered);
+        store_keys(order, stride == 1 && is_whole ? from : gathered, some, size == 8 && is_whole ? (char *)(keys + at) : found);
+        if (size == 8 && !is_whole) memcpy(keys + at, found, some * 8);
         for (size_t i = 0; size < 8 && i < some; i++) keys[at + i] = load_lane(4, found + 4 * i);
     }
 }

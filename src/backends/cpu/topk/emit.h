@@ -13,6 +13,16 @@ INLINE void prefetch_output(const void *to, size_t at, size_t size) {
         __builtin_prefetch((const void *)((uintptr_t)to + (at + EMIT_AHEAD) * size + byte), 1);
 }
 
+/* Writes EMITTED elements of 4 bytes, which follow from their keys, and their indices of 8 bytes. */
+INLINE void emit_vectors(uint32_t flip, uint32_t fill, const st_narrow *entries, char *values, int64_t *indices) {
+    _Pragma("GCC unroll 4") for (size_t i = 0; i < EMITTED; i += LANES) {
+        const vec front = v_load(entries + i), back = v_load(entries + i + LANES / 2);
+        v_store(values + 4 * i, v_folded(4, fill, v_halves(front, back, 1) ^ v_splat(4, flip)));
+        v_store(indices + i, front & v_splat(8, UINT32_MAX));
+        v_store(indices + i + LANES / 2, back & v_splat(8, UINT32_MAX));
+    }
+}
+
 INLINE void emit_of_size(size_t size, const st_order *order, const char *elements, ptrdiff_t stride, const st_narrow *entries, size_t count,
                          st_cpu_outputs to) {
     const uint32_t fill = (uint32_t)order->negative_fill, flip = (uint32_t)order->flip, nan_key = (uint32_t)order->nan_key;
@@ -26,7 +36,12 @@ INLINE void emit_of_size(size_t size, const st_order *order, const char *element
         }
         /* Both zeros have one key, and so has every NaN. Other elements follow from their keys. */
         const uint64_t first = entries[at] >> 32, last = entries[end - 1] >> 32;
-        if (values != NULL && is_float && ((first <= flip && flip <= last) || (first <= nan_key && nan_key <= last))) {
+        const int is_ambiguous = is_float && ((first <= flip && flip <= last) || (first <= nan_key && nan_key <= last));
+        if (size == 4 && end - at == EMITTED && !is_ambiguous && values != NULL && to.indices != NULL && to.index_size == 8) {
+            emit_vectors(flip, fill, entries + at, values + 4 * at, (int64_t *)to.indices + at);
+            continue;
+        }
+        if (values != NULL && is_ambiguous) {
             for (size_t i = at; i < end; i++) memcpy(values + i * size, element_at(size, elements, stride, (uint32_t)entries[i]), size);
         } else if (values != NULL) {
             for (size_t i = at; i < end; i++) {

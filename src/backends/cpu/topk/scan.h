@@ -106,12 +106,22 @@ INLINE uint32_t *list_sparse(uint64_t mask, uint32_t first, int group, uint32_t 
     return end;
 }
 
+/* The set bits among LANES from bit `at` on. AArch64 has no scalar instruction for this, so it counts those of all nibbles at once. */
+INLINE size_t count_lanes(uint64_t mask, int at) {
+#if defined(__aarch64__)
+    const uint64_t pairs = mask - (mask >> 1 & 0x5555555555555555);
+    return ((pairs & 0x3333333333333333) + (pairs >> 2 & 0x3333333333333333)) >> at & 15;
+#else
+    return (size_t)__builtin_popcount((unsigned)(mask >> at) & ((1U << LANES) - 1));
+#endif
+}
+
 INLINE uint32_t *list_dense(uint64_t mask, uint32_t first, uint32_t *to) {
     vec columns = v_splat(4, first);
     UNROLL for (int at = 0; at < MASK_BITS; at += LANES, columns = v_add(4, columns, v_splat(4, LANES))) {
         const unsigned bits = (unsigned)(mask >> at) & ((1U << LANES) - 1);
         v_store(to, v_add(4, columns, v_set_lanes(bits)));
-        to += __builtin_popcount(bits);
+        to += count_lanes(mask, at);
     }
     return to;
 }
