@@ -18,7 +18,7 @@
 #define ST_CPU_SORT_WORD_SORT_H
 
 #include "base/min_max.h"
-#include "cpu/sort/network.h"
+#include "cpu/sort/word_networks.h"
 #include "rank/entry.h"
 
 /* The words of MAX_WORDS entries take half of a 32 KiB cache. A few vectors of entries are sorted sooner by counting. */

@@ -2,8 +2,8 @@
 /*
  * collect.h - appends the entries of the elements whose keys lie in a range, in the order of the row.
  *
- * Sparse hits are found by a scan (scan.h), and only their keys are computed. Where hits are dense, the keys of all elements are computed,
- * and a permutation moves those in the range to the front of each vector. For keys of at most 3:
+ * Sparse hits are found by a scan (mask_scan.h), and only their keys are computed. Where hits are dense, the keys of all elements are
+ * computed, and a permutation moves those in the range to the front of each vector. For keys of at most 3:
  *
  *     keys      5 1 8 3      mask 0 1 0 1      keys     1 3 . .
  *     columns   0 1 2 3                        columns  1 3 . .      entries  1|1 3|3 . .
@@ -15,7 +15,7 @@
 #define ST_CPU_TOPK_COLLECT_H
 
 #include "cpu/kernels.h"
-#include "cpu/topk/scan.h"
+#include "cpu/topk/mask_scan.h"
 
 /* Elements whose keys are computed at a time. Hits are dense from one in DENSE elements on. */
 enum { PIECE = 256, DENSE = 3 };

@@ -16,7 +16,7 @@
 #ifndef ST_CPU_TOPK_THRESHOLD_ROWS_H
 #define ST_CPU_TOPK_THRESHOLD_ROWS_H
 
-#include "cpu/topk/scan.h"
+#include "cpu/topk/mask_scan.h"
 #include "cpu/topk/short_rows.h"
 
 /* Groups are read so many vectors at a time. */

@@ -15,7 +15,7 @@
 #ifndef ST_CPU_TOPK_WORDS_H
 #define ST_CPU_TOPK_WORDS_H
 
-#include "cpu/sort/network.h"
+#include "cpu/sort/word_networks.h"
 #include "cpu/topk/keys.h"
 
 /* Up to LANES rows. At least LANES elements are readable in each. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * network.h - bitonic sorting networks over signed 32-bit words, for any vector width (K. E. Batcher, 1968).
+ * word_networks.h - bitonic sorting networks over signed 32-bit words, for any vector width (K. E. Batcher, 1968).
  *
  * An array of vectors is a matrix, and each lane is one of its columns. A comparator between two rows is one minimum and one maximum, so
  * all columns are sorted at once, without a branch. To sort all words, sorted columns are then merged in pairs, in place. The first step

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * scan.h - finds the elements of a row whose keys lie in a range, without computing the keys (hits.h).
+ * mask_scan.h - finds the elements of a row whose keys lie in a range, without computing the keys (hits.h).
  *
  * The scan compares 64 elements at a time, and stores a bit for each. It has no branch on the data, so it runs as fast as memory allows.
  * The set bits are turned into columns afterward, and only in the masks that have any. For elements of at least 7, in masks of 4 bits:
