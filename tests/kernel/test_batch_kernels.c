@@ -3,6 +3,7 @@
  * test_batch_kernels.c - the kernels of topk/batch.h against a plain sort, for every instruction set. Input, outputs and scratch lie at
  * guard pages. A kernel may leave any row to its caller, so the tests also limit how many it leaves of common data.
  */
+#include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -237,6 +238,30 @@ static void test_extreme_doubles_are_finished(void **state) {
     }
 }
 
+/* Ties among zeros or infinities are real only if no other number has their word. */
+static void test_numbers_beside_zero_and_infinity(void **state) {
+    enum { COLUMNS = 16, ROWS = 16 };
+    static const double pairs[][2] = {{0.0, 0x1p-149}, {0.0, 0x1p-1043}, {0.0, 1e-50}, {-INFINITY, -1e300}, {-INFINITY, -0x1.fffffep127}};
+    for (size_t round = 0; round < 2 * sizeof pairs / sizeof pairs[0]; round++) {
+        const st_order order = st_order_of(round % 2 == 0 ? ST_F32 : ST_F64, 1, ST_NAN_GREATEST);
+        double doubles[ROWS * COLUMNS];
+        float floats[ROWS * COLUMNS];
+        int64_t indices[ROWS * 3];
+        for (size_t i = 0; i < ROWS * COLUMNS; i++) {
+            doubles[i] = i % COLUMNS == 0 ? 0.1 : pairs[round / 2][i % COLUMNS == 9];
+            floats[i] = (float)doubles[i];
+        }
+        st_batch_history history = {0};
+        st_batch job = {.order = &order, .row_stride = COLUMNS, .rows = ROWS, .columns = COLUMNS, .hi = 3, .indices_stride = 3};
+        job.elements = round % 2 == 0 ? (const void *)floats : doubles;
+        job.to = (st_cpu_outputs){NULL, indices, 8};
+        job.history = &history;
+        job.room = room_pages.first;
+        const uint64_t pending = kernels_of(state)->short_rows(&job);
+        for (size_t r = 0; r < ROWS; r++) assert_true((pending >> r & 1) || is_row_right(&job, r));
+    }
+}
+
 static int set_up(void **state) {
     (void)state;
     st_random_seed(&rng, 31415926);
@@ -259,7 +284,7 @@ static int tear_down(void **state) {
 #define WITH_EACH_ISA(test) WITH_ISA(test, ST_ISA_SIMD128), WITH_ISA(test, ST_ISA_AVX2), WITH_ISA(test, ST_ISA_AVX512)
 
 int main(void) {
-    const struct CMUnitTest tests[] = {WITH_EACH_ISA(test_any_rows), WITH_EACH_ISA(test_common_rows_are_finished),
-                                       WITH_EACH_ISA(test_extreme_doubles_are_finished)};
+    const struct CMUnitTest tests[] = {WITH_EACH_ISA(test_any_rows), WITH_EACH_ISA(test_numbers_beside_zero_and_infinity),
+                                       WITH_EACH_ISA(test_common_rows_are_finished), WITH_EACH_ISA(test_extreme_doubles_are_finished)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

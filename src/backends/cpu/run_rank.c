@@ -29,7 +29,7 @@ enum { LEAST_SHARED = 1 << 15 };
 enum { ITEM_ELEMENTS = 1 << 13 };
 
 /* So few elements of a row that has a length of its own are ranked by tiny_rows.h, and so few are sorted: to select would take longer. */
-enum { HANDFUL = 12, FEW = 128 };
+enum { HANDFUL = 12, FEW = ST_FEW_COLUMNS };
 
 /* A split row's window is sorted and written in parts of at least this many. */
 enum { LEAST_PART = 1024 };
@@ -183,7 +183,8 @@ static uint64_t rank_batch(const struct job *job, st_batch_kernel *kernel, int64
 /* Ranks a single short row as a batch, if that suits it. Returns whether it did. */
 static int rank_by_tournament(const struct job *job, int64_t position, const char *elements, size_t length, struct worker own) {
     const st_window window = st_window_of(job->request, length);
-    if (job->shape.family != ST_CPU_LANES || job->kernels->batch == NULL || job->request->col_stride != 1 || window.lo == window.hi ||
+    if (job->shape.family != ST_CPU_LANES && length > FEW) return 0;
+    if (job->kernels->batch == NULL || job->request->col_stride != 1 || window.lo == window.hi ||
         !st_cpu_suits_tournament(length, window) || rank_batch(job, job->kernels->batch->short_rows, position, 1, elements, length, own) != 0)
         return 0;
     fill_rest(job, position, window.hi - window.lo);
@@ -295,6 +296,8 @@ static void rank_uneven(const struct job *job, int64_t first, int64_t end, struc
         } else if (few.length <= (few.wide ? ST_HANDFUL : HANDFUL)) {
             rank_handful(job, position, &few, window);
         } else if (few.length <= FEW) {
+            const int is_selective = few.wide || (few.length > 20 && window.hi <= 8); /* otherwise, sorting is faster */
+            if (is_selective && rank_by_tournament(job, position, few.elements, few.length, own)) continue;
             (few.wide ? sort_few_wide : sort_few)(job, position, &few, window);
         } else if (job->groups == NULL || few.length <= (size_t)job->groups->longest) {
             if (rank_by_tournament(job, position, few.elements, few.length, own)) continue;

@@ -43,7 +43,7 @@ int st_cpu_pieces(const st_rank_request *request, const st_choice *choice) {
 enum { LEAST_FEW_ROWS = 4, LONG_FEW = 1 << 19, FEW_RANKS = 32 };
 
 /* Columns up to which vectors of more than 128 bits gain from batches, and from best blocks rather than a threshold. */
-enum { LONGEST_WIDE_BATCH = 16384, LONGEST_WITH_BLOCKS = 1024 };
+enum { LONGEST_WIDE_BATCH = 16384, LONGEST_WITH_BLOCKS = 1024, FEW_LONG_ROWS = 48, CACHED_ROW_BYTES = 32768 };
 
 st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family, size_t lanes) {
     const size_t cols = (size_t)request->cols;
@@ -58,6 +58,8 @@ st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family
     }
     if (family != ST_CPU_LANES || request->rows < LEAST_FEW_ROWS || st_dtype_size(request->dtype) < 4) return ST_UNBATCHED;
     if (cols < ST_MIN_THRESHOLD_COLUMNS || cols > (lanes == 4 ? ST_MAX_THRESHOLD_COLUMNS : LONGEST_WIDE_BATCH)) return ST_UNBATCHED;
+    /* The first batch has no threshold to share, and reads its rows twice. */
+    if (lanes > 4 && request->rows < FEW_LONG_ROWS && cols * (size_t)st_dtype_size(request->dtype) > CACHED_ROW_BYTES) return ST_UNBATCHED;
     /* The winning blocks are few elements for the fewest ranks, and few vectors where these are wide. */
     const int has_few_winners = window.hi <= 2 || (lanes > 4 && cols <= LONGEST_WITH_BLOCKS);
     if (has_few_winners && st_best_blocks_take(cols, window.hi)) return ST_BATCH_BLOCKS;
@@ -106,7 +108,9 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
         room.scratch_bytes = st_max(room.scratch_bytes, round_up(st_cpu_select_bytes(&one_row, room.wide, cols, room.hi), 64));
     }
     if (batching > ST_BATCH_TINY) room.scratch_bytes = st_max(room.scratch_bytes, st_batch_bytes(batching == ST_BATCH_SHORT, cols, window.hi));
-    if (shape.family == ST_CPU_LANES) room.scratch_bytes = st_max(room.scratch_bytes, st_batch_bytes(1, st_min(cols, ST_SHORT_COLUMNS), ST_MAX_PLAYED_RANKS));
+    const size_t played = st_min(cols, shape.family == ST_CPU_LANES ? ST_SHORT_COLUMNS : ST_FEW_COLUMNS); /* of a row with its own length */
+    if (cols > ST_TINY_COLUMNS || shape.family == ST_CPU_LANES)
+        room.scratch_bytes = st_max(room.scratch_bytes, st_batch_bytes(1, played, ST_MAX_PLAYED_RANKS));
     size_t survivors = 0;
     if (!st_add_size(room.scratch_bytes, ST_HISTORY_BYTES, &room.scratch_bytes) ||
         !st_multiply_size(room.scratch_bytes, (size_t)room.workers, &room.survivors_at)) return room;

@@ -79,8 +79,12 @@ enum { MOST_BLOCKS = 2048, LEAST_BLOCK = 64 };
 /* Most elements wanted for which reading their blocks again was found to cost less than what passes a sample's bound in vain. */
 enum { MOST_LISTED = 32 };
 
-/* The same in rows that are so many times as long, where the sample would wait for memory. */
+/* The same in rows that are so many times as long, where the sample would wait for memory. WebAssembly reads blocks too slowly for that. */
+#if defined(__wasm__)
+enum { MOST_STREAMED = MOST_LISTED, STREAMED_SHARE = 1 };
+#else
 enum { MOST_STREAMED = 64, STREAMED_SHARE = 2048 };
+#endif
 
 /*
  * Columns of a row's blocks, up to `most`; 0 where blocks do not serve. Each block costs some cycles in the pass over all, and some two more

@@ -13,6 +13,7 @@ enum { ST_BATCH_ROWS = 64, ST_MIN_LANES = 4, ST_MAX_LANES = 16 };
 
 /* The most columns of `short_rows`. The columns and the ranks that `best_blocks` and `threshold` take. */
 enum { ST_SHORT_COLUMNS = 1024 };
+enum { ST_FEW_COLUMNS = 128 };     /* up to so many, a row with its own length is ranked alike in all families */
 enum { ST_MAX_PLAYED_RANKS = 32 }; /* for more, a batch of short rows takes as long with one row as with all */
 enum { ST_MIN_BLOCK_COLUMNS = 256, ST_MAX_BLOCK_COLUMNS = 16384, ST_MAX_BLOCK_RANKS = 16 };
 enum { ST_MIN_THRESHOLD_COLUMNS = 128, ST_MAX_THRESHOLD_COLUMNS = 32768, ST_MAX_THRESHOLD_RANKS = 128 };
@@ -31,6 +32,7 @@ typedef struct st_cpu_outputs {
 typedef struct st_center {
     uint64_t bits;
     int is_set;
+    int is_per_row; /* a shared center has failed, so each row takes its first element instead */
 } st_center;
 
 /* What earlier rows suggest about the next ones. It starts as zeros, and affects only the speed. */

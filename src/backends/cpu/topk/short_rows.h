@@ -38,7 +38,7 @@ INLINE size_t count_below(size_t size, int is_float, const key_map *map, const c
 }
 
 /* Sorts row r's first `hi` words by exact keys. Returns 0 if that takes too long, or if an element that was dropped ranks before them. */
-INLINE int settle_row_as(size_t size, int is_float, const lane_rows *batch, size_t r, size_t hi, int ties_with_dropped) {
+INLINE int settle_row_as(size_t size, int is_float, lane_rows *batch, size_t r, size_t hi, int ties_with_dropped) {
     const size_t step = VECTOR_BYTES / size;
     const uint32_t mask = column_mask(batch->columns);
     const key_map map = key_map_of(size, batch->order, 1), plain = {.flip = v_zero()};
@@ -67,6 +67,7 @@ INLINE int settle_row_as(size_t size, int is_float, const lane_rows *batch, size
             store_lane(size, keys + at * size, (uint64_t)key);
             set_word(words, at, r, word);
             if (moves > 8 + hi / 4) return 0;
+            batch->reordered |= 1U << r;
         }
     }
     /* Of the elements that equal the last one, the networks have found the first. */
@@ -75,7 +76,7 @@ INLINE int settle_row_as(size_t size, int is_float, const lane_rows *batch, size
            count_below(size, is_float, &map, row, batch->columns, last) == count_below(size, 0, &plain, keys, hi, last);
 }
 
-NOT_INLINE int settle_row(const lane_rows *batch, size_t r, size_t hi, int ties_with_dropped) {
+NOT_INLINE int settle_row(lane_rows *batch, size_t r, size_t hi, int ties_with_dropped) {
     const size_t size = element_size(batch->order);
     if (has_floats(batch->order)) return WITH_WIDE_SIZE(size, settle_row_as, 1, batch, r, hi, ties_with_dropped);
     return WITH_WIDE_SIZE(size, settle_row_as, 0, batch, r, hi, ties_with_dropped);
@@ -88,17 +89,30 @@ INLINE uint32_t tied_lanes(vec difference, uint32_t mask) {
 
 INLINE int are_many(uint32_t rows, const lane_rows *batch) { return (size_t)__builtin_popcount(rows) > st_max(batch->count / 4, 1); }
 
+/* The lanes in which two neighboring words tie, from word `first` to word `last`, unless they stand for zero, an infinity or NaN. */
+INLINE uint32_t ordinary_ties(const vec *words, size_t first, size_t last, uint32_t mask) {
+    vec ties = v_zero();
+    for (size_t j = first; j < last; j++) {
+        const vec key = words[j] & v_splat(4, ~mask), magnitude = v_with_sign(key, key);
+        const vec is_ordinary = v_less(ST_I32, v_zero(), magnitude) & v_less(ST_I32, magnitude, v_splat(4, 0x7f800000));
+        ties |= is_ordinary & v_same_bits(4, key, words[j + 1] & v_splat(4, ~mask));
+    }
+    return v_lane_bits(4, ties);
+}
+
 /* Checks the rows whose words tie. `is_set`: whether the order within the first `hi` does not matter. Returns the rows that have failed. */
-static uint32_t settle_ties(const lane_rows *batch, size_t hi, int is_set) {
+static uint32_t settle_ties(lane_rows *batch, size_t hi, int is_set) {
     const uint32_t mask = column_mask(batch->columns), all = (1U << batch->count) - 1;
     const vec *words = batch->words;
     const uint32_t with_dropped = hi < batch->columns ? tied_lanes(words[hi - 1] ^ words[hi], mask) : 0;
     vec closest = ~v_zero();
     for (size_t j = 1; j < hi && !is_set; j++) closest = v_min(ST_U32, closest, words[j - 1] ^ words[j]);
     uint32_t tied = (with_dropped | tied_lanes(closest, mask)) & all, failed = 0;
-    if (are_many(tied, batch) && has_floats(batch->order) && !batch->is_centered &&
-        WITH_WIDE_SIZE(element_size(batch->order), floats_fit, batch))
-        return 0;
+    if (are_many(tied, batch) && has_floats(batch->order) && !batch->is_centered) {
+        const uint32_t ordinary = ordinary_ties(words, is_set ? hi - 1 : 0, st_min(hi, batch->columns - 1), mask) & all;
+        const int checks_all = are_many(ordinary, batch);
+        if (WITH_WIDE_SIZE(element_size(batch->order), floats_fit, batch, checks_all)) tied = checks_all ? 0 : ordinary;
+    }
     for (; tied != 0; tied &= tied - 1) {
         const int r = __builtin_ctz(tied);
         if (!settle_row(batch, (size_t)r, hi, with_dropped >> r & 1)) failed |= 1U << r;
@@ -107,12 +121,12 @@ static uint32_t settle_ties(const lane_rows *batch, size_t hi, int is_set) {
     return failed;
 }
 
-/* Centers each row on the element of a rank, if that is finite. */
-static void center_rows(lane_rows *batch, size_t rank) {
+/* Centers each row on its element in the column of its word, if that is finite. */
+static void center_rows(lane_rows *batch, vec words) {
     const size_t size = element_size(batch->order);
     batch->is_centered = 1;
     for (size_t r = 0; r < batch->count; r++) {
-        const char *at = batch->rows[r] + (word_at(batch->words, rank, r) & column_mask(batch->columns)) * size;
+        const char *at = batch->rows[r] + (word_at(&words, 0, r) & column_mask(batch->columns)) * size;
         const uint64_t bits = WITH_WIDE_SIZE(size, load_lane, at);
         batch->centers[r] = (bits & (sign_bit(size) - 1)) < batch->order->infinity ? bits : 0;
     }
@@ -137,14 +151,17 @@ static uint32_t rank_lanes(lane_rows *batch, const lane_window *window, st_cente
     const size_t lo = window->lo, hi = window->hi, width = hi - lo;
     const int is_set = window->unsorted && lo == 0;
     uint32_t failed = 0;
+    batch->reordered = 0;
     batch->is_centered = center->is_set;
     UNROLL for (size_t r = 0; r < LANES; r++) batch->centers[r] = center->bits;
+    if (center->is_per_row) center_rows(batch, v_zero());
     if (!find_least_words(batch, window->plan)) failed = settle_ties(batch, hi, is_set);
-    if (are_many(failed, batch) || failed == (1U << batch->count) - 1) {
-        center_rows(batch, hi / 2);
-        *center = (st_center){batch->centers[__builtin_ctz(failed)], 1};
-        failed = find_least_words(batch, window->plan) ? 0 : settle_ties(batch, hi, is_set);
+    const int repeats = are_many(failed, batch) || failed == (1U << batch->count) - 1;
+    if (repeats || (batch->count > 1 && batch->reordered == (1U << batch->count) - 1)) {
+        center_rows(batch, batch->words[hi / 2]);
+        *center = (st_center){batch->centers[repeats ? __builtin_ctz(failed) : 0], 1, center->is_set && !center->is_per_row};
     }
+    if (repeats) failed = find_least_words(batch, window->plan) ? 0 : settle_ties(batch, hi, is_set);
     vec *const words = batch->words;
     const vec mask = v_splat(4, column_mask(batch->columns));
     batch->last_columns = (vec_u32)(words[hi - 1] & mask);

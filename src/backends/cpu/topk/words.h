@@ -27,6 +27,7 @@ typedef struct lane_rows {
     int is_centered;
     uint64_t centers[LANES]; /* elements; zeros if the rows are not centered */
     vec *words;
+    uint32_t reordered;   /* the rows whose words were in the wrong order */
     vec_u32 last_columns; /* the result's columns of rank hi - 1 */
 } lane_rows;
 
@@ -135,8 +136,9 @@ INLINE int scale_integers(size_t size, const lane_rows *batch, integer_scale *sc
         }
     }
     const int needed = 64 - __builtin_clzll(v_union(size, changes) | 1);
-    const int may_wrap = is_signed ? ((first ^ first << 1) & sign) != 0 : v_any(seen & v_splat(size, sign));
-    if (needed >= bits || may_wrap) return 0;
+    const uint64_t key = is_signed ? first ^ sign : first, reach = (uint64_t)1 << (needed - 1);
+    const int is_near_end = key < reach || key > (sign | (sign - 1)) - reach;
+    if (needed >= bits || (is_near_end && (is_signed || v_any(seen & v_splat(size, sign))))) return 0; /* distances may wrap around */
     scale->start = first;
     scale->shift = bits - needed;
     return needed + column_bits(batch->columns) <= 32;
@@ -179,20 +181,25 @@ NOT_INLINE int store_words(const lane_rows *batch, word_layout layout) {
     return WITH_SIZE(element_size(batch->order), store_words_of_size, batch, layout);
 }
 
-/* Whether floats that are not centered fit their words, as small whole numbers and bfloat16 values do. */
-INLINE int floats_fit(size_t size, const lane_rows *batch) {
+/*
+ * Whether floats that are not centered fit their words, as small whole numbers and bfloat16 values do. Without `checks_all`, only whether
+ * the words of zero and the infinities stand for no other number.
+ */
+INLINE int floats_fit(size_t size, const lane_rows *batch, int checks_all) {
     const size_t step = VECTOR_BYTES / size, last = last_vector(batch->columns, step);
-    const vec lost = v_splat(size, size == 4 ? column_mask(batch->columns) : ((uint64_t)1 << (29 + column_bits(batch->columns))) - 1);
+    const uint64_t lost_bits = ((uint64_t)1 << ((size == 4 ? 0 : 29) + column_bits(batch->columns))) - 1;
+    const vec lost = v_splat(size, checks_all ? lost_bits : 0);
     const vec magnitude = v_splat(size, sign_bit(size) - 1), valid = last_lanes(size, batch->columns, 0);
-    /* Doubles must also be zero or in the range of normal floats. Their top halves tell. */
-    const vec least = v_splat(8, (uint64_t)0x380fffff << 32), greatest = v_splat(8, 0x47efffffffffffff);
+    /* Other numbers must be normal floats. The top 32 bits tell. Zero wraps around if 1 is subtracted, and infinity with a next exponent.
+     */
+    const vec least = v_splat(size, size == 4 ? 0x007fffff : (uint64_t)0x380fffff << 32), greatest = v_splat(8, 0x47feffffffffffff);
     vec seen = v_zero(), low = least, high = greatest;
     for (size_t r = 0; r < batch->count && !v_any(seen & lost); r++) {
         for (size_t at = 0; at < last + step; at += step) {
             const vec elements = v_load(batch->rows[r] + st_min(at, last) * size) & (valid & magnitude);
             seen |= elements;
-            if (size == 8) high = v_max(ST_U32, high, elements);
-            if (size == 8) low = v_min(ST_U32, low, v_add(4, elements, ~v_zero()));
+            low = v_min(ST_U32, low, v_add(size, elements, ~v_zero()));
+            if (size == 8) high = v_max(ST_U32, high, v_add(8, elements, v_splat(8, (uint64_t)1 << 52)) & magnitude);
         }
     }
     return !v_any((seen & lost) | (low ^ least) | (high ^ greatest));
