@@ -180,10 +180,9 @@ static uint64_t rank_batch(const struct job *job, st_batch_kernel *kernel, int64
                               (ptrdiff_t)job->buffers->indices_stride, own.history != NULL ? &own.history->batch : &none, own.scratch});
 }
 
-/* Ranks a single short row as a batch, if that suits it. Returns whether it did. */
+/* Ranks a single short row as a batch, if that suits it. Only `lanes` has the room for over FEW columns. Returns whether it did. */
 static int rank_by_tournament(const struct job *job, int64_t position, const char *elements, size_t length, struct worker own) {
     const st_window window = st_window_of(job->request, length);
-    if (job->shape.family != ST_CPU_LANES && length > FEW) return 0;
     if (job->kernels->batch == NULL || job->request->col_stride != 1 || window.lo == window.hi ||
         !st_cpu_suits_tournament(length, window) || rank_batch(job, job->kernels->batch->short_rows, position, 1, elements, length, own) != 0)
         return 0;
@@ -300,7 +299,7 @@ static void rank_uneven(const struct job *job, int64_t first, int64_t end, struc
             if (is_selective && rank_by_tournament(job, position, few.elements, few.length, own)) continue;
             (few.wide ? sort_few_wide : sort_few)(job, position, &few, window);
         } else if (job->groups == NULL || few.length <= (size_t)job->groups->longest) {
-            if (rank_by_tournament(job, position, few.elements, few.length, own)) continue;
+            if (job->shape.family == ST_CPU_LANES && rank_by_tournament(job, position, few.elements, few.length, own)) continue;
             const st_cpu_selection selection = prepare(job, few.elements, few.length, &row);
             rank_row(job, position, &row, &selection, own);
         }
@@ -478,7 +477,7 @@ static void rank_alone(struct job *job) {
     const char *elements = find_row(job, 0, &length);
     if (job->batching != ST_UNBATCHED) {
         rank_together(job, 0, 1, own);
-    } else if (!rank_by_tournament(job, 0, elements, length, own)) {
+    } else if (job->shape.family != ST_CPU_LANES || !rank_by_tournament(job, 0, elements, length, own)) {
         const st_cpu_selection selection = prepare(job, elements, length, &job->row);
         rank_row(job, 0, &job->row, &selection, own);
     }

@@ -124,7 +124,15 @@ static int sort_by_counting(const sorter *s, uint64_t *words, size_t count) {
         places[digit] = start;
         start += size;
     }
-    for (size_t i = 0; i < count; i++) spare[places[(uint8_t)(words[i] >> shift)]++] = words[i];
+    /* Places are found first, so that no load of a counter waits for the address of a word's store. */
+    enum { PLACED = 128 };
+    for (size_t at = 0; at < count; at += PLACED) {
+        const size_t some = smaller(PLACED, count - at);
+        uint32_t own[PLACED];
+        for (size_t i = 0; i < some; i++) own[i] = (uint8_t)(words[at + i] >> shift);
+        _Pragma("GCC unroll 4") for (size_t i = 0; i < some; i++) own[i] = places[own[i]]++;
+        _Pragma("GCC unroll 4") for (size_t i = 0; i < some; i++) spare[own[i]] = words[at + i];
+    }
     memcpy(words, spare, count * sizeof *words);
     return 1;
 }

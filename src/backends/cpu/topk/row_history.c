@@ -127,6 +127,7 @@ void st_history_note_result(st_row_history *history, const st_cpu_row *row, size
     const uint64_t key = st_cpu_key_at(row, column);
     const int is_early = column < row->length / 8 || column < 2 * hi;
     history->column = column;
+    if (history->pattern == ST_ROWS_SORTED && column == hi - 1) return; /* its key was guessed from this row, and has not repeated */
     const int was_tied = history->pattern == ST_ROWS_TIED;
     if (key == 0 || (key == history->key && (is_early || was_tied || history->has_repeated))) {
         history->pattern = ST_ROWS_TIED;
