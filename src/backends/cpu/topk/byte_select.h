@@ -27,7 +27,7 @@ enum { MIN_SAMPLE = 32, MAX_SAMPLE = 128, MAX_LEFT = 256 };
 /* The bytes that the sample's range takes. The others serve if the rank is just outside of it. */
 enum { RANGE_BYTES = 200 };
 
-/* A float's low bits count whole numbers from here on, so no conversion instruction is needed. */
+/* A float's low bits count integers from here on, so no conversion instruction is needed. */
 static const float ROUNDING_BIAS = 0x1.8p23F;
 
 /* The byte is (element - center) * scale, or the least for NaN. */

@@ -182,7 +182,7 @@ NOT_INLINE int store_words(const lane_rows *batch, word_layout layout) {
 }
 
 /*
- * Whether floats that are not centered fit their words, as small whole numbers and bfloat16 values do. Without `checks_all`, only whether
+ * Whether floats that are not centered fit their words, as small integers and bfloat16 values do. Without `checks_all`, only whether
  * the words of zero and the infinities stand for no other number.
  */
 INLINE int floats_fit(size_t size, const lane_rows *batch, int checks_all) {
