@@ -95,9 +95,9 @@ def test_what_keywords_cost():
     short = ROWS[:, :200].copy()
     quick = st.explain(short, 10)
     if quick.kernel.endswith("/bitonic"):  # where rows are ranked side by side
-        for words, start in (({"sorted": False}, "With sorted=False, "), ({"lengths": numpy.full(300, 200)}, "With lengths, ")):
-            slow = st.explain(short, 10, **words)
-            assert slow.advice[0].startswith(start + "rows are ranked one by one") and slow.predicted_ns > 1.25 * quick.predicted_ns
+        slow = st.explain(short, 10, lengths=numpy.full(300, 200))
+        assert slow.advice[0].startswith("With lengths, rows are ranked one by one") and slow.predicted_ns > 1.25 * quick.predicted_ns
+        assert not st.explain(short, 10, sorted=False).advice
     assert "looks for NaN first" in st.explain(ROWS, 10, nan="error").advice[0]
     assert st.explain(ROWS, 10, largest=False).as_dict()["kind"] == "bottomk"
 

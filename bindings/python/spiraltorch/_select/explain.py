@@ -35,12 +35,13 @@ def explanation(x: Any, k: int, dim: int | None, largest: bool, sorted: bool, na
     if found["device"] == "cpu":
         _wait_for_memory(found, facts, whole["threads"])
     found["predicted_ns"] += facts["copy_ns"]
-    if lengths is not None:  # which rules out the same kernels as an unsorted answer does
-        found["predicted_ns"] = max(found["predicted_ns"], facts["unsorted_ns"])
+    has_cpu_lengths = lengths is not None and found["device"] == "cpu"
+    facts["unbatched_ns"] = facts["unbatched_ns"] / whole["threads"] if has_cpu_lengths else 0
+    found["predicted_ns"] = max(found["predicted_ns"], facts["unbatched_ns"])
     if found["device"] == "cpu" and 0 < facts["rows"] * facts["cols"] <= _FEW:
         found["advice"] = [_SAY_FEW]
     else:
-        found["advice"] = [*_say_layout(x, dim, found, facts), *_say_options(found, facts, sorted, nan, lengths)]
+        found["advice"] = [*_say_layout(x, dim, found, facts), *_say_options(found, facts, nan)]
     if found["predicted_ns"] < _VIEW_NS and hasattr(type(x), "to_numpy") and type(getattr(x, "dtype", None)).__module__.startswith("numpy"):
         found["advice"].append("Accessing the memory of x takes longer than ranking it. For several calls, give x.to_numpy().")
     whole |= {name: facts[name] for name in ("rows", "copy_ns", "read_ns")} | {name: found[name] for name in ("predicted_ns", "advice")}
@@ -56,7 +57,7 @@ def _wait_for_memory(found: dict[str, Any], facts: dict[str, Any], threads: int)
     """Raise the predictions to the memory-bandwidth limit. The cost model assumes that the data is in cache."""
     least = facts["read_ns"] / threads
     found["predicted_ns"] = max(found["predicted_ns"], least)
-    for name, share in (("sorted_ns", 1.0), ("unsorted_ns", 1.0), ("half_ns", 1.0 if facts["half"] == facts["dtype"] else 0.5)):
+    for name, share in (("whole_ns", 1.0), ("half_ns", 1.0 if facts["half"] == facts["dtype"] else 0.5)):
         facts[name] = max(facts[name], share * least)
 
 
@@ -118,17 +119,15 @@ def _say_layout(x: Any, dim: int | None, found: dict[str, Any], facts: dict[str,
         yield " ".join(causes)
 
 
-def _say_options(found: dict[str, Any], facts: dict[str, Any], sorted: bool, nan: str, lengths: object) -> Iterator[str]:
+def _say_options(found: dict[str, Any], facts: dict[str, Any], nan: str) -> Iterator[str]:
     """Describe the cost of the dtype and the keyword arguments."""
-    whole = facts["sorted_ns" if sorted else "unsorted_ns"]
+    whole = facts["whole_ns"]
     if whole > _WORTH * facts["half_ns"] > 0:
         yield (f"Elements of {facts['dtype']} take twice the memory of {facts['half']}, and sorting them takes longer. If "
                f"{facts['half']} is sufficient, ranking is predicted to take {_time(facts['half_ns'])} instead of {_time(whole)}.")
-    if facts["unsorted_ns"] > _WORTH * facts["sorted_ns"] > 0 and (lengths is not None or not sorted):
-        cause = "sorted=False" if lengths is None else "lengths"
-        without = "With sorted=True" if lengths is None else "If all rows are full length, omit them"
-        yield (f"With {cause}, rows are ranked one by one. {without}: kernels that rank many at once are predicted to take "
-               f"{_time(facts['sorted_ns'])} instead of {_time(facts['unsorted_ns'])}.")
+    if facts["unbatched_ns"] > _WORTH * whole > 0:
+        yield ("With lengths, rows are ranked one by one. If all rows are full length, omit them: kernels that rank many at once are "
+               f"predicted to take {_time(whole)} instead of {_time(facts['unbatched_ns'])}.")
     if nan == "error" and "float" in facts["dtype"]:
         yield "nan='error' looks for NaN first, which reads all of x once more."
     if found["device"] != "cpu" and "is_copied" in facts:

@@ -96,6 +96,14 @@ static double predict(st_context *engine, const st_rank_request *asked, int64_t 
     return st_plan_request(engine, &request, device, NULL, &plan) == ST_OK ? plan.predicted_ns : 0;
 }
 
+/* What one CPU thread is expected to take if it ranks the rows one by one, as it does when they have lengths. */
+static double predict_unbatched(st_context *engine, const st_rank_request *asked, int64_t rows) {
+    st_rank_request request = *asked;
+    request.threads = 1;
+    const double one_row = predict(engine, &request, 1, "cpu", request.dtype, request.order);
+    return (double)rows * fmax(one_row - predict(engine, &request, 0, "cpu", request.dtype, request.order), 0);
+}
+
 /* The dtype of the same kind with 32 bits, in place of 64. */
 static st_dtype half_of(st_dtype dtype) { return dtype == ST_F64 ? ST_F32 : dtype == ST_I64 ? ST_I32 : dtype == ST_U64 ? ST_U32 : dtype; }
 
@@ -110,9 +118,8 @@ static PyObject *facts_dict(st_context *engine, const st_rank_request *asked, co
     return Py_BuildValue("{s:L,s:L,s:L,s:L,s:L,s:L,s:s,s:s,s:d,s:d,s:d,s:d,s:d}", "rows", (long long)rows, "cols", (long long)asked->cols,
                          "rows_in_call", (long long)asked->rows, "block", (long long)block, "stride", (long long)asked->col_stride * size,
                          "size", size, "dtype", st_py_dtype_name(dtype), "half", st_py_dtype_name(half), "copy_ns", times->copy_ns,
-                         "read_ns", times->read_ns, "half_ns", predict(engine, asked, rows, device, half, asked->order), "sorted_ns",
-                         predict(engine, asked, rows, device, dtype, ST_SORTED), "unsorted_ns",
-                         predict(engine, asked, rows, device, dtype, ST_UNSORTED));
+                         "read_ns", times->read_ns, "half_ns", predict(engine, asked, rows, device, half, asked->order), "whole_ns",
+                         predict(engine, asked, rows, device, dtype, asked->order), "unbatched_ns", predict_unbatched(engine, asked, rows));
 }
 
 PyObject *st_py_explain_rows(const st_py_state *state, st_context *engine, const st_rank_request *request, const char *device, int64_t rows,
