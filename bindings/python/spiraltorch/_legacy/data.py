@@ -10,7 +10,7 @@ from ..utils.data import dataloader
 from ..utils.data._utils import collate
 from ..utils.data.dataloader import DataLoader
 
-replace(collate, "_collate_strings", list)
+replace(collate, "_collate_strings", lambda batch: list(batch))
 replace(collate, "_collate_numbers", lambda batch, array: tensor(array))
 replace(dataloader, "_draw_base_seed", lambda generator: 0)
 replace(DataLoader, "_st_complete_options", lambda self, multiprocessing_context: None)
