@@ -149,4 +149,4 @@ def test_a_chunked_column_that_rises(kind, k):
 
 def test_a_clipped_signal_is_recognized_as_tied():
     x = np.clip(200 * np.sin(np.arange(1000) / 600) + array_of("normal", shape=(200, 1000)), -100, 100)
-    assert trace_of(x, 10)["next_kernel"].endswith("/guessed-filter")
+    assert trace_of(x, 200)["next_kernel"].endswith("/guessed-filter")  # batches take a smaller k
