@@ -46,3 +46,9 @@ for (const name of (process.env.ST_TEST_MODULES ?? 'spiraltorch,spiraltorch-plai
         st.close();
     });
 }
+
+test('equal doubles keep their order in a window at the far end', async () => {
+    const st = await load(); // size_t has 32 bits here, and the indices of 64-bit elements count down
+    assert.deepEqual(Array.from(st.window({ data: new Float64Array(14), shape: [2, 7] }, 5, 7).indices), [5, 6, 5, 6]);
+    st.close();
+});

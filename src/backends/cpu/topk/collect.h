@@ -58,7 +58,7 @@ INLINE size_t append_vectors(size_t lane, st_entry_type type, const st_collectio
     const uint64_t all = UINT64_MAX >> (64 - 8 * lane), span = job->high - job->low;
     const vec start = v_splat(lane, job->low ^ sign_bit(lane)), end = v_splat(lane, (span + 1) ^ sign_bit(lane));
     const vec first = v_splat(lane, job->first + list.origin), mask = v_splat(lane, job->mask);
-    const vec advance = v_splat(lane, job->mask == 0 ? step : -step);
+    const vec advance = v_splat(lane, job->mask == 0 ? step : -(uint64_t)step);
     vec next = v_add(lane, first, v_lane_numbers(lane)) ^ mask;
     char *to = (char *)out + 2 * lane * taken;
     size_t at = 0;
