@@ -7,6 +7,12 @@
 #define VECTOR_PORTABLE 1
 #include "cpu/vector/vector.h"
 
+/* WebAssembly without SIMD has every lane as code of its own. Unrolled, that would exceed the download budget. */
+#if defined(__wasm__)
+#undef UNROLL
+#define UNROLL _Pragma("GCC unroll 1")
+#endif
+
 /* The bits that exchange a and b in the lanes where b is less. */
 INLINE vec exchange_bits(st_dtype type, vec a, vec b) { return (a ^ b) & v_less(type, b, a); }
 
