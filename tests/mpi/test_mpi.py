@@ -165,7 +165,8 @@ def test_torch_distributed(tmp_path):
         pytest.skip("no torch (Debian: python3-torch)")
     program = example_of("all_gather_object") + (
         f"import sys\ndist.init_process_group('gloo', init_method='file://{tmp_path}/meeting', rank=int(sys.argv[1]), world_size=2)\n"
-        + PYTHON_MAIN.format(library="torch", rank="dist.get_rank()", size=2))
+        + PYTHON_MAIN.format(library="torch", rank="dist.get_rank()", size=2)
+        + "dist.barrier()\ndist.destroy_process_group()\n")  # Gloo can abort at exit while its threads still run
     environment = {**os.environ, **python_environment(), "GLOO_SOCKET_IFNAME": "lo"}
     processes = [subprocess.Popen([sys.executable, "-c", program, str(rank)], env=environment) for rank in range(2)]
     assert [process.wait(timeout=120) for process in processes] == [0, 0]
