@@ -57,8 +57,8 @@ ST_API st_status st_quantile_place(int32_t method, double q, int64_t n, int64_t 
 
 /*
  * Interpolates between two elements of dtype with weight `way`, and writes one element of the float type `result`. below must not exceed
- * above, and neither may be NaN. The result is rounded once, and 64-bit integers keep their full precision. If one element is infinite,
- * the result is the element that `way` is closer to. Halfway between -inf and +inf, it is NaN. Errors: ST_E_ARGUMENT. Thread-safe.
+ * above, and neither may be NaN. The result is rounded once, and 64-bit integers keep their full precision. For 0 < way < 1, an infinite
+ * element is the result. Between -inf and +inf it is the one that `way` is closer to, and NaN halfway. Errors: ST_E_ARGUMENT. Thread-safe.
  */
 ST_API st_status st_quantile_between(st_dtype dtype, const void *below, const void *above, double way, st_dtype result, void *value);
 
