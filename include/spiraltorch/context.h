@@ -3,6 +3,8 @@
  * context.h - the one object that a program makes: it holds the threads, the devices and the plans.
  *
  * A context may be used from any number of threads at once, but for st_context_destroy and st_context_reload.
+ * st_quantile, st_quantiles, st_rank, st_topk, st_midk and st_bottomk also accept NULL for a context. They then run on the calling thread,
+ * on the CPU, and read no settings.
  *
  * GPU drivers are loaded by the first call that names a GPU or its caps, passes device memory, lists or adds devices, or lets auto choose
  * for a request so large that a GPU might win. That call can take 100 ms more, and fail with ST_E_MEMORY; the next one then tries again.
@@ -84,12 +86,12 @@ ST_API st_status st_context_reload(st_context *context);
 ST_API int32_t st_context_threads(const st_context *context);
 
 /* The version of these headers, as a program was compiled with them: 10000 * major + 100 * minor + patch. */
-#define ST_VERSION_NUMBER 400
+#define ST_VERSION_NUMBER 500
 
 /* The version of the library that runs, counted in the same way. Thread-safe. */
 ST_API int32_t st_version_number(void);
 
-/* The same as text, such as "0.4.0", and a line for each optional feature, such as "threads: yes\n". Static strings. Thread-safe. */
+/* The same as text, such as "0.5.0", and a line for each optional feature, such as "threads: yes\n". Static strings. Thread-safe. */
 ST_API const char *st_version(void);
 ST_API const char *st_features(void);
 
