@@ -20,8 +20,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 import cores
-import topk
 from report import describe_processor, geometric_mean, number, print_slower, print_table, print_versions, progress
+from selection import topk
 
 OURS = "SpiralTorch"
 LABELS = topk.PEERS | {"spiraltorch": OURS, "index": OURS, "nth_element": "std::nth_element", "partial_sort": "std::partial_sort",
@@ -68,8 +68,8 @@ def selections(versions: set[str]) -> Iterator[Result]:
 
 
 def stacks_and_windows() -> Iterator[Result]:
-    import medians
     import numpy as np
+    from order_statistics import medians
 
     random = np.random.default_rng(0)
     frames = random.standard_normal((25, 500, 500), dtype=np.float32)
@@ -81,8 +81,7 @@ def stacks_and_windows() -> Iterator[Result]:
 
 
 def time_windows_and_filters() -> Iterator[Result]:
-    import filters
-    import windows
+    from order_statistics import filters, windows
 
     times = windows.measure(windows.times(windows.make_columns(1_000_000), 100), repeats=5)
     yield make_result("Rolling windows", "Median, window of 100 s", "1,000,000 float64, irregular times", times, scale=1e3)
@@ -91,7 +90,7 @@ def time_windows_and_filters() -> Iterator[Result]:
 
 
 def groups_by_key() -> Iterator[Result]:
-    import groups
+    from order_statistics import groups
 
     for name, prefix, count, kind, keys in (("Top 3 per key", "top 3", 100_000, "short strings", "string keys"),
                                             ("Median per key", "median", 1000, "integers", "integer keys")):
@@ -101,9 +100,8 @@ def groups_by_key() -> Iterator[Result]:
 
 
 def searches(versions: set[str]) -> Iterator[Result]:
-    import index_search
-    import minilm_vectors
-    from nearest import blas_kernels
+    from search import index_search, minilm_vectors
+    from search.nearest import blas_kernels
 
     rows, queries = minilm_vectors.load("rows", 200_000), minilm_vectors.load("paragraph_queries", 1000)
     calls = index_search.our_searches(rows) | index_search.peer_searches(rows, [8, 16])

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Runs the commands in the benchmark pages, and replaces each block by its command's output. A block looks like this:
 
-    <!-- output of: python3 bench/groups.py -->
+    <!-- output of: python3 bench/order_statistics/groups.py -->
     ...
     <!-- end of output -->
 

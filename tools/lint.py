@@ -119,9 +119,10 @@ def checks(names: Sequence[str]) -> list[tuple[list[str], str]]:
             typed.setdefault(PACKAGE if name.startswith(PACKAGE) else os.path.dirname(name), []).append(name)
         if is_shell(name):
             add("shellcheck", ["shellcheck", "-x"], name)
-    for *others, last in typed.values():
+    for folder, (*others, last) in typed.items():
+        bases = ["--explicit-package-bases"] if folder.startswith("bench") else []  # its modules are named from bench/
         add("mypy", [*peer("mypy"), "--strict", "--ignore-missing-imports", "--follow-imports=silent", "--allow-any-generics",
-                     "--allow-untyped-calls", *others] if peer("mypy") else [], last)
+                     "--allow-untyped-calls", *bases, *others] if peer("mypy") else [], last)
     return found
 
 
@@ -131,8 +132,10 @@ def run(check: tuple[list[str], str]) -> str:
     stamp = tidy_stamp(name) if command[0] == CLANG_TIDY else None
     if stamp is not None and stamp.exists():
         return ""
-    environment = {**os.environ, "PYTHONPATH": "", "MYPYPATH": str(ROOT / "bindings/python"),
-                   "MYPY_CACHE_DIR": str(CACHE / "mypy" / os.path.dirname(name).split("/")[0])}
+    top = os.path.dirname(name).split("/")[0]
+    modules = [ROOT / "bindings/python", *([ROOT / top] if top == "bench" else [])]
+    environment = {**os.environ, "PYTHONPATH": "", "MYPYPATH": os.pathsep.join(map(str, modules)),
+                   "MYPY_CACHE_DIR": str(CACHE / "mypy" / top)}
     done = subprocess.run([*command, name], cwd=ROOT, capture_output=True, text=True, env=environment)
     if stamp is not None and done.returncode == 0:
         stamp.parent.mkdir(parents=True, exist_ok=True)

@@ -14,10 +14,10 @@ from pathlib import Path
 
 import numpy as np
 
-sys.path.insert(1, str(Path(__file__).resolve().parent.parent))
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 
 from report import ROOT, Cell, print_table
-from run import compile_model
+from scaling.run import compile_model
 
 PERCENTILES = ["quantile", "-p", "50,95,99", "--column", "ms"]
 TOP = ["topk", "-k", "3", "--column", "ms", "--by", "host"]

@@ -8,8 +8,8 @@ import shutil
 import sys
 from collections.abc import Sequence
 
-from builds import execute
-from measurements import INSTRUCTION_SIZE, Block
+from simd128.builds import execute
+from simd128.measurements import INSTRUCTION_SIZE, Block
 
 OLDEST_LLVM, NEWEST_LLVM = 19, 40  # earlier versions lack models of the recent Neoverse cores
 COVERAGE = 0.98

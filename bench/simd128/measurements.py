@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from builds import execute
-from workloads import Workload, recorded_hashes
+from simd128.builds import execute
+from simd128.workloads import Workload, recorded_hashes
 
 INSTRUCTION_SIZE = 4
 

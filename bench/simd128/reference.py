@@ -4,10 +4,14 @@
 from __future__ import annotations
 
 import bisect
+import sys
+from pathlib import Path
+
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 
 import numpy as np
 from numpy.typing import NDArray
-from workloads import FULL, SMALL, Workload
+from simd128.workloads import FULL, SMALL, Workload
 
 
 def random_bits(positions: NDArray[np.uint64]) -> NDArray[np.uint64]:

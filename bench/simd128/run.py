@@ -17,13 +17,12 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-sys.path.insert(1, str(Path(__file__).resolve().parent.parent))
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 
-import builds
-import cycles
-from measurements import Result, run_emulated, run_natively
 from report import Cell, geometric_mean, number, print_slower, print_table, print_versions
-from workloads import FULL, SMALL
+from simd128 import builds, cycles
+from simd128.measurements import Result, run_emulated, run_natively
+from simd128.workloads import FULL, SMALL
 
 HIGHWAY = "Highway"
 COMPILERS = ("gcc", "zig")

@@ -19,14 +19,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
+
 import numpy as np
-from kinds_of_data import KINDS, generate
 from numpy.typing import NDArray
+from report import Cell, geometric_mean, print_table, progress
+from tuning.kinds_of_data import KINDS, generate
 
 import spiraltorch as st
-
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
-from report import Cell, geometric_mean, print_table, progress
 
 LIMIT = 1.5
 MIN_ROUNDS, MAX_ROUNDS, SUSPICIOUS = 3, 15, 1.25  # a suspicious slowdown gets more rounds, to rule out noise

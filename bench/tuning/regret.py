@@ -20,12 +20,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-import numpy as np
-from kinds_of_data import KINDS, describe, generate
-from numpy.typing import NDArray
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
+import numpy as np
+from numpy.typing import NDArray
 from report import ROOT, geometric_mean, print_table, progress
+from tuning.kinds_of_data import KINDS, describe, generate
 
 SHAPES = "2x200,1x4096,2048x100,256x1000,64x4096,8x65536,1x1048576"
 DTYPES = {"float32": 1, "float64": 2, "int64": 11}  # st_dtype

@@ -22,12 +22,12 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-sys.path.insert(1, str(Path(__file__).resolve().parent.parent))
+sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 
 import numpy as np
-from kinds_of_data import KINDS, describe, generate
 from report import Cell, print_summary, print_table, print_versions
-from selection import HOPELESS, OURS
+from selection.sweep import HOPELESS, OURS
+from tuning.kinds_of_data import KINDS, describe, generate
 
 os.environ["POLARS_MAX_THREADS"] = "1"
 st = importlib.import_module("spiraltorch")

@@ -47,5 +47,6 @@ def check(folder, device, quick):
         passed &= succeeds("tests/python/gpu", [sys.executable, "-m", "pytest", "-q", "tests/python/gpu"], environment)
 
     options = ["--models", "mlp", "--steps", "2"] if quick else ["--peers", "torch"] if torch_has_a_gpu() else []
-    timed = subprocess.run([sys.executable, ROOT / "bench/gpu_training.py", "--device", device, *options], env=environment, check=False)
+    timed = subprocess.run([sys.executable, ROOT / "bench/tensors/gpu_training.py", "--device", device, *options], env=environment,
+                           check=False)
     return passed and timed.returncode == 0

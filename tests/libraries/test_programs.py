@@ -124,7 +124,7 @@ def test_the_examples_of_torchmetrics(results_of):
 
 
 def test_the_throughput_of_two_workers():
-    script = HERE.parents[1] / "bench/data_loading.py"
+    script = HERE.parents[1] / "bench/tensors/data_loading.py"
     table = subprocess.run([sys.executable, script], stdout=subprocess.PIPE, text=True, check=True).stdout
     speedups = [float(row.split("|")[4]) for row in table.splitlines() if row.startswith("| ") and "Speedup" not in row]
     assert len(speedups) == 3 and min(speedups) >= 0.9, table

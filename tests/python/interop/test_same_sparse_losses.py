@@ -15,7 +15,7 @@ STEPS = 20
 
 @pytest.mark.parametrize("name", ["experts", "autoencoder", "autoencoder by rows"])
 def test_losses_are_the_same(name, monkeypatch):
-    monkeypatch.syspath_prepend(str(ROOT / "bench"))
+    monkeypatch.syspath_prepend(str(ROOT / "bench/tensors"))
     import sparse_models
 
     monkeypatch.setattr(sparse_models, "FEATURES", 512)

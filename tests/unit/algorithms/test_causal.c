@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "../../../bench/staged_load.h"
+#include "../../../bench/deadlines/staged_load.h"
 #include "causal/graph.h"
 #include "failing_host.h"
 #include "sanitized.h"

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "../../../bench/staged_load.h"
+#include "../../../bench/deadlines/staged_load.h"
 #include "base/hash64.h"
 #include "causal/graph.h"
 #include "failing_host.h"

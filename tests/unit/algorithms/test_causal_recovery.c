@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "../../../bench/staged_load.h"
+#include "../../../bench/deadlines/staged_load.h"
 #include "causal/graph.h"
 
 #define CHECK(call) assert_int_equal(call, ST_OK)
