@@ -15,7 +15,7 @@ sys.path.insert(0, str(ROOT / "bench"))
 import overview
 import report
 import results
-import topk
+from selection import topk
 
 RESULTS = [overview.make_result("Search", "Win", "data", {"faiss/loop": 9, "index": 0.5, "blas": 4, "faiss/blas": 2}),
            overview.make_result("Groups", "Loss", "data", {"spiraltorch": 0.005, "polars": 0.0049, "duckdb": 0.006}, scale=1e3)]
