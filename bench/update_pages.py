@@ -7,7 +7,8 @@
     <!-- end of output -->
 
 A command that fails or prints nothing leaves its block unchanged. The other blocks still run, and the exit status is 1.
-The summaries in the README and the guide are then copied from the first paragraphs of blocks.
+The summaries in the README and the guide are then copied from the first paragraphs of blocks. If that is a table, the marker
+`<!-- summary of: PAGE | TEXT | TEXT -->` keeps only the rows that contain one of the texts.
 
 `sh bench/update_pages.sh` installs the peers, builds, and runs this script with its own arguments.
 """
@@ -28,7 +29,8 @@ from report import ROOT, describe_processor, progress, project_version
 PAGES = ROOT / "docs" / "benchmarks"
 START, END = "<!-- output of:", "<!-- end of output -->"
 BLOCK = re.compile(rf"^{START} (?P<command>[^\n]+) -->\n(?P<body>(?:(?!{START})[^\n]*\n)*?){END}$", re.M)
-SUMMARY = re.compile(r"^(?P<start><!-- summary of: (?P<page>\S+) -->\n).*?^(?P<end><!-- end of summary -->)$", re.M | re.S)
+SUMMARY = re.compile(r"^(?P<start><!-- summary of: (?P<page>\S+)(?P<rows>[^\n]*) -->\n).*?^(?P<end><!-- end of summary -->)$",
+                     re.M | re.S)
 interrupts: list[int] = []  # signals are only recorded, so that none can orphan a command or interrupt a write
 
 
@@ -109,6 +111,16 @@ def update_page(page: Path, commands: list[str], timeout: float) -> list[str]:
     return failures
 
 
+def select_rows(table: str, texts: list[str]) -> str:
+    """Return the header of a Markdown table, and the rows that contain one of the texts. Exit if a text is in no row."""
+    lines = table.splitlines()
+    header, rows = lines[:2], lines[2:]
+    for text in texts:
+        if not any(text in row for row in rows):
+            sys.exit(f"no row of the table contains '{text}'; change the summary's marker")
+    return "\n".join(header + [row for row in rows if any(text in row for text in texts)])
+
+
 def update_summary(readme: Path) -> None:
     """Copy the first paragraph of the first block of the page that the README's marker names."""
     def rewrite(summary: re.Match[str]) -> str:
@@ -116,6 +128,8 @@ def update_summary(readme: Path) -> None:
         if not block:
             sys.exit(f"{readme}: {summary['page']} has no block to summarize")
         paragraph = block["body"].strip().partition("\n\n")[0]
+        if texts := summary["rows"].split(" | ")[1:]:
+            paragraph = select_rows(paragraph, texts)
         return f"{summary['start']}\n{paragraph}\n\n{summary['end']}"
 
     text = readme.read_text(encoding="utf-8")

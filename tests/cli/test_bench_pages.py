@@ -76,6 +76,17 @@ def test_the_summary_is_the_first_paragraph_of_a_block(tmp_path):
     assert readme.read_text() == "<!-- summary of: page.md -->\n\nFirst\nparagraph.\n\n<!-- end of summary -->\nRest.\n"
 
 
+def test_a_summary_can_select_rows(tmp_path):
+    (tmp_path / "page.md").write_text(block("true", "\n| case |\n|---|\n| one a |\n| two |\n| three |\n"))
+    readme = tmp_path / "README.md"
+    readme.write_text("<!-- summary of: page.md | three | one a -->\n<!-- end of summary -->\n")
+    update_pages.update_summary(readme)
+    assert readme.read_text().split("\n\n")[1] == "| case |\n|---|\n| one a |\n| three |"
+    readme.write_text("<!-- summary of: page.md | four -->\n<!-- end of summary -->\n")
+    with pytest.raises(SystemExit, match="contains 'four'"):
+        update_pages.update_summary(readme)
+
+
 def test_the_commands_of_the_pages_name_existing_scripts():
     words = [word for page in update_pages.PAGES.glob("*.md") for command in update_pages.find_commands(page) for word in command.split()]
     scripts = [word for word in words if word.startswith(("bench/", "tools/")) and word.endswith((".py", ".sh", ".mjs"))]
