@@ -1,17 +1,28 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""SpiralTorch: exact, deterministic top-k, medians, quantiles and rank windows for arrays of NumPy, torch and others.
-
-Arrays go in as they are, of NumPy, torch, any library with DLPack, or the buffer protocol; results are arrays of the same
-library. No other package is needed, and none is imported. Equal values come lowest index first, on every device and for
-every number of threads; NaN, -0 and ties have a defined place. Twelve dtypes, up to 8 axes, any strides.
+"""Fast, exact top-k, medians, quantiles and ranks of arrays.
 
 >>> import numpy, spiraltorch as st
->>> values, indices = st.topk(numpy.array([3.0, 1.0, 4.0, 1.0, 5.0]), 2)
+>>> x = numpy.array([3.0, 1.0, 4.0, 1.0, 5.0])
+>>> values, indices = st.topk(x, 2)
 >>> values.tolist(), indices.tolist()
 ([5.0, 4.0], [4, 2])
+>>> float(st.median(x)), st.rolling_median(x, 3).tolist()
+(3.0, [nan, nan, 3.0, 1.0, 4.0])
 
-With NumPy there are tensors that learn, by PyTorch's names, so that a script may begin with ``import spiraltorch as torch``: ``tensor``,
-``zeros``, ``randn``, ``no_grad``, ``save``, ``load`` and others, and the modules ``nn``, ``optim``, ``utils.data`` and ``fft``.
+The main functions, each with its own help:
+
+- Selection: ``topk``, ``bottomk``, ``midk``, ``rank_window``, ``rankdata``.
+- Statistics: ``median``, ``quantile``, ``trimmed_mean``, ``mad``, ``iqr``, ``sigma_clip``. With ``by=``, they work within groups.
+- Windows: ``rolling_median``, ``rolling_quantile``, ``median_filter``.
+- Data larger than memory: ``stream_topk``, ``stream_quantile``, ``QuantileSketch``, and the modules ``dask`` and ``spark``.
+- Applications: ``nearest`` and ``Index`` for vector search, ``sample`` for LLM tokens, and the module ``fft``.
+- ``accelerate`` speeds up the same calls in unchanged NumPy, pandas, SciPy and PyTorch code.
+
+Inputs may be NumPy arrays, PyTorch tensors, other DLPack arrays, lists, or columns of pandas, polars and Arrow. Selections are
+deterministic: equal values are ordered by index, on every device and for any number of threads.
+
+The package also has a PyTorch-compatible tensor runtime, which needs NumPy: ``tensor``, ``nn``, ``optim`` and so on. Call
+``use_torch_semantics()`` before you use it, or ``as_torch()`` to run a program that imports ``torch``.
 """
 from __future__ import annotations
 
