@@ -66,7 +66,8 @@ def environment(tmp_path_factory):
 @pytest.mark.parametrize("page, runs, files", [("README.md", 1, 0), ("docs/getting-started/cli.md", 9, 0), ("docs/guide/csv.md", 11, 0),
                                                ("docs/getting-started/c.md", 4, 2), ("docs/ml/hierarchy-embeddings.md", 3, 0), ("docs/guide/knn.md", 2, 0),
                                                ("docs/guide/fft.md", 6, 1), ("docs/guide/signals.md", 4, 0), ("docs/tuning/matmul.md", 1, 1),
-                                               ("docs/reference/names.md", 4, 3), ("docs/guide/logs.md", 4, 0)])
+                                               ("docs/reference/names.md", 4, 3), ("docs/guide/logs.md", 4, 0),
+                                               ("docs/reference/text-input.md", 6, 0)])
 def test_the_examples_print_what_the_page_says(page, runs, files, tmp_path, environment):
     text = (ROOT / page).read_text(encoding="utf-8")
     kinds = [step[0] for step in steps(text)]
