@@ -14,6 +14,7 @@
 #include "base/min_max.h"
 #include "base/struct_compat.h"
 #include "groups/key_source.h"
+#include "rank/element_bits.h"
 #include "spiraltorch/sample.h"
 
 enum { BATCH = 128 };
@@ -215,39 +216,51 @@ INLINE st_status encode_long(int32_t layout, size_t size, st_key_encoder *encode
     return ST_OK;
 }
 
-/* An entry of a direct-mapped cache of integer keys. */
-typedef struct cached_code {
-    uint64_t word;
-    int32_t code;
-} cached_code;
+enum { CACHE_BITS = 17, MAX_CACHED_KEYS = 1 << 14, MIN_CACHED_ROWS = 1 << 15 };
 
-enum { CACHE_BITS = 14, MIN_CACHED_ROWS = 1 << 15 };
+/* A direct-mapped cache of integer keys. Its slots are small and many, because each collision costs a mispredicted branch. */
+typedef struct key_cache {
+    uint16_t codes[1 << CACHE_BITS];
+    uint64_t words[MAX_CACHED_KEYS]; /* by code */
+} key_cache;
+
+INLINE uint16_t *slot_of(key_cache *cache, uint64_t word) { return &cache->codes[word * GOLDEN_RATIO >> (64 - CACHE_BITS)]; }
+
+/* Writes codes from `row` on, until a key is not in the cache, and returns that row. */
+INLINE size_t encode_hits(size_t size, key_cache *cache, const char *items, size_t row, size_t length, int32_t *restrict codes) {
+#pragma GCC unroll 4
+    for (; row < length; row++) {
+        const uint64_t word = st_load_bits(size, items + row * size);
+        const uint16_t code = *slot_of(cache, word);
+        if (__builtin_expect(cache->words[code] != word, 0)) break;
+        codes[row] = code;
+    }
+    return row;
+}
 
 /*
  * Encodes a long column of integers without nulls for as long as it has few distinct keys, and sets *done to the number of rows. A hit in
- * the cache takes one multiplication and one load. Keys that collide there fall back on the seeded table.
+ * the cache takes one multiplication and two loads. Keys that collide there fall back on the seeded table.
  */
 INLINE st_status encode_cached(size_t size, st_key_encoder *encoder, const st_key_column *column, int32_t *codes, size_t *done) {
     const char *const items = column->items;
     const size_t length = (size_t)column->length;
-    cached_code *cache = st_allocate_zeroed(&encoder->host, sizeof *cache << CACHE_BITS);
+    key_cache *cache = st_allocate(&encoder->host, sizeof *cache);
     if (cache == NULL) return fail_memory(encoder);
-    cache[0].word = 1; /* now every vacant entry holds a word that belongs in another one */
     st_status status = ST_OK;
     size_t row = 0;
-    for (; row < length; row++) {
-        uint64_t word = 0;
-        memcpy(&word, items + row * size, size);
-        cached_code *cached = &cache[word * GOLDEN_RATIO >> (64 - CACHE_BITS)];
-        if (__builtin_expect(cached->word != word, 0)) {
-            const entry key = {word, (uint64_t)size << TAG_SHIFT};
-            if (encoder->mask >= SPARSE_SLOTS) break;
-            if ((status = find_or_add(encoder, key, hash_of(encoder->seeds, key), &cached->code)) != ST_OK) break;
-            cached->word = word;
-        }
-        codes[row] = cached->code;
+    for (; row < length; row = encode_hits(size, cache, items, row + 1, length, codes)) {
+        entry key = {0, (uint64_t)size << TAG_SHIFT};
+        memcpy(&key.low, items + row * size, size);
+        int32_t found;
+        if ((status = find_or_add(encoder, key, hash_of(encoder->seeds, key), &found)) != ST_OK || found >= MAX_CACHED_KEYS) break;
+        const uint16_t code = (uint16_t)found;
+        codes[row] = code;
+        for (size_t i = 0; row == 0 && i < 1 << CACHE_BITS; i++) cache->codes[i] = code; /* so that every slot has a valid code */
+        cache->words[code] = st_load_bits(size, &key.low);
+        *slot_of(cache, cache->words[code]) = code;
     }
-    st_release(&encoder->host, cache, sizeof *cache << CACHE_BITS);
+    st_release(&encoder->host, cache, sizeof *cache);
     *done = row;
     return status;
 }
@@ -255,7 +268,8 @@ INLINE st_status encode_cached(size_t size, st_key_encoder *encoder, const st_ke
 INLINE st_status add_rows(int32_t layout, size_t size, st_key_encoder *encoder, st_key_column column, int64_t first_row, int32_t *codes) {
     entry keys[BATCH];
     size_t row = 0;
-    const int is_cached = layout == ST_KEYS_FIXED && size != 0 && column.validity == NULL && column.length >= MIN_CACHED_ROWS;
+    const int is_cached = layout == ST_KEYS_FIXED && size != 0 && column.validity == NULL && column.length >= MIN_CACHED_ROWS &&
+                          encoder->count < MAX_CACHED_KEYS;
     st_status status = is_cached ? encode_cached(size, encoder, &column, codes, &row) : ST_OK;
     for (size_t count; row < (size_t)column.length && status == ST_OK; row += count) {
         if (layout != ST_KEYS_FIXED && (status = encode_long(layout, size, encoder, &column, &row, codes)) != ST_OK) break;

@@ -158,10 +158,13 @@ static void test_many_keys_with_failing_memory(void **state) {
     }
 }
 
-/* Long columns with few keys go through a cache, in which some of these collide. 0 and 1 are the words of its vacant entries. */
+/*
+ * Long columns with few keys go through a cache, in which some of these collide. The second column starts with a key whose code is not 0,
+ * and has more keys than the cache holds.
+ */
 static void test_long_columns_match_their_short_pieces(void **state) {
     (void)state;
-    enum { DISTINCT = 2000, LENGTH = 70000, PIECE = 1000 };
+    enum { FEW = 2000, DISTINCT = 40000, LENGTH = 70000, PIECE = 1000 };
     static uint64_t distinct[DISTINCT];
     static char items[LENGTH * 8];
     static int32_t codes[LENGTH], expected[LENGTH];
@@ -169,17 +172,19 @@ static void test_long_columns_match_their_short_pieces(void **state) {
     for (int i = 0; i < DISTINCT; i++) distinct[i] = (uint64_t)(i < 2 ? i : below(INT64_MAX));
     for (int64_t size = 1; size <= 8; size *= 2) {
         st_key_encoder *at_once, *by_pieces;
-        st_key_column column = {sizeof column, ST_KEYS_FIXED, LENGTH, items, .item_size = size};
-        for (int64_t i = 0; i < LENGTH; i++) memcpy(items + i * size, &distinct[below(DISTINCT)], (size_t)size);
         assert_int_equal(st_key_encoder_open(NULL, &at_once), ST_OK);
         assert_int_equal(st_key_encoder_open(NULL, &by_pieces), ST_OK);
-        assert_int_equal(st_key_encoder_add(at_once, &column, codes), ST_OK);
-        column.length = PIECE;
-        for (int64_t first = 0; first < LENGTH; first += PIECE) {
-            column.items = items + first * size;
-            assert_int_equal(st_key_encoder_add(by_pieces, &column, expected + first), ST_OK);
+        for (int64_t keys = FEW; keys <= DISTINCT; keys += DISTINCT - FEW) {
+            st_key_column column = {sizeof column, ST_KEYS_FIXED, LENGTH, items, .item_size = size};
+            for (int64_t i = 0; i < LENGTH; i++) memcpy(items + i * size, &distinct[below(keys)], (size_t)size);
+            assert_int_equal(st_key_encoder_add(at_once, &column, codes), ST_OK);
+            column.length = PIECE;
+            for (int64_t first = 0; first < LENGTH; first += PIECE) {
+                column.items = items + first * size;
+                assert_int_equal(st_key_encoder_add(by_pieces, &column, expected + first), ST_OK);
+            }
+            assert_memory_equal(codes, expected, sizeof codes);
         }
-        assert_memory_equal(codes, expected, sizeof codes);
         st_key_encoder_close(at_once);
         st_key_encoder_close(by_pieces);
     }
