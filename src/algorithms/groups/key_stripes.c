@@ -33,6 +33,20 @@ typedef struct stripe_job {
     stripe *stripes;
 } stripe_job;
 
+/* Returns the first position from `at` on that has the code, or else the last. In sorted keys it is far away, so runs are tested at once.
+ */
+static int64_t find_code(const int32_t *codes, int64_t at, int64_t length, int32_t code) {
+    enum { RUN = 16 };
+    for (; at + RUN < length; at += RUN) {
+        int32_t matches = 0;
+#pragma GCC unroll 1 /* so that it is vectorized instead */
+        for (int64_t i = 0; i < RUN; i++) matches |= -(codes[at + i] == code);
+        if (matches != 0) break;
+    }
+    while (at + 1 < length && codes[at] != code) at++;
+    return at;
+}
+
 /* Encodes the rows [first, end), and writes the first rows of the added keys from first_rows[first] on. */
 static st_status encode_rows(const stripe_job *job, st_key_encoder *encoder, int64_t first, int64_t end) {
     int64_t *first_rows = job->result->first_rows + first;
@@ -42,11 +56,9 @@ static st_status encode_rows(const stripe_job *job, st_key_encoder *encoder, int
         int64_t next = st_key_encoder_count(encoder);
         const st_status status = st_is_stopped() ? st_stopped() : st_key_encoder_add_column(encoder, &keys, first, codes);
         if (status != ST_OK) return status;
-        for (int64_t i = 0, count = st_key_encoder_count(encoder); next < count && i < keys.length; i++) {
-            const int is_new = codes[i] == next;
-            *first_rows = first + i; /* the next row overwrites it unless the key is new */
-            first_rows += is_new;
-            next += is_new;
+        for (int64_t at = 0, count = st_key_encoder_count(encoder); next < count; next++) {
+            at = find_code(codes, at, keys.length, (int32_t)next);
+            *first_rows++ = first + at;
         }
         first += keys.length;
     }
