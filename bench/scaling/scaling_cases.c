@@ -293,7 +293,7 @@ const scaling_case scaling_cases[] = {
     {"medians by 1,000,000 keys", medians_by_key, 10 * M, 1300 * K, ST_F64, .keys = M},
     {"medians by 1,000,000 dense keys", medians_by_key, 10 * M, 1300 * K, ST_F64, .keys = M, .has_dense_keys = 1},
     {"medians by keys, one with half the rows", medians_by_key, 10 * M, 1300 * K, ST_F64, .keys = 200 * K, .has_heavy_key = 1},
-    {"top 3 by 1,000 keys", top_k_by_key, 10 * M, 1300 * K, ST_F64, .size = 3, .keys = K},
+    {"top 3 by 1,000 keys", top_k_by_key, 10 * M, 5 * M, ST_F64, .size = 3, .keys = K},
     {"top 3 by 200,000 keys", top_k_by_key, 10 * M, 1300 * K, ST_F64, .size = 3, .keys = 200 * K},
     {"top 3 by 1,000,000 keys", top_k_by_key, 10 * M, 1300 * K, ST_F64, .size = 3, .keys = M},
     {"top 3 by keys, one with half the rows", top_k_by_key, 10 * M, 1300 * K, ST_F64, .size = 3, .keys = 200 * K, .has_heavy_key = 1},

@@ -40,12 +40,9 @@ LIMITS = {
     "medians of groups of 100": (4, 6, 6),
     "medians by 1,000 keys": (5, 8, 9),
     "medians by keys, one with half the rows": (7, 5.5, 6),
-    "top 3 by 1,000 keys": (5, 6, 6),
+    "top 3 by 1,000 keys": (2, 10, 19),
     "top 3 by 1,000,000 keys": (1, 12, 12),
 }
-
-# These need an allowance on small inputs. Partitioning trades cache misses for instructions, and each stripe's heaps must fill up first.
-EXTRA_WORK = {"medians by keys, one with half the rows": 1.15, "top 3 by 1,000 keys": 1.25}
 
 
 @pytest.fixture(scope="module")
@@ -75,4 +72,4 @@ def test_threads_share_the_work(work, name):
 @pytest.mark.parametrize("name", LIMITS)
 def test_threads_do_not_multiply_the_work(work, name):
     for threads, limit in MAX_TOTAL_WORK.items():
-        assert work[name, threads][0] / work[name, 1][0] <= limit * EXTRA_WORK.get(name, 1), f"{threads} threads"
+        assert work[name, threads][0] / work[name, 1][0] <= limit, f"{threads} threads"
