@@ -79,6 +79,23 @@ if __name__ == "__main__":
     assert run(tmp_path, program, ST_NUM_THREADS="3") == ("<numpy.median, accelerated by SpiralTorch> 3\nFalse\n", [])
 
 
+def test_workers_also_get_the_semantics_that_the_program_chose(tmp_path):
+    program = """
+import multiprocessing, numpy, spiraltorch
+
+def describe():
+    x = spiraltorch.zeros(2)
+    x.detach().add_(1)
+    return repr(numpy.median), x.tolist()
+
+if __name__ == "__main__":
+    spiraltorch.use_torch_semantics()
+    with multiprocessing.get_context("spawn").Pool(1) as pool:
+        print(*pool.apply(describe))
+"""
+    assert run(tmp_path, program) == ("<numpy.median, accelerated by SpiralTorch> [1.0, 1.0]\n", [])
+
+
 def test_a_safe_path_is_left_alone(tmp_path):
     output, _ = run(tmp_path, "import sys; print(sys.path)", PYTHONSAFEPATH="1")
     assert output == subprocess.check_output([sys.executable, "-P", "main.py"], text=True, timeout=120, cwd=tmp_path)

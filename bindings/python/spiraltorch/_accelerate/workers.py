@@ -83,7 +83,7 @@ def _extend_preparation_data(module: str, folder: str | None) -> None:
     @functools.wraps(original)
     def get_preparation_data(*args: Any, **kwargs: Any) -> Any:
         set_path = _Call(setattr, _Call(importlib.import_module, "sys"), "path", [*sys.path, _package_parent])
-        return original(*args, **kwargs) | {"spiraltorch": (set_path, _Call(_start_worker, folder))}
+        return original(*args, **kwargs) | {"spiraltorch.accelerate": (set_path, _Call(_start_worker, folder))}
 
     sys.modules[module].get_preparation_data = get_preparation_data  # type: ignore[attr-defined]
 
