@@ -132,6 +132,8 @@ def main() -> None:
     elif sys.argv[1].endswith(".py"):
         _run_file()
     else:
+        if sys.argv[1] in ("-h", "--help"):
+            print(__doc__, end="\n\n", flush=True)
         _run_program()
 
 

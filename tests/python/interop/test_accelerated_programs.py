@@ -101,6 +101,12 @@ def test_a_safe_path_is_left_alone(tmp_path):
     assert output == subprocess.check_output([sys.executable, "-P", "main.py"], text=True, timeout=120, cwd=tmp_path)
 
 
+@pytest.mark.parametrize("option", ["--help", "-h"])
+def test_the_help_has_the_options_of_the_launcher_and_the_commands(option):
+    printed = subprocess.check_output([sys.executable, "-m", "spiraltorch", option], text=True, timeout=120)
+    assert printed.index("--accelerate [--report] FILE.py") < printed.index("  topk  ")
+
+
 def test_the_order_of_the_options(tmp_path):
     (tmp_path / "main.py").write_text("import sys; print(sys.argv)", encoding="utf-8")
     swapped, alone = (subprocess.run([sys.executable, "-m", "spiraltorch", "--report", *options, "main.py", "--report"], text=True,
