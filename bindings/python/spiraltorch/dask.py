@@ -142,7 +142,7 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
     Each chunk is read twice, and is recomputed for the second pass unless it is in memory. The first pass bounds each quantile, and the
     second gathers the elements between the bounds. A chunk of n elements sends about 4.5 sqrt(n) per quantile and row.
 
-    Returns a Dask array, with a leading axis for q if q is a sequence.
+    Returns a Dask array, with a leading axis for q if q is a sequence. With by, returns a Dask Series or DataFrame.
 
     Raises the same errors as topk, and Error if the second pass reads different data than the first.
 
@@ -153,7 +153,7 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
     """
     if by is not None:
         if dim is not None or axis is not ... or keepdim or keepdims is not ...:
-            raise TypeError("by: requires a series, so the axis and keepdims options do not apply")
+            raise TypeError("by: groups the rows of a table, so dim and keepdim do not apply; leave them out")
         return groups.quantile(x, q, by, method, nan)
     x = _array(x)
     probe = np.zeros((1,) * x.ndim, x.dtype)

@@ -210,7 +210,7 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
     frames, pandas = (importlib.import_module(name) for name in ("dask.dataframe", "pandas"))
     keys = list(by) if isinstance(by, (list, tuple)) else [by]
     if not keys or not isinstance(x, (frames.Series, frames.DataFrame)) or not all(isinstance(each, frames.Series) for each in keys):
-        raise TypeError("by: requires a dask.dataframe series, as in quantile(frame.ms, 0.99, by=frame.host)")
+        raise TypeError("by: x and the keys must be columns of a Dask DataFrame, as in quantile(frame.ms, 0.99, by=frame.host)")
     x, *keys = (each.to_series() if isinstance(each, frames.Index) else each for each in (x, *keys))
     dtypes = [_engine.quantile(np.zeros(1, numbers_of(each).dtype), q, method=method, nan=nan).dtype for each in _columns_of(x._meta)]
     if not dtypes:
