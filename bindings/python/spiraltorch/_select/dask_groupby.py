@@ -12,7 +12,7 @@ import numpy as np
 from .. import _engine
 from .._inputs.adapter import read
 from .._inputs.base import Input, NDArray
-from .group_messages import KeyColumns, Message, merge, split
+from .group_messages import KeyColumns, Message, merge, renumber, split
 from .partial_groups import CHANGED, GroupQuantiles, Partition, Result
 from .partial_topk import top_rows
 from .shards import numbers_of, task, unified
@@ -98,7 +98,7 @@ def _read(part: Any, key_count: int) -> Partition | None:
     values, is_complete = columns[key_count:], _is_complete(keys)
     if not is_complete.all():
         rows = np.flatnonzero(is_complete.take(codes))
-        codes = (np.cumsum(is_complete, dtype="i4") - np.int32(1)).take(codes.take(rows))
+        codes = renumber(codes.take(rows), is_complete)
         keys, values = keys.take(np.flatnonzero(is_complete)), [each.take(rows) for each in values]
     return Partition(keys, [(codes, numbers_of(each)) for each in values]) if len(keys) > 0 else None
 

@@ -68,6 +68,11 @@ class KeyColumns:
         return combined
 
 
+def renumber(groups: NDArray, is_kept: NDArray) -> NDArray:
+    """Number groups from 0 again, after the others and their rows have been dropped."""
+    return groups if is_kept.all() else (np.cumsum(is_kept, dtype="i4") - np.int32(1)).take(groups)
+
+
 def mixed(bits: NDArray) -> NDArray:
     """Return a bijective hash of each uint64, in which every input bit affects all output bits. The constants are SplitMix64's."""
     bits = bits + np.uint64(0x9E3779B97F4A7C15)

@@ -31,7 +31,7 @@ import numpy as np
 from .. import _engine
 from .._inputs.base import NDArray
 from .._inputs.columns import Column
-from .group_messages import KeyColumns, Message, Table, merge, mixed
+from .group_messages import KeyColumns, Message, Table, merge, mixed, renumber
 from .group_operations import Groups, Quantiles
 from .partial_topk import sort_order
 from .two_pass_quantile import between, like_bounds, places_of, result_dtype
@@ -123,8 +123,8 @@ def _summed_totals(message: Message, column: int, whole: Table) -> tuple[list[ND
 def fingerprint(message: Message) -> int:
     """Return a checksum of all keys and elements that a merged message stands for, whether they were sent, sampled or counted."""
     hashes = message.keys.hashes()
-    for column, probe in enumerate(message.probes):
-        for total in _summed_totals(message, column, message.tables.get((column, "values"), (np.empty(0, "i4"), probe[:0])))[0]:
+    for column in range(len(message.probes)):
+        for total in _summed_totals(message, column, message.tables[column, "values"])[0]:
             hashes = mixed(hashes + total.astype("u8"))
     return int(hashes.sum())
 
@@ -176,9 +176,7 @@ class GroupQuantiles:
 
     def _sample(self, groups: NDArray, values: NDArray, sizes: NDArray) -> Table:
         """Select elements at evenly spaced ranks of each group, including the first and the last."""
-        present = np.flatnonzero(sizes)
-        if len(present) < len(sizes):
-            groups = (np.cumsum(sizes > 0, dtype="i4") - np.int32(1)).take(groups)
+        groups, present = renumber(groups, sizes > 0), np.flatnonzero(sizes)
         sizes = sizes[present]
         shares = np.linspace(0, 1, math.ceil(math.sqrt(len(values) / max(len(sizes), 1) * len(self.q)) / 2) + 2)
         samples = _engine_quantiles(groups, values, len(sizes), shares, "lower", "propagate")
@@ -241,10 +239,9 @@ class GroupQuantiles:
         is_whole = ~self._is_sampled(message)
         result = Result(message.keys.take(np.flatnonzero(is_whole)), [], [])
         count = len(result.keys)
-        for column, probe in enumerate(message.probes):
-            groups, values = _of_groups(message.tables.get((column, "values"), (np.empty(0, "i4"), probe[:0])), is_whole)
-            if count < len(is_whole):
-                groups = (np.cumsum(is_whole, dtype="i4") - np.int32(1)).take(groups)
+        for column in range(len(message.probes)):
+            groups, values = _of_groups(message.tables[column, "values"], is_whole)
+            groups = renumber(groups, is_whole)
             if self.nan != "greatest":
                 result.values.append(_engine_quantiles(groups, values, count, self.q, self.method, self.nan))
                 result.is_filled.append(np.ones(count, bool))
@@ -276,8 +273,7 @@ class GroupQuantiles:
             if bounds is None or len(bounded) == 0:
                 continue
             groups, values = _of_groups(table, is_bounded)
-            if len(bounded) < count:
-                groups = (np.cumsum(is_bounded, dtype="i4") - np.int32(1)).take(groups)
+            groups = renumber(groups, is_bounded)
             lower, upper = (each[position[bounded]] for each in bounds.tables[column, "bounds"][1:3])
             message.probes[column] = bounds.probes[column]
             for name, (own, *rest) in self._count_column(groups, like_bounds(values, bounds.probes[column]), lower, upper).items():
