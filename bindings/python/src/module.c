@@ -4,7 +4,6 @@
 
 #include "arrays/adapter.h"
 #include "arrays/dlpack.h"
-#include "common/cluster_task.h"
 #include "common/grad_mode.h"
 #include "common/handles.h"
 #include "common/hooking.h"

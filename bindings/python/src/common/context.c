@@ -6,7 +6,7 @@
  * It sees no GPUs until a call may need one: looking for them opens their drivers, which takes longer than most programs' calls, and some
  * write to standard error.
  *
- * Calls from a Dask or Spark task get a twin of it with one thread; see cluster_task.h.
+ * Calls from a Dask or Spark task get a twin of it with one thread; see thread_setting.h.
  */
 #include <sched.h>
 #include <stdatomic.h>
@@ -14,7 +14,6 @@
 #include <string.h>
 
 #include "common/arguments.h"
-#include "common/cluster_task.h"
 #include "common/fft_plan_cache.h"
 #include "common/json_parser.h"
 #include "common/signals.h"
