@@ -136,6 +136,15 @@ def test_a_private_hook_stays_out(toy: Any, function: Callable[..., Any], attrib
         assert "sums" not in handle.report()
 
 
+def test_a_trial_call_compares_labels(toy: Any) -> None:
+    pd = pytest.importorskip("pandas")
+    table = pd.DataFrame({"a": TEN})
+    with st.accelerate() as handle:
+        install(lambda values: values.sum().rename({"a": "b"}), private=Private((2, 10), (2, 10), lambda: [(table,)]))
+        assert toy.total(table).to_dict() == {"a": 45}
+    assert "gave another result" in handle.report()
+
+
 def test_a_private_hook_is_compared_once_at_its_first_use(toy: Any) -> None:
     sizes = []
     library = Library("toy")

@@ -149,7 +149,7 @@ class _Replacement:
 def size_of(data: Any) -> int:
     """Return the number of elements of an array, or the length of a list."""
     size = len(data) if type(data) in (list, tuple) else getattr(data, "size", 0)
-    return size if type(size) is int else 0
+    return int(size) if isinstance(size, (int, np.integer)) else 0
 
 
 class _Hook:
