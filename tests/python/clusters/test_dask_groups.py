@@ -81,6 +81,12 @@ KEYS = {
 }
 
 
+@pytest.mark.parametrize("dtype", [float, object])
+def test_zeros_of_both_signs_in_different_partitions_are_one_key(dtype):
+    frame = frame_of([pd.DataFrame({"key": pd.Series([(-1) ** number * 0.0], dtype=dtype), "v": number}) for number in range(13)])
+    assert list(st.dask.median(frame.v, by=frame.key).compute().items()) == [(0, 6)]
+
+
 def sorted_rows(table, n, column, by, ascending):
     ranked = table.dropna(subset=by).sort_values(column, ascending=ascending, kind="stable")
     return ranked[ranked.groupby(by, observed=True).cumcount() < n].sort_values(by, kind="stable")

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """The stages that spiraltorch.spark runs on executors, on Arrow batches and without a JVM. tests/spark runs them in Spark."""
+import decimal
 import pickle
 
 import numpy as np
@@ -66,6 +67,11 @@ def test_one_changed_value_raises(key):
         quantiles(table, table.set_column(1, "v", pa.array(values)))
 
 
+def test_the_order_of_rows_does_not_decide_the_sign_of_a_zero():
+    table = pa.table({"k": np.zeros(20), "v": np.repeat([0.0, -0.0], 10)})
+    assert repr(quantiles(table, table)) == "{'0.0': [0.0, 0.0]}"
+
+
 def test_what_the_driver_receives_does_not_grow(monkeypatch):
     monkeypatch.setattr(tasks, "_MAX_BOUNDED", 30)
     tables = [pa.table({"k": np.arange(rows) // 20, "v": np.sin(np.arange(rows))}) for rows in (2000, 20_000)]
@@ -81,3 +87,12 @@ def test_candidates_include_the_top_rows(largest):
                    for each in (kept, table))
     np.testing.assert_equal(ours, every)
     assert len(kept) < len(table) / 4
+
+
+@pytest.mark.parametrize("largest", [True, False])
+@pytest.mark.parametrize("step", [1, 2**62 + 1, 10**35 + 1])
+def test_candidates_of_wide_decimals(step, largest):
+    values = [decimal.Decimal(number * step) for number in (3, -7, 0, 90, -1, 5, -99, 2)]
+    table = pa.table({"k": [0] * 9, "v": pa.array([*values, None], pa.decimal128(38, 0))})
+    kept = pa.Table.from_batches(tasks.top_candidates(table.to_batches(), 2, 1, [0], largest))
+    assert set(kept["v"].to_pylist()) == set(sorted(values, reverse=largest)[:2])

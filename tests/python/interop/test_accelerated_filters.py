@@ -93,6 +93,17 @@ def test_generic_filter(name):
     compare("scipy.ndimage.generic_filter", [late(ndimage, "generic_filter", IMAGE[:5, :5], np.mean, 3)], 0)
 
 
+def test_filters_that_read_their_own_results_are_passed_on():
+    def in_place(call):
+        image = BYTES[:9, :12].copy()
+        return call(image, image[:])
+
+    calls = [lambda: in_place(lambda image, out: ndimage.generic_filter(image, np.median, 3, output=out))]
+    compare("scipy.ndimage.generic_filter", calls, 0)
+    rank = pytest.importorskip("skimage.filters.rank")
+    compare("skimage.filters.rank.median", [lambda: in_place(lambda image, out: rank.median(image, CROSS, out=out))], 0)
+
+
 def test_rank_filters_of_scikit_image():
     rank = pytest.importorskip("skimage.filters.rank")
     rng = np.random.default_rng(2)

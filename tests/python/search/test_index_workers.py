@@ -100,3 +100,22 @@ def test_a_save_waits_for_the_lock_of_a_file_that_is_then_replaced(tmp_path):
         (tmp_path / "new.index").replace(path)
     saving.join()
     assert list(st.Index.load(path)) == ["a", "b", "c"]
+
+
+def test_a_refresh_cannot_renumber_an_id_that_is_being_removed(tmp_path, monkeypatch):
+    st.Index([[0.0, 1.0]], ["old"]).save(tmp_path / "a.index")
+    other, index = (st.Index.load(tmp_path / "a.index") for _ in range(2))
+    other.add([1.0, 1.0], "theirs")
+    other.save()
+    index.add([2.0, 1.0], "ours")
+    refreshing, remove = threading.Thread(target=index.refresh), st._engine.index_remove
+
+    def remove_later(*arguments):
+        refreshing.start()
+        refreshing.join(0.1)
+        return remove(*arguments)
+
+    monkeypatch.setattr(st._engine, "index_remove", remove_later)
+    index.remove("ours")
+    refreshing.join()
+    assert list(index) == ["old", "theirs"]
