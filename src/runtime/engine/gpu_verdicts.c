@@ -13,9 +13,11 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/struct_compat.h"
+#include "io/lock_file.h"
 #include "io/state_folder.h"
 #include "spiraltorch/io.h"
 #include "table/table.h"
+#include "table/table_text.h"
 
 #define FILE_NAME "gpus.txt"
 
@@ -95,18 +97,18 @@ static size_t print_line(const record *item, char *line) {
     return (size_t)snprintf(line, LINE_BYTES, "%s %.15s %.*s\n", words[item->verdict], item->backend, name_length, item->name);
 }
 
+/* The caller holds the lock, so that no other process writes between the reading and the writing. */
 static st_status write_record(const st_host *host, const record *latest) {
     char path[ST_STATE_PATH_BYTES], text[FILE_BYTES];
     record_list list;
     st_status status = read_records(host, &list);
-    size_t used = print_line(latest, text);
+    size_t used = print_line(latest, text), lines = 1;
     for (int32_t i = 0; i < list.count && status == ST_OK; i++) {
         const record *item = &list.items[i];
         const int is_same_gpu = key_of(item) == key_of(latest);
         if (is_same_gpu && latest->verdict == ST_VERDICT_TUNED) return ST_OK;
-        if (!is_same_gpu && i < ST_MAX_VERDICTS - 1) used += print_line(item, text + used);
+        if (!is_same_gpu && lines++ < ST_MAX_VERDICTS) used += print_line(item, text + used);
     }
-    if (status == ST_OK) status = st_state_folder_make();
     if (status == ST_OK) status = st_state_path(FILE_NAME, path);
     return status == ST_OK ? st_file_write(host, path, text, used) : status;
 }
@@ -124,6 +126,11 @@ st_status st_device_record_verdict(const st_device_info *device, int32_t verdict
     record latest = {.verdict = verdict};
     snprintf(latest.backend, sizeof latest.backend, "%.15s", info.backend);
     snprintf(latest.name, sizeof latest.name, "%.127s", info.name);
+    int lock = -1;
     status = st_host_resolve(NULL, &host);
-    return status == ST_OK ? write_record(&host, &latest) : status;
+    if (status == ST_OK) status = st_state_folder_make();
+    if (status == ST_OK) status = st_table_lock_installed(&lock);
+    if (status == ST_OK) status = write_record(&host, &latest);
+    st_lock_give(lock);
+    return status;
 }
