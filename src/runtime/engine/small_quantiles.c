@@ -61,7 +61,7 @@ static void store_element(const small_row *row, int64_t key, int64_t rank, void 
 
 /* Two quantiles that need one rank each, such as the middle two elements, share a search. */
 static void find_keys(const small_row *row, point *points, int64_t count) {
-    if (count == 2 && points[0].below == points[0].above && points[1].below == points[1].above && points[0].below <= points[1].below) {
+    if (count == 2 && points[0].below == points[0].above && points[1].below == points[1].above) {
         const st_key_range both = row->kernels->pick(row->numbers, row->count, (size_t)points[0].below, (size_t)points[1].below).keys;
         points[0].keys = (st_key_range){both.low, both.low};
         points[1].keys = (st_key_range){both.high, both.high};

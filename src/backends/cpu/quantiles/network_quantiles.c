@@ -59,8 +59,6 @@ struct st_network {
     double *weights;
 };
 
-static size_t round_up(size_t value, size_t multiple) { return (value + multiple - 1) & ~(multiple - 1); }
-
 /* ---- The comparators ---- */
 
 /*
@@ -92,17 +90,17 @@ static size_t max_pairs(size_t blocks) { return 18 * blocks; }
 
 static void *reserve(char *scratch, size_t *used, size_t bytes) {
     const size_t at = *used;
-    *used += round_up(bytes, 64);
+    *used += st_round_up(bytes, 64);
     return scratch == NULL ? NULL : scratch + at;
 }
 
 /* Sets the sizes and buffers, and returns the bytes needed. scratch may be NULL. */
 static size_t lay_out(st_network *network, const st_network_spec *spec, char *scratch) {
     const size_t size = (size_t)st_dtype_size(spec->dtype), cols = spec->cols;
-    const size_t height = cols <= ST_NETWORK_BLOCK / 2 ? ST_NETWORK_BLOCK / 2 : round_up(cols, ST_NETWORK_BLOCK);
-    size_t plane_bytes = MAX_PLANE_BYTES, used = round_up(sizeof *network, 64);
+    const size_t height = cols <= ST_NETWORK_BLOCK / 2 ? ST_NETWORK_BLOCK / 2 : st_round_up(cols, ST_NETWORK_BLOCK);
+    size_t plane_bytes = MAX_PLANE_BYTES, used = st_round_up(sizeof *network, 64);
     while (plane_bytes > MIN_PLANE_BYTES && plane_bytes * height > BATCH_BYTES) plane_bytes /= 2;
-    plane_bytes = st_min(plane_bytes, round_up(st_min(spec->max_rows, plane_bytes) * size, ST_MAX_VECTOR_BYTES));
+    plane_bytes = st_min(plane_bytes, st_round_up(st_min(spec->max_rows, plane_bytes) * size, ST_MAX_VECTOR_BYTES));
     network->size = size;
     network->batch_rows = plane_bytes >> st_size_class(size);
     network->staged_stride = plane_bytes | 64; /* an odd number of cache lines, so that planes use different cache sets */
