@@ -189,6 +189,28 @@ static void test_edges_of_a_band(void **state) {
     }
 }
 
+/* Threads share the parts of a few long rows. Row r has every (r + 2)-th column in the band, and its columns lie ROWS apart. */
+static void test_long_rows_in_parts(void **state) {
+    (void)state;
+    enum { ROWS = 3, COLS = 200003, CAPACITY = 2 * COLS };
+    static int32_t elements[COLS][ROWS], values[CAPACITY], indices[CAPACITY];
+    const int32_t lower = 0, upper = COLS;
+    for (int32_t col = 0; col < COLS; col++)
+        for (int32_t row = 0; row < ROWS; row++) elements[col][row] = col % (row + 2) == 0 ? COLS - col : -1;
+    st_cpu_kernels table;
+    st_cpu_kernels_fill(processor.isas, &table);
+    int64_t counts[ROWS], start = 0;
+    const st_backend_services services = {sizeof services, &host, pool, MOST_THREADS};
+    const st_band_request request = {sizeof request, ST_I32, ST_I32, MOST_THREADS, ROWS, COLS, 1, ROWS, &lower, &upper, NULL, 0};
+    const st_band_buffers buffers = {sizeof buffers, elements, counts, values, indices, CAPACITY};
+    assert_int_equal(st_cpu_run_band(&table, &request, &buffers, &services), ST_OK);
+    for (int row = 0; row < ROWS; start += counts[row++]) {
+        assert_int_equal(counts[row], (COLS - 1) / (row + 2) + 1);
+        for (int64_t i = 0; i < counts[row]; i++)
+            assert_true(indices[start + i] == i * (row + 2) && values[start + i] == COLS - i * (row + 2));
+    }
+}
+
 static void test_allocates_nothing(void **state) {
     (void)state;
     const int32_t elements[] = {1, 2, 3}, lower = 2, upper = 3;
@@ -234,6 +256,7 @@ static int tear_down(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {ISA_TEST("portable", ST_ISA_PORTABLE), ISA_TEST("simd128", ST_ISA_SIMD128),
                                        ISA_TEST("avx2", ST_ISA_AVX2),         ISA_TEST("avx512", ST_ISA_AVX512),
-                                       cmocka_unit_test(test_edges_of_a_band), cmocka_unit_test(test_allocates_nothing)};
+                                       cmocka_unit_test(test_edges_of_a_band), cmocka_unit_test(test_allocates_nothing),
+                                       cmocka_unit_test(test_long_rows_in_parts)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
