@@ -10,10 +10,12 @@
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "base/memory.h"
 #include "base/pool.h"
 #include "base/sleeper.h"
@@ -185,12 +187,48 @@ static void test_preempted_worker_joins_long_calls(void **state) {
     st_pool_destroy(pool);
     assert_int_equal(sched_setaffinity(0, sizeof before, &before), 0);
 }
+
+enum { RIVAL_NS = 20000000 };
+
+/* Uses RIVAL_NS of CPU time between the stages 1 and 2. */
+static void *rival(void *argument) {
+    atomic_int *stage = argument;
+    while (atomic_load(stage) == 0) sched_yield();
+    struct timespec start, now;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &start);
+    do {
+        clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    } while ((int64_t)(now.tv_sec - start.tv_sec) * 1000000000 + (now.tv_nsec - start.tv_nsec) < RIVAL_NS);
+    atomic_store(stage, 2);
+    return NULL;
+}
+
+/* What another thread computes on the same CPU is lost, and the thread's own CPU time is not. */
+static void test_time_lost_to_a_rival(void **state) {
+    const cpu_set_t before = allowed();
+    (void)state;
+    st_sleeper sleeper;
+    pthread_t thread;
+    atomic_int stage = 0;
+    confine(0, sched_getcpu());
+    assert_int_equal(pthread_create(&thread, NULL, rival, &stage), 0);
+    const int64_t start = st_clock_ns();
+    st_sleeper_init(&sleeper);
+    atomic_store(&stage, 1);
+    while (atomic_load(&stage) != 2) continue;
+    const int64_t elapsed = st_clock_ns() - start, lost = st_sleeper_lost_ns(&sleeper, elapsed);
+    pthread_join(thread, NULL);
+    assert_int_equal(sched_setaffinity(0, sizeof before, &before), 0);
+    if (sleeper.preempted == 0) skip(); /* some sandboxes count no context switches */
+    assert_in_range(lost, RIVAL_NS / 2, elapsed - 1);
+}
 #else
 static void test_kept_away_and_let_back(void **state) {
     (void)state;
     skip(); /* nothing is done here */
 }
 #define test_preempted_worker_joins_long_calls test_kept_away_and_let_back
+#define test_time_lost_to_a_rival test_kept_away_and_let_back
 #define test_confined_while_waking test_kept_away_and_let_back
 #define test_left_alone test_kept_away_and_let_back
 #define test_workers_of_a_pool test_kept_away_and_let_back
@@ -199,6 +237,7 @@ static void test_kept_away_and_let_back(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_kept_away_and_let_back),
                                        cmocka_unit_test(test_confined_while_waking), cmocka_unit_test(test_left_alone),
-                                       cmocka_unit_test(test_workers_of_a_pool), cmocka_unit_test(test_preempted_worker_joins_long_calls)};
+                                       cmocka_unit_test(test_workers_of_a_pool), cmocka_unit_test(test_preempted_worker_joins_long_calls),
+                                       cmocka_unit_test(test_time_lost_to_a_rival)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

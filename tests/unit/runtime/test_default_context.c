@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "engine/cpu_context.h"
 #include "spiraltorch/quantile.h"
 #include "spiraltorch/rank.h"
 
@@ -52,6 +53,17 @@ static void test_results_equal_those_of_a_context(void **state) {
     st_context_destroy(contexts[1]);
 }
 
+/* The default context is never destroyed, so what it kept would never be freed. */
+static void test_no_scratch_is_kept(void **state) {
+    (void)state;
+    st_context *context = NULL;
+    assert_int_equal(st_context_or_default(&context), ST_OK);
+    void *scratch = st_scratch_acquire(context, 1 << 20);
+    assert_non_null(scratch);
+    st_scratch_release(context, scratch);
+    assert_null(atomic_load(&context->scratch));
+}
+
 static void test_errors_name_the_argument(void **state) {
     (void)state;
     float median;
@@ -66,7 +78,7 @@ static void test_errors_name_the_argument(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_first_calls_from_several_threads),
-                                       cmocka_unit_test(test_results_equal_those_of_a_context),
+                                       cmocka_unit_test(test_results_equal_those_of_a_context), cmocka_unit_test(test_no_scratch_is_kept),
                                        cmocka_unit_test(test_errors_name_the_argument)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
