@@ -8,11 +8,8 @@ import pytest
 from project_paths import BUILD, ROOT
 
 sys.path.insert(0, str(ROOT / "bench"))
-sys.path.append(str(ROOT / "bench/simd128"))
-import builds
-import cycles
-import measurements
-from workloads import FULL, SMALL, recorded_hashes
+from simd128 import builds, cycles, measurements
+from simd128.workloads import FULL, SMALL, recorded_hashes
 
 LIBRARY = BUILD / "libspiraltorch.so"
 NOP = bytes.fromhex("1f2003d5")
