@@ -98,8 +98,8 @@ bench_ns() { # FILE IMPLEMENTATION
     awk -F '\t' -v name="$2" '$1 == name { print $10 }' "$1"
 }
 
-top_kernel() { # RULES
-    SPIRAL_HEUR_K=$1 ./spiraltorch plan $array -k 100 | cut -d ' ' -f 1
+top_kernel() {
+    ./spiraltorch plan $array -k 100 | cut -d ' ' -f 1
 }
 
 # Computes the percentiles of each group from sort's output, with linear interpolation, and compares them with the CLI's.
@@ -148,13 +148,21 @@ show_selection() {
     echo "  Timed in memory, with identical answers. Both baselines are plain C, no SIMD."
 }
 
+show_adapting() {
+    echo "3. The kernel adapts to the data, and you can steer it with a SpiralK rule"
+    run bench-rising.tsv "./spiraltorch bench --shapes 1x4000000 --data asc -k 100 \\
+    --against spiraltorch:filter --keep-kernel"
+    sed -n 's|^spiraltorch, .*: cpu/.*/\(.*\) switched to cpu/.*/\([^:]*\): \(.*\)|  The kernel \1 switched to \2: \3.|p' notes.txt
+    adaptive_ns=$(bench_ns bench-rising.tsv spiraltorch)
+    echo "  That is $(compare "$adaptive_ns" "$(bench_ns bench-rising.tsv spiraltorch:filter)" "a fixed filter kernel")."
+}
+
 show_rule() {
-    echo "3. A SpiralK rule changes the plan and its speed, but never the answer"
-    run /dev/null "echo 'soft(mk, radix, 9, topk && c > 1000000)' > radix.kdsl"
-    run bench-rule.tsv "./spiraltorch bench $array -k 100 --rules radix.kdsl"
-    ruled=$(top_kernel "$(cat radix.kdsl)")
-    echo "  The rule replaces the kernel $kernel with $ruled."
-    echo "  The default is $(compare "$(bench_ns bench-rule.tsv spiraltorch)" "$(bench_ns bench-rule.tsv spiraltorch:rules)" "the rule")."
+    run /dev/null "export SPIRAL_HEUR_K='soft(mkd, heap, 2, topk && c > 1000000)'"
+    run top-rule.tsv "./spiraltorch topk -k 100 $array"
+    cmp -s top.tsv top-rule.tsv || fail "top.tsv and top-rule.tsv in build/quickstart disagree"
+    echo "  The rule replaces $kernel with $(top_kernel); same answer."
+    unset SPIRAL_HEUR_K
 }
 
 show_gpus() {
@@ -178,7 +186,7 @@ else
     write_random_data
 fi
 ./spiraltorch version >version.txt
-kernel=$(top_kernel '')
+kernel=$(top_kernel)
 echo "$(head -n 1 version.txt) with $(echo "$kernel" | cut -d / -f 2) kernels. Every timing uses 1 CPU thread."
 echo "To repeat a command, run it in build/quickstart, with ST_NUM_THREADS=1."
 echo
@@ -186,6 +194,7 @@ show_percentiles
 echo
 show_selection
 echo
+show_adapting
 show_rule
 echo
 show_gpus

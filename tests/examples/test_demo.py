@@ -96,7 +96,7 @@ def test_largest_and_median(demo: Demo) -> None:
     assert f"median of {ordered.size} " in demo.text
 
 
-@pytest.mark.parametrize(("file", "baseline"), [("top", "a binary heap"), ("median", "quickselect"), ("rule", "the rule")])
+@pytest.mark.parametrize(("file", "baseline"), [("top", "a binary heap"), ("median", "quickselect"), ("rising", "a fixed filter kernel")])
 def test_speedups_are_the_measured_ones(demo: Demo, file: str, baseline: str) -> None:
     rows = [line.split("\t") for line in (demo.scratch / f"bench-{file}.tsv").read_text().splitlines()]
     assert [(row[1], row[7]) for row in rows] == [("cpu", "1")] * 2
@@ -104,9 +104,18 @@ def test_speedups_are_the_measured_ones(demo: Demo, file: str, baseline: str) ->
     assert f"{max(ours, theirs) / min(ours, theirs):.1f} times as {'fast' if ours <= theirs else 'slow'} as {baseline} (" in demo.text
 
 
+def test_the_kernel_switches_on_ascending_data(demo: Demo) -> None:
+    assert re.search(r"^  The kernel [\w-]+ switched to [\w-]+: rows are ascending\.$", demo.text, re.M)
+
+
 def test_the_rule_changes_the_kernel(demo: Demo) -> None:
-    ((default, ruled),) = re.findall(r"replaces the kernel (\S+) with (\S+)\.", demo.text)
-    assert ruled.endswith("/radix") and default != ruled
+    ((default, ruled),) = re.findall(r"replaces (\S+) with (\S+); same answer", demo.text)
+    assert ruled.endswith("/heap") and default != ruled
+
+
+def test_another_answer_with_the_rule_is_an_error(tmp_path: Path) -> None:
+    demo = run_demo(tmp_path, wrapped_cli(tmp_path, 'topk) "$cli" "$@"; echo "${SPIRAL_HEUR_K-}" ;;'), DEMO_DATA="nowhere")
+    assert demo.status == 1 and "top-rule.tsv" in demo.errors and "same answer" not in demo.text
 
 
 def test_the_files_hold_the_data_sets(real: Demo) -> None:
