@@ -4,13 +4,14 @@
 
 A second process measures them on all cores, for one column of the table.
 
-The timing and verification are those of topk.py, medians.py, windows.py, filters.py, groups.py and index_search.py.
+The peers and the verification are those of the scripts in selection/, order_statistics/ and search/.
 `sh bench/compare.sh --overview` installs the peers and runs this script.
 """
 import argparse
 import importlib
 import itertools
 import json
+import os
 import subprocess
 import sys
 import tempfile
@@ -27,12 +28,11 @@ OURS = "SpiralTorch"
 LABELS = topk.PEERS | {"spiraltorch": OURS, "index": OURS, "nth_element": "std::nth_element", "partial_sort": "std::partial_sort",
                        "heap": "binary heap", "bottleneck": "Bottleneck", "scipy": "SciPy", "polars": "polars", "duckdb": "DuckDB",
                        "blas": "OpenBLAS", "panorama": "Faiss Panorama", "simsimd": "SimSIMD", "usearch": "USearch",
-                       **{name: name for name in (OURS, "pandas", "SciPy", "OpenCV", "DIPlib")}}
+                       **{name: name for name in (OURS, "pandas", "SciPy", "OpenCV", "DIPlib", "Bottleneck")}}
 # `spiraltorch bench` reports the other versions.
 DISTRIBUTIONS = ["bottleneck", "diplib", "duckdb", "opencv-python-headless", "pandas", "polars", "scipy", "simsimd", "usearch"]
-SELECTIONS = [("Top-k", "LLM logits, top 50", 64, 128_256, 50), ("Top-k", "Expert routing, top 8", 16_384, 256, 8),
-              ("Top-k", "Pruning, top 25%", 256, 4096, 1024), ("Medians", "Each row, with its index", 1000, 4096, 1)]
 BLUE, GRAY, INK = "#1f6feb", "#57606a", "#1f2328"
+BARS_START, BARS_END = 0.565, 0.84  # as fractions of the chart's width
 
 
 class Result(NamedTuple):
@@ -58,13 +58,40 @@ def make_result(topic: str, name: str, data: str, times: dict[str, float], scale
     return Result(topic, name, data, best.pop(OURS), list(best.items()))
 
 
+def from_c(topic: str, name: str, rows: int, cols: int, k: int, versions: set[str]) -> Result:
+    kind, peers = ("topk", [*topk.PEERS, "partial_sort", "heap"]) if topic == "Top-k" else ("midk", ["vqsort", "numpy", "torch"])
+    request = f"--kinds {kind} --shapes {rows}x{cols} -k {k} --threads {cores.COUNT if cores.ALL_CORES else 1}"
+    records = topk.run_bench(f"{request} --reps 15 --against nth_element,{','.join(peers)}")
+    versions.update(topk.peer_versions(records))
+    return make_result(topic, name, f"{rows:,} x {cols:,} float32", topk.milliseconds({record["impl"]: record for record in records}))
+
+
+def from_python(topic: str, name: str, operation: str, rows: int, cols: int, dtype: str, k: int = 0) -> Result:
+    """Time a cell of the sweep, for the operations that `spiraltorch bench` lacks. Highway joins the sweep's peers."""
+    from selection import sweep, sweep_cells, sweep_peers
+
+    cell = sweep_cells.Cell(operation, "random", (rows, cols), -1, dtype, k)
+    x, threads = sweep_cells.make_input(cell), cores.COUNT if cores.ALL_CORES else 1
+    calls = {OURS: sweep.our_call(cell, x)}
+    for library in sweep.LIBRARIES:
+        calls |= {f"{library}/{method}": call for method, call in sweep_peers.peer_calls(cell, x, [library]).items()}
+    calls |= sweep_peers.highway_calls(cell, x, Path(os.environ["ST_BUILD"], "libspiraltorch_bench_peers.so"), threads)
+    sweep_peers.optional("torch").set_num_threads(threads)
+    is_right = sweep_peers.checker(cell, x)
+    if wrong := [method for method, call in calls.items() if not is_right(call())]:
+        sys.exit(f"{cell.name}: wrong results from {', '.join(wrong)}")
+    rounds = [{method: cores.timed(call)[0] for method, call in calls.items()} for _ in range(9)]
+    times = {method: min(each[method] for each in rounds) for method in calls}
+    return make_result(topic, name, f"{rows:,} x {cols:,} {dtype}", times, scale=1e3)
+
+
 def selections(versions: set[str]) -> Iterator[Result]:
-    for topic, name, rows, cols, k in SELECTIONS:
-        kind, peers = ("topk", [*topk.PEERS, "partial_sort", "heap"]) if topic == "Top-k" else ("midk", ["vqsort", "numpy", "torch"])
-        request = f"--kinds {kind} --shapes {rows}x{cols} -k {k} --threads {cores.COUNT if cores.ALL_CORES else 1}"
-        records = topk.run_bench(f"{request} --reps 15 --against nth_element,{','.join(peers)}")
-        versions.update(topk.peer_versions(records))
-        yield make_result(topic, name, f"{rows:,} x {cols:,} float32", topk.milliseconds({record["impl"]: record for record in records}))
+    yield from_c("Top-k", "LLM logits, top 50", 64, 128_256, 50, versions)
+    yield from_c("Top-k", "Expert routing, top 8", 16_384, 256, 8, versions)
+    yield from_python("Top-k", "Expert routing, unsorted", "unsorted", 16_384, 256, "float32", 8)
+    yield from_c("Top-k", "Pruning, top 25%", 256, 4096, 1024, versions)
+    yield from_python("Medians", "Each row", "median", 4000, 1001, "float64")
+    yield from_c("Medians", "Each row, with its index", 1000, 4096, 1, versions)
 
 
 def stacks_and_windows() -> Iterator[Result]:
@@ -77,16 +104,24 @@ def stacks_and_windows() -> Iterator[Result]:
     times = medians.measure(medians.stack_case("stack", frames), repeats=7)
     yield make_result("Medians", "Image stack with NaN", "25 x 500 x 500 float32", times, scale=1e3)
     times = medians.measure(medians.rolling_case("noise", random.standard_normal(1_000_000), 101), repeats=7)
-    yield make_result("Rolling windows", "Median, window of 101", "1,000,000 float64", times, scale=1e3)
+    yield make_result("Rolling", "Median, window of 101", "1,000,000 float64", times, scale=1e3)
 
 
 def time_windows_and_filters() -> Iterator[Result]:
     from order_statistics import filters, windows
 
     times = windows.measure(windows.times(windows.make_columns(1_000_000), 100), repeats=5)
-    yield make_result("Rolling windows", "Median, window of 100 s", "1,000,000 float64, irregular times", times, scale=1e3)
+    yield make_result("Rolling", "Median, window of 100 s", "1,000,000 float64 with times", times, scale=1e3)
     times = filters.measure(filters.Case("image", filters.noise((2000, 2000), "uint8"), filters.box(5, 5)), repeats=3)
     yield make_result("Filters", "Median, 5 x 5", "2,000 x 2,000 uint8", times, scale=1e3)
+
+
+def average_ranks() -> Iterator[Result]:
+    import numpy as np
+    from order_statistics import ranks
+
+    times = ranks.measure(ranks.along_rows(np.random.default_rng(0).standard_normal((1, 1_000_000))), repeats=5)
+    yield make_result("Ranks", "Average ranks", "1,000,000 float64", times, scale=1e3)
 
 
 def groups_by_key() -> Iterator[Result]:
@@ -107,9 +142,9 @@ def searches(versions: set[str]) -> Iterator[Result]:
     calls = index_search.our_searches(rows) | index_search.peer_searches(rows, [8, 16])
     del calls[index_search.FULL_SCAN]
     versions.update(blas_kernels())
-    for name, count in (("Nearest 10, one query", 1), ("Nearest 10, 100 queries", 100)):
+    for name, count in (("Exact top 10, one query", 1), ("Exact top 10, 100 queries", 100)):
         times = index_search.measure(calls, queries, count, rounds=15, seconds=2)
-        yield make_result("Exact search", name, "{:,} x {} embeddings".format(*rows.shape), times)
+        yield make_result("Search", name, "{:,} x {} embeddings".format(*rows.shape), times)
 
 
 def ratio(speedup: float) -> str:
@@ -144,31 +179,35 @@ def draw(results: list[Result], subtitle: str, path: Path) -> None:
     """Draw one bar per workload, grouped by topic, on a logarithmic axis. Bars start at a speedup of 1, so a loss points left."""
     from matplotlib.figure import Figure
 
-    figure = Figure(figsize=(9, 1 + 0.5 * len(results)), dpi=160)
-    axes = figure.add_axes((0.41, 0.02, 0.39, 0.85), xscale="log")
-    columns = axes.get_yaxis_transform()  # x is a fraction of the axes' width, and y is a row
+    # One line per workload, so that the chart fits a README's first screen with text as large as the page's.
+    height = 0.85 + 0.25 * len(results)
+    figure = Figure(figsize=(9, height), dpi=160)
+    axes = figure.add_axes((0, 0, 1, 1 - 0.55 / height), xscale="log")
+    columns = axes.get_yaxis_transform()  # x is a fraction of the figure's width, and y is a row
     axes.set_axis_off()
     y = 0.0
     for topic, members in itertools.groupby(results, lambda result: result.topic):
-        axes.plot([-1.02, 1.48], [y - 0.62] * 2, transform=columns, color="#d0d7de", linewidth=0.8, clip_on=False)
-        axes.text(-1.02, y, topic.replace(" ", "\n"), transform=columns, va="center", fontsize=11, fontweight="bold", color=INK)
+        axes.plot([0.01, 0.99], [y - 0.56] * 2, transform=columns, color="#d0d7de", linewidth=0.8)
+        axes.text(0.01, y, topic, transform=columns, va="center", fontsize=10.5, fontweight="bold", color=INK)
         for result in members:
-            axes.text(-0.74, y - 0.16, result.name, transform=columns, va="center", fontsize=11, color=INK)
-            axes.text(-0.74, y + 0.24, result.data, transform=columns, va="center", fontsize=9, color=GRAY)
-            axes.barh(y, result.speedup - 1, left=1, height=0.6, color=BLUE if result.speedup >= 1 else GRAY)
-            axes.text(1.05 * max(result.speedup, 1), y, f"{ratio(result.speedup)}x", va="center", fontsize=11, fontweight="bold", color=INK)
-            for offset, library, time, color in ((-0.16, OURS, result.ours, BLUE), (0.24, *result.peers[0], GRAY)):
-                label = f"{library} {number(time)} ms"
-                axes.text(1.48, y + offset, label, transform=columns, ha="right", va="center", fontsize=10, color=color)
+            axes.text(0.105, y, result.name, transform=columns, va="center", fontsize=10.5, color=INK)
+            axes.text(0.325, y, result.data, transform=columns, va="center", fontsize=9, color=GRAY)
+            axes.barh(y, result.speedup - 1, left=1, height=0.68, color=BLUE if result.speedup >= 1 else GRAY)
+            label = f"{ratio(result.speedup)}x"
+            axes.text(1.05 * max(result.speedup, 1), y, label, va="center", fontsize=10.5, fontweight="bold", color=INK)
+            axes.text(0.99, y, result.peers[0][0], transform=columns, ha="right", va="center", fontsize=10, color=GRAY)
             y += 1
-        y += 0.25
+        y += 0.12
     speedups = [1, *(result.speedup for result in results)]
-    for tick in (tick for tick in (1, 2, 5, 10, 20, 50) if tick <= 1.2 * max(speedups)):
-        axes.plot([tick, tick], [-0.62, y - 0.7], color=INK if tick == 1 else "#eaeef2", linewidth=0.9, zorder=2 if tick == 1 else 0)
-        axes.text(tick, y - 0.6, f"{tick}x", va="top", ha="center", fontsize=9, color=GRAY)
-    axes.set(xlim=(0.97 * min(speedups), 1.7 * max(speedups)), ylim=(y - 0.2, -0.7))
-    figure.text(0.012, 0.95, "SpiralTorch's speedup over the fastest peer", fontsize=14, fontweight="bold", color=INK)
-    figure.text(0.012, 0.905, subtitle, fontsize=10, color=GRAY)
+    low, high = min(speedups), max(*speedups, 2)
+    for tick in (tick for tick in (1, 2, 5, 10, 20, 50) if tick <= high):
+        axes.plot([tick, tick], [-0.56, y - 0.6], color=INK if tick == 1 else "#eaeef2", linewidth=0.9, zorder=2 if tick == 1 else 0)
+        axes.text(tick, y - 0.45, f"{tick}x", va="top", ha="center", fontsize=9, color=GRAY)
+    span = (high / low) ** (1 / (BARS_END - BARS_START))  # the ratio between the figure's right and left edges
+    axes.set(xlim=(low / span**BARS_START, low * span**(1 - BARS_START)), ylim=(y + 0.4, -0.6))
+    figure.text(0.01, 1 - 0.26 / height, "SpiralTorch's speedup over the fastest peer", fontsize=13, fontweight="bold", color=INK)
+    figure.text(0.01, 1 - 0.47 / height, subtitle, fontsize=9.5, color=GRAY)
+    figure.text(0.99, 1 - 0.47 / height, "Fastest peer", ha="right", fontsize=9.5, fontweight="bold", color=GRAY)
     figure.savefig(path)
 
 
@@ -187,7 +226,8 @@ def main() -> None:
     warnings.simplefilter("ignore", RuntimeWarning)  # the peers warn about NaN
 
     versions: set[str] = set()
-    results = [*selections(versions), *stacks_and_windows(), *time_windows_and_filters(), *groups_by_key(), *searches(versions)]
+    results = [*selections(versions), *stacks_and_windows(), *time_windows_and_filters(), *average_ranks(), *groups_by_key(),
+               *searches(versions)]
     if on_all_cores:
         print_results(results, on_all_cores)
         print_versions(*DISTRIBUTIONS, others=sorted(versions))

@@ -11,15 +11,14 @@ from __future__ import annotations
 import argparse
 import importlib
 import math
-import os
 import sys
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 
+import cores
 import numpy as np
 from report import number, print_summary, print_table, print_versions, progress
 
@@ -89,9 +88,8 @@ def measure(calls: Calls, repeats: int) -> dict[str, float]:
     seconds, expected = dict.fromkeys(calls, math.inf), calls[OURS]().ravel()
     for repeat in range(repeats):
         for name, call in calls.items():
-            start = time.process_time()
-            result = call()
-            seconds[name] = min(seconds[name], time.process_time() - start)
+            elapsed, result = cores.timed(call)
+            seconds[name] = min(seconds[name], elapsed)
             if repeat == 0 and not np.array_equal(in_row_order(name, result), expected, equal_nan=True):
                 sys.exit(f"{name} has another result")
     return seconds
@@ -118,7 +116,6 @@ def main() -> None:
     options = parser.parse_args()
     if set(options.parts) - set(parts) or options.size < 100 or options.repeats < 1:
         parser.error(f"the parts are {', '.join(parts)}; --size must be at least 100, and --repeats at least 1")
-    os.environ["POLARS_MAX_THREADS"] = "1"
     st.set_num_threads(1)
     for name in options.parts or parts:
         report(parts[name](options.size), options.repeats)

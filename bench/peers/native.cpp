@@ -37,10 +37,10 @@ namespace {
 
 enum Peer { NTH_ELEMENT, PARTIAL_SORT, VQSORT, PEERS };
 enum Way { PACKED, PERMUTATION, COPY, LONGER, THRESHOLD, SELECT_MEDIAN };
-enum Selection { SMALLEST, LARGEST, MEDIAN };
+enum Selection { SMALLEST, LARGEST, MEDIAN, LARGEST_UNSORTED, MEDIAN_VALUE }; // bench/overview.py asks for the last two
 
 struct Job {
-    int32_t peer, descending;
+    int32_t peer, descending, sorted;
     int64_t rows, cols, k, repeats;
     const unsigned char *input;
     unsigned char *values;
@@ -118,12 +118,17 @@ template <typename Item, typename Less> void select_first(int32_t peer, Item *it
 }
 
 #if defined(ST_PEERS_HIGHWAY)
-template <typename Word> void sort_first(Word *words, size_t count, size_t k) {
+template <typename Word> void sort_first(Word *words, size_t count, size_t k, bool sorted) {
 #if defined(ST_PEERS_HIGHWAY_SELECTS)
-    hwy::VQPartialSort(words, count, k, hwy::SortAscending());
+    if (sorted) {
+        hwy::VQPartialSort(words, count, k, hwy::SortAscending());
+    } else {
+        hwy::VQSelect(words, count, k - 1, hwy::SortAscending());
+    }
 #else
     static thread_local hwy::Sorter sorter;
     static_cast<void>(k);
+    static_cast<void>(sorted);
     sorter(words, count, hwy::SortAscending());
 #endif
 }
@@ -144,7 +149,7 @@ void rows_packed(const Job &job, int64_t first, int64_t last, unsigned char *scr
         }
 #if defined(ST_PEERS_HIGHWAY)
         if (job.peer == VQSORT) {
-            sort_first(words, static_cast<size_t>(cols), static_cast<size_t>(job.k));
+            sort_first(words, static_cast<size_t>(cols), static_cast<size_t>(job.k), job.sorted);
         } else
 #endif
         {
@@ -189,10 +194,21 @@ void rows_thresholded(const Job &job, int64_t first, int64_t last, unsigned char
                 if (key < threshold || (key == threshold && ties-- > 0)) words[count++] = Pack::pack(key, i);
             }
         }
-        hwy::VQSort(words, static_cast<size_t>(k), hwy::SortAscending());
+        if (job.sorted) hwy::VQSort(words, static_cast<size_t>(k), hwy::SortAscending());
         for (int64_t i = 0; i < k; i++) {
             take<Bits>(job, row, r * k + i, Pack::index(words[i]));
         }
+    }
+}
+
+// The lower median without its index, of doubles: selects from a copy of the row.
+void rows_median_value(const Job &job, int64_t first, int64_t last, unsigned char *scratch) {
+    const size_t cols = static_cast<size_t>(job.cols), middle = (cols - 1) / 2;
+    double *copy = reinterpret_cast<double *>(scratch);
+    for (size_t r = static_cast<size_t>(first); r < static_cast<size_t>(last); r++) {
+        std::memcpy(copy, job.input + r * cols * sizeof(double), cols * sizeof(double));
+        hwy::VQSelect(copy, cols, middle, hwy::SortAscending());
+        std::memcpy(job.values + r * sizeof(double), &copy[middle], sizeof(double));
     }
 }
 #endif
@@ -457,9 +473,12 @@ ST_PEERS_API double st_peers_run(int32_t peer, int32_t position, int32_t selecti
                                  int64_t repeats) {
     size_t size = 0;
     const Described *way = way_at(peer, position);
-    const Chosen chosen = way ? choose_for(dtype, way->way, cols, &size) : Chosen{nullptr, 0};
+    Chosen chosen = way ? choose_for(dtype, way->way, cols, &size) : Chosen{nullptr, 0};
     if (chosen.item == 0 || rows < 1 || cols < 1 || k < 1 || k > cols) return -2;
-    if ((selection == MEDIAN) != (way->way == SELECT_MEDIAN)) return -2;
+    if ((selection == MEDIAN || selection == MEDIAN_VALUE) != (way->way == SELECT_MEDIAN)) return -2;
+#if defined(ST_PEERS_HIGHWAY_SELECTS)
+    if (selection == MEDIAN_VALUE && peer == VQSORT && std::strcmp(dtype, "f64") == 0) chosen.rows_of = rows_median_value;
+#endif
     size_t each, all;
     const int32_t workers = st_peers_threads(rows, threads);
     if (__builtin_mul_overflow(static_cast<size_t>(cols), chosen.item, &each) || each > SIZE_MAX - 64 ||
@@ -469,7 +488,8 @@ ST_PEERS_API double st_peers_run(int32_t peer, int32_t position, int32_t selecti
     st_bench_crew *crew = crew_of(threads);
     unsigned char *scratch = scratch_of(all);
     if (!crew || !scratch) return -1;
-    Job job = {peer, selection == LARGEST, rows, cols, k, repeats, static_cast<const unsigned char *>(input),
+    const bool unsorted = selection == LARGEST_UNSORTED;
+    Job job = {peer, selection == LARGEST || unsorted, !unsorted, rows, cols, k, repeats, static_cast<const unsigned char *>(input),
                static_cast<unsigned char *>(values), indices, scratch, (each + 63) / 64 * 64, chosen.rows_of};
     return st_bench_crew_run(crew, workers, run_part, &job) / static_cast<double>(repeats);
 }

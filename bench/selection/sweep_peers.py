@@ -1,16 +1,19 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The peers of sweep.py: each good way to compute a cell with NumPy, PyTorch or Bottleneck, and the check of a result."""
+"""The peers of sweep.py: each good way to compute a cell with NumPy, PyTorch, Bottleneck or Highway, and the check of a result."""
 from __future__ import annotations
 
+import ctypes
 import functools
 import importlib
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 from selection.sweep_cells import Cell
 
 Calls = dict[str, Callable[[], Any]]
+VQSORT, VQSORT_METHODS, SELECTIONS = 2, 4, {"unsorted": 3, "median": 4}  # as in peers/native.cpp
 
 
 @functools.cache
@@ -117,6 +120,24 @@ def median_calls(cell: Cell, x: np.ndarray, libraries: list[str]) -> Calls:
 def peer_calls(cell: Cell, x: np.ndarray, libraries: list[str]) -> Calls:
     makers = {"topk": topk_calls, "unsorted": partition_calls, "midk": partition_calls, "median": median_calls, "nanmedian": median_calls}
     return makers[cell.operation](cell, x, libraries)
+
+
+def highway_calls(cell: Cell, x: np.ndarray, library: Path, threads: int) -> Calls:
+    """The methods of peers/native.cpp for unsorted top-k, or the median of an odd length, along contiguous rows of floats."""
+    run = ctypes.CDLL(str(library)).st_peers_run
+    run.restype = ctypes.c_double
+    run.argtypes = [*[ctypes.c_int32] * 3, ctypes.c_char_p, *[ctypes.c_int64] * 3, ctypes.c_int32, *[ctypes.c_void_p] * 3, ctypes.c_int64]
+    k = max(cell.k, 1)
+
+    def call(method: int) -> Any:
+        """None if the method does not apply."""
+        values, indices = np.empty((len(x), k), x.dtype), np.empty((len(x), k), np.int64)
+        if run(VQSORT, method, SELECTIONS[cell.operation], b"f%d" % (8 * x.itemsize), *x.shape, k, threads, x.ctypes.data,
+               values.ctypes.data, indices.ctypes.data, 1) < 0:
+            return None
+        return values[:, 0] if cell.operation == "median" else (values, indices)
+
+    return {f"vqsort/{method}": functools.partial(call, method) for method in range(VQSORT_METHODS) if call(method) is not None}
 
 
 def checker(cell: Cell, x: np.ndarray) -> Callable[[Any], bool]:
