@@ -146,7 +146,7 @@ ST_API st_status st_index_within_open(st_context *context, st_index *index, cons
  * unless the disk also fails to undo the save. A failed save can be repeated. Appending and merging small parts keep a file's format
  * version; other new files have the latest. docs/guide/vector-index.md describes the format, which later releases can read. Thread-safe.
  * A save locks the file. If that is the index's own, it first takes in what others have saved, as st_index_refresh does. Errors:
- * - ST_E_STATE: as for st_index_refresh, or the lock was not free within a minute.
+ * - ST_E_STATE: as for st_index_refresh with unsaved changes, or the lock was not free within a minute.
  * - ST_E_FORMAT: the file is corrupt where it must be read or copied.
  * - ST_E_ARGUMENT, ST_E_IO, ST_E_MEMORY.
  */
@@ -164,8 +164,9 @@ ST_API st_status st_index_compact(st_index *index);
  * Unsaved changes are kept, and their rows come last. The integer ids of unsaved string ids may change; other ids never do.
  * Symbolic links in its path are followed again; a relative path keeps the working directory that it was given in.
  * Searches continue meanwhile, and each sees one complete save, as they also do after a failure. Filters stay valid. Thread-safe. Errors:
- * - ST_E_STATE: the index has no file; the file now has another metric, dtype, dimension or kind of ids; or there is a conflict: both
- *   sides have changed one id, and not both by removing it. The message names the id, and the index is unchanged.
+ * - ST_E_STATE: the index has no file; the file now has another metric, dtype, dimension or kind of ids; or there is a conflict, which
+ *   leaves the index unchanged. That is an id that both sides have changed, and not both by removing it; the message names it. With unsaved
+ *   changes, it is also a conflict if another index was saved or renamed over the file.
  * - Those of st_index_open.
  */
 ST_API st_status st_index_refresh(st_index *index, int32_t *changed);
@@ -173,7 +174,7 @@ ST_API st_status st_index_refresh(st_index *index, int32_t *changed);
 /* What becomes of an id in a conflict: an error, the file's version, or the index's, which stays unsaved. */
 enum { ST_INDEX_FAIL_ON_CONFLICT = 0, ST_INDEX_KEEP_THEIRS = 1, ST_INDEX_KEEP_OURS = 2 };
 
-/* st_index_refresh, which resolves conflicts as `keep` says. Can also return ST_E_ARGUMENT. */
+/* st_index_refresh, which resolves conflicts as `keep` says. It then accepts a replaced file too. Can also return ST_E_ARGUMENT. */
 ST_API st_status st_index_refresh_with(st_index *index, int32_t keep, int32_t *changed);
 
 /* Properties of an index. */

@@ -41,7 +41,9 @@ st_row_shape st_row_shape_of(const st_index_header *header) {
                           .row_bytes = header->dtype == 0 ? 0 : (size_t)(header->cols * st_dtype_size(header->dtype))};
 }
 
-st_file_format st_file_format_of(const st_index_header *header) { return (st_file_format){header->version, header->has_codes != 0}; }
+st_file_format st_file_format_of(const st_index_header *header) {
+    return (st_file_format){.version = header->version, .has_codes = header->has_codes != 0};
+}
 
 /* Whether vectors of this kind can be searched. */
 static int is_searchable(const st_index_header *header) {
@@ -220,6 +222,9 @@ void st_index_file_add_part(st_index_file *file, const st_part_head *head, const
         file->small_parts++;
         file->small_bytes += record->size;
     }
+    uint64_t *const first_saves = file->format.first_saves;
+    if (first_saves[0] == 0) memcpy(first_saves, record->first_saves, sizeof record->first_saves);
+    if (first_saves[1] == 0) first_saves[first_saves[0] != 0] = record->check;
     file->end += record->size;
     file->check = record->check;
     file->rows += head->rows;

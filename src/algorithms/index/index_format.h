@@ -20,6 +20,9 @@
  * The first part is created with the file, by an atomic rename. For later parts, the record is a commit marker, written after the rest is
  * on disk. A crash therefore leaves at most one incomplete part, with zeros for unwritten data, and that part is ignored. Anything else is
  * corruption. Complete parts never change, so readers may map them. Parts are merged by writing a new file.
+ *
+ * A file's history is identified by the checks of the first two records that were written to it. A rewrite carries them over in the
+ * first_saves of its first record, which are otherwise 0. That tells a rewritten file from another index that was saved over it.
  */
 #ifndef ST_INDEX_INDEX_FORMAT_H
 #define ST_INDEX_INDEX_FORMAT_H
@@ -56,7 +59,8 @@ typedef struct st_part_record {
     int64_t size;  /* of the part, this record included */
     uint64_t body; /* the XXH64 of the part up to this record */
     uint64_t head; /* `check` of the head */
-    int64_t zeros[3];
+    uint64_t first_saves[2];
+    int64_t zero;
     uint64_t check;
 } st_part_record;
 

@@ -80,6 +80,17 @@ static int continues(const st_row_shape *before, const st_row_shape *after) {
            (before->dtype == 0 || (before->dtype == after->dtype && before->cols == after->cols && before->has_names == after->has_names));
 }
 
+static int has_unsaved_changes(const st_index *index) {
+    return index->file.dropped_count > 0 || st_index_count_unsaved(index->state, &index->file, NULL) > 0;
+}
+
+/* Whether a file has the history of an earlier one. Otherwise it lacks what was saved there, although nobody has removed that. */
+static int descends_from(const st_file_format *earlier, const st_file_format *later) {
+    for (int i = 0; i < 2; i++)
+        if (earlier->first_saves[i] != 0 && earlier->first_saves[i] != later->first_saves[i]) return 0;
+    return 1;
+}
+
 static st_status reload(st_index *index, const char *name, int is_saving, int32_t keep) {
     const st_host *host = &index->resources->host;
     const st_row_shape *shape = &index->state->shape;
@@ -90,9 +101,16 @@ static st_status reload(st_index *index, const char *name, int is_saving, int32_
     st_index_file file;
     st_status status = st_index_load(host, &options, ST_LARGE_PART, &state, &file);
     if (status != ST_OK) return status;
-    status = continues(shape, &state->shape)
-                 ? st_index_rebase(index, name, keep, &state, &file)
-                 : st_fail(ST_E_STATE, "%s: now has another metric, dtype, dimension or kind of ids; load it as a new index", name);
+    const int needs_same_history = keep == ST_INDEX_FAIL_ON_CONFLICT && (is_saving || has_unsaved_changes(index));
+    if (!continues(shape, &state->shape))
+        status = st_fail(ST_E_STATE, "%s: now has another metric, dtype, dimension or kind of ids; load it as a new index", name);
+    else if (needs_same_history && !descends_from(&index->file.format, &file.format))
+        status = st_fail(ST_E_STATE,
+                         "%s: another program has changed it since, by replacing it with another index; save to another file, or refresh "
+                         "with keep \"theirs\" or \"ours\", which keeps only the unsaved changes",
+                         name);
+    else
+        status = st_index_rebase(index, name, keep, &state, &file);
     if (status != ST_OK) {
         st_index_state_release(host, state);
         st_index_file_forget(host, &file);
@@ -111,7 +129,7 @@ st_status st_index_catch_up(st_index *index, const st_source *source, int is_sav
     const int is_readable = st_index_check_mapping(index->state) == ST_OK;
     const st_file_change change = is_readable ? st_index_compare_file(index, source) : ST_FILE_OTHER;
     if (change == ST_FILE_SAME || change == ST_FILE_FAILED_SAVE) return ST_OK;
-    if (!is_readable && (file->dropped_count > 0 || st_index_count_unsaved(index->state, file, NULL) > 0))
+    if (!is_readable && has_unsaved_changes(index))
         return st_fail(ST_E_STATE, "%s: was overwritten in place, and the index has unsaved changes; load it again", source->name);
     if (change == ST_FILE_EXTENDED && source->size - file->end < ST_LARGE_PART && file->known == index->state->rows &&
         file->dropped_count == 0) {

@@ -108,7 +108,11 @@ static st_status load_again(st_index *index) {
 static st_status replace_file(const st_index *index, const char *path, int old, rewrite_kind kind, st_index_file *written) {
     const st_host *host = &index->resources->host;
     const st_index_state *state = index->state;
-    const st_file_format latest = {ST_INDEX_VERSION, st_index_has_codes(&state->shape)};
+    st_file_format format = old >= 0 ? index->file.format : (st_file_format){0};
+    if (kind != MERGE) {
+        format.version = ST_INDEX_VERSION;
+        format.has_codes = st_index_has_codes(&state->shape);
+    }
     st_whole_file whole;
     st_status status = st_whole_file_create(host, path, 1, &whole);
     if (status != ST_OK) return status;
@@ -117,8 +121,7 @@ static st_status replace_file(const st_index *index, const char *path, int old, 
     /* The copy has a new checksum, which must not cover up damage in the file that its rows come from. */
     if (status == ST_OK) status = st_index_verify_mapping(state);
     /* A center may be the mean of a single vector, which is a poor center and must not outlast a compaction. */
-    if (status == ST_OK)
-        status = st_index_write_file(host, state, kind == MERGE ? index->file.format : latest, kind != PLAIN, &sink, written);
+    if (status == ST_OK) status = st_index_write_file(host, state, format, kind != PLAIN, &sink, written);
     if (status == ST_OK) status = st_index_check_mapping(state);
     if (status == ST_OK) return st_whole_file_commit(host, &whole, written->end);
     st_whole_file_discard(host, &whole);

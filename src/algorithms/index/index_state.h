@@ -105,10 +105,11 @@ typedef struct st_index_state {
     st_index_span spans[];
 } st_index_state;
 
-/* What a file's header says about the layout of its parts, besides the shape of the rows. */
+/* What a file says about the layout of its parts, besides the shape of the rows, and about its history. */
 typedef struct st_file_format {
     uint32_t version;
     int32_t has_codes;
+    uint64_t first_saves[2]; /* see index_format.h; 0 until st_index_file_add_part has seen them */
 } st_file_format;
 
 /* The location of an index's file. Both strings are in one allocation. */

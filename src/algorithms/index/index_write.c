@@ -239,14 +239,15 @@ static void put_rows(part_writer *writer, const part_plan *plan) {
 }
 
 /* Writes a part whose head is sealed, and returns its record. */
-static st_part_record put_part(part_writer *writer, const part_plan *plan, const int64_t *removed) {
+static st_part_record put_part(part_writer *writer, const part_plan *plan, const st_index_file *file) {
     const st_index_sink *sink = writer->sink;
     const int64_t begin = writer->at;
     st_part_record record = {.head = plan->head.check};
+    if (begin == (int64_t)sizeof(st_index_header)) memcpy(record.first_saves, file->format.first_saves, sizeof record.first_saves);
     st_hash64_begin(&writer->hash, 0);
     put(writer, &plan->head, sizeof plan->head);
     put_rows(writer, plan);
-    put(writer, removed, (size_t)plan->head.removed * sizeof *removed);
+    put(writer, file->dropped, (size_t)plan->head.removed * sizeof *file->dropped);
     align(writer);
     if (plan->has_codes) put_codes(writer, plan, (uint8_t *)writer->buffer + BUFFER);
     record.body = st_hash64_end(&writer->hash, writer->buffer, writer->used);
@@ -269,7 +270,7 @@ static st_status write_part(const st_host *host, const st_index_state *state, in
             plan.recodes ? choose_centers(host, &plan, (code_window *)(void *)(writer.buffer + BUFFER)) : keep_centers(host, &plan);
     if (writer.status == ST_OK) {
         st_part_head_seal(&plan.head);
-        const st_part_record record = put_part(&writer, &plan, file->dropped);
+        const st_part_record record = put_part(&writer, &plan, file);
         if (writer.status == ST_OK) st_index_file_add_part(file, &plan.head, &record);
         file->failed_check = writer.status == ST_OK ? 0 : record.check;
     }

@@ -72,7 +72,7 @@ static st_status write_to_javascript(void *user, int64_t at, const void *bytes, 
 WEB_EXPORT(index_write) st_status web_index_write(st_index *index) {
     const st_index_state *state = index->state;
     const st_index_sink sink = {.write = write_to_javascript, .name = "index"};
-    const st_file_format format = {ST_INDEX_VERSION, st_index_has_codes(&state->shape)};
+    const st_file_format format = {.version = ST_INDEX_VERSION, .has_codes = st_index_has_codes(&state->shape)};
     st_index_file file;
     return st_index_write_file(&index->resources->host, state, format, 0, &sink, &file);
 }

@@ -60,6 +60,10 @@ def test_a_save_does_not_overwrite_what_a_link_was_switched_to(deployment, tmp_p
     index.add([0.0, 1.0], "added")
     deploy("new")
     for save in (index.save, index.compact, lambda: index.save(path)):
+        with pytest.raises(st.Error, match="replacing it with another index"):
+            save()
+    assert len(st.Index.load(path)) == 8 and index.refresh(keep="ours")
+    for save in (index.save, index.compact, lambda: index.save(path)):
         save()
         assert len(st.Index.load(path)) == 9 and "added" in st.Index.load(path)
     assert "added" not in st.Index.load(tmp_path / "old/a.index") and not index.refresh()

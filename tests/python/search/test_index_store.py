@@ -267,7 +267,10 @@ def test_refresh_of_unfinished_damaged_and_foreign_files(tmp_path):
         reader.refresh()
     reader.remove(0)
     st.Index(ROWS[:9]).save(path)
-    assert reader.refresh() and list(reader) == list(range(1, 9))
+    with pytest.raises(st.Error, match="replacing it with another index"):
+        reader.refresh()
+    assert list(reader) == [1, 2, 3, 4]
+    assert reader.refresh(keep="ours") and list(reader) == list(range(1, 9))
 
 
 @needs_linux

@@ -2,6 +2,7 @@
 """Several indexes that write one file, with dictionaries as the reference."""
 import itertools
 import random
+import shutil
 import threading
 
 import pytest
@@ -70,6 +71,30 @@ def test_a_conflict_is_named_and_can_be_resolved(tmp_path, key, keep, rewrites):
         assert contents(st.Index.load(path, check=True)) == {name: value for name, value in expected.items() if value is not None}
 
 
+@pytest.mark.parametrize(("initial", "later_saves"), [(0, 1), (0, 3), (1, 0), (1, 1), (1, 3)])
+def test_a_worker_that_creates_the_file_again_is_noticed(tmp_path, initial, later_saves):
+    path = tmp_path / "a.index"
+    first, late = (st.Index([[0.0, 1.0]], [0]) if initial else st.Index() for _ in range(2))
+    first.save(path)
+    change(first, 1, 1.0)
+    first.save()
+    late.save(path)
+    for name in range(10, 10 + later_saves):
+        change(late, name, 2.0)
+        late.compact()
+    with pytest.raises(st.Error, match="replacing it with another index"):
+        first.save()
+    change(first, 2, 3.0)
+    before = contents(first), path.read_bytes()
+    for call in (first.save, first.compact, first.refresh):
+        with pytest.raises(st.Error, match="replacing it with another index"):
+            call()
+        assert (contents(first), path.read_bytes()) == before
+    first.refresh(keep="ours")
+    first.save()
+    assert contents(st.Index.load(path, check=True)) == {**contents(late), 2: 3.0}
+
+
 def test_equal_automatic_ids_are_a_conflict(tmp_path):
     st.Index([[0.0, 1.0]]).save(tmp_path / "a.index")
     other, index = (st.Index.load(tmp_path / "a.index") for _ in range(2))
@@ -88,7 +113,10 @@ def test_a_save_waits_for_the_lock_of_a_file_that_is_then_replaced(tmp_path):
     fcntl = pytest.importorskip("fcntl")
     path = tmp_path / "a.index"
     st.Index([[0.0, 1.0]], ["a"]).save(path)
-    st.Index([[0.0, 1.0]] * 2, ["a", "b"]).save(tmp_path / "new.index")
+    rewritten = st.Index.load(shutil.copy(path, tmp_path / "new.index"))
+    rewritten.add([0.0, 1.0], "b")
+    rewritten.compact()
+    del rewritten
     index = st.Index.load(path)
     index.add([1.0, 1.0], "c")
     saving = threading.Thread(target=index.save)

@@ -126,7 +126,7 @@ class Index:
         rewrites the file instead, to merge small changes or to drop removed vectors.
 
         Several processes may save to one file. Each waits for the file's lock, for up to a minute, and takes in the others' changes as
-        refresh does. Raises Error in the same cases as refresh, or if vectors would be copied from a corrupt file.
+        refresh does. Raises Error in the same cases as refresh with unsaved changes, or if vectors would be copied from a corrupt file.
         """
         with self._numbering_lock():
             _engine.index_save(self._index, path)
@@ -146,6 +146,7 @@ class Index:
 
         keep: resolves conflicts, which are ids that both sides have changed, and not both by removing them. 'theirs' takes the file's
             version of these ids, and 'ours' keeps the index's for the next save. By default, a conflict raises Error and changes nothing.
+            So does a file that another index has replaced, if there are unsaved changes; with keep, they are applied to the new file.
 
         Searches in other threads continue meanwhile, and each sees one complete save. Filters stay valid.
 
