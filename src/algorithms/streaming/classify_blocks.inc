@@ -144,6 +144,13 @@ static void NAME(classify)(const st_splitters *splitters, const st_element_batch
         NAME(load_block)(batch, first, st_min(BLOCK, stripe->end - first), &block);
         if (batch->remainders != NULL) NAME(load_remainders)(batch->remainders + first, &block, &stripe->totals);
         NAME(convert)(&batch->order, has_remainders, &block, &stripe->totals);
+        if (stripe->keys != NULL) {
+            uint64_t *const to = stripe->keys + stripe->candidate_count;
+            for (size_t i = 0; i < block.count; i++) to[i] = block.keys[i];
+            stripe->candidate_count += block.count;
+            stripe->counts[0] += (int64_t)block.count;
+            continue;
+        }
         if (searches) {
             (has_remainders ? NAME(search_with_remainders) : NAME(search))(splitters, &block);
             for (size_t i = 0; i < block.count; i++) {

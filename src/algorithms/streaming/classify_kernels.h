@@ -16,7 +16,8 @@ typedef struct st_classified_stripe {
     uint64_t seed;
     int64_t *counts;                 /* by bucket; increased */
     st_sample_candidate *candidates; /* has space for all elements */
-    size_t candidate_count;
+    uint64_t *keys;                  /* if not NULL, there are no splitters, and all numbers go here instead */
+    size_t candidate_count;          /* or of the keys */
     st_pass_totals totals;
 } st_classified_stripe;
 

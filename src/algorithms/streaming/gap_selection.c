@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * gap_selection.c - selects by key with st_order_statistics. One more scan counts the elements below and equal to each selected key. With
+ * gap_selection.c - selects by key with st_order_statistics. The elements below and equal to each selected key are counted afterward. With
  * remainders, only the elements that have such a key are then sorted.
  */
 #include "streaming/gap_selection.h"
@@ -10,7 +10,12 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "cpu/kernels.h"
 #include "spiraltorch/order_statistics.h"
+#include "spiraltorch/rank.h"
+
+/* Up to this many keys are counted faster by two SIMD scans each than by a binary search for each element. */
+enum { MAX_SCANNED_KEYS = 6 };
 
 typedef struct gap_sample {
     const st_host *host;
@@ -36,6 +41,18 @@ static void count_keys(const gap_sample *sample, const key_counts *counts) {
     for (size_t i = 0; i < counts->padded; i++) {
         upto += counts->smaller[i];
         counts->smaller[i] = upto - counts->equal[i];
+    }
+}
+
+static void count_few_keys(const gap_sample *sample, st_isa isa, size_t count, const key_counts *counts) {
+    const st_order order = st_order_of(ST_U64, 0, ST_NAN_GREATEST);
+    st_cpu_kernels kernels;
+    st_cpu_kernels_fill(1U << isa, &kernels);
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t key = counts->keys[i];
+        if (i > 0 && key == counts->keys[i - 1]) continue;
+        counts->smaller[i] = (int64_t)(sample->length - kernels.count(&order, sample->keys, 1, sample->length, key, UINT64_MAX));
+        counts->equal[i] = (int64_t)kernels.count(&order, sample->keys, 1, sample->length, key, key);
     }
 }
 
@@ -89,7 +106,9 @@ st_status st_gap_select(const st_splitters *splitters, size_t gap, const int64_t
     request.dtype = ST_U64;
     request.device = "cpu";
     st_status status = st_order_statistics(st_context_of(splitters->resources), &request, sample.keys, ranks, counts.keys);
-    if (status == ST_OK && (needs_counts || sample.remainders != NULL)) count_keys(&sample, &counts);
+    const int counts_keys = status == ST_OK && (needs_counts || sample.remainders != NULL);
+    if (counts_keys && count <= MAX_SCANNED_KEYS) count_few_keys(&sample, splitters->resources->isa, count, &counts);
+    if (counts_keys && count > MAX_SCANNED_KEYS) count_keys(&sample, &counts);
     for (size_t i = 0, at = 0; i < count && status == ST_OK; i++) {
         if (counts.keys[i] != counts.keys[at]) at = i;
         selected[i] = (st_selected_key){{counts.keys[i], 0}, counts.smaller[at], counts.equal[at]};

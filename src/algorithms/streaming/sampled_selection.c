@@ -71,7 +71,8 @@ static void plan_splitter(split_plan *plan, int64_t rank, size_t weight) {
 static void plan_window(split_plan *plan, double fraction) {
     const int64_t center = (int64_t)(fraction * (double)(plan->length - 1));
     const int64_t margin = (int64_t)(MARGIN * (sqrt((double)plan->length * fraction * (1 - fraction)) + 1));
-    const int is_first = plan->window_end<0, is_apart = center - margin> plan->window_end;
+    const int is_first = plan->window_end < 0;
+    const int is_apart = center - margin > plan->window_end;
     if (is_apart && !is_first) plan_splitter(plan, plan->window_end, plan->far_weight);
     if (is_apart || is_first) plan_splitter(plan, center - margin, NEAR);
     if (plan->count == 0 || center > plan->ranks[plan->count - 1] + 1) plan_splitter(plan, center, NEAR);

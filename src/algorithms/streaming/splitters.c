@@ -102,6 +102,7 @@ typedef struct classification {
     uint64_t seed;
     st_classified_stripe *stripes;
     st_sample_candidate *candidates; /* STRIPE for each stripe */
+    uint64_t *keys;                  /* likewise, at the end of the only gap's sample if that takes the whole batch; otherwise NULL */
 } classification;
 
 static void classify_stripe(void *argument, int64_t item, int32_t worker) {
@@ -111,7 +112,8 @@ static void classify_stripe(void *argument, int64_t item, int32_t worker) {
                                    .end = st_min(first + STRIPE, job->batch->count),
                                    .seed = job->seed,
                                    .counts = job->splitters->counts + (size_t)worker * job->splitters->count_stride,
-                                   .candidates = job->candidates + first};
+                                   .candidates = job->candidates + first,
+                                   .keys = job->keys == NULL ? NULL : job->keys + first};
     job->kernel(job->splitters, job->batch, &stripe);
     job->stripes[item] = stripe;
 }
@@ -149,6 +151,19 @@ static void keep(st_splitters *splitters, const st_sample_candidate *candidates,
     }
 }
 
+static int keeps_whole_batch(const st_splitters *splitters, size_t count) {
+    const st_gap *gap = splitters->gaps;
+    return splitters->count == 0 && splitters->thresholds[0] == KEEP_ALL && count <= gap->capacity - gap->used &&
+           splitters->sample_remainders == NULL;
+}
+
+/* The keys are in place already, unless earlier stripes had NaNs. */
+static void keep_keys(st_splitters *splitters, const uint64_t *keys, size_t count) {
+    uint64_t *const end = (uint64_t *)splitters->sample_keys + splitters->gaps[0].used;
+    if (end != keys) memmove(end, keys, count * sizeof *keys);
+    splitters->gaps[0].used += count;
+}
+
 /* Without splitters, the sample grows as needed, so that short sequences take little memory. */
 static st_status reserve_samples(st_splitters *splitters, size_t incoming, int has_remainders) {
     const st_host *host = &splitters->resources->host;
@@ -173,6 +188,7 @@ st_status st_splitters_add(st_splitters *splitters, st_sampler *sampler, const s
     job.kernel = ST_FOR_ISA(resources->isa, st_classify_portable, st_classify_portable, st_classify_avx2, st_classify_avx512);
     job.candidates = sampler->memory;
     job.stripes = (st_classified_stripe *)(void *)(job.candidates + batch->count);
+    if (keeps_whole_batch(splitters, batch->count)) job.keys = (uint64_t *)splitters->sample_keys + splitters->gaps[0].used;
     const size_t workers = st_min(splitters->workers, st_max(stripes / STRIPES_PER_WORKER, 1));
     if (!st_pool_run_stoppable(resources->pool, (int32_t)workers, (int64_t)stripes, classify_stripe, &job)) return st_stopped();
     for (size_t i = 0; i < stripes; i++) {
@@ -181,7 +197,10 @@ st_status st_splitters_add(st_splitters *splitters, st_sampler *sampler, const s
         totals->nans += part->nans;
         totals->negative_zeros += part->negative_zeros;
         totals->checksum += part->checksum;
-        keep(splitters, job.stripes[i].candidates, job.stripes[i].candidate_count, &sampler->random_state);
+        if (job.keys != NULL)
+            keep_keys(splitters, job.stripes[i].keys, job.stripes[i].candidate_count);
+        else
+            keep(splitters, job.stripes[i].candidates, job.stripes[i].candidate_count, &sampler->random_state);
     }
     return ST_OK;
 }
