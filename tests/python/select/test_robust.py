@@ -185,3 +185,18 @@ def test_spreads_of_times_that_span_decades_are_exact():
     with_nat = np.append(times, np.datetime64("NaT", "ns"))
     assert st.mad(with_nat, by=np.zeros(6, int), nan="omit").values[0] == np.timedelta64(1999, "ns")
     assert np.isnat(st.iqr(with_nat, by=np.zeros(6, int)).values[0])
+
+
+@pytest.mark.parametrize(("spread", "steps"), [(st.mad, 1), (st.iqr, 2)])
+@pytest.mark.parametrize("step", [1, 1999])
+def test_spreads_of_such_times_are_exact_with_missing_ones(spread, steps, step):
+    times = np.array([0, *(2**60 + step * np.arange(5))]).astype("M8[ns]")
+    rows = np.stack([times[[0, 1, 2, 3, 4, 4]], times, times])
+    is_missing = np.array([[0, 0, 0, 0, 0, 1], [1] * 6, [0, 1, 0, 0, 0, 0]], bool)
+    with_nat, expected = np.where(is_missing, np.datetime64("NaT"), rows), [steps * step, None, steps * step]
+    assert spread(with_nat, 1, nan="omit").tolist() == spread(np.ma.MaskedArray(rows, is_missing), 1).tolist() == expected
+    assert spread(with_nat.T, 0, keepdim=True, nan="omit").tolist() == [expected]
+    assert spread(np.stack([with_nat[0], times]), 1).tolist() == [None, spread(times).item()]
+    assert np.isnat(spread(np.ma.MaskedArray(with_nat[0], [0, 1, 0, 0, 0, 0])))
+    with pytest.raises(st.Error, match="row 0, column 5 is NaN"):
+        spread(with_nat, 1, nan="error")

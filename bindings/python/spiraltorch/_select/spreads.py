@@ -67,14 +67,28 @@ def _by_keys(statistic: Statistic, x: Any, dim: Any, axis: Any, keepdim: Any, by
     return found._replace(values=groups.wrap_floats(data, found.values, "value"))
 
 
-def _exact_numbers(data: Input) -> NDArray:
-    """Return data.numbers(), or the ticks of complete times if floats would round them."""
-    if data.is_time and not data.is_list and data.values.size > 0:
-        ticks = data.values.view("i8")
-        is_complete = (data.missing is None or not data.missing.any()) and not np.isnat(data.values).any()
-        if is_complete and int(ticks.max()) - int(ticks.min()) >= 2**53:
-            return ticks
-    return data.numbers()
+def _has_wide_times(data: Input) -> bool:
+    """Return whether the elements are times that span too many ticks for float64."""
+    if not data.is_time or data.is_list:
+        return False
+    is_present = ~np.isnat(data.values) if data.missing is None else ~(np.isnat(data.values) | data.missing)
+    ticks, limits = data.values.view("i8"), np.iinfo("i8")
+    return int(ticks.max(initial=limits.min, where=is_present)) - int(ticks.min(initial=limits.max, where=is_present)) >= 2**53
+
+
+def _of_times(statistic: Statistic, times: NDArray, mask: NDArray | None, axes: tuple[int, ...], keepdim: bool) -> Any:
+    """Like of_array, in ticks. Integers have no NaN, so NaT and masked elements are left out of each row."""
+    is_nat = np.isnat(times)
+    omitted = is_nat if mask is None else is_nat | mask
+    if not omitted.any():
+        return of_array(statistic, times.view("i8"), axes, keepdim)
+    rows, omitted = rows_of(times, axes), rows_of(omitted, axes)
+    if statistic.nan == "error":
+        masked.reject_nan(rows, np.False_)
+    found = masked.reduce_unmasked(lambda some, _: of_array(statistic, some, 1, False)[None], rows.view("i8"), omitted)[0]
+    if statistic.nan == "propagate":
+        found[omitted.any(axis=1)] = np.nan
+    return found.reshape(reduced_shape(times.shape, axes, keepdim))
 
 
 def spread_of(statistic: Statistic, x: Any, dim: Any, axis: Any, keepdim: bool, divisor: float, by: object) -> Any:
@@ -85,13 +99,14 @@ def spread_of(statistic: Statistic, x: Any, dim: Any, axis: Any, keepdim: bool, 
     if by is not None:
         return _by_keys(statistic, x, dim, axis, keepdim, by, divisor)
     data = read(x, "x")
-    values, axes = _exact_numbers(data), axes_of(dim, axis, data.ndim)
+    is_wide = _has_wide_times(data)
+    values, axes = data.array() if is_wide else data.numbers(), axes_of(dim, axis, data.ndim)
     if any(values.shape[each] == 0 for each in axes):
         raise ValueError("x: has no elements to rank")
     if data.mask is not None and nan == "error" and (np.isnan(values) & ~data.mask).any():
         raise ValueError("x: has NaN that is not masked; mask it, or use nan='omit'")
     statistic = statistic.for_values(values)._replace(nan=nan if data.mask is None else "omit")
-    result = of_array(statistic, values, axes or None, keepdim)
+    result = _of_times(statistic, values, data.mask, axes, keepdim) if is_wide else of_array(statistic, values, axes or None, keepdim)
     if divisor != 1:
         with np.errstate(all="ignore"):
             result /= divisor
