@@ -48,7 +48,7 @@ static int is_digit(char c) { return c >= '0' && c <= '9'; }
 static int64_t divide_down(int64_t number, int64_t divisor) { return number / divisor - (number % divisor < 0); }
 
 /* Without a unit, only the years 2001 to 2286 are read. They have 10, 13, 16 or 19 digits, so no number fits two units. */
-static int read_unix_time(const st_bucket_rules *rules, double value, int64_t *seconds, st_doubt_set *doubts) {
+static int read_unix_time(const st_bucket_rules *rules, double value, uint32_t rest, int64_t *seconds, st_doubt_set *doubts) {
     int64_t ticks = rules->ticks_per_second;
     for (int64_t i = 0, unit = 1; ticks == 0 && i < EPOCH_UNITS; i++, unit *= 1000) {
         if (!(value >= 1e9 * (double)unit && value < 1e10 * (double)unit)) continue;
@@ -57,7 +57,7 @@ static int read_unix_time(const st_bucket_rules *rules, double value, int64_t *s
     }
     if (ticks == 0) return ST_CELL_AMBIGUOUS;
     if (!(fabs(value) < 0x1p63)) return ST_CELL_TEXT;
-    *seconds = divide_down((int64_t)floor(value), ticks);
+    *seconds = divide_down((int64_t)floor(value) + rest, ticks);
     return ST_CELL_NUMBER;
 }
 
@@ -87,12 +87,11 @@ static size_t without_fraction(const char *text, size_t length) {
 }
 
 /* ST_CELL_SLACK bytes after the text must be readable. A fraction is left out, because a double may round it up into the next bucket. */
-static int read_number(const st_bucket_rules *rules, const char *text, size_t length, double *value) {
+static int read_number(const st_bucket_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
     static const st_cell_rules plain = {.cells = ST_CELLS_NUMBERS, .decimal = '.'};
-    uint32_t rest;
     const int may_be_number = text[0] <= '9' && !(length > 4 && text[4] == '-'); /* a quick test for most dates */
     return may_be_number && rules->dates.time_format == NULL &&
-           st_cell_read(&plain, text, without_fraction(text, length), value, &rest) == ST_CELL_NUMBER;
+           st_cell_read(&plain, text, without_fraction(text, length), value, rest) == ST_CELL_NUMBER;
 }
 
 static void write_key(st_bucket *bucket) {
@@ -128,8 +127,9 @@ int st_bucket_find(const st_bucket_rules *rules, const char *text, size_t length
     bucket->doubts = 0;
     int64_t seconds = 0;
     double value;
-    const int kind = read_number(rules, text, length, &value) ? read_unix_time(rules, value, &seconds, &bucket->doubts)
-                                                              : read_date(rules, text, length, &seconds, &bucket->doubts);
+    uint32_t rest;
+    const int kind = read_number(rules, text, length, &value, &rest) ? read_unix_time(rules, value, rest, &seconds, &bucket->doubts)
+                                                                     : read_date(rules, text, length, &seconds, &bucket->doubts);
     if (kind != ST_CELL_NUMBER) return kind;
     if (seconds < first_second || seconds > last_second) return ST_CELL_TEXT;
     if (bucket->key_length == 0 || seconds < bucket->start || seconds >= bucket->start + rules->seconds) {
@@ -145,10 +145,11 @@ int st_bucket_find(const st_bucket_rules *rules, const char *text, size_t length
 const char *st_bucket_explain(const st_bucket_rules *rules, const char *text, size_t length) {
     st_bucket bucket = {0};
     double value;
+    uint32_t rest;
     st_trim_blanks(&text, &length);
     const int kind = st_bucket_find(rules, text, length, &bucket);
     if (kind == ST_CELL_MISSING) return "is missing, which is not allowed; fill it in";
-    if (length <= ST_MAX_TIMESTAMP && read_number(rules, bucket.timestamp, length, &value))
+    if (length <= ST_MAX_TIMESTAMP && read_number(rules, bucket.timestamp, length, &value, &rest))
         return kind == ST_CELL_AMBIGUOUS
                    ? "is a number of no clear unit; --bucket cuts the first column of --by, so put the times first, or "
                      "describe them with --epoch s, ms, us or ns, or with --time-format"
