@@ -23,7 +23,7 @@ extern "C" {
 #endif
 
 enum {
-    /* The median distance from the median, unscaled. The median of an even count is the mean of the middle two. NaN if it is infinite. */
+    /* The median distance from the median, unscaled; NaN if the median is infinite. That of an even count is the middle two's mean. */
     ST_ROBUST_MAD = 0,
     /* The quantile q_upper minus the quantile q_lower. */
     ST_ROBUST_IQR = 1,
@@ -81,8 +81,8 @@ ST_API st_status st_weighted_quantiles(st_context *context, const st_quantile_re
                                        int64_t *indices);
 
 /*
- * The same for each group, with one weight per row in a contiguous array. The other arguments, the results and the errors are those of
- * st_keyed_quantiles. So indices receives the first row of the group that equals the quantile, or -1.
+ * The same for each group, with one contiguous weight per element of the chunks. The other arguments, the results and the errors are those
+ * of st_keyed_quantiles. So indices receives the position of the group's first element that equals the quantile, or -1.
  */
 ST_API st_status st_keyed_weighted_quantiles(st_context *context, const st_quantile_request *request, const st_chunk *chunks,
                                              int64_t chunk_count, const int32_t *codes, const double *weights, const double *q,

@@ -66,7 +66,7 @@ ST_API st_status st_sigma_clip(st_context *context, const st_clip_request *reque
 /*
  * Clips each group as st_sigma_clip does a row, from a copy of the values in group order. Pass the number of groups as rows; cols and the
  * strides are ignored, and cumulative must be 0. lower and upper have one entry per group. `clipped` may be NULL, or has one contiguous
- * entry per row, which is 1 for a null or the code -1 too. chunks, codes and the errors are as for st_keyed_rank. Thread-safe.
+ * entry per element, which is 1 for a null or the code -1 too. chunks, codes and the errors are as for st_keyed_rank. Thread-safe.
  */
 ST_API st_status st_keyed_sigma_clip(st_context *context, const st_clip_request *request, const st_chunk *chunks, int64_t chunk_count,
                                      const int32_t *codes, double *lower, double *upper, uint8_t *clipped);

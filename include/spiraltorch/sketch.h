@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * sketch.h - single-pass streaming quantiles with a relative error bound. For exact quantiles in several passes, see passes.h.
+ * sketch.h - single-pass streaming quantiles with a relative error bound. For exact quantiles in several passes, see quantile_stream.h.
  *
  * This is DDSketch (C. Masson, J. E. Rim and H. K. Lee, PVLDB 12, 2019), with bins taken from the floating-point representation: the
  * sketch counts how many elements round to each low-precision float. Counts are integers, so a sketch does not depend on the order or
@@ -38,7 +38,7 @@ ST_API void st_sketch_close(st_sketch *sketch);
 /*
  * Adds `count` aligned elements of any dtype. stride is in elements: 1 for contiguous data, but it may also be negative or 0. NaN and
  * infinities are counted separately. -0 counts as 0, and 64-bit integers are rounded to the nearest double. On failure, nothing is added.
- * Errors: ST_E_ARGUMENT, ST_E_MEMORY, ST_E_RANGE (the total count would reach 2^63).
+ * Long arrays use the context's threads. Errors: ST_E_ARGUMENT, ST_E_MEMORY, ST_E_RANGE (the total count would reach 2^63).
  */
 ST_API st_status st_sketch_add(st_sketch *sketch, st_dtype dtype, const void *elements, int64_t count, int64_t stride);
 

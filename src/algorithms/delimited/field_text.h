@@ -5,8 +5,7 @@
 
 #include "delimited/text_chunk.h"
 
-/* Finds a field of a table's record, with its quotes. `which` is ST_TEXT_NUMBER or a column of `show` or `by`. Returns 0 if it is absent.
- */
+/* Finds a field of a table's record, with its quotes. `which` is ST_TEXT_NUMBER or a column of `show` or `by`. Returns 0 if absent. */
 int st_field_find(const st_text_chunk *piece, const st_record_rules *rules, size_t row, int32_t which, const char **text, size_t *length);
 
 /* Gives what st_delimited_text does, for valid arguments. Text that has to be rewritten goes to `copy`. Can return ST_E_MEMORY. */

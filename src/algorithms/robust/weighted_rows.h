@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* weighted_rows.h - what the two algorithms for weighted quantiles share: sorting (weighted_quantiles.c) and sampling (weighted_search.c).
- */
+/* weighted_rows.h - what weighted quantiles by sorting (weighted_quantiles.c) and by sampling (weighted_search.c) share. */
 #ifndef ST_ROBUST_WEIGHTED_ROWS_H
 #define ST_ROBUST_WEIGHTED_ROWS_H
 

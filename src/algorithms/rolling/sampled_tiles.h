@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* sampled_tiles.h - the tiles of the algorithms that suit only some data. A sample of each tile decides whether such an algorithm tries it.
- */
+/* sampled_tiles.h - the tiles of the algorithms that suit only some data. A sample of each tile decides whether they try it. */
 #ifndef ST_ROLLING_SAMPLED_TILES_H
 #define ST_ROLLING_SAMPLED_TILES_H
 
