@@ -46,7 +46,7 @@ INLINE void emit_of_size(size_t size, const st_order *order, const char *element
         } else if (values != NULL) {
             for (size_t i = at; i < end; i++) {
                 const uint32_t folded = (uint32_t)(entries[i] >> 32) ^ flip;
-                store_lane(size, values + i * size, folded ^ (-(folded >> (8 * size - 1)) & fill));
+                st_store_bits(size, folded ^ (-(folded >> (8 * size - 1)) & fill), values + i * size);
             }
         }
         if (to.indices != NULL && to.index_size == 8) {

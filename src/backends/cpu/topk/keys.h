@@ -10,7 +10,7 @@
 #include "base/invariant.h"
 #include "base/min_max.h"
 #include "cpu/vector/lanes.h"
-#include "rank/order.h"
+#include "rank/element_bits.h"
 
 /* Calls an inline function with a constant size as its first argument. */
 #define WITH_WIDE_SIZE(size, function, ...) ((size) == 4 ? function(4, __VA_ARGS__) : function(8, __VA_ARGS__))
@@ -22,16 +22,6 @@ INLINE size_t element_size(const st_order *order) { return order->bits / 8; }
 INLINE int has_floats(const st_order *order) { return order->negative_zero != 0; }
 INLINE int is_descending(const st_order *order) { return (int)(order->flip & 1); }
 INLINE st_dtype float_lane(size_t size) { return size == 4 ? ST_F32 : ST_F64; }
-
-INLINE void store_lane(size_t size, void *to, uint64_t bits) {
-    const uint8_t byte = (uint8_t)bits;
-    const uint16_t half = (uint16_t)bits;
-    const uint32_t word = (uint32_t)bits;
-    if (size == 1) memcpy(to, &byte, size);
-    if (size == 2) memcpy(to, &half, size);
-    if (size == 4) memcpy(to, &word, size);
-    if (size == 8) memcpy(to, &bits, size);
-}
 
 /* ---- Keys ---- */
 

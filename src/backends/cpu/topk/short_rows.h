@@ -19,7 +19,7 @@
 
 /* Row r's word of a rank. */
 INLINE uint32_t word_at(const vec *words, size_t rank, size_t r) { return (uint32_t)load_lane(4, (const char *)(words + rank) + 4 * r); }
-INLINE void set_word(vec *words, size_t rank, size_t r, uint32_t word) { store_lane(4, (char *)(words + rank) + 4 * r, word); }
+INLINE void set_word(vec *words, size_t rank, size_t r, uint32_t word) { st_store_bits(4, word, (char *)(words + rank) + 4 * r); }
 
 INLINE int64_t signed_at(size_t size, const char *keys, size_t i) {
     return size == 4 ? (int32_t)load_lane(4, keys + 4 * i) : (int64_t)load_lane(8, keys + 8 * i);
@@ -61,10 +61,10 @@ INLINE int settle_row_as(size_t size, int is_float, lane_rows *batch, size_t r, 
             const uint32_t word = word_at(words, j, r);
             size_t at = j;
             for (; at > 0 && signed_at(size, keys, at - 1) > key; at--, moves++) {
-                store_lane(size, keys + at * size, (uint64_t)signed_at(size, keys, at - 1));
+                st_store_bits(size, (uint64_t)signed_at(size, keys, at - 1), keys + at * size);
                 set_word(words, at, r, word_at(words, at - 1, r));
             }
-            store_lane(size, keys + at * size, (uint64_t)key);
+            st_store_bits(size, (uint64_t)key, keys + at * size);
             set_word(words, at, r, word);
             if (moves > 8 + hi / 4) return 0;
             batch->reordered |= 1U << r;
