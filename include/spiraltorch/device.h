@@ -90,7 +90,7 @@ enum { ST_VERDICT_PASSED = 1, ST_VERDICT_FAILED = 2, ST_VERDICT_TUNED = 3 };
  * Records in the state folder how a GPU did in a test, as `spiraltorch check` and `tune --install` do. In contexts created afterwards,
  * auto sends host data only to GPUs that passed or were tuned, unless ST_DEVICE_AUTO_PRIORITIES is set. ST_VERDICT_TUNED replaces no
  * earlier verdict. device comes from st_device_at. Nothing is recorded unless it is an available hardware GPU of the library's backends.
- * Errors: ST_E_ARGUMENT; ST_E_STATE if there is no state folder; ST_E_IO; ST_E_MEMORY.
+ * Errors: ST_E_ARGUMENT; ST_E_STATE if there is no state folder, or it stays locked for a minute; ST_E_IO; ST_E_MEMORY.
  */
 ST_API st_status st_device_record_verdict(const st_device_info *device, int32_t verdict);
 
