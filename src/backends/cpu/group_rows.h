@@ -32,7 +32,10 @@ static inline int64_t st_group_at(const st_group_rows *groups, int64_t number, i
     return to < *first ? 0 : (to < groups->end ? to : groups->end) - *first;
 }
 
-static inline int st_group_is_batched(const st_group_rows *groups, int64_t length) { return length > 0 && length <= groups->batched; }
+/* The scratch memory is sized for `longest`, so this also skips a group that another thread has lengthened. */
+static inline int st_group_is_skipped(const st_group_rows *groups, int64_t length) {
+    return length > groups->longest || (length > 0 && length <= groups->batched);
+}
 
 /* Returns the number of work items, at least 1. */
 static inline int64_t st_group_items(const st_group_rows *groups) {

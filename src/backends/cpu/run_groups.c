@@ -145,11 +145,11 @@ static void answer_groups(void *argument, int64_t item, int32_t worker) {
     for (int64_t number = st_group_item(job->groups, item, job->items); number < end && goes_on; number++) {
         int64_t first;
         const int64_t length = st_group_at(job->groups, number, &first);
-        if (st_group_is_batched(job->groups, length)) continue;
+        if (st_group_is_skipped(job->groups, length)) continue;
         const char *elements = job->input + first * job->request->col_stride * (int64_t)job->ranker.size;
         if (length <= ST_HANDFUL)
             answer_handful(&by, elements, length, job->values + number * step);
-        else if (length <= job->groups->longest)
+        else
             goes_on = answer_more(&by, elements, length, job->values + number * step);
     }
 }

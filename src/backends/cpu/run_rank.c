@@ -288,7 +288,7 @@ static void rank_uneven(const struct job *job, int64_t first, int64_t end, struc
     st_cpu_row few = alike, row;
     for (int64_t position = first; position < end; position++) {
         few.elements = find_row(job, position, &few.length);
-        if (job->groups != NULL && st_group_is_batched(job->groups, (int64_t)few.length)) continue;
+        if (job->groups != NULL && st_group_is_skipped(job->groups, (int64_t)few.length)) continue;
         const st_window window = st_window_of(job->request, few.length);
         if (window.lo == window.hi) {
             fill_rest(job, position, 0);
@@ -298,7 +298,7 @@ static void rank_uneven(const struct job *job, int64_t first, int64_t end, struc
             const int is_selective = few.wide || (few.length > 20 && window.hi <= 8); /* otherwise, sorting is faster */
             if (is_selective && rank_by_tournament(job, position, few.elements, few.length, own)) continue;
             (few.wide ? sort_few_wide : sort_few)(job, position, &few, window);
-        } else if (job->groups == NULL || few.length <= (size_t)job->groups->longest) {
+        } else {
             if (job->shape.family == ST_CPU_LANES && rank_by_tournament(job, position, few.elements, few.length, own)) continue;
             const st_cpu_selection selection = prepare(job, few.elements, few.length, &row);
             rank_row(job, position, &row, &selection, own);
