@@ -63,6 +63,17 @@ def test_what_is_refused(words, error, said):
         st.quantile(np.arange(3.0), 0.3, **words)
 
 
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("weight", [-1, np.inf, np.nan])
+@pytest.mark.parametrize("nan", ["omit", "propagate"])
+def test_the_weight_of_an_omitted_element_must_be_valid(weight, nan):
+    missing = [np.array([1, 2, np.nan]), np.ma.masked_equal([1, 2, 3], 3), np.array([1, 2, "NaT"], "m8[s]")]
+    cases = [(x, options) for x in missing for options in ({}, {"by": [0, 0, 0]})] + [(np.ones((1, 3)), {"dim": 1, "lengths": [2]})]
+    for x, options in cases:
+        with pytest.raises(ValueError, match="^weights: has numbers below 0"):
+            st.median(x, weights=[1, 1, weight], nan=nan, **options)
+
+
 @pytest.mark.parametrize("dtype", ["M8[ns]", "m8[s]", ">M8[D]"])
 def test_times(dtype):
     random, q = np.random.default_rng(3), [0, 0.1, 0.5, 0.77, 1]

@@ -72,6 +72,8 @@ def _of_array(x: Any, q: list[float], dim: Any, axis: Any, method: Any, nan: Any
         raise ValueError("x: has no elements to rank")
     weights = None if weights is None else _weights_of(weights, shape, dim if axis is ... else axis, axes)
     lengths = None if lengths is None else lengths_of(lengths, shape, axes)
+    if weights is not None and (mask is not None or lengths is not None or datetimes.is_time(rows)):
+        weighted.check_weights(weights)
     if mask is not None:
         mask = rows_of(mask, axes) if lengths is None else masked.with_lengths(rows_of(mask, axes), lengths)
         if nan == "error":

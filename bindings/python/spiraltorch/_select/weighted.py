@@ -40,6 +40,12 @@ def read_weights(data: Input, weights: Any, named: Any, axes: tuple[int, ...]) -
     return numbers
 
 
+def check_weights(weights: Any) -> None:
+    """The library checks only the weights that it reads, which excludes those of masked elements, nulls and NaT."""
+    if weights.size > 0 and not (weights.min() >= 0 and weights.max() < np.inf):
+        raise ValueError("weights: has numbers below 0, infinite ones or NaN")
+
+
 def check_method(method: Any, q: Any) -> None:
     if method not in (None, "inverted_cdf") and not (method == "lower" and np.all(np.equal(q, 0.5))):
         raise ValueError(f"method: {method!r}; weights support only 'inverted_cdf', or the equivalent 'lower' for a median")
@@ -80,6 +86,7 @@ class WeightedQuantiles(Quantiles):
         self._weights = read_weights(data, self._weights, axis, (axis,)).astype("f8", order="C", copy=False)
         if self._weights.shape != (data.shape[axis],):
             raise ValueError(f"weights: has shape {self._weights.shape}; with by, give one weight per key, {(data.shape[axis],)}")
+        check_weights(self._weights)
 
     def _select(self, column: Column, groups: Groups) -> Results:
         slices = column.length // max(len(self._weights), 1)  # a slab has several
