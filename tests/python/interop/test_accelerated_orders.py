@@ -5,7 +5,7 @@ import itertools
 
 import numpy as np
 import pytest
-from hook_checks import AXES, arrays, compare, late
+from hook_checks import AXES, arrays, compare, late, outcome
 
 import spiraltorch as st
 
@@ -56,6 +56,16 @@ def test_medians_by_label():
     indices = [np.arange(1, 7), [[5, 0], [99, -1]], [1000, 255], 2, None, [1.5]]
     compare("scipy.ndimage.median", (late(ndimage, "median", x, each, index) for x in arrays("f8", "f4", "i2", "u2") for each in labels
                                      for index in indices), 0.1)
+
+
+@pytest.mark.parametrize(("highest", "calls"), [(253, (1, 0)), (254, (0, 1)), (255, (0, 1))])
+def test_labels_that_overflow_in_scipy_are_passed_on(highest, calls):
+    ndimage = pytest.importorskip("scipy.ndimage")
+    call = late(ndimage, "median", RANDOM.random(5000), np.resize(np.array([1, highest], "u1"), 5000), [1, highest])
+    compare("scipy.ndimage.median", [call], 0)
+    with st.accelerate() as handle:
+        outcome(call)
+    assert handle.calls["scipy.ndimage.median"] == calls
 
 
 @pytest.mark.parametrize("statistic", ["median", np.median, np.nanmedian, "mean"], ids=["name", "median", "nanmedian", "mean"])
