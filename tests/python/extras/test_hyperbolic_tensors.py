@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Tensors that are points of the Poincare ball: maps with gradients, a loss, and an optimiser that keeps them there."""
-import resource
-
 import numpy
 import pytest
+from peak_memory import needs_memory_use, resident_bytes
 
 import spiraltorch as torch
 import spiraltorch.nn.functional as F
@@ -58,6 +57,7 @@ def test_a_layer_between_balls():
         optim.Hypergrad([torch.zeros(3, requires_grad=True)])
 
 
+@needs_memory_use
 def test_what_fails_leaves_nothing():
     """Each refusal would leave half a megabyte otherwise."""
     x = torch.ones(1 << 16, 2) * 0.1
@@ -67,8 +67,8 @@ def test_what_fails_leaves_nothing():
     for _ in range(60):
         with pytest.raises(torch.Error, match="poincare_exp: v: row 32768, column 1"):
             poincare.exp(x)
-        used.append(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
-    assert used[-1] - used[9] < 8000  # KiB
+        used.append(resident_bytes())
+    assert used[-1] - used[9] < 8e6
 
 
 def test_hypergrad_follows_a_conversion_of_the_module():

@@ -15,6 +15,7 @@ import numpy
 import pytest
 from dlpack_objects import Exporter, Versioned
 from order_reference import DTYPES, random_view, same_bits, window
+from peak_memory import needs_memory_use, peak_growth
 
 import spiraltorch as st
 
@@ -157,19 +158,15 @@ def test_numpy_gives_numpy():
         assert found.indices.dtype == numpy.int64
 
 
+@needs_memory_use
 def test_nothing_is_copied_on_the_way_in():
     """A process that ranks an array in place never holds it twice."""
-    code = ("import array, resource, sys, numpy, spiraltorch as st\n"
-            "x = numpy.ones(100_000_000, dtype='uint8'); x[7] = 2\n"
-            "class Theirs:\n"
-            "    def __dlpack__(self, **words): return x.__dlpack__()\n"
-            "    def __dlpack_device__(self): return (1, 0)\n"
-            "before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss\n"
-            "for view in (x, x.data, Theirs()): assert numpy.asarray(st.topk(view, 1).indices)[0] == 7\n"
-            "print(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before)\n")
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=120,
-                          env={**os.environ, "PYTHONPATH": os.path.dirname(os.path.dirname(st.__file__))})
-    assert int(done.stdout) < 40_000, done.stderr  # KiB
+    setup = ("import numpy, spiraltorch as st\n"
+             "x = numpy.ones(100_000_000, dtype='uint8'); x[7] = 2\n"
+             "class Theirs:\n"
+             "    def __dlpack__(self, **words): return x.__dlpack__()\n"
+             "    def __dlpack_device__(self): return (1, 0)")
+    assert peak_growth(setup, "for view in (x, x.data, Theirs()): assert numpy.asarray(st.topk(view, 1).indices)[0] == 7") < 40e6
 
 
 def test_nothing_is_copied_on_the_way_out(torch):

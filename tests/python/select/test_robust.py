@@ -2,7 +2,6 @@
 """mad, iqr and sigma_clip against their definitions, SciPy and astropy."""
 from __future__ import annotations
 
-import os
 import pickle
 import subprocess
 import sys
@@ -12,6 +11,7 @@ from typing import Any
 
 import numpy as np
 import pytest
+from peak_memory import needs_memory_use, peak_growth
 
 import spiraltorch as st
 
@@ -95,17 +95,13 @@ def test_trimmed_means_of_large_integers_are_rounded_once(dtype: str) -> None:
     assert st.trimmed_mean(np.array([2 ** 62 + 3, -2 ** 62]), 0) == 1.5
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="reads the peak memory in Linux's unit")
+@needs_memory_use
 def test_bytes_are_not_copied() -> None:
-    code = """if True:
-        import resource, numpy, spiraltorch as st
-        def peak(): return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * 1024
-        x = numpy.tile(numpy.arange(256, dtype="u1"), 1 << 17)
-        st.mad(x[:9]), st.sigma_clip(x[:9])
-        before = peak()
-        assert st.mad(x) == st.mad(x.reshape(64, -1, 256), 2).max() == 64 and peak() - before < x.nbytes / 2
-        assert not st.sigma_clip(x).mask.any() and peak() - before < 1.5 * x.nbytes"""
-    subprocess.run([sys.executable, "-c", code], check=True, timeout=120, env=os.environ | {"ST_NUM_THREADS": "2"})
+    size = 1 << 25
+    setup = ("import numpy, spiraltorch as st; st.set_num_threads(2)\n"
+             f"x = numpy.tile(numpy.arange(256, dtype='u1'), {size} // 256); st.mad(x[:9]), st.sigma_clip(x[:9])")
+    assert peak_growth(setup, "assert st.mad(x) == st.mad(x.reshape(64, -1, 256), 2).max() == 64") < size / 2
+    assert peak_growth(setup, "assert not st.sigma_clip(x).mask.any()") < 1.5 * size
 
 
 def test_times() -> None:

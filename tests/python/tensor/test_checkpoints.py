@@ -14,6 +14,7 @@ import zipfile
 
 import numpy
 import pytest
+from peak_memory import needs_memory_use, peak_growth
 
 import spiraltorch as st
 from spiraltorch import nn
@@ -245,14 +246,10 @@ def test_altered_pickles_give_a_value_or_a_value_error():
 
 
 @pytest.mark.parametrize("format", ["safetensors", "pt"])
+@needs_memory_use
 def test_loading_takes_the_memory_of_the_file(format, tmp_path):
-    if "asan" in os.environ.get("LD_PRELOAD", "") or not os.path.exists("/proc/self/status"):
-        pytest.skip("a sanitizer distorts memory use, or the system does not report it")
     st.save({str(number): st.ones(5_000_000) for number in range(3)}, tmp_path / "large", format=format)
-    program = ("import re, sys, spiraltorch as st; st.load; st.ones(1)\n"
-               "peak = lambda: int(re.search(r'VmHWM:\\s*(\\d+)', open('/proc/self/status').read())[1]) * 1024\n"
-               "before = peak(); loaded = st.load(sys.argv[1]); print(peak() - before)")
-    grown = int(subprocess.run([sys.executable, "-c", program, tmp_path / "large"], capture_output=True, check=True, timeout=120).stdout)
+    grown = peak_growth("import sys, spiraltorch as st; st.load; st.ones(1)", "loaded = st.load(sys.argv[1])", tmp_path / "large")
     assert 0.9 * 60e6 < grown < 1.1 * 60e6
 
 

@@ -4,12 +4,11 @@ import io
 import json
 import os
 import random
-import subprocess
-import sys
 import zipfile
 
 import numpy
 import pytest
+from peak_memory import needs_memory_use, peak_growth
 
 import spiraltorch as st
 from spiraltorch._io import stored_dtypes, zip_writer
@@ -17,15 +16,11 @@ from spiraltorch._io import stored_dtypes, zip_writer
 FORMATS = ["safetensors", "pt", "npz"]
 
 
+@needs_memory_use
 def test_saving_takes_little_memory(tmp_path):
-    if "asan" in os.environ.get("LD_PRELOAD", "") or not os.path.exists("/proc/self/status"):
-        pytest.skip("a sanitizer distorts memory use, or the system does not report it")
-    program = ("import re, sys, spiraltorch as st; st.as_torch(); st.save\n"
-               "peak = lambda: int(re.search(r'VmHWM:\\s*(\\d+)', open('/proc/self/status').read())[1]) * 1024\n"
-               "state = {'dense': st.ones(6_000_000), 'strided': st.ones(2, 3_000_000, 2)[:, :, 0]}; before = peak()\n"
-               f"for format in {FORMATS}: st.save(state, sys.argv[1], format=format)\n"
-               "print(peak() - before)")
-    assert int(subprocess.run([sys.executable, "-c", program, tmp_path / "x"], capture_output=True, check=True, timeout=120).stdout) < 8e6
+    setup = ("import sys, spiraltorch as st; st.as_torch(); st.save\n"
+             "state = {'dense': st.ones(6_000_000), 'strided': st.ones(2, 3_000_000, 2)[:, :, 0]}")
+    assert peak_growth(setup, f"for format in {FORMATS}: st.save(state, sys.argv[1], format=format)", tmp_path / "x") < 8e6
 
 
 @pytest.mark.parametrize("format", FORMATS)
