@@ -158,6 +158,27 @@ static void test_many_keys_with_failing_memory(void **state) {
     }
 }
 
+/* The host fills new memory with the bytes of the last key, which must not be mistaken for a cached one. */
+static void test_the_cache_starts_empty_for_each_column(void **state) {
+    (void)state;
+    enum { LENGTH = 70000 };
+    static uint64_t items[LENGTH];
+    static int32_t codes[LENGTH];
+    st_failing_host filling;
+    st_key_encoder *encoder;
+    st_key_column column = {sizeof column, ST_KEYS_FIXED, 1, "earlier", .item_size = 8};
+    st_failing_host_open(&filling, 0);
+    assert_int_equal(st_key_encoder_open(&filling.host, &encoder), ST_OK);
+    assert_int_equal(st_key_encoder_add(encoder, &column, codes), ST_OK);
+    items[LENGTH - 1] = UINT64_C(0xcdcdcdcdcdcdcdcd);
+    column.length = LENGTH;
+    column.items = items;
+    assert_int_equal(st_key_encoder_add(encoder, &column, codes), ST_OK);
+    assert_true(codes[0] == 1 && codes[LENGTH - 1] == 2);
+    st_key_encoder_close(encoder);
+    assert_true(st_failing_host_close(&filling));
+}
+
 /*
  * Long columns with few keys go through a cache, in which some of these collide. The second column starts with a key whose code is not 0,
  * and has more keys than the cache holds.
@@ -561,6 +582,7 @@ int main(void) {
                                        cmocka_unit_test(test_errors_name_the_first_row_of_an_ordered_table),
                                        cmocka_unit_test(test_the_example_and_invalid_arguments),
                                        cmocka_unit_test(test_keyed_calls_with_failing_memory),
+                                       cmocka_unit_test(test_the_cache_starts_empty_for_each_column),
                                        cmocka_unit_test(test_long_columns_match_their_short_pieces)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
