@@ -9,14 +9,12 @@
 #include "spiraltorch/filter.h"
 #include "spiraltorch/groups.h"
 #include "spiraltorch/keys.h"
-#ifndef ST_SCALING_BASELINE
-#include "spiraltorch/robust.h"
-#endif
 #include "spiraltorch/rolling.h"
 #include "spiraltorch/sigma_clip.h"
 #include "spiraltorch/sketch.h"
 #ifndef ST_SCALING_BASELINE
 #include "spiraltorch/rankdata.h"
+#include "spiraltorch/robust.h"
 #endif
 
 enum { MAX_QUANTILES = 999 };
@@ -138,6 +136,13 @@ static st_status sigma_clip(st_context *context, const scaling_data *data) {
 }
 
 #ifndef ST_SCALING_BASELINE
+static st_status ranks(st_context *context, const scaling_data *data) {
+    st_rankdata_request request;
+    st_rankdata_request_init(&request, rows_of(data), cols_of(data));
+    request.dtype = data->of->dtype;
+    return st_rankdata(context, &request, data->input, data->values);
+}
+
 static st_status robust(st_context *context, const scaling_data *data) {
     st_robust_request request;
     st_robust_request_init(&request, (int32_t)data->of->size, rows_of(data), cols_of(data));
@@ -231,15 +236,6 @@ static st_status top_k_by_key(st_context *context, const scaling_data *data) {
     const st_status status = encode_keys(context, data, &request.rows);
     return status != ST_OK ? status : st_keyed_rank(context, &request, &chunk, 1, data->codes, data->values, data->indices);
 }
-
-#ifndef ST_SCALING_BASELINE
-static st_status ranks(st_context *context, const scaling_data *data) {
-    st_rankdata_request request;
-    st_rankdata_request_init(&request, rows_of(data), cols_of(data));
-    request.dtype = data->of->dtype;
-    return st_rankdata(context, &request, data->input, data->values);
-}
-#endif
 
 /* ---- The cases ---- */
 

@@ -256,7 +256,8 @@ INLINE st_status encode_cached(size_t size, st_key_encoder *encoder, const st_ke
         if ((status = find_or_add(encoder, key, hash_of(encoder->seeds, key), &found)) != ST_OK || found >= MAX_CACHED_KEYS) break;
         const uint16_t code = (uint16_t)found;
         codes[row] = code;
-        for (size_t i = 0; row == 0 && i < 1 << CACHE_BITS; i++) cache->codes[i] = code; /* so that every slot has a valid code */
+        if (row == 0) /* every slot needs a code that has a word */
+            for (size_t i = 0; i < 1 << CACHE_BITS; i++) cache->codes[i] = code;
         cache->words[code] = st_load_bits(size, &key.low);
         *slot_of(cache, cache->words[code]) = code;
     }
@@ -275,8 +276,7 @@ INLINE st_status add_rows(int32_t layout, size_t size, st_key_encoder *encoder, 
         if (layout != ST_KEYS_FIXED && (status = encode_long(layout, size, encoder, &column, &row, codes)) != ST_OK) break;
         const int fits_cache = encoder->mask < SPARSE_SLOTS;
         if (fits_cache) row = encode_known(layout, size, *encoder, &column, row, codes);
-        const size_t left = (size_t)column.length - row, wanted = fits_cache ? 1 : BATCH;
-        count = left < wanted ? left : wanted;
+        count = st_min((size_t)column.length - row, fits_cache ? 1 : BATCH);
         for (size_t i = 0; i < count; i++)
             if (!read_key(layout, size, &column, row + i, &keys[i])) return fail_outside_buffers(first_row + (int64_t)(row + i));
         status = add_batch(encoder, keys, count, codes + row);
@@ -394,7 +394,11 @@ st_status st_key_encoder_key(const st_key_encoder *encoder, int32_t code, const 
         return st_fail(ST_E_ARGUMENT, "code is %d; the encoder has %zu keys", code, encoder->count);
     const entry *stored = &encoder->entries[code + 1];
     const unsigned tag = tag_of(*stored);
-    *key = tag == TAG_NULL ? NULL : tag == TAG_LONG ? (const void *)(encoder->arena + stored->low) : stored;
-    *size = tag == TAG_NULL ? 0 : (int64_t)(tag == TAG_LONG ? long_size(*stored) : tag);
+    *key = tag == TAG_LONG ? (const void *)(encoder->arena + stored->low) : stored;
+    *size = (int64_t)(tag == TAG_LONG ? long_size(*stored) : tag);
+    if (tag == TAG_NULL) {
+        *key = NULL;
+        *size = 0;
+    }
     return ST_OK;
 }

@@ -21,7 +21,7 @@ enum { ROWS_PER_POLL = 1 << 22 };
 typedef struct stripe {
     st_key_encoder *encoder;
     size_t added;
-    int32_t *merged; /* the final codes of the added keys; NULL if those are their own */
+    int32_t *merged; /* the final codes of the added keys, if there are any */
 } stripe;
 
 typedef struct stripe_job {
@@ -33,8 +33,7 @@ typedef struct stripe_job {
     stripe *stripes;
 } stripe_job;
 
-/* Returns the first position from `at` on that has the code, or else the last. In sorted keys it is far away, so runs are tested at once.
- */
+/* Returns the next position of a code from `at` on, or else the last. In sorted keys it is far away, so runs are tested at once. */
 static int64_t find_code(const int32_t *codes, int64_t at, int64_t length, int32_t code) {
     enum { RUN = 16 };
     for (; at + RUN < length; at += RUN) {

@@ -155,10 +155,11 @@ static size_t add_block(const heaps *shared, const st_keyed_block *block, int is
     const heaps all = *shared;
     const int64_t null_bias = all.order.nan_key == 0 ? -NULL_BIAS : NULL_BIAS;
     uint8_t passed[ST_KEYED_BLOCK] = {0};
-    size_t size, insertions = 0;
-    const size_t passed_count = all.order.negative_zero != 0 ? filter_block(1, 0, &all, block, passed)
-                                : block->has_nulls           ? filter_block(0, 1, &all, block, passed)
-                                                             : filter_block(0, 0, &all, block, passed);
+    size_t size, passed_count, insertions = 0;
+    if (all.order.negative_zero != 0)
+        passed_count = filter_block(1, 0, &all, block, passed);
+    else
+        passed_count = block->has_nulls ? filter_block(0, 1, &all, block, passed) : filter_block(0, 0, &all, block, passed);
     /* These loads do not depend on each other, so their cache misses overlap. Prefetch instructions are dropped too often. */
     for (size_t j = 0; j < passed_count; j++) {
         const volatile entry *heap = heap_of(&all, block->groups[passed[j]], &size);
@@ -205,8 +206,8 @@ static st_status add_from_end(heap_pass *pass, int is_backward) {
             pass->first += (int64_t)block->count;
         ST_INVARIANT(pass->first <= pass->end);
         added += (double)block->count;
-        excess +=
-            (double)add_block(pass->all, block, is_backward, pass->first) - 1.5 * (double)block->count * (entries / added + even_rate);
+        const double allowed = 1.5 * (double)block->count * (entries / added + even_rate);
+        excess += (double)add_block(pass->all, block, is_backward, pass->first) - allowed;
         if (excess < 0) excess = 0;
     }
     return ST_OK;
@@ -266,7 +267,8 @@ static st_status fill_heaps(const st_keyed_rows *rows, int64_t first, int64_t en
 
 /* ---- Selecting with heaps ---- */
 
-static int64_t row_of(entry kept) { return kept.row < 0 ? kept.row + NULL_BIAS : kept.row >= NULL_BIAS ? kept.row - NULL_BIAS : kept.row; }
+/* Removes the bias of a null, whatever its sign. */
+static int64_t row_of(entry kept) { return kept.row & (NULL_BIAS - 1); }
 
 /* Writes the rows of a heap's window. For MidK, the heap holds the entire group. */
 static void write_rows(const st_rank_request *request, entry *heap, size_t size, size_t width, int64_t *indices) {
@@ -371,8 +373,8 @@ static st_status run_heaps(heap_job *job) {
     enum { ENTRIES_PER_ITEM = 1 << 12, ENTRIES_PER_LINE = 64 / sizeof(entry) };
     const st_keyed_rows *rows = job->rows;
     const uint64_t count = (uint64_t)job->first.starts[rows->groups], stripes = (uint64_t)job->stripes;
-    const uint64_t pitch = count + job->first.uniform_size + ENTRIES_PER_LINE /* with the extra group */,
-                   bytes = stripes * pitch * sizeof(entry);
+    const uint64_t pitch = count + job->first.uniform_size + ENTRIES_PER_LINE; /* with the extra group */
+    const uint64_t bytes = stripes * pitch * sizeof(entry);
     job->first.entries = bytes > PTRDIFF_MAX ? NULL : st_allocate(rows->host, (size_t)bytes);
     if (job->first.entries == NULL) return st_fail(ST_E_MEMORY, "no memory for the best rows of %zu groups", rows->groups);
     job->entry_pitch = (size_t)pitch;

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* keyed_quantiles.c - quantiles by group codes: sorts the values by group for st_group_quantiles, and then finds the rows of the results.
- */
+/* keyed_quantiles.c - quantiles by group codes: sorts the values by group for st_group_quantiles, then finds the rows of the results. */
 #include "base/cancellation.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
