@@ -87,6 +87,13 @@ def test_zeros_of_both_signs_in_different_partitions_are_one_key(dtype):
     assert list(st.dask.median(frame.v, by=frame.key).compute().items()) == [(0, 6)]
 
 
+def test_numbers_come_before_strings_in_one_column_of_keys():
+    table = pd.DataFrame({"key": ["b", 10, "a", None, 1.5, 10, "b"], "v": np.arange(7.0)})
+    frame = frame_of([table.iloc[start:start + 2] for start in range(0, 7, 2)])
+    assert list(st.dask.quantile(frame.v, 0.5, by=frame.key).compute().items()) == list(table.groupby("key").v.median().items())
+    assert st.dask.nlargest(frame, 1, "v", "key").compute().key.tolist() == [1.5, 10, "a", "b"]
+
+
 def sorted_rows(table, n, column, by, ascending):
     ranked = table.dropna(subset=by).sort_values(column, ascending=ascending, kind="stable")
     return ranked[ranked.groupby(by, observed=True).cumcount() < n].sort_values(by, kind="stable")

@@ -62,8 +62,9 @@ def _is_complete(keys: KeyColumns) -> NDArray:
 
 
 def _key_order(keys: KeyColumns) -> NDArray:
-    """Return the positions of distinct keys in the order of pandas' groupby."""
-    table = importlib.import_module("pandas").DataFrame(dict(enumerate(keys.columns())))
+    """Return the positions of distinct keys in the order of pandas' groupby. Only factorize can sort numbers among strings."""
+    columns = [each.factorize(sort=True)[0] if each.dtype == object else each for each in keys.columns()]
+    table = importlib.import_module("pandas").DataFrame(dict(enumerate(columns)))
     order: NDArray = table.sort_values(list(table.columns)).index.to_numpy()
     return order
 
