@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Files go both ways between save and load and PyTorch's; and layers that pretrained models need have its values and gradients."""
 import argparse
+import mmap
 import subprocess
 import sys
 import zipfile
@@ -40,6 +41,31 @@ def test_a_training_goes_on_in_the_other_library(writer, reader, tmp_path):
     its_step()
     assert found["step"] == 3 and int(other[1].num_batches_tracked) == 2
     numpy.testing.assert_allclose(other[2].weight.tolist(), model[2].weight.tolist(), rtol=1e-4)
+
+
+class MinimalFile:
+    """Only the methods that torch.load documents. Like an mmap's before Python 3.13, its seek returns nothing."""
+
+    def __init__(self, file):
+        self.read, self.readline, self.tell = file.read, file.readline, file.tell
+        self.seek = lambda *arguments: file.seek(*arguments) and None
+
+
+@pytest.mark.parametrize("wrap", [MinimalFile, lambda file: mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)], ids=["minimal", "mmap"])
+@pytest.mark.parametrize("weights_only", [True, False])
+@pytest.mark.parametrize("format", ["zip", "legacy", "safetensors", "npz"])
+def test_load_takes_any_object_that_reads_and_seeks(format, weights_only, wrap, tmp_path):
+    path = tmp_path / "weights"
+    if format in ("zip", "legacy"):
+        torch.save({"w": torch.arange(3.0)}, path, _use_new_zipfile_serialization=format == "zip")
+    else:
+        st.save({"w": st.arange(3.0)}, path, format=format)
+    with open(path, "rb") as file:
+        assert st.load(wrap(file), weights_only=weights_only)["w"].tolist() == [0, 1, 2]
+    for size in 10, path.stat().st_size - 5:
+        (cut := tmp_path / f"cut to {size}").write_bytes(path.read_bytes()[:size])
+        with open(cut, "rb") as file, pytest.raises(ValueError, match="is not a readable"):
+            st.load(wrap(file), weights_only=weights_only)
 
 
 def test_pytorchs_safe_loading_takes_ours(tmp_path):

@@ -124,6 +124,29 @@ class _Prefix:
         return self.file.read(left if count < 0 else min(count, left))
 
 
+class _Adapter(io.BufferedIOBase):
+    """Gives an object that has ``read``, ``seek`` and ``tell``, such as an mmap, the other methods and the errors of a file."""
+
+    def __init__(self, source: typing.Any) -> None:
+        self._source = source
+
+    def seekable(self) -> bool:
+        return self._source.seekable() if hasattr(self._source, "seekable") else hasattr(self._source, "seek")
+
+    def read(self, count: int | None = -1) -> bytes:
+        return bytes(self._source.read() if count is None or count < 0 else self._source.read(count))
+
+    def tell(self) -> int:
+        return int(self._source.tell())
+
+    def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
+        try:
+            self._source.seek(offset, whence)
+        except ValueError as error:  # an mmap's error for an offset outside of it
+            raise OSError(errno.EINVAL, str(error)) from None
+        return self.tell()
+
+
 def _first_archive(file: typing.BinaryIO, size: int) -> tuple[zipfile.ZipFile, int]:
     """Return the archive at the current position, and the offset of its end. Later calls of ``save`` may have appended others."""
     first = file.tell()
@@ -174,6 +197,8 @@ def _read_shards(file: typing.BinaryIO, size: int, name: str, options: Options, 
 
 
 def _read(file: typing.BinaryIO, name: str, options: Options, metadata: dict[str, typing.Any], is_shard: bool = False) -> typing.Any:
+    if not isinstance(file, (io.BufferedReader, io.BytesIO)):
+        file = typing.cast(typing.BinaryIO, _Adapter(file))
     if not file.seekable():
         file = io.BytesIO(file.read())
     first = file.tell()
@@ -235,8 +260,8 @@ def load(path: typing.Any = _NOT_GIVEN, map_location: typing.Any = None, pickle_
          weights_only: bool | None = None, mmap: bool | None = None, encoding: str = "utf-8", return_metadata: bool = False) -> typing.Any:
     """Load a file from ``save`` or ``torch.save``, or any .safetensors or .npz file. The format is detected from the content.
 
-    `path` can also be an open binary file, or the index of a sharded checkpoint, such as model.safetensors.index.json. `f` is PyTorch's
-    name for it. float8 becomes float32.
+    `path` can also be an open binary file, an mmap, or the index of a sharded checkpoint, such as model.safetensors.index.json. `f` is
+    PyTorch's name for it. float8 becomes float32.
 
     Only tensors, numbers, strings and plain containers are loaded from PyTorch's format, and no code in the file is run. There are two
     exceptions. ``serialization.add_safe_globals`` allows single classes. ``weights_only=False`` loads any object, and runs whatever code
