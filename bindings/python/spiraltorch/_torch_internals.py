@@ -8,7 +8,13 @@ import types
 
 from . import accelerator, cuda, mps
 from ._core import devices, dtypes
+from ._tensor.creation import tensor
+from ._tensor.function import Function
 from ._tensor.tensor import Tensor
+
+
+class InplaceFunction(Function):
+    """PyTorch's former base class of functions that may change their input."""
 
 
 def parse_to(*args: object, device: devices.DeviceLike = None, dtype: dtypes.dtype | None = None, non_blocking: bool = False,
@@ -61,6 +67,11 @@ def get_device_module(device: str | None = None) -> types.ModuleType:
 def element_size(dtype: dtypes.dtype) -> int:
     """Return the size of an element in bytes."""
     return dtype.itemsize
+
+
+def shape_as_tensor(x: Tensor) -> Tensor:
+    """Return the sizes of the axes."""
+    return tensor(list(x.shape), dtype=dtypes.int64, device="cpu")
 
 
 def is_torchelastic_launched() -> bool:

@@ -119,13 +119,14 @@ def _check(condition: object, message: typing.Callable[[], str] | str | None = N
 
 
 # Descriptions of how a DTensor is sharded. Libraries create them at import, and nothing can use them.
-_PLACEMENTS = {name: type(name, (), {"__init__": _no_op}) for name in ("Partial", "Replicate", "Shard", "_StridedShard")}
+_Placement = type("Placement", (), {"__init__": _no_op})
+_PLACEMENTS = {"Placement": _Placement, **{name: type(name, (_Placement,), {}) for name in "Partial Replicate Shard _StridedShard".split()}}
 _DispatchKey = enum.Enum("DispatchKey", "AutocastCPU AutocastCUDA AutocastXPU")  # type: ignore[misc] # torchvision names these at import
 _SDPBackend = enum.Enum("SDPBackend", "MATH FLASH_ATTENTION EFFICIENT_ATTENTION CUDNN_ATTENTION", start=0)  # type: ignore[misc]
 
 # For each module, relative to torch: the names that raise.
 UNSUPPORTED = {
-    "": "PyTorchFileReader svd_lowrank vmap",
+    "": "PyTorchFileReader TensorType svd_lowrank vmap",
     "_C": "Graph Value _ExcludeDispatchKeyGuard",
     "_dynamo": "OptimizedModule",
     "_dynamo._trace_wrapped_higher_order_op": "TransformGetItemToIndex",
@@ -147,6 +148,7 @@ UNSUPPORTED = {
     "distributed.fsdp.fully_sharded_data_parallel": "FullyShardedDataParallel",
     "distributed.tensor": "DTensor distribute_tensor",
     "distributed.tensor._utils": "compute_local_shape_and_global_offset",
+    "distributed.tensor.parallel": "ColwiseParallel RowwiseParallel SequenceParallel parallelize_module",
     "distributions.wishart": "Wishart",
     "export": "Dim ExportedProgram export",
     "func": "grad grad_and_value hessian jacfwd jacrev jvp stack_module_state vjp vmap",
@@ -183,6 +185,8 @@ INERT: dict[str, typing.Mapping[str, object]] = {
     "autograd.profiler": {"record_function": _no_op_context},
     "backends.cuda": {"enable_cudnn_sdp enable_flash_sdp enable_math_sdp enable_mem_efficient_sdp": _no_op, "sdp_kernel": _no_op_context},
     "backends.cudnn": {"flags": _no_op_context},
+    "backends.mkldnn": {"is_available": _false, "enabled": False},
+    "backends.nnpack": {"is_available": _false, "set_flags": _no_op},
     "compiler": {"allow_in_graph assume_constant_result": _same, "disable": _identity, "cudagraph_mark_step_begin reset": _no_op,
                  "is_compiling is_dynamo_compiling is_exporting": _false},
     "cpu": {"is_available": lambda: True, "device_count": lambda: 1, "synchronize": _no_op},
@@ -196,7 +200,8 @@ INERT: dict[str, typing.Mapping[str, object]] = {
     "fx.node": {"Target": typing.Any},
     "fx.graph_module": {"_USER_PRESERVED_ATTRIBUTES_KEY": "_user_preserved_attributes"},
     "jit": {"_overload_method _script_if_tracing export interface script script_if_tracing unused": _same, "ignore": _identity,
-            "is_scripting is_tracing": _false, "Final": typing.Final, "annotate": lambda annotation, value: value},
+            "is_scripting is_tracing": _false, "Final": typing.Final, "annotate": lambda annotation, value: value,
+            "TracerWarning": type("TracerWarning", (Warning,), {})},
     "jit.annotations": {"BroadcastingList1 BroadcastingList2 BroadcastingList3 List": list},
     "library": {"Library": _Library, "custom_op": _custom_op, "register_autograd register_fake": _register},
     "nn.attention": {"SDPBackend": _SDPBackend, "sdpa_kernel": _no_op_context},
@@ -216,7 +221,7 @@ INERT: dict[str, typing.Mapping[str, object]] = {
 # PyTorch's other import paths for names that SpiralTorch has: for each, the modules and names that it takes. "a:b" renames a to b.
 REEXPORTED = {
     "": {"amp": "GradScaler", "cuda": "OutOfMemoryError Stream", "jit": "ScriptFunction ScriptModule",
-         "_torch_internals": "get_device_module sample_dirichlet:_sample_dirichlet"},
+         "_torch_internals": "get_device_module sample_dirichlet:_sample_dirichlet shape_as_tensor:_shape_as_tensor"},
     "_C": {"_tensor.subclasses": "DisableTorchFunctionSubclass DisableTorchFunctionSubclass:DisableTorchFunction "
                                  "disabled_torch_function:_disabled_torch_function_impl",
            "_torch_internals": "get_accelerator:_get_accelerator", "": "Generator"},
@@ -224,6 +229,7 @@ REEXPORTED = {
     "_utils": {"_torch_internals": "element_size:_element_size get_device_index:_get_device_index"},
     "amp.autocast_mode": {"amp": "autocast"},
     "amp.grad_scaler": {"amp": "GradScaler"},
+    "autograd.function": {"_torch_internals": "InplaceFunction"},
     "autograd.grad_mode": {"": "enable_grad inference_mode no_grad set_grad_enabled"},
     "autograd.variable": {"autograd": "Variable"},
     "cuda.amp.autocast_mode": {"amp": "autocast"},

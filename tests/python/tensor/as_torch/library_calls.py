@@ -26,6 +26,17 @@ def test_hints_and_queries_have_their_eager_meaning():
         torch._check_with(KeyError, False, lambda: "why")
 
 
+def test_names_that_supported_packages_import():
+    from torch.distributed.tensor import Placement, Shard
+    from torch.distributed.tensor.parallel import ColwiseParallel
+
+    assert isinstance(Shard(0), Placement) and issubclass(torch.jit.TracerWarning, Warning) and not torch.backends.mkldnn.is_available()
+    assert issubclass(torch.autograd.function.InplaceFunction, torch.autograd.Function) and not torch.ones(1).is_inference()
+    assert torch.equal(torch._shape_as_tensor(torch.ones(2, 3)), torch.tensor([2, 3]))
+    with pytest.raises(NotImplementedError, match="ColwiseParallel"):
+        ColwiseParallel()
+
+
 def test_decorators_keep_what_they_decorate():
     attribute, operator = property(abs), torch.library.custom_op("own::half", abs, mutates_args=())
     assert torch.jit.unused(attribute) is torch.jit.ignore(attribute) is attribute and torch.fx.wrap("len") == "len"

@@ -120,6 +120,12 @@ def pin_memory(x: Tensor) -> Tensor:
 
 
 @op(function=False)
+def is_inference(x: Tensor) -> bool:
+    """Return False: tensors that were created in ``inference_mode`` have no restrictions."""
+    return False
+
+
+@op(function=False)
 def is_pinned(x: Tensor) -> bool:
     """Return False: see ``pin_memory``."""
     return False
