@@ -141,6 +141,34 @@ def test_hooks_see_a_relu_before_its_pooling():
     assert shapes == [(1, 1, 4, 4)]
 
 
+@pytest.mark.parametrize("before", [(), (nn.Identity(),), (nn.Dropout(0.0, inplace=True),)], ids=["first", "identity", "dropout"])
+def test_a_relu_before_its_pooling_changes_the_callers_tensor(before, torch_semantics):
+    """The skip connections of a sliced VGG depend on it."""
+    x = st.tensor([[[[-1.0, 2.0], [-3.0, -4.0]]]])
+    assert nn.Sequential(*before, nn.ReLU(inplace=True), nn.MaxPool2d(2))(x).item() == 2
+    assert x.flatten().tolist() == [0, 2, 0, 0]
+
+
+def test_a_relu_before_its_pooling_changes_what_a_hook_kept(torch_semantics):
+    model, kept = nn.Sequential(nn.BatchNorm2d(1), nn.ReLU(inplace=True), nn.MaxPool2d(2)), []
+    model[0].register_forward_hook(lambda module, args, result: kept.append(result))
+    model(st.arange(4.0).reshape(1, 1, 2, 2))
+    assert kept[0].min().item() == 0
+
+
+def test_the_mode_can_be_deleted_and_delegated(both_semantics):
+    class Wrapper(nn.Module):
+        def __getattr__(self, name):
+            return super().__getattr__(name) if name == "model" or name.startswith("_") else getattr(self.model, name)
+
+    plain, wrapper = nn.Module(), Wrapper()
+    assert vars(plain)["training"] is True
+    wrapper.model = nn.Identity().eval()
+    del plain.training, wrapper.training
+    assert not hasattr(plain, "training") and wrapper.training is False and copy.deepcopy(wrapper).training is False
+    assert plain.eval().training is False and nn.Module.__new__(nn.Module).training is True
+
+
 @pytest.mark.parametrize("requires_grad", [False, True])
 def test_backward_hooks(requires_grad):
     layer, x, seen = nn.Linear(1, 1, bias=False), st.ones(1, requires_grad=requires_grad), []

@@ -195,6 +195,8 @@ class Registry:
         holder = holder_of(self, name)
         if holder is None:
             object.__delattr__(self, name)
+            if name == "training":  # see _DefaultMode in module.py
+                vars(self)["_st_deleted_training"] = True
             return
         del getattr(self, holder)[name]
         vars(self).pop(name, None)

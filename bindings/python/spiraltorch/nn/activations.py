@@ -39,7 +39,7 @@ class ReLU(_InPlace):
     """Apply ``max(x, 0)`` elementwise. See ``functional.relu``."""
 
     def forward(self, x: Tensor) -> Tensor:
-        return relu(x, self.inplace)
+        return F.relu(x, inplace=self.inplace)
 
 
 class LeakyReLU(_InPlace):
@@ -50,7 +50,7 @@ class LeakyReLU(_InPlace):
         self.negative_slope = negative_slope
 
     def forward(self, x: Tensor) -> Tensor:
-        return leaky_relu(x, self.negative_slope, self.inplace)
+        return F.leaky_relu(x, self.negative_slope, self.inplace)
 
     def extra_repr(self) -> str:
         return f"negative_slope={self.negative_slope}{', inplace=True' if self.inplace else ''}"
@@ -66,7 +66,7 @@ class GELU(Module):
         self.approximate = approximate
 
     def forward(self, x: Tensor) -> Tensor:
-        return gelu(x, self.approximate)
+        return F.gelu(x, approximate=self.approximate)
 
     def extra_repr(self) -> str:
         return f"approximate={self.approximate!r}"
@@ -76,7 +76,7 @@ class SiLU(_InPlace):
     """Apply the sigmoid linear unit (swish), ``x * sigmoid(x)``."""
 
     def forward(self, x: Tensor) -> Tensor:
-        return silu(x, self.inplace)
+        return F.silu(x, inplace=self.inplace)
 
 
 class Sigmoid(Module):
@@ -104,7 +104,7 @@ class Mish(_InPlace):
     """Apply ``x * tanh(softplus(x))``."""
 
     def forward(self, x: Tensor) -> Tensor:
-        return F.mish(x, self.inplace)
+        return F.mish(x, inplace=self.inplace)
 
 
 class Hardsigmoid(_InPlace):
@@ -302,7 +302,7 @@ class Softmax2d(Module):
 
     def forward(self, x: Tensor) -> Tensor:
         check_axes("x", x, 3, 4)
-        return x.softmax(-3)
+        return F.softmax(x, -3)
 
 
 class _DropoutNd(_InPlace):
@@ -320,7 +320,7 @@ class Dropout(_DropoutNd):
     """In training mode, zero each element with probability `p` and scale the others by ``1 / (1 - p)``."""
 
     def forward(self, x: Tensor) -> Tensor:
-        return dropout(x, self.p, self.training, self.inplace)
+        return F.dropout(x, self.p, self.training, self.inplace)
 
 
 class Dropout1d(_DropoutNd):
@@ -334,7 +334,7 @@ class Dropout2d(Dropout):
     """Like ``Dropout``, but zero whole channels. The input has the shape (batch, channels, ...)."""
 
     def forward(self, x: Tensor) -> Tensor:
-        return dropout2d(x, self.p, self.training, self.inplace)
+        return F.dropout2d(x, self.p, self.training, self.inplace)
 
 
 class Dropout3d(_DropoutNd):

@@ -11,10 +11,13 @@ import warnings
 
 from .._core import torch_mode
 from .._tensor.tensor import Tensor
+from . import functional as F
 from ._hooks import _has_hooks
 from ._registry import _Members
 from .activations import ReLU
+from .conv import Conv2d
 from .module import Module
+from .normalization import BatchNorm2d
 from .parameter import Parameter
 from .pooling import MaxPool2d
 
@@ -22,6 +25,7 @@ __all__ = ["ModuleDict", "ModuleList", "ParameterDict", "ParameterList", "Sequen
 
 _List = typing.TypeVar("_List", bound="ModuleList")
 _Pairs = typing.Union[typing.Mapping[str, typing.Any], typing.Iterable[tuple[str, typing.Any]], "ModuleDict", "ParameterDict"]
+_UNPATCHED = F.relu, F.max_pool2d
 _FREE = ("bfloat16", "compile", "half", "type")  # methods that earlier releases lacked, and so allowed as keys
 
 
@@ -248,23 +252,30 @@ class Sequential(ModuleList):
 
     def forward(self, x: typing.Any) -> typing.Any:
         """Apply the modules in order. A ReLU directly before a MaxPool2d runs after it, which is faster and gives the same result."""
-        waiting = None
+        waiting = previous = None
         for module in self:
             if module is None:
                 continue
             if waiting is not None:
                 x = waiting(module(x)) if _commute(waiting, module) else module(waiting(x))
                 waiting = None
-            elif type(module) is ReLU:
+            elif type(module) is ReLU and (not module.inplace or _owns_output(previous)):
                 waiting = module
             else:
                 x = module(x)
+            previous = module
         return x if waiting is None else waiting(x)
+
+
+def _owns_output(module: Module | None) -> bool:
+    """Whether nothing else refers to a module's output, and so could miss an in-place change of it."""
+    return module is not None and type(module) in (Conv2d, BatchNorm2d) and not _has_hooks(module)
 
 
 def _commute(relu: ReLU, following: Module) -> bool:
     """Whether nothing can observe the order of a ReLU and the module that follows it."""
-    return type(following) is MaxPool2d and not (following.return_indices or _has_hooks(relu) or _has_hooks(following))
+    return (type(following) is MaxPool2d and (F.relu, F.max_pool2d) == _UNPATCHED
+            and not (following.return_indices or _has_hooks(relu) or _has_hooks(following)))
 
 
 class ModuleDict(Module):

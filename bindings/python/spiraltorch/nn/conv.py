@@ -7,9 +7,10 @@ import typing
 from .._core.devices import DeviceLike
 from .._core.dtypes import DTypeLike
 from .._tensor.tensor import Tensor
+from . import functional as F
 from ._operators.arguments import OptionalTensor, Sizes, one_of, per_axis
-from ._operators.convolution import conv1d, conv2d, conv3d, conv_transpose1d, conv_transpose2d, conv_transpose3d, margins_of
-from ._operators.padding import pad, pixel_shuffle
+from ._operators.convolution import conv2d, conv_transpose2d, margins_of
+from ._operators.padding import pixel_shuffle
 from ._operators.pooling import adaptive_avg_pool2d, max_pool2d
 from .linear import Affine
 from .pooling import AdaptiveAvgPool2d, MaxPool2d
@@ -110,8 +111,8 @@ class _Convolution(_ConvNd):
         padding = _collapsed(self.padding)
         if self.padding_mode != "zeros":
             one_of("padding_mode", self.padding_mode, *_PADDING_MODES)
-            x, padding = pad(x, self._reversed_padding_repeated_twice, self.padding_mode), 0
-        convolve = (conv1d, conv2d, conv3d)[len(self.kernel_size) - 1]
+            x, padding = F.pad(x, self._reversed_padding_repeated_twice, mode=self.padding_mode), 0
+        convolve = (F.conv1d, F.conv2d, F.conv3d)[len(self.kernel_size) - 1]
         return convolve(x, weight, bias, _collapsed(self.stride), padding, _collapsed(self.dilation), self.groups)
 
     def forward(self, x: Tensor) -> Tensor:
@@ -172,8 +173,8 @@ class _ConvTransposeNd(_ConvNd):
         one_of("padding_mode", self.padding_mode, "zeros")
         extra = self._output_padding(x, output_size, self.stride, self.padding, self.kernel_size, self._st_dims, self.dilation)
         stride, padding, extra, dilation = map(_collapsed, (self.stride, self.padding, extra, self.dilation))
-        return (conv_transpose1d, conv_transpose2d, conv_transpose3d)[self._st_dims - 1](x, self.weight, self.bias, stride, padding, extra,
-                                                                                         self.groups, dilation)
+        convolve = (F.conv_transpose1d, F.conv_transpose2d, F.conv_transpose3d)[self._st_dims - 1]
+        return convolve(x, self.weight, self.bias, stride, padding, extra, self.groups, dilation)
 
 
 class ConvTranspose1d(_ConvTransposeNd):

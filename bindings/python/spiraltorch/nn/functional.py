@@ -7,17 +7,19 @@ from __future__ import annotations
 
 import typing
 
+from .._core import errors as _errors
 from .._tensor import ops as _ops
-from .._tensor.functions import hardshrink, log, prelu, sigmoid, tanh
+from .._tensor.functions import cat as _cat, hardshrink, log, prelu, sigmoid, tanh
 from .._tensor.operators.table import absent as _absent
 from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
+from ._operators import arguments as _arguments, attention as _attention
 from ._operators.activations import (
     celu, celu_, elu, elu_, gelu, glu, gumbel_softmax, hardsigmoid, hardswish, hardtanh, hardtanh_, leaky_relu, leaky_relu_, log_softmax,
     logsigmoid, mish, one_hot, relu, relu6, relu_, rrelu, rrelu_, selu, selu_, silu, softmax, softmin, softplus, softshrink, softsign,
     tanhshrink, threshold, threshold_,
 )
-from ._operators.attention import multi_head_attention_forward, scaled_dot_product_attention
+from ._operators.attention import scaled_dot_product_attention
 from ._operators.class_losses import cross_entropy, ctc_loss, linear_cross_entropy, nll_loss
 from ._operators.convolution import conv1d, conv2d, conv3d, conv_transpose1d, conv_transpose2d, conv_transpose3d, fold, unfold
 from ._operators.distances import cosine_similarity, pairwise_distance, pdist
@@ -32,7 +34,7 @@ from ._operators.margin_losses import (
     triplet_margin_with_distance_loss,
 )
 from ._operators.normalization import batch_norm, group_norm, instance_norm, layer_norm, local_response_norm, normalize, rms_norm
-from ._operators.padding import channel_shuffle, pad, pixel_shuffle, pixel_unshuffle
+from ._operators.padding import channel_shuffle, pad, padded as _padded, pixel_shuffle, pixel_unshuffle
 from ._operators.pooling import (
     adaptive_avg_pool1d, adaptive_avg_pool2d, adaptive_avg_pool3d, adaptive_max_pool1d, adaptive_max_pool1d_with_indices,
     adaptive_max_pool2d, adaptive_max_pool2d_with_indices, adaptive_max_pool3d, adaptive_max_pool3d_with_indices, avg_pool1d, avg_pool2d,
@@ -61,6 +63,53 @@ __all__ = [
     "triplet_margin_with_distance_loss", "unfold", "upsample", "upsample_bilinear", "upsample_nearest",
 ]
 __getattr__ = _absent("nn.functional")
+
+
+# This operator is defined here so that, as in PyTorch, it calls the patched versions of this module's functions.
+@_arguments.functional
+def multi_head_attention_forward(
+        query: Tensor, key: Tensor, value: Tensor, embed_dim_to_check: int, num_heads: int, in_proj_weight: Tensor | None,
+        in_proj_bias: Tensor | None, bias_k: Tensor | None, bias_v: Tensor | None, add_zero_attn: bool, dropout_p: float,
+        out_proj_weight: Tensor, out_proj_bias: Tensor | None, training: bool = True, key_padding_mask: Tensor | None = None,
+        need_weights: bool = True, attn_mask: Tensor | None = None, use_separate_proj_weight: bool = False,
+        q_proj_weight: Tensor | None = None, k_proj_weight: Tensor | None = None, v_proj_weight: Tensor | None = None,
+        static_k: Tensor | None = None, static_v: Tensor | None = None, average_attn_weights: bool = True,
+        is_causal: bool = False) -> tuple[Tensor, Tensor | None]:
+    """Apply multi-head attention with the given projections. Returns the output, and the attention weights or None.
+
+    The inputs have the shape (sequence, batch, features), and the batch axis is optional. The masks are those of ``MultiheadAttention``.
+    `bias_k` and `bias_v` are appended to the projected keys and values, and so are zeros with `add_zero_attn`. `static_k` and `static_v`,
+    of shape (batch * heads, keys, features per head), replace them.
+    """
+    _arguments.check_axes("query", query, 2, 3)
+    if query._shape[-1] != embed_dim_to_check or embed_dim_to_check % num_heads:
+        raise _errors.ArgumentError(
+            f"query: has {query._shape[-1]} features; expected {embed_dim_to_check}, a multiple of the {num_heads} heads")
+    packed = () if in_proj_weight is None else in_proj_weight.chunk(3)
+    weights = [each for each in ((q_proj_weight, k_proj_weight, v_proj_weight) if use_separate_proj_weight else packed) if each is not None]
+    if len(weights) != 3 or (bias_k is None) != (bias_v is None):
+        raise _errors.ArgumentError(
+            "in_proj_weight: give it, or all three separate projection weights; give both bias_k and bias_v, or neither")
+    inputs = [each.transpose(0, 1) if query.ndim == 3 else each.unsqueeze(0) for each in (query, key, value)]
+    q, k, v = map(linear, inputs, weights, (None,) * 3 if in_proj_bias is None else in_proj_bias.chunk(3))
+    if bias_k is not None and bias_v is not None:
+        k, v = (_cat([each, bias.reshape(1, 1, -1).expand(len(q), 1, -1)], 1) for each, bias in ((k, bias_k), (v, bias_v)))
+    q = _attention.split_heads(q, num_heads)
+    k, v = (_padded(_attention.split_heads(each, num_heads) if static is None else static.unflatten(0, q._shape[:2]),
+                    [(0, int(add_zero_attn)), (0, 0)]) for each, static in ((k, static_k), (v, static_v)))
+    if is_causal and attn_mask is None:
+        attn_mask = ~_attention.causal_mask(len(query), len(key))
+    mask = _attention.score_mask(q, attn_mask, key_padding_mask)
+    mask = None if mask is None else _padded(mask, [(0, (bias_k is not None) + add_zero_attn)])
+    shares, p = None, dropout_p if training else 0.0
+    if need_weights:
+        shares = softmax(_attention.masked_scores(q, k, mask), dim=-1)
+        shares = dropout(shares, p=p) if p else shares
+        found, shares = shares @ v, shares.mean(1) if average_attn_weights else shares
+    else:
+        found = scaled_dot_product_attention(q, k, v, mask, p, False)
+    found = linear(found.permute(2, 0, 1, 3).flatten(2), out_proj_weight, out_proj_bias)
+    return (found, shares) if query.ndim == 3 else (found.squeeze(1), None if shares is None else shares.squeeze(0))
 
 
 def soft_topk(x: Tensor, k: int, temperature: float = 1.0, dim: int = -1) -> Tensor:

@@ -8,9 +8,9 @@ import typing
 from .._core.devices import DeviceLike
 from .._core.dtypes import DTypeLike
 from .._tensor.tensor import Tensor
-from . import init
+from . import functional as F, init
 from ._operators.arguments import OptionalTensor
-from ._operators.linear import bilinear, embedding, embedding_bag, expert_linear, linear
+from ._operators.linear import embedding, embedding_bag, expert_linear, linear
 from .module import Module, initialize_as
 from .parameter import Parameter, empty
 
@@ -60,7 +60,7 @@ class Linear(Affine):
         self._st_create_weight_and_bias((out_features, in_features), (out_features,) if bias else None, device, dtype)
 
     def forward(self, x: Tensor) -> Tensor:
-        return linear(x, self.weight, self.bias)
+        return F.linear(x, self.weight, self.bias)
 
     def extra_repr(self) -> str:
         outputs, inputs = (self.out_features, self.in_features) if "in_features" in vars(self) else self.weight.shape
@@ -83,7 +83,7 @@ class Bilinear(Affine):
         return self.weight._shape[1]
 
     def forward(self, input1: Tensor, input2: Tensor) -> Tensor:
-        return bilinear(input1, input2, self.weight, self.bias)
+        return F.bilinear(input1, input2, self.weight, self.bias)
 
     def extra_repr(self) -> str:
         return (f"in1_features={self.in1_features}, in2_features={self.in2_features}, out_features={self.out_features}, "
@@ -157,7 +157,7 @@ class Embedding(_Table):
                    _freeze=freeze)
 
     def forward(self, indices: Tensor) -> Tensor:
-        return embedding(indices, self.weight, self.padding_idx, self.max_norm, self.norm_type, self.scale_grad_by_freq)
+        return F.embedding(indices, self.weight, self.padding_idx, self.max_norm, self.norm_type, self.scale_grad_by_freq, self.sparse)
 
     def extra_repr(self) -> str:
         return self._st_shown()
@@ -184,8 +184,8 @@ class EmbeddingBag(_Table):
                    padding_idx).requires_grad_(not freeze)
 
     def forward(self, indices: Tensor, offsets: OptionalTensor = None, per_sample_weights: OptionalTensor = None) -> Tensor:
-        return embedding_bag(indices, self.weight, offsets, self.max_norm, self.norm_type, self.scale_grad_by_freq, self.mode, self.sparse,
-                             per_sample_weights, self.include_last_offset, self.padding_idx)
+        return F.embedding_bag(indices, self.weight, offsets, self.max_norm, self.norm_type, self.scale_grad_by_freq, self.mode,
+                               self.sparse, per_sample_weights, self.include_last_offset, self.padding_idx)
 
     def extra_repr(self) -> str:
         return self._st_shown(f"mode={self.mode!r}")
@@ -208,4 +208,4 @@ class Experts(Affine):
 
     def forward(self, x: Tensor, experts: Tensor) -> Tensor:
         """Apply the experts whose indices `experts` has for each row of `x`. Returns the shape ``(*experts.shape, out_features)``."""
-        return expert_linear(x, self.weight, self.bias, experts)
+        return F.expert_linear(x, self.weight, self.bias, experts)

@@ -54,7 +54,7 @@ class NLLLoss(_WeightedLoss):
         self.ignore_index = ignore_index
 
     def forward(self, x: Tensor, target: Tensor) -> Tensor:
-        return nll_loss(x, target, self.weight, None, self.ignore_index, None, self.reduction)
+        return F.nll_loss(x, target, weight=self.weight, ignore_index=self.ignore_index, reduction=self.reduction)
 
 
 class CrossEntropyLoss(NLLLoss):
@@ -68,14 +68,15 @@ class CrossEntropyLoss(NLLLoss):
         self.label_smoothing = label_smoothing
 
     def forward(self, x: Tensor, target: Tensor) -> Tensor:
-        return cross_entropy(x, target, self.weight, None, self.ignore_index, None, self.reduction, self.label_smoothing)
+        return F.cross_entropy(x, target, weight=self.weight, ignore_index=self.ignore_index, reduction=self.reduction,
+                               label_smoothing=self.label_smoothing)
 
 
 class BCELoss(_WeightedLoss):
     """The binary cross-entropy loss for probabilities. See ``functional.binary_cross_entropy``."""
 
     def forward(self, x: Tensor, target: Tensor) -> Tensor:
-        return binary_cross_entropy(x, target, self.weight, None, None, self.reduction)
+        return F.binary_cross_entropy(x, target, weight=self.weight, reduction=self.reduction)
 
 
 class BCEWithLogitsLoss(_WeightedLoss):
@@ -89,21 +90,21 @@ class BCEWithLogitsLoss(_WeightedLoss):
         self.register_buffer("pos_weight", pos_weight)
 
     def forward(self, x: Tensor, target: Tensor) -> Tensor:
-        return binary_cross_entropy_with_logits(x, target, self.weight, None, None, self.reduction, self.pos_weight)
+        return F.binary_cross_entropy_with_logits(x, target, self.weight, pos_weight=self.pos_weight, reduction=self.reduction)
 
 
 class MSELoss(_Loss):
     """The mean squared error. See ``functional.mse_loss``."""
 
     def forward(self, x: Tensor, target: Tensor) -> Tensor:
-        return mse_loss(x, target, None, None, self.reduction)
+        return F.mse_loss(x, target, reduction=self.reduction)
 
 
 class L1Loss(_Loss):
     """The mean absolute error. See ``functional.l1_loss``."""
 
     def forward(self, x: Tensor, target: Tensor) -> Tensor:
-        return l1_loss(x, target, None, None, self.reduction)
+        return F.l1_loss(x, target, reduction=self.reduction)
 
 
 class SmoothL1Loss(_Loss):
@@ -114,7 +115,7 @@ class SmoothL1Loss(_Loss):
         self.beta = beta
 
     def forward(self, x: Tensor, target: Tensor) -> Tensor:
-        return smooth_l1_loss(x, target, None, None, self.reduction, self.beta)
+        return F.smooth_l1_loss(x, target, reduction=self.reduction, beta=self.beta)
 
 
 class HuberLoss(_Loss):
@@ -125,7 +126,7 @@ class HuberLoss(_Loss):
         self.delta = delta
 
     def forward(self, x: Tensor, target: Tensor) -> Tensor:
-        return F.huber_loss(x, target, self.reduction, self.delta)
+        return F.huber_loss(x, target, reduction=self.reduction, delta=self.delta)
 
 
 class KLDivLoss(_Loss):

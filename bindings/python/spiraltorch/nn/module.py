@@ -44,19 +44,29 @@ class _Visited:
         self._by_id[id(module)] = module
 
 
+class _DefaultMode:
+    """``training`` of a module without that attribute. It is True if ``__init__`` did not set it, and missing once it was deleted."""
+
+    def __get__(self, module: Module | None, owner: type) -> bool:
+        if module is not None and "_st_deleted_training" in vars(module):
+            raise AttributeError(f"{owner.__name__!r} object has no attribute 'training'")
+        return True
+
+
 class Module(Serializable):
     """The base class of layers and models, like ``torch.nn.Module``.
 
     Define ``forward`` in a subclass. Parameters, buffers and submodules are registered by assigning them to attributes.
     """
 
-    training = True
+    training = typing.cast(bool, _DefaultMode())
     call_super_init = False  # whether __init__ passes its arguments on to the next base class
 
     def __init__(self, *args: object, **kwargs: object) -> None:
         if (args or kwargs) and not self.call_super_init:
             raise TypeError(f"Module.__init__ takes no arguments, but {type(self).__name__} passed {[*args, *kwargs]}")
         create_containers(self)
+        vars(self)["training"] = True
         if self.call_super_init:
             super().__init__(*args, **kwargs)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import operator
 import typing
 
 from .._core.devices import DeviceLike
@@ -10,16 +11,17 @@ from .._core.dtypes import DTypeLike, bool_
 from .._tensor import ops as _ops
 from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
-from . import init
-from ._operators.attention import (
-    attend, causal_mask, is_causal_fused, multi_head_attention_forward, scaled_dot_product_attention, score_mask, split_heads,
-)
+from . import functional as F, init
+from ._operators.attention import attend, causal_mask, is_causal_fused, scaled_dot_product_attention, score_mask, split_heads
 from ._registry import former_names
 from .linear import Linear, linear
 from .module import Module
 from .parameter import are_parameters_unset, empty
 
 __all__ = ["MultiheadAttention"]
+
+_functions_of = operator.attrgetter("multi_head_attention_forward", "linear", "scaled_dot_product_attention", "softmax", "dropout")
+_UNPATCHED = _functions_of(F)  # the fast path does not call these
 
 
 @former_names(heads="num_heads", width="embed_dim")
@@ -92,13 +94,15 @@ class MultiheadAttention(Module):
         """
         needs_shares = self._st_needs_weights if need_weights is None else need_weights
         is_one, is_swapped = query is key and key is value, query.ndim == 3 and self.batch_first
-        if query.ndim != 3 or self.add_zero_attn or self.bias_k is not None or self.bias_v is not None or not self._qkv_same_embed_dim:
+        if (query.ndim != 3 or self.add_zero_attn or self.bias_k is not None or self.bias_v is not None or not self._qkv_same_embed_dim
+                or _functions_of(F) != _UNPATCHED):
             inputs = [x.transpose(0, 1) if is_swapped else x for x in (query, key, value)]
-            found, shares = multi_head_attention_forward(
+            found, shares = F.multi_head_attention_forward(
                 inputs[0], inputs[1], inputs[2], self.embed_dim, self.num_heads, self.in_proj_weight, self.in_proj_bias, self.bias_k,
-                self.bias_v, self.add_zero_attn, self.dropout, self.out_proj.weight, self.out_proj.bias, self.training, key_padding_mask,
-                needs_shares, attn_mask, not self._qkv_same_embed_dim, self.q_proj_weight, self.k_proj_weight, self.v_proj_weight, None,
-                None, average_attn_weights, is_causal)
+                self.bias_v, self.add_zero_attn, self.dropout, self.out_proj.weight, self.out_proj.bias, training=self.training,
+                key_padding_mask=key_padding_mask, need_weights=needs_shares, attn_mask=attn_mask,
+                use_separate_proj_weight=not self._qkv_same_embed_dim, q_proj_weight=self.q_proj_weight, k_proj_weight=self.k_proj_weight,
+                v_proj_weight=self.v_proj_weight, average_attn_weights=average_attn_weights, is_causal=is_causal)
             return found.transpose(0, 1) if is_swapped else found, shares
         if not self.batch_first:
             query, key, value = (x.transpose(0, 1) for x in (query, key, value))

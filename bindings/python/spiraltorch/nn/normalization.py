@@ -10,11 +10,9 @@ from .._core.devices import DeviceLike, or_default
 from .._core.dtypes import DTypeLike, int64
 from .._tensor.creation import ones, zeros
 from .._tensor.tensor import Tensor
-from . import init
+from . import functional as F, init
 from ._operators.arguments import OptionalTensor, Sizes, check_axes
-from ._operators.normalization import (
-    OWN_EPSILON, batch_norm, group_norm, instance_norm, layer_norm, local_response_norm, rms_epsilon, rms_norm, shape_of,
-)
+from ._operators.normalization import OWN_EPSILON, layer_norm, rms_epsilon, rms_norm, shape_of
 from ._registry import former_names, submodules
 from .module import Module, initialize_as
 from .parameter import empty
@@ -56,7 +54,7 @@ class LayerNorm(_Scaled):
         initialize_as(self, LayerNorm)
 
     def forward(self, x: Tensor) -> Tensor:
-        return layer_norm(x, self.normalized_shape, self.weight, self.bias, self.eps)
+        return F.layer_norm(x, self.normalized_shape, self.weight, self.bias, self.eps)
 
     def extra_repr(self) -> str:
         return f"{self.normalized_shape}, eps={self.eps}, elementwise_affine={self.weight is not None}"
@@ -85,7 +83,7 @@ class RMSNorm(_Scaled):
         shape, weight = self.normalized_shape, self.weight
         if weight is not None and weight.numel() != math.prod(shape_of(shape)):  # a weight of another size was assigned
             shape = weight.shape
-        return rms_norm(x, shape, weight, self.eps)
+        return F.rms_norm(x, shape, weight, self.eps)
 
     def extra_repr(self) -> str:
         return f"{self.normalized_shape}, eps={self.eps}, elementwise_affine={self.weight is not None}"
@@ -106,7 +104,7 @@ class GroupNorm(_Scaled):
         initialize_as(self, GroupNorm)
 
     def forward(self, x: Tensor) -> Tensor:
-        return group_norm(x, self.num_groups, self.weight, self.bias, self.eps)
+        return F.group_norm(x, self.num_groups, self.weight, self.bias, self.eps)
 
     def extra_repr(self) -> str:
         return f"{self.num_groups}, {self.num_channels}, eps={self.eps}, affine={self.affine}"
@@ -120,7 +118,7 @@ class LocalResponseNorm(Module):
         self.size, self.alpha, self.beta, self.k = size, alpha, beta, k
 
     def forward(self, x: Tensor) -> Tensor:
-        return local_response_norm(x, self.size, self.alpha, self.beta, self.k)
+        return F.local_response_norm(x, self.size, self.alpha, self.beta, self.k)
 
     def extra_repr(self) -> str:
         return f"{self.size}, alpha={self.alpha}, beta={self.beta}, k={self.k}"
@@ -180,11 +178,11 @@ class _BatchNorm(_NormBase):
         self._check_input_dim(x)
         mean, variance, momentum = self.running_mean, self.running_var, self.momentum
         if mean is None or variance is None or (self.training and not self.track_running_stats):
-            return batch_norm(x, None, None, self.weight, self.bias, True, 0, self.eps)
+            return F.batch_norm(x, None, None, self.weight, self.bias, True, 0, self.eps)
         batches = self.num_batches_tracked if self.training else None
         if momentum is None:
             momentum = 0 if batches is None else 1 / (int(batches) + 1)
-        result = batch_norm(x, mean, variance, self.weight, self.bias, self.training, momentum, self.eps)
+        result = F.batch_norm(x, mean, variance, self.weight, self.bias, self.training, momentum, self.eps)
         if batches is not None:
             batches.add_(1)
         return result
@@ -244,8 +242,8 @@ class _InstanceNorm(_NormBase):
     def forward(self, x: Tensor) -> Tensor:
         check_axes("x", x, self._dims + 1, self._dims + 2)
         has_batch = x.ndim == self._dims + 2
-        result = instance_norm(x if has_batch else x.unsqueeze(0), self.running_mean, self.running_var, self.weight, self.bias,
-                               self.training or not self.track_running_stats, self.momentum or 0.0, self.eps)
+        result = F.instance_norm(x if has_batch else x.unsqueeze(0), self.running_mean, self.running_var, self.weight, self.bias,
+                                 self.training or not self.track_running_stats, self.momentum or 0.0, self.eps)
         return result if has_batch else result.squeeze(0)
 
 

@@ -12,8 +12,8 @@ from .._core.dtypes import DTypeLike
 from .._core.errors import ArgumentError
 from .._tensor.functions import cat
 from .._tensor.tensor import Tensor
+from . import functional as F
 from ._operators.arguments import OptionalTensor, check_axes
-from ._operators.class_losses import linear_cross_entropy
 from .containers import ModuleList, Sequential
 from .linear import Linear
 from .losses import _WeightedLoss
@@ -48,9 +48,9 @@ class LinearCrossEntropyLoss(_WeightedLoss):
         self.linear = Linear(in_features, num_classes * math.prod(out_features), bias, device, dtype)
 
     def forward(self, x: Tensor, target: Tensor) -> Tensor:
-        return linear_cross_entropy(x, self.linear.weight.unflatten(0, (self.num_classes, *self.out_features)), target,
-                                    linear_bias=self.linear.bias, weight=self.weight, reduction=self.reduction,
-                                    ignore_index=self.ignore_index, label_smoothing=self.label_smoothing)
+        return F.linear_cross_entropy(x, self.linear.weight.unflatten(0, (self.num_classes, *self.out_features)), target,
+                                      linear_bias=self.linear.bias, weight=self.weight, reduction=self.reduction,
+                                      ignore_index=self.ignore_index, label_smoothing=self.label_smoothing)
 
 
 class _ASMoutput(typing.NamedTuple):
@@ -94,15 +94,16 @@ class AdaptiveLogSoftmaxWithLoss(Module):
             is_member = (labels >= low) & (labels < high)
             entries, rows = entries.masked_fill(is_member, self.shortlist_size + number), is_member.nonzero().squeeze(1)
             if len(rows):
-                within = self.tail[number](x[rows]).log_softmax(1).gather(1, labels[rows].unsqueeze(1) - low)
+                within = F.log_softmax(self.tail[number](x[rows]), dim=1).gather(1, labels[rows].unsqueeze(1) - low)
                 logs = logs.index_add(0, rows, within.squeeze(1))
-        logs = logs + self.head(x).log_softmax(1).gather(1, entries.unsqueeze(1)).squeeze(1)
+        logs = logs + F.log_softmax(self.head(x), dim=1).gather(1, entries.unsqueeze(1)).squeeze(1)
         return _ASMoutput(logs.reshape(target_.shape), -logs.mean())
 
     def log_prob(self, input: Tensor) -> Tensor:
         """Return the log-probabilities of all classes."""
-        frequent, *clusters = self.head(input).log_softmax(-1).split([self.shortlist_size] + [1] * self.n_clusters, -1)
-        return cat([frequent, *(cluster + tail(input).log_softmax(-1) for cluster, tail in zip(clusters, self.tail, strict=True))], -1)
+        frequent, *clusters = F.log_softmax(self.head(input), dim=-1).split([self.shortlist_size] + [1] * self.n_clusters, -1)
+        rare = [cluster + F.log_softmax(tail(input), dim=-1) for cluster, tail in zip(clusters, self.tail, strict=True)]
+        return cat([frequent, *rare], -1)
 
     def predict(self, input: Tensor) -> Tensor:
         """Return the most probable class of each sample."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 
 from .._tensor.tensor import Tensor
+from . import functional as F
 from ._operators.arguments import Sizes
-from ._operators.padding import pad
 from ._options import WithOptions
 from ._sizes import _ntuple
 
@@ -25,7 +25,7 @@ class _PadNd(WithOptions):
         self.padding = _ntuple(2 * self._dims)(padding)
 
     def forward(self, x: Tensor) -> Tensor:
-        return pad(x, self.padding, self._mode, self.value)
+        return F.pad(x, self.padding, self._mode, self.value)
 
 
 class _ConstantPadNd(_PadNd):

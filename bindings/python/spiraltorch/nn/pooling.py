@@ -40,7 +40,8 @@ class MaxPool1d(_MaxPoolNd):
     """Max-pool the last axis. See ``functional.max_pool1d``."""
 
     def forward(self, x: Tensor) -> typing.Any:
-        return F.max_pool1d(x, self.kernel_size, self.stride, self.padding, self.dilation, self.ceil_mode, self.return_indices)
+        return F.max_pool1d(x, self.kernel_size, self.stride, self.padding, self.dilation, ceil_mode=self.ceil_mode,
+                            return_indices=self.return_indices)
 
 
 @former_names(size="kernel_size")
@@ -50,14 +51,16 @@ class MaxPool2d(_MaxPoolNd):
     size: Sizes
 
     def forward(self, x: Tensor) -> typing.Any:
-        return F.max_pool2d(x, self.kernel_size, self.stride, self.padding, self.dilation, self.ceil_mode, self.return_indices)
+        return F.max_pool2d(x, self.kernel_size, self.stride, self.padding, self.dilation, ceil_mode=self.ceil_mode,
+                            return_indices=self.return_indices)
 
 
 class MaxPool3d(_MaxPoolNd):
     """Max-pool the last three axes. See ``functional.max_pool3d``."""
 
     def forward(self, x: Tensor) -> typing.Any:
-        return F.max_pool3d(x, self.kernel_size, self.stride, self.padding, self.dilation, self.ceil_mode, self.return_indices)
+        return F.max_pool3d(x, self.kernel_size, self.stride, self.padding, self.dilation, ceil_mode=self.ceil_mode,
+                            return_indices=self.return_indices)
 
 
 class _MaxUnpoolNd(WithOptions):

@@ -15,8 +15,7 @@ from .._core.dtypes import DTypeLike
 from .._core.errors import ArgumentError
 from .._tensor.creation import full
 from .._tensor.tensor import Tensor
-from . import init
-from ._operators.activations import gelu, relu
+from . import functional as F, init
 from ._operators.arguments import OptionalTensor, one_of
 from .activations import Dropout
 from .containers import ModuleList
@@ -32,7 +31,7 @@ _Activation = typing.Union[str, typing.Callable[[Tensor], Tensor]]
 
 def _get_activation_fn(activation: str) -> typing.Callable[[Tensor], Tensor]:
     one_of("activation", activation, "relu", "gelu")
-    return relu if activation == "relu" else gelu
+    return F.relu if activation == "relu" else F.gelu
 
 
 def _get_clones(module: Module, N: int) -> ModuleList:
@@ -44,7 +43,7 @@ class _Layer(Module):
 
     _attentions: tuple[str, ...]
 
-    def __init__(self, d_model: int, nhead: int, dim_feedforward: int = 2048, dropout: float = 0.1, activation: _Activation = relu,
+    def __init__(self, d_model: int, nhead: int, dim_feedforward: int = 2048, dropout: float = 0.1, activation: _Activation = F.relu,
                  layer_norm_eps: float = 1e-5, batch_first: bool = False, norm_first: bool = False, bias: bool = True,
                  device: DeviceLike = None, dtype: DTypeLike = None) -> None:
         super().__init__()
@@ -143,7 +142,7 @@ class Transformer(Module):
     """An encoder and a decoder, each with a final layer norm. All matrices start with Xavier's uniform initialization."""
 
     def __init__(self, d_model: int = 512, nhead: int = 8, num_encoder_layers: int = 6, num_decoder_layers: int = 6,
-                 dim_feedforward: int = 2048, dropout: float = 0.1, activation: _Activation = relu, custom_encoder: typing.Any = None,
+                 dim_feedforward: int = 2048, dropout: float = 0.1, activation: _Activation = F.relu, custom_encoder: typing.Any = None,
                  custom_decoder: typing.Any = None, layer_norm_eps: float = 1e-5, batch_first: bool = False, norm_first: bool = False,
                  bias: bool = True, device: DeviceLike = None, dtype: DTypeLike = None) -> None:
         super().__init__()

@@ -8,14 +8,12 @@ from ... import _engine
 from ..._core.dtypes import bool_
 from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
-from ..._tensor import functions as T, ops
+from ..._tensor import ops
 from ..._tensor.operators.primitives import positions
 from ..._tensor.random import next_dropout_seed, source_of
 from ..._tensor.tensor import Tensor
-from .arguments import FUSED, HALVES, OptionalTensor, check_axes, functional, rounds_once
+from .arguments import FUSED, HALVES, OptionalTensor, functional, rounds_once
 from .dropout import dropout
-from .linear import linear
-from .padding import padded
 
 
 def _first_position(queries: int, keys: int) -> int:
@@ -37,15 +35,20 @@ def _scale_of(query: Tensor, scale: float | None) -> float:
     return 1 / math.sqrt(max(query._shape[-1], 1)) if scale is None else scale
 
 
-def attend(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTensor, dropout_p: float = 0.0,
-           scale: float | None = None) -> tuple[Tensor, Tensor]:
-    """Compute attention from the full score matrix. Returns the output and the attention weights."""
+def masked_scores(query: Tensor, key: Tensor, mask: OptionalTensor, scale: float | None = None) -> Tensor:
+    """Return the full score matrix, before the softmax."""
     scores = ops._run(ops._MATMUL, query, key, integers=(0, 1)) if query._shape[:-2] == key._shape[:-2] else query @ key.mT
     if scale != 1:
         scores = scores * _scale_of(query, scale)
     if mask is not None:
         scores = scores.where(mask, -math.inf) if mask.dtype is bool_ else scores + mask
-    weights = dropout(scores.softmax(-1), dropout_p)
+    return scores
+
+
+def attend(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTensor, dropout_p: float = 0.0,
+           scale: float | None = None) -> tuple[Tensor, Tensor]:
+    """Compute attention from the full score matrix. Returns the output and the attention weights."""
+    weights = dropout(masked_scores(query, key, mask, scale).softmax(-1), dropout_p)
     return weights @ value, weights
 
 
@@ -151,46 +154,3 @@ def score_mask(query: Tensor, attn_mask: OptionalTensor, key_padding_mask: Optio
         masks.append(key_padding_mask.reshape(len(query), 1, 1, -1))
     added = [query.new_zeros(()).where(~mask, -math.inf) if mask.dtype is bool_ else mask for mask in masks]
     return sum(added[1:], added[0]) if added else None
-
-
-@functional
-def multi_head_attention_forward(
-        query: Tensor, key: Tensor, value: Tensor, embed_dim_to_check: int, num_heads: int, in_proj_weight: OptionalTensor,
-        in_proj_bias: OptionalTensor, bias_k: OptionalTensor, bias_v: OptionalTensor, add_zero_attn: bool, dropout_p: float,
-        out_proj_weight: Tensor, out_proj_bias: OptionalTensor, training: bool = True, key_padding_mask: OptionalTensor = None,
-        need_weights: bool = True, attn_mask: OptionalTensor = None, use_separate_proj_weight: bool = False,
-        q_proj_weight: OptionalTensor = None, k_proj_weight: OptionalTensor = None, v_proj_weight: OptionalTensor = None,
-        static_k: OptionalTensor = None, static_v: OptionalTensor = None, average_attn_weights: bool = True,
-        is_causal: bool = False) -> tuple[Tensor, OptionalTensor]:
-    """Apply multi-head attention with the given projections. Returns the output, and the attention weights or None.
-
-    The inputs have the shape (sequence, batch, features), and the batch axis is optional. The masks are those of ``MultiheadAttention``.
-    `bias_k` and `bias_v` are appended to the projected keys and values, and so are zeros with `add_zero_attn`. `static_k` and `static_v`,
-    of shape (batch * heads, keys, features per head), replace them.
-    """
-    check_axes("query", query, 2, 3)
-    if query._shape[-1] != embed_dim_to_check or embed_dim_to_check % num_heads:
-        raise ArgumentError(f"query: has {query._shape[-1]} features; expected {embed_dim_to_check}, a multiple of the {num_heads} heads")
-    packed = () if in_proj_weight is None else in_proj_weight.chunk(3)
-    weights = [each for each in ((q_proj_weight, k_proj_weight, v_proj_weight) if use_separate_proj_weight else packed) if each is not None]
-    if len(weights) != 3 or (bias_k is None) != (bias_v is None):
-        raise ArgumentError("in_proj_weight: give it, or all three separate projection weights; give both bias_k and bias_v, or neither")
-    inputs = [each.transpose(0, 1) if query.ndim == 3 else each.unsqueeze(0) for each in (query, key, value)]
-    q, k, v = map(linear, inputs, weights, (None,) * 3 if in_proj_bias is None else in_proj_bias.chunk(3))
-    if bias_k is not None and bias_v is not None:
-        k, v = (T.cat([each, bias.reshape(1, 1, -1).expand(len(q), 1, -1)], 1) for each, bias in ((k, bias_k), (v, bias_v)))
-    q = split_heads(q, num_heads)
-    k, v = (padded(split_heads(each, num_heads) if static is None else static.unflatten(0, q._shape[:2]), [(0, int(add_zero_attn)), (0, 0)])
-            for each, static in ((k, static_k), (v, static_v)))
-    if is_causal and attn_mask is None:
-        attn_mask = ~causal_mask(len(query), len(key))
-    mask = score_mask(q, attn_mask, key_padding_mask)
-    mask = None if mask is None else padded(mask, [(0, (bias_k is not None) + add_zero_attn)])
-    shares, p = None, dropout_p if training else 0.0
-    if need_weights:
-        found, shares = attend(q, k, v, mask, p)
-        shares = shares.mean(1) if average_attn_weights else shares
-    else:
-        found = scaled_dot_product_attention(q, k, v, mask, p)
-    found = linear(found.permute(2, 0, 1, 3).flatten(2), out_proj_weight, out_proj_bias)
-    return (found, shares) if query.ndim == 3 else (found.squeeze(1), None if shares is None else shares.squeeze(0))
