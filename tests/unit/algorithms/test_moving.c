@@ -330,6 +330,21 @@ static void test_extreme_times(void **state) {
     }
 }
 
+/* Both open ends round to a column's own time, which must stay inside. */
+static void test_a_window_below_the_precision_of_float_times(void **state) {
+    const double times[] = {1e17, 1e17, 2e17}, q = 1;
+    const float x[] = {1, 2, 3}, maxima[2][3] = {{1, 2, 3}, {2, 2, 3}}; /* the second row is centered */
+    float values[3];
+    st_moving_request request;
+    st_moving_request_init(&request, 1, 3, 1);
+    st_moving_request_set_float_times(&request, times, 1);
+    for (request.center = 0; request.center < 2; request.center++) {
+        request.closed = request.center ? ST_CLOSED_NEITHER : ST_CLOSED_RIGHT;
+        assert_int_equal(st_moving_quantiles(*(st_context **)*state, &request, x, ST_QUANTILE_LOWER, &q, 1, values), ST_OK);
+        assert_memory_equal(values, maxima[request.center], sizeof values);
+    }
+}
+
 /* In quarters of a day, the windows are those of integer times. */
 static void test_float_times(void **state) {
     enum { COLS = 700 };
@@ -493,10 +508,16 @@ static void test_cancellation(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_short_rows),      cmocka_unit_test(test_several_blocks),
-                                       cmocka_unit_test(test_several_tiles),   cmocka_unit_test(test_long_windows),
-                                       cmocka_unit_test(test_extreme_times),   cmocka_unit_test(test_float_times),
-                                       cmocka_unit_test(test_pandas_rounding), cmocka_unit_test(test_invalid_arguments),
-                                       cmocka_unit_test(test_memory),          cmocka_unit_test(test_cancellation)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_short_rows),
+                                       cmocka_unit_test(test_several_blocks),
+                                       cmocka_unit_test(test_several_tiles),
+                                       cmocka_unit_test(test_long_windows),
+                                       cmocka_unit_test(test_extreme_times),
+                                       cmocka_unit_test(test_float_times),
+                                       cmocka_unit_test(test_a_window_below_the_precision_of_float_times),
+                                       cmocka_unit_test(test_pandas_rounding),
+                                       cmocka_unit_test(test_invalid_arguments),
+                                       cmocka_unit_test(test_memory),
+                                       cmocka_unit_test(test_cancellation)};
     return cmocka_run_group_tests(tests, open_contexts, close_contexts);
 }

@@ -176,12 +176,14 @@ static int finds_quartiles_in_one_pass(void) {
     return is_done;
 }
 
-/* The ranks are below or above their ranges, or the ranges have too many elements. */
+/* The ranks are far below or above their ranges, or only just below them, or the ranges have too many elements. */
 static void test_misleading_samples(void **state) {
-    static const double lows[] = {0, 0.8, 0.49}, widths[] = {0.2, 0.2, 0.02};
+    static const double lows[] = {0, 0.8, 0, 0.49, 0.25}, widths[] = {0.2, 0.2, 0.96, 0.02, 0.001};
+    static const double steps[] = {0, 0, 0, 0, 0.25}; /* between three clusters, which put every rank inside its range */
     (void)state;
-    for (int kind = 0; kind < 3; kind++) {
-        for (int64_t i = 0; i < LONG; i++) st_element_store(ST_F64, &row[i], lows[kind] + widths[kind] * uniform());
+    for (int kind = 0; kind < 5; kind++) {
+        for (int64_t i = 0; i < LONG; i++)
+            st_element_store(ST_F64, &row[i], lows[kind] + steps[kind] * (double)(i % 3) + widths[kind] * uniform());
         assert_true(finds_quartiles_in_one_pass());
         mislead_sample();
         assert_false(finds_quartiles_in_one_pass());
