@@ -132,7 +132,7 @@ INLINE int read_view(const st_key_column *column, size_t row, entry *key) {
     return 1;
 }
 
-/* Returns 0 if the key is outside the buffers. size is the column's item size if that is a constant, and otherwise 0. */
+/* Returns 0 if the key is outside the buffers. size is the item size of integers or offsets, and otherwise 0. */
 INLINE int read_key(int32_t layout, size_t size, const st_key_column *column, size_t row, entry *key) {
     if (column->validity != NULL && st_is_null(column->validity, column->validity_offset + (int64_t)row)) {
         *key = null_key();
@@ -160,7 +160,7 @@ static inline st_status fail_outside_buffers(int64_t row) {
 
 /* Returns function(layout, size, ...), with the constants that read_key takes for a column. */
 #define RETURN_FOR_LAYOUT(column, function, ...)                                                                                           \
-    if ((column)->layout == ST_KEYS_VIEWS) return function(ST_KEYS_VIEWS, 16, __VA_ARGS__);                                                \
+    if ((column)->layout == ST_KEYS_VIEWS) return function(ST_KEYS_VIEWS, 0, __VA_ARGS__);                                                 \
     if ((column)->layout == ST_KEYS_OFFSETS && (column)->item_size == 4) return function(ST_KEYS_OFFSETS, 4, __VA_ARGS__);                 \
     if ((column)->layout == ST_KEYS_OFFSETS) return function(ST_KEYS_OFFSETS, 8, __VA_ARGS__);                                             \
     if ((column)->item_size == 1) return function(ST_KEYS_FIXED, 1, __VA_ARGS__);                                                          \
