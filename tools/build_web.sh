@@ -62,12 +62,21 @@ for_speed='-O3 -fno-slp-vectorize -fno-math-errno -mllvm -unroll-runtime=false -
 linking=
 
 # Jansson parses tuning tables. Its configuration is written here instead of by its configure script.
-jansson=$work/jansson/src
+jansson=build/web/jansson/src
 tools/get_library.sh jansson "$work/jansson"
 sed 's/@json_inline@/inline/; s/@json_have_localeconv@/0/; s/@[a-z_]*@/1/' "$jansson/jansson_config.h.in" >"$work/config.new"
 cmp -s "$work/config.new" "$jansson/jansson_config.h" || cp "$work/config.new" "$jansson/jansson_config.h"
 jansson_flags='-include web/src/posix_stubs.h -DHAVE_STDINT_H -DHAVE_UNISTD_H -DHAVE_SYS_TIME_H -DHAVE_GETTIMEOFDAY -DINITIAL_HASHTABLE_ORDER=3'
 [ -f "$jansson/jansson_private_config.h" ] || : >"$jansson/jansson_private_config.h"
+
+# zig caches objects by the absolute paths and timestamps of their sources. So all checkouts compile one copy, one at a time.
+sources_copy=$work/sources
+if command -v flock >/dev/null; then
+    exec 9>"$ST_CACHE/web-sources.lock"
+    flock 9
+    sources_copy=$ST_CACHE/web-sources
+fi
+"${ST_PYTHON:-python3}" tools/mirror_files.py "$sources_copy" include src web/src build/web/texts build/web/texts.c "$jansson"
 
 # link NAME FLAGS DEFINITION SOURCES [FLAGS SOURCES]: builds one module from the library and the extra sources, with the linker options in
 # $linking. A copy with function names stays in build/web/named for profiling; the packaged one is stripped. All modules use the same
@@ -86,15 +95,17 @@ link() {
     case $sources in *rolling*) networks= ;; *) networks=-DST_WITHOUT_NETWORKS ;; esac
     say "$name.wasm"
     mkdir -p "$work/named"
+    cd "$sources_copy"
     # shellcheck disable=SC2046,SC2086,SC2090 # word splitting is intended
     "$zig" build-exe --name spiraltorch "-femit-bin=$work/named/$name.wasm" -target wasm32-wasi "-mcpu=$processor" \
         -O ReleaseSmall -fno-strip -lc $linking --stack 1048576 -mexec-model=reactor \
         -I include -I src/core -I src/backends -I src/runtime -I src/algorithms -I src/ml -I web/src \
-        -cflags $all_flags -- $sources web/src/posix_stubs.c web/src/printf_strtod.c "$work/texts.c" $(echo "$common" | grep -vE "$left_out") \
+        -cflags $all_flags -- $sources web/src/posix_stubs.c web/src/printf_strtod.c build/web/texts.c $(echo "$common" | grep -vE "$left_out") \
         -cflags $all_flags $for_speed -- $(echo "$kernels" | grep -vE "$left_out|$unused|$quantiles") $own_kernels \
         -cflags $all_flags $for_speed $networks -- $(echo "$kernels" | grep -E "$quantiles" | grep -vE "$unused") \
         -cflags $all_flags $definition -- $(echo "$differing" | grep -vE "$left_out") \
         ${others:+-cflags $other_flags -- $others}
+    cd "$here"
     node tools/strip_wasm.mjs "$work/named/$name.wasm" "$work/$name.wasm"
 }
 
