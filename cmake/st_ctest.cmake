@@ -27,7 +27,8 @@ endif()
 set(test_environment
     "ST_BUILD=${PROJECT_BINARY_DIR}" "SPIRALTORCH=${PROJECT_BINARY_DIR}/spiraltorch" "ST_PYTHON=${system_python}"
     "PYTHONPATH=${PROJECT_BINARY_DIR}/python" PYTHONDONTWRITEBYTECODE=1 "LOCPATH=${test_state}/locale"
-    ST_WGPU_LIBRARY=none ST_CUDA_LIBRARY=none ST_HIP_LIBRARY=none ST_SELF_CHECK=0)
+    ST_WGPU_LIBRARY=none ST_CUDA_LIBRARY=none ST_HIP_LIBRARY=none ST_SELF_CHECK=0
+    "ST_SIMT_COMPILER=${PROJECT_SOURCE_DIR}/tests/simt/cached_compiler.sh")
 set(test_unset SPIRAL_HEUR_K SPIRAL_HEUR_K_LAB SPIRAL_HEUR_MIDK SPIRAL_HEUR_BOTTOMK SPIRAL_HEUR_SOFT SPIRAL_HEUR_MODE
     ST_WGPU_LIMITS ST_WGPU_SUBGROUPS ST_WGPU_TIMEOUT ST_TEST_WGPU ST_TEST_PYTHON_PEERS)
 set(test_launcher) # words before each command
@@ -45,7 +46,7 @@ set_tests_properties(setup/state PROPERTIES FIXTURES_SETUP state TIMEOUT 300)
 #   SETUP fixture       makes it a setup step, which counts only if it fails
 #   REPORT file         the JUnit file that it must write; with CMOCKA, its cases are counted from its output instead
 #   COST seconds        a rough duration, for the few tests that should start first
-#   PARALLEL, SERIAL    it uses all cores; nothing else may run meanwhile
+#   PARALLEL, SERIAL    it needs all cores; nothing else may run meanwhile. CTest starts these last, one by one, so `ci` should have few.
 # The timeout only catches hangs: it is far above the time on a slow machine.
 function(st_add_test name)
     cmake_parse_arguments(PARSE_ARGV 1 arg "CMOCKA;PARALLEL;SERIAL" "SIZE;SETUP;REPORT;COST" "COMMAND;ARGS;ENV;NEEDS")

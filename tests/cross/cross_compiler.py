@@ -7,6 +7,7 @@ call Clang's front end (-###) and call that directly.
 """
 from __future__ import annotations
 
+import hashlib
 import json
 import os
 import shlex
@@ -20,9 +21,11 @@ from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
 from pathlib import Path
 
+import compiler_cache
 from project_paths import ROOT
 
 FILES_PER_PROCESS = 40
+HEADER_FOLDERS = ("bindings/python", "build/wgpu", "cli", "include", "src")
 
 # CMake identifies a compiler by linking a program, and falls back to an object file if that fails.
 ZIG_WITHOUT_LINKER = """#!/bin/sh
@@ -105,6 +108,19 @@ class CrossCompiler:
         done = self.run(["-emit-pch" if word == "-fsyntax-only" else word for word in rest] + [header, "-o", str(output)])
         assert done.returncode == 0, done.stderr
         return [*rest, "-include-pch", str(output)]
+
+    def unchecked(self, sources: Iterable[Path]) -> dict[Path, Path]:
+        """Maps the sources that have not yet passed with these flags, headers and zig to the cache entries that would record it."""
+        folders = [self.folder, *(ROOT / name for name in HEADER_FOLDERS)]
+        headers = [path for folder in folders for pattern in ("*.h", "*.inc") for path in sorted(folder.rglob(pattern))]
+        shared = hashlib.sha256()
+        for path in (ROOT / "tools/wheels.txt", Path(__file__), *headers):
+            shared.update(path.name.encode() + path.read_bytes())
+        entries = {}
+        for source in sources:
+            command = shlex.join([*self.flags[source], str(source)]).replace(str(self.folder), "").replace(str(ROOT), "")
+            entries[source] = compiler_cache.entry("zig", self.target, shared.digest(), command, source.read_bytes())
+        return {source: entry for source, entry in entries.items() if not entry.exists()}
 
     def diagnostics(self, sources: Iterable[Path], like: Path | None = None) -> str:
         """Returns the errors and warnings, or "". Each source has its own flags, or those of the source `like`."""

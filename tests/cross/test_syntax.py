@@ -4,6 +4,7 @@ import re
 import subprocess
 from pathlib import Path
 
+import compiler_cache
 import pytest
 from cross_compiler import CrossCompiler
 from project_paths import ROOT
@@ -34,8 +35,11 @@ def test_sources_compile(compilers, target):
         # The rest is checked against macOS's headers for ARM, and for this processor on Windows.
         sources = [source for source in sources if PLATFORM_MACROS.search(source.read_text(encoding="utf-8"))]
     assert sources
-    diagnostics = compilers[target].diagnostics(sources)
+    unchecked = compilers[target].unchecked(sources)
+    diagnostics = compilers[target].diagnostics(unchecked)
     assert not diagnostics, diagnostics
+    for entry in unchecked.values():
+        compiler_cache.store(entry, "passed")
 
 
 def test_every_library_source_is_checked_for_some_target(compilers):
