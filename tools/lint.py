@@ -12,6 +12,7 @@ The last line is "N passed, N failed, N skipped", in files.
 from __future__ import annotations
 
 import concurrent.futures
+import contextlib
 import functools
 import hashlib
 import json
@@ -78,18 +79,33 @@ def file_hash(path: str | Path) -> str:
     return hashlib.sha256(Path(path).read_bytes()).hexdigest()
 
 
+def tidy_cache_file(*inputs: str) -> Path:
+    return CACHE / "clang-tidy" / hashlib.sha256(" ".join(inputs).replace(str(ROOT), "").encode()).hexdigest()
+
+
 def tidy_stamp(name: str) -> Path | None:
     """The cache file that records a clean result, named by a hash of all inputs; None if the source's includes cannot be listed."""
     words = shlex.split(compiled()[name])
     words = words[:words.index("-o")]
+    settings = [folder / ".clang-tidy" for folder in (ROOT / name).parents if (folder / ".clang-tidy").is_file()]
+
+    def stamp_of(sources: list[str]) -> Path:
+        paths = (shutil.which(CLANG_TIDY) or CLANG_TIDY, *settings, *(os.path.join(ROOT, source) for source in sources))
+        return tidy_cache_file(name, *words, *map(file_hash, paths))
+
+    # If no file of an earlier list of includes has changed, the list still holds, and the preprocessor need not run.
+    includes = tidy_cache_file("includes", name, *words)
+    with contextlib.suppress(OSError):
+        stamp = stamp_of(includes.read_text(encoding="utf-8").splitlines())
+        if stamp.exists():
+            return stamp
     listed = subprocess.run([*words, "-M", str(ROOT / name)], cwd=BUILD, capture_output=True, text=True)
     if listed.returncode != 0:
         return None
-    settings = [folder / ".clang-tidy" for folder in (ROOT / name).parents if (folder / ".clang-tidy").is_file()]
-    sources = [BUILD / path for path in shlex.split(listed.stdout.replace("\\\n", " "))[1:]]
-    inputs = [file_hash(path) for path in (shutil.which(CLANG_TIDY) or CLANG_TIDY, *settings, *sources)]
-    key = " ".join([name, *words, *inputs]).replace(str(ROOT), "")
-    return CACHE / "clang-tidy" / hashlib.sha256(key.encode()).hexdigest()
+    sources = [str(BUILD / path).removeprefix(f"{ROOT}/") for path in shlex.split(listed.stdout.replace("\\\n", " "))[1:]]
+    includes.parent.mkdir(parents=True, exist_ok=True)
+    includes.write_text("\n".join(sources), encoding="utf-8")
+    return stamp_of(sources)
 
 
 def peer(module: str) -> list[str]:
@@ -116,7 +132,8 @@ def checks(names: Sequence[str]) -> list[tuple[list[str], str]]:
         if suffix == ".py":
             add("ruff", [*peer("ruff"), "check", "--quiet", "--no-cache"] if peer("ruff") else [], name)
         if suffix == ".py" and not name.startswith("tests/") and not (ROOT / f"{name}i").exists():  # a stub takes precedence
-            typed.setdefault(PACKAGE if name.startswith(PACKAGE) else os.path.dirname(name), []).append(name)
+            folder = next((root for root in (PACKAGE, "bench/") if name.startswith(root)), os.path.dirname(name))
+            typed.setdefault(folder, []).append(name)
         if is_shell(name):
             add("shellcheck", ["shellcheck", "-x"], name)
     for folder, (*others, last) in typed.items():
