@@ -91,7 +91,9 @@ def test_a_monthly_climatology():
     cube = xr.DataArray(np.random.default_rng(2).normal(size=(3, len(days), 2)), {"time": days, "x": [10, 20]}, ("y", "time", "x"))
     found = st.median(cube, by=cube.time.dt.month, method="linear")
     assert found.keys.tolist() == list(range(1, 13))
-    np.testing.assert_allclose(found.values, cube.groupby("time.month").median().transpose("y", "month", "x"))
+    without_numbagg = {"use_numbagg": False} if "use_numbagg" in xr.get_options() else {}  # it takes seconds to compile
+    with xr.set_options(**without_numbagg):
+        np.testing.assert_allclose(found.values, cube.groupby("time.month").median().transpose("y", "month", "x"))
     assert st.topk(cube, 3, by=[cube.time.dt.year, cube.time.dt.season]).values.shape == (3, 8, 3, 2)
     with pytest.raises(ValueError, match="by: has other labels"):
         st.median(cube, by=cube.time.dt.month[::-1])

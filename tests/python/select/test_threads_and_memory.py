@@ -303,6 +303,16 @@ def collect():
     getattr(sys, "_clear_internal_caches", sys._clear_type_cache)()  # the type cache holds on to up to 4,096 attribute names
 
 
+@pytest.fixture(scope="module")
+def frozen_objects():
+    """Hides the objects of earlier tests from the garbage collector, which would take seconds to visit them again in each test."""
+    collect()
+    gc.freeze()
+    yield
+    gc.unfreeze()
+
+
+@pytest.mark.usefixtures("frozen_objects")
 @pytest.mark.parametrize("call, count", [
     (call_topk, 10_000), (call_with_everything, 10_000), (call_with_out, 10_000), (call_with_a_buffer, 10_000), (call_with_dlpack, 2_000),
     (call_band, 5_000), (call_statistics, 3_000), (call_stream, 3_000), (call_planning, 200), (fail_in_many_ways, 2_000)])
