@@ -127,6 +127,7 @@ build_wheel() {
     }
     wheel=$folder/dist/spiraltorch_c-$version-$tag.whl
     [ -f "$wheel" ] || fail "$tag: no such wheel was made"
+    "$python" tools/recompress_wheel.py "$wheel"
     check_wheel "$@"
 }
 

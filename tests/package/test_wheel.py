@@ -22,7 +22,8 @@ from project_paths import CACHE
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 TOOLS = CACHE / "build-backend"
-PINS = [line for line in (ROOT / "tools/wheels.txt").read_text(encoding="utf-8").split() if line.startswith("scikit-build-core==")]
+PINS = [line for line in (ROOT / "tools/wheels.txt").read_text(encoding="utf-8").split()
+        if line.startswith(("deflate==", "scikit-build-core=="))]
 VERSION = re.search(r"project\(spiraltorch VERSION ([0-9.]+)", (ROOT / "CMakeLists.txt").read_text(encoding="utf-8")).group(1)
 DISTRIBUTION = f"spiraltorch_c-{VERSION}"
 WGPU_NATIVE = ROOT / "build/wgpu/libwgpu_native-release.so"
@@ -58,7 +59,7 @@ def python():
         got = subprocess.run([interpreter, "-m", "pip", "install", "-q", "--disable-pip-version-check", *PINS], capture_output=True,
                              text=True, check=False, timeout=300)
         if got.returncode != 0:
-            pytest.skip(f"{PINS[0]} cannot be installed from PyPI: {got.stderr[-300:]}")
+            pytest.skip(f"{PINS} cannot be installed from PyPI: {got.stderr[-300:]}")
         kept.write_text("\n".join(PINS), encoding="utf-8")
     return interpreter
 
@@ -110,10 +111,13 @@ def build(python, source, tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def wheel(build, source, tmp_path_factory):
+def wheel(python, build, source, tmp_path_factory):
+    """Compressed as tools/build_wheels.sh does for a release."""
     folder = tmp_path_factory.mktemp("wheel")
     build("wheel", "-w", folder, source)
-    return next(folder.glob("*.whl"))
+    built = next(folder.glob("*.whl"))
+    run([python, ROOT / "tools/recompress_wheel.py", built])
+    return built
 
 
 def rank(interpreter, folder):
@@ -134,7 +138,7 @@ def test_the_source_distribution_has_what_git_has(sdist, committed):
 
 def test_what_is_in_the_wheel(wheel, committed):
     assert re.fullmatch(rf"{re.escape(DISTRIBUTION)}-cp311-abi3-linux_\w+\.whl", wheel.name)
-    assert wheel.stat().st_size < (10_500_000 if WGPU_NATIVE.is_file() else 7_000_000)
+    assert wheel.stat().st_size < (10_000_000 if WGPU_NATIVE.is_file() else 7_000_000)
     info = f"{DISTRIBUTION}.dist-info"
     bundled = {f"spiraltorch/{WGPU_NATIVE.name}", f"{info}/licenses/wgpu-native/LICENSE"} if WGPU_NATIVE.is_file() else set()
     folder = "bindings/python/"
