@@ -32,9 +32,14 @@ def test_masked_medians_keep_the_quirks_of_numpy() -> None:
 def test_series_medians() -> None:
     pd = pytest.importorskip("pandas")
     series = [pd.Series(x.ravel()[:count]) for x in arrays("f8", "f4", "i4", "i8", "u2") for count in (100, 101)]
-    series += [pd.Series([1, 4], dtype="Int64"), pd.Series(pd.to_datetime([1, 5])), pd.Series([1.7e308] * 3), pd.Series([], dtype="f8"),
+    finite = [each for each in series if np.isfinite(each.median())]
+    # pandas keeps infinite medians, sums that overflow, empty series and other dtypes. Every other call must be accelerated.
+    others = [each for each in series if not np.isfinite(each.median())]
+    assert (len(finite), len(others)) == (22, 4)
+    others += [pd.Series([1, 4], dtype="Int64"), pd.Series(pd.to_datetime([1, 5])), pd.Series([1.7e308] * 3), pd.Series([], dtype="f8"),
                pd.Series(np.ma.masked_equal([1.0, 2, 7], 2)), pd.Series([True, False])]
-    compare("pandas.Series.median", (late(each, "median", skipna=skipna) for each in series for skipna in (True, False)), 0.65)
+    for group, share in ((finite, 1), (others, 0)):
+        compare("pandas.Series.median", (late(each, "median", skipna=skipna) for each in group for skipna in (True, False)), share)
     compare("pandas.Series.median", (late(series[0], "median", axis=axis) for axis in (0, 1, None, "index")), 0.25)
 
 
