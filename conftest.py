@@ -49,13 +49,16 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m deselects
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     for item in items:
         for marker, patterns in MARKERS.items():
             if any(fnmatchcase(item.nodeid, f"*/{pattern}") for pattern in patterns):
                 item.add_marker(marker)
         if "torch" in getattr(item, "fixturenames", ()):
             item.add_marker("torch")
+    if os.environ.get("ST_TEST_LONG") == "0":
+        config.hook.pytest_deselected(items=[item for item in items if item.get_closest_marker("long")])
+        items[:] = [item for item in items if not item.get_closest_marker("long")]
 
 
 def pytest_sessionfinish(session: pytest.Session, exitstatus: int) -> None:

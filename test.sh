@@ -30,8 +30,8 @@ wanted() { # whether any of the arguments is a part of this run
 parts="$quick_parts $ci_parts $other_parts"
 case ${*:-quick} in
 -h | --help) usage 0 ;;
-quick) parts='' labels=quick ;;
-ci) parts="$quick_parts $ci_parts" labels=ci ;;
+quick) parts='' labels=quick ST_TEST_LONG=0 ;;
+ci) parts="$quick_parts $ci_parts" labels=ci ST_TEST_LONG=0 ;;
 all) labels='.*' ;;
 *)
     for part in "$@"; do wanted "$part" || { echo "test.sh: no part is named \"$part\"" && usage 2; } >&2; done
@@ -45,7 +45,7 @@ sh tools/install_deps.sh $parts || give_up "The packages that the tests need cou
 for ST_PYTHON in /usr/bin/python3 "$(command -v python3)" ''; do "$ST_PYTHON" -c 'import numpy, pytest' 2>/dev/null && break; done
 [ -n "$ST_PYTHON" ] || give_up "No python3 can import numpy and pytest."
 . tools/cache.sh
-export ST_PYTHON ST_TEST_SEED="${ST_TEST_SEED:-$(($(date +%s) % 1000000000))}"
+export ST_PYTHON ST_TEST_LONG ST_TEST_SEED="${ST_TEST_SEED:-$(($(date +%s) % 1000000000))}"
 peers=
 if wanted peers; then peers=$(sh tools/get_python_peers.sh) || give_up "tests/requirements.txt could not be installed."; fi
 newest=
@@ -93,4 +93,4 @@ if wanted coverage; then
     cat build/coverage/junit/coverage.txt 2>/dev/null
 fi
 # shellcheck disable=SC2086 # a list of words
-exec "$ST_PYTHON" tools/summarize_tests.py --list build/test_cases.txt $reports
+exec "$ST_PYTHON" tools/summarize_tests.py --list build/test_cases.txt --skips build/test_skips.txt $reports

@@ -25,10 +25,15 @@ if(ST_SANITIZE MATCHES "thread")
     return()
 endif()
 
-st_add_cmocka(asan/unit unit SIZE ci)
+# Long simulations and sweeps, which `ci` runs without sanitizers. Shorter tests of the same modules run with them.
+set(long "^test_(bilevel|causal_recovery|first_pass|gpu_program|gradients|mesh|mesh_restarts)$")
+foreach(folder IN ITEMS unit property)
+    st_add_cmocka(asan/${folder} ${folder} EXCEPT "${long}" SIZE ci)
+    st_add_cmocka(asan/${folder} ${folder} ONLY "${long}" COST 30)
+endforeach()
 st_add_cmocka(asan/kernel kernel SIZE ci COST 10)
-st_add_cmocka(asan/property property SIZE ci)
-st_add_rank_check(asan 1500 SHARD 500 SIZE ci COST 30)
+st_add_rank_check(asan 1000 SHARD 500 SIZE ci COST 30)
+st_add_rank_check(asan 500 FIRST 1000 COST 30)
 st_add_test(asan/chooser_check COMMAND chooser_check --configs 3000 SIZE ci COST 10)
 st_add_pytest_files(asan/cli tests/cli/test_*.py EXCEPT bench_simd128 PYTHON system)
 

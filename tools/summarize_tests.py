@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Sums the results of CTest runs by test case: failures in full, skips by reason, a line per suite, and "N passed, N failed, N skipped".
+"""Sums the results of CTest runs by test case: failures in full, skips by cause, a line per suite, and "N passed, N failed, N skipped".
 
 Each DIRECTORY holds one run as test.sh leaves it: build.log, plan.json (ctest --show-only=json-v1), ctest.xml (--output-junit) and
 ctest.log (--output-log). The cases of a CTest entry come from
@@ -28,6 +28,23 @@ from xml.etree import ElementTree
 Outcome = Literal["passed", "failed", "skipped"]
 OUTCOMES: tuple[Outcome, ...] = ("passed", "failed", "skipped")
 SKIP_EXIT_STATUS = "SKIP_RETURN_CODE"
+MAX_NAMES = 6  # of packages or programs on one line
+MAX_OTHER_REASONS = 3
+
+# Pairs of a line of the summary and a pattern of the reasons that it counts. The first match wins, and its group names what is missing.
+SKIP_CAUSES = (
+    ("need programs that test.sh does not install ({names})",
+     r"^(fish|zsh) is not installed|needs (Graphviz)|^(llvm-mca) |^(naga|tint) is not on PATH"),
+    ("need optional Python packages ({names}); `sh ./test.sh ci` installs most of them",
+     r"No module named '(\w+)|^(\w+)[\w. ]* is not installed$|^spiraltorch\S* needs (\w+)|no folder with (?:the package )?(\w+)"
+     r"|can import (\w+)"),
+    ("need other versions of Python, NumPy, PyTorch or another package; `sh ./test.sh ci` tests old and new ones",
+     r"(?:NumPy|PyTorch|SciPy|Python)\b|required is|or later"),
+    ("need another CPU or GPU; `sh ./test.sh all` emulates them", r"this CPU|names no GPU|driver|emulator"),
+    ("download large models; `sh ./test.sh all` runs them", r"ST_TEST_LARGE_MODELS"),
+)
+PASSED_ELSEWHERE = "passed in another environment of this run"
+MODULE_OF = {"pytorch": "torch", "pyzmq": "zmq"}
 
 
 class Case(NamedTuple):
@@ -148,24 +165,63 @@ def tally(entries: list[Entry]) -> str:
     return ", ".join(f"{counts[outcome]} {outcome}" for outcome in OUTCOMES)
 
 
-def print_summary(entries: list[Entry]) -> None:
+def skipped_cases(entries: list[Entry]) -> list[tuple[Entry, Case]]:
+    return [(entry, case) for entry in entries for case in entry.cases if case.outcome == "skipped"]
+
+
+def cause_of(reason: str) -> tuple[str, str]:
+    """The line of SKIP_CAUSES and the name of what is missing; either may be empty."""
+    for cause, pattern in SKIP_CAUSES:
+        if match := re.search(pattern, reason):
+            name = match[match.lastindex].lower() if match.lastindex else ""
+            return cause, MODULE_OF.get(name, name)
+    return "", ""
+
+
+def skip_lines(entries: list[Entry]) -> list[tuple[int, str]]:
+    """Counts of skipped cases with their causes. Reasons without a known cause come last, in their own words."""
+    # Only pytest's names are unique. It names a case MODULE::FUNCTION, and a file that it skips ::MODULE.
+    passed = {case.name for entry in entries for case in entry.cases if case.outcome == "passed" and case.name.startswith("tests.")}
+    passed |= {f"::{name.partition('::')[0]}" for name in passed}
+    causes: dict[str, Counter[str]] = defaultdict(Counter)
+    others: dict[str, list[str]] = defaultdict(list)
+    for entry, case in skipped_cases(entries):
+        cause, missing = (PASSED_ELSEWHERE, "") if case.name in passed else cause_of(case.reason)
+        if cause:
+            causes[cause][missing] += 1
+        else:
+            others[case.reason or "no reason given"].append(entry.name)
+
+    lines = []
+    for cause, counts in sorted(causes.items(), key=lambda item: -item[1].total()):
+        listed = ", ".join(name for name, _ in counts.most_common(MAX_NAMES))
+        lines.append((counts.total(), cause.format(names=listed + and_more(len(counts) - MAX_NAMES))))
+    ranked = sorted(others.items(), key=lambda item: -len(item[1]))
+    for reason, names in ranked[:MAX_OTHER_REASONS]:
+        lines.append((len(names), f"{reason} ({names[0]}{and_more(len(set(names)) - 1)})"))
+    if rest := sum(len(names) for _, names in ranked[MAX_OTHER_REASONS:]):
+        lines.append((rest, "for other reasons"))
+    return lines
+
+
+def and_more(count: int) -> str:
+    return f" and {count} more" if count > 0 else ""
+
+
+def print_summary(entries: list[Entry], skips_file: Path | None) -> None:
     failed = [entry for entry in entries if entry.has_failed()]
     for entry in failed:
         print(f"\n==== FAILED {entry.name}: {entry.details}\n==== end of {entry.name}")
 
-    skips: dict[str, list[str]] = defaultdict(list)
+    skips = skip_lines(entries)
+    if skips:
+        print(f"\nSkipped ({skips_file} lists each case):" if skips_file else "\nSkipped:")
+    for count, cause in skips:
+        print(f"{count:6}  {cause}")
+
     suites: dict[str, list[Entry]] = defaultdict(list)
     for entry in entries:
         suites[entry.name.partition("/")[0]].append(entry)
-        for case in entry.cases:
-            if case.outcome == "skipped":
-                skips[case.reason or "no reason given"].append(entry.name)
-    if skips:
-        print("\nSkipped:")
-    for reason, names in sorted(skips.items(), key=lambda item: -len(item[1])):
-        others = len(set(names)) - 1
-        print(f"{len(names):6}  {reason} ({names[0]}{f' and {others} more' if others else ''})")
-
     print("\nSuites (seconds are summed over their processes):")
     for suite, members in suites.items():
         print(f"  {suite:<12}{sum(entry.seconds for entry in members):6.0f} s  {tally(members).replace(', ', '  ')}")
@@ -177,6 +233,7 @@ def print_summary(entries: list[Entry]) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--list", type=Path, metavar="FILE", help="also write the sorted names of all cases, to compare runs")
+    parser.add_argument("--skips", type=Path, metavar="FILE", help="also write each skipped case with its reason")
     parser.add_argument("directories", type=Path, nargs="+", metavar="DIRECTORY")
     arguments = parser.parse_args()
     entries = [entry for directory in arguments.directories for entry in read_run(directory)]
@@ -185,7 +242,10 @@ def main() -> int:
     if arguments.list:
         names = sorted(f"{entry.name}\t{case.name}\n" for entry in entries for case in entry.cases)
         arguments.list.write_text("".join(names), encoding="utf-8")
-    print_summary(entries)
+    if arguments.skips:
+        skips = sorted(f"{case.reason}\t{entry.name}\t{case.name}\n" for entry, case in skipped_cases(entries))
+        arguments.skips.write_text("".join(skips), encoding="utf-8")
+    print_summary(entries, arguments.skips)
     return int(any(entry.has_failed() for entry in entries))
 
 

@@ -61,6 +61,7 @@ def test_every_dtype_and_every_data_shape_agrees_with_the_peers():
     assert counts == {"spiraltorch": 3 * each, "qsort": 3 * each, "heap": 2 * each}  # no heap for midk
 
 
+@pytest.mark.long
 def test_shapes_that_once_broke_a_peer():
     rows = measure("--shapes", "3x500,1x2000", "-k", "1,16", "--kinds", "topk,midk,bottomk",
                    "--dtypes", "f32,i16,f64,u8,bf16", "--data", "normal,few,equal", "--threads", "2", "--reps", "1",

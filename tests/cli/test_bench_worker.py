@@ -298,6 +298,7 @@ def test_the_worker_says_what_it_needs(tmp_path):
 
 
 @native
+@pytest.mark.long
 def test_numpy_and_the_peers_in_cpp_agree_in_every_dtype():
     names = ["numpy", "nth_element", "partial_sort"] + ["vqsort"] * HIGHWAY
     done = run("--shapes", "3x900,1x20000", "-k", "1,40,800", "--kinds", "topk,bottomk", "--dtypes", ",".join(DTYPES), "--data",
@@ -316,6 +317,7 @@ def test_numpy_and_the_peers_in_cpp_agree_in_every_dtype():
 
 
 @native
+@pytest.mark.long
 def test_every_peer_takes_part_or_says_why_not():
     done = run("--shapes", "2x3000", "-k", "1,20,600", "--threads", "2", "--reps", "1", "--json", worker=REAL)
     assert done.returncode == 0, done.stderr

@@ -126,6 +126,7 @@ def test_quantiles_of_one_row(sparse):
     assert measure("quantile", "-p", "50,100", "--method", "lower", "--dtype", "u64", "--cols", SIZE // 8, sparse) == f"0\t0\t{1 << 56}\n"
 
 
+@pytest.mark.long
 def test_twenty_gigabytes(tmp_path):
     if os.environ.get("ST_TEST_LARGE") != "1":
         pytest.skip("set ST_TEST_LARGE=1 to rank a sparse row of 20 GB")

@@ -36,6 +36,7 @@ def test_labels_are_cleaned(tmp_path):
     assert (tmp_path / "a.png").read_bytes()[1:4] == b"PNG"
 
 
+@pytest.mark.long
 def test_labels_are_cleaned_in_python(tmp_path):
     pytest.importorskip("matplotlib")
     said = run("python", "clean_labels", "1", tmp_path / "a.png", "small")

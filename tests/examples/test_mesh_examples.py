@@ -27,6 +27,7 @@ def built(name):
     return BUILD / "examples" / name
 
 
+@pytest.mark.long
 def test_a_mesh_trains_as_well_as_one_place(tmp_path):
     if not Path("/usr/share/datasets/fashion-mnist").is_dir():
         pytest.skip("Debian's dataset-fashion-mnist is not installed")

@@ -39,6 +39,7 @@ def test_the_list_has_exactly_the_whole_operators(checked):
     assert {label for label, verdict in verdicts.items() if verdict == "whole"} == run.passing(), report
 
 
+@pytest.mark.long
 def test_the_legacy_mode_differs_only_as_listed(checked):
     done = subprocess.run([sys.executable, run.HERE / "run_legacy.py"], capture_output=True, text=True, timeout=1500, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

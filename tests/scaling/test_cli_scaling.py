@@ -21,7 +21,8 @@ def count_work(threads, command, log):
 
 # The file is small, so the benchmark's speedups are higher.
 @pytest.mark.skipif(not shutil.which("valgrind"), reason="needs Valgrind")
-@pytest.mark.parametrize("command", ["quantile", "quantile --by host", "topk -k 3 --by host"])
+@pytest.mark.parametrize("command", ["quantile --by host", pytest.param("quantile", marks=pytest.mark.long),
+                                     pytest.param("topk -k 3 --by host", marks=pytest.mark.long)])
 def test_threads_share_the_work(command, tmp_path):
     path = tmp_path / "table.csv"
     path.write_text("host,ms\n" + 12 * BLOCK, encoding="ascii")

@@ -46,7 +46,7 @@ def run(tmp_path):
         environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTEST_", "NODE_TEST"))}
         subprocess.run([*ctest, "-j2", "-Q", "--output-log", out / "ctest.log", "--output-junit", out / "ctest.xml",
                         "--test-output-size-passed", "100000"], capture_output=True, timeout=120, env=environment)
-        return summarize("--list", tmp_path / "cases.txt", out)
+        return summarize("--list", tmp_path / "cases.txt", "--skips", tmp_path / "skips.txt", out)
 
     return run
 
@@ -108,7 +108,8 @@ def test_a_missing_report_is_a_failure(run, tmp_path):
 
 def test_a_file_of_pytest_that_skips_itself_is_a_skip(run, tmp_path):
     status, last, output = run(pytest_probe(tmp_path, "import pytest\npytest.importorskip('no_such_package')\ndef test_a(): pass\n"))
-    assert (status, last) == (0, "0 passed, 0 failed, 1 skipped") and "could not import 'no_such_package'" in output
+    assert (status, last) == (0, "0 passed, 0 failed, 1 skipped") and "Python packages (no_such_package)" in output
+    assert "could not import 'no_such_package'" in (tmp_path / "skips.txt").read_text(encoding="utf-8")
     assert run(pytest_probe(tmp_path, ""))[:2] == (1, "0 passed, 1 failed, 0 skipped")
 
 
@@ -142,6 +143,23 @@ def test_skips_and_parts_are_reported(run):
     assert (status, last) == (0, "1 passed, 0 failed, 2 skipped")
     assert output.count("no clang") == 1 and "2  no clang (fuzz/a and 1 more)" in output
     assert [line.split()[0] for line in output.splitlines() if " s  " in line] == ["fuzz", "probe"]
+
+
+def test_skips_are_counted_by_cause(run, tmp_path):
+    reasons = ["could not import 'torch.nn': No module named 'torch'", "PyTorch is not installed", "spiraltorch.torch needs torch",
+               "astropy.units is not installed", "weights need NumPy 2", "zsh is not installed", "a", "a", "b", "c", "d", "e"]
+    _, last, output = run(*(f'st_add_skipped(probe/{number} "{reason}")' for number, reason in enumerate(reasons)))
+    lines = output.partition("skips.txt lists each case):\n")[2].partition("\n\n")[0].splitlines()
+    assert last == "0 passed, 0 failed, 12 skipped" and [int(line.split()[0]) for line in lines] == [4, 1, 1, 2, 1, 1, 2]
+    assert "packages (torch, astropy); `sh ./test.sh ci`" in lines[0] and "versions" in lines[1] and "(zsh)" in lines[2]
+    assert [line.split("\t")[0] for line in (tmp_path / "skips.txt").read_text(encoding="utf-8").splitlines()] == sorted(reasons)
+
+
+@pytest.mark.parametrize(("setting", "passed"), [("0", 1), ("", 2)])
+def test_long_tests_run_unless_they_are_turned_off(run, tmp_path, monkeypatch, setting, passed):
+    monkeypatch.setenv("ST_TEST_LONG", setting)
+    probe = pytest_probe(tmp_path, "import pytest\ndef test_a(): pass\n@pytest.mark.long\ndef test_b(): pass\n")
+    assert run(probe)[:2] == (0, f"{passed} passed, 0 failed, 0 skipped")
 
 
 def test_an_unknown_part_is_a_usage_error():

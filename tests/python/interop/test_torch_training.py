@@ -202,6 +202,7 @@ def test_compiled_transforms():
         assert compiled(x).tolist() == [[1, 0, 0], [0, 0, 1]]
 
 
+@pytest.mark.long
 def test_a_model_learns_through_it():
     if not DATA.is_dir():
         pytest.skip(f"{DATA} is missing (Debian: dataset-fashion-mnist)")
