@@ -209,6 +209,8 @@ if(TARGET spiraltorch_python)
     # A wheel has flags of its own (cmake/st_wheel.cmake), so the first run compiles the library again.
     st_add_pytest(package/wheel ARGS tests/package/test_wheel.py PYTHON system SIZE ci COST 40
         ENV "CMAKE_C_COMPILER_LAUNCHER=${CMAKE_C_COMPILER_LAUNCHER}")
+    st_add_pytest(package/recipes ARGS tests/package/test_recipes.py PYTHON system COST 300
+        ENV "CMAKE_C_COMPILER_LAUNCHER=${CMAKE_C_COMPILER_LAUNCHER}" ${hub})
 else()
     st_add_skipped(python/package "the Python package is not built (ST_BUILD_PYTHON; Debian: python3-dev)" SIZE quick)
 endif()
@@ -224,7 +226,7 @@ if(TARGET spiraltorch_python)
     st_add_pytest_files(spark tests/spark/test_*.py NEEDS clusters PARALLEL COST 90 ENV "ST_TEST_SPARK=${clusters}")
 endif()
 st_add_test(setup/zig COMMAND sh tools/get_zig.sh SETUP zig)
-st_add_pytest_files(package tests/package/test_*.py EXCEPT "^test_(minimal|quickstart|wheel)$" PYTHON system SIZE ci NEEDS zig COST 10)
+st_add_pytest_files(package tests/package/test_*.py EXCEPT "^test_(minimal|quickstart|recipes|wheel)$" PYTHON system SIZE ci NEEDS zig COST 10)
 
 # ---- the source bundle and R -------------------------------------------------------------------------------------------
 st_add_pytest(r/package ARGS tests/r -k "not slow" PYTHON bare SIZE ci COST 60)

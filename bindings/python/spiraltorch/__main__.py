@@ -5,6 +5,8 @@
        python -m spiraltorch --install-as-torch   make this environment use SpiralTorch as torch, in pip's requirements too
        python -m spiraltorch --uninstall-as-torch
                                                   undo that
+       python -m spiraltorch --write-torch-wheel FOLDER
+                                                  write a wheel of "torch" that stands for SpiralTorch, for a project's requirements
        python -m spiraltorch --accelerate [--report] FILE.py ARGUMENTS
                                                   run a script with faster medians, quantiles and top-k in NumPy, pandas, PyTorch and others
        python -m spiraltorch COMMAND ARGUMENTS    run the spiraltorch CLI; --help lists its commands"""
@@ -84,6 +86,19 @@ def _change_environment() -> None:
         sys.exit(f"spiraltorch: {error}. Nothing was changed.")
 
 
+def _write_torch_wheel(folders: list[str]) -> None:
+    import pathlib
+
+    from ._environment import commands
+
+    if len(folders) != 1 or not folders[0] or folders[0].startswith("-"):
+        sys.exit("spiraltorch: --write-torch-wheel needs one folder, as in --write-torch-wheel wheels")
+    try:
+        print(commands.write_wheel(pathlib.Path(folders[0])))
+    except (commands.Refusal, OSError) as error:
+        sys.exit(f"spiraltorch: --write-torch-wheel cannot write into the folder {folders[0]}: {error}")
+
+
 def _program() -> pathlib.Path | None:
     """Return the path of the CLI: in this build tree, or wherever pip installed it, which need not be on PATH."""
     import importlib.metadata
@@ -119,12 +134,14 @@ def main() -> None:
     """Run a PyTorch script if the first argument ends in .py, and the CLI otherwise."""
     if len(sys.argv) < 2:
         sys.exit(__doc__)
-    option, is_joined, cuda = sys.argv[1].partition("=")
+    option, is_joined, value = sys.argv[1].partition("=")
     if option == "--cuda":
         options = 1 if is_joined else 2
         if len(sys.argv) < 2 + options:
             sys.exit("spiraltorch: --cuda needs a device and a script, as in --cuda wgpu main.py")
-        _run_file(options, cuda if is_joined else sys.argv[2])
+        _run_file(options, value if is_joined else sys.argv[2])
+    elif option == "--write-torch-wheel":
+        _write_torch_wheel([value, *sys.argv[2:]] if is_joined else sys.argv[2:])
     elif sys.argv[1] in ("--accelerate", "--report"):
         _run_accelerated()
     elif sys.argv[1] in ("--install-as-torch", "--uninstall-as-torch"):

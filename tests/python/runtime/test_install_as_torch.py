@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""--install-as-torch and --uninstall-as-torch, in virtual environments. pip and uv see only a folder of tiny wheels, and no index."""
+"""--install-as-torch, its inverse and --write-torch-wheel, in virtual environments. pip and uv see only tiny wheels, and no index."""
 import ensurepip
 import importlib.util
 import os
+import shutil
 import subprocess
 import sys
 import venv
@@ -13,7 +14,7 @@ import pytest
 from project_paths import CACHE
 
 import spiraltorch
-from spiraltorch._environment import changes, pip_settings
+from spiraltorch._environment import changes, distribution, pip_settings
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="uses the paths of Linux")
 URL = "file:///a%20b/ours.txt"
@@ -22,6 +23,7 @@ PIP = [*(Path(spec.origin).parent for spec in [importlib.util.find_spec("pip")] 
        *(wheel / "pip" for folder in (Path(ensurepip.__file__).parent / "_bundled", Path("/usr/share/python-wheels"))
          for wheel in folder.glob("pip-*.whl"))]
 UV = sorted(CACHE.glob("uv==*/bin/uv"))
+needs_pip = pytest.mark.skipif(not PIP, reason="pip is not installed")
 
 
 class Environment:
@@ -48,6 +50,14 @@ class Environment:
 
     def command(self, name, **options):
         return self.run(self.python, "-m", "spiraltorch", f"--{name}-as-torch", **options)
+
+    def pip(self):
+        """The command. pip puts its parent folder on sys.path, so a link keeps it from seeing the packages beside it."""
+        link = self.folder / "tool/pip"
+        if PIP[0].is_dir() and not link.exists():
+            link.parent.mkdir()
+            link.symlink_to(PIP[0])
+        return [self.python, link if PIP[0].is_dir() else PIP[0]]
 
     def offer(self, name, version, requirement=None):
         info = f"{name}-{version}.dist-info"
@@ -112,22 +122,64 @@ def test_installers_keep_it(environment, tool):
     if not (PIP if tool == "pip" else UV):
         pytest.skip(f"{tool} is not installed")
     for wheel in (("torch", "99"), ("numpy", "2"), ("library", "1", "torch>=2.2"), ("library", "2"), ("old", "1", "torch==2.8.0"),
-                  ("torch", "2.8.0"), ("exact", "1", "torch==2.16.0")):
+                  ("torch", "2.8.0"), ("exact", "1", "torch==2.16.0"), ("jinja2", "3")):
         environment.offer(*wheel)
     (environment.folder / "mine.txt").write_text("library<2\n", encoding="utf-8")
     (environment.folder / ".config/pip").mkdir(parents=True)
     (environment.folder / ".config/pip/pip.conf").write_text(f"[global]\nconstraint = {environment.folder}/mine.txt\n", encoding="utf-8")
     setting = next(word for word in environment.command("install").split() if word.startswith("UV_CONSTRAINT="))
-    command = [environment.python, PIP[0], "install"] if tool == "pip" else [UV[-1], "pip", "install", "--python", environment.python]
+    command = [*environment.pip(), "install"] if tool == "pip" else [UV[-1], "pip", "install", "--python", environment.python]
     command += ["--no-index", "--find-links", environment.wheels]
     environment.run(*command, "exact")
-    assert environment.versions("torch") == ["2.16.0+spiraltorch"]
+    assert environment.versions("torch") == ["2.16.0+spiraltorch"] and environment.versions("jinja2") == ["3"]
     environment.variables.update([setting.split("=")])
     environment.run(*command, "--upgrade", "--force-reinstall", "library", "torch")
     assert "torch==2.8.0" in environment.run(*command, "old", status=1)
     assert environment.versions("torch") == ["2.16.0+spiraltorch"] and environment.versions("library") == ["1"]
     environment.command("uninstall")
     assert not list(environment.packages.glob("torch*")) and not environment.config.exists()
+
+
+@needs_pip
+def test_what_pip_freezes_can_be_installed(environment):
+    assert "pip install jinja2" in environment.command("install")
+    (environment.folder / "frozen.txt").write_text(environment.run(*environment.pip(), "freeze"), encoding="utf-8")
+    environment.run(*environment.pip(), "install", "--no-index", "--no-deps", "--isolated", "--target", "copy", "-r", "frozen.txt",
+                    PIP_CONFIG_FILE=os.devnull)
+    assert (environment.folder / "copy/torch.py").read_bytes() == distribution.MODULE
+
+
+@needs_pip
+def test_the_error_after_spiraltorch_is_gone_leads_back_to_pytorch(environment):
+    environment.command("install")
+    (environment.folder / "links/spiraltorch").unlink()
+    message = environment.run(environment.python, "-c", "import torch", status=1).rpartition("ModuleNotFoundError")[2]
+    folder = environment.root / "spiraltorch-as-torch"
+    assert f"Delete {folder}, and the line of {environment.config} that names it" in message
+    assert "pip uninstall torch && pip install torch" in message
+    shutil.rmtree(folder)
+    lines = environment.config.read_text(encoding="utf-8").splitlines(keepends=True)
+    environment.config.write_text("".join(line for line in lines if folder.name not in line), encoding="utf-8")
+    assert "project's requirements" in environment.run(environment.python, "-c", "import torch", status=1)
+    environment.offer("torch", "99")
+    environment.run(*environment.pip(), "uninstall", "--yes", "torch")
+    environment.run(*environment.pip(), "install", "--no-index", "--find-links", environment.wheels, "torch")
+    assert environment.versions("torch") == ["99"] and not (environment.packages / "torch.py").exists()
+
+
+def test_the_wheel_is_written_without_numpy_and_replaces_only_an_earlier_one(environment):
+    (environment.folder / "links/numpy").unlink()
+    environment.offer("torch", "2.1.0+spiraltorch")
+    environment.offer("torch", "2.8.0")
+    before, command = environment.files(), [environment.python, "-m", "spiraltorch"]
+    assert f"wheels/{distribution.WHEEL_NAME}" in environment.run(*command, "--write-torch-wheel", "wheels")
+    assert {path.name for path in environment.wheels.iterdir()} == {distribution.WHEEL_NAME, "torch-2.8.0-py3-none-any.whl"}
+    environment.run(*command, "--write-torch-wheel=new/a folder")
+    assert (environment.folder / "new/a folder" / distribution.WHEEL_NAME).read_bytes() == distribution.wheel()
+    for arguments in ([], ["one", "two"], ["--help"]):
+        assert "needs one folder" in environment.run(*command, "--write-torch-wheel", *arguments, status=1)
+    assert "cannot write into the folder" in environment.run(*command, "--write-torch-wheel", f"wheels/{distribution.WHEEL_NAME}", status=1)
+    assert environment.files() == before
 
 
 @pytest.mark.parametrize("text, expected", [

@@ -28,6 +28,11 @@ def test_import_torch_finds_this_package_and_its_parts():
     assert ran.returncode == 0, ran.stderr
 
 
+def test_missing_names_say_that_this_is_spiraltorch():
+    ran = run("-m", "spiraltorch", str(pathlib.Path(__file__).parent / "as_torch" / "missing_names.py"))
+    assert ran.returncode == 0, ran.stderr
+
+
 def test_libraries_find_a_version_of_pytorch(tmp_path):
     for name, files in {"torchcodec": ["__init__.py", "_C.so"], "torchaudio": ["__init__.py"]}.items():
         (tmp_path / name).mkdir()

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import sys
 
+SUPPORTED = "docs/ml/libraries.md lists the supported packages"
+
 # Selections and statistics that other libraries have under these names, and what to call instead.
 _ALTERNATIVES = {name: advice for names, advice in {
     "percentile percentiles quantiles": "spiraltorch.quantile, with q from 0 to 1, or spiraltorch.numpy.percentile",
@@ -46,7 +48,7 @@ def not_implemented(module: object, name: str) -> AttributeError:
     if module_name == "spiraltorch" and name in _ALTERNATIVES:
         advice = f"use {_ALTERNATIVES[name]}"
     else:
-        advice = "if PyTorch has it, SpiralTorch does not implement it (see docs/ml/operators.md)"
+        advice = f"if PyTorch has it, SpiralTorch does not implement it (see docs/ml/operators.md; {SUPPORTED})"
     return AttributeError(f"module {module_name!r} has no attribute {name!r}; {advice}", name=name, obj=module)
 
 

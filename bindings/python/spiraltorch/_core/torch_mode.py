@@ -18,7 +18,7 @@ import types
 import typing
 
 from .. import _engine
-from . import overrides, placement
+from . import missing_names, overrides, placement
 from .devices import device
 from .errors import warn_caller
 from .exports import set_module
@@ -41,7 +41,7 @@ class _TorchAliasFinder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
 
     def find_spec(self, fullname: str, path: object = None, target: object = None) -> importlib.machinery.ModuleSpec | None:
         if not fullname.startswith("torch.") or not path or importlib.util.find_spec(_own_name(fullname)) is None:
-            return None  # the path is empty below a placeholder
+            return None  # the path is empty below a placeholder or a plain module
         return importlib.machinery.ModuleSpec(fullname, self)
 
     def find_distributions(self, context: object = None) -> typing.Iterable[Distribution]:
@@ -52,7 +52,8 @@ class _TorchAliasFinder(importlib.abc.MetaPathFinder, importlib.abc.Loader):
         return None
 
     def exec_module(self, module: types.ModuleType) -> None:
-        sys.modules[module.__name__] = importlib.import_module(_own_name(module.__name__))
+        own = sys.modules[module.__name__] = importlib.import_module(_own_name(module.__name__))
+        missing_names.explain(own)
 
 
 def _own_name(name: str) -> str:
@@ -166,6 +167,7 @@ def as_torch(cuda: str | device | None = None) -> None:
     # As after PyTorch's own import. transformers patches torch.nn.init, to protect loaded weights, only if it finds that module here.
     sys.modules.update({name.removeprefix("spiral"): module for name, module in list(sys.modules.items())
                         if name.startswith("spiraltorch.nn.") and "._" not in name})
+    missing_names.install()
 
 
 set_module("spiraltorch", as_torch, use_torch_semantics)

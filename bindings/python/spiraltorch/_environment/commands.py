@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Makes the running Python's environment use SpiralTorch as ``torch``, and undoes that.
+"""Makes the running Python's environment use SpiralTorch as ``torch``, and undoes that. Also writes the wheel for a project.
 
 An installed distribution satisfies requirements, but an upgrade or a reinstallation would replace it with PyTorch. So a constraints file
 ties "torch" to a local wheel, and the environment's pip configuration names that file. uv has no configuration for one environment.
@@ -65,16 +65,19 @@ def install() -> str:
         hidden, settings = pip_settings.hidden_constraints(settings), pip_settings.with_constraint(settings, constraints)
     except configparser.Error as error:
         raise Refusal(f"pip's configuration cannot be extended: {error}") from None
+    wheel = (folder / distribution.WHEEL_NAME).as_uri()
     lines = ["# Keeps SpiralTorch in PyTorch's place. Written by `python -m spiraltorch --install-as-torch`; do not edit.",
-             f"torch @ {(folder / distribution.WHEEL_NAME).as_uri()}", *(f"-c {url}" for url in hidden), ""]
+             f"torch @ {wheel}", *(f"-c {url}" for url in hidden), ""]
     # If the process is killed between two steps, the environment still works, and either command completes it.
     changes.apply({folder: {_CONSTRAINTS: "\n".join(lines).encode(), distribution.WHEEL_NAME: distribution.wheel()},
                    **_removal(packages), packages / "torch.py": distribution.MODULE,
-                   packages / distribution.INFO_FOLDER: distribution.info_files(is_installed=True), config: settings.encode("latin-1")})
+                   packages / distribution.INFO_FOLDER: distribution.info_files(wheel), config: settings.encode("latin-1")})
     message = (f"In {sys.prefix}, torch {distribution.VERSION} now stands for SpiralTorch.\n"
                f"To keep uv from replacing it when it upgrades or reinstalls: UV_CONSTRAINT={constraints}\n")
     if constraints not in os.environ.get("PIP_CONSTRAINT", constraints) or "PIP_CONFIG_FILE" in os.environ:
         message += "PIP_CONSTRAINT or PIP_CONFIG_FILE is set, and takes precedence for pip: add that URL to any constraints there.\n"
+    if importlib.util.find_spec("jinja2") is None:
+        message += "It requires Jinja, as PyTorch does, and chat templates fail without it: pip install jinja2\n"
     return message + "To undo: python -m spiraltorch --uninstall-as-torch"
 
 
@@ -86,3 +89,15 @@ def uninstall() -> str:
     if changes.apply({**restored, **_removal(Path(sysconfig.get_path("purelib"))), Path(sys.prefix, _FOLDER): None}):
         return f"In {sys.prefix}, torch no longer stands for SpiralTorch."
     return f"In {sys.prefix}, torch does not stand for SpiralTorch. Nothing was changed."
+
+
+def write_wheel(folder: Path) -> str:
+    """Write the distribution's wheel into a folder, which is created if needed, and return a message. The environment stays as it is."""
+    folder.mkdir(parents=True, exist_ok=True)
+    path = folder / distribution.WHEEL_NAME
+    earlier = [each for each in folder.glob(f"torch-*{distribution.LOCAL_LABEL}-py3-none-any.whl") if each != path]
+    if path.is_dir():
+        raise Refusal(f"{path} is a folder; remove it")
+    changes.apply({path: distribution.wheel(), **dict.fromkeys(earlier)})
+    return (f"Wrote {path}, which stands for SpiralTorch.\n"
+            "Pass it to `uv add` or `pip install`, together with SpiralTorch's own wheel (see docs/ml/replacing-pytorch.md).")

@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import io
+import json
 import zipfile
 
 from .._core import torch_version
@@ -20,12 +21,20 @@ WHEEL_NAME = f"torch-{VERSION}-py3-none-any.whl"
 
 MARK = b"# This is SpiralTorch, not PyTorch."
 MODULE = MARK + b''' To undo: python -m spiraltorch --uninstall-as-torch
+import os
 import sys
 
 try:
     import spiraltorch
 except ModuleNotFoundError as error:
-    error.add_note("In this environment, torch stands for SpiralTorch. Install SpiralTorch again.")
+    if error.name == "spiraltorch":  # --uninstall-as-torch is gone with it
+        steps = ["Remove torch-*+spiraltorch-*.whl from your project's requirements, if it is there.",
+                 "Run: pip uninstall torch && pip install torch"]
+        if os.path.isdir(folder := os.path.join(sys.prefix, "spiraltorch-as-torch")):
+            config = os.path.join(sys.prefix, "pip.ini" if sys.platform == "win32" else "pip.conf")
+            steps[0] = f"Delete {folder}, and the line of {config} that names it. Unset UV_CONSTRAINT if it names it too."
+        error.msg += (". In this environment, torch stands for SpiralTorch. Install SpiralTorch again, or return to PyTorch:"
+                      + "".join(f"\\n{number}. {step}" for number, step in enumerate(steps, 1)))
     raise
 
 
@@ -38,6 +47,7 @@ spiraltorch.as_torch()
 '''
 
 # SpiralTorch itself is no requirement: a reinstallation would look for it in an index, although it may have been built locally.
+# transformers needs Jinja for chat templates, and leaves it to PyTorch to require it.
 _METADATA = f"""Metadata-Version: 2.1
 Name: torch
 Version: {VERSION}
@@ -45,8 +55,9 @@ Summary: SpiralTorch in place of PyTorch. This is not PyTorch.
 License: AGPL-3.0-or-later
 Classifier: Private :: Do Not Upload
 Requires-Dist: numpy
+Requires-Dist: jinja2
 
-`python -m spiraltorch --install-as-torch` made this distribution, and `python -m spiraltorch --uninstall-as-torch` removes it.
+`python -m spiraltorch --install-as-torch` or `--write-torch-wheel` made this distribution. It needs the distribution spiraltorch-c.
 """
 
 
@@ -54,12 +65,13 @@ def _record(name: str, content: bytes) -> str:
     return f"{name},sha256={base64.urlsafe_b64encode(hashlib.sha256(content).digest()).decode().rstrip('=')},{len(content)}\n"
 
 
-def info_files(*, is_installed: bool) -> dict[str, bytes]:
-    """Return the files of the .dist-info folder, by name."""
+def info_files(installed_from: str | None = None) -> dict[str, bytes]:
+    """Return the files of the .dist-info folder, by name: as in the wheel, or as installed from the wheel at a URL."""
     files = {"METADATA": _METADATA.encode(), "top_level.txt": b"torch\n",
              "WHEEL": b"Wheel-Version: 1.0\nGenerator: spiraltorch\nRoot-Is-Purelib: true\nTag: py3-none-any\n"}
-    if is_installed:
-        files |= {"INSTALLER": b"spiraltorch\n", "REQUESTED": b""}
+    if installed_from is not None:  # `pip freeze` writes the URL (PEP 610), instead of a version that no index has
+        origin = json.dumps({"url": installed_from, "archive_info": {}})
+        files |= {"INSTALLER": b"spiraltorch\n", "REQUESTED": b"", "direct_url.json": origin.encode()}
     records = [_record("torch.py", MODULE), *(_record(f"{INFO_FOLDER}/{name}", content) for name, content in files.items())]
     return files | {"RECORD": f"{''.join(records)}{INFO_FOLDER}/RECORD,,\n".encode()}
 
@@ -68,9 +80,9 @@ def wheel() -> bytes:
     """Return the distribution as a wheel, from which pip and uv can install it again. The bytes are always the same."""
     file = io.BytesIO()
     with zipfile.ZipFile(file, "w") as archive:
-        info = {f"{INFO_FOLDER}/{name}": content for name, content in info_files(is_installed=False).items()}
+        info = {f"{INFO_FOLDER}/{name}": content for name, content in info_files().items()}
         for name, content in {"torch.py": MODULE, **info}.items():
             entry = zipfile.ZipInfo(name)
-            entry.external_attr = 0o100644 << 16
+            entry.create_system, entry.external_attr = 3, 0o100644 << 16  # Unix on every system, because lock files record the hash
             archive.writestr(entry, content)
     return file.getvalue()

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import typing
 
+from ..._core.exports import SUPPORTED
+
 NAMES = """
     ccol_indices chalf coalesce col_indices crow_indices dense_dim dequantize dim_order hash_tensor indices int_repr
     is_coalesced is_set_to qscheme row_indices smm sparse_dim sparse_mask sspaddmm to_mkldnn to_padded_tensor to_sparse_bsc
@@ -21,4 +23,5 @@ class Absent:
         self.name = name
 
     def __get__(self, instance: object, owner: type) -> typing.NoReturn:
-        raise AttributeError(f"Tensor has no attribute {self.name!r}; SpiralTorch does not implement it (see docs/ml/operators.md)")
+        raise AttributeError(f"Tensor has no attribute {self.name!r}; SpiralTorch does not implement it "
+                             f"(see docs/ml/operators.md; {SUPPORTED})")
