@@ -4,7 +4,7 @@
 
 usage: python3 bench/inference/startup.py [--rounds N]
 Needs Linux, micromamba, huggingface_hub, and a build with Python in ST_BUILD (default: build/release). Each way to run the model gets an
-environment of its own, with conda-forge's Python. The first run installs these, 3 GB, into ST_BENCH_DATA.
+environment of its own, with conda-forge's Python. The first run installs these, 4 GB, into ST_BENCH_DATA.
 """
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ import report
 
 BUILD = Path(os.environ.get("ST_BUILD") or report.ROOT / "build/release")
 FOLDER = Path(os.environ.get("ST_BENCH_DATA") or Path.home() / ".cache/spiraltorch/bench-data") / "startup"
-PYTHON, PYTORCH = "python=3.11", "pytorch=2.14.1"
+PYTHON, PYTORCH = "python=3.11", "pytorch=2.13.0"
 TOKENIZERS, ONNX_RUNTIME = "tokenizers==0.23.3", "onnxruntime==1.32.0"
 LIBRARIES = ("sentence-transformers==6.3.0", "transformers==5.27.1", TOKENIZERS)
 TEXT = "The harbor was quiet before the fishing boats returned with the morning tide."
@@ -123,9 +123,11 @@ def prepare(deployment: Deployment) -> Path:
 
 def installed_bytes(prefix: Path) -> int:
     """Return the size without bytecode, conda's records, and the headers and static libraries that only a compiler needs."""
-    skipped = {"__pycache__", "conda-meta", "include"}
-    return sum(path.stat().st_size for path in prefix.rglob("*")
-               if not path.is_symlink() and path.is_file() and path.suffix != ".a" and skipped.isdisjoint(path.relative_to(prefix).parts))
+    total = 0
+    for folder, inner, files in os.walk(prefix):
+        inner[:] = set(inner) - {"__pycache__", "conda-meta", "include"}
+        total += sum(os.lstat(os.path.join(folder, name)).st_size for name in files if not name.endswith(".a"))
+    return total
 
 
 def main() -> None:
