@@ -28,7 +28,7 @@ try:
     import spiraltorch
 except ModuleNotFoundError as error:
     if error.name == "spiraltorch":  # --uninstall-as-torch is gone with it
-        steps = ["Remove torch-*+spiraltorch-*.whl from your project's requirements, if it is there.",
+        steps = ["Remove torch-*+spiraltorch-*.whl from your project's requirements, if it is there. With uv, `uv remove torch` is enough.",
                  "Run: pip uninstall torch && pip install torch"]
         if os.path.isdir(folder := os.path.join(sys.prefix, "spiraltorch-as-torch")):
             config = os.path.join(sys.prefix, "pip.ini" if sys.platform == "win32" else "pip.conf")
