@@ -29,7 +29,7 @@ LAYERS = """
     cuda distributions hub lorentz poincare serialization zspace
     mps nn
     ops optim utils
-    _torch_internals bilevel func models
+    _index_maps _torch_internals bilevel func models
     __init__ __main__ _legacy
 """
 LAYER_OF = {unit: number for number, line in enumerate(LAYERS.splitlines()) for unit in line.split()}

@@ -127,10 +127,9 @@ _SDPBackend = enum.Enum("SDPBackend", "MATH FLASH_ATTENTION EFFICIENT_ATTENTION 
 
 # For each module, relative to torch: the names that raise.
 UNSUPPORTED = {
-    "": "PyTorchFileReader TensorType svd_lowrank vmap",
+    "": "PyTorchFileReader TensorType svd_lowrank",
     "_C": "Graph Value _ExcludeDispatchKeyGuard",
     "_dynamo": "OptimizedModule",
-    "_dynamo._trace_wrapped_higher_order_op": "TransformGetItemToIndex",
     "_dynamo.eval_frame": "OptimizedModule",
     "_higher_order_ops.associative_scan": "associative_scan",
     "_subclasses": "FakeTensor",
@@ -140,9 +139,14 @@ UNSUPPORTED = {
     "cuda": "CUDAGraph StreamContext graph",
     "distributed": "DeviceMesh ProcessGroup all_gather_into_tensor all_to_all_single get_process_group_ranks init_device_mesh new_group",
     "distributed._composable.fsdp": "fully_shard",
-    "distributed._functional_collectives": "all_to_all_single_autograd wait_tensor",
+    "distributed._functional_collectives": "all_to_all_single all_to_all_single_autograd wait_tensor",
     "distributed._tensor": "DTensor",
     "distributed.algorithms.join": "Join",
+    "distributed.checkpoint._consolidate_hf_safetensors": "consolidate_safetensors_files",
+    "distributed.checkpoint.default_planner": "DefaultLoadPlanner",
+    "distributed.checkpoint.hf_storage": "HuggingFaceStorageReader HuggingFaceStorageWriter",
+    "distributed.checkpoint.state_dict": "StateDictOptions get_model_state_dict get_optimizer_state_dict set_model_state_dict "
+                                         "set_optimizer_state_dict",
     "distributed.device_mesh": "DeviceMesh init_device_mesh",
     "distributed.fsdp": "CPUOffload CPUOffloadPolicy FSDPModule FullyShardedDataParallel MixedPrecisionPolicy ShardingStrategy fully_shard",
     "distributed.fsdp.wrap": "transformer_auto_wrap_policy",
@@ -198,6 +202,7 @@ INERT: dict[str, typing.Mapping[str, object]] = {
     "distributed.tensor": _PLACEMENTS,
     "distributed.tensor.placement_types": _PLACEMENTS,
     "fx": {"wrap": _same},
+    "fx._pytree": {"register_pytree_flatten_spec": _no_op},
     "fx.node": {"Target": typing.Any},
     "fx.graph_module": {"_USER_PRESERVED_ATTRIBUTES_KEY": "_user_preserved_attributes"},
     "jit": {"_overload_method _script_if_tracing export interface script script_if_tracing unused": _same, "ignore": _identity,
@@ -221,12 +226,13 @@ INERT: dict[str, typing.Mapping[str, object]] = {
 
 # PyTorch's other import paths for names that SpiralTorch has: for each, the modules and names that it takes. "a:b" renames a to b.
 REEXPORTED = {
-    "": {"amp": "GradScaler", "cuda": "OutOfMemoryError Stream", "jit": "ScriptFunction ScriptModule",
+    "": {"amp": "GradScaler", "cuda": "OutOfMemoryError Stream", "jit": "ScriptFunction ScriptModule", "_index_maps": "vmap",
          "_torch_internals": "get_device_module sample_dirichlet:_sample_dirichlet shape_as_tensor:_shape_as_tensor"},
     "_C": {"_tensor.subclasses": "DisableTorchFunctionSubclass DisableTorchFunctionSubclass:DisableTorchFunction "
                                  "disabled_torch_function:_disabled_torch_function_impl",
            "_torch_internals": "get_accelerator:_get_accelerator", "": "Generator"},
     "_C._nn": {"_torch_internals": "parse_to:_parse_to"},
+    "_dynamo._trace_wrapped_higher_order_op": {"_index_maps": "TransformGetItemToIndex"},
     "_utils": {"_torch_internals": "element_size:_element_size get_device_index:_get_device_index"},
     "amp.autocast_mode": {"amp": "autocast"},
     "amp.grad_scaler": {"amp": "GradScaler"},

@@ -37,6 +37,32 @@ def test_names_that_supported_packages_import():
         ColwiseParallel()
 
 
+@pytest.mark.parametrize("other", [[], [1, 1], (1, 1), {}, object(), int, ...])
+def test_a_tensor_is_unequal_to_other_objects(other):
+    """transformers finds the unused entries of a cache with ``entry != []``."""
+    assert (torch.ones(2) == other) is False and (torch.ones(2) != other) is True
+
+
+def test_masks_of_transformers_are_evaluated_on_a_grid():
+    from torch._dynamo._trace_wrapped_higher_order_op import TransformGetItemToIndex
+
+    def on_grid(function):
+        for dims in (None, None, 0), (0, None, None), (None, 0, None):
+            function = torch.vmap(function, in_dims=dims, out_dims=0)
+        return function(torch.arange(2), torch.arange(1, 3), torch.arange(3))
+
+    is_token = torch.tensor([[False, True, True], [True, True, True]])
+    with TransformGetItemToIndex():
+        mask = on_grid(lambda batch, query, key: (key <= query) & is_token[batch, key])
+        assert mask.int().tolist() == [[[0, 1, 0], [1, 1, 0]], [[0, 1, 1], [1, 1, 1]]]
+        assert on_grid(lambda batch, query, key: key).shape == (2, 2, 3)
+        for not_elementwise in (lambda batch, query, key: key < is_token[batch].sum() - 2, lambda batch, query, key: is_token[batch]):
+            with pytest.raises(NotImplementedError, match="torch.vmap"):
+                on_grid(not_elementwise)
+    with pytest.raises(NotImplementedError, match="torch.vmap"):
+        on_grid(lambda batch, query, key: key)
+
+
 def test_decorators_keep_what_they_decorate():
     attribute, operator = property(abs), torch.library.custom_op("own::half", abs, mutates_args=())
     assert torch.jit.unused(attribute) is torch.jit.ignore(attribute) is attribute and torch.fx.wrap("len") == "len"

@@ -12,7 +12,7 @@ from .products import matmul
 from .table import op
 from .unary import absolute, neg
 
-_INCOMPARABLE = (type(None), str)
+_INCOMPARABLE = (type(None), str, bytes, list, tuple, range, dict, set, frozenset)
 
 
 def _arithmetic(name: str, primitive: str) -> None:
@@ -31,13 +31,18 @@ def _arithmetic(name: str, primitive: str) -> None:
 
 
 def _equality(name: str) -> None:
-    """Declare ``==`` or ``!=``. None and strings are unequal to the tensor as a whole."""
+    """Declare ``==`` or ``!=``. What is no number, array or tensor is unequal to the tensor as a whole, even a list of numbers."""
     function = binary_function(name, compares=True)
 
     def compare(x: Tensor, other: Operand) -> Tensor:
         if isinstance(other, _INCOMPARABLE):
             return typing.cast(Tensor, NotImplemented)
-        return function(x, other)
+        try:
+            return function(x, other)
+        except TypeError:
+            if isinstance(other, Tensor) or hasattr(other, "__array__"):
+                raise
+            return typing.cast(Tensor, NotImplemented)
 
     op(f"__{name}__", function=False)(compare)
 
