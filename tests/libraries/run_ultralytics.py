@@ -22,7 +22,8 @@ def create(folder):
         model.save(folder / f"{name}.pt")
 
 
-folder, results = checkpoints(create), {}
+folder = checkpoints(create)
+results = {"layers and parameters": YOLO(folder / "yolo11n.pt").info()[:2]}  # the command `yolo predict` prints this summary
 for name in MODELS:
     found, = YOLO(folder / f"{name}.pt")(ASSETS / "bus.jpg", imgsz=320, conf=1e-6, max_det=5, verbose=False)
     if found.probs is not None:
