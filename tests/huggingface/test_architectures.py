@@ -10,7 +10,7 @@ import pytest
 pytest.importorskip("numpy")
 import architectures  # noqa: E402
 
-MATCHING_COUNT = 342
+MATCHING_COUNT = 347
 
 
 def test_every_architecture_has_its_listed_verdict(site_packages, tmp_path):
