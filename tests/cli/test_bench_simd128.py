@@ -31,7 +31,7 @@ def test_kernels_with_and_without_avx2_or_neon_give_the_recorded_results(program
 
 def test_the_recorded_hashes_are_those_of_numpy():
     pytest.importorskip("numpy")
-    import reference
+    from simd128 import reference
     assert set(recorded_hashes()) == {workload.arguments for workload in [*FULL.values(), *SMALL.values()]}
     for workload in SMALL.values():
         assert reference.expected_hashes(workload) == recorded_hashes()[workload.arguments], workload.name
