@@ -156,6 +156,40 @@ def test_a_relu_before_its_pooling_changes_what_a_hook_kept(torch_semantics):
     assert kept[0].min().item() == 0
 
 
+@pytest.mark.parametrize("keeper", ["function", "forward", "_conv_forward", "hook that removes itself"])
+def test_a_relu_before_its_pooling_changes_what_a_patch_kept(keeper, torch_semantics, monkeypatch):
+    model, kept = nn.Sequential(nn.Conv2d(1, 1, 1, bias=False), nn.ReLU(inplace=True), nn.MaxPool2d(2)), []
+    nn.init.ones_(model[0].weight)
+    if keeper == "hook that removes itself":
+        handle = model[0].register_forward_hook(lambda module, args, result: kept.append(result) or handle.remove())
+    else:
+        owner, name = (nn.functional, "conv2d") if keeper == "function" else (model[0], keeper)
+        original = getattr(owner, name)
+        monkeypatch.setattr(owner, name, lambda *arguments: kept.append(original(*arguments)) or kept[0])
+    model(st.tensor([[[[-1.0, 2.0], [-3.0, -4.0]]]]))
+    assert kept[0].flatten().tolist() == [0, 2, 0, 0]
+
+
+@pytest.mark.parametrize("on_class", [False, True])
+@pytest.mark.parametrize(("position", "forward", "expected"), [(0, abs, 4), (1, lambda x: x.sum(), 2)], ids=["relu", "pooling"])
+def test_a_replaced_forward_keeps_its_place(position, forward, expected, on_class, monkeypatch):
+    model = nn.Sequential(nn.ReLU(), nn.MaxPool2d(2))
+    monkeypatch.setattr(type(model[position]) if on_class else model[position], "forward", staticmethod(forward) if on_class else forward)
+    assert model(st.tensor([[[[-1.0, 2.0], [-3.0, -4.0]]]])).item() == expected
+
+
+def test_a_subclass_of_tensor_sees_a_relu_before_its_pooling(torch_semantics):
+    class Traced(st.Tensor):
+        @classmethod
+        def __torch_function__(cls, function, types, args=(), kwargs=None):
+            calls.append(function.__name__)
+            return super().__torch_function__(function, types, args, kwargs)
+
+    calls = []
+    nn.Sequential(nn.ReLU(), nn.MaxPool2d(2))(st.ones(1, 1, 2, 2).as_subclass(Traced))
+    assert calls.index("relu") < calls.index("max_pool2d")
+
+
 def test_the_mode_can_be_deleted_and_delegated(both_semantics):
     class Wrapper(nn.Module):
         def __getattr__(self, name):

@@ -25,8 +25,16 @@ __all__ = ["ModuleDict", "ModuleList", "ParameterDict", "ParameterList", "Sequen
 
 _List = typing.TypeVar("_List", bound="ModuleList")
 _Pairs = typing.Union[typing.Mapping[str, typing.Any], typing.Iterable[tuple[str, typing.Any]], "ModuleDict", "ParameterDict"]
-_UNPATCHED = F.relu, F.max_pool2d
 _FREE = ("bfloat16", "compile", "half", "type")  # methods that earlier releases lacked, and so allowed as keys
+
+
+def _called_by_layers() -> tuple[object, ...]:
+    """Return the current functions and methods of the layers that ``Sequential.forward`` relies on."""
+    return (F.batch_norm, F.conv2d, F.max_pool2d, F.relu, BatchNorm2d.forward, Conv2d.forward, Conv2d._conv_forward, MaxPool2d.forward,
+            ReLU.forward)
+
+
+_UNPATCHED = _called_by_layers()
 
 
 class _Function(Module):
@@ -252,30 +260,32 @@ class Sequential(ModuleList):
 
     def forward(self, x: typing.Any) -> typing.Any:
         """Apply the modules in order. A ReLU directly before a MaxPool2d runs after it, which is faster and gives the same result."""
-        waiting = previous = None
+        waiting, is_private = None, False  # is_private: nothing else refers to x, and so could miss an in-place change of it
         for module in self:
             if module is None:
                 continue
+            is_next_private = type(module) in (Conv2d, BatchNorm2d) and _is_unobserved(module)
             if waiting is not None:
-                x = waiting(module(x)) if _commute(waiting, module) else module(waiting(x))
+                x = waiting(module(x)) if _commute(waiting, module, x) else module(waiting(x))
                 waiting = None
-            elif type(module) is ReLU and (not module.inplace or _owns_output(previous)):
+            elif type(module) is ReLU and (is_private or not module.inplace):
                 waiting = module
             else:
                 x = module(x)
-            previous = module
+            is_private = is_next_private
         return x if waiting is None else waiting(x)
 
 
-def _owns_output(module: Module | None) -> bool:
-    """Whether nothing else refers to a module's output, and so could miss an in-place change of it."""
-    return module is not None and type(module) in (Conv2d, BatchNorm2d) and not _has_hooks(module)
+def _is_unobserved(layer: Module) -> bool:
+    """Whether a layer has no hooks, and nothing that it calls has been replaced."""
+    own = vars(layer)
+    return not (_has_hooks(layer) or "forward" in own or "_conv_forward" in own) and _called_by_layers() == _UNPATCHED
 
 
-def _commute(relu: ReLU, following: Module) -> bool:
+def _commute(relu: ReLU, following: Module, x: object) -> bool:
     """Whether nothing can observe the order of a ReLU and the module that follows it."""
-    return (type(following) is MaxPool2d and (F.relu, F.max_pool2d) == _UNPATCHED
-            and not (following.return_indices or _has_hooks(relu) or _has_hooks(following)))
+    return (type(following) is MaxPool2d and type(x) is Tensor and not following.return_indices
+            and _is_unobserved(relu) and _is_unobserved(following))
 
 
 class ModuleDict(Module):
