@@ -190,6 +190,18 @@ def test_a_subclass_of_tensor_sees_a_relu_before_its_pooling(torch_semantics):
     assert calls.index("relu") < calls.index("max_pool2d")
 
 
+def test_a_mode_that_precedes_the_constructor(both_semantics):
+    class Frozen(nn.Dropout):
+        training = False
+
+    class Early(nn.Dropout):
+        def __init__(self):
+            self.training = False
+            super().__init__()
+
+    assert Frozen().training is Early().training is both_semantics
+
+
 def test_the_mode_can_be_deleted_and_delegated(both_semantics):
     class Wrapper(nn.Module):
         def __getattr__(self, name):

@@ -35,6 +35,13 @@ def _save_to_state_dict(self: Module, destination: dict[str, object], prefix: st
         _state_dicts[id(destination)] = destination
 
 
+@override(_module)
+def _start_training(module: Module) -> None:
+    """A mode that the class or the instance has already is kept."""
+    if type(module).training is True:
+        vars(module).setdefault("training", True)
+
+
 @override(Module)
 def _apply(self: Module, *args: object, **keywords: object) -> Module:
     """An existing state dict has the parameters themselves, but keeps their old elements if they change dtype."""

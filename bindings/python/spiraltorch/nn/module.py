@@ -53,6 +53,10 @@ class _DefaultMode:
         return True
 
 
+def _start_training(module: Module) -> None:
+    vars(module)["training"] = True
+
+
 class Module(Serializable):
     """The base class of layers and models, like ``torch.nn.Module``.
 
@@ -66,7 +70,7 @@ class Module(Serializable):
         if (args or kwargs) and not self.call_super_init:
             raise TypeError(f"Module.__init__ takes no arguments, but {type(self).__name__} passed {[*args, *kwargs]}")
         create_containers(self)
-        vars(self)["training"] = True
+        _start_training(self)
         if self.call_super_init:
             super().__init__(*args, **kwargs)
 
