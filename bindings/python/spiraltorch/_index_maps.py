@@ -12,6 +12,7 @@ import typing
 from ._core.placeholders import unsupported
 from ._tensor.tensor import Tensor
 
+_CHECKED_SLICES = 8  # of each axis, evenly spaced
 _is_indexing = contextvars.ContextVar("is_indexing", default=False)
 _refuse = unsupported("torch.vmap")
 
@@ -35,15 +36,21 @@ class _OnGrid(typing.NamedTuple):
             _refuse()
         shape = [len(indices[position]) for position in self.positions]
         grids = [each.reshape([len(each) if other == position else 1 for other in self.positions]) for position, each in enumerate(indices)]
-        result = self.function(*grids)
-        if result.ndim > len(shape):
-            _refuse()
-        result = result.expand(shape)
-        # A function that reduces over its arguments would be wrong on a grid, and is likely to show that in a corner.
-        for corner in (0, -1) if result.numel() else ():
-            if not self.function(*(each[corner] for each in indices)).equal(result[(corner,) * len(shape)]):
-                _refuse()
+        result = self._evaluate(grids, shape)
+        # A function that reduces over an argument would be wrong on a grid. It then gives other values if that argument is a scalar.
+        for axis, position in enumerate(self.positions) if result.numel() else ():
+            last = shape[axis] - 1
+            for at in {step * last // (_CHECKED_SLICES - 1) for step in range(_CHECKED_SLICES)}:
+                arguments, expected = [*grids[:position], indices[position][at], *grids[position + 1:]], result.narrow(axis, at, 1)
+                if not self._evaluate(arguments, expected.shape).equal(expected):
+                    _refuse()
         return result
+
+    def _evaluate(self, grids: list[Tensor], shape: typing.Sequence[int]) -> Tensor:
+        result = self.function(*grids)
+        if result.ndim > len(shape) or any(size not in (1, wanted) for size, wanted in zip(result.shape[::-1], shape[::-1], strict=False)):
+            _refuse()
+        return result.expand(*shape)
 
 
 def vmap(func: typing.Any = None, in_dims: typing.Any = 0, out_dims: int = 0, **options: object) -> _OnGrid:

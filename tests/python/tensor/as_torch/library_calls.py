@@ -59,6 +59,10 @@ def test_masks_of_transformers_are_evaluated_on_a_grid():
         for not_elementwise in (lambda batch, query, key: key < is_token[batch].sum() - 2, lambda batch, query, key: is_token[batch]):
             with pytest.raises(NotImplementedError, match="torch.vmap"):
                 on_grid(not_elementwise)
+        # Right in the first and the last corner, and wrong between them.
+        for reduces in (lambda batch, query, key: key <= query.max(), lambda batch, query, key: key < is_token[batch].sum()):
+            with pytest.raises(NotImplementedError, match="torch.vmap"):
+                on_grid(reduces)
     with pytest.raises(NotImplementedError, match="torch.vmap"):
         on_grid(lambda batch, query, key: key)
 
