@@ -28,8 +28,13 @@ def test_import_torch_finds_this_package_and_its_parts():
     assert ran.returncode == 0, ran.stderr
 
 
-def test_missing_names_say_that_this_is_spiraltorch():
-    ran = run("-m", "spiraltorch", str(pathlib.Path(__file__).parent / "as_torch" / "missing_names.py"))
+def test_missing_names_say_that_this_is_spiraltorch(tmp_path):
+    (tmp_path / "torchaudio").mkdir()
+    for file in ("__init__.py", "_C.so"):
+        (tmp_path / "torchaudio" / file).touch()
+    script = pathlib.Path(__file__).parent / "as_torch" / "missing_names.py"
+    ran = run("-c", f"import runpy, sys, spiraltorch; sys.path.insert(0, {str(tmp_path)!r})\n"
+              f"spiraltorch.as_torch(); runpy.run_path({str(script)!r})")
     assert ran.returncode == 0, ran.stderr
 
 

@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Makes the errors for the parts of PyTorch that are missing say that this is SpiralTorch. ``as_torch()`` installs it.
 
-Only messages change: ``hasattr``, ``importlib.util.find_spec`` and ``except ImportError`` give the same answers as without it.
-Python has no hook for a failed import, so both hooks here look at their caller to tell an import from a probe.
+``hasattr``, ``importlib.util.find_spec`` and ``except ImportError`` still tell what is missing. Installed packages that need the real
+PyTorch look missing too. Python has no hook for a failed import, so the hooks here look at their caller to tell an import from a probe.
 """
 from __future__ import annotations
 
 import functools
+import importlib.machinery
+import importlib.util
 import opcode
+import os
 import sys
 import types
 
@@ -19,20 +22,50 @@ _IMPORT_FROM = opcode.opmap["IMPORT_FROM"]
 # The modules that PyTorch has too. A program can reach them as attributes, without an import statement.
 _SHARED = frozenset("accelerator amp autograd backends cuda distributed distributions fft func hub linalg mps multiprocessing nn optim "
                     "overrides random return_types serialization sparse special testing utils".split())
+# Packages with extension modules that link against libtorch. Importing one without it raises an error or crashes the process.
+# torchvision is not among them: it loads its extension through ``torch.ops.load_library``, which substitutes operators of this package.
+_COMPILED_AGAINST_PYTORCH = ("torchaudio", "torchcodec", "torchao", "torchtext", "xformers")
+_hidden: set[str] = set()  # those of them that are installed
 _explained: set[types.ModuleType] = set()
 
 
-class _LastFinder:
-    """Raises the error of ``import torch.x`` if no other finder has that module. For ``find_spec``, it returns None."""
+def _is_import() -> bool:
+    """Whether the finder that calls this was asked by an import, and not by ``find_spec``."""
+    search = sys._getframe(1).f_back
+    return search is not None and search.f_back is not None and search.f_back.f_code.co_name == "_find_and_load_unlocked"
+
+
+def _no_module(name: str) -> ModuleNotFoundError:
+    return ModuleNotFoundError(f"No module named {name!r}; {_REASON}", name=name)
+
+
+def _find_unless_hidden(finder: importlib.machinery.FileFinder, name: str, target: types.ModuleType | None = None) -> object:
+    return None if name in _hidden else type(finder).find_spec(finder, name, target)
+
+
+class _FirstFinder:
+    """Raises the error for importing a hidden package. For ``find_spec``, it makes the finder of the package's folder overlook it."""
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> None:
-        search = sys._getframe().f_back
-        caller = search.f_back if search is not None else None
-        if not name.startswith("torch.") or caller is None or caller.f_code.co_name != "_find_and_load_unlocked":
+        if name not in _hidden:
+            return
+        if _is_import():
+            raise _no_module(name)
+        importlib.machinery.PathFinder.find_spec(name)  # fills the cache, which a program may have cleared
+        for finder in list(sys.path_importer_cache.values()):
+            if isinstance(finder, importlib.machinery.FileFinder) and finder.find_spec(name) is not None:
+                vars(finder)["find_spec"] = functools.partial(_find_unless_hidden, finder)
+
+
+class _LastFinder:
+    """Raises the error of ``import torch.x`` or ``import torchaudio`` if no other finder has it. For ``find_spec``, it returns None."""
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> None:
+        if not (name.startswith("torch.") or name in _COMPILED_AGAINST_PYTORCH) or not _is_import():
             return
         later = [each for each in sys.meta_path[sys.meta_path.index(self) + 1:] if hasattr(each, "find_spec")]
         if not any(finder.find_spec(name, path, target) for finder in later):  # type: ignore[arg-type] # passed on as they came
-            raise ModuleNotFoundError(f"No module named {name!r}; {_REASON}", name=name)
+            raise _no_module(name)
 
 
 def explain(module: types.ModuleType) -> None:
@@ -67,8 +100,22 @@ def _explain_below(package: str) -> None:
             explain(module)
 
 
+def _hide_compiled_packages() -> None:
+    """Make the installed packages that need the real PyTorch look absent. One of the same name in pure Python stays."""
+    for name in _COMPILED_AGAINST_PYTORCH:
+        spec = None if name in sys.modules else importlib.util.find_spec(name)
+        folders = spec.submodule_search_locations or () if spec is not None else ()
+        if any(file.endswith((".so", ".pyd", ".dylib", ".dll")) for folder in folders for _, _, files in os.walk(folder) for file in files):
+            if not _hidden:
+                sys.meta_path.insert(0, _FirstFinder())
+            _hidden.add(name)
+            if importlib.util.find_spec(name) is not None:  # another kind of finder has it, as for an editable installation
+                sys.modules[name] = None  # type: ignore[assignment] # find_spec then returns None, and import raises ModuleNotFoundError
+
+
 def install() -> None:
     """Explain what ``torch`` and its modules lack, now or when they are loaded."""
+    _hide_compiled_packages()
     sys.meta_path.append(_LastFinder())
     _explain_below("torch")
     for name in _SHARED:

@@ -162,7 +162,6 @@ def as_torch(cuda: str | device | None = None) -> None:
     use_torch_semantics()
     has_torch_name = True
     vars(package)["__version__"] = torch_version.VERSION
-    torch_version.hide_compiled_packages()
     placeholders.install()
     # As after PyTorch's own import. transformers patches torch.nn.init, to protect loaded weights, only if it finds that module here.
     sys.modules.update({name.removeprefix("spiral"): module for name, module in list(sys.modules.items())

@@ -1,22 +1,16 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""What libraries find when they look for PyTorch after ``as_torch()``: its version, its package metadata, and its companion packages."""
+"""What libraries find when they look for PyTorch after ``as_torch()``: its version and its package metadata."""
 from __future__ import annotations
 
 import importlib.metadata
-import importlib.util
 import operator
-import os
 import pathlib
 import re
-import sys
 import typing
 
 from .. import _engine
 
 _API_VERSION = "2.16.0"  # the release of PyTorch whose behavior the tests compare with
-# Packages with extension modules that link against libtorch. Importing one without it raises an error or crashes the process.
-# torchvision is not among them: it loads its extension through ``torch.ops.load_library``, which substitutes operators of this package.
-_COMPILED_AGAINST_PYTORCH = ("torchaudio", "torchcodec", "torchao", "torchtext", "xformers")
 
 
 def _release(version: object) -> tuple[int, ...]:
@@ -51,12 +45,3 @@ class _Distribution(importlib.metadata.Distribution):
 def find_distributions(name: str | None) -> list[importlib.metadata.Distribution]:
     """Return the metadata of "torch" for that name, or for None, which asks for all distributions."""
     return [_Distribution()] if name is None or name.lower() == "torch" else []
-
-
-def hide_compiled_packages() -> None:
-    """Make the installed packages that need the real PyTorch look absent. One of the same name in pure Python stays."""
-    for name in _COMPILED_AGAINST_PYTORCH:
-        spec = None if name in sys.modules else importlib.util.find_spec(name)
-        folders = spec.submodule_search_locations or () if spec is not None else ()
-        if any(file.endswith((".so", ".pyd", ".dylib", ".dll")) for folder in folders for _, _, files in os.walk(folder) for file in files):
-            sys.modules[name] = None  # type: ignore[assignment] # find_spec then returns None, and import raises ModuleNotFoundError

@@ -19,7 +19,17 @@ def error_of(statement):
 # Before any import statement has named these modules.
 for path in ("", ".nn", ".optim", ".optim.lr_scheduler", ".fft", ".utils.data", ".jit", ".cuda", ".nn.init"):
     assert type(error_of(f"torch{path}.lacking")) is AttributeError
-assert type(error_of("torch.ones(1).to_mkldnn")) is AttributeError
+for name in ("to_mkldnn", "i0", "q_scale", "is_mkldnn"):
+    assert type(error_of(f"torch.ones(1).{name}")) is AttributeError
+
+# Companion packages: one that is installed and needs PyTorch's library, and one that is not installed. Import hooks may clear the cache.
+for _ in range(2):
+    for name in ("torchaudio", "torchtext"):
+        for statement in (f"import {name}", f"import {name}.inner", f"from {name} import inner", f"importlib.import_module({name!r})"):
+            error = error_of(statement)
+            assert type(error) is ModuleNotFoundError and error.name == name, statement
+        assert importlib.util.find_spec(name) is None
+    sys.path_importer_cache.clear()
 
 # Packages, plain modules, aliases, placeholders, and modules with a __getattr__ of their own.
 for path in ("", ".nn", ".nn.functional", ".nn.modules.linear", ".optim.adam", ".testing", ".utils._pytree", ".utils.flop_counter", "._C",
