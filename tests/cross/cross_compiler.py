@@ -39,6 +39,14 @@ def without_options(arguments: list[str], options: set[str]) -> list[str]:
     return [word for before, word in pairwise(["", *arguments]) if word not in options and before not in options]
 
 
+def digest_of_headers(folder: Path) -> str:
+    """Hashes the paths too, because a header that was moved may no longer be found."""
+    digest = hashlib.sha256()
+    for path in sorted([*folder.rglob("*.h"), *folder.rglob("*.inc")]):
+        digest.update(f"{path.relative_to(folder)}\0".encode() + path.read_bytes() + b"\0")
+    return digest.hexdigest()
+
+
 class CrossCompiler:
     """A configured build for a zig target such as x86_64-windows-gnu. `flags` maps each source to its compile command."""
 
@@ -111,15 +119,12 @@ class CrossCompiler:
 
     def unchecked(self, sources: Iterable[Path]) -> dict[Path, Path]:
         """Maps the sources that have not yet passed with these flags, headers and zig to the cache entries that would record it."""
-        folders = [self.folder, *(ROOT / name for name in HEADER_FOLDERS)]
-        headers = [path for folder in folders for pattern in ("*.h", "*.inc") for path in sorted(folder.rglob(pattern))]
-        shared = hashlib.sha256()
-        for path in (ROOT / "tools/wheels.txt", Path(__file__), *headers):
-            shared.update(path.name.encode() + path.read_bytes())
+        shared = [digest_of_headers(folder) for folder in (self.folder, *(ROOT / name for name in HEADER_FOLDERS))]
+        shared += [hashlib.sha256(path.read_bytes()).hexdigest() for path in (ROOT / "tools/wheels.txt", Path(__file__))]
         entries = {}
         for source in sources:
             command = shlex.join([*self.flags[source], str(source)]).replace(str(self.folder), "").replace(str(ROOT), "")
-            entries[source] = compiler_cache.entry("zig", self.target, shared.digest(), command, source.read_bytes())
+            entries[source] = compiler_cache.entry("zig", self.target, shared, command, source.read_bytes())
         return {source: entry for source, entry in entries.items() if not entry.exists()}
 
     def diagnostics(self, sources: Iterable[Path], like: Path | None = None) -> str:

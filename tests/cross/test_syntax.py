@@ -6,7 +6,7 @@ from pathlib import Path
 
 import compiler_cache
 import pytest
-from cross_compiler import CrossCompiler
+from cross_compiler import CrossCompiler, digest_of_headers
 from project_paths import ROOT
 
 # The targets of tools/build_wheels.sh, each with a condition that holds for it alone.
@@ -40,6 +40,14 @@ def test_sources_compile(compilers, target):
     assert not diagnostics, diagnostics
     for entry in unchecked.values():
         compiler_cache.store(entry, "passed")
+
+
+def test_moving_a_header_outdates_the_cached_results(tmp_path):
+    (tmp_path / "sys").mkdir()
+    (tmp_path / "sys/mman.h").touch()
+    before = digest_of_headers(tmp_path)
+    (tmp_path / "sys/mman.h").rename(tmp_path / "mman.h")
+    assert digest_of_headers(tmp_path) != before
 
 
 def test_every_library_source_is_checked_for_some_target(compilers):
