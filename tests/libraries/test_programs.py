@@ -39,6 +39,9 @@ def test_torchvision(results_of):
     found, expected = results_of("torchvision_calls", "torchvision")
     assert differences(found, expected) == {}
     assert all(numpy.array_equal(a[1], b[1]) for a, b in zip(found["resized_bytes"], expected["resized_bytes"], strict=True))
+    for name in "mobilenet", "shufflenet", "resnet", "swin", "vit":
+        (_, logits), (_, wanted) = found[name][0], expected[name][0]
+        assert abs(logits - wanted).max() <= 1e-4 and numpy.ptp(wanted) > 0.01, name
 
 
 def test_timm(results_of):

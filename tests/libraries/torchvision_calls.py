@@ -19,7 +19,7 @@ import numpy
 import PIL.Image
 import torch
 import torchvision
-from results import plain
+from results import calibrate, plain
 from torchvision import io, ops, transforms, tv_tensors
 from torchvision.transforms import InterpolationMode, v2
 
@@ -210,6 +210,11 @@ def with_fixed_weights(model):
 
 def classified(build, size=32):
     model = with_fixed_weights(build())
+    for layer in model.modules():
+        if isinstance(layer, torch.nn.BatchNorm2d):  # nearly linear layers: in a random network, errors otherwise grow with depth
+            layer.weight.fill_(0.2)
+            layer.bias.fill_(0.5)
+    calibrate(model, random(16, 3, size, size, seed=1))
     return model(random(1, 3, size, size)), list(model.state_dict())
 
 
