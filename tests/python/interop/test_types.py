@@ -75,7 +75,7 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
               r"spiraltorch\.nn\.(linear|losses|normalization)\.\w+\.(weight|bias|pos_weight|running_mean|running_var|num_batches_tracked)")
     # More operators without `out`, and members that are defined by calling property or staticmethod.
     names += (r"spiraltorch\._tensor\.(sparse\.(sparse_coo_tensor|spmm|SparseTensor\.T)|storage\.frombuffer|base\.TensorBase\.is_mps)",
-              "spiraltorch._tensor.operators.lapack.Eig.backward")
+              "spiraltorch._tensor.operators.lapack.Eig.backward", "spiraltorch.nn.functional.multi_head_attention_forward")
     # A descriptor that type checkers see as a property, a local class, and an attribute of an enum that is not one of its members.
     names += (r"spiraltorch\._search\.index\.(_attribute(\..*)?|Index\.(dim|dtype|metric))",
               r"spiraltorch\._tensor\.subclasses\.Subclass@\d+", "spiraltorch.distributed.ReduceOp.RedOpType",
