@@ -301,6 +301,19 @@ def test_models_on_the_meta_device():
     assert shared[1].weight is shared[0].weight and shared[1].weight.is_cpu
 
 
+@pytest.mark.parametrize("seeded_as_torch", [False, True])
+@pytest.mark.parametrize(("name", "arguments"), [("uniform_", ()), ("normal_", ()), ("uniform_", ([0, 1], 2)), ("normal_", ([0, 1], 2)),
+                                                 ("trunc_normal_", ()), ("orthogonal_", ()), ("sparse_", (0.5,))])
+def test_initializers_draw_nothing_for_the_meta_device(name, arguments, seeded_as_torch, set_semantics):
+    """A generator keeps its algorithm when the semantics change."""
+    set_semantics(seeded_as_torch)
+    before = (generator := st.Generator()).get_state()
+    for semantics in (False, True):
+        set_semantics(semantics)
+        assert getattr(nn.init, name)(st.empty(2, 2, device="meta"), *arguments, generator=generator).is_meta
+        assert generator.get_state().equal(before)
+
+
 def test_a_lazy_layer_trains_and_loads():
     model = nn.Sequential(nn.LazyConv1d(3, 2), nn.LazyBatchNorm1d(), nn.Flatten(), nn.LazyLinear(1)).double()
     fresh, weight, x = pickle.loads(pickle.dumps(model)), model[3].weight, st.randn(4, 2, 5, dtype=st.float64)

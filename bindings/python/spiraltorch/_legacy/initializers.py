@@ -32,9 +32,11 @@ replace(recurrent, "_between_layers", lambda module, steps, layout: dropout(step
 @override(init)
 def _sampled(tensor: Tensor, is_normal: bool, a: float, b: float, generator: Generator | None) -> Tensor:
     """The numbers are scaled in float64."""
+    if tensor.is_meta:
+        return tensor
     scale = b * (math.sqrt(0.5) if tensor.dtype.is_complex else 1) if is_normal else b - a
     draw = Stream(source_of(generator).numpy_rng(), is_normal, a, scale)
-    if tensor.is_meta or pcg.draw_into(tensor, draw):
+    if pcg.draw_into(tensor, draw):
         return tensor
     return init._filled(tensor, pcg.drawn(tensor._shape, tensor.dtype, of_parts(tensor.dtype, draw)))
 

@@ -60,7 +60,7 @@ def ones_(tensor: Tensor) -> Tensor:
 def uniform_(tensor: Tensor, a: float = 0.0, b: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from the uniform distribution between `a` and `b`, and return it."""
     if _has_axes(a, b):
-        return _filled(tensor, source_of(generator).numpy_rng().uniform(a, b, tensor.shape))
+        return tensor if tensor.is_meta else _filled(tensor, source_of(generator).numpy_rng().uniform(a, b, tensor.shape))
     if not 0 <= float(b) - float(a) < math.inf:
         raise ValueError(f"the bounds {a} and {b} must be finite and in ascending order")
     return _sampled(tensor, False, float(a), float(b), generator)
@@ -69,7 +69,7 @@ def uniform_(tensor: Tensor, a: float = 0.0, b: float = 1.0, generator: _Generat
 def normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with samples from a normal distribution, and return it."""
     if _has_axes(mean, std):
-        return _filled(tensor, source_of(generator).numpy_rng().normal(mean, std, tensor.shape))
+        return tensor if tensor.is_meta else _filled(tensor, source_of(generator).numpy_rng().normal(mean, std, tensor.shape))
     if std < 0:
         raise ValueError(f"std: {std}; it must not be negative")
     return _sampled(tensor, True, float(mean), float(std), generator)
@@ -138,12 +138,10 @@ def sparse_(tensor: Tensor, sparsity: float, std: float = 0.01, generator: _Gene
     """Fill a matrix with normal samples, except for zeros in the fraction `sparsity` of each column (Martens, 2010). Returns it."""
     if tensor.ndim != 2:
         raise ValueError(f"tensor: has {tensor.ndim} axes; expected a matrix")
-    return _sparse(tensor, math.ceil(sparsity * tensor.shape[0]), std, generator)
+    return tensor if tensor.is_meta else _sparse(tensor, math.ceil(sparsity * tensor.shape[0]), std, generator)
 
 
 def _sparse(tensor: Tensor, zeros: int, std: float, generator: _Generator) -> Tensor:
-    if tensor.is_meta:
-        return tensor
     weights = normal_(_empty(tensor._shape, tensor.dtype), 0, std, generator)
     for column in weights._stored().T:
         column[source_of(generator).permutation(len(column))[:zeros]] = 0
