@@ -117,6 +117,17 @@ def test_it_replaces_what_an_earlier_version_installed(environment):
     assert environment.versions("torch") == ["2.16.0+spiraltorch"]
 
 
+def test_a_compiled_package_that_is_the_first_to_import_torch_looks_absent(environment):
+    environment.command("install")
+    (package := environment.packages / "torchaudio").mkdir()
+    (package / "__init__.py").write_text("import torch\nfrom . import _extension\n", encoding="utf-8")
+    (package / "_extension.py").write_text("import torch\ntorch.ops.load_library('_C.so')\n", encoding="utf-8")
+    (package / "_C.so").touch()
+    program = ("import importlib.util\ntry: import torchaudio\n"
+               "except ModuleNotFoundError as error: print(importlib.util.find_spec('torchaudio'), error)")
+    assert environment.run(environment.python, "-c", program).startswith("None No module named 'torchaudio'; this is SpiralTorch")
+
+
 @pytest.mark.parametrize("tool", ["pip", "uv"])
 def test_installers_keep_it(environment, tool):
     if not (PIP if tool == "pip" else UV):

@@ -47,10 +47,10 @@ class _FirstFinder:
     """Raises the error for importing a hidden package. For ``find_spec``, it makes the finder of the package's folder overlook it."""
 
     def find_spec(self, name: str, path: object = None, target: object = None) -> None:
-        if name not in _hidden:
+        if (package := name.partition(".")[0]) not in _hidden:
             return
-        if _is_import():
-            raise _no_module(name)
+        if _is_import():  # of a submodule, if the package itself was the first to import torch
+            raise _no_module(package)
         importlib.machinery.PathFinder.find_spec(name)  # fills the cache, which a program may have cleared
         for finder in list(sys.path_importer_cache.values()):
             if isinstance(finder, importlib.machinery.FileFinder) and finder.find_spec(name) is not None:
@@ -103,13 +103,13 @@ def _explain_below(package: str) -> None:
 def _hide_compiled_packages() -> None:
     """Make the installed packages that need the real PyTorch look absent. One of the same name in pure Python stays."""
     for name in _COMPILED_AGAINST_PYTORCH:
-        spec = None if name in sys.modules else importlib.util.find_spec(name)
+        spec = getattr(sys.modules[name], "__spec__", None) if name in sys.modules else importlib.util.find_spec(name)
         folders = spec.submodule_search_locations or () if spec is not None else ()
         if any(file.endswith((".so", ".pyd", ".dylib", ".dll")) for folder in folders for _, _, files in os.walk(folder) for file in files):
             if not _hidden:
                 sys.meta_path.insert(0, _FirstFinder())
             _hidden.add(name)
-            if importlib.util.find_spec(name) is not None:  # another kind of finder has it, as for an editable installation
+            if name not in sys.modules and importlib.util.find_spec(name) is not None:  # another finder has it, as if it is editable
                 sys.modules[name] = None  # type: ignore[assignment] # find_spec then returns None, and import raises ModuleNotFoundError
 
 
