@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import sys
 
-SUPPORTED = "docs/ml/libraries.md lists the supported packages"
+SUPPORTED = "in SpiralTorch's source tree, docs/ml/libraries.md lists the supported packages"
+SUPPORTED_OPERATORS = f"{SUPPORTED}, and docs/ml/operators.md the operators"
 
 # Selections and statistics that other libraries have under these names, and what to call instead.
 _ALTERNATIVES = {name: advice for names, advice in {
@@ -48,7 +49,7 @@ def not_implemented(module: object, name: str) -> AttributeError:
     if module_name == "spiraltorch" and name in _ALTERNATIVES:
         advice = f"use {_ALTERNATIVES[name]}"
     else:
-        advice = f"if PyTorch has it, SpiralTorch does not implement it (see docs/ml/operators.md; {SUPPORTED})"
+        advice = f"if PyTorch has it, SpiralTorch does not implement it ({SUPPORTED_OPERATORS})"
     return AttributeError(f"module {module_name!r} has no attribute {name!r}; {advice}", name=name, obj=module)
 
 

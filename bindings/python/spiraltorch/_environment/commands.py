@@ -100,4 +100,5 @@ def write_wheel(folder: Path) -> str:
         raise Refusal(f"{path} is a folder; remove it")
     changes.apply({path: distribution.wheel(), **dict.fromkeys(earlier)})
     return (f"Wrote {path}, which stands for SpiralTorch.\n"
-            "Pass it to `uv add` or `pip install`, together with SpiralTorch's own wheel (see docs/ml/replacing-pytorch.md).")
+            "Pass it to `uv add` or `pip install`, together with SpiralTorch's own wheel.\n"
+            "In SpiralTorch's source tree, docs/ml/replacing-pytorch.md has the recipes.")

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import typing
 
+from .._core.exports import SUPPORTED
+
 
 class AbsentOperator:
     """An operator, or one of its overloads such as ``default``. Libraries name these at import, so only a call raises."""
@@ -12,7 +14,7 @@ class AbsentOperator:
         self._name = name
 
     def __call__(self, *args: object, **keywords: object) -> typing.NoReturn:
-        raise NotImplementedError(f"{self._name}: SpiralTorch does not implement this compiled operator (see docs/ml/libraries.md)")
+        raise NotImplementedError(f"{self._name}: SpiralTorch does not implement this compiled operator ({SUPPORTED})")
 
     def __getattr__(self, overload: str) -> AbsentOperator:
         if overload.startswith("_"):

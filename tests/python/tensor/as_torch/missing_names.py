@@ -11,7 +11,7 @@ def error_of(statement):
     try:
         exec(statement, {"torch": torch, "importlib": importlib})
     except (ImportError, AttributeError) as error:
-        assert "SpiralTorch" in str(error) and "docs/ml/libraries.md lists the supported packages" in str(error), (statement, error)
+        assert "SpiralTorch's source tree, docs/ml/libraries.md lists the supported packages" in str(error), (statement, error)
         return error
     raise AssertionError(f"{statement} succeeded")
 
