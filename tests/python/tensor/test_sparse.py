@@ -86,6 +86,9 @@ def test_a_module_converts_a_sparse_buffer():
     (ValueError, "size", lambda: st.sparse_coo_tensor([[0]], [1.0], (2, 2))),
     (ValueError, "shapes", lambda: st.eye(2).to_sparse() @ st.ones(3, 1)),
     (AttributeError, "to_dense", lambda: st.exp(st.eye(2).to_sparse())),
+    (AttributeError, "SpiralTorch", lambda: st.eye(2).to_sparse().to_sparse_csr()),
+    (TypeError, "SpiralTorch.*to_dense", lambda: st.eye(2).to_sparse()[0]),
+    (TypeError, "SpiralTorch.*convert_to_sparse_tensor=False", lambda: [].extend(st.eye(2).to_sparse())),
     (ValueError, "exponent", lambda: st.eye(2).to_sparse().pow(-1)),
     (TypeError, "to_dense", lambda: st.ones(2, 2) / st.eye(2).to_sparse())])
 def test_errors(error, message, call):

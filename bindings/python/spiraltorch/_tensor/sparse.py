@@ -13,7 +13,7 @@ import typing
 from .._core import devices
 from .._core.dtypes import dtype, int64, numpy
 from .._core.errors import ArgumentError, BoundsError
-from .._core.exports import set_module
+from .._core.exports import SUPPORTED, set_module
 from . import ops
 from .creation import as_tensor_
 from .operators.joining import cat, stack
@@ -71,7 +71,12 @@ class SparseTensor:
             return lambda *args, **options: self._with(getattr(self._entries, name)(*args, **options))
         if name in ("abs", "relu", "sign", "sqrt", "square", "tanh"):  # they keep 0, but are not additive
             return lambda: (unique := self.coalesce())._with(getattr(unique._entries, name)())
-        raise AttributeError(f"a sparse tensor has no attribute {name!r}; call to_dense() first")
+        raise AttributeError(f"SpiralTorch's sparse tensors have no attribute {name!r}; call to_dense() first")
+
+    def __getitem__(self, index: object) -> typing.NoReturn:
+        # Rows alone would not do for SparseEncoder: it silently returns an empty result unless its embeddings are a Tensor.
+        raise TypeError("SpiralTorch cannot index or iterate over a sparse tensor; call to_dense() first, or pass "
+                        f"convert_to_sparse_tensor=False to SparseEncoder.encode ({SUPPORTED})")
 
     @property
     def shape(self) -> _Shape:
