@@ -4,6 +4,7 @@
 One word differs: the path of the checkout becomes that of a wheel built from it, so that the library is compiled only once.
 No container runtime is used. Each stage of the Dockerfile runs in an empty folder, with this system's Python as the image's.
 """
+import hashlib
 import json
 import os
 import re
@@ -31,6 +32,7 @@ chat = model.tokenizer.apply_chat_template([{"role": "user", "content": "Hello"}
 installed = [each.name.lower() for each in importlib.metadata.distributions()]
 print(json.dumps([torch.__name__, model.similarity(vectors, vectors)[0].tolist(), chat, installed]))
 """
+PINS_TORCH = "torchvision==0.23.0"  # requires torch==2.8.0
 SIMILARITIES = [1, 0.6660, 0.1046]  # PyTorch's, as in the quickstart of sentence-transformers
 
 
@@ -68,33 +70,72 @@ def check(shell, folder, command):
 
 
 def copy_project(folder, copy):
-    """Move the project without its environment, so that no path into the original works."""
-    shutil.rmtree(folder / ".venv")
+    """Move the project without its environments, so that no path into the original works."""
+    for environment in folder.glob(".venv*"):
+        shutil.rmtree(environment)
     return folder.rename(copy)
+
+
+def update(shell, heading, project, wheel):  # noqa: F811
+    """Repeat a recipe with another build of the same version, check that it is installed, and return its hash."""
+    with zipfile.ZipFile(rebuilt := Path(shutil.copy(wheel, project.parent)), "a") as archive:
+        archive.writestr("spiraltorch/rebuilt.txt", "")
+    (project / "wheels" / wheel.name).unlink()
+    shell(recipe(heading), project, built=rebuilt)
+    assert list(project.glob(".venv*/lib/*/site-packages/spiraltorch/rebuilt.txt"))
+    return hashlib.sha256(rebuilt.read_bytes()).hexdigest()
+
+
+def lock_without_pytorch(path):
+    locked = path.read_text(encoding="utf-8")
+    assert not re.search(r'^name = "(nvidia|cuda|triton)|https://\S+/torch-\d', locked, re.M)
+    return locked
 
 
 def test_uv(shell, wheel, tmp_path):  # noqa: F811
     project = tmp_path / "project"
     shell(recipe("uv"), project)
-    locked = (project / "uv.lock").read_text(encoding="utf-8")
-    assert not re.search(r'name = "(nvidia|cuda|triton)|https://\S+/torch-\d', locked)
+    locked = lock_without_pytorch(project / "uv.lock")
     shell(recipe("uv"), project)
-    assert (project / "uv.lock").read_text(encoding="utf-8") == locked
-    # A new build of the same version has another hash.
-    with zipfile.ZipFile(rebuilt := shutil.copy(wheel, tmp_path), "a") as archive:
-        archive.comment = b"built again"
-    shell(recipe("uv"), project, built=rebuilt)
+    assert lock_without_pytorch(project / "uv.lock") == locked
+    assert update(shell, "uv", project, wheel) in lock_without_pytorch(project / "uv.lock")
     copy = copy_project(project, tmp_path / "copy")
     shell("uv sync --locked; uv lock --upgrade; uv sync --reinstall-package torch", copy)
     check(shell, copy, "uv run main.py")
+    shell(f"! {{ uv add --no-sync {PINS_TORCH} 2> error.txt; }}; grep torch==2.8.0 error.txt", copy)
+    with open(copy / "pyproject.toml", "a", encoding="utf-8") as file:
+        file.write(recipe("Conflicts and unused packages", "toml"))
+    shell(f"uv add --no-sync {PINS_TORCH} openai-whisper", copy)
+    assert 'name = "torchvision"\nversion = "0.23.0"' in lock_without_pytorch(copy / "uv.lock")
 
 
-def test_a_requirements_file(shell, tmp_path):
-    project = tmp_path / "project"
+def test_a_requirements_file(shell, wheel, tmp_path):  # noqa: F811
+    project, steps = tmp_path / "project", recipe("A requirements file").splitlines()
+    own = {"requirements.txt": "# my service\nsentence-transformers\ntorch==2.16.0\nsix==1.16.0  # not the newest",
+           ".venv/lib/python3/site-packages/nvidia_nvtx-1.dist-info/METADATA": "Name: nvidia-nvtx\nVersion: 1\n"}
+    for name, text in own.items():
+        (project / name).parent.mkdir(parents=True, exist_ok=True)
+        (project / name).write_text(text, encoding="utf-8")
     shell(recipe("A requirements file") + "pip freeze > frozen.txt\npip install --dry-run --ignore-installed -r frozen.txt", project)
+    update(shell, "A requirements file", project, wheel)
+    assert {name: (project / name).read_text(encoding="utf-8") for name in own} == own and not (project / ".venv/bin").exists()
+    assert "six==1.16.0" in (project / "frozen.txt").read_text(encoding="utf-8").split()
     copy = copy_project(project, tmp_path / "copy")
-    shell("python3 -m venv .venv; .venv/bin/pip install -r requirements.txt", copy)
-    check(shell, copy, ".venv/bin/python main.py")
+    shell("\n".join([steps[0], *steps[-2:], f"! pip install {PINS_TORCH} > error.txt 2>&1", "grep ResolutionImpossible error.txt"]), copy)
+    check(shell, copy, ".venv-spiraltorch/bin/python main.py")
+
+
+def test_poetry(shell, wheel, tmp_path):  # noqa: F811
+    project, poetry = tmp_path / "project", f"POETRY_KEYRING_ENABLED=false POETRY_CACHE_DIR='{tmp_path}/cache' uvx poetry==2.5.3"
+    shell("\n".join(recipe("uv").splitlines()[1:-1]), project)
+    settings = recipe("Poetry", "toml").replace("spiraltorch_c-VERSION.whl", wheel.name)
+    header = f'[project]\nname = "service"\nversion = "1"\nrequires-python = "=={sys.version_info[0]}.{sys.version_info[1]}.*"\n'
+    (project / "pyproject.toml").write_text(settings.replace("[project]\n", header), encoding="utf-8")
+    shell(f"{poetry} config --local virtualenvs.in-project true; {poetry} add --lock torchmetrics", project)
+    assert str(project) not in lock_without_pytorch(project / "poetry.lock") + (project / "pyproject.toml").read_text(encoding="utf-8")
+    copy = copy_project(project, tmp_path / "copy")
+    program = "import torch, torchmetrics; print(torch.__name__)"
+    assert shell(f"{poetry} install --quiet --no-root; .venv/bin/python -c '{program}'", copy) == "spiraltorch\n"
 
 
 def test_the_steps_of_a_container(shell, tmp_path):
