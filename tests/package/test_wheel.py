@@ -138,7 +138,7 @@ def test_the_source_distribution_has_what_git_has(sdist, committed):
 
 def test_what_is_in_the_wheel(wheel, committed):
     assert re.fullmatch(rf"{re.escape(DISTRIBUTION)}-cp311-abi3-linux_\w+\.whl", wheel.name)
-    assert wheel.stat().st_size < (10_000_000 if WGPU_NATIVE.is_file() else 7_000_000)
+    assert wheel.stat().st_size < (10_000_000 if WGPU_NATIVE.is_file() else 6_600_000)
     info = f"{DISTRIBUTION}.dist-info"
     bundled = {f"spiraltorch/{WGPU_NATIVE.name}", f"{info}/licenses/wgpu-native/LICENSE"} if WGPU_NATIVE.is_file() else set()
     folder = "bindings/python/"
@@ -147,8 +147,9 @@ def test_what_is_in_the_wheel(wheel, committed):
     headers = {f"spiraltorch/{name.removeprefix(folder)}" for name in committed if name.startswith(("include/", folder + "include/"))}
     with zipfile.ZipFile(wheel) as archive:
         names = set(archive.namelist())
-        assert names == python_files | headers | bundled | {"spiraltorch/_engine.abi3.so", f"{DISTRIBUTION}.data/scripts/spiraltorch",
-                                                            *(f"{info}/{name}" for name in ("METADATA", "WHEEL", "RECORD", "licenses/LICENSE"))}
+        binaries = {"spiraltorch/_engine.abi3.so", f"{DISTRIBUTION}.data/scripts/spiraltorch"}
+        records = {f"{info}/{name}" for name in ("METADATA", "WHEEL", "RECORD", "licenses/LICENSE")}
+        assert names == python_files | headers | bundled | binaries | records
         assert archive.read(f"{info}/licenses/LICENSE") == (ROOT / "LICENSE").read_bytes()
         metadata = email.message_from_bytes(archive.read(f"{info}/METADATA"))
     assert {"spiraltorch/py.typed", "spiraltorch/__init__.py", "spiraltorch/capi.pxd", "spiraltorch/include/spiraltorch_python.h"} <= names
@@ -192,6 +193,15 @@ def test_the_program_comes_along(installed, tmp_path):
     (tmp_path / "times").write_text("3\n9\n4\n", encoding="utf-8")
     for program in ([installed.parent / "spiraltorch"], [installed, "-m", "spiraltorch"]):
         assert run([*program, "topk", "-k", "1", "times"], tmp_path, SPIRALTORCH_HOME=tmp_path / "state") == "0\t0\t1\t9\n"
+
+
+@needs_wgpu
+@needs_lavapipe
+def test_the_program_has_every_kernel_that_it_checks(installed, tmp_path):
+    """A wheel's CLI has a subset of the tensor kernels. The GPU's cases use further ones on the CPU, for reference."""
+    for device in ("cpu", "wgpu:0"):
+        run([installed.parent / "spiraltorch", "check", device, "--quick"], tmp_path, SPIRALTORCH_HOME=tmp_path / "state",
+            VK_ICD_FILENAMES=LAVAPIPE[0], XDG_RUNTIME_DIR=tmp_path, MESA_SHADER_CACHE_DIR=CACHE / "mesa")
 
 
 def test_a_namesake_is_named(installed, tmp_path):

@@ -88,7 +88,12 @@ ST_ELEMENTWISE_LIST(KERNELS_OF)
 #undef y
 #undef g
 
-#define DERIVATIVE_SLOT(PREFIX, OPERAND, DERIVATIVE) PREFIX##_##OPERAND,
+/* The operators that cli/check uses. With a subset of the kernels, st_value_map reports any other as unsupported. */
+#define IS_USED_BY_CLI(op)                                                                                                                 \
+    ((op) == ST_MAP_COPY || (op) == ST_MAP_ADD || (op) == ST_MAP_MUL || (op) == ST_MAP_DIV || (op) == ST_MAP_MAXIMUM ||                    \
+     (op) == ST_MAP_SQRT || (op) == ST_MAP_EXP || (op) == ST_MAP_LOG || (op) == ST_MAP_SIN || (op) == ST_MAP_TANH)
+
+#define DERIVATIVE_SLOT(PREFIX, OPERAND, DERIVATIVE) ST_NOT_IN_CLI(PREFIX##_##OPERAND),
 #define MAP_SLOTS(NAME, N, CLASS, EXPRESSION, ...)                                                                                         \
-    FOR_##CLASS(.map[ST_MAP_##NAME] = map_##NAME, )                                                                                        \
+    FOR_##CLASS(.map[ST_MAP_##NAME] = IS_USED_BY_CLI(ST_MAP_##NAME) ? map_##NAME : ST_NOT_IN_CLI(map_##NAME), )                            \
         GRADIENTS_##CLASS(.derivative[ST_MAP_##NAME] = {EACH_DERIVATIVE_##N(DERIVATIVE_SLOT, derivative_##NAME, __VA_ARGS__)}, )
