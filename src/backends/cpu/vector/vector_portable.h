@@ -48,11 +48,20 @@ INLINE vec m_select(size_t size, vmask mask, vec a, vec b) {
     return v_select(mask, a, b);
 }
 
+/* Hides where a mask comes from. Clang for AArch64 joins comparisons with one bound by FMINNM, which a signaling NaN makes wrong. */
+INLINE vec opaque_mask(vec mask) {
+#if defined(__aarch64__) && defined(__clang__)
+    __asm__("" : "+w"(mask));
+#endif
+    return mask;
+}
+
 /* Scans mostly find no lane or all of them. */
 INLINE uint64_t m_bits_of_64(size_t size, vmask *masks) {
     vec any = v_zero();
     vec all = ~v_zero();
     UNROLL for (size_t i = 0; i < 4 * size; i++) {
+        masks[i] = opaque_mask(masks[i]);
         any |= masks[i];
         all &= masks[i];
     }
