@@ -4,7 +4,8 @@
  * single short transforms. FFTW estimates its plans for the large cases, and measures the others. Prints the best times, and checks
  * the results. `transforms.py --from-c` builds this program and summarizes the short cases.
  *
- *   cc -O2 bench/fft/beside_fftw.c -Iinclude build/release/libspiraltorch.so -Wl,-rpath,build/release -lfftw3 -lfftw3f -lm -o build/beside_fftw
+ *   cc -O2 bench/fft/beside_fftw.c -Iinclude build/release/libspiraltorch.so -Wl,-rpath,build/release \
+ *      -lfftw3 -lfftw3f -lm -o build/beside_fftw
  *   ST_CPU_DISABLE=avx512 build/beside_fftw [WORD]    # Debian's libfftw3-dev has no AVX-512. WORD: the cells whose line has it
  */
 #include <math.h>
