@@ -29,7 +29,7 @@ def save(results):
 
 
 def checkpoints(create):
-    """Return the folder of models that stand in for published ones. PyTorch runs first, and fills it by calling `create`."""
+    """Return the folder of substitutes for published models. PyTorch runs first, and fills it by calling `create`."""
     folder = Path(sys.argv[2])
     if "spiraltorch" not in torch.__version__:
         torch.manual_seed(0)
