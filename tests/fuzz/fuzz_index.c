@@ -30,7 +30,8 @@ static void seal(char *file, int64_t size) {
     st_row_shape shape = {.dtype = 1 + (header.dtype & 7), .metric = header.metric & 3, .has_names = header.has_names & 1};
     shape.cols = (header.has_codes & 1 ? MOST_COLS - 3 : 1) + (header.cols & 3);
     const int has_codes = st_codes_suit(shape.dtype, shape.metric, shape.cols);
-    header = st_index_header_of(&shape, (st_file_format){has_codes ? ST_INDEX_VERSION : 1 + (header.version & 1), has_codes, {0}});
+    const st_file_format format = {.version = has_codes ? ST_INDEX_VERSION : 1 + (header.version & 1), .has_codes = has_codes};
+    header = st_index_header_of(&shape, format);
     shape = st_row_shape_of(&header);
     memcpy(file, &header, sizeof header);
     uint64_t before = header.check;

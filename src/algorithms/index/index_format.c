@@ -222,9 +222,11 @@ void st_index_file_add_part(st_index_file *file, const st_part_head *head, const
         file->small_parts++;
         file->small_bytes += record->size;
     }
-    uint64_t *const first_saves = file->format.first_saves;
-    if (first_saves[0] == 0) memcpy(first_saves, record->first_saves, sizeof record->first_saves);
-    if (first_saves[1] == 0) first_saves[first_saves[0] != 0] = record->check;
+    if (file->end == (int64_t)sizeof(st_index_header)) {
+        file->format.history = record->earlier;
+        file->earlier_saves = record->earlier.saves;
+    }
+    st_file_history_add(&file->format.history, record->check);
     file->end += record->size;
     file->check = record->check;
     file->rows += head->rows;

@@ -21,8 +21,8 @@
  * on disk. A crash therefore leaves at most one incomplete part, with zeros for unwritten data, and that part is ignored. Anything else is
  * corruption. Complete parts never change, so readers may map them. Parts are merged by writing a new file.
  *
- * A file's history is identified by the checks of the first two records that were written to it. A rewrite carries them over in the
- * first_saves of its first record, which are otherwise 0. That tells a rewritten file from another index that was saved over it.
+ * A rewrite's first record has the history of the file that it replaces in `earlier`, which is otherwise 0. That tells a rewritten file
+ * from another index or an older copy that took its place, unless that began with the same two saves and was rewritten after no fewer.
  */
 #ifndef ST_INDEX_INDEX_FORMAT_H
 #define ST_INDEX_INDEX_FORMAT_H
@@ -59,8 +59,7 @@ typedef struct st_part_record {
     int64_t size;  /* of the part, this record included */
     uint64_t body; /* the XXH64 of the part up to this record */
     uint64_t head; /* `check` of the head */
-    uint64_t first_saves[2];
-    int64_t zero;
+    st_file_history earlier;
     uint64_t check;
 } st_part_record;
 

@@ -84,14 +84,19 @@ static int has_unsaved_changes(const st_index *index) {
     return index->file.dropped_count > 0 || st_index_count_unsaved(index->state, &index->file, NULL) > 0;
 }
 
-/* Whether a file has the history of an earlier one. Otherwise it lacks what was saved there, although nobody has removed that. */
-static int descends_from(const st_file_format *earlier, const st_file_format *later) {
+/*
+ * Whether a file extends the index's, or was rewritten after the last save that the index knows. Otherwise it lacks what was saved,
+ * although nobody has removed that.
+ */
+static int has_same_history(const st_index *index, const st_source *source, const st_index_file *loaded) {
+    const st_file_history *known = &index->file.format.history;
     for (int i = 0; i < 2; i++)
-        if (earlier->first_saves[i] != 0 && earlier->first_saves[i] != later->first_saves[i]) return 0;
-    return 1;
+        if (known->first_saves[i] != 0 && known->first_saves[i] != loaded->format.history.first_saves[i]) return 0;
+    return loaded->earlier_saves >= known->saves || st_index_compare_file(index, source) != ST_FILE_OTHER;
 }
 
-static st_status reload(st_index *index, const char *name, int is_saving, int32_t keep) {
+static st_status reload(st_index *index, const st_source *source, int is_saving, int32_t keep) {
+    const char *name = source->name;
     const st_host *host = &index->resources->host;
     const st_row_shape *shape = &index->state->shape;
     const st_index_path path = index->file.path;
@@ -104,7 +109,7 @@ static st_status reload(st_index *index, const char *name, int is_saving, int32_
     const int needs_same_history = keep == ST_INDEX_FAIL_ON_CONFLICT && (is_saving || has_unsaved_changes(index));
     if (!continues(shape, &state->shape))
         status = st_fail(ST_E_STATE, "%s: now has another metric, dtype, dimension or kind of ids; load it as a new index", name);
-    else if (needs_same_history && !descends_from(&index->file.format, &file.format))
+    else if (needs_same_history && !has_same_history(index, source, &file))
         status = st_fail(ST_E_STATE,
                          "%s: another program has changed it since, by replacing it with another index; save to another file, or refresh "
                          "with keep \"theirs\" or \"ours\", which keeps only the unsaved changes",
@@ -136,7 +141,7 @@ st_status st_index_catch_up(st_index *index, const st_source *source, int is_sav
         const st_status status = apply_parts(index, source);
         if (status != ST_OK || st_index_compare_file(index, source) == ST_FILE_SAME) return status;
     }
-    return reload(index, source->name, is_saving, keep); /* which also reports damage */
+    return reload(index, source, is_saving, keep); /* which also reports damage */
 }
 
 static st_status refresh(st_index *index, int32_t keep) {

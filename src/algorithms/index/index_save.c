@@ -99,6 +99,7 @@ static st_status load_again(st_index *index) {
     }
     /* Another process was faster to change it. The next refresh must load all of it. */
     index->file.check = ~index->file.check;
+    index->file.format.history.saves = index->file.earlier_saves; /* so that an extension of this rewrite passes as a rewrite */
     st_index_state_release(host, state);
     st_index_file_forget(host, &file);
     return ST_OK;
@@ -109,6 +110,7 @@ static st_status replace_file(const st_index *index, const char *path, int old, 
     const st_host *host = &index->resources->host;
     const st_index_state *state = index->state;
     st_file_format format = old >= 0 ? index->file.format : (st_file_format){0};
+    if (old >= 0 && index->file.failed_check != 0) st_file_history_add(&format.history, index->file.failed_check); /* others may know it */
     if (kind != MERGE) {
         format.version = ST_INDEX_VERSION;
         format.has_codes = st_index_has_codes(&state->shape);

@@ -105,11 +105,22 @@ typedef struct st_index_state {
     st_index_span spans[];
 } st_index_state;
 
+/* A summary of the saves that led to a file, across its rewrites; see index_format.h. */
+typedef struct st_file_history {
+    uint64_t first_saves[2]; /* the checks of their records; 0 if there were fewer */
+    uint64_t saves;
+} st_file_history;
+
+static inline void st_file_history_add(st_file_history *history, uint64_t check) {
+    if (history->saves < 2) history->first_saves[history->saves] = check;
+    history->saves++;
+}
+
 /* What a file says about the layout of its parts, besides the shape of the rows, and about its history. */
 typedef struct st_file_format {
     uint32_t version;
     int32_t has_codes;
-    uint64_t first_saves[2]; /* see index_format.h; 0 until st_index_file_add_part has seen them */
+    st_file_history history; /* up to the last part that st_index_file_add_part has seen */
 } st_file_format;
 
 /* The location of an index's file. Both strings are in one allocation. */
@@ -126,6 +137,7 @@ typedef struct st_index_file {
     int64_t end;                      /* end of its last complete part */
     uint64_t check;                   /* of that part's record; or of the header */
     uint64_t failed_check;            /* of the record of a part that a failed save may have left after `end`; or 0 */
+    uint64_t earlier_saves;           /* how many saves came before its first part; 0 unless it is a rewrite */
     int64_t rows, gone;               /* rows in all of its parts, and how many of them later parts remove */
     int64_t small_parts, small_bytes; /* the appended parts below ST_LARGE_PART */
     int64_t unmerged_bytes;           /* small_bytes when a merge last failed */

@@ -243,7 +243,7 @@ static st_part_record put_part(part_writer *writer, const part_plan *plan, const
     const st_index_sink *sink = writer->sink;
     const int64_t begin = writer->at;
     st_part_record record = {.head = plan->head.check};
-    if (begin == (int64_t)sizeof(st_index_header)) memcpy(record.first_saves, file->format.first_saves, sizeof record.first_saves);
+    if (begin == (int64_t)sizeof(st_index_header)) record.earlier = file->format.history;
     st_hash64_begin(&writer->hash, 0);
     put(writer, &plan->head, sizeof plan->head);
     put_rows(writer, plan);

@@ -95,6 +95,35 @@ def test_a_worker_that_creates_the_file_again_is_noticed(tmp_path, initial, late
     assert contents(st.Index.load(path, check=True)) == {**contents(late), 2: 3.0}
 
 
+@pytest.mark.parametrize("rewrites", ["never", "before the copy", "the copy", "the file"])
+@pytest.mark.parametrize("saves_of_copy", [0, 1, 3])
+def test_a_copy_that_lacks_a_save_is_noticed(tmp_path, rewrites, saves_of_copy):
+    """A restored backup has the same first saves, and so has a worker that repeats them."""
+    path, index = tmp_path / "a.index", st.Index()
+    for name in range(3):
+        change(index, name, 1.0)
+        index.save(path)
+    if rewrites == "before the copy":
+        index.compact()
+    copy = st.Index.load(shutil.copy(path, tmp_path / "copy.index"))
+    if rewrites == "the copy":
+        copy.compact()
+    for name in range(10, 10 + saves_of_copy):
+        change(copy, name, 2.0)
+        copy.save()
+    change(index, 3, 1.0)
+    index.compact() if rewrites == "the file" else index.save()
+    (tmp_path / "copy.index").replace(path)
+    change(index, 4, 3.0)
+    for call in (index.save, index.compact, index.refresh):
+        with pytest.raises(st.Error, match="replacing it with another index"):
+            call()
+        assert list(index) == [0, 1, 2, 3, 4] and contents(st.Index.load(path)) == contents(copy)
+    index.refresh(keep="ours")
+    index.save()
+    assert contents(st.Index.load(path, check=True)) == {**contents(copy), 4: 3.0}
+
+
 def test_equal_automatic_ids_are_a_conflict(tmp_path):
     st.Index([[0.0, 1.0]]).save(tmp_path / "a.index")
     other, index = (st.Index.load(tmp_path / "a.index") for _ in range(2))

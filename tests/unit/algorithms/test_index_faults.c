@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -14,6 +15,7 @@
 #include "temporary_file.h"
 
 #ifdef __linux__
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -132,6 +134,65 @@ static void test_a_save_after_a_failed_one_is_not_overwritten(void **state) {
     st_index_close(index);
 }
 
+/* The rewrite after a failed save is no foreign file to those who have read that save. */
+static void test_merging_after_a_failed_save_was_read(void **state) {
+    (void)state;
+    st_index *index = saved_index();
+    add(index, 8);
+    assert_int_equal(save_with_errors(index, 1), ST_E_IO);
+    st_index *other = open_index(path);
+    assert_int_equal(st_index_get(other, 8, NULL), st_index_get(index, 8, NULL));
+    save(index, NULL);
+    add(other, 9);
+    save(other, NULL);
+    add(index, 9);
+    expect_saved(index);
+    st_index_close(other);
+    st_index_close(index);
+}
+
+static ino_t inode_of_file(void) {
+    struct stat about;
+    assert_int_equal(stat(path, &about), 0);
+    return about.st_ino;
+}
+
+/* An allocator that lets another writer append to the file, as soon as that no longer has the given inode. */
+static void *append_after_rewrite(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
+    ino_t *before = user;
+    (void)old_size;
+    if (new_size > 0 && *before != 0 && inode_of_file() != *before) {
+        st_index *other = open_index(path);
+        *before = 0;
+        add(other, 8);
+        save(other, NULL);
+        st_index_close(other);
+    }
+    if (new_size > 0) return realloc(pointer, (size_t)new_size);
+    free(pointer);
+    return NULL;
+}
+
+static void test_saving_after_a_rewrite_was_extended_before_it_was_loaded(void **state) {
+    (void)state;
+    st_index_close(saved_index());
+    ino_t before = inode_of_file();
+    const st_host host = {.struct_size = sizeof host, .user = &before, .reallocate = append_after_rewrite};
+    const st_context_options options = {.struct_size = sizeof options, .host = &host, .threads = 1};
+    st_context *context;
+    st_index *index;
+    assert_int_equal(st_context_create(&options, &context), ST_OK);
+    assert_int_equal(st_index_open(context, &(st_index_options){.struct_size = sizeof(st_index_options), .path = path}, &index), ST_OK);
+    assert_int_equal(st_index_compact(index), ST_OK);
+    assert_int_equal(before, 0);
+    add(index, 9);
+    save(index, NULL);
+    assert_int_equal(st_index_get(index, 8, NULL), st_index_get(index, 9, NULL));
+    expect_saved(index);
+    st_index_close(index);
+    st_context_destroy(context);
+}
+
 /* An append locks the file itself. A rewrite also locks the temporary file that replaces it. */
 static void test_a_forked_child_keeps_no_lock(void **state) {
     (void)state;
@@ -155,6 +216,8 @@ static void test_a_forked_child_keeps_no_lock(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_saving_after_disk_errors),
                                        cmocka_unit_test(test_a_save_after_a_failed_one_is_not_overwritten),
+                                       cmocka_unit_test(test_merging_after_a_failed_save_was_read),
+                                       cmocka_unit_test(test_saving_after_a_rewrite_was_extended_before_it_was_loaded),
                                        cmocka_unit_test(test_a_forked_child_keeps_no_lock)};
     st_temporary_folder(folder);
     snprintf(path, sizeof path, "%s/notes.index", folder);
