@@ -43,14 +43,18 @@ def exempt() -> list[str]:
     return [line for line in lines if line and not line.startswith("#")]
 
 
-def candidates() -> list[str]:
-    """Files that git tracks, or would, less those that are exempt."""
+@functools.cache
+def project_files() -> list[str]:
+    """Files that git tracks, or would."""
     listed = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=ROOT, capture_output=True,
                             text=True, check=True).stdout
+    return sorted(name for name in listed.split("\0") if (ROOT / name).is_file())
+
+
+def candidates() -> list[str]:
     lines = exempt()
     files, folders = set(lines), tuple(line for line in lines if line.endswith("/"))
-    return sorted(name for name in listed.split("\0") if name and name not in files and not name.startswith(folders)
-                  and (ROOT / name).is_file())
+    return [name for name in project_files() if name not in files and not name.startswith(folders)]
 
 
 def is_shell(name: str) -> bool:
@@ -93,8 +97,8 @@ def tidy_stamp(name: str) -> Path | None:
         paths = (shutil.which(CLANG_TIDY) or CLANG_TIDY, *settings, *(os.path.join(ROOT, source) for source in sources))
         return tidy_cache_file(name, *words, *map(file_hash, paths))
 
-    # If no file of an earlier list of includes has changed, the list still holds, and the preprocessor need not run.
-    includes = tidy_cache_file("includes", name, *words)
+    # An earlier list of includes still holds if none of its files has changed, and no new header can hide one of them.
+    includes = tidy_cache_file("includes", name, *words, *(path for path in project_files() if path.endswith((".h", ".inc"))))
     with contextlib.suppress(OSError):
         stamp = stamp_of(includes.read_text(encoding="utf-8").splitlines())
         if stamp.exists():

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """tools/lint.py finds faults in new files, and leaves alone those that are older than it."""
 import os
+import runpy
+import shutil
 import subprocess
 import sys
 
@@ -42,6 +44,24 @@ def test_a_fault_is_found(folder, name):
         pytest.skip(f"{tool} is not installed")
     assert done.returncode == 1 and name in done.stdout, done.stdout + done.stderr
     assert " 1 failed" in done.stdout and not any(path.name in done.stdout for path in clean), done.stdout
+
+
+@pytest.mark.skipif(not all(map(shutil.which, ("cc", "git", "clang-tidy-14"))), reason="cc, git or clang-tidy-14 is not installed")
+def test_a_header_that_hides_another_outdates_the_cached_result(tmp_path):
+    def stamp():
+        tidy_stamp = runpy.run_path(str(ROOT / "tools/lint.py"))["tidy_stamp"]
+        tidy_stamp.__globals__.update(ROOT=tmp_path, BUILD=tmp_path, CACHE=tmp_path / "cache",
+                                      compiled=lambda: {"main.c": "cc -Iinclude -o main.o -c main.c"})
+        return tidy_stamp("main.c")
+
+    subprocess.run(["git", "init", "-q", tmp_path], check=True)
+    (tmp_path / "include").mkdir()
+    (tmp_path / "include/answer.h").write_text("int answer(void);\n", encoding="utf-8")
+    (tmp_path / "main.c").write_text('#include "answer.h"\n', encoding="utf-8")
+    stamp().touch()
+    assert stamp().exists()
+    (tmp_path / "answer.h").write_text("long answer(void);\n", encoding="utf-8")
+    assert not stamp().exists()
 
 
 def test_older_files_are_exempt_and_there():
