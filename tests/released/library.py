@@ -65,6 +65,20 @@ class SurveyDevice(ctypes.Structure):
                 ("kernel_hash", ctypes.c_char * 20)]
 
 
+class DeviceCaps(ctypes.Structure):
+    """st_device_caps"""
+    _fields_ = [("struct_size", ctypes.c_uint32), ("backend", ctypes.c_int32), ("subgroup", ctypes.c_int32), ("lanes", ctypes.c_int32),
+                ("max_workgroup", ctypes.c_int32), ("compute_units", ctypes.c_int32), ("shared_mem", ctypes.c_int64),
+                ("l2_cache", ctypes.c_int64), ("l3_cache", ctypes.c_int64), ("bandwidth", ctypes.c_double)]
+
+
+class DeviceInfo(ctypes.Structure):
+    """st_device_info"""
+    _fields_ = [("struct_size", ctypes.c_uint32), ("id", ctypes.c_char * 32), ("backend", ctypes.c_char * 16),
+                ("name", ctypes.c_char * 128), ("driver", ctypes.c_char * 64), ("available", ctypes.c_int32),
+                ("software", ctypes.c_int32), ("reason", ctypes.c_char * 192), ("caps", DeviceCaps)]
+
+
 class Library:
     """Calls by name; one that does not return ST_OK raises its message."""
 

@@ -4,9 +4,9 @@
 usage: ST_BUILD=BUILD PYTHONPATH=BUILD/python python3 tests/released/record.py SOURCE_TREE tests/released/N
 
 BUILD is a build of SOURCE_TREE on x86-64 with debug information. This needs abidw, the optional packages that the Python package
-imports, and the oldest supported NumPy, whose pickles every later one reads. Put files that the release wrote into N/stored first, and
-add N/include/ to tools/lint_exempt.txt afterward. Until the release is tagged, run this again whenever the interface changes.
-It writes:
+imports, and the oldest supported NumPy, whose pickles every later one reads. PySpark needs no Java here, and PyArrow 18 works with that
+NumPy. Put files that the release wrote into N/stored first, including those that the samples read from STORED. Add N/include/ to
+tools/lint_exempt.txt afterward. Until the release is tagged, run this again whenever the interface changes. It writes:
 
     include/          the public headers
     symbols.txt       the exported functions with their symbol versions
@@ -37,6 +37,7 @@ from pathlib import Path
 import samples
 import samples_0_3
 import samples_0_4
+import samples_0_5
 import spiraltorch
 from library import LIBRARY, described, exported, options_of, said
 from signatures import method_signature, signature_of
@@ -47,9 +48,9 @@ PUBLIC = ["spiraltorch", *(f"spiraltorch.{name}" for name in """
     cuda.amp dask distributed distributions distributions.constraints fft func hub kdsl linalg lorentz mesh models mps multiprocessing nn
     nn.functional nn.grad nn.init nn.parallel nn.utils nn.utils.parametrizations nn.utils.parametrize nn.utils.prune nn.utils.rnn
     nn.utils.spectral_norm nn.utils.weight_norm numpy on_cuda ops ops.image ops.torchvision optim optim.lr_scheduler optim.swa_utils
-    overrides poincare random serialization sparse special testing torch transformers utils utils.checkpoint utils.data utils.dlpack
+    overrides poincare random serialization spark sparse special testing torch transformers utils utils.checkpoint utils.data utils.dlpack
     utils.flop_counter utils.hooks xarray zspace""".split())]
-OPTIONAL = {"dask", "matplotlib", "pandas", "tensorboardX", "torch", "xarray", "zmq"}
+OPTIONAL = {"dask", "matplotlib", "pandas", "pyarrow", "pyspark", "tensorboardX", "torch", "xarray", "zmq"}
 # Classes that have no sample. Their instances need a GPU or other processes, or change the whole process.
 WITHOUT_SAMPLE = re.compile(r"spiraltorch\.(on_cuda\.CudaArray|cuda\.(Event|Stream|\w+Tensor)|"
                             r"distributed\.Work|multiprocessing\.\w+|Acceleration)")
@@ -85,8 +86,8 @@ def needs_of(module):
     for node in (each for top in body for each in (top.body if isinstance(top, ast.Try) else [top])):
         if isinstance(node, ast.Import):
             found |= {each.name.partition(".")[0] for each in node.names}
-        elif isinstance(node, ast.Assign | ast.AnnAssign):
-            found |= set(re.findall(r"import_module\('(\w+)", ast.unparse(node)))
+        elif isinstance(node, ast.Assign | ast.AnnAssign | ast.Expr):
+            found |= set(re.findall(r"import_module\(f?'(\w+)", ast.unparse(node)))
         elif isinstance(node, ast.ImportFrom) and node.level == 0:
             found.add(node.module.partition(".")[0])
         elif isinstance(node, ast.ImportFrom) and node.module not in (None, "_engine"):
@@ -161,7 +162,7 @@ def pickled(thing):
 
 
 def record_objects(release, public):
-    all_samples = samples_0_4.SAMPLES | samples_0_3.SAMPLES | samples.SAMPLES
+    all_samples = samples_0_5.SAMPLES | samples_0_4.SAMPLES | samples_0_3.SAMPLES | samples.SAMPLES
     for cls, path in public.items():
         if hasattr(cls, "_fields"):
             all_samples.setdefault(path.partition(".")[2], (f"st.{path.partition('.')[2]}(*range({len(cls._fields)}))", "it"))
@@ -195,7 +196,8 @@ def main(source, release):
     write("symbols.txt", (f"{name} {version}" for name, version in sorted(exported(LIBRARY).items())))
     with tempfile.TemporaryDirectory() as folder:
         description = described(LIBRARY, source / "include/spiraltorch", Path(folder) / "interface.abi")
-        text = description.read_text(encoding="utf-8").replace(f"{source}/", "")
+        # Objects from ccache name the checkout that compiled them first, which may not be this one.
+        text = re.sub(r"path='/[^']*/src/", "path='src/", description.read_text(encoding="utf-8")).replace(f"{source}/", "")
         (release / "interface.abi.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
         write("options.txt", option_lines(Path(folder) / "state"))
     public = public_objects()
