@@ -6,6 +6,7 @@ The other stored files are inputs of samples, which test_python_objects.py check
 import ctypes
 import os
 import shutil
+import struct
 import subprocess
 import sys
 import zipfile
@@ -43,7 +44,8 @@ def test_index_of_several_writers():
 
 
 def test_rewritten_index():
-    assert all((STORED / "rewritten.index").read_bytes()[-32:-16])  # the checksums of the first two saves
+    first_check, second_check, earlier_saves = struct.unpack("<3Q", (STORED / "rewritten.index").read_bytes()[-32:-8])
+    assert first_check != 0 and second_check != 0 and earlier_saves == 3
     check_rows(st.Index.load(STORED / "rewritten.index", check=True), [0, 1, 2, 4, 6, 7, 8, 9, 10])
 
 
@@ -62,15 +64,19 @@ def test_rewritten_index_keeps_its_history(compacts_again, tmp_path):
     check_rows(st.Index.load(path, check=True), [0, 1, 2, 4, 6, 7, 8, 9, 10, 11][compacts_again:])
 
 
-def test_rewritten_index_is_told_from_a_replacement(tmp_path):
+@pytest.mark.parametrize("is_older_copy", [False, True])
+def test_rewritten_index_is_told_from_a_replacement(is_older_copy, tmp_path):
     path = copied("rewritten.index", tmp_path)
     index = st.Index.load(path)
     index.add(ROWS[11], ids=["row 11"])
-    st.Index(ROWS[:1], ids=["row 0"]).save(path)
+    if is_older_copy:
+        os.replace(copied("shared.index", tmp_path), path)
+    else:
+        st.Index(ROWS[:1], ids=["row 0"]).save(path)
+    replacement = path.read_bytes()
     with pytest.raises(st.Error) as caught:
         index.save()
-    assert caught.value.status == "ST_E_STATE"
-    check_rows(st.Index.load(path, check=True), [0])
+    assert caught.value.status == "ST_E_STATE" and path.read_bytes() == replacement
 
 
 # ---- verdicts on GPUs ------------------------------------------------------------------------------------------------
