@@ -56,3 +56,13 @@ def test_the_error_names_the_option_that_reaches_a_later_header():
     text = "a remark, about ms\n" * 3 + "more, words\n" * 30 + "name,MS\na,5\n"
     assert error("topk", "-c", "ms", input=text, status=2).endswith("line 34 has it: add --skip-lines 33")
     assert run("topk", "-c", "ms", "--skip-lines", 33, input=text, check=0).out == "0\t0\t0\t5\n"
+
+
+@pytest.mark.parametrize("title", ["", "Report\n", '"A long\nreport"\n\n'])
+@pytest.mark.parametrize("header", ['"Year\nend",Sales,Cost', '"Year\n2020",Sales,Cost', 'Year,"Sales\nin\nUSD",Cost'])
+@pytest.mark.parametrize("delimiter", ",;\t")
+def test_a_header_with_line_breaks_stays_whole(title, header, delimiter):
+    table = f"{header}\n2020,1,3\n2021,2,4\n".replace(",", delimiter)
+    done = run("topk", "-k", 1, "-c", "Cost", "--lines", input=title + table, check=0)
+    assert done.out == f"{header}\n2021,2,4\n".replace(",", delimiter)
+    assert ("taken to begin" in done.err) == bool(title)

@@ -241,7 +241,7 @@ int st_preamble_skip(const st_delimited_options *options, st_dialect *from, st_p
         if (begins_with_digits(data.text + data.next, data.length - data.next)) break;
         before_last = last;
         last = data;
-        st_plain_skip_line(from, &data);
+        st_plain_skip_wrapped_line(from, &data);
     }
     if (above < 2) return 0;
     st_separator_find(options, &data, &dialect);

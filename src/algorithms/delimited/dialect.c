@@ -166,7 +166,7 @@ static int skip_title(const st_delimited_options *options, const char *file, con
         st_first_lines later = {0};
         st_dialect other = *dialect;
         other.note[0] = '\0';
-        if (!st_plain_skip_line(&other, &text) || !st_plain_skip_empty(&other, &text)) return 0;
+        if (!st_plain_skip_wrapped_line(&other, &text) || !st_plain_skip_empty(&other, &text)) return 0;
         if (read_first(options, file, &text, &later, &other) != ST_OK || later.count == 0) return 0;
         const st_plain_record *header = &later.records[0];
         if (!st_columns_are_there(options, &later, &other)) continue;

@@ -47,6 +47,9 @@ int st_plain_skip_empty(const st_dialect *dialect, st_plain_text *text);
 /* Skips one line unconditionally. Returns 0 at the end of the text. */
 int st_plain_skip_line(const st_dialect *dialect, st_plain_text *text);
 
+/* Skips one line, and the further lines of its quoted fields. The delimiter need not be known. Returns 0 at the end of the text. */
+int st_plain_skip_wrapped_line(const st_dialect *dialect, st_plain_text *text);
+
 /* Returns the position of the first undoubled quote from `at` on, or `length`. */
 size_t st_closing_quote(const char *text, size_t length, size_t at);
 
