@@ -111,7 +111,7 @@ static int execute(st_quantile_job *job, const st_setup *setup) {
     if (status == ST_CLI_OK && rank->input.is_text && job->quantiles.nans > 0)
         st_job_note(rank,
                     job->quantiles.nan == ST_QUANTILE_NAN_OMITTED ? "left out %lld NaN"
-                                                                  : "%lld NaN make the result nan; --nan omit leaves them out",
+                                                                  : "the result is nan because of %lld NaN; --nan omit leaves NaN out",
                     (long long)job->quantiles.nans);
     return status;
 }
