@@ -232,7 +232,7 @@ static void test_tables_outlast_edits_of_kernels(void **state) {
     assert_int_equal(st_survey_device_of(context, "cpu", &own), ST_OK);
     uint64_t isa = 0;
     while (strcmp(st_isa_name((st_isa)isa), own.isa) != 0) assert_true(++isa <= ST_ISA_AVX512);
-    const uint64_t current = CPU_KERNELS ^ isa ^ (isa == ST_ISA_SIMD128 ? 0x100 : 0); /* release 0.4.0 replaced the 128-bit kernels */
+    const uint64_t current = CPU_KERNELS ^ isa;
     assert_int_equal(standing_with(context, &own, current), ST_STANDING_MEASURED);
     assert_int_equal(standing_with(context, &own, current + 0x100), ST_STANDING_KERNELS);
     assert_int_equal(standing_with(context, &own, current - 0x100), ST_STANDING_KERNELS);
