@@ -15,15 +15,17 @@ fn serve(part: Part, thread: u32) {
     @network if (comes_before(key$$, index$$, key$, index$)) { let k = key$; key$ = key$$; key$$ = k; let i = index$; index$ = index$$; index$$ = i; }
     if (flagged(FLAG_QUANTILES)) {
         var nans = 0u;
-        @each nans += select(0u, 1u, $u < part.count && key_is_nan(key$));
+        @each nans += select(0u, 1u, ($u < part.count) & key_is_nan(key$));
         for (var window = 0u; window < window_count(); window++) {
             let place = select(window, 2u * window, interpolates());
             let rank = quantile_rank(part, window, nans, true, place);
             var key = Key(0u);
             var index = 0u;
             @each if (rank == $u) { key = key$; index = index$; }
-            @each if (flagged(FLAG_FIRST_EQUAL) && key_equal(key, key$)) { index = min(index, index$); }
-            output_index(part, place, index);
+            // Without branches: for a chain of 32 of them, SwiftShader's compiler takes minutes and tens of gigabytes.
+            var first_equal = index;
+            @each first_equal = min(first_equal, select(index, index$, key_equal(key, key$)));
+            output_index(part, place, select(index, first_equal, flagged(FLAG_FIRST_EQUAL)));
         }
         return;
     }
