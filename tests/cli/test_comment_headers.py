@@ -60,9 +60,15 @@ def test_the_error_names_the_option_that_reaches_a_later_header():
 
 @pytest.mark.parametrize("title", ["", "Report\n", '"A long\nreport"\n\n'])
 @pytest.mark.parametrize("header", ['"Year\nend",Sales,Cost', '"Year\n2020",Sales,Cost', 'Year,"Sales\nin\nUSD",Cost'])
-@pytest.mark.parametrize("delimiter", ",;\t")
+@pytest.mark.parametrize("delimiter", ",;\t:")
 def test_a_header_with_line_breaks_stays_whole(title, header, delimiter):
     table = f"{header}\n2020,1,3\n2021,2,4\n".replace(",", delimiter)
-    done = run("topk", "-k", 1, "-c", "Cost", "--lines", input=title + table, check=0)
+    options = ["--delimiter", ":"] if delimiter == ":" else []
+    done = run("topk", "-k", 1, "-c", "Cost", "--lines", *options, input=title + table, check=0)
     assert done.out == f"{header}\n2021,2,4\n".replace(",", delimiter)
     assert ("taken to begin" in done.err) == bool(title)
+
+
+def test_a_stray_quote_above_a_table_hides_no_rows():
+    text = 'Report\nunit\t"\nid\tsize\tcost\n1\t24\t9\n2\t27"\t4\n3\t30\t5\n4\t31\t6\n'
+    assert run("topk", "-k", 1, "-c", "cost", input=text, check=0).out == "0\t0\t0\t9\n"

@@ -160,15 +160,18 @@ int st_plain_skip_line(const st_dialect *dialect, st_plain_text *text) {
     return 1;
 }
 
-static int may_separate_fields(char c) { return c != '\0' && strchr(",;|\t\r\n", c) != NULL; }
+static int may_separate_fields(const st_dialect *dialect, char c) {
+    return c != '\0' && (strchr(",;|\t\r\n", c) != NULL || (c == dialect->delimiter && c != ' '));
+}
 
 int st_plain_skip_wrapped_line(const st_dialect *dialect, st_plain_text *text) {
     const char *const content = text->text;
     size_t at = text->next;
     for (; at < text->length && content[at] != dialect->line_end; at++) {
-        if (content[at] != '"' || (at > text->next && !may_separate_fields(content[at - 1]))) continue;
+        if (content[at] != '"' || (at > text->next && !may_separate_fields(dialect, content[at - 1]))) continue;
         const size_t closing = st_closing_quote(content, text->length, at + 1);
-        if (closing + 1 < text->length && may_separate_fields(content[closing + 1])) at = closing;
+        if (closing + 1 >= text->length || !may_separate_fields(dialect, content[closing + 1])) continue;
+        if (memchr(content + at, '\t', closing - at) == NULL) at = closing; /* in TSV, these may be ditto or inch marks */
     }
     if (!st_plain_skip_line(dialect, text)) return 0;
     while (text->next < at) st_plain_skip_line(dialect, text);
