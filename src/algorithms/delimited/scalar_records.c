@@ -164,6 +164,12 @@ static int may_separate_fields(const st_dialect *dialect, char c) {
     return c != '\0' && (strchr(",;|\t\r\n", c) != NULL || (c == dialect->delimiter && c != ' '));
 }
 
+/* Whether a quoted text reaches into a later line of TSV. Its quotes are then ditto or inch marks. */
+static int hides_tsv_row(const st_dialect *dialect, const char *text, size_t open, size_t close) {
+    const size_t line_end = find_line_end(dialect, text, close, open);
+    return memchr(text + line_end, '\t', close - line_end) != NULL;
+}
+
 int st_plain_skip_wrapped_line(const st_dialect *dialect, st_plain_text *text) {
     const char *const content = text->text;
     size_t at = text->next;
@@ -171,7 +177,9 @@ int st_plain_skip_wrapped_line(const st_dialect *dialect, st_plain_text *text) {
         if (content[at] != '"' || (at > text->next && !may_separate_fields(dialect, content[at - 1]))) continue;
         const size_t closing = st_closing_quote(content, text->length, at + 1);
         if (closing + 1 >= text->length || !may_separate_fields(dialect, content[closing + 1])) continue;
-        if (memchr(content + at, '\t', closing - at) == NULL) at = closing; /* in TSV, these may be ditto or inch marks */
+        const char delimiter = content[at > text->next ? at - 1 : closing + 1];
+        const int may_be_tsv = delimiter == '\t' || delimiter == '\r' || delimiter == '\n';
+        if (!may_be_tsv || !hides_tsv_row(dialect, content, at, closing)) at = closing;
     }
     if (!st_plain_skip_line(dialect, text)) return 0;
     while (text->next < at) st_plain_skip_line(dialect, text);
