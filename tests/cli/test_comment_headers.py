@@ -60,7 +60,7 @@ def test_the_error_names_the_option_that_reaches_a_later_header():
 
 @pytest.mark.parametrize("title", ["", "Report\n", '"A long\nreport"\n\n'])
 @pytest.mark.parametrize("header", ['"Year\nend",Sales,Cost', '"Year\n2020",Sales,Cost', 'Year,"Sales\nin\nUSD",Cost',
-                                    '"Year\tof\nend",Sales,Cost'])
+                                    'Year,"Sales\nnet,USD",Cost', '"Year\tof\nend",Sales,Cost'])
 @pytest.mark.parametrize("delimiter", ",;\t:")
 def test_a_header_with_line_breaks_stays_whole(title, header, delimiter):
     table = f"{header}\n2020,1,3\n2021,2,4\n".replace(",", delimiter)
@@ -70,17 +70,16 @@ def test_a_header_with_line_breaks_stays_whole(title, header, delimiter):
     assert ("taken to begin" in done.err) == bool(title)
 
 
-@pytest.mark.parametrize("cell", ["Sales\tnet\nnorth, south", "Sales\n\tnorth, south"])
+@pytest.mark.parametrize("cell", ["Sales\tnet\nnorth, south", "Sales\n\tnorth, south", "Sales\na, b, c\nnorth, south"])
 def test_a_tab_in_a_wrapped_csv_header_shifts_no_column(cell):
     assert run("topk", "-k", 1, "-c", "Cost", input=f'"{cell}",Cost,Tax\n1,2,30\n4,5,6\n', check=0).out == "0\t0\t1\t5\n"
 
 
-def test_a_given_delimiter_precedes_a_wrapped_header_cell():
-    header = 'Year:"Sales\nnet:USD":Cost\n'
-    done = run("topk", "-k", 1, "-c", "Cost", "--lines", "--delimiter", ":", input=f"Report\n{header}2020:1:3\n2021:2:4\n", check=0)
-    assert done.out == f"{header}2021:2:4\n"
-
-
-def test_a_stray_quote_above_a_table_hides_no_rows():
-    text = 'Report\nunit\t"\nid\tsize\tcost\n1\t24\t9\n2\t27"\t4\n3\t30\t5\n4\t31\t6\n'
-    assert run("topk", "-k", 1, "-c", "cost", input=text, check=0).out == "0\t0\t0\t9\n"
+@pytest.mark.parametrize("delimiter", ",;\t")
+@pytest.mark.parametrize("remark", ['unit,"', '"Draft'])
+@pytest.mark.parametrize("row", range(4))
+def test_a_stray_quote_above_a_table_hides_no_rows(delimiter, remark, row):
+    rows = [f"""{i},27{'"' * (i == row)},{9 - i}\n""" for i in range(4)]
+    text = f"Report\n{remark}\nid,size,cost\n{''.join(rows)}".replace(",", delimiter)
+    for column in ("cost", 3):
+        assert run("topk", "-k", 1, "-c", column, input=text, check=0).out == "0\t0\t0\t9\n"

@@ -164,10 +164,30 @@ static int may_separate_fields(const st_dialect *dialect, char c) {
     return c != '\0' && (strchr(",;|\t\r\n", c) != NULL || (c == dialect->delimiter && c != ' '));
 }
 
-/* Whether a quoted text reaches into a later line of TSV. Its quotes are then ditto or inch marks. */
-static int hides_tsv_row(const st_dialect *dialect, const char *text, size_t open, size_t close) {
-    const size_t line_end = find_line_end(dialect, text, close, open);
-    return memchr(text + line_end, '\t', close - line_end) != NULL;
+static size_t count_in_line(const st_dialect *dialect, const st_plain_text *text, size_t at, char wanted) {
+    size_t count = 0;
+    for (; at < text->length && text->text[at] != dialect->line_end; at++) count += text->text[at] == wanted;
+    return count;
+}
+
+/*
+ * Whether two quotes enclose a whole row of a table, and so are ditto or inch marks. The last enclosed line is a row if it has a tab, or
+ * as many delimiters as the two lines after it.
+ */
+static int encloses_row(const st_dialect *dialect, const st_plain_text *text, size_t open, size_t close) {
+    size_t row = open, last = open;
+    for (size_t at = open; at < close; at++)
+        if (text->text[at] == dialect->line_end) row = last, last = at + 1;
+    if (row == open) return 0;
+    if (count_in_line(dialect, text, row, '\t') > 0) return 1;
+    const size_t next = find_line_end(dialect, text->text, text->length, close) + 1;
+    const char delimiters[] = {',', ';', '|', dialect->delimiter == ' ' ? ',' : dialect->delimiter};
+    for (size_t i = 0; i < sizeof delimiters; i++) {
+        const size_t count = count_in_line(dialect, text, row, delimiters[i]);
+        if (count == 0 || count != count_in_line(dialect, text, last, delimiters[i])) continue;
+        if (next >= text->length || count == count_in_line(dialect, text, next, delimiters[i])) return 1;
+    }
+    return 0;
 }
 
 int st_plain_skip_wrapped_line(const st_dialect *dialect, st_plain_text *text) {
@@ -177,9 +197,7 @@ int st_plain_skip_wrapped_line(const st_dialect *dialect, st_plain_text *text) {
         if (content[at] != '"' || (at > text->next && !may_separate_fields(dialect, content[at - 1]))) continue;
         const size_t closing = st_closing_quote(content, text->length, at + 1);
         if (closing + 1 >= text->length || !may_separate_fields(dialect, content[closing + 1])) continue;
-        const char delimiter = content[at > text->next ? at - 1 : closing + 1];
-        const int may_be_tsv = delimiter == '\t' || delimiter == '\r' || delimiter == '\n';
-        if (!may_be_tsv || !hides_tsv_row(dialect, content, at, closing)) at = closing;
+        if (!encloses_row(dialect, text, at, closing)) at = closing;
     }
     if (!st_plain_skip_line(dialect, text)) return 0;
     while (text->next < at) st_plain_skip_line(dialect, text);
